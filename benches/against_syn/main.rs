@@ -6,10 +6,10 @@
 //! median of interleaved rounds, each run in its own process on two threads. `docs/cache.md` has
 //! the budgets.
 //!
-//! The time has no single cause: on tikv, allocation takes a quarter of a cold run, and no function of
-//! the tool takes more than a fortieth. The fixed memory is the program and the indexed library models;
-//! the rest is the index and the graphs. The plain parse uses a similar amount only where single files
-//! are large (tikv, chronik-stream).
+//! The time has no single cause: on tikv, allocation takes a quarter of a cold run, and no function
+//! of the tool takes more than a fortieth. The fixed memory is the program and the indexed library
+//! models; the rest is the index and the graphs. The plain parse uses a similar amount only where
+//! single files are large (tikv, chronik-stream).
 
 #![allow(
     clippy::print_stdout,

@@ -1,23 +1,28 @@
 //! Decides which cycles of the lock graph can deadlock, with each thread holding a lock that the
 //! previous one waits for.
 //!
-//! One witness is chosen for each lock of a cycle. Besides the rules in `docs/objects-and-threads.md`:
+//! One witness is chosen for each lock of a cycle. Besides the rules in
+//! `docs/objects-and-threads.md`:
 //!
-//! - No party may wait inside an object that another party borrows as `&mut self`. Two objects could
-//!   still share the locks, so the cycle is `assumed`, or dropped if it also needs a waiting writer.
-//! - A gate is one object if it is a static or is reached from the same root as a lock of the cycle.
+//! - No party may wait inside an object that another party borrows as `&mut self`. Two objects
+//!   could still share the locks, so the cycle is `assumed`, or dropped if it also needs a waiting
+//!   writer.
+//! - A gate is one object if it is a static or is reached from the same root as a lock of the
+//!   cycle.
 //! - At most one party may depend on one particular implementation of a trait.
 //!
-//! A cycle is a `note` if more than one unproven circumstance must coincide. Such circumstances are:
+//! A cycle is a `note` if more than one unproven circumstance must coincide. Such circumstances
+//! are:
 //!
-//! - a party waits for the lock of an object that it just created, or in the `Drop` of a last owner;
+//! - a party waits for the lock of an object that it just created, or in the `Drop` of a last
+//!   owner;
 //! - one of several trait implementations must run, or a `Drop` inside a callee;
 //! - three or more threads are needed, and an assumption as well;
 //! - the access paths to a lock diverge further up, or one party locks two parts (`self.left.a` and
 //!   `self.right.b`) where the other locks one object.
 //!
-//! Cycles whose locks all belong to one type form one finding. It explains the most certain cycle and
-//! lists the other locations that close one, 24 of them in full.
+//! Cycles whose locks all belong to one type form one finding. It explains the most certain cycle
+//! and lists the other locations that close one, 24 of them in full.
 
 mod fit;
 

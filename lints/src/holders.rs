@@ -227,7 +227,8 @@ impl<'a> ObjectOrigins<'a> {
         found
     }
 
-    /// Extends `call_path` through the callers of `body`, and adds each completed call path to `found`.
+    /// Extends `call_path` through the callers of `body`, and adds each completed call path to
+    /// `found`.
     fn extend_through_callers(
         &self,
         mut call_path: CallPath,

@@ -27,8 +27,8 @@ pub struct Model {
     /// The expected number of executions of the default search. It detects a model that explores
     /// less than it used to.
     pub pinned: Option<u64>,
-    /// A hook that enables a twin's bug, called once before the search. [`bug_enabled`](crate::armed)
-    /// works with or without it.
+    /// A hook that enables a twin's bug, called once before the search.
+    /// [`bug_enabled`](crate::armed) works with or without it.
     pub arm: Option<fn(&str)>,
     /// The limits that stop a search which would not finish by itself.
     pub limits: Limits,

@@ -50,8 +50,8 @@ fn self_deadlocked_task(failure: &str) -> Option<u32> {
     task.rsplit('(').next()?.parse().ok()
 }
 
-/// Returns the steps of a failed execution. `positions` holds each task's position when the execution
-/// ended.
+/// Returns the steps of a failed execution. `positions` holds each task's position when the
+/// execution ended.
 pub(crate) fn steps(
     time_slices: &[TimeSlice],
     positions: &[Option<Call>],

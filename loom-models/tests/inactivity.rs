@@ -1,5 +1,5 @@
-//! Models of unused consumers (`engine/src/consumer/inactivity_timer.rs`): the inactivity timer, the removal
-//! proposal and its back-off race with the meta layer, a client and a shutdown.
+//! Models of unused consumers (`engine/src/consumer/inactivity_timer.rs`): the inactivity timer,
+//! the removal proposal and its back-off race with the meta layer, a client and a shutdown.
 //!
 //! The engine runs on one server, with a single-replica consumer. The model plays the meta layer.
 

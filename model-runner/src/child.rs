@@ -113,7 +113,8 @@ impl Ended {
     }
 }
 
-/// Runs a process until it exits or is killed. Calls `on_line` with each protocol line as it arrives.
+/// Runs a process until it exits or is killed. Calls `on_line` with each protocol line as it
+/// arrives.
 pub(crate) fn run(
     command: &mut Command,
     lines: Option<&Path>,

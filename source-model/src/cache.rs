@@ -7,16 +7,16 @@
 //!
 //! Each file has two postcard entries, and each entry carries a digest of its own bytes:
 //!
-//! - The parsed file (`encoding.rs`). Its key is a blake3 digest of the content, the macro definitions
-//!   that its calls may use, and the tool's version, pack format and sources.
+//! - The parsed file (`encoding.rs`). Its key is a blake3 digest of the content, the macro
+//!   definitions that its calls may use, and the tool's version, pack format and sources.
 //! - The lowered functions (`built.rs`). Their key also covers packages, features, cfgs, the module
-//!   tree and every file's signature. A signature is everything except locations and bodies, plus the
-//!   bodies that callers look through: accessors, lookups that clone an element, and generic methods
-//!   that return a guard.
+//!   tree and every file's signature. A signature is everything except locations and bodies, plus
+//!   the bodies that callers look through: accessors, lookups that clone an element, and generic
+//!   methods that return a guard.
 //!
 //! Held sets, summaries, the lock graph and findings are computed on every run. A pack from another
-//! version of the tool is replaced silently. The pack is written only when there is something new, and
-//! entries of deleted files are dropped then.
+//! version of the tool is replaced silently. The pack is written only when there is something new,
+//! and entries of deleted files are dropped then.
 
 use std::fs::File;
 use std::io::{BufWriter, Read, Seek, SeekFrom, Write};

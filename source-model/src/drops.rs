@@ -1,15 +1,16 @@
 //! Drop glue: the workspace's `Drop` implementations that run when a value of a type is dropped.
 //!
-//! The content of an `Option`, enum, collection or `Arc` is dropped only if the body that returns it
-//! shows that it is present, or if it was taken out of something (`remove`, `take`, `upgrade`). Further
-//! rules:
+//! The content of an `Option`, enum, collection or `Arc` is dropped only if the body that returns
+//! it shows that it is present, or if it was taken out of something (`remove`, `take`, `upgrade`).
+//! Further rules:
 //!
 //! - Neither a clone of an `Arc` nor the cloned original is the last owner.
 //! - `insert` is assumed to return no old value.
 //! - A `Drop` that locks part of its own value never waits, because a guard would borrow the value.
-//! - `Weak<T>`, `PhantomData<T>`, `fn() -> T` and a `Sender<T>` whose receiver owns the queue drop no
-//!   `T`.
-//! - Variables of a condition are dropped in reverse: a guard before the `Arc` it was locked through.
+//! - `Weak<T>`, `PhantomData<T>`, `fn() -> T` and a `Sender<T>` whose receiver owns the queue drop
+//!   no `T`.
+//! - Variables of a condition are dropped in reverse: a guard before the `Arc` it was locked
+//!   through.
 //! - `clear`, `truncate`, `retain` and assignment through a guard drop values inserted elsewhere,
 //!   unless a branch or `take` showed that the slot is empty.
 //! - Fields and tuple parts are dropped in order, after the `Drop` of the whole.

@@ -1,8 +1,8 @@
 //! Detects whether code that uses two elements of a collection has checked if they are the same
 //! element.
 //!
-//! Two elements count as distinct if the function compares their keys, or the values that the keys are
-//! built from, with `==`, `!=` or `cmp`.
+//! Two elements count as distinct if the function compares their keys, or the values that the keys
+//! are built from, with `==`, `!=` or `cmp`.
 
 use std::collections::BTreeSet;
 

@@ -1,20 +1,20 @@
 //! Finds code that has exclusive access to an object although it only borrows it, because no other
 //! task or thread can reach the object yet, or any more.
 //!
-//! A lock stored in an object, behind no pointer, is exclusively owned at a location if the object is
-//! not shared there and every call path starts at one of these:
+//! A lock stored in an object, behind no pointer, is exclusively owned at a location if the object
+//! is not shared there and every call path starts at one of these:
 //!
 //! - a parameter taken by value or `&mut`: `fn close(mut self) { self.flush(); }`;
 //! - a variable initialised with a new object: `let s = Arc::new(Store::open()); s.replay();`.
 //!
-//! Call paths are followed upwards through `&self` methods and `&T` parameters. The object counts as
-//! shared in a library's `pub` function, a trait method, a spawned function and a function passed by
-//! name. Variables bound by a pattern, as with `Arc::get_mut`, also count as shared.
+//! Call paths are followed upwards through `&self` methods and `&T` parameters. The object counts
+//! as shared in a library's `pub` function, a trait method, a spawned function and a function
+//! passed by name. Variables bound by a pattern, as with `Arc::get_mut`, also count as shared.
 //!
 //! An object is shared from the point where it or a clone is moved, stored or captured by a task,
 //! until the function has certainly waited for that task: by `join()`, `.await`, a `for` over all
-//! handles, a drained `JoinSet` or the end of `thread::scope`. In a loop it is still shared on the next
-//! iteration. Branches of one `join!` share it with each other.
+//! handles, a drained `JoinSet` or the end of `thread::scope`. In a loop it is still shared on the
+//! next iteration. Branches of one `join!` share it with each other.
 //!
 //! An exclusively owned lock has no opponent, is not an opponent, and closes no cycle.
 

@@ -1,10 +1,11 @@
 //! Gates: locks that are held around a piece of code, and their position relative to the locks that
 //! this code acquires.
 //!
-//! A gate may be a sibling field (`self.big` in the callers of `self.ab()`), an enclosing lock (`ab()`
-//! is called on the guard of `self.engine.lock()`), or a permit of a single-permit semaphore. A path
-//! through an `Arc` or reference may lead from two gates to one lock, so the cycle is then `assumed`.
-//! A common gate also rules out the opponent of a guard across an await or of a recursive read.
+//! A gate may be a sibling field (`self.big` in the callers of `self.ab()`), an enclosing lock
+//! (`ab()` is called on the guard of `self.engine.lock()`), or a permit of a single-permit
+//! semaphore. A path through an `Arc` or reference may lead from two gates to one lock, so the
+//! cycle is then `assumed`. A common gate also rules out the opponent of a guard across an await or
+//! of a recursive read.
 
 use std::sync::OnceLock;
 

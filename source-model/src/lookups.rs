@@ -2,7 +2,8 @@
 //! of it or fail.
 //!
 //! The result of such a function, like `self.map.lock().get(id).cloned()`, is an element of the
-//! collection, as if the expression were written at the call. Statements may precede the expression.
+//! collection, as if the expression were written at the call. Statements may precede the
+//! expression.
 
 use crate::flow::control::is_diverging_macro;
 use crate::ir::{Block, Expr, ExprKind, Name, Pat, PathRef, Stmt, StmtKind};

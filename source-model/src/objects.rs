@@ -6,8 +6,8 @@
 //! Lowering records four kinds of construction (`flow/objects.rs`):
 //!
 //! - the values that a struct expression puts into its fields: `Clerk { shelf: stock.clone() }`;
-//! - the arguments of a workspace function that creates an object or receives an `Arc`, `Weak`, `Rc`
-//!   or lock handle: `Clerk::new(stock.clone())`;
+//! - the arguments of a workspace function that creates an object or receives an `Arc`, `Weak`,
+//!   `Rc` or lock handle: `Clerk::new(stock.clone())`;
 //! - a field that is assigned, swapped or taken;
 //! - the object that a function returns.
 //!
@@ -20,10 +20,10 @@
 //! separate and `Workspace::may_be_one_lock` reports the overlap.
 //!
 //! Equal classes do not imply one object. Two access paths are one object if they are equal, or if
-//! every construction of the type makes them meet. Two fields that received clones of one value give a
-//! `derived` finding; a path that leads back to its start gives an `assumed` one. A field that is
-//! assigned anywhere forms no such pair. After an assignment, `mem::swap` or `Option::take`, an earlier
-//! clone of the field keeps the old object.
+//! every construction of the type makes them meet. Two fields that received clones of one value
+//! give a `derived` finding; a path that leads back to its start gives an `assumed` one. A field
+//! that is assigned anywhere forms no such pair. After an assignment, `mem::swap` or
+//! `Option::take`, an earlier clone of the field keeps the old object.
 //!
 //! The records are cached with their file and never depend on another function's body, so an edit
 //! lowers only one file again. `--without objects` switches linking off.

@@ -3,20 +3,20 @@
 //!
 //! Facts come from:
 //!
-//! - conditions: `is_some()`, flags, `==` with a constant, `!`, `&&` and `||`, also through a variable
-//!   such as `let wanted = !held;`;
+//! - conditions: `is_some()`, flags, `==` with a constant, `!`, `&&` and `||`, also through a
+//!   variable such as `let wanted = !held;`;
 //! - `if let`, `let .. else` and `match`: the variant, or that no earlier arm matched;
 //! - assignments, arguments, unchanged variables and the fields of struct expressions: a variant, a
 //!   constant, a boolean or an empty list;
 //! - `tag.map(f)` and `for id in ids`: the value is not empty;
 //! - constant parameters and associated constants: `put::<true>()`, `put::<Fast>()`;
 //! - the concrete type passed for `impl Hook`, `H: Hook` or `&dyn Hook`, which excludes the other
-//!   implementations. This includes the `H` of `Vec<H>` or of `impl<H: Hook> Hook for Option<H>`. If
-//!   several types lead to one lock, the fact lists up to eight.
+//!   implementations. This includes the `H` of `Vec<H>` or of `impl<H: Hook> Hook for Option<H>`.
+//!   If several types lead to one lock, the fact lists up to eight.
 //!
-//! A call compares these facts with its arguments and with everything known on all paths to the call.
-//! A contradiction removes the effect. Undecided facts are passed to the next caller. Facts are tracked
-//! only in functions that acquire a lock and branch on a parameter or variable.
+//! A call compares these facts with its arguments and with everything known on all paths to the
+//! call. A contradiction removes the effect. Undecided facts are passed to the next caller. Facts
+//! are tracked only in functions that acquire a lock and branch on a parameter or variable.
 
 use std::sync::Arc;
 

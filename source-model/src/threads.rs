@@ -4,8 +4,8 @@
 //! value, including in its parts (`threads/parts.rs`). Locks behind an `Arc` or a reference remain
 //! shared. A closure passed to external code may run on another thread only if it borrows nothing.
 //!
-//! Declarations are read when files are linked. Roots, opponents and exclusive ownership are computed
-//! lazily, only for findings.
+//! Declarations are read when files are linked. Roots, opponents and exclusive ownership are
+//! computed lazily, only for findings.
 
 mod branches;
 mod clones;

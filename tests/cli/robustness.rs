@@ -15,10 +15,10 @@ const LIMIT: Duration = Duration::from_secs(10);
 
 /// Returns the number of damaged files to test, depending on `INTERLOCK_SCALE`.
 fn n_mutations() -> usize {
-    if std::env::var("INTERLOCK_SCALE").is_ok_and(|scale| scale == "full") {
-        2_000
-    } else {
-        60
+    match std::env::var("INTERLOCK_SCALE").as_deref() {
+        Ok("full") => 2_000,
+        Ok("ci") => 60,
+        _ => 20,
     }
 }
 

@@ -3,7 +3,7 @@
 //!
 //! The audit sees `std::sync::Mutex`. The compiled programs use a watchdog instead, which records
 //! an acquisition that would wait forever and lets it proceed, so no timeout is needed.
-//! `INTERLOCK_SCALE=full` generates ten times as many programs.
+//! `INTERLOCK_SCALE` sets the number of programs.
 
 use std::path::Path;
 use std::process::Command;
@@ -171,10 +171,10 @@ fn executed(programs: &[String]) -> Vec<bool> {
 
 #[test]
 fn no_verified_program_locks_twice_and_no_other_is_refuted() {
-    let n_programs = if std::env::var("INTERLOCK_SCALE").is_ok_and(|scale| scale == "full") {
-        2000
-    } else {
-        200
+    let n_programs = match std::env::var("INTERLOCK_SCALE").as_deref() {
+        Ok("full") => 2000,
+        Ok("ci") => 200,
+        _ => 40,
     };
     let programs: Vec<String> = (0..n_programs).map(program).collect();
     let results: Vec<(Verdict, bool)> = programs

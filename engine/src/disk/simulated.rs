@@ -269,7 +269,7 @@ impl Inode {
     fn write(&mut self, bytes: &[u8], position: usize) {
         let end = position + bytes.len();
         if self.live.len() < end {
-            self.live.resize(end, 0);
+            resize(&mut self.live, end);
         }
         self.live[position..end].copy_from_slice(bytes);
         self.dirty
@@ -277,7 +277,7 @@ impl Inode {
     }
 
     fn sync(&mut self) {
-        self.durable.resize(self.live.len(), 0);
+        resize(&mut self.durable, self.live.len());
         for sector in std::mem::take(&mut self.dirty) {
             let [start, end] =
                 [sector, sector + 1].map(|at| (at * SECTOR_BYTES).min(self.live.len()));
@@ -548,6 +548,12 @@ impl VfsFile for SimulatedFile {
             Ok(())
         }
     }
+}
+
+/// Does `bytes.resize(len, 0)`, which writes byte by byte in an unoptimised test build.
+fn resize(bytes: &mut Vec<u8>, len: usize) {
+    bytes.truncate(len);
+    bytes.append(&mut vec![0; len - bytes.len()]);
 }
 
 #[cfg(test)]

@@ -135,8 +135,8 @@ impl Engine {
     /// Takes the next step towards the membership in `group`, and returns `true` once its target is
     /// reached. The group's leader calls this periodically.
     ///
-    /// `is_caught_up` checks that a server's state machine is complete up to an index. An incomplete
-    /// voter could become leader of a group in which no member has the missing data.
+    /// `is_caught_up` checks that a server's state machine is complete up to an index. An
+    /// incomplete voter could become leader of a group in which no member has the missing data.
     pub(crate) async fn follow_members(
         self: &Arc<Self>,
         group: &RaftGroup,

@@ -194,8 +194,8 @@ impl Entries {
         })
     }
 
-    /// Removes the messages in a range and calls `on_removed` for each. Their records are retained if
-    /// `index` is above `floor`.
+    /// Removes the messages in a range and calls `on_removed` for each. Their records are retained
+    /// if `index` is above `floor`.
     pub(super) fn remove(
         &mut self,
         (from, to): (u64, u64),
@@ -244,8 +244,8 @@ impl Entries {
         }
     }
 
-    /// Drops the entries after `last_seq`, whose records are gone from the file, and calls `on_removed`
-    /// for each live one.
+    /// Drops the entries after `last_seq`, whose records are gone from the file, and calls
+    /// `on_removed` for each live one.
     pub(super) fn forget_after(
         &mut self,
         last_seq: u64,

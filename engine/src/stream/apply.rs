@@ -83,8 +83,8 @@ impl Stream {
         self.apply_unreplicated_with(|_| entries)
     }
 
-    /// Like `apply_unreplicated`, but `choose` picks the entries from the current state under the same
-    /// lock.
+    /// Like `apply_unreplicated`, but `choose` picks the entries from the current state under the
+    /// same lock.
     pub(super) fn apply_unreplicated_with<E: IntoIterator<Item = StreamEntry>>(
         &self,
         choose: impl FnOnce(&StreamState) -> E,

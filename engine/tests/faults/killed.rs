@@ -17,11 +17,10 @@ use interlock_sync::token::CancellationToken;
 use tokio::sync::Mutex;
 
 use crate::publishers::{Publisher, check};
+use crate::scale::scaled;
 use crate::servers::{Servers, directly};
-use crate::{LIMIT, is_full, report};
+use crate::{LIMIT, report};
 
-const N_ROUNDS_FULL: usize = 200;
-const N_ROUNDS: usize = 6;
 /// Duration for which a server is paused: twice the maximum election timeout.
 const PAUSE: Duration = Duration::from_millis(1800);
 /// Environment variable with the seed that selects the victims and pauses.
@@ -172,7 +171,7 @@ async fn nothing_acknowledged_is_lost() {
         .ok()
         .and_then(|seed| seed.parse().ok())
         .unwrap_or(1);
-    let n_rounds = if is_full() { N_ROUNDS_FULL } else { N_ROUNDS };
+    let n_rounds = scaled(2, 6, 200);
     let mut random = Random::from_seed(seed);
     let mut servers = Servers::lay_out("killed", 3, 1 << 20);
 

@@ -12,6 +12,8 @@ mod killed;
 mod private_volume;
 mod publishers;
 mod read_only;
+#[path = "../scenarios/scale.rs"]
+mod scale;
 mod servers;
 
 use std::io::Write;
@@ -24,7 +26,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// Returns `true` in a full-scale acceptance run (`INTERLOCK_SCALE=full`).
 fn is_full() -> bool {
-    std::env::var("INTERLOCK_SCALE").as_deref() == Ok("full")
+    scale::scaled(false, false, true)
 }
 
 /// Prints a line to stderr, bypassing the test harness's output capture.

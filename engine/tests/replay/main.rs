@@ -12,8 +12,11 @@ use interlock_sync::lock::Mutex;
 
 #[path = "../simulation/runner.rs"]
 mod runner;
+#[path = "../scenarios/scale.rs"]
+mod scale;
 
 use runner::run;
+use scale::scaled;
 
 /// Runs the simulation with `seed` and returns its complete log at trace level, which includes
 /// every acknowledged message, fault, role and term.
@@ -51,7 +54,7 @@ impl io::Write for Lines {
 
 #[test]
 fn a_seed_replays_to_the_last_line_of_its_log() {
-    for seed in [3, 33, 40, 41, 42, 43] {
+    for seed in [3, 33, 40, 41, 42, 43].into_iter().take(scaled(1, 6, 6)) {
         let (first, second) = (logged(seed), logged(seed));
         assert!(
             first.lines().count() > 200,

@@ -12,6 +12,7 @@ use interlock_engine::events::Event;
 use interlock_engine::sim::World;
 
 use crate::harness::{Outcome, expect};
+use crate::scale::scaled;
 use crate::write_errors::{
     EIO, MINUTE, SOON, error_on, filled, health, is_red, leader, other_than, reported, stream,
 };
@@ -393,6 +394,7 @@ scenario!(
         for ((operation, crashes), n) in first
             .into_iter()
             .flat_map(|first| [1, 3, 5].map(|n| (first, n)))
+            .step_by(scaled(4, 1, 1))
         {
             let at = format!("{operation:?}, then write {n}, crashes: {crashes}");
             let (mut world, owner) = read_by_one(11_190 + n).await?;

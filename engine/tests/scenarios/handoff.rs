@@ -14,6 +14,7 @@ use interlock_engine::failpoint;
 use interlock_engine::sim::World;
 
 use crate::harness::{Outcome, expect};
+use crate::scale::scaled;
 
 const SOON: Duration = Duration::from_secs(15);
 
@@ -428,7 +429,8 @@ scenario!(s_13_many_remaps, "S-13", [], async {
     // Wait until the servers' one-time startup tasks have finished.
     tokio::time::sleep(Duration::from_secs(60)).await;
     let mut n_tasks = None;
-    for round in 0..200_u16 {
+    let n_rounds: u16 = scaled(21, 200, 200);
+    for round in 0..n_rounds {
         if round % 3 == 0 {
             // The remap arrives while an entry is being applied.
             let publishing = world.publish(ServerId(1), "T.a", b"meanwhile");
@@ -441,7 +443,8 @@ scenario!(s_13_many_remaps, "S-13", [], async {
         at_rest(&world, round, &mut n_tasks)?;
     }
     let n_payloads = world.payloads(ServerId(1), "T").len();
-    expect(n_payloads >= 210, format!("{n_payloads} messages are left"))
+    let is_complete = n_payloads >= usize::from(n_rounds) + 10;
+    expect(is_complete, format!("{n_payloads} messages are left"))
 });
 
 /// Checks that each server has one driver of the stream, on the node of the current group, and has

@@ -9,6 +9,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::mpsc::{self, Receiver, RecvTimeoutError};
 use std::time::Duration;
 
+use crate::scale::scaled;
 use interlock_engine::mutation::{self, Mutation};
 use interlock_engine::raft::NodeHost;
 use interlock_engine::sim::World;
@@ -65,11 +66,12 @@ pub(crate) fn expect(holds: bool, symptom: impl Into<String>) -> Outcome {
     if holds { Ok(()) } else { Err(symptom.into()) }
 }
 
-/// Asserts that a scenario passes without a mutation. A scenario that creates a cluster runs twice:
-/// with raft nodes owned by their drivers, and with nodes behind a shared lock.
+/// Asserts that a scenario holds without a mutation. At the scales `ci` and `full`, a scenario that
+/// starts a cluster runs a second time, with raft nodes behind locks instead of in actors.
 #[track_caller]
 pub(crate) fn holds(id: &str, body: Body) {
-    for host in [NodeHost::Actor, NodeHost::SharedLock] {
+    let hosts = [NodeHost::Actor, NodeHost::SharedLock];
+    for host in hosts.into_iter().take(scaled(1, 2, 2)) {
         let ran = run(None, host, body);
         if let Err(symptom) = ran.outcome {
             panic!("{id}, {host:?}: {symptom}");

@@ -13,6 +13,7 @@ use interlock_engine::failpoint;
 use interlock_engine::sim::World;
 
 use crate::harness::{Outcome, expect};
+use crate::scale::scaled;
 use crate::write_errors::{
     EIO, MINUTE, SOON, alone, break_store, copies, error_on, filled, has_files, health, is_red,
     leader, node, other_than, publish_refused, replicated, reported, stream,
@@ -170,7 +171,7 @@ scenario!(s_83_health_while_streams_come_and_go, "S-83", [
     break_store(&world, broken, Operation::Write);
     world.publish(broken, "T.a", b"one").await?;
     expect(world.until(SOON, |world| error_on(world, broken).is_some()).await, "the stream has no error")?;
-    polled(&world, 10).await?;
+    polled(&world, scaled(2, 10, 10)).await?;
     // Poll the health while a stream is assigned to the server but not yet created there.
     world.disk(broken).stall("streams/U");
     let creating = async {

@@ -1,5 +1,5 @@
-//! The scenarios of `engine/tests/tables/scenarios.tsv`, by id. Each passes on the shipped code, and fails
-//! with a named symptom under each mutation that it must catch.
+//! The scenarios of `engine/tests/tables/scenarios.tsv`, by id. Each passes on the shipped code,
+//! and fails with a named symptom under each mutation that it must catch.
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 #[macro_use]
@@ -30,6 +30,7 @@ mod raft_world;
 mod requests;
 mod restarts;
 mod retention;
+mod scale;
 mod smoke;
 mod store;
 mod store_races;

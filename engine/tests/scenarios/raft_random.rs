@@ -2,7 +2,7 @@
 //! message loss, disk errors, snapshots and leadership transfers. At the end the logs must agree
 //! and contain every acknowledged proposal.
 //!
-//! `INTERLOCK_SCALE=full` runs ten times as many seeds; `INTERLOCK_SEED=n` runs one.
+//! `INTERLOCK_SCALE` sets the number of seeds; `INTERLOCK_SEED=n` runs one.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex};
@@ -18,6 +18,7 @@ use interlock_sync::random::Random;
 
 use crate::harness::{Outcome, expect};
 use crate::raft_world::{GOOD_LINK, LinkQuality, World, pause};
+use crate::scale::scaled;
 
 /// Number of servers. The first three found the group; the fourth joins and leaves.
 const N_SERVERS: u64 = 4;
@@ -448,11 +449,7 @@ fn seeds(part: u64) -> Vec<u64> {
     if let Some(seed) = number("INTERLOCK_SEED") {
         return if part == 0 { vec![seed] } else { Vec::new() };
     }
-    let n_seeds = if std::env::var("INTERLOCK_SCALE").as_deref() == Ok("full") {
-        2000
-    } else {
-        200
-    };
+    let n_seeds = scaled(20, 200, 2000);
     (0..n_seeds).filter(|seed| seed % N_PARTS == part).collect()
 }
 

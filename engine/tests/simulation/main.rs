@@ -7,21 +7,15 @@ use interlock_engine::sim::plan::RunStats;
 use interlock_sync::lock::Mutex;
 
 mod runner;
+#[path = "../scenarios/scale.rs"]
+mod scale;
 
 use runner::run;
+use scale::scaled;
 
 /// Number of simulation runs that one test executes in parallel. This overlaps the waits for runs
 /// whose thread hangs.
 const N_AT_A_TIME: usize = 4;
-
-/// Returns the number of seeds to run: a few for every change, and many for an acceptance run.
-fn n_seeds() -> u64 {
-    if std::env::var("INTERLOCK_SCALE").as_deref() == Ok("full") {
-        2_000
-    } else {
-        40
-    }
-}
 
 /// Returns the single seed to replay, if `INTERLOCK_SEED` is set.
 fn replayed() -> Option<u64> {
@@ -57,7 +51,8 @@ fn side_by_side<T: Sync, R: Send>(items: &[T], work: impl Fn(&T) -> R + Sync) ->
 #[test]
 fn no_seed_breaks_a_promise() {
     print_logs();
-    let seeds: Vec<u64> = replayed().map_or_else(|| (0..n_seeds()).collect(), |seed| vec![seed]);
+    let seeds: Vec<u64> =
+        replayed().map_or_else(|| (0..scaled(4, 40, 2_000)).collect(), |seed| vec![seed]);
     let mut total = RunStats::default();
     let mut runs = side_by_side(&seeds, |seed| (*seed, run(*seed, None)));
     runs.sort_by_key(|(seed, _)| *seed);
@@ -123,6 +118,7 @@ fn wrong(
 fn each_bug_of_the_table_is_seen_by_its_seed() {
     let all = rows();
     assert!(all.len() >= 40, "{} bugs are in the table", all.len());
+    let all: Vec<Row> = all.into_iter().step_by(scaled(14, 1, 1)).collect();
     let mut found: Vec<String> = side_by_side(&all, wrong).into_iter().flatten().collect();
     found.sort();
     assert!(

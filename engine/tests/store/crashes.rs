@@ -8,6 +8,7 @@ use interlock_engine::store::{Store, StoreError, StoreOptions, SyncPolicy};
 use interlock_sync::random::Random;
 
 use crate::model::{Model, Operation};
+use crate::scale::scaled;
 
 /// A store under test, the states that it has gone through, and the earliest of them to which it
 /// may recover.
@@ -261,20 +262,20 @@ fn run(seeds: std::ops::Range<u64>, sync: SyncPolicy, snapshot: Option<u64>) {
 
 #[test]
 fn what_was_flushed_survives_and_what_survives_was_a_state() {
-    run(0..300, SyncPolicy::OnFlush, None);
+    run(0..scaled(30, 300, 300), SyncPolicy::OnFlush, None);
 }
 
 #[test]
 fn with_a_sync_for_each_call_each_call_survives() {
-    run(0..300, SyncPolicy::Always, None);
+    run(0..scaled(30, 300, 300), SyncPolicy::Always, None);
 }
 
 #[test]
 fn a_replica_comes_back_as_it_was_at_its_snapshot() {
-    run(0..300, SyncPolicy::OnFlush, Some(0));
+    run(0..scaled(30, 300, 300), SyncPolicy::OnFlush, Some(0));
 }
 
 #[test]
 fn a_replica_that_syncs_each_call_does_too() {
-    run(0..200, SyncPolicy::Always, Some(0));
+    run(0..scaled(20, 200, 200), SyncPolicy::Always, Some(0));
 }

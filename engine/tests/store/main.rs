@@ -6,6 +6,8 @@ mod damage;
 mod faults;
 mod model;
 mod retained;
+#[path = "../scenarios/scale.rs"]
+mod scale;
 
 use std::sync::Arc;
 

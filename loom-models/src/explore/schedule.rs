@@ -1,7 +1,7 @@
 //! The schedule of an execution: the pick at every point that had more than one option.
 
-/// The picks of one execution. Default picks (see [`default_pick`](crate::explore::ask::Ask::usual)) are
-/// omitted from the text form.
+/// The picks of one execution. Default picks (see
+/// [`default_pick`](crate::explore::ask::Ask::usual)) are omitted from the text form.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Schedule {
     /// The seed for random numbers without a stated range.

@@ -2,9 +2,9 @@
 //! `if let`, keeps them alive.
 //!
 //! The result is `Held::extended_by`. The type of the expression decides whether the guard is still
-//! needed: numbers, owned collections and types without references do not need it. If the type borrows
-//! or is unknown, the pattern decides: an arm or `else` that binds nothing (`None`) or only copies
-//! (`Some(&n)`) does not need the guard. In all other cases the guard counts as needed.
+//! needed: numbers, owned collections and types without references do not need it. If the type
+//! borrows or is unknown, the pattern decides: an arm or `else` that binds nothing (`None`) or only
+//! copies (`Some(&n)`) does not need the guard. In all other cases the guard counts as needed.
 
 use serde::{Deserialize, Serialize};
 
@@ -319,8 +319,8 @@ fn is_place(expr: &Expr) -> bool {
     )
 }
 
-/// Returns `true` if the method chain contains a call from `BORROWING_METHODS`, so that its result may
-/// borrow from the receiver.
+/// Returns `true` if the method chain contains a call from `BORROWING_METHODS`, so that its result
+/// may borrow from the receiver.
 fn may_borrow_receiver(expr: &Expr) -> bool {
     match &expr.kind {
         ExprKind::MethodCall {

@@ -1,13 +1,14 @@
 //! Computes the guards held at each point of a function from its IR.
 //!
-//! Graphs follow Rust's evaluation order: receivers before arguments, arguments and operands from left
-//! to right, and the right side of `=` first. For `a += b` the right side comes first only if both are
-//! numbers, because an overloaded operator is a call on `a`.
+//! Graphs follow Rust's evaluation order: receivers before arguments, arguments and operands from
+//! left to right, and the right side of `=` first. For `a += b` the right side comes first only if
+//! both are numbers, because an overloaded operator is a call on `a`.
 //!
-//! Futures and task handles are resources like guards. One that is never used and is dropped where it
-//! certainly exists is reported by `unawaited-future` or `dropped-task-handle`. Awaiting, joining,
-//! aborting, borrowing, storing or returning a handle is a use. `select!` creates all futures, polls one
-//! to completion, drops all of them and runs the handler, with one branch of the graph per arm.
+//! Futures and task handles are resources like guards. One that is never used and is dropped where
+//! it certainly exists is reported by `unawaited-future` or `dropped-task-handle`. Awaiting,
+//! joining, aborting, borrowing, storing or returning a handle is a use. `select!` creates all
+//! futures, polls one to completion, drops all of them and runs the handler, with one branch of the
+//! graph per arm.
 
 mod acquire;
 mod argument_facts;

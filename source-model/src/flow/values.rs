@@ -3,24 +3,24 @@
 //! Guards move between slots as follows:
 //!
 //! - `Some(g)`, `Box::new(g)`, `vec![g]` and a generic `Wrapper::new(g)` own the guard.
-//! - Each part of a tuple, array or struct literal has its own slot, so `drop(holder.guard)` releases
-//!   only that guard. Assigning to a field drops its old guard.
-//! - `push` and `insert` move a guard into a collection, and `clear` drops it. `take`, `mem::replace`
-//!   and `pop` move one out; a collection that may hold several guards may keep one.
-//! - A call's result receives the guards that the callee returns, and possibly guards passed to it. A
-//!   passed guard is held until the callee drops it.
-//! - A returned guard keeps its tuple position, two tuples deep, also through `Result`, `Option` and
-//!   futures. If the position is unknown, or in a struct, any part may own the guard.
+//! - Each part of a tuple, array or struct literal has its own slot, so `drop(holder.guard)`
+//!   releases only that guard. Assigning to a field drops its old guard.
+//! - `push` and `insert` move a guard into a collection, and `clear` drops it. `take`,
+//!   `mem::replace` and `pop` move one out; a collection that may hold several guards may keep one.
+//! - A call's result receives the guards that the callee returns, and possibly guards passed to it.
+//!   A passed guard is held until the callee drops it.
+//! - A returned guard keeps its tuple position, two tuples deep, also through `Result`, `Option`
+//!   and futures. If the position is unknown, or in a struct, any part may own the guard.
 //! - A generic workspace function that returns its closure's result returns the closure's guard.
 //! - `ticket.into_permit()` may yield the guards of `ticket`; its `Drop` belongs to the callee.
 //! - A variant with no room for a guard (`Poll::Ready(None)`, a final `_`) holds none in its arm.
 //! - A `move` closure or async block takes the variable, or from edition 2021 only the named field.
 //!   Passing the closure on, or awaiting the block, releases the guard.
-//! - An optional guard exists in the branch that matched it (`if let Ok(g)`, `is_some()`), and after
-//!   `unwrap`, `expect` or `?`.
+//! - An optional guard exists in the branch that matched it (`if let Ok(g)`, `is_some()`), and
+//!   after `unwrap`, `expect` or `?`.
 //!
-//! A type can own a guard if it is a guard of a library model, or has one in a field or type argument.
-//! A reference owns nothing.
+//! A type can own a guard if it is a guard of a library model, or has one in a field or type
+//! argument. A reference owns nothing.
 
 use crate::flow::build::{Builder, Value};
 use crate::flow::graph::{Op, Place, SlotId};

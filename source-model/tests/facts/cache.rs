@@ -229,7 +229,8 @@ fn a_damaged_pack_changes_nothing_but_the_notes() {
     let pack = std::fs::read(folder.pack()).unwrap();
     let mut numbers = TestRng(7);
 
-    for round in 0..45 {
+    let is_scaled_up = std::env::var_os("INTERLOCK_SCALE").is_some();
+    for round in 0..if is_scaled_up { 45 } else { 9 } {
         let mut damaged = pack.clone();
         let at = numbers.next(pack.len());
         match round % 3 {

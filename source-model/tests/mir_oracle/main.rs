@@ -5,12 +5,13 @@
 //! The compiler's answers are stored next to the fixtures, so that the test still works with a
 //! compiler whose MIR format differs. `INTERLOCK_BLESS=1` regenerates them.
 //!
-//! If the two differ, the compiler is right. `library.rs` supplies the facts that a caller's MIR lacks:
-//! which functions acquire, and what `take`, `push` and `forget` do.
+//! If the two differ, the compiler is right. `library.rs` supplies the facts that a caller's MIR
+//! lacks: which functions acquire, and what `take`, `push` and `forget` do.
 //!
 //! Three conventions have no fixture. A guard passed as a parameter counts in the caller, not the
-//! callee. A guard that a closure, block or task captures and consumes counts there from the start, if
-//! only one guard can be meant. A `try_lock` that fails because of poison counts as not acquired.
+//! callee. A guard that a closure, block or task captures and consumes counts there from the start,
+//! if only one guard can be meant. A `try_lock` that fails because of poison counts as not
+//! acquired.
 
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 

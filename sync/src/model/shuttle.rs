@@ -147,8 +147,8 @@ impl<S> Monitor<S> {
         }))
     }
 
-    /// Blocks until `ready` holds for the state, then runs `enter` on it. Calls `on_block` once before
-    /// blocking.
+    /// Blocks until `ready` holds for the state, then runs `enter` on it. Calls `on_block` once
+    /// before blocking.
     pub(crate) fn enter<R>(
         &self,
         ready: impl Fn(&S) -> bool + Copy + Send + 'static,

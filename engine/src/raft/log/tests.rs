@@ -343,7 +343,8 @@ fn run(seed: u64) {
 
 #[test]
 fn a_log_is_what_was_acknowledged_after_any_crash() {
-    for seed in 0..400 {
+    let is_scaled_up = std::env::var_os("INTERLOCK_SCALE").is_some();
+    for seed in 0..if is_scaled_up { 400 } else { 40 } {
         run(seed);
     }
 }

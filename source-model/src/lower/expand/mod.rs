@@ -7,8 +7,8 @@
 //! A definition is looked up in this order:
 //!
 //! 1. in textual scope in the same file;
-//! 2. in the package: exported, re-exported by a `use` in its file, in an ancestor of the calling file,
-//!    or in a `#[macro_use]` module;
+//! 2. in the package: exported, re-exported by a `use` in its file, in an ancestor of the calling
+//!    file, or in a `#[macro_use]` module;
 //! 3. in another workspace package: exported, and named by a path, an import, a glob import or
 //!    `#[macro_use] extern crate`.
 //!
