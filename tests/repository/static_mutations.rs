@@ -134,12 +134,29 @@ fn every_bug_has_a_form_and_the_page_lists_them() {
     assert_eq!(page.len(), current.len());
 }
 
+/// Returns the manifest to audit and its number of claims. Each control analyses the workspace once
+/// more, so without `INTERLOCK_SCALE` a copy with only the first claim is used.
+fn scaled_manifest() -> (PathBuf, usize) {
+    if std::env::var_os("INTERLOCK_SCALE").is_some() {
+        return (CONTROLS.into(), controls().claims.len());
+    }
+
+    let text = read(CONTROLS).replace("\"../..\"", &format!("{:?}", root()));
+    let first: Vec<&str> = text.split("[[claim]]").take(2).collect();
+    let path = Path::new(env!("CARGO_TARGET_TMPDIR")).join("first-control.toml");
+    std::fs::write(&path, first.join("[[claim]]")).expect("the target directory is writable");
+    (path, 1)
+}
+
 #[test]
 fn the_source_is_silent_as_shipped_and_each_static_form_is_seen() {
+    let (manifest, n_claims) = scaled_manifest();
     let mut audit = Command::new(env!("CARGO_BIN_EXE_cargo-interlock"));
     let report = Path::new(env!("CARGO_TARGET_TMPDIR")).join("static-mutations");
     audit
-        .args(["interlock", "audit", CONTROLS, "--out"])
+        .args(["interlock", "audit"])
+        .arg(manifest)
+        .arg("--out")
         .arg(report)
         .current_dir(root());
     let output = audit.output().expect("the command runs");
@@ -153,6 +170,6 @@ fn the_source_is_silent_as_shipped_and_each_static_form_is_seen() {
         .filter(|line| !line.starts_with("VERIFIED "))
         .collect();
     assert!(not_verified.is_empty(), "{not_verified:#?}");
-    assert_eq!(verdicts.len(), controls().claims.len(), "{said}");
+    assert_eq!(verdicts.len(), n_claims, "{said}");
     assert_eq!(output.status.code(), Some(0), "{said}");
 }

@@ -247,7 +247,7 @@ mod tests {
     static HOSTS: Mutex<Vec<NodeHost>> = Mutex::new(Vec::new());
 
     #[test]
-    fn a_cluster_is_run_with_both_hosts() {
+    fn a_cluster_is_run_with_each_host_of_the_scale() {
         holds("S-00", || {
             Box::pin(async {
                 HOSTS.lock().unwrap().push(World::machines(3, 1).host);
@@ -256,7 +256,7 @@ mod tests {
         });
         assert_eq!(
             *HOSTS.lock().unwrap(),
-            [NodeHost::Actor, NodeHost::SharedLock]
+            [NodeHost::Actor, NodeHost::SharedLock][..super::scaled(1, 2, 2)]
         );
     }
 
