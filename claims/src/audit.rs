@@ -109,7 +109,8 @@ pub struct ClaimResult {
     pub symbols: Vec<SymbolRecord>,
     /// Digests of every function that the claim names or its checks examined, sorted by path.
     pub rests_on: Vec<SymbolDigest>,
-    /// The assumptions that are needed, because the checks would have more doubts without them.
+    /// The manifest's assumptions that the claim needs. Without them, the checks would reach more
+    /// code that they cannot analyse.
     pub assumed: Vec<Assume>,
     /// Code that the checks reached but that no build enables, with one sentence per `cfg`
     /// predicate.

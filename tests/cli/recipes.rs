@@ -89,8 +89,10 @@ fn bash(scratch: &Scratch, script: &str) -> Run {
     }
 }
 
-/// Asserts that `script` passes on clean code and exits with `code` on a double lock. Both runs
-/// must write the artifacts, and only the second may contain each artifact's text.
+/// Asserts that `script` passes on clean code and exits with `code` on a double lock.
+///
+/// `artifacts` lists `(file, text)` pairs. Both runs must write each file. The file must contain
+/// `text` after a failing run, and must not contain it after a passing run.
 #[track_caller]
 fn check(name: &str, script: &str, code: i32, artifacts: &[(&str, &str)]) -> Run {
     let scratch = Scratch::new(&format!("recipe-{name}"));

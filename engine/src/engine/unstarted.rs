@@ -18,7 +18,8 @@ impl Engine {
         engine
     }
 
-    /// Applies a change and carries it out, as the meta monitor does.
+    /// Handles `change` like a committed entry of the meta log: updates the assignments, then
+    /// starts, updates or stops the affected streams and consumers on this server.
     pub async fn decide(self: &Arc<Self>, change: MetaChange) {
         self.apply_entry(MetaEntry {
             origin: self.me(),

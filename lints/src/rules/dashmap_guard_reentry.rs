@@ -9,13 +9,14 @@ use crate::{Finding, Level, LintContext, declare_lint};
 
 declare_lint! {
     /// ## What it finds
-    /// A `DashMap` operation (`get`, `insert`, `entry`, `len`, `iter`, `remove`, ..) while a
-    /// reference into the map is alive (`Ref`, `RefMut`, `Entry`, an iterator item), directly or
-    /// through calls, if either access is exclusive.
+    /// A `DashMap` operation (`get`, `insert`, `entry`, `len`, `iter`, `remove`, ..) runs, directly
+    /// or through calls, while a reference into the map is alive (`Ref`, `RefMut`, `Entry`, an
+    /// iterator item). The operation or the reference is exclusive.
     ///
     /// ## Why it matters
-    /// The reference locks its shard, so the thread deadlocks if it needs that shard again: always
-    /// with `len`, `iter`, `retain` and `clear`, otherwise when both keys share a shard.
+    /// A reference into a `DashMap` locks one shard, so the thread deadlocks if it needs that shard
+    /// again. `len`, `iter`, `retain` and `clear` always need it; other operations do if their key
+    /// is in that shard.
     ///
     /// ## Fires
     /// ```rust,fires
@@ -81,8 +82,9 @@ declare_lint! {
     /// ```
     ///
     /// ## Limits
-    /// Maps with different access paths count as different. See `dashmap-mutation-in-iteration` for
-    /// changes during iteration and `guard-across-await` for references held across `.await`.
+    /// Maps reached by different expressions count as different maps. See
+    /// `dashmap-mutation-in-iteration` for changes during iteration and `guard-across-await` for
+    /// references held across `.await`.
     pub(crate) static LINT = {
         id: "dashmap-guard-reentry",
         level: Level::Deny,

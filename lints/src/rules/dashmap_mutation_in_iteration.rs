@@ -12,8 +12,8 @@ declare_lint! {
     /// its iterator or a yielded item is alive, directly or through calls.
     ///
     /// ## Why it matters
-    /// The iterator read-locks its current shard, so the thread deadlocks if the changed key is in
-    /// that shard.
+    /// A `DashMap` iterator read-locks its current shard, so the thread deadlocks if the changed
+    /// key is in that shard.
     ///
     /// ## Fires
     /// ```rust,fires
@@ -42,8 +42,8 @@ declare_lint! {
     /// ```
     ///
     /// ## Limits
-    /// Maps with different access paths count as different. See `dashmap-guard-reentry` for other
-    /// uses under a reference.
+    /// Maps reached by different expressions count as different maps. See `dashmap-guard-reentry`
+    /// for other uses while a reference is held.
     pub(crate) static LINT = {
         id: "dashmap-mutation-in-iteration",
         level: Level::Deny,

@@ -12,20 +12,20 @@ declare_lint! {
     /// returned.
     ///
     /// ## Why it matters
-    /// The task cannot be joined or aborted, and fails unnoticed. That is usually harmless, hence a
-    /// `note`. If you set the lint to `warn`, it warns about a task that:
+    /// A task without a handle cannot be joined or aborted, and fails unnoticed. That is usually
+    /// harmless, hence a `note`. If you set the lint to `warn`, it warns about a task that:
     ///
     /// - can return an unreported error;
     /// - runs forever, uses its owner's data and can panic;
     /// - never exits, while its owner keeps handles to stop other tasks;
-    /// - exits only when a channel closes, but holds its sender;
+    /// - exits only when a channel closes, but itself holds that channel's sender;
     /// - writes files from a channel, losing the queue at process exit.
     ///
-    /// It also warns about an endless task whose handle is stored in a type that neither implements
-    /// `Drop` nor joins it.
+    /// At `warn`, the lint also reports an endless task whose handle is stored, if the storing type
+    /// neither implements `Drop` nor joins the task.
     ///
-    /// Other tasks stay notes: those that finish, stop with a channel, log their errors or serve
-    /// the whole process, and all in tests, examples and benches.
+    /// A dropped handle stays a `note` if its task finishes, stops when a channel closes, logs its
+    /// errors or serves the whole process. In tests, examples and benches it is always a `note`.
     ///
     /// ## Fires
     /// ```rust,fires
@@ -52,8 +52,8 @@ declare_lint! {
     /// ```
     ///
     /// ## Limits
-    /// A stored handle counts as kept even if never read; only those of endless tasks are followed
-    /// further. An error counts as reported once it is logged or handled by a closure.
+    /// A stored task handle counts as kept even if never read; it is followed further only if the
+    /// task is endless. An error counts as reported once it is logged or handled by a closure.
     pub(crate) static LINT = {
         id: "dropped-task-handle",
         level: Level::Note,

@@ -11,8 +11,8 @@ use crate::{Certainty, Finding, Level, LintContext, Place, declare_lint};
 
 declare_lint! {
     /// ## What it finds
-    /// A blocking guard or concurrent map reference held across an `.await`, or across a call in
-    /// async code that blocks on a future.
+    /// A guard of a blocking lock, or a reference into a concurrent map, is held across an
+    /// `.await`, or across a call in async code that blocks on a future.
     ///
     /// ## Why it matters
     /// The task may be suspended with the lock held. Another task that wants the lock then blocks
@@ -32,16 +32,19 @@ declare_lint! {
     /// }
     /// ```
     ///
-    /// Here the waiter is a second call of `flush`. The level drops to `warn` if the two are not
-    /// certain to run concurrently on the same object, or if either has its own thread, so that the
-    /// waiter is only delayed.
+    /// Here one call of `flush` holds the lock while a second call waits for it. The level drops to
+    /// `warn` if the calls might not run concurrently on the same object. It also drops if either
+    /// call has its own thread, because the waiting call is then only delayed.
     ///
-    /// `std` and `parking_lot` guards pin the task to one thread, so they are `warn` unless the
-    /// waiter is on that thread (as in `join!`) or spawned by the holder. Allowing
-    /// `clippy::await_holding_lock` makes that warning a `note`.
+    /// `std` and `parking_lot` guards pin their task to one thread. The level is then `warn`,
+    /// unless the code that waits for the lock runs on that thread (as in `join!`) or was spawned
+    /// by that task. Allowing `clippy::await_holding_lock` makes that warning a `note`.
     ///
-    /// The level is one lower if only some paths hold the guard, only some trait implementations
-    /// block, or the await is a channel `send` and the waiter is not the receiver.
+    /// A finding is reported one level lower if:
+    ///
+    /// - the guard is held on only some paths;
+    /// - only some implementations of the called trait method block; or
+    /// - the code awaits a channel `send`, and the receiver is not the task that wants the lock.
     ///
     /// ## Silent
     /// ```rust,silent
@@ -89,8 +92,8 @@ declare_lint! {
     /// ```
     ///
     /// ## Limits
-    /// An empty `async fn`, like `sync` above, is assumed to suspend. Guards in fields of values
-    /// with untracked lifetimes are missed.
+    /// An empty `async fn`, like `sync` above, is assumed to suspend. A guard in a field is missed
+    /// if the analysis cannot tell when its owner is dropped.
     pub(crate) static LINT = {
         id: "guard-across-await",
         level: Level::Deny,

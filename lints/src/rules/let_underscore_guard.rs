@@ -14,8 +14,8 @@ declare_lint! {
     ///
     /// ## Why it matters
     /// `_` drops the guard at once, so the following code runs unlocked. `let _guard = m.lock();`
-    /// keeps it. A semaphore permit may be requested just to wait, so it is a `note`, or `warn` if
-    /// no code keeps a permit of that semaphore.
+    /// keeps it. A semaphore permit may be requested just to wait, so discarding one is a `note`.
+    /// It is `warn` if no code keeps a permit of that semaphore.
     ///
     /// ## Fires
     /// ```rust,fires
@@ -112,9 +112,9 @@ declare_lint! {
     ///
     /// ## Limits
     /// Write `drop(m.lock())` if you only mean to wait. Concurrent map references, `watch` and
-    /// `RefCell` borrows, and guards in destructured structs are ignored. A `try_` call is
-    /// `assumed`, as is one that may panic first: in a `should_panic` test, or `blocking_*` in
-    /// async code.
+    /// `RefCell` borrows, and guards in destructured structs are ignored. A finding is marked
+    /// `assumed` if the call may return no guard: a `try_` call, a call in a `should_panic` test,
+    /// or `blocking_*` in async code, which panics.
     pub(crate) static LINT = {
         id: "let-underscore-guard",
         level: Level::Deny,

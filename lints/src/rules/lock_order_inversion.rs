@@ -15,9 +15,10 @@ const MAX_FURTHER: usize = 24;
 
 declare_lint! {
     /// ## What it finds
-    /// A lock-order cycle: one place acquires B while holding A and another A while holding B, or a
-    /// longer chain. Two readers of a lock conflict only if a writer can queue between them. Cycles
-    /// under a common outer lock, or whose places cannot run concurrently, are not reported.
+    /// A lock-order cycle: one place acquires B while holding A, and another acquires A while
+    /// holding B. Longer cycles count too. Two readers of a lock conflict only if a writer can
+    /// queue between them. A cycle is not reported if its places share an outer lock or cannot run
+    /// concurrently.
     ///
     /// ## Why it matters
     /// Threads that enter the cycle at different points deadlock.
@@ -76,12 +77,12 @@ declare_lint! {
     /// }
     /// ```
     ///
-    /// Sorted keys, numeric ranges, a `BTreeSet` and iteration over all locks give every caller the
-    /// same order.
+    /// A loop that takes locks is not reported if its order is fixed: by sorted keys, a numeric
+    /// range, a `BTreeSet` or iteration over all locks.
     ///
     /// ## Limits
-    /// Locks are compared by class: if the objects may differ, the finding is `assumed`. Only the
-    /// shortest cycle through an edge is shown.
+    /// Locks are compared by declaration: if the instances may differ, the finding is marked
+    /// `assumed`. For each "A before B" pair, only the shortest cycle is shown.
     pub(crate) static LINT = {
         id: "lock-order-inversion",
         level: Level::Deny,

@@ -13,8 +13,8 @@ declare_lint! {
     /// gives waiting writers priority.
     ///
     /// ## Why it matters
-    /// A writer that arrives between the reads waits for the first and blocks the second: a
-    /// deadlock with `std`, `parking_lot` and `tokio`.
+    /// A writer that arrives between two reads waits for the first read and blocks the second. This
+    /// deadlocks with `std`, `parking_lot` and `tokio`.
     ///
     /// ## Fires
     /// ```rust,fires
@@ -38,9 +38,9 @@ declare_lint! {
     /// }
     /// ```
     ///
-    /// The level is `deny` if a concurrent writer is certain, `warn` if possible. Writing any lock
-    /// of the same type around the same workspace type counts as possible. A getter is assumed to
-    /// return the same lock each time:
+    /// The level is `deny` if a concurrent writer is certain, and `warn` if one is possible. A
+    /// writer is possible if any code writes a lock of the same type that guards the same workspace
+    /// type. A getter is assumed to return the same lock each time:
     ///
     /// ```rust,fires
     /// use std::sync::{Arc, RwLock};

@@ -78,8 +78,8 @@ declare_lint! {
     /// ```
     ///
     /// ## Limits
-    /// Locks are compared by access path, so one reached through two different owners is missed.
-    /// For two reads, see `recursive-read`.
+    /// Locks are compared by the expression that reaches them, so a lock reached through two
+    /// different owners is missed. For two reads, see `recursive-read`.
     pub(crate) static LINT = {
         id: "reentrant-lock",
         level: Level::Deny,

@@ -16,15 +16,20 @@ use crate::{Certainty, Finding, Level, LintContext, declare_lint};
 
 declare_lint! {
     /// ## What it finds
-    /// A temporary guard of a contended lock outlives its last use: in a `match`, `if let`,
-    /// `while let` or `for` head, an argument, a receiver or a block tail. Meanwhile the code
-    /// awaits under an async lock, or takes another lock that is deep in a call chain or that
-    /// others hold while waiting. For arguments and receivers, acquisitions in callees do not
-    /// count.
+    /// A temporary guard of a contended lock outlives its last use. It is created in a `match`,
+    /// `if let`, `while let` or `for` head, an argument, a receiver or a block tail. While it
+    /// lives, the code does something slow:
+    ///
+    /// - it awaits, and the guard belongs to an async lock;
+    /// - it takes another lock deep in a call chain; or
+    /// - it takes a lock that other code holds while waiting.
+    ///
+    /// If the guard is in an argument or receiver, locks taken in callees do not count.
     ///
     /// ## Why it matters
-    /// The lock looks held for one expression but covers every arm, the loop or the call. The level
-    /// is `warn` if a waiting task blocks its worker thread, otherwise `note`.
+    /// The lock looks held for one expression but stays held for the whole `match`, loop or call.
+    /// The level is `warn` if a task waiting for the lock blocks its worker thread, otherwise
+    /// `note`.
     ///
     /// ## Fires
     /// ```rust,fires
@@ -52,7 +57,7 @@ declare_lint! {
     /// }
     /// ```
     ///
-    /// An arm that binds nothing, under an async lock:
+    /// An async lock stays held in an arm that does not use it:
     ///
     /// ```rust,fires
     /// use std::collections::HashMap;
@@ -135,8 +140,8 @@ declare_lint! {
     ///
     /// ## Limits
     /// Guards reported by `reentrant-lock`, `recursive-read`, the `dashmap-*` lints,
-    /// `guard-across-await` or `lock-order-inversion` are skipped. Borrowing is judged by type, so
-    /// values of unknown type are not reported.
+    /// `guard-across-await` or `lock-order-inversion` are skipped. A value's type shows whether it
+    /// borrows from the guard, so nothing is reported if that type is unknown.
     pub(crate) static LINT = {
         id: "temporary-guard-extended",
         level: Level::Warn,

@@ -14,10 +14,11 @@
 //! - *Choices* made by the model (`choose`) are explored with every value, at no cost.
 //! - *A spurious wake-up*, which shuttle offers for a parked task, costs one preemption.
 //!
-//! **Delays** (`turns`) also limit forced switches, which models with many tasks need. All tasks
-//! are put in one order, and picking the i-th task of that order instead of the first costs i
-//! delays. A preemption is a delay of the running task. The order starves no task, so no fairness
-//! limit is needed. Choices are explored with every value here too.
+//! **Delays** (`turns`). With many tasks, forced switches alone give too many schedules, so a delay
+//! bound limits those switches too. All tasks are put in one order, and picking the i-th task of
+//! that order instead of the first costs i delays. A preemption is a delay of the running task. The
+//! order starves no task, so no fairness limit is needed. Choices are explored with every value
+//! here too.
 //!
 //! The search is depth-first over the points that have more than one option, and runs each
 //! execution from the start. If a point offers different options than before, the search stops: the

@@ -74,7 +74,8 @@ pub(crate) struct Solved {
     pub(crate) callbacks: Vec<Callback>,
     /// `true` if a limit was reached, so that some resources were not tracked.
     pub(crate) is_cut_off: bool,
-    /// The feasibility facts at acquisitions and calls, keyed by index in `points`.
+    /// The conditions that must hold for each acquisition or call to be reached, such as "this
+    /// parameter is `Some`". Keyed by index in `points`.
     pub(crate) feasible: HashMap<u32, Feasible>,
     /// The state of the body's guard parameters, keyed by index in `points`.
     pub(crate) given: HashMap<u32, GuardParams>,

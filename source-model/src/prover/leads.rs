@@ -33,9 +33,11 @@ pub(super) enum Node {
     Body(BodyId),
     /// The initialiser of a static, with a function that refers to the static.
     Static(u32, FnId),
-    /// The impls that a use runs for a workspace type and for its fields.
+    /// The trait methods that may run when the operation (`Use`) is applied to a workspace type,
+    /// including the methods of its fields.
     Type(TypeId, Use),
-    /// The impls that a use runs for `dyn Trait` itself.
+    /// The methods that may run when the operation (`Use`) is applied to a `dyn Trait`. Covers only
+    /// impls written for the trait object, such as `impl Debug for dyn Trait`.
     Object(TraitId, Use),
     /// An operation on any concurrent map that is stored in a field of this name.
     MapsNamed(Name),
