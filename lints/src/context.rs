@@ -176,14 +176,14 @@ impl LintContext<'_> {
         if !path.is_exact() {
             doubts.push(format!("`{path}` is the same object both times"));
         }
-        if !held.must {
+        if let (true, Some(future)) = (held.is_parked, held.variable) {
+            doubts.push(format!(
+                "`{future}` holds this lock or is queued for it when the other branch wins"
+            ));
+        } else if !held.must {
             doubts.push("the guard is held on some of the paths to here".to_owned());
         }
-        doubts.extend(
-            effect
-                .assumed
-                .map(|assumption| assumption.text().to_owned()),
-        );
+        doubts.extend(self.workspace.assumption_of(effect));
         if let Aliasing::Assumed(assumption) = meeting {
             doubts.push(assumption);
         }
@@ -256,6 +256,9 @@ impl Reentry<'_> {
             Mode::Shared => "shared",
         };
         match &held.lock.path {
+            Some(path) if self.held.is_parked => {
+                format!("`{path}` is locked here, by a future that `select!` has stopped polling")
+            }
             Some(path) => format!("`{path}` is locked here, {how}"),
             None => format!("`{}` is locked here, {how}", held.lock.class),
         }
@@ -264,6 +267,9 @@ impl Reentry<'_> {
     /// Returns the help text that suggests a fix.
     pub(crate) fn help(&self) -> String {
         match &self.held.variable {
+            Some(future) if self.held.is_parked => format!(
+                "spawn `{future}`, or drop it before the handler runs: nothing polls it meanwhile"
+            ),
             Some(variable) => format!("use the guard already held, `{variable}`, or drop it first"),
             None => {
                 "the first guard is a temporary: bind what it yields, so that it is dropped earlier"

@@ -363,13 +363,12 @@ impl Search<'_> {
     /// of its locks have one owner.
     fn certainty(&self, chosen: &[&Witness]) -> Certainty {
         let assumed = |witness: &&Witness| {
-            witness
-                .acquired
-                .assumed
-                .or(witness.held.acquisition.assumption())
+            let of_held = witness.held.acquisition.assumption();
+            let of_acquired = self.workspace.assumption_of(&witness.acquired);
+            of_acquired.or(of_held.map(|assumption| assumption.text().to_owned()))
         };
         if let Some(assumption) = chosen.iter().find_map(assumed) {
-            return Certainty::Assumed(assumption.text().to_owned());
+            return Certainty::Assumed(assumption);
         }
         if chosen.iter().any(|witness| !witness.held.must) {
             return Certainty::Assumed("a guard is held on only some of the paths".to_owned());

@@ -1,6 +1,8 @@
 //! The declaration of a lint: its id, default level and documentation. The check is a separate
 //! function.
 
+use interlock_source::LockFamily;
+
 use crate::Level;
 
 /// The metadata of a lint, which is all that `reports` and `explain` need.
@@ -16,6 +18,35 @@ pub struct Lint {
     pub docs: &'static [&'static str],
 }
 
+/// The kind of point that a lint examines. An audit's `lint-absent` check is vacuous in a function
+/// that has no such point.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Subject {
+    /// Acquisitions and held guards of these lock families, with a phrase that names them after "no".
+    Locks(&'static [LockFamily], &'static str),
+    /// Calls, and futures that are dropped.
+    Calls,
+    /// Spawned tasks.
+    Tasks,
+    /// Every point.
+    Anything,
+}
+
+impl Subject {
+    /// Locks of every family that makes its users wait.
+    pub const ANY_LOCK: Subject = Subject::Locks(
+        &[
+            LockFamily::Map,
+            LockFamily::Mutex,
+            LockFamily::RwLock,
+            LockFamily::Semaphore,
+        ],
+        "acquisition and no held guard",
+    );
+    /// Concurrent maps.
+    pub const MAPS: Subject = Subject::Locks(&[LockFamily::Map], "operation on a concurrent map");
+}
+
 /// Declares a lint: the doc comment becomes both rustdoc and [`Lint::docs`].
 ///
 /// The levels and the summary are named, so that a declaration reads as a table row.
@@ -27,8 +58,14 @@ macro_rules! declare_lint {
             id: $id:literal,
             level: $level:expr,
             summary: $summary:literal,
+            $(subject: $subject:expr,)?
         }
     ) => {
+        $(
+            /// The kind of point that the lint examines.
+            $visibility const SUBJECT: $crate::Subject = $subject;
+        )?
+
         $(#[doc = $doc])*
         $visibility static $name: $crate::Lint = $crate::Lint {
             id: $id,

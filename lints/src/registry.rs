@@ -1,11 +1,18 @@
 //! Looks up lints by id.
 
-use crate::Lint;
-use crate::rules::RULES;
+use crate::rules::{RULES, SUBJECTS};
+use crate::{Lint, Subject};
 
 /// Returns all lints, sorted by id.
 pub fn lints() -> impl Iterator<Item = &'static Lint> {
     RULES.iter().map(|(lint, _)| *lint)
+}
+
+/// Returns the kind of point that the lint with this id examines.
+#[must_use]
+pub fn subject(id: &str) -> Subject {
+    let at = lints().position(|lint| lint.id == id);
+    at.map_or(Subject::Anything, |at| SUBJECTS[at])
 }
 
 /// The lints added by each release, keyed by major and minor version. A released row never changes.

@@ -12,6 +12,9 @@ macro_rules! rules {
 
         /// Every lint with its check, sorted by id.
         pub(crate) const RULES: &[(&Lint, Check)] = &[$((&$name::LINT, $name::check)),*];
+
+        /// The subject of every lint, in the order of `RULES`.
+        pub(crate) const SUBJECTS: &[crate::Subject] = &[$($name::SUBJECT),*];
     };
 }
 

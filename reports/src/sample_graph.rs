@@ -41,6 +41,7 @@ fn acquisition(node: &Node, operation: &str, mode: Mode, span: Span) -> Acquisit
         operation: operation.into(),
         assumed: false,
         momentary: false,
+        upgradable: false,
         span,
         in_macro: None,
     }
@@ -55,6 +56,7 @@ fn held(acquisition: Acquisition) -> Held {
         extended_by: None,
         kept_by: None,
         argument: None,
+        is_parked: false,
     }
 }
 

@@ -24,18 +24,18 @@ impl<T> RwLock<T> {
     #[same] pub fn new(value: T) -> RwLock<T> {}
     #[acquire(shared)] pub async fn read(&self) -> RwLockReadGuard<T> {}
     #[acquire(exclusive)] pub async fn write(&self) -> RwLockWriteGuard<T> {}
-    #[acquire(shared)] pub async fn upgradable_read(&self) -> RwLockUpgradableReadGuard<T> {}
+    #[acquire(shared, upgradable)] pub async fn upgradable_read(&self) -> RwLockUpgradableReadGuard<T> {}
     #[acquire(shared)] pub async fn read_arc(&self) -> RwLockReadGuardArc<T> {}
     #[acquire(exclusive)] pub async fn write_arc(&self) -> RwLockWriteGuardArc<T> {}
-    #[acquire(shared)] pub async fn upgradable_read_arc(&self) -> RwLockUpgradableReadGuardArc<T> {}
+    #[acquire(shared, upgradable)] pub async fn upgradable_read_arc(&self) -> RwLockUpgradableReadGuardArc<T> {}
     #[acquire(shared)] pub fn read_blocking(&self) -> RwLockReadGuard<T> {}
     #[acquire(exclusive)] pub fn write_blocking(&self) -> RwLockWriteGuard<T> {}
-    #[acquire(shared)] pub fn upgradable_read_blocking(&self) -> RwLockUpgradableReadGuard<T> {}
+    #[acquire(shared, upgradable)] pub fn upgradable_read_blocking(&self) -> RwLockUpgradableReadGuard<T> {}
     #[acquire(shared)] pub fn read_arc_blocking(&self) -> RwLockReadGuardArc<T> {}
     #[acquire(exclusive)] pub fn write_arc_blocking(&self) -> RwLockWriteGuardArc<T> {}
     #[acquire(shared, try)] pub fn try_read(&self) -> Option<RwLockReadGuard<T>> {}
     #[acquire(exclusive, try)] pub fn try_write(&self) -> Option<RwLockWriteGuard<T>> {}
-    #[acquire(shared, try)] pub fn try_upgradable_read(&self) -> Option<RwLockUpgradableReadGuard<T>> {}
+    #[acquire(shared, upgradable, try)] pub fn try_upgradable_read(&self) -> Option<RwLockUpgradableReadGuard<T>> {}
     #[acquire(shared, try)] pub fn try_read_arc(&self) -> Option<RwLockReadGuardArc<T>> {}
     #[acquire(exclusive, try)] pub fn try_write_arc(&self) -> Option<RwLockWriteGuardArc<T>> {}
     #[same] pub fn get_mut(&mut self) -> &mut T {}

@@ -60,11 +60,11 @@ pub mod rwlock {
         #[acquire(shared)] pub fn read(&self) -> RwLockReadGuard<R, T> {}
         #[acquire(shared, recursive)] #[version("<0.5")] pub fn read_recursive(&self) -> RwLockReadGuard<R, T> {}
         #[acquire(exclusive)] pub fn write(&self) -> RwLockWriteGuard<R, T> {}
-        #[acquire(shared)] pub fn upgradable_read(&self) -> RwLockUpgradableReadGuard<R, T> {}
+        #[acquire(shared, upgradable)] pub fn upgradable_read(&self) -> RwLockUpgradableReadGuard<R, T> {}
         #[acquire(shared, try)] pub fn try_read(&self) -> Option<RwLockReadGuard<R, T>> {}
         #[acquire(shared, try)] #[version("<0.5")] pub fn try_read_recursive(&self) -> Option<RwLockReadGuard<R, T>> {}
         #[acquire(exclusive, try)] pub fn try_write(&self) -> Option<RwLockWriteGuard<R, T>> {}
-        #[acquire(shared, try)] pub fn try_upgradable_read(&self) -> Option<RwLockUpgradableReadGuard<R, T>> {}
+        #[acquire(shared, upgradable, try)] pub fn try_upgradable_read(&self) -> Option<RwLockUpgradableReadGuard<R, T>> {}
         #[acquire(shared, try)] pub fn try_read_for<D>(&self, timeout: D) -> Option<RwLockReadGuard<R, T>> {}
         #[acquire(exclusive, try)] pub fn try_write_for<D>(&self, timeout: D) -> Option<RwLockWriteGuard<R, T>> {}
         #[acquire(shared, try)] pub fn try_read_until<I>(&self, timeout: I) -> Option<RwLockReadGuard<R, T>> {}
@@ -72,7 +72,7 @@ pub mod rwlock {
         #[acquire(shared)] pub fn read_arc(&self) -> ArcRwLockReadGuard<R, T> {}
         #[acquire(shared, recursive)] pub fn read_arc_recursive(&self) -> ArcRwLockReadGuard<R, T> {}
         #[acquire(exclusive)] pub fn write_arc(&self) -> ArcRwLockWriteGuard<R, T> {}
-        #[acquire(shared)] pub fn upgradable_read_arc(&self) -> ArcRwLockUpgradableReadGuard<R, T> {}
+        #[acquire(shared, upgradable)] pub fn upgradable_read_arc(&self) -> ArcRwLockUpgradableReadGuard<R, T> {}
         #[acquire(shared, try)] pub fn try_read_arc(&self) -> Option<ArcRwLockReadGuard<R, T>> {}
         #[acquire(exclusive, try)] pub fn try_write_arc(&self) -> Option<ArcRwLockWriteGuard<R, T>> {}
         #[same] pub fn get_mut(&mut self) -> &mut T {}

@@ -52,21 +52,21 @@ impl<T> RwLock<T> {
     #[acquire(shared, recursive)] #[version("<0.13")] pub fn read_recursive(&self) -> RwLockReadGuard<T> {}
     #[acquire(shared, try)] #[version("<0.13")] pub fn try_read_recursive(&self) -> Option<RwLockReadGuard<T>> {}
     #[acquire(exclusive)] pub fn write(&self) -> RwLockWriteGuard<T> {}
-    #[acquire(shared)] pub fn upgradable_read(&self) -> RwLockUpgradableReadGuard<T> {}
+    #[acquire(shared, upgradable)] pub fn upgradable_read(&self) -> RwLockUpgradableReadGuard<T> {}
     #[acquire(shared, try)] pub fn try_read(&self) -> Option<RwLockReadGuard<T>> {}
     #[acquire(exclusive, try)] pub fn try_write(&self) -> Option<RwLockWriteGuard<T>> {}
     #[acquire(shared, try)] pub fn try_read_for(&self, d: std::time::Duration) -> Option<RwLockReadGuard<T>> {}
     #[acquire(exclusive, try)] pub fn try_write_for(&self, d: std::time::Duration) -> Option<RwLockWriteGuard<T>> {}
-    #[acquire(shared, try)] pub fn try_upgradable_read(&self) -> Option<RwLockUpgradableReadGuard<T>> {}
+    #[acquire(shared, upgradable, try)] pub fn try_upgradable_read(&self) -> Option<RwLockUpgradableReadGuard<T>> {}
     #[acquire(shared)] pub fn read_arc(&self) -> ArcRwLockReadGuard<T> {}
     #[acquire(shared, recursive)] pub fn read_arc_recursive(&self) -> ArcRwLockReadGuard<T> {}
     #[acquire(exclusive)] pub fn write_arc(&self) -> ArcRwLockWriteGuard<T> {}
-    #[acquire(shared)] pub fn upgradable_read_arc(&self) -> ArcRwLockUpgradableReadGuard<T> {}
+    #[acquire(shared, upgradable)] pub fn upgradable_read_arc(&self) -> ArcRwLockUpgradableReadGuard<T> {}
     #[acquire(shared, try)] pub fn try_read_arc(&self) -> Option<ArcRwLockReadGuard<T>> {}
     #[acquire(exclusive, try)] pub fn try_write_arc(&self) -> Option<ArcRwLockWriteGuard<T>> {}
     #[acquire(shared, try)] pub fn try_read_until(&self, d: std::time::Instant) -> Option<RwLockReadGuard<T>> {}
     #[acquire(exclusive, try)] pub fn try_write_until(&self, d: std::time::Instant) -> Option<RwLockWriteGuard<T>> {}
-    #[acquire(shared, try)] pub fn try_upgradable_read_for(&self, d: std::time::Duration) -> Option<RwLockUpgradableReadGuard<T>> {}
+    #[acquire(shared, upgradable, try)] pub fn try_upgradable_read_for(&self, d: std::time::Duration) -> Option<RwLockUpgradableReadGuard<T>> {}
     #[same] pub fn get_mut(&mut self) -> &mut T {}
     #[same] pub fn into_inner(self) -> T {}
     pub fn is_locked(&self) -> bool {}
@@ -103,7 +103,7 @@ impl<T> Deref for ArcRwLockUpgradableReadGuard<T> { type Target = T; }
     #[same] pub fn new(value: T) -> RecursiveRwLock<T> {}
     #[acquire(shared)] pub fn read(&self) -> RecursiveRwLockReadGuard<T> {}
     #[acquire(exclusive)] pub fn write(&self) -> RecursiveRwLockWriteGuard<T> {}
-    #[acquire(shared)] pub fn upgradable_read(&self) -> RecursiveRwLockUpgradableReadGuard<T> {}
+    #[acquire(shared, upgradable)] pub fn upgradable_read(&self) -> RecursiveRwLockUpgradableReadGuard<T> {}
     #[acquire(shared, try)] pub fn try_read(&self) -> Option<RecursiveRwLockReadGuard<T>> {}
     #[acquire(exclusive, try)] pub fn try_write(&self) -> Option<RecursiveRwLockWriteGuard<T>> {}
     #[same] pub fn get_mut(&mut self) -> &mut T {}

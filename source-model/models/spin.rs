@@ -20,7 +20,7 @@ pub mod rwlock {
         #[same] pub fn new(value: T) -> RwLock<T> {}
         #[acquire(shared)] pub fn read(&self) -> RwLockReadGuard<T> {}
         #[acquire(exclusive)] pub fn write(&self) -> RwLockWriteGuard<T> {}
-        #[acquire(shared)] pub fn upgradeable_read(&self) -> RwLockUpgradableGuard<T> {}
+        #[acquire(shared, upgradable)] pub fn upgradeable_read(&self) -> RwLockUpgradableGuard<T> {}
         #[acquire(shared, try)] pub fn try_read(&self) -> Option<RwLockReadGuard<T>> {}
         #[acquire(exclusive, try)] pub fn try_write(&self) -> Option<RwLockWriteGuard<T>> {}
         #[same] pub fn get_mut(&mut self) -> &mut T {}

@@ -2,10 +2,14 @@
 
 use std::sync::Arc;
 
+use crate::flow::trace::{Trace, trace_function};
+use crate::index::Index;
 use crate::ir::{Expr, ExprKind, FnDef, Item, ItemKind, TypeRef};
 use crate::locks::BodyId;
+use crate::sources::in_pool;
 use crate::span::{Span, TextRange};
 use crate::tokens::{byte_range, code_tokens};
+use crate::types::FnId;
 use crate::walk::parts;
 use crate::workspace::Workspace;
 
@@ -61,6 +65,17 @@ impl Workspace {
             let function = self.body(BodyId { part: 0, ..id }).span;
             function_at(&self.sources.file(function.file).items(), function.range)
         })
+    }
+
+    /// Lowers the function of a body again, recording the type and callee of every expression. The first call indexes the workspace again, so use this only where a finding is likely.
+    pub(crate) fn trace_of(&self, id: BodyId) -> (&Index, Trace) {
+        let index = self
+            .index
+            .get_or_init(|| Box::new(Index::build(&self.sources)));
+        (
+            index,
+            in_pool(|| trace_function(index, FnId(id.function)).0),
+        )
     }
 
     /// Returns the code of a body.

@@ -147,15 +147,13 @@ impl Entries {
             // A guard counts as released only if it is released on both paths.
             let ended = call_path.ended & old.call_path.ended;
             let call_path = CallPath { ended, ..call_path };
-            let better = call_path.length < old.call_path.length
-                || (call_path.assumed.is_none() && old.call_path.assumed.is_some());
+            let cost = |path: &CallPath| (path.assumed.is_some(), path.length);
+            let better = cost(&call_path) < cost(&old.call_path);
             // The displayed call path must not have more preconditions than the entry records.
             let shows_more = needs
                 .is_subset_of(&old.needs)
                 .cmp(&old.needs.is_subset_of(&needs));
-            if shows_more.is_gt()
-                || (shows_more.is_eq() && better && call_path.length <= old.call_path.length)
-            {
+            if shows_more.is_gt() || (shows_more.is_eq() && better) {
                 let needs = old.needs.common(&needs);
                 *old = Entry {
                     acquisition: seen.acquisition(),

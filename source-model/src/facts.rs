@@ -82,6 +82,9 @@ pub struct Held {
     pub kept_by: Option<Kept>,
     /// The guard's argument position, if it is moved into the call at the point.
     pub argument: Option<u32>,
+    /// `true` if `variable` is a suspended future that holds the lock or is queued for it, and that
+    /// nothing polls at this point. It is only listed at points that acquire the same lock.
+    pub is_parked: bool,
 }
 
 /// A construct that keeps a temporary alive, and for how long.
@@ -212,7 +215,8 @@ impl Branch {
 pub enum Dispatch {
     /// One function of the workspace.
     Direct,
-    /// One of several implementations of a trait.
+    /// One of several implementations of a trait, or a closure that a function without a library
+    /// model may call through its `Fn` trait.
     Trait,
     /// The `Drop` implementation of a value that is dropped here.
     Drop,
@@ -288,7 +292,7 @@ impl Effect {
 /// An assumption that a derived fact depends on, in addition to the resolved source.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Assumption {
-    /// One of several implementations of a trait runs.
+    /// A target of a [`Dispatch::Trait`] call runs.
     TraitDispatch,
     /// A dropped value refers to the same object and, if it is shared, is the last reference.
     Dropped,

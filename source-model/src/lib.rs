@@ -12,6 +12,8 @@
 mod accessors;
 mod arms;
 mod associated;
+mod assumptions;
+mod awaited;
 mod branches;
 mod budget;
 mod built;
@@ -81,7 +83,7 @@ pub use facts::{
 pub use file_owner::FileOwner;
 pub use gates::Gate;
 pub use ir::{Directive, FileIr, Gap, Name, Outline};
-pub use library_models::{ModelError, Unknown, UserModel};
+pub use library_models::{ModelError, Unknown, UserModel, curated_models};
 pub use locks::{
     AccessPath, Acquisition, BodyId, Extent, LockClass, LockFamily, LockRef, Mode, Projection,
     Root, Wait,

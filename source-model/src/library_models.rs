@@ -74,6 +74,20 @@ pub(crate) fn parsed_models() -> &'static [EncodedFile] {
     &PARSED
 }
 
+/// Returns the crate name of each curated library model, and the versions that it was written for.
+pub fn curated_models() -> impl Iterator<Item = (&'static str, &'static str)> {
+    MODELS.iter().map(|(name, text)| {
+        // The first line reads "// Library model of `dashmap` 5.5, 6.2. Notes".
+        let first = text.lines().next().unwrap_or_default();
+        let rest = first.split_once("` ").map_or("", |(_, rest)| rest);
+        let end = rest.find(|c: char| !matches!(c, '0'..='9' | '.' | ',' | ' '));
+        (
+            *name,
+            rest[..end.unwrap_or(rest.len())].trim_end_matches(['.', ' ']),
+        )
+    })
+}
+
 /// Crates that re-export a modelled crate under another name.
 pub(crate) const ALIASES: &[(&str, &str)] = &[
     ("core", "std"),
@@ -176,6 +190,7 @@ const ACQUIRE_WORDS: &[&str] = &[
     "shared",
     "try",
     "recursive",
+    "upgradable",
     "shard",
     "iterate",
 ];
@@ -321,6 +336,8 @@ pub(crate) struct AcquireModel {
     pub(crate) is_try: bool,
     /// `recursive`: a reader that never queues behind a waiting writer.
     pub(crate) recursive: bool,
+    /// `upgradable`: a read that excludes writers and other upgradable reads.
+    pub(crate) upgradable: bool,
     /// The extent of the acquisition: `shard`, `iterate`, or by default the whole lock.
     pub(crate) extent: Extent,
     /// The lock trait, if the acquisition was inferred from a trait's declaration and not from a
@@ -428,6 +445,7 @@ fn acquire(args: &[Name]) -> AcquireModel {
         mode: mode(args),
         is_try: has(args, "try"),
         recursive: has(args, "recursive"),
+        upgradable: has(args, "upgradable"),
         extent: if has(args, "shard") {
             Extent::Shard
         } else if has(args, "iterate") {

@@ -264,6 +264,8 @@ pub struct Acquisition {
     /// `true` if a thread that already holds the lock in a compatible mode never waits here. This
     /// applies to re-entrant locks, and to readers that do not queue behind a waiting writer.
     pub reentrant: bool,
+    /// `true` for an upgradable read, which admits readers but no writer or other upgradable read.
+    pub upgradable: bool,
     /// The part of a map that is locked.
     pub extent: Extent,
     /// The name of the operation, such as `lock` or `insert`.

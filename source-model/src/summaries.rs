@@ -1,6 +1,8 @@
 //! Computes the summary of each body, bottom-up over the call graph: the acquisitions that it
 //! performs, directly or through calls.
 
+mod suspension;
+
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
@@ -62,6 +64,10 @@ struct Summary {
     /// `true` for a future that completes on its first poll, because nothing in it suspends the
     /// task.
     never_suspends: bool,
+    /// `true` if the body does nothing but create the future that it returns.
+    only_creates_future: bool,
+    /// The guards of thread-blocking locks that the body holds at its own await points.
+    across_awaits: Vec<Arc<Acquisition>>,
 }
 
 /// The argument places of a call that acquires a lock, and which of the callee's effects are
@@ -358,6 +364,8 @@ impl Summaries {
             gives: solved.gives.clone(),
             never_returns: !solved.returns,
             never_suspends: solved.never_suspends,
+            only_creates_future: solved.only_creates_future,
+            across_awaits: suspension::across_awaits(&solved.points),
         };
         (summary, is_cut_off)
     }
@@ -639,7 +647,11 @@ impl Summary {
             self.returned.len() + self.returned_params.len(),
             self.callbacks.len(),
             self.orders.len(),
-            self.gives.len() + usize::from(self.never_returns) + usize::from(self.never_suspends),
+            self.gives.len()
+                + usize::from(self.never_returns)
+                + usize::from(self.never_suspends)
+                + usize::from(self.only_creates_future)
+                + self.across_awaits.len(),
         ]
     }
 }

@@ -75,6 +75,8 @@ pub struct Workspace {
     pub(crate) gates: Gates,
     /// Memoized function definitions, by function. Each one requires decoding its file again.
     pub(crate) declarations: Memo<u32, Option<Arc<FnDef>>>,
+    /// The index, built again for the first fact that needs a trace.
+    pub(crate) index: std::sync::OnceLock<Box<Index>>,
     cache_notes: Vec<String>,
 }
 
@@ -436,6 +438,7 @@ fn analyse(sources: Sources) -> Workspace {
         usage,
         gates,
         declarations: Memo::default(),
+        index: std::sync::OnceLock::new(),
         cache_notes,
     }
 }

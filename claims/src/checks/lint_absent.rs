@@ -6,23 +6,13 @@
 
 use std::collections::BTreeSet;
 
-use interlock_lints::{Certainty, Finding};
+use interlock_lints::{Certainty, Finding, Subject, subject};
 use interlock_source::{Acquisition, Function, Goal, LockFamily, Point, PointKind, Workspace};
 
 use crate::doubts::CheckContext;
 use crate::outcome::{Evidence, Outcome, Search};
 use crate::place::{Place, Site};
 use crate::points::{describe_point, points};
-
-/// The kinds of points that a lint examines.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Subject {
-    /// Locks of these families, with the noun phrase that describes them in messages.
-    Locks(&'static [LockFamily], &'static str),
-    Calls,
-    Tasks,
-    Anything,
-}
 
 /// The lints that report a thread acquiring a lock it already holds.
 pub(crate) const REENTRIES: [&str; 4] = [
@@ -38,9 +28,10 @@ pub(crate) fn check(
     functions: &[&Function],
 ) -> Outcome {
     let workspace = context.analysis.workspace;
-    let subject = Subject::of(lint);
+    let subject = subject(lint);
     let mut search = Search::default();
-    for (body, point) in points(workspace, functions).filter(|(_, point)| subject.concerns(point)) {
+    for (body, point) in points(workspace, functions).filter(|(_, point)| concerns(subject, point))
+    {
         search.sites.push(Site::new(
             workspace,
             point.span,
@@ -136,7 +127,7 @@ fn cycle_doubt(
 /// Explains why the lint has nothing to examine in these functions, and suggests a lint that has.
 fn vacuous_reason(workspace: &Workspace, lint: &str, functions: &[&Function]) -> String {
     let sees = |other: &&str| {
-        points(workspace, functions).any(|(_, point)| Subject::of(other).concerns(point))
+        points(workspace, functions).any(|(_, point)| concerns(subject(other), point))
     };
     let other = REENTRIES
         .into_iter()
@@ -146,7 +137,7 @@ fn vacuous_reason(workspace: &Workspace, lint: &str, functions: &[&Function]) ->
         other.map(|other| format!(": `{lint}` cannot see its locks, write `lint = \"{other}\"`"));
     format!(
         "the function has no {} to look at{}",
-        Subject::of(lint).noun(),
+        noun(subject(lint)),
         advice.unwrap_or_default()
     )
 }
@@ -181,53 +172,30 @@ pub(crate) fn touches(finding: &Finding, functions: &[&Function]) -> bool {
     })
 }
 
-impl Subject {
-    fn of(lint: &str) -> Subject {
-        use LockFamily::{Map, Mutex, RwLock, Semaphore};
-        match lint {
-            "dashmap-mutation-in-iteration" | "dashmap-guard-reentry" => {
-                Subject::Locks(&[Map], "operation on a concurrent map")
-            }
-            "reentrant-lock" => Subject::Locks(&[Mutex, RwLock], "mutex and no reader-writer lock"),
-            "recursive-read" => Subject::Locks(&[RwLock], "reader-writer lock"),
-            "lock-order-inversion"
-            | "guard-across-await"
-            | "temporary-guard-extended"
-            | "let-underscore-guard" => Subject::Locks(
-                &[Map, Mutex, RwLock, Semaphore],
-                "acquisition and no held guard",
-            ),
-            "unawaited-future" => Subject::Calls,
-            "dropped-task-handle" => Subject::Tasks,
-            _ => Subject::Anything,
-        }
+fn noun(subject: Subject) -> &'static str {
+    match subject {
+        Subject::Locks(_, noun) => noun,
+        Subject::Calls => "call",
+        Subject::Tasks => "started task",
+        Subject::Anything => "call, acquisition or await point",
     }
+}
 
-    fn noun(self) -> &'static str {
-        match self {
-            Subject::Locks(_, noun) => noun,
-            Subject::Calls => "call",
-            Subject::Tasks => "started task",
-            Subject::Anything => "call, acquisition or await point",
+/// Returns `true` if the lint could examine `point`.
+fn concerns(subject: Subject, point: &Point) -> bool {
+    match subject {
+        Subject::Locks(families, _) => {
+            matches!(&point.kind, PointKind::Acquire(own) if families.contains(&own.family))
+                || point
+                    .held
+                    .iter()
+                    .any(|held| families.contains(&held.acquisition.family))
         }
-    }
-
-    /// Returns `true` if the lint could examine `point`.
-    fn concerns(self, point: &Point) -> bool {
-        match self {
-            Subject::Locks(families, _) => {
-                matches!(&point.kind, PointKind::Acquire(own) if families.contains(&own.family))
-                    || point
-                        .held
-                        .iter()
-                        .any(|held| families.contains(&held.acquisition.family))
-            }
-            Subject::Calls => matches!(
-                point.kind,
-                PointKind::Call(_) | PointKind::FutureDropped { .. }
-            ),
-            Subject::Tasks => matches!(point.kind, PointKind::Spawn(_)),
-            Subject::Anything => true,
-        }
+        Subject::Calls => matches!(
+            point.kind,
+            PointKind::Call(_) | PointKind::FutureDropped { .. }
+        ),
+        Subject::Tasks => matches!(point.kind, PointKind::Spawn(_)),
+        Subject::Anything => true,
     }
 }

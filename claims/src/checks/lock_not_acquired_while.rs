@@ -141,7 +141,7 @@ fn reentry(
         workspace,
         body,
         held,
-        Evidence::new(certainty(effect), primary, message),
+        Evidence::new(certainty(workspace, effect), primary, message),
     );
     let acquired = Place::new(workspace, effect.acquisition.span, &effect.item);
     evidence
@@ -165,9 +165,9 @@ pub(crate) fn held_step(
 }
 
 /// Returns the certainty that the effect happens.
-pub(crate) fn certainty(effect: &Effect) -> Certainty {
-    match effect.assumed {
-        Some(assumption) => Certainty::Assumed(assumption.text().to_owned()),
+pub(crate) fn certainty(workspace: &Workspace, effect: &Effect) -> Certainty {
+    match workspace.assumption_of(effect) {
+        Some(assumption) => Certainty::Assumed(assumption),
         None => Certainty::Derived,
     }
 }

@@ -65,7 +65,7 @@ fn counterexample(workspace: &Workspace, function: &Function, effect: &Effect) -
         "`{class}` is acquired on a call chain from `{}`",
         function.path
     );
-    let evidence =
-        Evidence::new(certainty(effect), primary, message).through(workspace, &effect.chain);
+    let evidence = Evidence::new(certainty(workspace, effect), primary, message)
+        .through(workspace, &effect.chain);
     evidence.because(acquired, format!("`{class}` is acquired here"))
 }

@@ -5,7 +5,7 @@ use interlock_source::{Acquisition, Extent, LockFamily, Wait};
 use crate::context::{Reentry, exclusive_on_either_side};
 use crate::finding::place;
 use crate::rules::dashmap_mutation_in_iteration;
-use crate::{Finding, Level, LintContext, declare_lint};
+use crate::{Finding, Level, LintContext, Subject, declare_lint};
 
 declare_lint! {
     /// ## What it finds
@@ -89,6 +89,7 @@ declare_lint! {
         id: "dashmap-guard-reentry",
         level: Level::Deny,
         summary: "a concurrent map is used while a reference into it is held",
+        subject: Subject::MAPS,
     }
 }
 

@@ -4,7 +4,7 @@ use interlock_source::{Acquisition, Extent, LockFamily, Mode, Wait};
 
 use crate::context::Reentry;
 use crate::finding::place;
-use crate::{Finding, Level, LintContext, declare_lint};
+use crate::{Finding, Level, LintContext, Subject, declare_lint};
 
 declare_lint! {
     /// ## What it finds
@@ -48,6 +48,7 @@ declare_lint! {
         id: "dashmap-mutation-in-iteration",
         level: Level::Deny,
         summary: "a concurrent map is changed while it is iterated",
+        subject: Subject::MAPS,
     }
 }
 

@@ -4,7 +4,7 @@
 use interlock_source::{Body, PointKind, Span, UnnoticedProblem};
 
 use crate::finding::place;
-use crate::{Certainty, Finding, Level, LintContext, Place, declare_lint};
+use crate::{Certainty, Finding, Level, LintContext, Place, Subject, declare_lint};
 
 declare_lint! {
     /// ## What it finds
@@ -58,6 +58,7 @@ declare_lint! {
         id: "dropped-task-handle",
         level: Level::Note,
         summary: "the handle of a spawned task is dropped",
+        subject: Subject::Tasks,
     }
 }
 

@@ -7,7 +7,7 @@ use interlock_source::{
 use crate::context::exclusive_on_either_side;
 use crate::finding::place;
 use crate::opponents::{Opponent, Opponents};
-use crate::{Certainty, Finding, Level, LintContext, Place, declare_lint};
+use crate::{Certainty, Finding, Level, LintContext, Place, Subject, declare_lint};
 
 declare_lint! {
     /// ## What it finds
@@ -98,6 +98,7 @@ declare_lint! {
         id: "guard-across-await",
         level: Level::Deny,
         summary: "a blocking guard is live across an await point",
+        subject: Subject::ANY_LOCK,
     }
 }
 

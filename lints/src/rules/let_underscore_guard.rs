@@ -5,7 +5,7 @@ use interlock_source::{Acquisition, Body, BodyKind, Effect, Held, LockFamily, Mo
 use crate::context::exclusive_on_either_side;
 use crate::finding::place;
 use crate::opponents::{Opponent, Opponents};
-use crate::{Certainty, Finding, Level, LintContext, declare_lint};
+use crate::{Certainty, Finding, Level, LintContext, Subject, declare_lint};
 
 declare_lint! {
     /// ## What it finds
@@ -119,6 +119,7 @@ declare_lint! {
         id: "let-underscore-guard",
         level: Level::Deny,
         summary: "a guard is dropped at once because `_` keeps nothing",
+        subject: Subject::ANY_LOCK,
     }
 }
 

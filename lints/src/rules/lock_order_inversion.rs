@@ -8,7 +8,7 @@ use interlock_source::{LockClass, Name, Span};
 use crate::finding::{from_guard, place};
 use crate::deadlock_cycles::{Link, DeadlockCycle, rings};
 use crate::suppressions::is_allowed;
-use crate::{Finding, Level, LintContext, Place, key_order, declare_lint, argument_order};
+use crate::{Finding, Level, LintContext, Place, key_order, Subject, declare_lint, argument_order};
 
 /// The maximum number of additional locations listed per finding. The rest are only counted.
 const MAX_FURTHER: usize = 24;
@@ -87,6 +87,7 @@ declare_lint! {
         id: "lock-order-inversion",
         level: Level::Deny,
         summary: "locks are acquired in contradicting orders",
+        subject: Subject::ANY_LOCK,
     }
 }
 

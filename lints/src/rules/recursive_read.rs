@@ -5,7 +5,7 @@ use interlock_source::{Acquisition, Body, LockClass, LockFamily, Mode, Wait, Wor
 use crate::context::{Reentry, exclusive_on_either_side};
 use crate::finding::place;
 use crate::opponents::{Opponent, Opponents};
-use crate::{Finding, Level, LintContext, declare_lint};
+use crate::{Finding, Level, LintContext, Subject, declare_lint};
 
 declare_lint! {
     /// ## What it finds
@@ -103,6 +103,7 @@ declare_lint! {
         id: "recursive-read",
         level: Level::Warn,
         summary: "a reader-writer lock is read while the same thread already reads it",
+        subject: Subject::Locks(&[LockFamily::RwLock], "reader-writer lock"),
     }
 }
 
@@ -116,6 +117,8 @@ pub(crate) fn may_deadlock(held: &Acquisition, wanted: &Acquisition) -> bool {
     held.family == LockFamily::RwLock
         && wanted.wait != Wait::Never
         && !wanted.reentrant
+        // No writer can queue between an upgradable read and a later read.
+        && !held.upgradable
         && !exclusive_on_either_side(held, wanted)
 }
 

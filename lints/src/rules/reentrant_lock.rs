@@ -4,7 +4,7 @@ use interlock_source::{Acquisition, LockFamily, Mode, Wait};
 
 use crate::context::{Reentry, exclusive_on_either_side};
 use crate::finding::{from_guard, place};
-use crate::{Finding, Level, LintContext, declare_lint};
+use crate::{Certainty, Finding, Level, LintContext, Subject, declare_lint};
 
 declare_lint! {
     /// ## What it finds
@@ -84,32 +84,45 @@ declare_lint! {
         id: "reentrant-lock",
         level: Level::Deny,
         summary: "a lock is acquired while the same thread or task already holds it",
+        subject: Subject::Locks(&[LockFamily::Mutex, LockFamily::RwLock], "mutex and no reader-writer lock"),
     }
 }
 
 pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
     findings.extend(context.reentries(deadlocks).iter().map(finding));
+
+    // Cells are mostly small and many, so an assumption about their identity is usually wrong.
+    let borrows = context.reentries(panics);
+    findings.extend(borrows.iter().filter(|reentry| reentry.certainty == Certainty::Derived).map(finding));
+}
+
+/// Returns `true` if borrowing a cell as `wanted` panics while `held` borrows the same cell.
+fn panics(held: &Acquisition, wanted: &Acquisition) -> bool {
+    held.family == LockFamily::Cell && wanted.wait != Wait::Never && exclusive_on_either_side(held, wanted)
 }
 
 /// Returns `true` if this lint covers acquiring `wanted` while `held` locks the same lock.
 pub(crate) fn deadlocks(held: &Acquisition, wanted: &Acquisition) -> bool {
     let is_lock = matches!(held.family, LockFamily::Mutex | LockFamily::RwLock);
     let waits = wanted.wait != Wait::Never && !(wanted.reentrant && wanted.family == LockFamily::Mutex);
-    is_lock && waits && exclusive_on_either_side(held, wanted)
+    is_lock && waits && (exclusive_on_either_side(held, wanted) || (held.upgradable && wanted.upgradable))
 }
 
 fn finding(reentry: &Reentry<'_>) -> Finding {
     let wanted = &reentry.effect.acquisition;
     let class = &wanted.lock.class;
     let primary = place(wanted.span, &reentry.effect.item);
-    let message = format!("`{class}` is locked while it is already held");
+    let (message, outcome) = match wanted.family {
+        LockFamily::Cell => (format!("`{class}` is borrowed while it is already borrowed"), "borrowed again here: this panics"),
+        _ => (format!("`{class}` is locked while it is already held"), "locked again here: it waits for itself"),
+    };
     let (held_at, calls) = from_guard(reentry.held, &reentry.body.item, &reentry.effect.chain);
     let again = Finding::new(&LINT, reentry.certainty.clone(), primary.clone(), message);
     again
         .because(held_at, reentry.held_message())
         .through_held(reentry.held)
         .through(calls)
-        .because(primary, "locked again here: it waits for itself")
+        .because(primary, outcome)
         .about([class])
         .with_help(reentry.help())
         .at_most(if is_second_lookup(reentry) { Level::Note } else { reentry.level() })

@@ -1,6 +1,6 @@
 //! `suppression-without-reason`: a suppression comment gives no reason.
 
-use crate::{Finding, Level, LintContext, declare_lint};
+use crate::{Finding, Level, LintContext, Subject, declare_lint};
 
 declare_lint! {
     /// ## What it finds
@@ -26,6 +26,7 @@ declare_lint! {
         id: "suppression-without-reason",
         level: Level::Deny,
         summary: "a suppression comment gives no reason",
+        subject: Subject::Anything,
     }
 }
 

@@ -12,7 +12,7 @@ use crate::rules::{
     dashmap_guard_reentry, dashmap_mutation_in_iteration, guard_across_await, lock_order_inversion, recursive_read,
     reentrant_lock,
 };
-use crate::{Certainty, Finding, Level, LintContext, declare_lint};
+use crate::{Certainty, Finding, Level, LintContext, Subject, declare_lint};
 
 declare_lint! {
     /// ## What it finds
@@ -146,6 +146,7 @@ declare_lint! {
         id: "temporary-guard-extended",
         level: Level::Warn,
         summary: "a temporary guard is kept by the construct around it while another lock is waited for",
+        subject: Subject::ANY_LOCK,
     }
 }
 
@@ -179,7 +180,7 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
     }
 
     let opponents = Opponents::of(context.workspace);
-    findings.extend(guards.into_values().filter_map(|extended| extended.reported(&opponents)));
+    findings.extend(guards.into_values().filter_map(|extended| extended.reported(context.workspace, &opponents)));
 }
 
 /// Returns the locks that some code holds across an await point or while acquiring another lock.
@@ -279,15 +280,15 @@ impl Extended<'_> {
         }
     }
 
-    fn certainty(&self) -> Certainty {
+    fn certainty(&self, workspace: &Workspace) -> Certainty {
         let assumed = match &self.reason {
-            Reason::Acquired(effect) => effect.assumed,
+            Reason::Acquired(effect) => workspace.assumption_of(effect),
             Reason::Suspended(_) => None,
         };
         if !self.held.must {
             Certainty::Assumed("the guard is held on some of the paths to here".to_owned())
         } else if let Some(assumption) = assumed {
-            Certainty::Assumed(assumption.text().to_owned())
+            Certainty::Assumed(assumption)
         } else {
             Certainty::Derived
         }
@@ -295,27 +296,27 @@ impl Extended<'_> {
 
     /// Returns the finding if other code waits for the guard, unless both the opponent and the
     /// finding are uncertain.
-    fn reported(self, opponents: &Opponents<'_>) -> Option<Finding> {
+    fn reported(self, workspace: &Workspace, opponents: &Opponents<'_>) -> Option<Finding> {
         let held = &self.held.acquisition;
         let at = match &self.reason {
             Reason::Suspended(at) => *at,
             Reason::Acquired(effect) => effect.begins_at(),
         };
         let opponent = opponents.of_guard((self.body, at, &[]), held, |wanted| exclusive_on_either_side(held, wanted));
-        if matches!(opponent, Opponent::Perhaps(_) | Opponent::OtherObject(_)) && self.certainty() != Certainty::Derived {
+        if matches!(opponent, Opponent::Perhaps(_) | Opponent::OtherObject(_)) && self.certainty(workspace) != Certainty::Derived {
             return None;
         }
         let level = if held.blocking_guard && blocks_worker_thread(&opponent) { Level::Warn } else { Level::Note };
-        let found = self.finding().against(opponent, "waits for it meanwhile")?;
+        let found = self.finding(workspace).against(opponent, "waits for it meanwhile")?;
         Some(found.at_most(level))
     }
 
-    fn finding(self) -> Finding {
+    fn finding(self, workspace: &Workspace) -> Finding {
         let (body, held) = (self.body, self.held);
         let class = &held.acquisition.lock.class;
         let message = format!("the guard of `{class}` is kept {}", kept(self.construct));
         let primary = place(origin(held), &body.item);
-        let found = Finding::new(&LINT, self.certainty(), primary.clone(), message)
+        let found = Finding::new(&LINT, self.certainty(workspace), primary.clone(), message)
             .because(primary, "the guard is a temporary of this expression")
             .through_held(held)
             .about([class])

@@ -3,7 +3,7 @@
 use interlock_source::PointKind;
 
 use crate::finding::place;
-use crate::{Certainty, Finding, Level, LintContext, declare_lint};
+use crate::{Certainty, Finding, Level, LintContext, Subject, declare_lint};
 
 declare_lint! {
     /// ## What it finds
@@ -42,6 +42,7 @@ declare_lint! {
         id: "unawaited-future",
         level: Level::Deny,
         summary: "a future is made and never polled",
+        subject: Subject::Calls,
     }
 }
 

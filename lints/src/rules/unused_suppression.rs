@@ -1,6 +1,6 @@
 //! `unused-suppression`: a suppression that suppresses nothing.
 
-use crate::{Finding, Level, LintContext, declare_lint};
+use crate::{Finding, Level, LintContext, Subject, declare_lint};
 
 declare_lint! {
     /// ## What it finds
@@ -31,6 +31,7 @@ declare_lint! {
         id: "unused-suppression",
         level: Level::Deny,
         summary: "a suppression comment suppresses nothing",
+        subject: Subject::Anything,
     }
 }
 

@@ -4,6 +4,7 @@
 
 mod await_harm;
 mod causes;
+mod closures_and_futures;
 mod construction;
 mod dominators;
 mod drops_under_guard;

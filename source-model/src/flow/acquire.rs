@@ -53,11 +53,7 @@ impl Builder<'_> {
             let owner = (!site.awaiting).then(|| {
                 let slot = self.new_temporary();
                 let span = self.span(site.range);
-                let resource = self.new_resource(Resource::Future {
-                    callee: data.path.clone(),
-                    made: span,
-                });
-                self.op(Op::Make { resource, slot });
+                self.track_future(slot, data.path, span, Vec::new());
                 slot
             });
             return Value {
@@ -109,7 +105,7 @@ impl Builder<'_> {
         self.acquire(acquisition, fallible, Some(held));
         let span = self.span(range);
         for closure in closures {
-            self.run_here(closure, span, None);
+            self.run_here(closure, span, None, None);
         }
         self.pop_scope();
     }
@@ -193,6 +189,7 @@ impl Builder<'_> {
             } else {
                 Extent::Whole
             },
+            upgradable: model.upgradable,
             operation: site.name.clone(),
             assumed: model.through.is_some_and(|through| through.is_assumed),
             momentary: match known_guard {
@@ -252,12 +249,14 @@ impl Builder<'_> {
         let changed = match mode {
             Mode::Shared => Acquisition {
                 mode,
+                upgradable: false,
                 ..(*acquisition).clone()
             },
             Mode::Exclusive => Acquisition {
                 mode,
                 span,
                 wait: Wait::Thread,
+                upgradable: false,
                 ..(*acquisition).clone()
             },
         };
@@ -324,6 +323,9 @@ impl Builder<'_> {
             spawned: span,
         });
         self.op(Op::Make { resource, slot });
+        if let Some(task) = task {
+            self.track_spawned_future(task, slot, span);
+        }
         Value {
             owner: Some(slot),
             ..Value::of(ty)

@@ -46,19 +46,19 @@ impl Builder<'_> {
 
         match name.and_then(|name| self.peek(&name).map(|local| (name, local))) {
             Some((name, local)) => self.assign_local(&name, local, value),
-            None => self.assign_place(left, &value),
+            None => self.assign_place(left, &value, is_none(from)),
         }
     }
 
     /// Assigns to a field, element or dereference. The value's resources move to the slot of the
-    /// containing value, if this body tracks one.
-    fn assign_place(&mut self, left: &Expr, value: &Value) {
+    /// containing value, if this body tracks one. `clears` is `true` if the value is `None`, so that the place is expected to have an old value.
+    fn assign_place(&mut self, left: &Expr, value: &Value, clears: bool) {
         let place = self.expr(left);
         self.replaced(&place, Some(&value.place));
         self.note_put(&place.place, value);
         let Some(slot) = place.owner.or(place.lent).filter(|_| self.owns(&place.ty)) else {
             self.consume(value);
-            if place.place.path.as_ref().is_some_and(is_guarded) {
+            if clears || place.place.path.as_ref().is_some_and(is_guarded) {
                 let span = self.span(left.range);
                 self.drop_old(&place, span);
             }
@@ -212,6 +212,10 @@ impl Builder<'_> {
             value,
         }
     }
+}
+
+fn is_none(expr: &Expr) -> bool {
+    matches!(&expr.kind, ExprKind::Path(path) if path.segments.len() == 1 && path.segments[0].name == "None")
 }
 
 /// Returns `true` if the access path goes through a guard.

@@ -127,7 +127,13 @@ impl Builder<'_> {
         let binds_by_ref = binds_by_ref(pat);
         // `let ref guard = m.lock()` is `let guard = &m.lock()`.
         self.extend_to = binds_by_ref.then_some(block);
+        let call = match &init.kind {
+            ExprKind::MethodCall { call_range, .. } => Some((*call_range, declared.clone())),
+            _ => None,
+        };
+        let outer = std::mem::replace(&mut self.declared_result, call);
         let mut value = self.expr(init);
+        self.declared_result = outer;
         self.extendable = None;
         self.extend_to = None;
         value.ty = merged(declared, value.ty);

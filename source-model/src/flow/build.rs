@@ -179,6 +179,8 @@ pub(crate) struct State {
     pub(crate) with_fields: Vec<SlotId>,
     /// `true` for a `move` closure or `async move` block.
     pub(crate) takes: bool,
+    /// `true` if the body does nothing but create the future that it returns.
+    pub(crate) only_creates_future: bool,
 }
 
 /// Lowers one function.
@@ -219,6 +221,10 @@ pub(crate) struct Builder<'a> {
     pub(crate) conditions: HashMap<u32, [Vec<Fact>; 2]>,
     /// The variables that are candidates for tracking as boolean flags.
     pub(crate) flags: Vec<Candidate>,
+    /// The name of each body that does nothing until it is polled: an async block, or the future that a closure only creates.
+    pub(crate) lazy_bodies: HashMap<BodyId, Name>,
+    /// The range of the method call that initialises the current `let`, and the declared type.
+    pub(crate) declared_result: Option<(TextRange, Ty)>,
     /// The expression trace. Only recorded for audits.
     pub(crate) trace: Option<Trace>,
 }
@@ -250,6 +256,8 @@ impl<'a> Builder<'a> {
             yielded: HashMap::default(),
             conditions: HashMap::default(),
             flags: Vec::new(),
+            lazy_bodies: HashMap::default(),
+            declared_result: None,
             trace: None,
         }
     }
@@ -290,6 +298,7 @@ impl<'a> Builder<'a> {
             returned: None,
             made: Vec::new(),
             takes: false,
+            only_creates_future: false,
         });
         self.env.push(HashMap::default());
         id
@@ -331,6 +340,7 @@ impl<'a> Builder<'a> {
             runs_forever: state.runs_forever,
             yields: None,
             keeps_guards: false,
+            only_creates_future: state.only_creates_future,
             made: state.made,
         });
         captures

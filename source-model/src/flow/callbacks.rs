@@ -190,6 +190,7 @@ fn callback_in_caller(
             extended_by: None,
             kept_by: None,
             argument: None,
+            is_parked: false,
         });
     }
 

@@ -228,6 +228,7 @@ impl Builder<'_> {
         let path = self.outside_path(&receiver.ty, method);
         let escaping_args = self.escaping_args(method, &values);
         self.note_call(range, *method, path, places, escaping_args);
+        self.run_borrowing_closures(*method, path.ok(), &values, range);
         if method == "to_string" {
             self.show(DISPLAY, &receiver, range);
         }
@@ -506,11 +507,21 @@ impl Builder<'_> {
         });
         let is_future = call.through.is_some() && matches!(callable.ret, Ty::Future(_));
         self.consume_if_once(callee);
-        let owner = (!is_future && self.owns(&callable.ret)).then(|| self.new_temporary());
+        let owner = self.owns(&callable.ret).then(|| self.new_temporary());
+        let (name, targets) = (call.name, call.targets.clone());
         self.op(Op::Call {
             call: Box::new(call),
-            result: owner,
+            result: owner.filter(|_| !is_future),
         });
+        if let Some(slot) = owner.filter(|_| is_future || self.is_plain_future(&callable.ret)) {
+            let is_async_closure =
+                callable.body.is_some() && self.future_in(&callable.ret) == callable.body;
+            if is_future || is_async_closure {
+                self.track_future(slot, name, span, Vec::new());
+            } else if !targets.is_empty() {
+                self.track_future(slot, name, span, targets);
+            }
+        }
         Value {
             pending: is_future.then(|| Box::new(polled)),
             owner,
@@ -547,6 +558,8 @@ impl Builder<'_> {
             values.iter().map(|value| value.place.clone()).collect(),
             escaping_args,
         );
+
+        self.run_borrowing_closures(name, path.ok(), &values, range);
 
         let within = self.combined(&name, None, &values);
         Value {

@@ -3,7 +3,7 @@
 use crate::facts::{BodyKind, Branch, Dispatch};
 use crate::flow::build::{Builder, Pending, Value};
 use crate::flow::combinators::polled_by;
-use crate::flow::graph::{Op, ParamCall, ParamRef, Place, RESULT, RawCall, Resource, Runnable};
+use crate::flow::graph::{Op, ParamCall, ParamRef, Place, RESULT, RawCall, Runnable};
 use crate::flow::value_facts::Given;
 use crate::index::position;
 use crate::ir::{Block, ClosureDef};
@@ -54,6 +54,9 @@ impl Builder<'_> {
         };
         let ret = crate::flow::exprs::merged(declared, self.finish_with(value));
         let ret = polls.map_or(ret.clone(), |body| polled_by(ret, body));
+        if let (Some(body), Some(callee)) = (polls, self.created_future()) {
+            self.lazy_bodies.insert(body, callee);
+        }
 
         let captures = self.leave();
         let owner = self.capture_into(id, &captures, def.is_move);
@@ -113,11 +116,8 @@ impl Builder<'_> {
         let captures = self.leave();
         let owner = self.capture_into(id, &captures, is_move);
         let slot = owner.unwrap_or_else(|| self.new_temporary());
-        let resource = self.new_resource(Resource::Future {
-            callee: "async block".into(),
-            made: span,
-        });
-        self.op(Op::Make { resource, slot });
+        self.track_future(slot, "async block".into(), span, Vec::new());
+        self.lazy_bodies.insert(id, "async block".into());
 
         let pending = Some(Box::new(Pending::Call(run_of(id, span, Vec::new()))));
         let ty = Ty::Future(Arc::new(FutureTy {
@@ -160,8 +160,18 @@ impl Builder<'_> {
     }
 
     /// Emits a call of a closure, function or callable parameter at the current point.
-    pub(crate) fn run_here(&mut self, runnable: &Runnable, span: Span, branch: Option<Branch>) {
-        if let Some(call) = call_of(runnable, span) {
+    /// A function passed by name receives `argument`; a closure's parameter already refers to it.
+    pub(crate) fn run_here(
+        &mut self,
+        runnable: &Runnable,
+        span: Span,
+        branch: Option<Branch>,
+        argument: Option<&Place>,
+    ) {
+        if let Some(mut call) = call_of(runnable, span) {
+            if call.targets.iter().any(|target| target.part == 0) {
+                call.args.extend(argument.cloned());
+            }
             self.op(Op::Call {
                 call: Box::new(RawCall { branch, ..call }),
                 result: None,

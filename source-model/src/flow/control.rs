@@ -2,6 +2,7 @@
 
 use rustc_hash::FxHashMap as HashMap;
 
+use crate::facts::BodyKind;
 use crate::facts::Construct;
 use crate::flow::build::{Builder, LoopFrame, Pending, Value};
 use crate::flow::exprs::merged;
@@ -470,6 +471,9 @@ impl Builder<'_> {
             other => other.clone(),
         };
         self.move_to(&value, RESULT);
+        if matches!(self.state().kind, BodyKind::Function | BodyKind::Closure) {
+            self.state_mut().only_creates_future = self.only_creates_future(&ty);
+        }
         ty
     }
 }

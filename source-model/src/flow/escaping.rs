@@ -1,16 +1,64 @@
-//! Closures and functions passed to code outside the workspace, which may run them on another
-//! thread.
+//! Closures and functions passed to code that has no library model. A closure that borrows is
+//! assumed to run within the call. Others may be stored, and run on another thread.
 
 use std::sync::Arc;
 
+use crate::facts::Dispatch;
 use crate::flow::build::{Builder, Value};
-use crate::flow::graph::Runnable;
+use crate::flow::closures::{body_of_future, run_of};
+use crate::flow::graph::{Op, RawCall, Runnable};
 use crate::index::{Index, position};
+use crate::ir::Name;
 use crate::locks::BodyId;
 use crate::objects::Construction;
+use crate::span::TextRange;
 use crate::types::{CallableTy, FnId, Ty, TypeId};
 
+/// Words in the name of a function that keeps even a borrowing closure for later, or runs it on a
+/// scoped thread.
+const DEFERRING_WORDS: [&str; 17] = [
+    "add", "bind", "callback", "defer", "from", "guard", "handler", "hook", "insert", "lazy",
+    "new", "on", "push", "register", "send", "set", "spawn",
+];
+
 impl Builder<'_> {
+    /// Emits an assumed call of each closure argument that cannot outlive the caller, because it
+    /// borrows, or that a function of this name usually runs at once.
+    pub(super) fn run_borrowing_closures(
+        &mut self,
+        name: Name,
+        path: Option<Name>,
+        args: &[Value],
+        range: TextRange,
+    ) {
+        for value in args {
+            let Some(closure) = self.callable(&value.ty) else {
+                continue;
+            };
+            let Some(body) = closure
+                .body
+                .filter(|body| body.part != 0 && body_of_future(&closure.ret).is_none())
+            else {
+                continue;
+            };
+            let runs = self.bound.contains(&body) || self.index.runs_at_once(&name);
+            if !runs || name.split('_').any(|word| DEFERRING_WORDS.contains(&word)) {
+                continue;
+            }
+
+            let call = RawCall {
+                name,
+                path,
+                dispatch: Dispatch::Trait,
+                ..run_of(body, self.span(range), Vec::new())
+            };
+            self.op(Op::Call {
+                call: Box::new(call),
+                result: None,
+            });
+        }
+    }
+
     pub(super) fn name_function(&mut self, id: FnId) {
         if !self.index.fn_data(id).is_model {
             self.state_mut().made.push(Construction::Named(id.0));

@@ -63,7 +63,14 @@ impl Builder<'_> {
                 self.extendable = extendable;
                 self.control(expr)
             }
-            ExprKind::Path(path) => self.path(path),
+            ExprKind::Path(path) => {
+                let value = self.path(path);
+                self.extend_to = extend_to.filter(|_| self.is_unit_struct(&value));
+                match self.is_unit_struct(&value) {
+                    true => self.made(value, expr.range),
+                    false => value,
+                }
+            }
             ExprKind::Macro(call) => self.macro_call(expr, call, extend_to),
             ExprKind::Async { block, is_move } => self.async_block(expr.range, block, *is_move),
             ExprKind::Closure(def) => self.closure(def, None, &Place::default()),
@@ -412,6 +419,17 @@ impl Builder<'_> {
         }
     }
 
+    /// Returns `true` if the value of a path is a new instance of a struct without fields, and not
+    /// a variable that holds one.
+    fn is_unit_struct(&self, value: &Value) -> bool {
+        let Ty::Adt(id, _) = &value.ty else {
+            return false;
+        };
+        let is_new = !value.may_own() && value.place == Place::default();
+        is_new
+            && matches!(&self.index.type_data(*id).shape, Shape::Struct(def) if def.fields.is_empty())
+    }
+
     /// Returns the value of a path to a struct or variant: the value itself if it has no fields,
     /// otherwise its constructor function.
     fn constructor(&self, ty: TypeId, variant: Option<u32>) -> Value {
@@ -500,6 +518,11 @@ impl Builder<'_> {
         let ty = self.index.awaited(&value.ty);
         self.lend(&value);
         self.consume_if_once(&value);
+        if matches!(value.pending.as_deref(), Some(Pending::Call(call)) if self.is_async_call(call))
+        {
+            // From here on the `async fn` decides when the guards among its arguments are released.
+            self.consume(&value);
+        }
         let span = self.span(range);
         self.op(Op::Await {
             span,
@@ -548,6 +571,9 @@ impl Builder<'_> {
 
         // Awaiting consumes the future and drops it on completion.
         self.consume(&value);
+        if let Some(slot) = owner {
+            self.track_awaited_future(&ty, slot, span);
+        }
         Value {
             owner,
             place: value.place,

@@ -81,10 +81,11 @@ impl Builder<'_> {
             let ty = self.index.lower(&param.ty, &self.types);
             let name = crate::flow::patterns::first_name(&param.pat).unwrap_or_else(|| "_".into());
             let place = self.param_place(body, index, &name);
-            let slot = self.owns(&ty).then(|| self.new_slot(Some(name)));
+            let is_guard = self.tracks_as_guard(&ty);
+            let slot = (is_guard || self.owns(&ty)).then(|| self.new_slot(Some(name)));
             if let Some(slot) = slot {
                 self.make_value(&ty, slot, data.span);
-                if self.is_bare_guard(&ty) {
+                if is_guard {
                     let resource = self.new_resource(Resource::Given { param: index });
                     self.op(Op::Make { resource, slot });
                 }

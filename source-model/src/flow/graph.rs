@@ -38,8 +38,15 @@ pub(crate) enum Resource {
         acquisition: Arc<Acquisition>,
         fallible: bool,
     },
-    /// A future that has not been polled.
-    Future { callee: Name, made: Span },
+    /// A future that has not been polled. It only counts if each body in `made_by` does nothing but
+    /// create it.
+    Future {
+        callee: Name,
+        made: Span,
+        made_by: Vec<BodyId>,
+    },
+    /// An unpolled acquisition that keeps its place in the queue of an async lock.
+    Queued { acquisition: Arc<Acquisition> },
     /// A guard that the function receives as a parameter.
     Given { param: u32 },
     /// The handle of a task.
@@ -135,6 +142,8 @@ pub(crate) enum Op {
         at: Span,
         polls: Box<[BodyId]>,
     },
+    /// The future of `call` stays suspended. The locks that it holds or is queued for move to `slot`.
+    Park { call: Box<RawCall>, slot: SlotId },
     /// Unanalysed code, which may suspend the task.
     Unread,
     /// The start of a traced expression or, if `owners` is set, its end with the slots that own its
@@ -247,6 +256,8 @@ pub(crate) struct RawBody {
     pub(crate) yields: Option<BodyId>,
     /// `true` if the declared return type cannot hold a guard, so no guard escapes the body.
     pub(crate) keeps_guards: bool,
+    /// `true` if the body does nothing but create the future that it returns.
+    pub(crate) only_creates_future: bool,
     /// The objects that the body constructs.
     pub(crate) made: Vec<Construction>,
 }

@@ -6,6 +6,7 @@ use crate::facts::{Held, Kept};
 use crate::flow::graph::{Op, RawBody, SlotId};
 use crate::flow::owned::Owned;
 use crate::flow::solve::TrackedResource;
+use crate::locks::LockRef;
 use crate::span::Span;
 
 /// The number of parameters that fit in the bit sets. Real functions have fewer.
@@ -100,6 +101,7 @@ pub(super) fn held(
             extended_by: None,
             kept_by: None,
             argument: None,
+            is_parked: false,
         });
         entry.must |= must;
         entry.variable = entry.variable.take().or(variable);
@@ -132,4 +134,33 @@ pub(super) fn held(
         guard.extended_by = alone.next().map(|extension| extension.construct);
     }
     held
+}
+
+/// Returns the locks of suspended futures that are among the `locks` that a point acquires.
+pub(super) fn parked(
+    body: &RawBody,
+    tracked: &[TrackedResource],
+    state: &Owned,
+    locks: impl Fn() -> Vec<LockRef>,
+) -> Vec<Held> {
+    let parked = state
+        .iter()
+        .filter_map(|(slot, resource, _)| match &tracked[resource as usize] {
+            TrackedResource::Parked { acquisition, chain }
+                if locks().contains(&acquisition.lock) =>
+            {
+                Some(Held {
+                    acquisition: acquisition.clone(),
+                    must: false,
+                    variable: body.slot_names[slot.0 as usize],
+                    chain: chain.clone(),
+                    extended_by: None,
+                    kept_by: None,
+                    argument: None,
+                    is_parked: true,
+                })
+            }
+            _ => None,
+        });
+    parked.collect()
 }

@@ -4,9 +4,10 @@
 use crate::facts::Construct;
 use crate::flow::build::{Builder, Pending, Value};
 use crate::flow::calls::CallSite;
+use crate::flow::collecting::is_collect;
 use crate::flow::combinators::{bounded, may_run};
 use crate::flow::exprs::merged;
-use crate::flow::graph::{Op, Place, RawCall, Resource, SlotId};
+use crate::flow::graph::{Op, Place, RawCall, SlotId};
 use crate::flow::trace::{Called, Form};
 use crate::index::{FnData, Owner};
 use crate::infer::TypeScope;
@@ -76,6 +77,9 @@ impl Builder<'_> {
             && matches!(site.name.as_str(), "clone" | "cloned" | "copied")
         {
             ty = first.ty.peeled().clone();
+        }
+        if let (true, [iterator]) = (is_collect(data), values.as_slice()) {
+            ty = self.collected_type(&site, iterator, ty);
         }
         let place = self.result_place(&site, &scope, &values, &ty);
 
@@ -298,9 +302,17 @@ impl Builder<'_> {
         let is_lazy = self.index.is_future(&ty)
             || (pending.is_none() && (within.is_empty() || !model.in_place));
         self.note_yielding(data, &values, &ty, &mut call.given);
+        call.given
+            .yielding
+            .extend(self.guard_yielding_closures(data, &values, &ty));
+        let makers = self
+            .future_makers(data, &call, &values, &ty)
+            .filter(|_| !site.awaiting);
         let apart = self.split_guard_args(data, &mut values, &ty);
+        let moved = self.move_guards_into_call(data, &mut values, &ty);
 
         let owner = self.result_owner(site, values, &ty, span);
+        let owner = owner.or_else(|| makers.is_some().then(|| self.new_temporary()));
 
         self.count(
             call.dispatch,
@@ -321,7 +333,16 @@ impl Builder<'_> {
         let is_later = site.awaiting && returned.is_some();
         call.targets
             .retain(|target| !is_later || !self.is_async(*target));
-        self.call_with(call, owner, &apart);
+        self.call_with(call, owner, &apart, &moved);
+        if let (Some(makers), Some(slot)) = (makers, owner) {
+            let is_closure = |body: &BodyId| body.part != 0;
+            let callee = if makers.iter().any(is_closure) {
+                "closure".into()
+            } else {
+                data.path
+            };
+            self.track_future(slot, callee, span, makers);
+        }
         if let (Some(resource), Some(slot)) = (made, owner) {
             self.make_resource(resource, slot);
         }
@@ -363,11 +384,14 @@ impl Builder<'_> {
         } else {
             Vec::new()
         };
-        self.consume_all(values);
-        Value {
-            within,
-            ..self.future(site, call, ty, place)
-        }
+        let (guards, others): (Vec<Value>, Vec<Value>) = values
+            .iter()
+            .cloned()
+            .partition(|value| !data.is_model && self.is_bare_guard(&value.ty));
+        self.consume_all(&others);
+        let future = self.future(site, call, ty, place);
+        self.move_guards_into_future(&guards, &future);
+        Value { within, ..future }
     }
 
     /// Drops, consumes or moves the resources of a call's arguments, and returns the slot that owns
@@ -431,6 +455,12 @@ impl Builder<'_> {
             return owner;
         }
 
+        // The guard of a map's iterator only survives in a collection of the map's references.
+        if is_collect(data) && self.guard_model(ty).is_none() {
+            self.consume_all(&values);
+            return None;
+        }
+
         // In `lock.lock().map(f)`, the guard only survives if the closure returns it. The guard
         // inside a `PoisonError` is ignored.
         let result = if data.model.yields && self.is_lock_result(ty) {
@@ -472,6 +502,12 @@ impl Builder<'_> {
                 ..call.clone()
             }))
         })
+    }
+
+    /// Returns `true` if the call runs an `async fn` of the workspace.
+    pub(super) fn is_async_call(&self, call: &RawCall) -> bool {
+        let is_async = |target: &BodyId| target.part == 0 && self.is_async(*target);
+        call.targets.iter().any(is_async)
     }
 
     fn is_async(&self, target: BodyId) -> bool {
@@ -579,11 +615,7 @@ impl Builder<'_> {
             self.extend_to = site.extend_to;
             let slot = self.new_temporary();
             let callee = call.path.clone().unwrap_or_else(|| site.name.clone());
-            let resource = self.new_resource(Resource::Future {
-                callee,
-                made: call.span,
-            });
-            self.op(Op::Make { resource, slot });
+            self.track_future(slot, callee, call.span, Vec::new());
             slot
         });
         Value {

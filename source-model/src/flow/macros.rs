@@ -9,7 +9,9 @@ use crate::flow::combinators::may_run;
 use crate::flow::exprs::position_name;
 use crate::flow::graph::{Op, SlotId};
 use crate::flow::polling::{exact_poll_targets, is_format_call};
+use crate::index::Def;
 use crate::ir::{Arm, Expr, ExprKind, Literal, MacroArgs, MacroCall, Pat, SelectBranch};
+use crate::resolve::{Namespace, Resolved};
 use crate::span::TextRange;
 use crate::types::Ty;
 
@@ -206,6 +208,16 @@ impl Builder<'_> {
                 Value::of(Ty::reference(value.ty)).at(value.place)
             }
             "concat" | "stringify" | "env" | "include_str" => Value::of(Ty::reference(Ty::Str)),
+            "span" | "trace_span" | "debug_span" | "info_span" | "warn_span" | "error_span" => {
+                let path = ["tracing".into(), "Span".into()];
+                match index.resolve(self.types.module, &path, Namespace::Types) {
+                    Some(Resolved {
+                        def: Def::Type(span),
+                        ..
+                    }) => Value::of(Ty::Adt(span, [].into())),
+                    _ => Value::unknown("value of a macro"),
+                }
+            }
             "line" | "column" | "cfg" | "matches" => Value::of(Ty::Scalar),
             _ => Value::unknown("value of a macro"),
         }
@@ -288,6 +300,10 @@ impl Builder<'_> {
     /// Lowers `select!`: all futures are created, one is polled to completion, and its handler
     /// runs.
     fn select(&mut self, range: TextRange, branches: &[SelectBranch]) -> Value {
+        for precondition in branches.iter().filter_map(|branch| branch.cond.as_ref()) {
+            self.in_scope(|builder| builder.expr(precondition));
+        }
+
         self.push_scope(false);
         let futures = self.futures(branches.iter().map(|branch| branch.future.as_ref()), true);
         for future in futures.iter().flatten() {
@@ -322,10 +338,10 @@ impl Builder<'_> {
         let outer = self.state().scopes.len() - 2;
         let after = self.new_block();
         let entry = self.state().current;
-        for ((branch, future), at) in branches.iter().zip(futures).zip(self.new_join()) {
+        for (running, at) in (0..branches.len()).zip(self.new_join()) {
             self.switch_to(entry);
             self.continue_in_new();
-            let value = self.select_branch(branch, future.map(|future| (future, at)), &owned);
+            let value = self.select_branch(branches, &futures, (running, at), &owned);
             let value = self.lift(value, outer);
             self.join(&mut joined, value);
             self.edge(after);
@@ -342,15 +358,17 @@ impl Builder<'_> {
     /// they borrow, are dropped before the handler runs.
     fn select_branch(
         &mut self,
-        branch: &SelectBranch,
-        future: Option<(Value, Branch)>,
+        branches: &[SelectBranch],
+        futures: &[Option<Value>],
+        (running, at): (usize, Branch),
         owned: &[SlotId],
     ) -> Value {
+        let branch = &branches[running];
         self.env.push(HashMap::default());
         let outer = self.state().scopes.len() - 1;
         self.push_scope(true);
 
-        let output = future.map(|(future, at)| {
+        let output = futures[running].clone().map(|future| {
             let range = branch
                 .future
                 .as_ref()
@@ -361,6 +379,7 @@ impl Builder<'_> {
         for slot in owned.iter().rev() {
             self.op(Op::Drop { slot: *slot });
         }
+        self.park_futures(branches, futures, running);
         if let (Some(pat), Some(output)) = (&branch.pat, output) {
             self.bind(pat, output);
         }

@@ -43,7 +43,11 @@ pub(crate) fn note(
         |held: &Held| is_decided_by_callers(body, &held.acquisition.lock, &entry.acquisition.lock);
     let is_known = |order: &Order| order.wanted == wanted && order.held == point.held;
 
+    // The callee may release a guard that moves into it before the acquisition.
+    let stays_held = |held: &Held| !held.is_parked && held.argument.is_none();
+
     if is_shown
+        && point.held.iter().all(stays_held)
         && orders.len() < MAX_ORDERS
         && point
             .held
@@ -119,6 +123,7 @@ pub(super) fn run(
                     extended_by: None,
                     kept_by: None,
                     argument: None,
+                    is_parked: false,
                 }
             }));
 

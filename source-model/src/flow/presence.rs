@@ -219,15 +219,21 @@ impl Builder<'_> {
         (runnable, branch): (&Runnable, Option<Branch>),
         span: Span,
     ) {
+        let argument = match (&data.def.self_param, data.model.element) {
+            (None, _) => None,
+            _ if data.name.contains("err") || data.name.contains("fold") => None,
+            (Some(_), true) => Some(crate::places::element_of(&asked.place)),
+            (Some(_), false) => Some(asked.place.clone()),
+        };
         let Some(fact) = self.closure_precondition(data.name.as_str(), asked) else {
-            return self.run_here(runnable, span, branch);
+            return self.run_here(runnable, span, branch, argument.as_ref());
         };
         let [runs, after] = [self.new_block(), self.new_block()];
         self.edge(runs);
         self.edge(after);
         self.switch_to(runs);
         self.learn(vec![fact]);
-        self.run_here(runnable, span, branch);
+        self.run_here(runnable, span, branch, argument.as_ref());
         self.edge(after);
         self.switch_to(after);
     }
@@ -256,7 +262,7 @@ impl Builder<'_> {
     fn run_if_callable(&mut self, value: &Value, span: Span) {
         if let Some(runnable) = self.runnable(value) {
             self.consume_if_once(value);
-            self.run_here(&runnable, span, None);
+            self.run_here(&runnable, span, None, None);
         }
     }
 

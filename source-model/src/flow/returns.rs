@@ -55,22 +55,26 @@ impl Builder<'_> {
         apart
     }
 
-    /// Emits a call, then moves the guards in the `apart` slots to its result.
+    /// Emits a call, then moves the guards in the `apart` slots to its result, and releases those in the `moved` slots.
     pub(super) fn call_with(
         &mut self,
         call: RawCall,
         result: Option<SlotId>,
         apart: &[(u32, SlotId)],
+        moved: &[(u32, SlotId)],
     ) {
         let callee = call
             .targets
             .first()
             .copied()
             .filter(|_| call.targets.len() == 1);
-        self.op(Op::Call {
-            call: Box::new(call.yielding(result, apart)),
-            result,
-        });
+        let mut call = Box::new(call.yielding(result, apart));
+        if !moved.is_empty() {
+            call.given.guards = moved.to_vec();
+        }
+        self.op(Op::Call { call, result });
+        self.release_moved_guards(moved);
+
         let Some(to) = result else { return };
         for (argument, from) in apart.iter().copied() {
             self.op(Op::HandBack {

@@ -44,6 +44,13 @@ pub(super) enum TrackedResource {
         callee: Name,
         made: Span,
     },
+    /// A future whose creator may have started its work, so that dropping it is not reported.
+    Started,
+    /// A lock that a suspended future holds or is queued for.
+    Parked {
+        acquisition: Arc<Acquisition>,
+        chain: Vec<ChainStep>,
+    },
     Handle {
         resource: u32,
     },
@@ -88,6 +95,8 @@ pub(crate) struct Solved {
     pub(crate) returns: bool,
     /// `true` if the body is a future that completes on its first poll.
     pub(crate) never_suspends: bool,
+    /// `true` if the body does nothing but create the future that it returns.
+    pub(crate) only_creates_future: bool,
     /// The held sets at trace marks. Empty unless the graph was built with a trace.
     pub(crate) marks: Vec<Mark>,
 }
@@ -120,7 +129,18 @@ fn own_resources(body: &RawBody, summaries: &Summaries) -> Vec<TrackedResource> 
                 by_choice: false,
                 chain: Vec::new(),
             },
-            Resource::Future { callee, made } => TrackedResource::Future {
+            Resource::Future { made_by, .. }
+                if !made_by
+                    .iter()
+                    .all(|body| summaries.only_creates_future(*body)) =>
+            {
+                TrackedResource::Started
+            }
+            Resource::Queued { acquisition } => TrackedResource::Parked {
+                acquisition: acquisition.clone(),
+                chain: Vec::new(),
+            },
+            Resource::Future { callee, made, .. } => TrackedResource::Future {
                 callee: callee.clone(),
                 made: *made,
             },
@@ -208,7 +228,9 @@ impl Flow<'_> {
             }
             | Op::Make { resource, slot } => {
                 let tracked = &self.tracked[*resource as usize];
-                if !matches!(tracked, TrackedResource::Value { glue, .. } if glue.is_empty()) {
+                let is_empty =
+                    matches!(tracked, TrackedResource::Value { glue, .. } if glue.is_empty());
+                if !is_empty && !matches!(tracked, TrackedResource::Started) {
                     state.put(*slot, *resource, !is_fallible(tracked), Part::UNKNOWN);
                 }
             }
@@ -218,6 +240,11 @@ impl Flow<'_> {
             } => {
                 for (resource, must, part) in self.returned_by(call, at) {
                     state.put(*slot, resource, must, part);
+                }
+            }
+            Op::Park { call, slot } => {
+                for resource in self.parked_by(call, at) {
+                    state.put(*slot, resource, false, Part::UNKNOWN);
                 }
             }
             Op::Move { from, to } => state
@@ -301,6 +328,7 @@ impl Flow<'_> {
         );
         let mut solved = Solved {
             never_suspends: is_future,
+            only_creates_future: self.body.only_creates_future,
             ..Solved::default()
         };
         let mut dropped: BTreeMap<u32, Point> = BTreeMap::new();
@@ -325,7 +353,12 @@ impl Flow<'_> {
                 );
                 self.run_drops(&state, op, &known, *in_loop, &mut solved);
                 if let Op::Call { call, .. } = op {
-                    let held = || self.held(&state, call.span);
+                    // The callee may have dropped a guard that moved into it.
+                    let held = || {
+                        let mut held = held::held(body, &self.tracked, &state, call.span, Some(op));
+                        held.retain(|held| held.argument.is_none());
+                        held
+                    };
                     callbacks::run(self.body, self.summaries, call, held, *in_loop, &mut solved);
                     orders::run(self.body, self.summaries, call, held, *in_loop, &mut solved);
                 }
@@ -437,7 +470,9 @@ impl Flow<'_> {
         solved
             .given
             .extend(given.map(|given| (crate::index::position(solved.points.len()), given)));
-        let held = held::held(self.body, &self.tracked, state, span, Some(op));
+        let mut held = held::held(self.body, &self.tracked, state, span, Some(op));
+        let locks = || self.summaries.locks_at(self.body.id, &kind, op);
+        held.extend(held::parked(self.body, &self.tracked, state, locks));
         solved.points.push(Point {
             span,
             kind,
@@ -484,6 +519,7 @@ impl Flow<'_> {
                 extended_by: None,
                 kept_by: None,
                 argument: None,
+                is_parked: false,
             };
             let kind = PointKind::GuardDiscarded(guard);
             solved.points.push(Point {
@@ -589,6 +625,8 @@ impl Flow<'_> {
                 }
             }
             TrackedResource::Guard { .. }
+            | TrackedResource::Started
+            | TrackedResource::Parked { .. }
             | TrackedResource::Given { .. }
             | TrackedResource::Value { .. } => return None,
         };

@@ -215,6 +215,7 @@ pub(super) fn acquires(name: &str) -> Option<AcquireModel> {
         mode,
         is_try,
         recursive: false,
+        upgradable: false,
         extent: Extent::Whole,
         through: None,
         wraps: None,

@@ -90,6 +90,7 @@ impl Index {
                     mode,
                     is_try,
                     recursive: false,
+                    upgradable: false,
                     extent: Extent::Whole,
                     through,
                     wraps: None,

@@ -161,3 +161,18 @@ fn what_was_not_read_may_suspend() {
     assert_eq!(awaits("async fn g() { let n = 1; let m = n n; }"), 0);
     assert_eq!(awaits("async fn g() { let n = 1; let m = n n.await; }"), 1);
 }
+
+#[test]
+fn the_awaited_type_is_known_on_demand() {
+    let text =
+        "async fn f() { let task = tokio::spawn(async {}); task.await; outside::get().await; }";
+    let sources =
+        interlock_source::Sources::of_text("example", interlock_source::Edition::E2021, text);
+    let workspace = interlock_source::Workspace::analyse(sources);
+    let body = &workspace.bodies()[0];
+    let points = body.points.iter();
+    let types: Vec<String> = points
+        .filter_map(|point| workspace.awaited_type(body, point))
+        .collect();
+    assert_eq!(types, ["tokio::task::JoinHandle"]);
+}

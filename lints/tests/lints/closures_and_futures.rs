@@ -1,0 +1,283 @@
+//! Tests of closures, futures and guards that are passed to other code, or that it returns.
+
+use interlock_lints::{Certainty, Config, run};
+use interlock_lockgraph::LockGraph;
+use interlock_source::{Edition, Sources, Workspace};
+
+const HEAD: &str = "
+use std::{cell::RefCell, collections::HashMap, future::Future, ops::Deref, pin::Pin, sync::Arc};
+use parking_lot::{Mutex, MutexGuard, RwLock};
+type M = Mutex<u32>;
+type Job = Pin<Box<dyn Future<Output = ()>>>;
+async fn step(n: u32) {}
+async fn work(m: &tokio::sync::Mutex<u32>) { *m.lock().await += 1; step(1).await; }
+pub struct Room { gate: M }
+impl Room { fn open(&self) -> u32 { *self.gate.lock() } }
+";
+
+/// Returns each finding as its lint, followed by its assumption if it has one.
+fn findings(text: &str) -> Vec<String> {
+    let sources = Sources::of_text("example", Edition::E2021, &format!("{HEAD}{text}"));
+    let workspace = Workspace::analyse(sources);
+    assert_eq!(workspace.coverage().unparsed, []);
+    let report = run(
+        &workspace,
+        &LockGraph::build(&workspace),
+        &Config::default(),
+    );
+    let about_locks = report
+        .findings
+        .iter()
+        .filter(|finding| finding.lint.id != "dropped-task-handle");
+    about_locks
+        .map(|finding| match &finding.certainty {
+            Certainty::Assumed(assumption) => format!("{}: {assumption}", finding.lint.id),
+            _ => finding.lint.id.to_owned(),
+        })
+        .collect()
+}
+
+/// Checks that `text` has one finding that starts with `expected`, and none after replacing `bug`
+/// with `fix`.
+#[track_caller]
+fn check(text: &str, expected: &str, (bug, fix): (&str, &str)) {
+    let found = findings(text);
+    assert!(
+        found.len() == 1 && found[0].starts_with(expected),
+        "{found:?}"
+    );
+    assert!(text.contains(bug));
+    assert_eq!(findings(&text.replace(bug, fix)), [""; 0]);
+}
+
+#[test]
+fn a_callee_holds_a_guard_passed_by_value_until_it_drops_it() {
+    for (generics, ty) in [
+        ("", "MutexGuard<u32>"),
+        ("<G>", "G"),
+        ("<G: Deref>", "G"),
+        ("", "impl Deref<Target = u32>"),
+    ] {
+        let text = format!(
+            "fn g{generics}(held: {ty}, m: &M) {{ /**/ *m.lock() += 1; }} pub fn f(m: &M) {{ g(m.lock(), m) }}"
+        );
+        check(&text, "reentrant-lock", ("/**/", "drop(held);"));
+        check(&text, "reentrant-lock", ("/**/", "outside::keep(held);"));
+    }
+    let tuple = "fn g((n, held): (u8, MutexGuard<u32>), m: &M) { /**/ *m.lock() += 1; } pub fn f(m: &M) { g((1, m.lock()), m) }";
+    check(tuple, "reentrant-lock", ("/**/", "drop(held);"));
+}
+
+#[test]
+fn a_guard_passed_by_value_is_released_after_the_call_and_for_callbacks() {
+    assert_eq!(
+        findings(
+            "fn g(held: MutexGuard<u32>) {} pub fn f(m: &M) { let held = m.lock(); g(held); *m.lock() += 1; }"
+        ),
+        [""; 0]
+    );
+    assert_eq!(
+        findings(
+            "fn g(held: MutexGuard<u32>, then: impl Fn()) { drop(held); then() } pub fn f(m: &M) { g(m.lock(), || *m.lock() += 1) }"
+        ),
+        [""; 0]
+    );
+}
+
+#[test]
+fn the_future_of_an_async_fn_holds_its_guard_arguments() {
+    let text = "async fn g(held: MutexGuard<'_, u32>) {} pub async fn f(m: &M) { let later = g(m.lock()); *m.lock() += 1; later.await; }";
+    check(
+        text,
+        "reentrant-lock",
+        (
+            "*m.lock() += 1; later.await;",
+            "later.await; *m.lock() += 1;",
+        ),
+    );
+}
+
+#[test]
+fn a_function_that_only_creates_a_future_does_nothing() {
+    for (ty, value) in [
+        ("Job", "Box::pin(async {})"),
+        ("impl Future<Output = ()>", "async {}"),
+        ("impl Future<Output = ()>", "step(1)"),
+        ("Until", "Until"),
+    ] {
+        let text = format!(
+            "pub struct Until; impl Future for Until {{ type Output = (); }} fn g() -> {ty} {{ /**/ {value} }} pub async fn f() {{ g(); }}"
+        );
+        check(&text, "unawaited-future", ("g();", "g().await;"));
+        check(&text, "unawaited-future", ("/**/", "outside::start();"));
+    }
+}
+
+#[test]
+fn futures_from_closures_and_wrappers_can_be_forgotten() {
+    for (value, fix) in [
+        ("callback(1)", "callback(1).await"),
+        ("(async |n: u32| {})(1)", "(async |n: u32| {})(1).await"),
+        ("n.map(|n| step(n))", "n.map(|n| step(n)).unwrap().await"),
+        ("async { step(1) }.await", "async { step(1) }.await.await"),
+        (
+            "tokio::time::timeout(d, step(1))",
+            "tokio::time::timeout(d, step(1)).await",
+        ),
+        (
+            "tokio::task::spawn_blocking(|| step(1)).await",
+            "tokio::task::spawn_blocking(|| step(1)).await.unwrap().await",
+        ),
+        (
+            "std::thread::spawn(|| async {})",
+            "std::thread::spawn(|| async {}).join().unwrap().await",
+        ),
+    ] {
+        let text = format!(
+            "pub async fn f<F: Fn(u32) -> R, R: Future>(callback: F, n: Option<u32>, d: std::time::Duration) {{ let _ = {value}; }}"
+        );
+        check(&text, "unawaited-future", (value, fix));
+    }
+}
+
+#[test]
+fn a_future_that_select_borrows_keeps_its_place_in_the_queue() {
+    for first in ["work(m)", "m.lock()"] {
+        let text = format!(
+            "pub async fn f(m: &tokio::sync::Mutex<u32>) {{
+            let mut first = Box::pin({first});
+            tokio::select! {{ _ = &mut first => {{}} _ = step(1) => {{ /**/ work(m).await }} }}
+        }}"
+        );
+        let expected = "reentrant-lock: `first` holds this lock or is queued for it";
+        check(&text, expected, ("&mut first", "first"));
+        check(&text, expected, ("/**/", "drop(first);"));
+    }
+}
+
+#[test]
+fn the_precondition_of_a_select_branch_runs() {
+    let text = "pub fn f(m: &M) { let held = m.lock(); futures::select! { _ = step(1), if *m.lock() > 0 => {} } }";
+    assert!(findings(text).contains(&"reentrant-lock".to_owned()));
+}
+
+#[test]
+fn an_unknown_function_is_assumed_to_run_a_closure_that_borrows() {
+    let text = "pub fn f(m: &M) { let held = m.lock(); outside::retry(|| *m.lock() += 1); }";
+    let expected = "reentrant-lock: `outside::retry` runs the closure before it returns";
+    check(text, expected, ("retry", "spawn_scoped"));
+
+    let owning = "pub fn f(m: Arc<M>) { let own = m.clone(); let held = m.lock(); outside::retry(move || *own.lock() += 1); }";
+    assert_eq!(findings(owning), [""; 0]);
+}
+
+#[test]
+fn a_function_passed_by_name_gets_the_receivers_content() {
+    let text =
+        "pub fn f(a: &Room, b: &Room) { let held = a.gate.lock(); Some(a).map(Room::open); }";
+    check(text, "reentrant-lock", ("Some(a)", "Some(b)"));
+}
+
+#[test]
+fn a_guard_that_a_closure_returns_stays_in_the_result() {
+    let option =
+        "pub fn f(m: &M, n: Option<u32>) { let held = n.map(|_| m.lock()); *m.lock() += 1; }";
+    check(option, "reentrant-lock", ("|_| m.lock()", "|_| *m.lock()"));
+
+    let list = "pub fn f(map: &dashmap::DashMap<u8, u8>, keys: &[u8]) {
+        let hits: Vec<_> = keys.iter().filter_map(|key| map.get(key)).collect();
+        map.insert(1, 1);
+    }";
+    check(
+        list,
+        "dashmap-guard-reentry",
+        (".collect()", ".map(|hit| *hit).collect()"),
+    );
+}
+
+#[test]
+fn collect_keeps_the_element_type() {
+    for (rooms, first) in [
+        (
+            "let rooms: Vec<_> = all.iter().cloned().collect();",
+            "&rooms[0]",
+        ),
+        ("let rooms = all.iter().collect::<Vec<_>>();", "rooms[0]"),
+        (
+            "let rooms: HashMap<_, _> = all.iter().map(|room| (1, room.clone())).collect();",
+            "rooms.get(&1).unwrap()",
+        ),
+        (
+            "let rooms = all.iter().map(|room| Some(room.clone())).collect::<Option<Vec<_>>>().unwrap();",
+            "&rooms[0]",
+        ),
+    ] {
+        let text = format!(
+            "pub fn f(all: &[Arc<Room>]) {{ {rooms} let room = {first}; let held = room.gate.lock(); room.open(); }}"
+        );
+        check(
+            &text,
+            "reentrant-lock",
+            ("room.open();", "drop(held); room.open();"),
+        );
+    }
+}
+
+#[test]
+fn clones_collected_from_a_map_hold_no_guard() {
+    let text = "pub trait Peer {} pub fn f(map: &dashmap::DashMap<u8, Arc<dyn Peer>>) {
+        let peers: Vec<_> = map.iter().map(|peer| peer.value().clone()).collect();
+        map.clear();
+    }";
+    assert_eq!(findings(text), [""; 0]);
+}
+
+#[test]
+fn unit_structs_and_cleared_options_run_their_drop() {
+    let head = "static N: M = Mutex::new(0); pub struct Unit; impl Drop for Unit { fn drop(&mut self) { *N.lock() -= 1; } }";
+    for statement in ["let _unit = Unit;", "*slot = None;"] {
+        let text = format!(
+            "{head} pub fn f(slot: &mut Option<Unit>) {{ let held = N.lock(); /**/ {statement} }}"
+        );
+        check(&text, "reentrant-lock", ("/**/", "drop(held);"));
+    }
+}
+
+#[test]
+fn a_cell_that_is_borrowed_twice_panics() {
+    let text = "pub fn f(cell: &RefCell<u32>) { let first = cell.borrow_mut(); let second = cell.borrow(); }";
+    check(text, "reentrant-lock", ("borrow_mut", "borrow"));
+}
+
+#[test]
+fn an_upgradable_read_admits_a_read_but_no_second_upgradable_read() {
+    let text = "pub struct S { l: RwLock<u32> } impl S {
+        pub fn f(&self) { let first = self.l.upgradable_read(); let second = self.l.upgradable_read(); }
+        pub fn set(&self) { *self.l.write() = 1; }
+    }";
+    check(
+        text,
+        "reentrant-lock",
+        ("second = self.l.upgradable_read", "second = self.l.read"),
+    );
+}
+
+#[test]
+fn an_assumption_names_the_trait_call_and_the_surest_path_is_shown() {
+    let text = "pub trait Visit { fn visit(&self, room: &Room); }
+        pub struct A; impl Visit for A { fn visit(&self, room: &Room) { room.open(); } }
+        pub struct B; impl Visit for B { fn visit(&self, room: &Room) {} }
+        fn far(room: &Room) { farther(room) } fn farther(room: &Room) { farthest(room) } fn farthest(room: &Room) { room.open(); }
+        fn both(room: &Room, guest: &dyn Visit) { /**/ guest.visit(room); }
+        pub fn f(room: &Room, guest: &dyn Visit) { let held = room.gate.lock(); both(room, guest); }";
+    assert_eq!(
+        findings(text),
+        [
+            "reentrant-lock: the call of `example::Visit::visit` runs `example::A::visit`, one of 2 implementations"
+        ]
+    );
+    assert_eq!(
+        findings(&text.replace("/**/", "far(room);")),
+        ["reentrant-lock"]
+    );
+}

@@ -1,0 +1,19 @@
+//! The type of the value that an await point awaits. `CONTRIBUTING.md` uses this file as the example
+//! of a fact that is derived on demand.
+
+use crate::facts::{Body, Point};
+use crate::flow::trace::Form;
+use crate::workspace::Workspace;
+
+impl Workspace {
+    /// Returns the path of the type that an `.await` awaits, such as `tokio::task::JoinHandle`.
+    /// Returns `None` for other points and for unknown types.
+    #[must_use]
+    pub fn awaited_type(&self, body: &Body, point: &Point) -> Option<String> {
+        let (index, trace) = self.trace_of(body.id);
+        let mut exprs = trace.exprs.iter();
+        let found = exprs.find(|expr| expr.form == Form::Await && expr.span == point.span)?;
+        let ty = trace.exprs[*found.children.first()?].value.ty.peeled();
+        (!ty.is_unknown()).then(|| index.show(ty))
+    }
+}

@@ -1,0 +1,76 @@
+//! Guards that are passed by value. The callee holds such a guard until it drops it.
+
+use crate::flow::build::{Builder, Value};
+use crate::flow::graph::{Op, SlotId};
+use crate::index::{FnData, position};
+use crate::types::Ty;
+
+impl Builder<'_> {
+    /// Returns `true` if a function tracks the release of a parameter of this declared type: a
+    /// guard, a tuple with one guard, or a type parameter that a guard can satisfy.
+    pub(super) fn tracks_as_guard(&self, ty: &Ty) -> bool {
+        match ty {
+            Ty::Param(_, bounds) | Ty::Dyn(bounds) => bounds.iter().all(|bound| {
+                let name = bound.path.rsplit("::").next();
+                matches!(name, Some("Deref" | "DerefMut"))
+            }),
+            _ => self.is_one_guard(ty),
+        }
+    }
+
+    fn is_one_guard(&self, ty: &Ty) -> bool {
+        let Ty::Tuple(parts) = ty else {
+            return self.is_bare_guard(ty);
+        };
+        let mut owners = parts.iter().filter(|part| self.owns(part));
+        owners.next().is_some_and(|only| self.is_bare_guard(only)) && owners.next().is_none()
+    }
+
+    /// Moves each guard that a workspace function takes, and cannot return, into a slot for the
+    /// duration of the call. Returns the argument positions with these slots.
+    pub(super) fn move_guards_into_call(
+        &mut self,
+        data: &FnData,
+        values: &mut [Value],
+        result: &Ty,
+    ) -> Vec<(u32, SlotId)> {
+        if data.is_model || !self.holds_no_guard(result) {
+            return Vec::new();
+        }
+
+        let mut moved = Vec::new();
+        let first = usize::from(data.def.self_param.is_some());
+        for (at, value) in values.iter_mut().enumerate().skip(first) {
+            if !value.may_own() || !self.is_one_guard(&value.ty) {
+                continue;
+            }
+            let scope = self.index.fn_scope(data, None);
+            let declared = data.def.params.get(at - first);
+            if declared
+                .is_some_and(|param| self.tracks_as_guard(&self.index.lower(&param.ty, &scope)))
+            {
+                let slot = self.new_temporary();
+                self.move_to(value, slot);
+                *value = value.clone().unowned();
+                moved.push((position(at), slot));
+            }
+        }
+        moved
+    }
+
+    /// Moves the guards among the arguments of an `async fn` into its future, which holds them
+    /// until it is polled or dropped.
+    pub(super) fn move_guards_into_future(&mut self, guards: &[Value], future: &Value) {
+        let Some(slot) = future.owner else {
+            return guards.iter().for_each(|guard| self.consume(guard));
+        };
+        guards.iter().for_each(|guard| self.move_to(guard, slot));
+    }
+
+    /// Ends the slots of `move_guards_into_call` after the call has returned.
+    pub(super) fn release_moved_guards(&mut self, moved: &[(u32, SlotId)]) {
+        for (_, slot) in moved {
+            self.op(Op::Consume { slot: *slot });
+        }
+    }
+}

@@ -1,0 +1,143 @@
+//! Futures that do nothing unless they are polled, beyond those of `async fn` and async blocks.
+//!
+//! A plain function or closure that returns a future may have started the work already, so dropping
+//! its result is only reported if the function does nothing but create that future.
+
+use crate::facts::Dispatch;
+use crate::flow::build::{Builder, Value};
+use crate::flow::closures::body_of_future;
+use crate::flow::graph::{BasicBlock, Op, RawCall, Resource, SlotId};
+use crate::index::FnData;
+use crate::ir::Name;
+use crate::locks::BodyId;
+use crate::span::Span;
+use crate::types::Ty;
+
+/// Library functions that only wrap a future or prepare its captures.
+const WRAPPERS: [&str; 10] = [
+    "boxed",
+    "boxed_local",
+    "clone",
+    "fuse",
+    "in_current_span",
+    "instrument",
+    "new",
+    "pin",
+    "to_owned",
+    "to_string",
+];
+
+impl Builder<'_> {
+    /// Tracks an unpolled future in `slot`. It only counts if each body in `made_by` does nothing
+    /// but create it.
+    pub(super) fn track_future(
+        &mut self,
+        slot: SlotId,
+        callee: Name,
+        made: Span,
+        made_by: Vec<BodyId>,
+    ) {
+        let resource = self.new_resource(Resource::Future {
+            callee,
+            made,
+            made_by,
+        });
+        self.op(Op::Make { resource, slot });
+    }
+
+    /// Returns the bodies on which it depends whether a call's result is an unpolled future, or
+    /// `None` if the result is certainly not one.
+    pub(super) fn future_makers(
+        &self,
+        data: &FnData,
+        call: &RawCall,
+        values: &[Value],
+        ty: &Ty,
+    ) -> Option<Vec<BodyId>> {
+        if !data.is_model {
+            // Dropping a future that has taken over other resources may be the point of the call.
+            let is_plain = call.dispatch == Dispatch::Direct && !values.iter().any(Value::may_own);
+            return (is_plain && self.is_plain_future(ty)).then(|| call.targets.clone());
+        }
+        if data.model.in_place && matches!(ty, Ty::Future(_)) {
+            let is_fresh = |value: &Value| value.pending.is_some() && value.owner.is_some();
+            return values.iter().any(is_fresh).then(Vec::new);
+        }
+
+        let closure = self.callable(&values.last()?.ty)?;
+        let is_returned = data.model.yields && self.is_optional(ty);
+        (is_returned && self.is_plain_future(&closure.ret)).then_some(vec![closure.body?])
+    }
+
+    /// Tracks the future that a closure returns to `slot`, which is the result of a spawn.
+    pub(super) fn track_spawned_future(&mut self, task: &Value, slot: SlotId, span: Span) {
+        let future = self
+            .callable(&task.ty)
+            .and_then(|closure| body_of_future(&closure.ret));
+        if let Some(callee) = future.and_then(|body| self.lazy_bodies.get(&body)) {
+            self.track_future(slot, *callee, span, Vec::new());
+        }
+    }
+
+    /// Tracks the output of an await if it is itself the future of an `async fn` or async block.
+    pub(super) fn track_awaited_future(&mut self, output: &Ty, slot: SlotId, span: Span) {
+        let is_async = |body: &BodyId| *body != BodyId::returned_by(body.function);
+        let Some(body) = body_of_future(output).filter(is_async) else {
+            return;
+        };
+        let callee = match body.part {
+            0 => self.index.fn_data(crate::types::FnId(body.function)).path,
+            _ => match self.lazy_bodies.get(&body) {
+                Some(callee) => *callee,
+                None => return,
+            },
+        };
+        self.track_future(slot, callee, span, Vec::new());
+    }
+
+    /// Returns the name of the future that the current body creates, if it does nothing else.
+    pub(super) fn created_future(&self) -> Option<Name> {
+        let state = self.state();
+        let mut resources = state.resources.iter().filter(|_| state.only_creates_future);
+        resources.find_map(|resource| match resource {
+            Resource::Future { callee, .. } => Some(*callee),
+            _ => None,
+        })
+    }
+
+    /// Returns `true` if the type is a future, possibly boxed, whose drop runs no workspace code.
+    pub(super) fn is_plain_future(&self, ty: &Ty) -> bool {
+        let is_boxed = || self.index.derefs(ty).any(|at| matches!(at, Ty::Future(_)));
+        match ty {
+            Ty::Future(_) => true,
+            Ty::Adt(id, _) if self.index.is_model_type(*id) => {
+                self.index.type_data(*id).path == "std::pin::Pin" && is_boxed()
+            }
+            Ty::Adt(..) => {
+                self.index.is_future(ty) && self.index.drops.of_type(self.index, ty).is_empty()
+            }
+            _ => false,
+        }
+    }
+
+    /// Returns `true` if the current body, whose value has type `ty`, does nothing but create the
+    /// future that it returns.
+    pub(super) fn only_creates_future(&self, ty: &Ty) -> bool {
+        if !self.is_plain_future(ty) {
+            return false;
+        }
+        let state = self.state();
+        let is_own_type = matches!(ty, Ty::Adt(id, _) if !self.index.is_model_type(*id));
+        let is_lazy = |resource: &Resource| matches!(resource, Resource::Future { made_by, .. } if made_by.is_empty());
+        (is_own_type || state.resources.iter().any(is_lazy)) && has_no_effect(&state.blocks)
+    }
+}
+
+fn has_no_effect(blocks: &[BasicBlock]) -> bool {
+    let mut ops = blocks.iter().flat_map(|block| &block.ops);
+    ops.all(|(op, _)| match op {
+        Op::Call { call, .. } => call.targets.is_empty() && WRAPPERS.contains(&call.name.as_str()),
+        Op::Acquire { .. } | Op::Spawn { .. } | Op::Assigned { .. } | Op::Await { .. } => false,
+        _ => true,
+    })
+}
