@@ -55,6 +55,8 @@ pub(crate) enum Command {
     Explain(ExplainArgs),
     /// List the lints
     Lints,
+    /// List the built-in library models and the versions that they describe
+    Models,
     /// Create an initial interlock.toml
     Init(RootArgs),
     /// Print the configuration, and where each value comes from

@@ -34,3 +34,14 @@ pub(crate) fn list() -> anyhow::Result<Outcome> {
     print(&text)?;
     Ok(Outcome::Clean)
 }
+
+/// Prints one line for each curated library model.
+pub(crate) fn list_models() -> anyhow::Result<Outcome> {
+    let mut models: Vec<_> = interlock_source::curated_models().collect();
+    models.sort_unstable();
+    let lines = models
+        .iter()
+        .map(|(name, versions)| format!("{name:<20} {versions}\n"));
+    print(&lines.collect::<String>())?;
+    Ok(Outcome::Clean)
+}

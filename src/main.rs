@@ -71,6 +71,7 @@ fn run(arguments: &[std::ffi::OsString]) -> Outcome {
         Some(Command::Model(args)) => model::run(&args),
         Some(Command::Explain(args)) => explain::explain(&args.lint),
         Some(Command::Lints) => explain::list(),
+        Some(Command::Models) => explain::list_models(),
         Some(Command::Init(root)) => setup::init(&root),
         Some(Command::Config { root, .. }) => setup::show_config(&root),
         Some(Command::Completions { shell }) => setup::completions(shell),

@@ -218,3 +218,16 @@ fn the_configuration_is_found_in_any_letter_case() {
     scratch.write("Interlock.toml", "[lints]\nreentrant-lock = 'warn'\n");
     scratch.run(&[]).assert_exit(0, "reentrant-lock");
 }
+
+#[test]
+fn every_library_model_is_listed_with_its_versions() {
+    let run = crate::harness::interlock_in(&crate::harness::root(), &["models"]);
+    let files = std::fs::read_dir(crate::harness::root().join("source-model/models")).unwrap();
+    let n_files = files
+        .filter(|file| file.as_ref().unwrap().path().extension().unwrap() == "rs")
+        .count();
+    assert_eq!(run.out.lines().count(), n_files);
+    for line in run.out.lines() {
+        assert!(line.ends_with(|c: char| c.is_ascii_digit()), "{line}");
+    }
+}

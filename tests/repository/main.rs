@@ -5,5 +5,6 @@
 mod arrows;
 mod docs;
 mod house_rules;
+mod library_models;
 mod locks;
 mod static_mutations;
