@@ -74,16 +74,16 @@ pub(crate) struct Writer {
 
 /// Returns every cycle that can deadlock, each with its most certain witnesses. Witnesses whose
 /// acquisition is in `without` are ignored.
-pub(crate) fn rings(context: &LintContext<'_>, without: &BTreeSet<Span>) -> Vec<DeadlockCycle> {
+pub(crate) fn cycles(context: &LintContext<'_>, without: &BTreeSet<Span>) -> Vec<DeadlockCycle> {
     let (workspace, graph) = (context.workspace, context.graph);
     let nodes = graph.rings();
 
-    let steps = |ring: &[usize]| -> Vec<(usize, usize)> {
-        (0..ring.len())
-            .map(|at| (ring[at], ring[(at + 1) % ring.len()]))
+    let steps = |cycle: &[usize]| -> Vec<(usize, usize)> {
+        (0..cycle.len())
+            .map(|at| (cycle[at], cycle[(at + 1) % cycle.len()]))
             .collect()
     };
-    let pairs: BTreeSet<(usize, usize)> = nodes.iter().flat_map(|ring| steps(ring)).collect();
+    let pairs: BTreeSet<(usize, usize)> = nodes.iter().flat_map(|cycle| steps(cycle)).collect();
     if pairs.is_empty() {
         return Vec::new();
     }
@@ -110,15 +110,15 @@ pub(crate) fn rings(context: &LintContext<'_>, without: &BTreeSet<Span>) -> Vec<
         writers: writers(workspace, &classes),
     };
     let none = Witnesses::default();
-    let links = |ring: &[usize]| -> Vec<&Witnesses> {
-        steps(ring)
+    let links = |cycle: &[usize]| -> Vec<&Witnesses> {
+        steps(cycle)
             .iter()
             .map(|pair| witnesses.get(pair).unwrap_or(&none))
             .collect()
     };
     nodes
         .iter()
-        .filter_map(|ring| search.ring(&links(ring)))
+        .filter_map(|cycle| search.cycle(&links(cycle)))
         .collect()
 }
 
@@ -174,7 +174,7 @@ struct Search<'a> {
 impl Search<'_> {
     /// Builds the cycle from its most certain witnesses, if it can deadlock. A writer between two
     /// readers is already an extra coincidence, so such a cycle may need no other assumption.
-    fn ring(&self, links: &[&Witnesses]) -> Option<DeadlockCycle> {
+    fn cycle(&self, links: &[&Witnesses]) -> Option<DeadlockCycle> {
         let excludes = |fit: Fit| matches!(fit, Fit::Perhaps(_) | Fit::Surely);
         if let Some(chosen) = self
             .choose(links, |fit| fit == Fit::Surely)
@@ -183,13 +183,13 @@ impl Search<'_> {
             return Some(self.build_cycle(links, &chosen, excludes));
         }
         let chosen = self.choose(links, |fit| fit >= Fit::BehindWriter)?;
-        let ring = self.build_cycle(links, &chosen, |fit| fit >= Fit::BehindWriter);
-        let n_writers = ring
+        let cycle = self.build_cycle(links, &chosen, |fit| fit >= Fit::BehindWriter);
+        let n_writers = cycle
             .links
             .iter()
             .filter(|link| link.writer.is_some())
             .count();
-        (n_writers == 1 && ring.certainty == Certainty::Derived).then_some(ring)
+        (n_writers == 1 && cycle.certainty == Certainty::Derived).then_some(cycle)
     }
 
     fn build_cycle(

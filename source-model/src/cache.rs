@@ -276,11 +276,12 @@ fn write_pack(path: &Path, entries: &[(Key, &[u8])]) -> std::io::Result<()> {
         std::process::id(),
         COUNT.fetch_add(1, Ordering::Relaxed)
     );
-    let beside = path.with_extension(unique);
-    let written = write_entries(&beside, entries).and_then(|()| std::fs::rename(&beside, path));
+    let temp_path = path.with_extension(unique);
+    let written =
+        write_entries(&temp_path, entries).and_then(|()| std::fs::rename(&temp_path, path));
     if written.is_err() {
         // The temporary file is useless, and a failure to remove it does no harm.
-        let _ = std::fs::remove_file(&beside);
+        let _ = std::fs::remove_file(&temp_path);
     }
     written
 }

@@ -1,4 +1,6 @@
 //! Former names of renamed items, kept so that code written against them still builds.
+//!
+//! Enums are re-exported and not aliased, because `use` cannot reach a variant through an alias.
 
 use crate::{
     Aliasing, Body, BodyId, Condition, LockClass, LockRef, Overlap, Span, Spawn, UnnoticedProblem,
@@ -6,16 +8,16 @@ use crate::{
 };
 
 /// The former name of [`Overlap`].
-#[deprecated(note = "renamed to `Overlap`")]
-pub type Beside = Overlap;
+#[doc(hidden)]
+pub use crate::Overlap as Beside;
 
 /// The former name of [`UnnoticedProblem`].
-#[deprecated(note = "renamed to `UnnoticedProblem`")]
-pub type Unheard = UnnoticedProblem;
+#[doc(hidden)]
+pub use crate::UnnoticedProblem as Unheard;
 
 /// The former name of [`Aliasing`].
-#[deprecated(note = "renamed to `Aliasing`")]
-pub type Meeting = Aliasing;
+#[doc(hidden)]
+pub use crate::Aliasing as Meeting;
 
 impl Workspace {
     /// The former name of [`Self::runs_concurrently`].

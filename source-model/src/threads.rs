@@ -99,7 +99,7 @@ impl Workspace {
             return Overlap::Surely;
         }
         let at = (self.position(first), self.position(second));
-        match self.roots().beside(at.0, at.1) {
+        match self.roots().concurrent(at.0, at.1) {
             Overlap::Surely if self.are_phases(at.0, at.1) => Overlap::Perhaps,
             Overlap::Surely
                 if self.finishes_before_spawn(first, second)
@@ -107,7 +107,7 @@ impl Workspace {
             {
                 Overlap::Perhaps
             }
-            beside => beside,
+            concurrent => concurrent,
         }
     }
 

@@ -12,12 +12,12 @@ const INTRODUCTION: &str = "\
 
 <!-- Generated from the doc comments in lints/src/rules/. Rewrite with: INTERLOCK_BLESS=1 cargo test --test repository docs -->
 
-The level is that of a finding that follows from resolved facts (`derived`). A finding that rests on an assumption
-is never `deny`. A check may raise a finding by one level for a reason that it shows as a step, or lower it; what
-`interlock.toml` sets is not raised. `cargo interlock explain <lint>` prints a section of this page.
+Each lint's level applies to `derived` findings; an `assumed` finding is at most `warn`. A lint may
+lower a finding, or raise it by one level and show the reason as a step. A level set in
+`interlock.toml` is never raised. `cargo interlock explain <lint>` prints one section of this page.
 
-The blocks under *Fires* and *Silent* are run as tests: a comment that begins with `//^` names the place of the line
-above it that the finding, or a step of it, points at.
+The examples under *Fires* and *Silent* run as tests. A `//^^^` comment marks the code in the line
+above that the finding points at.
 ";
 
 fn page() -> PathBuf {

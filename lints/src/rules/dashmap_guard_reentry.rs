@@ -109,20 +109,36 @@ fn finding(reentry: &Reentry<'_>) -> Finding {
     let (held, wanted) = (&reentry.held.acquisition, &reentry.effect.acquisition);
     let class = &wanted.lock.class;
     let primary = place(wanted.span, &reentry.effect.item);
-    let message = format!("`{}` on `{class}` while a reference into it is held", wanted.operation);
-    let map = held.lock.path.as_ref().map_or_else(|| class.to_string(), ToString::to_string);
+    let message = format!(
+        "`{}` on `{class}` while a reference into it is held",
+        wanted.operation
+    );
+    let map = held
+        .lock
+        .path
+        .as_ref()
+        .map_or_else(|| class.to_string(), ToString::to_string);
     let help = match &reentry.held.variable {
         Some(variable) => format!("drop `{variable}` first, or copy what is needed out of the map"),
         None => "the reference is a temporary: copy what is needed out of the map first".to_owned(),
     };
     let waits = match wanted.extent {
-        Extent::Shard => format!("`{}` waits here for that reference, if its key is in the same shard", wanted.operation),
+        Extent::Shard => format!(
+            "`{}` waits here for that reference, if its key is in the same shard",
+            wanted.operation
+        ),
         Extent::Whole | Extent::Iteration => {
-            format!("`{}` needs every shard, and waits here for that reference", wanted.operation)
+            format!(
+                "`{}` needs every shard, and waits here for that reference",
+                wanted.operation
+            )
         }
     };
     Finding::new(&LINT, reentry.certainty.clone(), primary.clone(), message)
-        .because(place(held.span, &reentry.body.item), format!("a reference into `{map}` is held from here on"))
+        .because(
+            place(held.span, &reentry.body.item),
+            format!("a reference into `{map}` is held from here on"),
+        )
         .through_held(reentry.held)
         .through(&reentry.effect.chain)
         .because(primary, waits)

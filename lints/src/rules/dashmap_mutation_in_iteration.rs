@@ -69,9 +69,15 @@ fn finding(reentry: &Reentry<'_>) -> Finding {
     let class = &wanted.lock.class;
     let primary = place(wanted.span, &reentry.effect.item);
     let message = format!("`{}` on `{class}` while it is iterated", wanted.operation);
-    let waits = format!("`{}` waits here for the shard in which the iterator stands", wanted.operation);
+    let waits = format!(
+        "`{}` waits here for the shard in which the iterator stands",
+        wanted.operation
+    );
     Finding::new(&LINT, reentry.certainty.clone(), primary.clone(), message)
-        .because(place(reentry.held.acquisition.span, &reentry.body.item), "iterated here")
+        .because(
+            place(reentry.held.acquisition.span, &reentry.body.item),
+            "iterated here",
+        )
         .through_held(reentry.held)
         .through(&reentry.effect.chain)
         .because(primary, waits)

@@ -1,7 +1,8 @@
 //! `guard-across-await`: a blocking guard is live at a suspension point.
 
 use interlock_source::{
-    Acquisition, Body, BodyId, BodyKind, ChainStep, Dispatch, Held, Point, PointKind, Span, Workspace,
+    Acquisition, Body, BodyId, BodyKind, ChainStep, Dispatch, Held, Point, PointKind, Span,
+    Workspace,
 };
 
 use crate::context::exclusive_on_either_side;
@@ -111,15 +112,26 @@ const STAYS_ON_THREAD: [&str; 2] = ["std::", "parking_lot::"];
 pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
     let opponents = Opponents::of(context.workspace);
     for (body, point) in context.points() {
-        if !point.held.iter().any(|held| held.acquisition.blocking_guard) {
+        if !point
+            .held
+            .iter()
+            .any(|held| held.acquisition.blocking_guard)
+        {
             continue;
         }
 
-        let Some(parked) = parked(context.workspace, body, point) else { continue };
-        for held in point.held.iter().filter(|held| held.acquisition.blocking_guard) {
+        let Some(parked) = parked(context.workspace, body, point) else {
+            continue;
+        };
+        for held in point
+            .held
+            .iter()
+            .filter(|held| held.acquisition.blocking_guard)
+        {
             let (opponent, harm) = waiting(&opponents, context.workspace, (body, point), held);
             // A reentrant lock does not block its own thread, so only other threads wait.
-            let is_doubtful = matches!(opponent, Opponent::Perhaps(_) | Opponent::OtherObject(_)) || held.acquisition.reentrant;
+            let is_doubtful = matches!(opponent, Opponent::Perhaps(_) | Opponent::OtherObject(_))
+                || held.acquisition.reentrant;
             if !held.must && is_doubtful {
                 // With both the guard and the opponent uncertain, the finding is too speculative.
                 continue;
@@ -138,7 +150,11 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
                 Harm::Delay => "waits meanwhile, on a thread that the holder does not need",
                 _ => "waits meanwhile, and blocks the thread that the holder may need to go on",
             };
-            findings.extend(finding(body, held, &parked).at_most(level).against(opponent, step_message));
+            findings.extend(
+                finding(body, held, &parked)
+                    .at_most(level)
+                    .against(opponent, step_message),
+            );
         }
     }
 }
@@ -146,20 +162,34 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
 /// Returns `true` if the await point only sends on channels, directly or through calls, and so
 /// suspends only while a channel is full.
 fn only_awaits_channel_send(workspace: &Workspace, body: &Body, point: &Point, depth: u32) -> bool {
-    let PointKind::Await { at } = point.kind else { return false };
+    let PointKind::Await { at } = point.kind else {
+        return false;
+    };
     let is_operand = |call: &&Point| {
         matches!(call.kind, PointKind::Call(_) | PointKind::Acquire(_))
             && point.span.range.contains(call.span.range)
             && call.span.range.end <= at.range.end
     };
-    let operand = body.points.iter().filter(is_operand).max_by_key(|call| call.span.range.end);
-    let Some(PointKind::Call(call)) = operand.map(|operand| &operand.kind) else { return false };
+    let operand = body
+        .points
+        .iter()
+        .filter(is_operand)
+        .max_by_key(|call| call.span.range.end);
+    let Some(PointKind::Call(call)) = operand.map(|operand| &operand.kind) else {
+        return false;
+    };
     match call.targets[..] {
-        [] => call.path.is_some_and(|path| path.ends_with("Sender>::send") || path.ends_with("Sender::send")),
+        [] => call
+            .path
+            .is_some_and(|path| path.ends_with("Sender>::send") || path.ends_with("Sender::send")),
         [target] if depth < MAX_CALLS => {
             let callee = workspace.body(target);
-            let mut awaits = callee.points.iter().filter(|point| matches!(point.kind, PointKind::Await { .. }));
-            suspends(callee) && awaits.all(|point| only_awaits_channel_send(workspace, callee, point, depth + 1))
+            let mut awaits = callee
+                .points
+                .iter()
+                .filter(|point| matches!(point.kind, PointKind::Await { .. }));
+            suspends(callee)
+                && awaits.all(|point| only_awaits_channel_send(workspace, callee, point, depth + 1))
         }
         _ => false,
     }
@@ -169,8 +199,15 @@ fn only_awaits_channel_send(workspace: &Workspace, body: &Body, point: &Point, d
 fn is_allowed_for_clippy(workspace: &Workspace, body: &Body) -> bool {
     let function = workspace.body(BodyId { part: 0, ..body.id });
     let text = workspace.digest_text(function.span);
-    let mut allowed = text.split("[ allow (").skip(1).chain(text.split("[ expect (").skip(1));
-    allowed.any(|rest| rest.split(')').next().is_some_and(|lints| lints.contains("await_holding_lock")))
+    let mut allowed = text
+        .split("[ allow (")
+        .skip(1)
+        .chain(text.split("[ expect (").skip(1));
+    allowed.any(|rest| {
+        rest.split(')')
+            .next()
+            .is_some_and(|lints| lints.contains("await_holding_lock"))
+    })
 }
 
 /// The consequence for code that waits for a guard held across an await.
@@ -201,7 +238,12 @@ fn waiting(
     };
 
     let starts = |other: &Point| match &other.kind {
-        PointKind::Spawn(spawn) if other.held.iter().any(|known| known.acquisition.span == held.acquisition.span) => {
+        PointKind::Spawn(spawn)
+            if other
+                .held
+                .iter()
+                .any(|known| known.acquisition.span == held.acquisition.span) =>
+        {
             spawn.body
         }
         _ => None,
@@ -213,24 +255,33 @@ fn waiting(
     let sends = only_awaits_channel_send(workspace, body, point, 0);
     let is_needed = |other: &Body| {
         let start = workspace.started_in(other.id);
-        start.is_some_and(|start| started.contains(&start)) || workspace.are_joined(body.id, other.id) || (sends && receives(other))
+        start.is_some_and(|start| started.contains(&start))
+            || workspace.are_joined(body.id, other.id)
+            || (sends && receives(other))
     };
 
     // These guards are not `Send`, so the task cannot move between threads.
-    let is_bound = STAYS_ON_THREAD.iter().any(|library| held.acquisition.lock_type.starts_with(library));
+    let is_bound = STAYS_ON_THREAD
+        .iter()
+        .any(|library| held.acquisition.lock_type.starts_with(library));
     let harm = if is_bound { Harm::Perhaps } else { Harm::Hang };
     // A dedicated thread that blocks on its futures can be blocked only by code that it runs or
     // spawns itself.
     let is_near = |other: &Body| match workspace.is_on_own_thread(body.id) {
         true => {
             let start = workspace.started_in(other.id);
-            let starter = start.and_then(|start| workspace.started_in(workspace.body(start).parent?));
+            let starter =
+                start.and_then(|start| workspace.started_in(workspace.body(start).parent?));
             [start, starter].contains(&workspace.started_in(body.id))
         }
         false => !workspace.is_on_own_thread(other.id),
     };
 
-    let by_harm = [(among(&is_needed), Harm::Needed), (among(&is_near), harm), (among(&|_| true), Harm::Delay)];
+    let by_harm = [
+        (among(&is_needed), Harm::Needed),
+        (among(&is_near), harm),
+        (among(&|_| true), Harm::Delay),
+    ];
     let named = by_harm.into_iter().find(|(found, _)| found.is_named());
     named.unwrap_or_else(|| (among(&|_| true), harm))
 }
@@ -247,12 +298,20 @@ fn parked(workspace: &Workspace, body: &Body, point: &Point) -> Option<Parked> {
     match &point.kind {
         PointKind::Await { at } => {
             let parks_rarely = only_awaits_channel_send(workspace, body, point, 0);
-            Some(Parked { place: place(*at, &body.item), chain: Vec::new(), parks_rarely })
+            Some(Parked {
+                place: place(*at, &body.item),
+                chain: Vec::new(),
+                parks_rarely,
+            })
         }
         PointKind::Call(call) if is_async(body) => {
             let parked = |target: &BodyId| blocked_on(workspace, (body, point.span), *target, 0);
-            let parks_rarely = call.dispatch == Dispatch::Trait && !call.targets.iter().all(|one| parked(one).is_some());
-            call.targets.iter().find_map(parked).map(|parked| Parked { parks_rarely, ..parked })
+            let parks_rarely = call.dispatch == Dispatch::Trait
+                && !call.targets.iter().all(|one| parked(one).is_some());
+            call.targets.iter().find_map(parked).map(|parked| Parked {
+                parks_rarely,
+                ..parked
+            })
         }
         _ => None,
     }
@@ -263,33 +322,57 @@ fn is_async(body: &Body) -> bool {
 }
 
 fn receives(body: &Body) -> bool {
-    body.points.iter().any(|point| matches!(&point.kind, PointKind::Call(call) if call.name == "recv"))
+    body.points
+        .iter()
+        .any(|point| matches!(&point.kind, PointKind::Call(call) if call.name == "recv"))
 }
 
 fn suspends(body: &Body) -> bool {
-    body.points.iter().any(|point| matches!(point.kind, PointKind::Await { .. }))
+    body.points
+        .iter()
+        .any(|point| matches!(point.kind, PointKind::Await { .. }))
 }
 
 /// Finds the `block_on` that a call of `target` reaches, where a function without `await` runs a
 /// future itself.
-fn blocked_on(workspace: &Workspace, (from, at): (&Body, Span), target: BodyId, depth: u32) -> Option<Parked> {
+fn blocked_on(
+    workspace: &Workspace,
+    (from, at): (&Body, Span),
+    target: BodyId,
+    depth: u32,
+) -> Option<Parked> {
     let callee = workspace.body(target);
     // An `async fn` that suspends is reported at the point that awaits it.
     if is_async(callee) && suspends(callee) || depth == MAX_CALLS {
         return None;
     }
-    let step = ChainStep { span: at, item: from.item, callee: callee.item };
+    let step = ChainStep {
+        span: at,
+        item: from.item,
+        callee: callee.item,
+    };
     callee.points.iter().find_map(|point| {
-        let PointKind::Call(call) = &point.kind else { return None };
+        let PointKind::Call(call) = &point.kind else {
+            return None;
+        };
         let runs_future = |target: &BodyId| {
             let body = workspace.body(*target);
             is_async(body) && suspends(body)
         };
         let mut found = if call.targets.iter().any(runs_future) {
-            Parked { place: place(point.span, &callee.item), chain: Vec::new(), parks_rarely: false }
+            Parked {
+                place: place(point.span, &callee.item),
+                chain: Vec::new(),
+                parks_rarely: false,
+            }
         } else {
-            let direct = call.targets.iter().filter(|_| call.dispatch == Dispatch::Direct);
-            direct.map(|target| blocked_on(workspace, (callee, point.span), *target, depth + 1)).next()??
+            let direct = call
+                .targets
+                .iter()
+                .filter(|_| call.dispatch == Dispatch::Direct);
+            direct
+                .map(|target| blocked_on(workspace, (callee, point.span), *target, depth + 1))
+                .next()??
         };
         found.chain.insert(0, step.clone());
         Some(found)
@@ -304,18 +387,29 @@ fn finding(body: &Body, held: &Held, parked: &Parked) -> Finding {
     };
     let class = &held.acquisition.lock.class;
     let (message, step_message) = if parked.chain.is_empty() {
-        (format!("guard of `{class}` is live across this await point"), "the task may be parked here with the lock")
+        (
+            format!("guard of `{class}` is live across this await point"),
+            "the task may be parked here with the lock",
+        )
     } else {
-        (format!("guard of `{class}` is live while this thread waits for a future"), "the thread is parked here with the lock")
+        (
+            format!("guard of `{class}` is live while this thread waits for a future"),
+            "the thread is parked here with the lock",
+        )
     };
     let found = Finding::new(&LINT, certainty, parked.place.clone(), message)
-        .because(place(held.acquisition.span, &body.item), "guard acquired here")
+        .because(
+            place(held.acquisition.span, &body.item),
+            "guard acquired here",
+        )
         .through_held(held)
         .through(&parked.chain)
         .because(parked.place.clone(), step_message)
         .about([class]);
     match &held.variable {
-        Some(variable) => found.with_help(format!("drop `{variable}` before the await, or end its block")),
+        Some(variable) => found.with_help(format!(
+            "drop `{variable}` before the await, or end its block"
+        )),
         None => found.with_help("the guard is a temporary: bind what it yields before the await"),
     }
 }

@@ -1,6 +1,8 @@
 //! `let-underscore-guard`: a guard is acquired only for `_` to drop it.
 
-use interlock_source::{Acquisition, Body, BodyKind, Effect, Held, LockFamily, Mode, Point, PointKind, Workspace};
+use interlock_source::{
+    Acquisition, Body, BodyKind, Effect, Held, LockFamily, Mode, Point, PointKind, Workspace,
+};
 
 use crate::context::exclusive_on_either_side;
 use crate::finding::place;
@@ -125,15 +127,28 @@ declare_lint! {
 
 /// Operations that start no critical section: they read a value, or wait until all tasks have
 /// returned their permits.
-const NO_SECTION: [&str; 5] = ["borrow", "borrow_and_update", "wait_for", "acquire_many", "acquire_many_owned"];
+const NO_SECTION: [&str; 5] = [
+    "borrow",
+    "borrow_and_update",
+    "wait_for",
+    "acquire_many",
+    "acquire_many_owned",
+];
 
 /// Operations that panic when called from async code on a runtime.
-const PANICS_IN_ASYNC: [&str; 4] = ["blocking_lock", "blocking_lock_owned", "blocking_read", "blocking_write"];
+const PANICS_IN_ASYNC: [&str; 4] = [
+    "blocking_lock",
+    "blocking_lock_owned",
+    "blocking_read",
+    "blocking_write",
+];
 
 pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
     let opponents = Opponents::of(context.workspace);
     for (body, point) in context.points() {
-        let PointKind::GuardDiscarded(guard) = &point.kind else { continue };
+        let PointKind::GuardDiscarded(guard) = &point.kind else {
+            continue;
+        };
         if protects(&guard.acquisition)
             && !context.workspace.ends_block(point.span)
             && !writes_under_lock(context.workspace, body, guard)
@@ -153,12 +168,22 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
 /// Returns `true` if the lock certainly has a concurrent user that the guard was meant to exclude.
 fn is_contended(opponents: &Opponents<'_>, body: &Body, point: &Point, guard: &Held) -> bool {
     let excludes = |wanted: &Acquisition| exclusive_on_either_side(&guard.acquisition, wanted);
-    matches!(opponents.of_guard((body, point.span, &point.held), &guard.acquisition, excludes), Opponent::Surely(_))
+    matches!(
+        opponents.of_guard(
+            (body, point.span, &point.held),
+            &guard.acquisition,
+            excludes
+        ),
+        Opponent::Surely(_)
+    )
 }
 
 /// Returns `true` if the purpose of the acquisition is to start a critical section.
 fn protects(acquisition: &Acquisition) -> bool {
-    let keeps_out = matches!(acquisition.family, LockFamily::Mutex | LockFamily::RwLock | LockFamily::Semaphore);
+    let keeps_out = matches!(
+        acquisition.family,
+        LockFamily::Mutex | LockFamily::RwLock | LockFamily::Semaphore
+    );
     keeps_out && !NO_SECTION.contains(&acquisition.operation.as_str())
 }
 
@@ -170,8 +195,13 @@ fn all_permits_discarded(context: &LintContext<'_>, permit: &Held) -> bool {
     for (_, point) in context.points() {
         match &point.kind {
             PointKind::Acquire(taken) => n_taken += usize::from(taken.lock.class == *class),
-            PointKind::GuardDiscarded(guard) => n_discarded += usize::from(guard.acquisition.lock.class == *class),
-            PointKind::Call(call) if call.name == "add_permits" && point.span.file == permit.acquisition.span.file => {
+            PointKind::GuardDiscarded(guard) => {
+                n_discarded += usize::from(guard.acquisition.lock.class == *class)
+            }
+            PointKind::Call(call)
+                if call.name == "add_permits"
+                    && point.span.file == permit.acquisition.span.file =>
+            {
                 return false;
             }
             _ => {}
@@ -183,15 +213,26 @@ fn all_permits_discarded(context: &LintContext<'_>, permit: &Held) -> bool {
 /// Returns `true` if the call that returns the guard also writes under that lock, and so may be
 /// made for its side effect. Mutexes are excluded, because locking one does not imply a write.
 fn writes_under_lock(workspace: &Workspace, body: &Body, guard: &Held) -> bool {
-    let Some(call) = guard.chain.first().filter(|_| guard.acquisition.family == LockFamily::RwLock) else { return false };
+    let Some(call) = guard
+        .chain
+        .first()
+        .filter(|_| guard.acquisition.family == LockFamily::RwLock)
+    else {
+        return false;
+    };
     let is_write = |effect: &Effect| {
         effect.acquisition.mode == Mode::Exclusive
             && effect.acquisition.lock.class == guard.acquisition.lock.class
             // A downgraded guard had write access where it was acquired.
             && (effect.acquisition.span != guard.acquisition.span || guard.acquisition.mode == Mode::Shared)
     };
-    let calls = body.points.iter().filter(|point| point.span == call.span && matches!(point.kind, PointKind::Call(_)));
-    calls.flat_map(|point| workspace.effects(body, point)).any(|effect| is_write(&effect))
+    let calls = body
+        .points
+        .iter()
+        .filter(|point| point.span == call.span && matches!(point.kind, PointKind::Call(_)));
+    calls
+        .flat_map(|point| workspace.effects(body, point))
+        .any(|effect| is_write(&effect))
 }
 
 fn certainty(guard: &Held, body: &Body) -> Certainty {
@@ -200,7 +241,9 @@ fn certainty(guard: &Held, body: &Body) -> Certainty {
         return Certainty::Assumed("the lock was free, so that there is a guard".to_owned());
     }
     if is_async && PANICS_IN_ASYNC.contains(&guard.acquisition.operation.as_str()) {
-        return Certainty::Assumed("no runtime polls this code: the call would panic there".to_owned());
+        return Certainty::Assumed(
+            "no runtime polls this code: the call would panic there".to_owned(),
+        );
     }
     if body.is_to_panic {
         return Certainty::Assumed("the call returns, in a test that is to panic".to_owned());
@@ -213,11 +256,13 @@ fn finding(guard: &Held, body: &Body, primary: crate::Place) -> Finding {
     let message = format!("the guard of `{class}` is dropped at once: `_` keeps nothing");
     let found = Finding::new(&LINT, certainty(guard, body), primary, message)
         .about([class])
-        .with_help("name it, as `let _guard = ..`, or write `drop(..)` where only the wait is meant");
+        .with_help(
+            "name it, as `let _guard = ..`, or write `drop(..)` where only the wait is meant",
+        );
     match guard.chain.last() {
-        Some(last) => {
-            found.through(&guard.chain).because(place(guard.acquisition.span, &last.callee), "acquired here")
-        }
+        Some(last) => found
+            .through(&guard.chain)
+            .because(place(guard.acquisition.span, &last.callee), "acquired here"),
         None => found,
     }
 }

@@ -5,10 +5,10 @@ use std::collections::BTreeSet;
 use interlock_lockgraph::Witness;
 use interlock_source::{LockClass, Name, Span};
 
+use crate::deadlock_cycles::{DeadlockCycle, Link, cycles};
 use crate::finding::{from_guard, place};
-use crate::deadlock_cycles::{Link, DeadlockCycle, rings};
 use crate::suppressions::is_allowed;
-use crate::{Finding, Level, LintContext, Place, key_order, Subject, declare_lint, argument_order};
+use crate::{Finding, Level, LintContext, Place, Subject, argument_order, declare_lint, key_order};
 
 /// The maximum number of additional locations listed per finding. The rest are only counted.
 const MAX_FURTHER: usize = 24;
@@ -96,9 +96,13 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
     // reported.
     let mut suppressed = BTreeSet::new();
     loop {
-        let found: Vec<Finding> = causes(rings(context, &suppressed)).iter().map(|rings| finding(rings)).collect();
+        let found: Vec<Finding> = causes(cycles(context, &suppressed))
+            .iter()
+            .map(|cycles| finding(cycles))
+            .collect();
         let is_allowed = |found: &Finding| is_allowed(context.workspace, &LINT, found.primary.span);
-        let (allowed, reported): (Vec<Finding>, Vec<Finding>) = found.into_iter().partition(is_allowed);
+        let (allowed, reported): (Vec<Finding>, Vec<Finding>) =
+            found.into_iter().partition(is_allowed);
         let places: BTreeSet<Span> = allowed.iter().map(|found| found.primary.span).collect();
         findings.extend(allowed);
         if places.is_subset(&suppressed) {
@@ -113,96 +117,137 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
 
 /// Returns the witnesses of every lock-order edge that this lint reports.
 pub(crate) fn reported_edges(context: &LintContext<'_>) -> impl Iterator<Item = Witness> {
-    let links = rings(context, &BTreeSet::new()).into_iter().flat_map(|ring| ring.links);
+    let links = cycles(context, &BTreeSet::new())
+        .into_iter()
+        .flat_map(|cycle| cycle.links);
     links.flat_map(|link| std::iter::once(link.witness).chain(link.others))
 }
 
 /// Groups cycles by cause. Cycles among the locks of one type that share a lock form one group,
 /// with the most certain and shortest cycle first.
-fn causes(rings: Vec<DeadlockCycle>) -> Vec<Vec<DeadlockCycle>> {
+fn causes(cycles: Vec<DeadlockCycle>) -> Vec<Vec<DeadlockCycle>> {
     let mut causes = Vec::new();
     let mut of_owners: Vec<(BTreeSet<LockClass>, Vec<DeadlockCycle>)> = Vec::new();
 
-    for ring in rings {
-        if owner(&ring).is_none() {
-            causes.push(vec![ring]);
+    for cycle in cycles {
+        if owner(&cycle).is_none() {
+            causes.push(vec![cycle]);
             continue;
         }
-        let mut locks: BTreeSet<LockClass> = classes(&ring).cloned().collect();
-        let (same, others) = of_owners.into_iter().partition(|(known, _)| !known.is_disjoint(&locks));
+        let mut locks: BTreeSet<LockClass> = classes(&cycle).cloned().collect();
+        let (same, others) = of_owners
+            .into_iter()
+            .partition(|(known, _)| !known.is_disjoint(&locks));
         of_owners = others;
-        let mut all = vec![ring];
-        for (known, rings) in same {
+        let mut all = vec![cycle];
+        for (known, cycles) in same {
             locks.extend(known);
-            all.extend(rings);
+            all.extend(cycles);
         }
         of_owners.push((locks, all));
     }
-    causes.extend(of_owners.into_iter().map(|(_, rings)| rings));
+    causes.extend(of_owners.into_iter().map(|(_, cycles)| cycles));
 
-    for rings in &mut causes {
-        let order = |ring: &DeadlockCycle| (needs_writer(ring), ring.certainty.clone(), ring.links.len());
-        rings.sort_by(|a, b| (order(a), classes(a).collect::<Vec<_>>()).cmp(&(order(b), classes(b).collect())));
+    for cycles in &mut causes {
+        let order = |cycle: &DeadlockCycle| {
+            (
+                needs_writer(cycle),
+                cycle.certainty.clone(),
+                cycle.links.len(),
+            )
+        };
+        cycles.sort_by(|a, b| {
+            (order(a), classes(a).collect::<Vec<_>>()).cmp(&(order(b), classes(b).collect()))
+        });
     }
     causes
 }
 
 /// Returns the lock classes of a cycle in order.
-fn classes(ring: &DeadlockCycle) -> impl Iterator<Item = &LockClass> {
-    ring.links.iter().map(|link| &link.witness.held.acquisition.lock.class)
+fn classes(cycle: &DeadlockCycle) -> impl Iterator<Item = &LockClass> {
+    cycle
+        .links
+        .iter()
+        .map(|link| &link.witness.held.acquisition.lock.class)
 }
 
 /// Returns the type that declares all locks of the cycle, if there is one.
-fn owner(ring: &DeadlockCycle) -> Option<Name> {
-    let mut owners = ring.links.iter().map(|link| match &link.witness.held.acquisition.lock.class {
-        LockClass::Field { owner, .. } => Some(*owner),
-        _ => None,
-    });
+fn owner(cycle: &DeadlockCycle) -> Option<Name> {
+    let mut owners =
+        cycle
+            .links
+            .iter()
+            .map(|link| match &link.witness.held.acquisition.lock.class {
+                LockClass::Field { owner, .. } => Some(*owner),
+                _ => None,
+            });
     let first = owners.next()??;
     owners.all(|owner| owner == Some(first)).then_some(first)
 }
 
-fn needs_writer(ring: &DeadlockCycle) -> bool {
-    ring.links.iter().any(|link| link.writer.is_some())
+fn needs_writer(cycle: &DeadlockCycle) -> bool {
+    cycle.links.iter().any(|link| link.writer.is_some())
 }
 
-fn finding(rings: &[DeadlockCycle]) -> Finding {
-    let ring = &rings[0];
-    let first = &ring.links[0].witness.acquired;
+fn finding(cycles: &[DeadlockCycle]) -> Finding {
+    let cycle = &cycles[0];
+    let first = &cycle.links[0].witness.acquired;
     let primary = place(first.acquisition.span, &first.item);
-    let mut found = Finding::new(&LINT, ring.certainty.clone(), primary, message(ring));
-    for (at, link) in ring.links.iter().enumerate() {
-        found = with_thread_steps(found, link, &ring.links[(at + 1) % ring.links.len()]);
+    let mut found = Finding::new(&LINT, cycle.certainty.clone(), primary, message(cycle));
+    for (at, link) in cycle.links.iter().enumerate() {
+        found = with_thread_steps(found, link, &cycle.links[(at + 1) % cycle.links.len()]);
     }
-    if rings.len() > 1 {
+    if cycles.len() > 1 {
         // The fingerprint lists the cycles, because the same locks and functions can gain or lose
         // one.
-        let of_ring = |ring| classes(ring).map(|class| format!("{class},")).chain(["\n".to_owned()]).collect();
-        found.fingerprint = rings.iter().map(of_ring).collect::<BTreeSet<String>>().into_iter().collect();
+        let of_cycle = |cycle| {
+            classes(cycle)
+                .map(|class| format!("{class},"))
+                .chain(["\n".to_owned()])
+                .collect()
+        };
+        found.fingerprint = cycles
+            .iter()
+            .map(of_cycle)
+            .collect::<BTreeSet<String>>()
+            .into_iter()
+            .collect();
     }
-    let found = further(found, rings)
-        .about(rings.iter().flat_map(classes))
+    let found = further(found, cycles)
+        .about(cycles.iter().flat_map(classes))
         .with_help("acquire them in one order everywhere, or release the first before the second");
-    match ring {
-        _ if ring.is_unlikely => found.at_most(Level::Note),
+    match cycle {
+        _ if cycle.is_unlikely => found.at_most(Level::Note),
         // This needs three threads to coincide, and readers do not queue behind a writer on every
         // platform.
-        _ if needs_writer(ring) => found.at_most(Level::Warn),
+        _ if needs_writer(cycle) => found.at_most(Level::Warn),
         _ => found,
     }
 }
 
-fn message(ring: &DeadlockCycle) -> String {
-    let links = ring.links.iter().map(|link| &link.witness);
-    let classes: Vec<String> = links.clone().map(|link| format!("`{}`", link.held.acquisition.lock.class)).collect();
+fn message(cycle: &DeadlockCycle) -> String {
+    let links = cycle.links.iter().map(|link| &link.witness);
+    let classes: Vec<String> = links
+        .clone()
+        .map(|link| format!("`{}`", link.held.acquisition.lock.class))
+        .collect();
     let parties: BTreeSet<&str> = links.map(|link| short(&link.item)).collect();
-    let parties: Vec<String> = parties.into_iter().map(|item| format!("`{item}`")).collect();
+    let parties: Vec<String> = parties
+        .into_iter()
+        .map(|item| format!("`{item}`"))
+        .collect();
     let wait = match parties.as_slice() {
         [one] => format!("two runs of {one} can wait for each other for ever"),
         [one, other] => format!("{one} and {other} can wait for each other for ever"),
-        _ => format!("{} places can wait for each other for ever", ring.links.len()),
+        _ => format!(
+            "{} places can wait for each other for ever",
+            cycle.links.len()
+        ),
     };
-    format!("{} are acquired in contradicting orders: {wait}", listed(&classes))
+    format!(
+        "{} are acquired in contradicting orders: {wait}",
+        listed(&classes)
+    )
 }
 
 /// Shortens a function path to its last two segments.
@@ -214,13 +259,24 @@ fn short(item: &str) -> &str {
 /// Appends the steps of one thread: it holds a lock and waits for the lock that the next thread
 /// holds.
 fn with_thread_steps(found: Finding, link: &Link, next: &Link) -> Finding {
-    let Witness { item, held, acquired, .. } = &link.witness;
+    let Witness {
+        item,
+        held,
+        acquired,
+        ..
+    } = &link.witness;
     let (held_at, calls) = from_guard(held, item, &acquired.chain);
     let found = found
-        .because(held_at, format!("holds `{}` ..", held.acquisition.lock.class))
+        .because(
+            held_at,
+            format!("holds `{}` ..", held.acquisition.lock.class),
+        )
         .through_held(held)
         .through(calls);
-    let (wanted, at) = (&acquired.acquisition.lock.class, place(acquired.acquisition.span, &acquired.item));
+    let (wanted, at) = (
+        &acquired.acquisition.lock.class,
+        place(acquired.acquisition.span, &acquired.item),
+    );
     match &next.writer {
         None => found.because(at, format!(".. and waits here for `{wanted}`")),
         Some(writer) => found
@@ -233,15 +289,17 @@ fn with_thread_steps(found: Finding, link: &Link, next: &Link) -> Finding {
 }
 
 /// Appends every other location that closes one of the cycles, without duplicates.
-fn further(mut found: Finding, rings: &[DeadlockCycle]) -> Finding {
-    let links = rings.iter().flat_map(|ring| &ring.links);
+fn further(mut found: Finding, cycles: &[DeadlockCycle]) -> Finding {
+    let links = cycles.iter().flat_map(|cycle| &cycle.links);
     let mut n_more: usize = links.clone().map(|link| link.n_more).sum();
     let mut known: BTreeSet<Span> = found.steps.iter().map(|step| step.place.span).collect();
     let mut n_further = 0;
 
     for witness in links.flat_map(|link| std::iter::once(&link.witness).chain(&link.others)) {
-        let steps: Vec<(Place, String)> =
-            further_steps(witness).into_iter().filter(|(place, _)| !known.contains(&place.span)).collect();
+        let steps: Vec<(Place, String)> = further_steps(witness)
+            .into_iter()
+            .filter(|(place, _)| !known.contains(&place.span))
+            .collect();
         if steps.is_empty() {
             continue;
         }
@@ -251,11 +309,15 @@ fn further(mut found: Finding, rings: &[DeadlockCycle]) -> Finding {
         }
         n_further += 1;
         known.extend(steps.iter().map(|(place, _)| place.span));
-        found = steps.into_iter().fold(found, |found, (place, message)| found.because(place, message));
+        found = steps.into_iter().fold(found, |found, (place, message)| {
+            found.because(place, message)
+        });
     }
 
     match found.steps.last_mut() {
-        Some(last) if n_more > 0 => last.message.push_str(&format!("; {n_more} more places close a ring")),
+        Some(last) if n_more > 0 => last
+            .message
+            .push_str(&format!("; {n_more} more places close a ring")),
         _ => {}
     }
     found
@@ -264,17 +326,37 @@ fn further(mut found: Finding, rings: &[DeadlockCycle]) -> Finding {
 /// Returns the steps for an additional location: the guard's acquisition, the call made under it,
 /// and the acquisition that waits.
 fn further_steps(witness: &Witness) -> Vec<(Place, String)> {
-    let Witness { item, held, acquired, .. } = witness;
-    let (from, to) = (&held.acquisition.lock.class, &acquired.acquisition.lock.class);
-    let got = held.chain.first().map_or(held.acquisition.span, |step| step.span);
+    let Witness {
+        item,
+        held,
+        acquired,
+        ..
+    } = witness;
+    let (from, to) = (
+        &held.acquisition.lock.class,
+        &acquired.acquisition.lock.class,
+    );
+    let got = held
+        .chain
+        .first()
+        .map_or(held.acquisition.span, |step| step.span);
     let mut steps = vec![(place(got, item), format!("also holds `{from}` .."))];
     if !held.chain.is_empty() {
-        steps.push((place(held.acquisition.span, item), format!("also acquires `{from}` here")));
+        steps.push((
+            place(held.acquisition.span, item),
+            format!("also acquires `{from}` here"),
+        ));
     }
     if let Some(call) = acquired.chain.first() {
-        steps.push((place(call.span, item), format!("also calls `{}`, which waits for `{to}`", call.callee)));
+        steps.push((
+            place(call.span, item),
+            format!("also calls `{}`, which waits for `{to}`", call.callee),
+        ));
     }
-    steps.push((place(acquired.acquisition.span, &acquired.item), format!("also waits here for `{to}`")));
+    steps.push((
+        place(acquired.acquisition.span, &acquired.item),
+        format!("also waits here for `{to}`"),
+    ));
     steps
 }
 

@@ -109,7 +109,12 @@ declare_lint! {
 
 pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
     let opponents = Opponents::of(context.workspace);
-    findings.extend(context.reentries(may_deadlock).iter().filter_map(|reentry| finding(context.workspace, reentry, &opponents)));
+    findings.extend(
+        context
+            .reentries(may_deadlock)
+            .iter()
+            .filter_map(|reentry| finding(context.workspace, reentry, &opponents)),
+    );
 }
 
 /// Returns `true` if this lint covers acquiring `wanted` while `held` locks the same lock.
@@ -122,12 +127,19 @@ pub(crate) fn may_deadlock(held: &Acquisition, wanted: &Acquisition) -> bool {
         && !exclusive_on_either_side(held, wanted)
 }
 
-fn finding(workspace: &Workspace, reentry: &Reentry<'_>, opponents: &Opponents<'_>) -> Option<Finding> {
+fn finding(
+    workspace: &Workspace,
+    reentry: &Reentry<'_>,
+    opponents: &Opponents<'_>,
+) -> Option<Finding> {
     let class = &reentry.effect.acquisition.lock.class;
     let primary = place(reentry.effect.acquisition.span, &reentry.effect.item);
     let message = format!("`{class}` is read while this thread already reads it");
     let found = Finding::new(&LINT, reentry.certainty.clone(), primary.clone(), message)
-        .because(place(reentry.held.acquisition.span, &reentry.body.item), reentry.held_message())
+        .because(
+            place(reentry.held.acquisition.span, &reentry.body.item),
+            reentry.held_message(),
+        )
         .through_held(reentry.held)
         .through(&reentry.effect.chain)
         .about([class])
@@ -137,24 +149,45 @@ fn finding(workspace: &Workspace, reentry: &Reentry<'_>, opponents: &Opponents<'
     let own = (reentry.body, reentry.effect.begins_at(), reentry.around);
     let writes = |wanted: &Acquisition| wanted.mode == Mode::Exclusive;
     let is_apart = |writer: &Body| !workspace.have_common_dominator(reentry.body.id, writer.id);
-    let apart = opponents.of_guard_among(own, &reentry.held.acquisition, |writer, wanted| writes(wanted) && is_apart(writer));
+    let apart = opponents.of_guard_among(own, &reentry.held.acquisition, |writer, wanted| {
+        writes(wanted) && is_apart(writer)
+    });
     let is_named = apart.is_named();
-    let opponent = if is_named { apart } else { opponents.of_guard(own, &reentry.held.acquisition, writes) };
+    let opponent = if is_named {
+        apart
+    } else {
+        opponents.of_guard(own, &reentry.held.acquisition, writes)
+    };
 
     // A writer on the reader's own call path needs a second, concurrent run of that path. This
     // counts as one assumption, as does an uncertain writer. Two assumptions make a note.
     let needs_two_runs = !is_named && opponent.is_named();
     let n_assumptions = reentry.n_assumptions + usize::from(needs_two_runs);
-    let is_doubtful = (n_assumptions > 0 && matches!(opponent, Opponent::Perhaps(_))) || n_assumptions > 1;
-    let found = if needs_two_runs { found.at_most(Level::Warn) } else { found };
+    let is_doubtful =
+        (n_assumptions > 0 && matches!(opponent, Opponent::Perhaps(_))) || n_assumptions > 1;
+    let found = if needs_two_runs {
+        found.at_most(Level::Warn)
+    } else {
+        found
+    };
 
     // The caller that passes a lock in may write it, and so may the other end of a channel.
     let is_unwritten = matches!(opponent, Opponent::Perhaps(None))
         && !opponents.may_write(&reentry.held.acquisition)
         && !workspace.is_reader(&reentry.held.acquisition.lock_type)
         && (matches!(class, LockClass::Field { .. }) || workspace.is_called(reentry.body.id));
-    let found = if is_doubtful || is_unwritten { found.at_most(Level::Note) } else { found };
+    let found = if is_doubtful || is_unwritten {
+        found.at_most(Level::Note)
+    } else {
+        found
+    };
 
-    let found = found.against(opponent, "waits between the two reads, for the first of them")?;
-    Some(found.because(primary, "this read queues behind a writer that waits for the other one: all of them hang"))
+    let found = found.against(
+        opponent,
+        "waits between the two reads, for the first of them",
+    )?;
+    Some(found.because(
+        primary,
+        "this read queues behind a writer that waits for the other one: all of them hang",
+    ))
 }

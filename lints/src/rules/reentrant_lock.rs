@@ -9,7 +9,9 @@ use crate::{Certainty, Finding, Level, LintContext, Subject, declare_lint};
 declare_lint! {
     /// ## What it finds
     /// A thread or task acquires a mutex or reader-writer lock that it already holds, directly or
-    /// through calls, and either access is exclusive.
+    /// through calls, and either access is exclusive or both are upgradable reads. The holder may
+    /// also be a future that `select!` borrows and has stopped polling. A second, conflicting
+    /// `RefCell` borrow panics, and is reported if it needs no assumption.
     ///
     /// ## Why it matters
     /// The thread waits forever for its own guard, blocking everyone who needs the lock.
@@ -79,7 +81,8 @@ declare_lint! {
     ///
     /// ## Limits
     /// Locks are compared by the expression that reaches them, so a lock reached through two
-    /// different owners is missed. For two reads, see `recursive-read`.
+    /// different owners is missed. So is a future that a timeout has borrowed. For two reads, see
+    /// `recursive-read`.
     pub(crate) static LINT = {
         id: "reentrant-lock",
         level: Level::Deny,
@@ -93,19 +96,29 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
 
     // Cells are mostly small and many, so an assumption about their identity is usually wrong.
     let borrows = context.reentries(panics);
-    findings.extend(borrows.iter().filter(|reentry| reentry.certainty == Certainty::Derived).map(finding));
+    findings.extend(
+        borrows
+            .iter()
+            .filter(|reentry| reentry.certainty == Certainty::Derived)
+            .map(finding),
+    );
 }
 
 /// Returns `true` if borrowing a cell as `wanted` panics while `held` borrows the same cell.
 fn panics(held: &Acquisition, wanted: &Acquisition) -> bool {
-    held.family == LockFamily::Cell && wanted.wait != Wait::Never && exclusive_on_either_side(held, wanted)
+    held.family == LockFamily::Cell
+        && wanted.wait != Wait::Never
+        && exclusive_on_either_side(held, wanted)
 }
 
 /// Returns `true` if this lint covers acquiring `wanted` while `held` locks the same lock.
 pub(crate) fn deadlocks(held: &Acquisition, wanted: &Acquisition) -> bool {
     let is_lock = matches!(held.family, LockFamily::Mutex | LockFamily::RwLock);
-    let waits = wanted.wait != Wait::Never && !(wanted.reentrant && wanted.family == LockFamily::Mutex);
-    is_lock && waits && (exclusive_on_either_side(held, wanted) || (held.upgradable && wanted.upgradable))
+    let waits =
+        wanted.wait != Wait::Never && !(wanted.reentrant && wanted.family == LockFamily::Mutex);
+    is_lock
+        && waits
+        && (exclusive_on_either_side(held, wanted) || (held.upgradable && wanted.upgradable))
 }
 
 fn finding(reentry: &Reentry<'_>) -> Finding {
@@ -113,8 +126,14 @@ fn finding(reentry: &Reentry<'_>) -> Finding {
     let class = &wanted.lock.class;
     let primary = place(wanted.span, &reentry.effect.item);
     let (message, outcome) = match wanted.family {
-        LockFamily::Cell => (format!("`{class}` is borrowed while it is already borrowed"), "borrowed again here: this panics"),
-        _ => (format!("`{class}` is locked while it is already held"), "locked again here: it waits for itself"),
+        LockFamily::Cell => (
+            format!("`{class}` is borrowed while it is already borrowed"),
+            "borrowed again here: this panics",
+        ),
+        _ => (
+            format!("`{class}` is locked while it is already held"),
+            "locked again here: it waits for itself",
+        ),
     };
     let (held_at, calls) = from_guard(reentry.held, &reentry.body.item, &reentry.effect.chain);
     let again = Finding::new(&LINT, reentry.certainty.clone(), primary.clone(), message);
@@ -125,13 +144,21 @@ fn finding(reentry: &Reentry<'_>) -> Finding {
         .because(primary, outcome)
         .about([class])
         .with_help(reentry.help())
-        .at_most(if is_second_lookup(reentry) { Level::Note } else { reentry.level() })
+        .at_most(if is_second_lookup(reentry) {
+            Level::Note
+        } else {
+            reentry.level()
+        })
 }
 
 /// Returns `true` if the write is in the function that returned the read guard, as in
 /// `get_or_init`. Such a function writes only a missing value, which the first call has already
 /// created. `recursive-read` reports the second call.
 fn is_second_lookup(reentry: &Reentry<'_>) -> bool {
-    let gave_guard = reentry.held.chain.last().is_some_and(|step| step.callee == reentry.effect.item);
+    let gave_guard = reentry
+        .held
+        .chain
+        .last()
+        .is_some_and(|step| step.callee == reentry.effect.item);
     gave_guard && reentry.held.acquisition.mode == Mode::Shared && reentry.reads_first
 }

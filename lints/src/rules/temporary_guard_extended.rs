@@ -3,14 +3,17 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use interlock_source::{Acquisition, Body, Construct, Effect, Held, LockClass, LockFamily, PointKind, Span, Wait};
+use interlock_source::{
+    Acquisition, Body, Construct, Effect, Held, LockClass, LockFamily, PointKind, Span, Wait,
+    Workspace,
+};
 
 use crate::context::exclusive_on_either_side;
 use crate::finding::place;
 use crate::opponents::{Opponent, Opponents};
 use crate::rules::{
-    dashmap_guard_reentry, dashmap_mutation_in_iteration, guard_across_await, lock_order_inversion, recursive_read,
-    reentrant_lock,
+    dashmap_guard_reentry, dashmap_mutation_in_iteration, guard_across_await, lock_order_inversion,
+    recursive_read, reentrant_lock,
 };
 use crate::{Certainty, Finding, Level, LintContext, Subject, declare_lint};
 
@@ -157,14 +160,28 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
 
     for (body, point) in context.points() {
         for held in point.held.iter().filter(|held| protects(held)) {
-            let Some(construct) = held.extended_by else { continue };
+            let Some(construct) = held.extended_by else {
+                continue;
+            };
             if reported.contains(&guard_key(&body.item, held)) {
                 continue;
             }
 
-            let mut note = |reason| keep_best(&mut guards, Extended { body, held, construct, reason });
+            let mut note = |reason| {
+                keep_best(
+                    &mut guards,
+                    Extended {
+                        body,
+                        held,
+                        construct,
+                        reason,
+                    },
+                )
+            };
             match point.kind {
-                PointKind::Await { at } if !held.acquisition.blocking_guard => note(Reason::Suspended(at)),
+                PointKind::Await { at } if !held.acquisition.blocking_guard => {
+                    note(Reason::Suspended(at))
+                }
                 _ => {}
             }
             // A lock taken in the call's own statement is visibly held for that call.
@@ -172,23 +189,38 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
             let effects = context.workspace.effects(body, point).into_iter();
             let long = |effect: &Effect| {
                 let is_slow = slow.contains(&effect.acquisition.lock.class);
-                if is_seen { is_slow && effect.chain.is_empty() } else { is_slow || effect.chain.len() >= LONG_CALL_CHAIN }
+                if is_seen {
+                    is_slow && effect.chain.is_empty()
+                } else {
+                    is_slow || effect.chain.len() >= LONG_CALL_CHAIN
+                }
             };
-            let waits = effects.filter(|effect| waits_for_other_lock(held, effect) && effect.is_under(held) && long(effect));
+            let waits = effects.filter(|effect| {
+                waits_for_other_lock(held, effect) && effect.is_under(held) && long(effect)
+            });
             waits.for_each(|effect| note(Reason::Acquired(effect)));
         }
     }
 
     let opponents = Opponents::of(context.workspace);
-    findings.extend(guards.into_values().filter_map(|extended| extended.reported(context.workspace, &opponents)));
+    findings.extend(
+        guards
+            .into_values()
+            .filter_map(|extended| extended.reported(context.workspace, &opponents)),
+    );
 }
 
 /// Returns the locks that some code holds across an await point or while acquiring another lock.
 fn slow_locks<'a>(context: &'a LintContext<'_>) -> BTreeSet<&'a LockClass> {
-    let suspended = context.points().filter(|(body, point)| !body.is_test && matches!(point.kind, PointKind::Await { .. }));
+    let suspended = context
+        .points()
+        .filter(|(body, point)| !body.is_test && matches!(point.kind, PointKind::Await { .. }));
     let suspended = suspended.flat_map(|(_, point)| &point.held);
     let nested = context.graph.edges.iter().map(|edge| &edge.held);
-    suspended.chain(nested).map(|held| &held.acquisition.lock.class).collect()
+    suspended
+        .chain(nested)
+        .map(|held| &held.acquisition.lock.class)
+        .collect()
 }
 
 /// The length from which a call chain to an acquisition counts as long-running work.
@@ -203,13 +235,18 @@ fn guard_key(item: &str, held: &Held) -> GuardKey {
 
 /// Returns the span of the acquisition, or of the call that returned the guard.
 fn origin(held: &Held) -> Span {
-    held.chain.first().map_or(held.acquisition.span, |step| step.span)
+    held.chain
+        .first()
+        .map_or(held.acquisition.span, |step| step.span)
 }
 
 /// Returns `true` if the guard marks a critical section: it belongs to a mutex, reader-writer lock
 /// or concurrent map.
 fn protects(held: &Held) -> bool {
-    matches!(held.acquisition.family, LockFamily::Mutex | LockFamily::RwLock | LockFamily::Map)
+    matches!(
+        held.acquisition.family,
+        LockFamily::Mutex | LockFamily::RwLock | LockFamily::Map
+    )
 }
 
 /// Returns `true` if `effect` waits for a different lock than `held`. Other lints cover the same
@@ -228,20 +265,33 @@ fn reported_by_other_lints(context: &LintContext<'_>) -> BTreeSet<GuardKey> {
     let again = |held: &Acquisition, wanted: &Acquisition| {
         (is_on(&reentrant_lock::LINT) && reentrant_lock::deadlocks(held, wanted))
             || (is_on(&recursive_read::LINT) && recursive_read::may_deadlock(held, wanted))
-            || (is_on(&dashmap_guard_reentry::LINT) && dashmap_guard_reentry::may_deadlock(held, wanted))
-            || (is_on(&dashmap_mutation_in_iteration::LINT) && dashmap_mutation_in_iteration::mutates(held, wanted))
+            || (is_on(&dashmap_guard_reentry::LINT)
+                && dashmap_guard_reentry::may_deadlock(held, wanted))
+            || (is_on(&dashmap_mutation_in_iteration::LINT)
+                && dashmap_mutation_in_iteration::mutates(held, wanted))
     };
     let again = context.reentries(again);
-    let mut reported: BTreeSet<GuardKey> =
-        again.iter().map(|reentry| guard_key(&reentry.body.item, reentry.held)).collect();
+    let mut reported: BTreeSet<GuardKey> = again
+        .iter()
+        .map(|reentry| guard_key(&reentry.body.item, reentry.held))
+        .collect();
     if is_on(&guard_across_await::LINT) {
-        for (body, point) in context.points().filter(|(_, point)| matches!(point.kind, PointKind::Await { .. })) {
-            let blocking = point.held.iter().filter(|held| held.acquisition.blocking_guard);
+        for (body, point) in context
+            .points()
+            .filter(|(_, point)| matches!(point.kind, PointKind::Await { .. }))
+        {
+            let blocking = point
+                .held
+                .iter()
+                .filter(|held| held.acquisition.blocking_guard);
             reported.extend(blocking.map(|held| guard_key(&body.item, held)));
         }
     }
     if is_on(&lock_order_inversion::LINT) {
-        reported.extend(lock_order_inversion::reported_edges(context).map(|edge| guard_key(&edge.item, &edge.held)));
+        reported.extend(
+            lock_order_inversion::reported_edges(context)
+                .map(|edge| guard_key(&edge.item, &edge.held)),
+        );
     }
     reported
 }
@@ -267,7 +317,10 @@ enum Reason {
 /// acquisition.
 fn keep_best<'a>(guards: &mut BTreeMap<GuardKey, Extended<'a>>, extended: Extended<'a>) {
     let key = guard_key(&extended.body.item, extended.held);
-    if guards.get(&key).is_none_or(|known| extended.rank() < known.rank()) {
+    if guards
+        .get(&key)
+        .is_none_or(|known| extended.rank() < known.rank())
+    {
         guards.insert(key, extended);
     }
 }
@@ -276,7 +329,11 @@ impl Extended<'_> {
     fn rank(&self) -> (bool, bool, usize) {
         match &self.reason {
             Reason::Suspended(_) => (!self.held.must, false, 0),
-            Reason::Acquired(effect) => (!self.held.must, effect.assumed.is_some(), 1 + effect.chain.len()),
+            Reason::Acquired(effect) => (
+                !self.held.must,
+                effect.assumed.is_some(),
+                1 + effect.chain.len(),
+            ),
         }
     }
 
@@ -302,12 +359,22 @@ impl Extended<'_> {
             Reason::Suspended(at) => *at,
             Reason::Acquired(effect) => effect.begins_at(),
         };
-        let opponent = opponents.of_guard((self.body, at, &[]), held, |wanted| exclusive_on_either_side(held, wanted));
-        if matches!(opponent, Opponent::Perhaps(_) | Opponent::OtherObject(_)) && self.certainty(workspace) != Certainty::Derived {
+        let opponent = opponents.of_guard((self.body, at, &[]), held, |wanted| {
+            exclusive_on_either_side(held, wanted)
+        });
+        if matches!(opponent, Opponent::Perhaps(_) | Opponent::OtherObject(_))
+            && self.certainty(workspace) != Certainty::Derived
+        {
             return None;
         }
-        let level = if held.blocking_guard && blocks_worker_thread(&opponent) { Level::Warn } else { Level::Note };
-        let found = self.finding(workspace).against(opponent, "waits for it meanwhile")?;
+        let level = if held.blocking_guard && blocks_worker_thread(&opponent) {
+            Level::Warn
+        } else {
+            Level::Note
+        };
+        let found = self
+            .finding(workspace)
+            .against(opponent, "waits for it meanwhile")?;
         Some(found.at_most(level))
     }
 
@@ -322,11 +389,16 @@ impl Extended<'_> {
             .about([class])
             .with_help(help(self.construct));
         match &self.reason {
-            Reason::Suspended(at) => found.because(place(*at, &body.item), "the task may be suspended meanwhile"),
+            Reason::Suspended(at) => found.because(
+                place(*at, &body.item),
+                "the task may be suspended meanwhile",
+            ),
             Reason::Acquired(effect) => {
                 let class = &effect.acquisition.lock.class;
                 let there = place(effect.acquisition.span, &effect.item);
-                found.through(&effect.chain).because(there, format!("`{class}` is acquired meanwhile"))
+                found
+                    .through(&effect.chain)
+                    .because(there, format!("`{class}` is acquired meanwhile"))
             }
         }
     }
@@ -335,11 +407,14 @@ impl Extended<'_> {
 /// Returns `true` if the opponent is a separate task, which blocks a worker thread while it waits.
 fn blocks_worker_thread(opponent: &Opponent) -> bool {
     match opponent {
-        Opponent::Surely(Some(party)) | Opponent::Perhaps(Some(party)) | Opponent::OtherObject(party) => {
-            party.is_task && party.is_apart
-        }
+        Opponent::Surely(Some(party))
+        | Opponent::Perhaps(Some(party))
+        | Opponent::OtherObject(party) => party.is_task && party.is_apart,
         Opponent::Surely(None) => true,
-        Opponent::Perhaps(None) | Opponent::Nobody | Opponent::ExclusiveBorrowers | Opponent::InTest => false,
+        Opponent::Perhaps(None)
+        | Opponent::Nobody
+        | Opponent::ExclusiveBorrowers
+        | Opponent::InTest => false,
     }
 }
 
@@ -349,7 +424,9 @@ fn kept(construct: Construct) -> &'static str {
         Construct::Arm => "through an arm of this `match` that uses nothing of it",
         Construct::IfLet => "through this `if let`, though what it binds borrows nothing of it",
         Construct::Else => "through the `else` of this `if let`, which uses nothing of it",
-        Construct::WhileLet => "through each turn of this `while let`, though what it binds borrows nothing of it",
+        Construct::WhileLet => {
+            "through each turn of this `while let`, though what it binds borrows nothing of it"
+        }
         Construct::For => "through this `for`, though what it iterates borrows nothing of it",
         Construct::Argument | Construct::Receiver => {
             "to the end of this statement, though what is taken out of it borrows nothing"
@@ -360,7 +437,9 @@ fn kept(construct: Construct) -> &'static str {
 
 fn help(construct: Construct) -> &'static str {
     match construct {
-        Construct::Else => "bind what is needed with `let` first; from edition 2024 on, `else` is free of it",
+        Construct::Else => {
+            "bind what is needed with `let` first; from edition 2024 on, `else` is free of it"
+        }
         Construct::Tail => {
             "bind the value with `let` first; from edition 2024 on, a tail's temporaries are dropped before the variables"
         }

@@ -7,8 +7,7 @@ use crate::{Certainty, Finding, Level, LintContext, Subject, declare_lint};
 
 declare_lint! {
     /// ## What it finds
-    /// The future of an `async fn` or async block is dropped on every path, never awaited, spawned,
-    /// stored or passed on.
+    /// A future is dropped on every path, never awaited, spawned, stored or passed on.
     ///
     /// ## Why it matters
     /// A future does nothing until polled. The call looks as if it ran, but is silently skipped.
@@ -36,8 +35,9 @@ declare_lint! {
     /// ```
     ///
     /// ## Limits
-    /// Functions returning `impl Future` are ignored, as their work may already be done. In a
-    /// `should_panic` test the finding is `assumed`, since the call may panic.
+    /// A plain function or closure that returns a future counts only if it does nothing else, as
+    /// its work may otherwise be done already. In a `should_panic` test the finding is `assumed`,
+    /// since the call may panic.
     pub(crate) static LINT = {
         id: "unawaited-future",
         level: Level::Deny,
@@ -48,7 +48,9 @@ declare_lint! {
 
 pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
     for (body, point) in context.points() {
-        let PointKind::FutureDropped { callee, made } = &point.kind else { continue };
+        let PointKind::FutureDropped { callee, made } = &point.kind else {
+            continue;
+        };
         if context.workspace.is_tried(*made) {
             // The code checks the value for an error, so it is not a future and its type was
             // inferred wrongly.
@@ -60,6 +62,8 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
             false => Certainty::Derived,
         };
         let finding = Finding::new(&LINT, certainty, place(*made, &body.item), message);
-        findings.push(finding.with_help("await it, spawn it, or remove the call: as written it does nothing"));
+        findings.push(
+            finding.with_help("await it, spawn it, or remove the call: as written it does nothing"),
+        );
     }
 }

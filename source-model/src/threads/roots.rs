@@ -50,7 +50,7 @@ struct Others {
     /// The processes of `main` and test roots, which run concurrently only with spawned bodies.
     first: ProcessSet,
     /// The processes of all other roots.
-    beside: ProcessSet,
+    concurrent: ProcessSet,
 }
 
 /// The roots of every body, by its position.
@@ -129,13 +129,13 @@ impl Roots {
         }
 
         roots.branches = Branches::of(workspace, &callees, |at| {
-            roots.beside(at, at) != Overlap::Surely
+            roots.concurrent(at, at) != Overlap::Surely
         });
         roots
     }
 
     /// Determines whether the bodies at two positions can run concurrently.
-    pub(crate) fn beside(&self, first: usize, second: usize) -> Overlap {
+    pub(crate) fn concurrent(&self, first: usize, second: usize) -> Overlap {
         let at = (first, second);
         let (Some(first), Some(second)) = (self.reached.get(first), self.reached.get(second))
         else {
@@ -149,14 +149,14 @@ impl Roots {
             .iter()
             .flat_map(|one| second.roots.iter().map(move |other| (one, other)));
         // A body without any known root may run anywhere.
-        let beside = pairs
+        let concurrent = pairs
             .map(|(one, other)| self.root_concurrency(*one, *other))
             .max()
             .unwrap_or(Overlap::Perhaps);
         if first.is_handed || second.is_handed {
-            beside.max(Overlap::Perhaps)
+            concurrent.max(Overlap::Perhaps)
         } else {
-            beside
+            concurrent
         }
     }
 
@@ -166,15 +166,15 @@ impl Roots {
         let kept = |others: &Others, reached: &Reached| {
             reached.roots.iter().any(|root| {
                 let processes = self.processes_of(*root);
-                others.beside.meets(processes)
+                others.concurrent.meets(processes)
                     || (!root.is_first() && others.first.meets(processes))
             })
         };
         let (one, other) = (first.others.as_deref(), second.others.as_deref());
         let both = one.zip(other).is_some_and(|(one, other)| {
-            one.beside.meets(&other.beside)
-                || one.beside.meets(&other.first)
-                || one.first.meets(&other.beside)
+            one.concurrent.meets(&other.concurrent)
+                || one.concurrent.meets(&other.first)
+                || one.first.meets(&other.concurrent)
         });
         both || one.is_some_and(|others| kept(others, second))
             || other.is_some_and(|others| kept(others, first))
@@ -277,7 +277,7 @@ impl Roots {
                 let set = if root.is_first() {
                     &mut others.first
                 } else {
-                    &mut others.beside
+                    &mut others.concurrent
                 };
                 has_more |= set.extend(self.processes_of(root));
             }
@@ -285,7 +285,8 @@ impl Roots {
 
         if let Some(from) = &from.others {
             let others = to.others.get_or_insert_default();
-            has_more |= others.first.extend(&from.first) | others.beside.extend(&from.beside);
+            has_more |=
+                others.first.extend(&from.first) | others.concurrent.extend(&from.concurrent);
         }
 
         self.reached[callee] = to;
