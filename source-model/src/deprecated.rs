@@ -3,8 +3,7 @@
 //! Enums are re-exported and not aliased, because `use` cannot reach a variant through an alias.
 
 use crate::{
-    Aliasing, Body, BodyId, Condition, LockClass, LockRef, Overlap, Span, Spawn, UnnoticedProblem,
-    Workspace,
+    Body, BodyId, Condition, LockClass, LockRef, Overlap, Span, Spawn, UnnoticedProblem, Workspace,
 };
 
 /// The former name of [`Overlap`].
