@@ -1,5 +1,5 @@
-// Curated library model of `actix-web`: the extractors through which a handler reaches the
-// application's state.
+// Library model of `actix_web` 4.24.
+// The extractors through which a handler reaches the application's state.
 
 pub mod web {
     pub struct Data<T>;

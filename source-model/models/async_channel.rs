@@ -1,5 +1,5 @@
-// Curated library model of `async-channel`. `send` and `recv` suspend the task, and their
-// `_blocking` variants block the thread.
+// Library model of `async_channel` 1.9, 2.5.
+// `send` and `recv` suspend the task, and their `_blocking` variants block the thread.
 
 pub fn bounded<T>(n: usize) -> (Sender<T>, Receiver<T>) {}
 pub fn unbounded<T>() -> (Sender<T>, Receiver<T>) {}

@@ -1,4 +1,5 @@
-// Curated library model of `atomic_refcell`: a thread-safe cell that panics instead of waiting.
+// Library model of `atomic_refcell` 0.1.
+// A thread-safe cell that panics instead of waiting.
 
 #[lock(cell)] pub struct AtomicRefCell<T>;
 impl<T> AtomicRefCell<T> {

@@ -1,5 +1,5 @@
-// Curated library model of `axum`: the extractors through which a handler reaches the application's
-// state.
+// Library model of `axum` 0.8.
+// The extractors through which a handler reaches the application's state.
 
 pub use axum::extract::{Extension, Json};
 pub mod extract {

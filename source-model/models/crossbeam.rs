@@ -1,6 +1,7 @@
-// Curated library model of `crossbeam`, including the re-exported `crossbeam-channel` and
-// `crossbeam-utils`. A `ShardedLock` reader locks one shard and a writer locks all. Each shard is a
-// `std` lock, so readers queue behind a waiting writer.
+// Library model of `crossbeam` 0.8.
+// It includes the re-exported `crossbeam_channel` and `crossbeam_utils`. A `ShardedLock` reader
+// locks one shard and a writer locks all. Each shard is a `std` lock, so readers queue behind a
+// waiting writer.
 
 pub use crossbeam::thread::scope;
 pub mod utils {

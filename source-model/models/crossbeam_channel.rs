@@ -1,4 +1,4 @@
-// Curated library model of `crossbeam-channel`. The declarations are in the library model of
-// `crossbeam`.
+// Library model of `crossbeam_channel` 0.5.
+// The declarations are in the library model of `crossbeam`.
 
 pub use crossbeam::channel::*;

@@ -1,5 +1,5 @@
-// Curated library model of `crossbeam-skiplist`: lock-free maps and sets, whose elements may be
-// locks.
+// Library model of `crossbeam_skiplist` 0.1.
+// Lock-free maps and sets, whose elements may be locks.
 
 pub mod map {
     pub struct SkipMap<K, V>;

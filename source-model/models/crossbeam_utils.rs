@@ -1,5 +1,5 @@
-// Curated library model of `crossbeam-utils`. The declarations are in the library model of
-// `crossbeam`.
+// Library model of `crossbeam_utils` 0.8.
+// The declarations are in the library model of `crossbeam`.
 
 pub use crossbeam::utils::{Backoff, CachePadded};
 pub mod sync { pub use crossbeam::sync::{Parker, ShardedLock, ShardedLockReadGuard, ShardedLockWriteGuard, Unparker, WaitGroup}; }

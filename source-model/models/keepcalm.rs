@@ -1,6 +1,6 @@
-// Curated library model of `keepcalm`: shared containers built on `parking_lot` locks. With `new`,
-// readers queue behind a waiting writer. With `new_mutex`, readers also exclude each other, which
-// the type does not show.
+// Library model of `keepcalm` 0.6.
+// Shared containers built on `parking_lot` locks. With `new`, readers queue behind a waiting writer.
+// With `new_mutex`, readers also exclude each other, which the type does not show.
 
 #[lock(rwlock)] pub struct SharedMut<T>;
 impl<T> SharedMut<T> {

@@ -1,5 +1,5 @@
-// Curated library model of `sled`. Trees lock only within their own calls and return no guards.
-// `Tree` and `Db` are shared handles.
+// Library model of `sled` 0.34.
+// Trees lock only within their own calls and return no guards. `Tree` and `Db` are shared handles.
 
 pub type Result<T> = std::result::Result<T, Error>;
 pub struct Error; pub struct IVec; pub struct Config; pub struct Subscriber; pub struct Batch;

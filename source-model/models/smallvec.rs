@@ -1,4 +1,5 @@
-// Curated library model of `smallvec`: a vector that stores a few elements inline.
+// Library model of `smallvec` 1.16.
+// A vector that stores a few elements inline.
 
 pub struct SmallVec<A>;
 impl<A> SmallVec<A> {

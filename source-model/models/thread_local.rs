@@ -1,4 +1,5 @@
-// Curated library model of `thread_local`: one value per thread. No operation blocks.
+// Library model of `thread_local` 1.1.
+// One value per thread. No operation blocks.
 
 pub struct ThreadLocal<T>;
 impl<T> ThreadLocal<T> {

@@ -26,6 +26,7 @@ mod passed_to_libraries;
 mod paths;
 mod reported_once;
 mod return_values;
+mod service_libraries;
 mod tasks;
 mod unshared_objects;
 mod unused_code;
