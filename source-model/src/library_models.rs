@@ -102,6 +102,22 @@ pub(crate) const ALIASES: &[(&str, &str)] = &[
     ("fxhash", "rustc_hash"),
 ];
 
+/// Modelled crates that store workspace code and run it in later calls, such as a pool's manager or
+/// a cache's listener. Their library models do not show this.
+pub(crate) const CALLING_BACK: &[&str] = &[
+    "bb8",
+    "deadpool",
+    "moka",
+    "quick_cache",
+    "r2d2",
+    "sqlx",
+    "tokio_stream",
+    "tokio_util",
+    "tonic",
+    "tower",
+    "tracing",
+];
+
 /// A user-written library model. It overrides both a curated one and the workspace's source code.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct UserModel {

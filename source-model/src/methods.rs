@@ -277,12 +277,17 @@ impl Index {
             other => std::mem::discriminant(other) == std::mem::discriminant(ty),
         };
 
-        self.blanket_impls().find_map(|data| {
+        let found = self.blanket_impls().filter_map(|data| {
             let of_trait = data
                 .of_trait
                 .and_then(|of_trait| self.trait_data(of_trait).fns.get(name));
             let function = data.fns.get(name).or(of_trait)?;
             holds(data).then_some(*function)
+        });
+        // The workspace's own extension trait wins over a curated one with a method of this name.
+        found.min_by_key(|function| {
+            let data = self.fn_data(*function);
+            data.is_model && !self.is_of_user_model(data)
         })
     }
 

@@ -180,3 +180,13 @@ fn a_pooled_connection_does_not_own_its_manager() {
     check(ty, &code("x.get().unwrap()"), &[]);
     check(ty, &code("Manager {}"), &["reentrant-lock"]);
 }
+
+#[test]
+fn an_extension_trait_of_the_workspace_wins_over_a_librarys() {
+    let own = "trait Limit { fn timeout(self, s: &S); }
+        impl<F: std::future::Future> Limit for F { fn timeout(self, s: &S) { s.now(); } }
+        let g = s.m.lock().await;";
+    let call = "std::future::ready(x).timeout(s);";
+    check("u8", &format!("{own} {call}"), &["reentrant-lock"]);
+    check("u8", &format!("{own} drop(g); {call}"), &[]);
+}

@@ -2,7 +2,7 @@
 
 use super::{CrateData, FnData, ImplData, Index, ModuleData, ModuleId, TraitData, TypeData};
 use crate::ir::{Generics, Name, PathRef};
-use crate::library_models::ALIASES;
+use crate::library_models::{ALIASES, CALLING_BACK};
 use crate::span::{FileId, LineCol, Span, TextRange};
 use crate::types::{FnId, TraitId, Ty, TypeId};
 
@@ -133,6 +133,11 @@ impl Index {
             .into_iter()
             .flatten()
             .map(|id| &self.impls[*id as usize])
+    }
+
+    /// Returns `true` if the crate may store workspace code and run it in any later call.
+    pub(crate) fn may_call_back(&self, krate: &str) -> bool {
+        CALLING_BACK.contains(&krate) || self.crates_named(krate).next().is_none()
     }
 
     /// Returns `true` for a library type that dereferences to its contents: `Arc`, `Box`, a guard.

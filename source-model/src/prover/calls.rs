@@ -6,6 +6,7 @@ use std::sync::Arc;
 use crate::flow::trace::{Called, Form};
 use crate::index::{FnData, Owner};
 use crate::ir::Name;
+use crate::library_models::CALLING_BACK;
 use crate::prover::candidates::traits_by_result;
 use crate::prover::leads::{Lead, Node, Use, own_body};
 use crate::prover::lowered::{Cursor, first_segment};
@@ -141,6 +142,11 @@ impl Cursor<'_> {
             return;
         }
 
+        let krate = first_segment(&data.path);
+        if CALLING_BACK.contains(&krate) {
+            leads.push(Lead::May(Node::KeptBy(Name::new(krate))));
+        }
+
         let scope = index.fn_scope(data, None);
         let n_receivers = usize::from(data.def.self_param.is_some());
         for (at, operand) in self
@@ -227,10 +233,10 @@ impl Cursor<'_> {
             .path()
             .filter(|path| path.contains("::"))
             .map(|path| Name::new(first_segment(&path)));
-        let is_unmodelled = |krate: &Name| self.index().crates_named(krate).next().is_none();
+        let may_call_back = |krate: &Name| self.index().may_call_back(krate);
         leads.extend(
             krate
-                .filter(is_unmodelled)
+                .filter(may_call_back)
                 .map(|krate| Lead::May(Node::KeptBy(krate))),
         );
         self.by_result(leads);

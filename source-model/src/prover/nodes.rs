@@ -422,7 +422,7 @@ impl Prover<'_> {
         };
         Some(first_segment(path.as_str()))
             .filter(is_dependency)
-            .filter(|krate| self.index.crates_named(krate).next().is_none())
+            .filter(|krate| self.index.may_call_back(krate))
     }
 
     /// Returns leads for everything that `krate` may have stored: the impls of its traits, and the

@@ -100,7 +100,9 @@ impl Cursor<'_> {
             "send" | "send_timeout" => !UNBOUNDED.iter().any(|kind| path.contains(kind)),
             "reserve" | "reserve_owned" | "reserve_many" => is_awaited || path.contains("Sender"),
             "iter" | "into_iter" | "shutdown" => is_of_party,
-            "next" | "try_next" => is_awaited && self.declaration().is_none(),
+            "next" | "try_next" => {
+                is_awaited && self.declaration().is_none_or(|data| data.is_async)
+            }
             // A thread pool may run any job while it waits.
             _ => {
                 WAITING.iter().any(|start| name.starts_with(start))
