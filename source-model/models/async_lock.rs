@@ -1,4 +1,4 @@
-// Curated library model of `async-lock`. The reader-writer lock prefers writers, so readers queue
+// Library model of `async-lock` 3.5. The reader-writer lock prefers writers, so readers queue
 // behind a waiting writer.
 
 pub mod futures {}
@@ -33,11 +33,13 @@ impl<T> RwLock<T> {
     #[acquire(shared)] pub fn upgradable_read_blocking(&self) -> RwLockUpgradableReadGuard<T> {}
     #[acquire(shared)] pub fn read_arc_blocking(&self) -> RwLockReadGuardArc<T> {}
     #[acquire(exclusive)] pub fn write_arc_blocking(&self) -> RwLockWriteGuardArc<T> {}
+    #[acquire(shared)] pub fn upgradable_read_arc_blocking(&self) -> RwLockUpgradableReadGuardArc<T> {}
     #[acquire(shared, try)] pub fn try_read(&self) -> Option<RwLockReadGuard<T>> {}
     #[acquire(exclusive, try)] pub fn try_write(&self) -> Option<RwLockWriteGuard<T>> {}
     #[acquire(shared, try)] pub fn try_upgradable_read(&self) -> Option<RwLockUpgradableReadGuard<T>> {}
     #[acquire(shared, try)] pub fn try_read_arc(&self) -> Option<RwLockReadGuardArc<T>> {}
     #[acquire(exclusive, try)] pub fn try_write_arc(&self) -> Option<RwLockWriteGuardArc<T>> {}
+    #[acquire(shared, try)] pub fn try_upgradable_read_arc(&self) -> Option<RwLockUpgradableReadGuardArc<T>> {}
     #[same] pub fn get_mut(&mut self) -> &mut T {}
     #[same] pub fn into_inner(self) -> T {}
 }
@@ -46,21 +48,32 @@ impl<T> Deref for RwLockReadGuard<T> { type Target = T; }
 #[guard(task)] pub struct RwLockWriteGuard<T>;
 impl<T> RwLockWriteGuard<T> {
     #[same] #[becomes(shared)] pub fn downgrade(guard: RwLockWriteGuard<T>) -> RwLockReadGuard<T> {}
-    #[same] pub fn downgrade_to_upgradable(guard: RwLockWriteGuard<T>) -> RwLockUpgradableReadGuard<T> {}
+    #[same] #[becomes(shared)] pub fn downgrade_to_upgradable(guard: RwLockWriteGuard<T>) -> RwLockUpgradableReadGuard<T> {}
 }
 impl<T> Deref for RwLockWriteGuard<T> { type Target = T; }
 #[guard(task)] pub struct RwLockUpgradableReadGuard<T>;
 impl<T> RwLockUpgradableReadGuard<T> {
     #[same] #[becomes(exclusive)] pub async fn upgrade(guard: RwLockUpgradableReadGuard<T>) -> RwLockWriteGuard<T> {}
     #[same] #[becomes(exclusive)] pub fn upgrade_blocking(guard: RwLockUpgradableReadGuard<T>) -> RwLockWriteGuard<T> {}
+    #[same] pub fn try_upgrade(guard: RwLockUpgradableReadGuard<T>) -> Result<RwLockWriteGuard<T>, Self> {}
     #[same] #[becomes(shared)] pub fn downgrade(guard: RwLockUpgradableReadGuard<T>) -> RwLockReadGuard<T> {}
 }
 impl<T> Deref for RwLockUpgradableReadGuard<T> { type Target = T; }
 #[guard(task)] pub struct RwLockReadGuardArc<T>;
 impl<T> Deref for RwLockReadGuardArc<T> { type Target = T; }
 #[guard(task)] pub struct RwLockWriteGuardArc<T>;
+impl<T> RwLockWriteGuardArc<T> {
+    #[same] #[becomes(shared)] pub fn downgrade(guard: RwLockWriteGuardArc<T>) -> RwLockReadGuardArc<T> {}
+    #[same] #[becomes(shared)] pub fn downgrade_to_upgradable(guard: RwLockWriteGuardArc<T>) -> RwLockUpgradableReadGuardArc<T> {}
+}
 impl<T> Deref for RwLockWriteGuardArc<T> { type Target = T; }
 #[guard(task)] pub struct RwLockUpgradableReadGuardArc<T>;
+impl<T> RwLockUpgradableReadGuardArc<T> {
+    #[same] #[becomes(exclusive)] pub async fn upgrade(guard: RwLockUpgradableReadGuardArc<T>) -> RwLockWriteGuardArc<T> {}
+    #[same] #[becomes(exclusive)] pub fn upgrade_blocking(guard: RwLockUpgradableReadGuardArc<T>) -> RwLockWriteGuardArc<T> {}
+    #[same] pub fn try_upgrade(guard: RwLockUpgradableReadGuardArc<T>) -> Result<RwLockWriteGuardArc<T>, Self> {}
+    #[same] #[becomes(shared)] pub fn downgrade(guard: RwLockUpgradableReadGuardArc<T>) -> RwLockReadGuardArc<T> {}
+}
 impl<T> Deref for RwLockUpgradableReadGuardArc<T> { type Target = T; }
 
 #[lock(semaphore)] pub struct Semaphore;
@@ -93,5 +106,10 @@ impl<T> OnceCell<T> {
     #[same] pub async fn get_or_init<U, F: FnOnce() -> U>(&self, f: F) -> &T {}
     #[same] pub async fn get_or_try_init<E, U, F: FnOnce() -> U>(&self, f: F) -> Result<&T, E> {}
     #[same] pub fn get_or_init_blocking<F: FnOnce() -> T>(&self, f: F) -> &T {}
+    #[same] pub fn get_or_try_init_blocking<E, F: FnOnce() -> Result<T, E>>(&self, f: F) -> Result<&T, E> {}
+    #[same] pub async fn set(&self, value: T) -> Result<&T, T> {}
+    #[same] pub fn set_blocking(&self, value: T) -> Result<&T, T> {}
+    #[same] pub fn get_unchecked(&self) -> &T {}
+    #[same] #[take] pub fn take(&mut self) -> Option<T> {}
     pub fn is_initialized(&self) -> bool {}
 }

@@ -1,5 +1,5 @@
-// Curated library model of `interlock_sync`. In a production build, its types are aliases of
-// library types.
+// Library model of `interlock_sync` 0.1. In a production build, its types are aliases of library
+// types.
 
 pub mod lock {
     pub use parking_lot::{Condvar, Mutex, MutexGuard, RwLock, RwLockReadGuard, RwLockWriteGuard};

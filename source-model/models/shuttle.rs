@@ -1,4 +1,4 @@
-// Curated library model of `shuttle`. Its locks and threads behave like those of `std`.
+// Library model of `shuttle` 0.9. Its locks and threads behave like those of `std`.
 
 pub fn check_random<F: Fn()>(f: F, iterations: usize) {}
 pub fn check_dfs<F: Fn()>(f: F, iterations: Option<usize>) {}

@@ -1,6 +1,6 @@
-// Curated library model of `std`, `core` and `alloc`: the signatures needed to infer receiver
-// types, guards and tasks. `docs/library-models.md` explains the attributes. Bodies are empty
-// because they are never analysed.
+// Library model of `std` 1.95. It covers `core`, `alloc` and the unstable locks: the signatures
+// needed to infer receiver types, guards and tasks. `docs/library-models.md` explains the
+// attributes. Bodies are empty because they are never analysed.
 
 pub mod prelude {
     pub use std::option::Option;
@@ -53,6 +53,8 @@ pub mod option {
         #[same] #[put] #[replaces] pub fn insert(&mut self, value: T) -> &mut T {}
         #[same] #[put] pub fn get_or_insert(&mut self, value: T) -> &mut T {}
         #[same] pub fn get_or_insert_with<F: FnOnce() -> T>(&mut self, f: F) -> &mut T {}
+        #[same] pub fn get_or_insert_default(&mut self) -> &mut T {}
+        #[same] #[take] #[replaces] pub fn take_if<P: FnOnce(&mut T) -> bool>(&mut self, predicate: P) -> Option<T> {}
         #[same] pub fn iter(&self) -> impl Iterator<Item = &T> {}
         #[same] pub fn iter_mut(&mut self) -> impl Iterator<Item = &mut T> {}
         #[same] pub fn into_iter(self) -> impl Iterator<Item = T> {}
@@ -86,11 +88,13 @@ pub mod result {
         pub fn is_ok(&self) -> bool {}
         pub fn is_err(&self) -> bool {}
         pub fn is_ok_and<F: FnOnce(T) -> bool>(self, f: F) -> bool {}
+        pub fn is_err_and<F: FnOnce(E) -> bool>(self, f: F) -> bool {}
         #[same] pub fn ok(self) -> Option<T> {}
         pub fn err(self) -> Option<E> {}
         #[same] pub fn as_ref(&self) -> Result<&T, &E> {}
         #[same] pub fn as_mut(&mut self) -> Result<&mut T, &mut E> {}
         #[same] pub fn as_deref(&self) -> Result<&<T as Deref>::Target, &E> {}
+        #[same] pub fn as_deref_mut(&mut self) -> Result<&mut <T as Deref>::Target, &mut E> {}
         #[same] pub fn iter(&self) -> impl Iterator<Item = &T> {}
         #[same] pub fn into_iter(self) -> impl Iterator<Item = T> {}
         #[same] pub fn cloned(self) -> Result<<T as Deref>::Target, E> {}
@@ -113,6 +117,7 @@ pub mod ops {
     pub struct Range<T>;
     impl<T> Iterator for Range<T> { type Item = T; }
     pub enum ControlFlow<B, C> { Continue(C), Break(B) }
+    impl<B, C> ControlFlow<B, C> { pub fn map_break<T, F: FnOnce(B) -> T>(self, f: F) -> ControlFlow<T, C> {} pub fn map_continue<T, F: FnOnce(C) -> T>(self, f: F) -> ControlFlow<B, T> {} }
 }
 
 pub mod clone { pub trait Clone { fn clone(&self) -> Self; fn clone_from(&mut self, source: &Self); } }
@@ -178,6 +183,10 @@ pub mod rc {
         #[same] pub fn downgrade(value: &Rc<T>) -> Weak<T> {}
         pub fn ptr_eq(a: &Rc<T>, b: &Rc<T>) -> bool {}
         pub fn strong_count(value: &Rc<T>) -> usize {}
+        #[cyclic] pub fn new_cyclic<F: FnOnce(&Weak<T>) -> T>(f: F) -> Rc<T> {}
+        #[same] pub fn make_mut(value: &mut Rc<T>) -> &mut T {}
+        #[same] pub fn try_unwrap(value: Rc<T>) -> Result<T, Rc<T>> {}
+        #[same] pub fn into_inner(value: Rc<T>) -> Option<T> {}
     }
     impl<T> Deref for Rc<T> { type Target = T; }
     pub struct Weak<T>;
@@ -193,8 +202,9 @@ pub mod pin {
         #[same] pub fn get_unchecked_mut(self) -> &mut <P as Deref>::Target {}
         #[same] pub fn new_unchecked(pointer: P) -> Pin<P> {}
         #[same] pub fn map_unchecked_mut<U, F: FnOnce(&mut <P as Deref>::Target) -> &mut U>(self, f: F) -> Pin<&mut U> {}
+        #[same] pub fn map_unchecked<U, F: FnOnce(&<P as Deref>::Target) -> &U>(self, f: F) -> Pin<&U> {}
         #[same] pub fn get_ref(self) -> &<P as Deref>::Target {}
-        #[same] pub fn into_inner(self) -> P {}
+        #[same] pub fn into_inner(pin: Pin<P>) -> P {}
     }
     impl<P> Deref for Pin<P> { type Target = <P as Deref>::Target; }
 }
@@ -205,15 +215,32 @@ pub mod cell {
         #[same] pub fn new(value: T) -> RefCell<T> {}
         #[acquire(shared)] pub fn borrow(&self) -> Ref<T> {}
         #[acquire(exclusive)] pub fn borrow_mut(&self) -> RefMut<T> {}
+        #[acquire(shared, try)] pub fn try_borrow(&self) -> Result<Ref<T>, BorrowError> {}
+        #[acquire(exclusive, try)] pub fn try_borrow_mut(&self) -> Result<RefMut<T>, BorrowMutError> {}
+        #[acquire(exclusive)] #[take] pub fn replace(&self, value: T) -> T {}
+        #[acquire(exclusive)] #[take] pub fn replace_with<F: FnOnce(&mut T) -> T>(&self, f: F) -> T {}
+        #[acquire(exclusive)] #[take] pub fn take(&self) -> T {}
+        #[acquire(exclusive)] pub fn swap(&self, other: &RefCell<T>) {}
         #[same] pub fn get_mut(&mut self) -> &mut T {}
         #[same] pub fn into_inner(self) -> T {}
     }
+    pub struct BorrowError; pub struct BorrowMutError;
     #[guard(task)] pub struct Ref<T>;
+    impl<T> Ref<T> {
+        #[same] #[yields] pub fn map<U>(guard: Ref<T>, f: impl FnOnce(&T) -> &U) -> Ref<U> {}
+        #[same] #[yields] pub fn filter_map<U>(guard: Ref<T>, f: impl FnOnce(&T) -> Option<&U>) -> Result<Ref<U>, Self> {}
+        pub fn map_split<U, V>(guard: Ref<T>, f: impl FnOnce(&T) -> (&U, &V)) -> (Ref<U>, Ref<V>) {}
+    }
     impl<T> Deref for Ref<T> { type Target = T; }
     #[guard(task)] pub struct RefMut<T>;
+    impl<T> RefMut<T> {
+        #[same] #[yields] pub fn map<U>(guard: RefMut<T>, f: impl FnOnce(&mut T) -> &mut U) -> RefMut<U> {}
+        #[same] #[yields] pub fn filter_map<U>(guard: RefMut<T>, f: impl FnOnce(&mut T) -> Option<&mut U>) -> Result<RefMut<U>, Self> {}
+        pub fn map_split<U, V>(guard: RefMut<T>, f: impl FnOnce(&mut T) -> (&mut U, &mut V)) -> (RefMut<U>, RefMut<V>) {}
+    }
     impl<T> Deref for RefMut<T> { type Target = T; }
     pub struct Cell<T>;
-    impl<T> Cell<T> { pub fn new(value: T) -> Cell<T> {} pub fn get(&self) -> T {} pub fn set(&self, value: T) {} pub fn take(&self) -> T {} pub fn replace(&self, value: T) -> T {} }
+    impl<T> Cell<T> { pub fn new(value: T) -> Cell<T> {} pub fn get(&self) -> T {} pub fn set(&self, value: T) {} pub fn take(&self) -> T {} pub fn replace(&self, value: T) -> T {} pub fn update<F: FnOnce(T) -> T>(&self, f: F) {} }
     pub struct UnsafeCell<T>;
     impl<T> UnsafeCell<T> { #[same] pub fn new(value: T) -> UnsafeCell<T> {} #[same] pub fn get(&self) -> &mut T {} #[same] pub fn get_mut(&mut self) -> &mut T {} }
     pub struct OnceCell<T>;
@@ -221,10 +248,19 @@ pub mod cell {
         pub fn new() -> OnceCell<T> {}
         #[same] pub fn get(&self) -> Option<&T> {}
         #[same] pub fn get_or_init<F: FnOnce() -> T>(&self, f: F) -> &T {}
+        #[same] pub fn get_or_try_init<E, F: FnOnce() -> Result<T, E>>(&self, f: F) -> Result<&T, E> {}
+        #[same] pub fn get_mut_or_init<F: FnOnce() -> T>(&mut self, f: F) -> &mut T {}
+        #[same] pub fn get_mut(&mut self) -> Option<&mut T> {}
+        #[same] pub fn into_inner(self) -> Option<T> {}
+        #[same] #[take] pub fn take(&mut self) -> Option<T> {}
         pub fn set(&self, value: T) -> Result<(), T> {}
     }
     pub struct LazyCell<T, F>;
-    impl<T, F> LazyCell<T, F> { #[same] #[lazy] pub fn new<G: FnOnce() -> T>(f: G) -> LazyCell<T, G> {} #[same] pub fn force(lazy: &LazyCell<T, F>) -> &T {} }
+    impl<T, F> LazyCell<T, F> {
+        #[same] #[lazy] pub fn new<G: FnOnce() -> T>(f: G) -> LazyCell<T, G> {}
+        #[same] pub fn force(lazy: &LazyCell<T, F>) -> &T {}
+        #[same] pub fn force_mut(lazy: &mut LazyCell<T, F>) -> &mut T {}
+    }
     impl<T, F> Deref for LazyCell<T, F> { type Target = T; }
 }
 
@@ -264,18 +300,33 @@ pub mod sync {
         #[same] pub fn new(value: T) -> Mutex<T> {}
         #[acquire(exclusive)] pub fn lock(&self) -> LockResult<MutexGuard<T>> {}
         #[acquire(exclusive, try)] pub fn try_lock(&self) -> TryLockResult<MutexGuard<T>> {}
+        #[acquire(exclusive)] pub fn get_cloned(&self) -> Result<T, PoisonError<()>> {}
+        #[acquire(exclusive)] pub fn set(&self, value: T) -> Result<(), PoisonError<T>> {}
+        #[acquire(exclusive)] #[take] pub fn replace(&self, value: T) -> LockResult<T> {}
         #[same] pub fn get_mut(&mut self) -> LockResult<&mut T> {}
         #[same] pub fn into_inner(self) -> LockResult<T> {}
         pub fn is_poisoned(&self) -> bool {}
         pub fn clear_poison(&self) {}
     }
     #[guard(blocking)] pub struct MutexGuard<T>;
-    impl<T> MutexGuard<T> { #[same] pub fn map<U, F: FnOnce(&mut T) -> &mut U>(guard: MutexGuard<T>, f: F) -> MappedMutexGuard<U> {} }
+    impl<T> MutexGuard<T> {
+        #[same] #[yields] pub fn map<U>(guard: MutexGuard<T>, f: impl FnOnce(&mut T) -> &mut U) -> MappedMutexGuard<U> {}
+        #[same] #[yields] pub fn filter_map<U>(guard: MutexGuard<T>, f: impl FnOnce(&mut T) -> Option<&mut U>) -> Result<MappedMutexGuard<U>, Self> {}
+    }
     impl<T> Deref for MutexGuard<T> { type Target = T; }
     #[guard(blocking)] pub struct MappedMutexGuard<T>;
+    impl<T> MappedMutexGuard<T> {
+        #[same] #[yields] pub fn map<U>(guard: MappedMutexGuard<T>, f: impl FnOnce(&mut T) -> &mut U) -> MappedMutexGuard<U> {}
+        #[same] #[yields] pub fn filter_map<U>(guard: MappedMutexGuard<T>, f: impl FnOnce(&mut T) -> Option<&mut U>) -> Result<MappedMutexGuard<U>, Self> {}
+    }
     impl<T> Deref for MappedMutexGuard<T> { type Target = T; }
     #[lock(mutex, reentrant)] pub struct ReentrantLock<T>;
-    impl<T> ReentrantLock<T> { pub fn new(value: T) -> ReentrantLock<T> {} #[acquire(exclusive)] pub fn lock(&self) -> ReentrantLockGuard<T> {} }
+    impl<T> ReentrantLock<T> {
+        #[same] pub fn new(value: T) -> ReentrantLock<T> {}
+        #[same] pub fn get_mut(&mut self) -> &mut T {}
+        #[same] pub fn into_inner(self) -> T {}
+        #[acquire(exclusive)] pub fn lock(&self) -> ReentrantLockGuard<T> {}
+    }
     #[guard(blocking)] pub struct ReentrantLockGuard<T>;
     impl<T> Deref for ReentrantLockGuard<T> { type Target = T; }
 
@@ -286,14 +337,38 @@ pub mod sync {
         #[acquire(exclusive)] pub fn write(&self) -> LockResult<RwLockWriteGuard<T>> {}
         #[acquire(shared, try)] pub fn try_read(&self) -> TryLockResult<RwLockReadGuard<T>> {}
         #[acquire(exclusive, try)] pub fn try_write(&self) -> TryLockResult<RwLockWriteGuard<T>> {}
+        #[acquire(shared)] pub fn get_cloned(&self) -> Result<T, PoisonError<()>> {}
+        #[acquire(exclusive)] pub fn set(&self, value: T) -> Result<(), PoisonError<T>> {}
+        #[acquire(exclusive)] #[take] pub fn replace(&self, value: T) -> LockResult<T> {}
         #[same] pub fn get_mut(&mut self) -> LockResult<&mut T> {}
         #[same] pub fn into_inner(self) -> LockResult<T> {}
         pub fn is_poisoned(&self) -> bool {}
     }
     #[guard(blocking)] pub struct RwLockReadGuard<T>;
+    impl<T> RwLockReadGuard<T> {
+        #[same] #[yields] pub fn map<U>(guard: RwLockReadGuard<T>, f: impl FnOnce(&T) -> &U) -> MappedRwLockReadGuard<U> {}
+        #[same] #[yields] pub fn filter_map<U>(guard: RwLockReadGuard<T>, f: impl FnOnce(&T) -> Option<&U>) -> Result<MappedRwLockReadGuard<U>, Self> {}
+    }
     impl<T> Deref for RwLockReadGuard<T> { type Target = T; }
     #[guard(blocking)] pub struct RwLockWriteGuard<T>;
+    impl<T> RwLockWriteGuard<T> {
+        #[same] #[yields] pub fn map<U>(guard: RwLockWriteGuard<T>, f: impl FnOnce(&mut T) -> &mut U) -> MappedRwLockWriteGuard<U> {}
+        #[same] #[yields] pub fn filter_map<U>(guard: RwLockWriteGuard<T>, f: impl FnOnce(&mut T) -> Option<&mut U>) -> Result<MappedRwLockWriteGuard<U>, Self> {}
+        #[same] #[becomes(shared)] pub fn downgrade(guard: RwLockWriteGuard<T>) -> RwLockReadGuard<T> {}
+    }
     impl<T> Deref for RwLockWriteGuard<T> { type Target = T; }
+    #[guard(blocking)] pub struct MappedRwLockReadGuard<T>;
+    impl<T> MappedRwLockReadGuard<T> {
+        #[same] #[yields] pub fn map<U>(guard: MappedRwLockReadGuard<T>, f: impl FnOnce(&T) -> &U) -> MappedRwLockReadGuard<U> {}
+        #[same] #[yields] pub fn filter_map<U>(guard: MappedRwLockReadGuard<T>, f: impl FnOnce(&T) -> Option<&U>) -> Result<MappedRwLockReadGuard<U>, Self> {}
+    }
+    impl<T> Deref for MappedRwLockReadGuard<T> { type Target = T; }
+    #[guard(blocking)] pub struct MappedRwLockWriteGuard<T>;
+    impl<T> MappedRwLockWriteGuard<T> {
+        #[same] #[yields] pub fn map<U>(guard: MappedRwLockWriteGuard<T>, f: impl FnOnce(&mut T) -> &mut U) -> MappedRwLockWriteGuard<U> {}
+        #[same] #[yields] pub fn filter_map<U>(guard: MappedRwLockWriteGuard<T>, f: impl FnOnce(&mut T) -> Option<&mut U>) -> Result<MappedRwLockWriteGuard<U>, Self> {}
+    }
+    impl<T> Deref for MappedRwLockWriteGuard<T> { type Target = T; }
 
     pub struct Condvar;
     pub struct WaitTimeoutResult;
@@ -312,6 +387,9 @@ pub mod sync {
         pub fn new() -> OnceLock<T> {}
         #[same] pub fn get(&self) -> Option<&T> {}
         #[same] pub fn get_or_init<F: FnOnce() -> T>(&self, f: F) -> &T {}
+        #[same] pub fn get_or_try_init<E, F: FnOnce() -> Result<T, E>>(&self, f: F) -> Result<&T, E> {}
+        #[same] pub fn get_mut_or_init<F: FnOnce() -> T>(&mut self, f: F) -> &mut T {}
+        #[same] pub fn try_insert(&self, value: T) -> Result<&T, (&T, T)> {}
         #[same] pub fn get_mut(&mut self) -> Option<&mut T> {}
         #[same] pub fn wait(&self) -> &T {}
         #[same] pub fn into_inner(self) -> Option<T> {}
@@ -319,19 +397,80 @@ pub mod sync {
         pub fn set(&self, value: T) -> Result<(), T> {}
     }
     pub struct LazyLock<T, F>;
-    impl<T, F> LazyLock<T, F> { #[same] #[lazy] pub fn new<G: FnOnce() -> T>(f: G) -> LazyLock<T, G> {} #[same] pub fn force(lazy: &LazyLock<T, F>) -> &T {} }
+    impl<T, F> LazyLock<T, F> {
+        #[same] #[lazy] pub fn new<G: FnOnce() -> T>(f: G) -> LazyLock<T, G> {}
+        #[same] pub fn force(lazy: &LazyLock<T, F>) -> &T {}
+        #[same] pub fn force_mut(lazy: &mut LazyLock<T, F>) -> &mut T {}
+    }
     impl<T, F> Deref for LazyLock<T, F> { type Target = T; }
     pub struct Once;
-    impl Once { pub fn new() -> Once {} pub fn call_once<F: FnOnce()>(&self, f: F) {} }
+    impl Once {
+        pub fn new() -> Once {}
+        pub fn call_once<F: FnOnce()>(&self, f: F) {}
+        pub fn call_once_force<F: FnOnce(&OnceState)>(&self, f: F) {}
+        pub fn wait(&self) {} pub fn wait_force(&self) {}
+    }
+    pub struct OnceState;
     pub struct Barrier;
     impl Barrier { pub fn new(n: usize) -> Barrier {} pub fn wait(&self) -> BarrierWaitResult {} }
     pub struct BarrierWaitResult;
     impl BarrierWaitResult { pub fn is_leader(&self) -> bool {} }
+    pub mod poison { pub use std::sync::{Condvar, LockResult, Mutex, PoisonError, RwLock, TryLockError, TryLockResult, MappedMutexGuard, MappedRwLockReadGuard, MappedRwLockWriteGuard, MutexGuard, RwLockReadGuard, RwLockWriteGuard}; }
+    pub mod nonpoison {
+        pub use std::sync::{MappedMutexGuard, MappedRwLockReadGuard, MappedRwLockWriteGuard, MutexGuard, RwLockReadGuard, RwLockWriteGuard};
+        pub type TryLockResult<G> = Result<G, WouldBlock>;
+        pub struct WouldBlock;
+        #[lock(mutex)] pub struct Mutex<T>;
+        impl<T> Mutex<T> {
+            #[same] pub fn new(value: T) -> Mutex<T> {}
+            #[same] pub fn get_mut(&mut self) -> &mut T {}
+            #[same] pub fn into_inner(self) -> T {}
+            #[acquire(exclusive)] pub fn lock(&self) -> MutexGuard<T> {}
+            #[acquire(exclusive, try)] pub fn try_lock(&self) -> TryLockResult<MutexGuard<T>> {}
+            #[acquire(exclusive)] pub fn get_cloned(&self) -> T {}
+            #[acquire(exclusive)] pub fn set(&self, value: T) {}
+            #[acquire(exclusive)] #[take] pub fn replace(&self, value: T) -> T {}
+            #[acquire(exclusive)] pub fn with_mut<R, F: FnOnce(&mut T) -> R>(&self, f: F) -> R {}
+        }
+        #[lock(rwlock)] pub struct RwLock<T>;
+        impl<T> RwLock<T> {
+            #[same] pub fn new(value: T) -> RwLock<T> {}
+            #[same] pub fn get_mut(&mut self) -> &mut T {}
+            #[same] pub fn into_inner(self) -> T {}
+            #[acquire(shared)] pub fn read(&self) -> RwLockReadGuard<T> {}
+            #[acquire(exclusive)] pub fn write(&self) -> RwLockWriteGuard<T> {}
+            #[acquire(shared, try)] pub fn try_read(&self) -> TryLockResult<RwLockReadGuard<T>> {}
+            #[acquire(exclusive, try)] pub fn try_write(&self) -> TryLockResult<RwLockWriteGuard<T>> {}
+            #[acquire(shared)] pub fn get_cloned(&self) -> T {}
+            #[acquire(exclusive)] pub fn set(&self, value: T) {}
+            #[acquire(exclusive)] #[take] pub fn replace(&self, value: T) -> T {}
+            #[acquire(shared)] pub fn with<R, F: FnOnce(&T) -> R>(&self, f: F) -> R {}
+            #[acquire(exclusive)] pub fn with_mut<R, F: FnOnce(&mut T) -> R>(&self, f: F) -> R {}
+        }
+        pub struct Condvar;
+        impl Condvar {
+            pub fn wait<T>(&self, guard: &mut MutexGuard<T>) {}
+            pub fn wait_while<T, F: FnMut(&mut T) -> bool>(&self, guard: &mut MutexGuard<T>, condition: F) {}
+            pub fn wait_timeout<T>(&self, guard: &mut MutexGuard<T>, timeout: std::time::Duration) -> std::sync::WaitTimeoutResult {}
+            pub fn wait_timeout_while<T, F: FnMut(&mut T) -> bool>(&self, guard: &mut MutexGuard<T>, timeout: std::time::Duration, condition: F) -> std::sync::WaitTimeoutResult {}
+        }
+    }
     pub mod atomic {
         pub enum Ordering { Relaxed, Release, Acquire, AcqRel, SeqCst }
         pub struct AtomicBool; pub struct AtomicU8; pub struct AtomicU16; pub struct AtomicU32; pub struct AtomicU64; pub struct AtomicUsize;
         pub struct AtomicI8; pub struct AtomicI16; pub struct AtomicI32; pub struct AtomicI64; pub struct AtomicIsize; pub struct AtomicPtr<T>;
         impl AtomicBool { pub fn new(value: bool) -> AtomicBool {} pub fn load(&self, order: Ordering) -> bool {} pub fn store(&self, value: bool, order: Ordering) {} pub fn swap(&self, value: bool, order: Ordering) -> bool {} pub fn compare_exchange(&self, a: bool, b: bool, c: Ordering, d: Ordering) -> Result<bool, bool> {} pub fn fetch_or(&self, value: bool, order: Ordering) -> bool {} pub fn fetch_and(&self, value: bool, order: Ordering) -> bool {} }
+        impl AtomicBool { pub fn fetch_update<F: FnMut(bool) -> Option<bool>>(&self, a: Ordering, b: Ordering, f: F) -> Result<bool, bool> {} pub fn try_update<F: FnMut(bool) -> Option<bool>>(&self, a: Ordering, b: Ordering, f: F) -> Result<bool, bool> {} pub fn update<F: FnMut(bool) -> bool>(&self, a: Ordering, b: Ordering, f: F) -> bool {} }
+        impl AtomicU8 { pub fn fetch_update<F: FnMut(u8) -> Option<u8>>(&self, a: Ordering, b: Ordering, f: F) -> Result<u8, u8> {} pub fn try_update<F: FnMut(u8) -> Option<u8>>(&self, a: Ordering, b: Ordering, f: F) -> Result<u8, u8> {} pub fn update<F: FnMut(u8) -> u8>(&self, a: Ordering, b: Ordering, f: F) -> u8 {} }
+        impl AtomicU16 { pub fn fetch_update<F: FnMut(u16) -> Option<u16>>(&self, a: Ordering, b: Ordering, f: F) -> Result<u16, u16> {} pub fn try_update<F: FnMut(u16) -> Option<u16>>(&self, a: Ordering, b: Ordering, f: F) -> Result<u16, u16> {} pub fn update<F: FnMut(u16) -> u16>(&self, a: Ordering, b: Ordering, f: F) -> u16 {} }
+        impl AtomicU32 { pub fn fetch_update<F: FnMut(u32) -> Option<u32>>(&self, a: Ordering, b: Ordering, f: F) -> Result<u32, u32> {} pub fn try_update<F: FnMut(u32) -> Option<u32>>(&self, a: Ordering, b: Ordering, f: F) -> Result<u32, u32> {} pub fn update<F: FnMut(u32) -> u32>(&self, a: Ordering, b: Ordering, f: F) -> u32 {} }
+        impl AtomicU64 { pub fn fetch_update<F: FnMut(u64) -> Option<u64>>(&self, a: Ordering, b: Ordering, f: F) -> Result<u64, u64> {} pub fn try_update<F: FnMut(u64) -> Option<u64>>(&self, a: Ordering, b: Ordering, f: F) -> Result<u64, u64> {} pub fn update<F: FnMut(u64) -> u64>(&self, a: Ordering, b: Ordering, f: F) -> u64 {} }
+        impl AtomicUsize { pub fn fetch_update<F: FnMut(usize) -> Option<usize>>(&self, a: Ordering, b: Ordering, f: F) -> Result<usize, usize> {} pub fn try_update<F: FnMut(usize) -> Option<usize>>(&self, a: Ordering, b: Ordering, f: F) -> Result<usize, usize> {} pub fn update<F: FnMut(usize) -> usize>(&self, a: Ordering, b: Ordering, f: F) -> usize {} }
+        impl AtomicI8 { pub fn fetch_update<F: FnMut(i8) -> Option<i8>>(&self, a: Ordering, b: Ordering, f: F) -> Result<i8, i8> {} pub fn try_update<F: FnMut(i8) -> Option<i8>>(&self, a: Ordering, b: Ordering, f: F) -> Result<i8, i8> {} pub fn update<F: FnMut(i8) -> i8>(&self, a: Ordering, b: Ordering, f: F) -> i8 {} }
+        impl AtomicI16 { pub fn fetch_update<F: FnMut(i16) -> Option<i16>>(&self, a: Ordering, b: Ordering, f: F) -> Result<i16, i16> {} pub fn try_update<F: FnMut(i16) -> Option<i16>>(&self, a: Ordering, b: Ordering, f: F) -> Result<i16, i16> {} pub fn update<F: FnMut(i16) -> i16>(&self, a: Ordering, b: Ordering, f: F) -> i16 {} }
+        impl AtomicI32 { pub fn fetch_update<F: FnMut(i32) -> Option<i32>>(&self, a: Ordering, b: Ordering, f: F) -> Result<i32, i32> {} pub fn try_update<F: FnMut(i32) -> Option<i32>>(&self, a: Ordering, b: Ordering, f: F) -> Result<i32, i32> {} pub fn update<F: FnMut(i32) -> i32>(&self, a: Ordering, b: Ordering, f: F) -> i32 {} }
+        impl AtomicI64 { pub fn fetch_update<F: FnMut(i64) -> Option<i64>>(&self, a: Ordering, b: Ordering, f: F) -> Result<i64, i64> {} pub fn try_update<F: FnMut(i64) -> Option<i64>>(&self, a: Ordering, b: Ordering, f: F) -> Result<i64, i64> {} pub fn update<F: FnMut(i64) -> i64>(&self, a: Ordering, b: Ordering, f: F) -> i64 {} }
+        impl AtomicIsize { pub fn fetch_update<F: FnMut(isize) -> Option<isize>>(&self, a: Ordering, b: Ordering, f: F) -> Result<isize, isize> {} pub fn try_update<F: FnMut(isize) -> Option<isize>>(&self, a: Ordering, b: Ordering, f: F) -> Result<isize, isize> {} pub fn update<F: FnMut(isize) -> isize>(&self, a: Ordering, b: Ordering, f: F) -> isize {} }
     }
     pub mod mpsc {
         pub fn channel<T>() -> (Sender<T>, Receiver<T>) {}
@@ -357,11 +496,16 @@ pub mod thread {
     pub fn yield_now() {}
     pub fn current() -> Thread {}
     pub fn park() {}
+    pub fn park_timeout(duration: std::time::Duration) {}
     pub struct Thread;
     impl Thread { pub fn unpark(&self) {} pub fn id(&self) -> ThreadId {} pub fn name(&self) -> Option<&str> {} }
     pub struct ThreadId;
     pub struct Builder;
     impl Builder { pub fn new() -> Builder {} pub fn name(self, name: String) -> Builder {} pub fn stack_size(self, size: usize) -> Builder {} #[spawn] pub fn spawn<T, F: FnOnce() -> T>(self, f: F) -> std::io::Result<JoinHandle<T>> {} }
+    impl Builder {
+        #[spawn] pub fn spawn_unchecked<T, F: FnOnce() -> T>(self, f: F) -> std::io::Result<JoinHandle<T>> {}
+        #[spawn] pub fn spawn_scoped<T, F: FnOnce() -> T>(self, scope: &Scope, f: F) -> std::io::Result<ScopedJoinHandle<T>> {}
+    }
     #[handle] pub struct JoinHandle<T>;
     impl<T> JoinHandle<T> { pub fn join(self) -> std::result::Result<T, Box<dyn std::any::Any>> {} pub fn thread(&self) -> &Thread {} pub fn is_finished(&self) -> bool {} }
     pub struct Scope;
@@ -373,8 +517,20 @@ pub mod thread {
         #[same] pub fn with<R, F: FnOnce(&T) -> R>(&self, f: F) -> R {}
         #[same] pub fn try_with<R, F: FnOnce(&T) -> R>(&self, f: F) -> Result<R, AccessError> {}
     }
+    impl<T> LocalKey<std::cell::RefCell<T>> {
+        #[yields] pub fn with_borrow<R, F: FnOnce(&T) -> R>(&self, f: F) -> R {}
+        #[yields] pub fn with_borrow_mut<R, F: FnOnce(&mut T) -> R>(&self, f: F) -> R {}
+    }
     pub struct AccessError;
 }
+
+pub mod panic {
+    pub fn catch_unwind<R, F: FnOnce() -> R>(f: F) -> Result<R, Box<dyn std::any::Any>> {}
+    // The wrapper is transparent: a wrapped closure or future stays one.
+    #[same] pub fn AssertUnwindSafe<T>(value: T) -> T {}
+    #[lazy] pub fn set_hook<H>(hook: H) {}
+}
+pub mod array { pub fn from_fn<T, F: FnMut(usize) -> T>(f: F) -> [T] {} }
 
 pub mod future {
     pub trait Future { type Output; }
@@ -403,6 +559,7 @@ pub mod iter {
     pub fn from_fn<T, F: FnMut() -> Option<T>>(f: F) -> impl Iterator<Item = T> {}
     pub fn successors<T, F: FnMut(&T) -> Option<T>>(first: Option<T>, f: F) -> impl Iterator<Item = T> {}
     pub fn repeat_with<T, F: FnMut() -> T>(f: F) -> impl Iterator<Item = T> {}
+    pub fn once_with<T, F: FnOnce() -> T>(f: F) -> impl Iterator<Item = T> {}
     pub fn zip<A, B>(a: A, b: B) -> impl Iterator<Item = (<A as IntoIterator>::Item, <B as IntoIterator>::Item)> {}
     pub trait Iterator {
         type Item;
@@ -450,6 +607,13 @@ pub mod iter {
         #[same] fn find<P: FnMut(&Self::Item) -> bool>(&mut self, p: P) -> Option<Self::Item>;
         #[same] fn find_map<B, F: FnMut(Self::Item) -> Option<B>>(&mut self, f: F) -> Option<B>;
         fn position<P: FnMut(Self::Item) -> bool>(&mut self, p: P) -> Option<usize>;
+        fn rposition<P: FnMut(Self::Item) -> bool>(&mut self, p: P) -> Option<usize>;
+        #[same] fn rfind<P: FnMut(&Self::Item) -> bool>(&mut self, p: P) -> Option<Self::Item>;
+        #[same] fn nth_back(&mut self, n: usize) -> Option<Self::Item>;
+        fn rfold<B, F: FnMut(B, Self::Item) -> B>(self, init: B, f: F) -> B;
+        fn try_rfold<B, R, F: FnMut(B, Self::Item) -> R>(&mut self, init: B, f: F) -> R;
+        fn is_sorted_by<F: FnMut(&Self::Item, &Self::Item) -> bool>(self, f: F) -> bool;
+        fn is_sorted_by_key<K, F: FnMut(Self::Item) -> K>(self, f: F) -> bool;
         #[same] fn max(self) -> Option<Self::Item>;
         #[same] fn min(self) -> Option<Self::Item>;
         #[same] fn max_by_key<B, F: FnMut(&Self::Item) -> B>(self, f: F) -> Option<Self::Item>;
@@ -466,7 +630,14 @@ pub mod iter {
     impl<T> Peekable<T> { #[same] pub fn peek(&mut self) -> Option<&T> {} #[same] pub fn next_if<F: FnOnce(&T) -> bool>(&mut self, f: F) -> Option<T> {} }
     impl<T> Iterator for Peekable<T> { type Item = T; }
 }
-pub mod cmp { pub enum Ordering { Less, Equal, Greater } pub struct Reverse<T>(pub T); pub fn max<T>(a: T, b: T) -> T {} pub fn min<T>(a: T, b: T) -> T {} }
+pub mod cmp {
+    pub enum Ordering { Less, Equal, Greater }
+    impl Ordering { pub fn then_with<F: FnOnce() -> Ordering>(self, f: F) -> Ordering {} }
+    pub struct Reverse<T>(pub T);
+    pub fn max<T>(a: T, b: T) -> T {} pub fn min<T>(a: T, b: T) -> T {}
+    pub fn max_by<T, F: FnOnce(&T, &T) -> Ordering>(a: T, b: T, f: F) -> T {} pub fn max_by_key<T, K, F: FnMut(&T) -> K>(a: T, b: T, f: F) -> T {}
+    pub fn min_by<T, F: FnOnce(&T, &T) -> Ordering>(a: T, b: T, f: F) -> T {} pub fn min_by_key<T, K, F: FnMut(&T) -> K>(a: T, b: T, f: F) -> T {}
+}
 
 // The methods of `[T]`. Method calls on slices and arrays resolve here.
 pub mod slice {
@@ -508,6 +679,16 @@ pub mod slice {
         pub fn binary_search(&self, value: &T) -> Result<usize, usize> {}
         pub fn binary_search_by<F: FnMut(&T) -> std::cmp::Ordering>(&self, f: F) -> Result<usize, usize> {}
         pub fn binary_search_by_key<K, F: FnMut(&T) -> K>(&self, key: &K, f: F) -> Result<usize, usize> {}
+        pub fn sort_by_cached_key<K, F: FnMut(&T) -> K>(&mut self, f: F) {}
+        pub fn select_nth_unstable_by<F: FnMut(&T, &T) -> std::cmp::Ordering>(&mut self, n: usize, f: F) -> (&mut [T], &mut T, &mut [T]) {}
+        pub fn select_nth_unstable_by_key<K, F: FnMut(&T) -> K>(&mut self, n: usize, f: F) -> (&mut [T], &mut T, &mut [T]) {}
+        #[element] pub fn partition_point<P: FnMut(&T) -> bool>(&self, p: P) -> usize {}
+        #[element] pub fn is_sorted_by<F: FnMut(&T, &T) -> bool>(&self, f: F) -> bool {}
+        #[element] pub fn is_sorted_by_key<K, F: FnMut(&T) -> K>(&self, f: F) -> bool {}
+        #[element] pub fn split<P: FnMut(&T) -> bool>(&self, p: P) -> impl Iterator<Item = &[T]> {}
+        #[element] pub fn chunk_by<F: FnMut(&T, &T) -> bool>(&self, f: F) -> impl Iterator<Item = &[T]> {}
+        pub fn fill_with<F: FnMut() -> T>(&mut self, f: F) {}
+        pub fn map<U, F: FnMut(T) -> U>(self, f: F) -> [U] {}
         pub fn starts_with(&self, other: &[T]) -> bool {}
         pub fn ends_with(&self, other: &[T]) -> bool {}
         pub fn copy_from_slice(&mut self, other: &[T]) {}
@@ -543,6 +724,10 @@ pub mod vec {
         pub fn reserve(&mut self, n: usize) {}
         pub fn capacity(&self) -> usize {}
         pub fn dedup(&mut self) {}
+        #[element] pub fn dedup_by<F: FnMut(&mut T, &mut T) -> bool>(&mut self, f: F) {}
+        #[element] pub fn dedup_by_key<K, F: FnMut(&mut T) -> K>(&mut self, f: F) {}
+        #[element] #[take] pub fn pop_if<F: FnOnce(&mut T) -> bool>(&mut self, f: F) -> Option<T> {}
+        #[element] #[take] pub fn extract_if<R, F: FnMut(&mut T) -> bool>(&mut self, range: R, f: F) -> impl Iterator<Item = T> {}
         #[same] pub fn into_boxed_slice(self) -> Box<[T]> {}
         #[same] pub fn as_slice(&self) -> &[T] {}
         #[same] pub fn as_mut_slice(&mut self) -> &mut [T] {}
@@ -578,6 +763,7 @@ pub mod collections {
             #[element] pub fn values_mut(&mut self) -> impl Iterator<Item = &mut V> {}
             #[element] pub fn into_values(self) -> impl Iterator<Item = V> {}
             #[element] #[drops] pub fn retain<F: FnMut(&K, &mut V) -> bool>(&mut self, f: F) {}
+            #[element] #[take] pub fn extract_if<F: FnMut(&K, &mut V) -> bool>(&mut self, f: F) -> impl Iterator<Item = (K, V)> {}
             pub fn extend<I: IntoIterator>(&mut self, items: I) {}
             pub fn len(&self) -> usize {}
             pub fn is_empty(&self) -> bool {}
@@ -626,6 +812,7 @@ pub mod collections {
             #[element] pub fn values_mut(&mut self) -> impl Iterator<Item = &mut V> {}
             #[element] pub fn into_values(self) -> impl Iterator<Item = V> {}
             #[element] #[drops] pub fn retain<F: FnMut(&K, &mut V) -> bool>(&mut self, f: F) {}
+            #[element] #[take] pub fn extract_if<R, F: FnMut(&K, &mut V) -> bool>(&mut self, range: R, f: F) -> impl Iterator<Item = (K, V)> {}
             #[same] pub fn split_off<Q>(&mut self, key: &Q) -> BTreeMap<K, V> {}
             pub fn extend<I: IntoIterator>(&mut self, items: I) {}
             pub fn len(&self) -> usize {}
@@ -651,6 +838,7 @@ pub mod collections {
         #[element] pub fn intersection(&self, other: &HashSet<T, S>) -> impl Iterator<Item = &T> {}
         #[element] pub fn union(&self, other: &HashSet<T, S>) -> impl Iterator<Item = &T> {}
         #[element] #[drops] pub fn retain<F: FnMut(&T) -> bool>(&mut self, f: F) {}
+        #[element] #[take] pub fn extract_if<F: FnMut(&T) -> bool>(&mut self, f: F) -> impl Iterator<Item = T> {}
         pub fn len(&self) -> usize {}
         pub fn is_empty(&self) -> bool {}
         #[clear] pub fn clear(&mut self) {}
@@ -661,6 +849,10 @@ pub mod collections {
     impl<T, S> FromIterator<T> for HashSet<T, S> {}
     pub struct BTreeSet<T>;
     impl<T> BTreeSet<T> { pub fn new() -> BTreeSet<T> {} pub fn insert(&mut self, value: T) -> bool {} pub fn remove<Q>(&mut self, value: &Q) -> bool {} pub fn contains<Q>(&self, value: &Q) -> bool {} #[element] pub fn iter(&self) -> impl Iterator<Item = &T> {} #[element] pub fn into_iter(self) -> impl Iterator<Item = T> {} pub fn len(&self) -> usize {} pub fn is_empty(&self) -> bool {} #[element] pub fn first(&self) -> Option<&T> {} #[element] pub fn last(&self) -> Option<&T> {} #[element] pub fn pop_first(&mut self) -> Option<T> {} pub fn extend<I: IntoIterator>(&mut self, items: I) {} #[clear] pub fn clear(&mut self) {} #[element] pub fn range<R>(&self, range: R) -> impl Iterator<Item = &T> {} #[same] pub fn clone(&self) -> BTreeSet<T> {} }
+    impl<T> BTreeSet<T> {
+        #[element] #[drops] pub fn retain<F: FnMut(&T) -> bool>(&mut self, f: F) {}
+        #[element] #[take] pub fn extract_if<R, F: FnMut(&T) -> bool>(&mut self, range: R, f: F) -> impl Iterator<Item = T> {}
+    }
     impl<T> IntoIterator for BTreeSet<T> { type Item = T; }
     impl<T> FromIterator<T> for BTreeSet<T> {}
     pub struct VecDeque<T>;
@@ -683,6 +875,14 @@ pub mod collections {
         #[take] #[element] pub fn drain<R>(&mut self, range: R) -> impl Iterator<Item = T> {}
         #[take] #[element] pub fn remove(&mut self, index: usize) -> Option<T> {}
         #[element] #[drops] pub fn retain<F: FnMut(&T) -> bool>(&mut self, f: F) {}
+        #[element] #[drops] pub fn retain_mut<F: FnMut(&mut T) -> bool>(&mut self, f: F) {}
+        #[take] #[element] pub fn pop_front_if<F: FnOnce(&mut T) -> bool>(&mut self, f: F) -> Option<T> {}
+        #[take] #[element] pub fn pop_back_if<F: FnOnce(&mut T) -> bool>(&mut self, f: F) -> Option<T> {}
+        #[element] pub fn partition_point<P: FnMut(&T) -> bool>(&self, p: P) -> usize {}
+        #[element] pub fn binary_search_by<F: FnMut(&T) -> std::cmp::Ordering>(&self, f: F) -> Result<usize, usize> {}
+        #[element] pub fn binary_search_by_key<K, F: FnMut(&T) -> K>(&self, key: &K, f: F) -> Result<usize, usize> {}
+        pub fn resize_with<F: FnMut() -> T>(&mut self, n: usize, f: F) {}
+        #[same] pub fn make_contiguous(&mut self) -> &mut [T] {}
         pub fn extend<I: IntoIterator>(&mut self, items: I) {}
         pub fn append(&mut self, other: &mut VecDeque<T>) {}
         #[clear] pub fn truncate(&mut self, n: usize) {}
@@ -695,12 +895,13 @@ pub mod collections {
     impl<T> FromIterator<T> for VecDeque<T> {}
     pub struct BinaryHeap<T>;
     impl<T> BinaryHeap<T> { pub fn new() -> BinaryHeap<T> {} #[put] pub fn push(&mut self, value: T) {} #[element] #[take] pub fn pop(&mut self) -> Option<T> {} #[element] pub fn peek(&self) -> Option<&T> {} pub fn len(&self) -> usize {} pub fn is_empty(&self) -> bool {} #[clear] pub fn clear(&mut self) {} #[element] pub fn iter(&self) -> impl Iterator<Item = &T> {} #[element] pub fn into_iter(self) -> impl Iterator<Item = T> {} }
+    impl<T> BinaryHeap<T> { #[element] #[drops] pub fn retain<F: FnMut(&T) -> bool>(&mut self, f: F) {} }
     impl<T> IntoIterator for BinaryHeap<T> { type Item = T; }
     impl<T> FromIterator<T> for BinaryHeap<T> {}
 }
 pub mod string {
     pub struct String;
-    impl String { pub fn new() -> String {} pub fn with_capacity(n: usize) -> String {} pub fn from(value: &str) -> String {} pub fn from_utf8(bytes: Vec<u8>) -> Result<String, FromUtf8Error> {} pub fn from_utf8_lossy(bytes: &[u8]) -> std::borrow::Cow<str> {} pub fn push_str(&mut self, text: &str) {} pub fn push(&mut self, c: char) {} pub fn as_str(&self) -> &str {} pub fn into_bytes(self) -> Vec<u8> {} pub fn as_bytes(&self) -> &[u8] {} pub fn clear(&mut self) {} pub fn len(&self) -> usize {} pub fn is_empty(&self) -> bool {} pub fn clone(&self) -> String {} }
+    impl String { pub fn new() -> String {} pub fn with_capacity(n: usize) -> String {} pub fn from(value: &str) -> String {} pub fn from_utf8(bytes: Vec<u8>) -> Result<String, FromUtf8Error> {} pub fn from_utf8_lossy(bytes: &[u8]) -> std::borrow::Cow<str> {} pub fn push_str(&mut self, text: &str) {} pub fn push(&mut self, c: char) {} pub fn as_str(&self) -> &str {} pub fn into_bytes(self) -> Vec<u8> {} pub fn as_bytes(&self) -> &[u8] {} pub fn clear(&mut self) {} pub fn len(&self) -> usize {} pub fn is_empty(&self) -> bool {} pub fn clone(&self) -> String {} pub fn retain<F: FnMut(char) -> bool>(&mut self, f: F) {} }
     impl Deref for String { type Target = str; }
     pub struct FromUtf8Error;
     pub trait ToString { fn to_string(&self) -> String; }
@@ -739,7 +940,7 @@ pub mod io {
     #[lock(mutex, reentrant)] pub struct Stdout; #[lock(mutex, reentrant)] pub struct Stderr; #[lock(mutex)] pub struct Stdin;
     impl Stdout { #[acquire(exclusive)] pub fn lock(&self) -> StdoutLock {} pub fn flush(&mut self) -> Result<()> {} }
     impl Stderr { #[acquire(exclusive)] pub fn lock(&self) -> StderrLock {} pub fn flush(&mut self) -> Result<()> {} }
-    impl Stdin { #[acquire(exclusive)] pub fn lock(&self) -> StdinLock {} pub fn read_line(&self, line: &mut String) -> Result<usize> {} }
+    impl Stdin { #[acquire(exclusive)] pub fn lock(&self) -> StdinLock {} #[acquire(exclusive)] pub fn read_line(&self, line: &mut String) -> Result<usize> {} }
     #[guard(blocking)] pub struct StdoutLock; #[guard(blocking)] pub struct StderrLock; #[guard(blocking)] pub struct StdinLock;
     pub trait Read { fn read(&mut self, buffer: &mut [u8]) -> Result<usize>; fn read_exact(&mut self, buffer: &mut [u8]) -> Result<()>; fn read_to_end(&mut self, buffer: &mut Vec<u8>) -> Result<usize>; fn read_to_string(&mut self, buffer: &mut String) -> Result<usize>; }
     pub trait Write { fn write(&mut self, buffer: &[u8]) -> Result<usize>; fn write_all(&mut self, buffer: &[u8]) -> Result<()>; fn flush(&mut self) -> Result<()>; }

@@ -1,4 +1,5 @@
-// Curated library model of `tokio`.
+// Library model of `tokio` 1.55. The `spawn_on` family is `#[lazy]`, because `#[spawn]` needs the
+// task as the last argument.
 
 pub use tokio::task::spawn;
 pub mod task {
@@ -7,6 +8,13 @@ pub mod task {
     #[spawn] pub fn spawn_blocking<T, F: FnOnce() -> T>(f: F) -> JoinHandle<T> {}
     pub fn block_in_place<T, F: FnOnce() -> T>(f: F) -> T {}
     pub async fn yield_now() {}
+    pub use tokio::task::coop::{consume_budget, unconstrained};
+    pub mod coop {
+        pub async fn consume_budget() {}
+        #[in_place] pub fn unconstrained<F: Future>(future: F) -> impl Future<Output = <F as Future>::Output> {}
+        #[in_place] pub fn cooperative<F: Future>(future: F) -> impl Future<Output = <F as Future>::Output> {}
+    }
+    pub struct Id;
     #[handle] pub struct JoinHandle<T>;
     impl<T> JoinHandle<T> { pub fn abort(&self) {} pub fn is_finished(&self) -> bool {} pub fn abort_handle(&self) -> AbortHandle {} }
     impl<T> Future for JoinHandle<T> { type Output = Result<T, JoinError>; }
@@ -19,15 +27,46 @@ pub mod task {
         pub fn new() -> JoinSet<T> {}
         #[spawn] pub fn spawn<F: Future>(&mut self, future: F) -> AbortHandle {}
         #[spawn] pub fn spawn_blocking<F: FnOnce() -> T>(&mut self, f: F) -> AbortHandle {}
+        #[spawn] pub fn spawn_local<F: Future>(&mut self, future: F) -> AbortHandle {}
+        #[lazy] pub fn spawn_on<F: Future>(&mut self, future: F, on: &tokio::runtime::Handle) -> AbortHandle {}
+        #[lazy] pub fn spawn_local_on<F: Future>(&mut self, future: F, on: &LocalSet) -> AbortHandle {}
+        #[lazy] pub fn spawn_blocking_on<R, F: FnOnce() -> R>(&mut self, f: F, on: &tokio::runtime::Handle) -> AbortHandle {}
         pub async fn join_next(&mut self) -> Option<Result<T, JoinError>> {}
         pub fn try_join_next(&mut self) -> Option<Result<T, JoinError>> {}
+        pub async fn join_next_with_id(&mut self) -> Option<Result<(Id, T), JoinError>> {}
+        pub fn try_join_next_with_id(&mut self) -> Option<Result<(Id, T), JoinError>> {}
+        pub async fn join_all(self) -> Vec<T> {}
         pub async fn shutdown(&mut self) {}
         pub fn abort_all(&mut self) {}
         pub fn len(&self) -> usize {}
         pub fn is_empty(&self) -> bool {}
     }
     pub struct LocalSet;
-    impl LocalSet { pub fn new() -> LocalSet {} #[spawn] pub fn spawn_local<F: Future>(&self, future: F) -> JoinHandle<<F as Future>::Output> {} }
+    impl LocalSet {
+        pub fn new() -> LocalSet {}
+        #[spawn] pub fn spawn_local<F: Future>(&self, future: F) -> JoinHandle<<F as Future>::Output> {}
+        #[in_place] pub fn run_until<F: Future>(&self, future: F) -> impl Future<Output = <F as Future>::Output> {}
+        #[in_place] pub fn block_on<F: Future>(&self, runtime: &tokio::runtime::Runtime, future: F) -> <F as Future>::Output {}
+    }
+    pub struct Builder;
+    impl Builder {
+        pub fn new() -> Builder {}
+        pub fn name(&self, name: &str) -> Builder {}
+        #[spawn] pub fn spawn<F: Future>(self, future: F) -> std::io::Result<JoinHandle<<F as Future>::Output>> {}
+        #[spawn] pub fn spawn_local<F: Future>(self, future: F) -> std::io::Result<JoinHandle<<F as Future>::Output>> {}
+        #[spawn] pub fn spawn_blocking<T, F: FnOnce() -> T>(self, f: F) -> std::io::Result<JoinHandle<T>> {}
+        #[lazy] pub fn spawn_on<F: Future>(self, future: F, on: &tokio::runtime::Handle) -> std::io::Result<JoinHandle<<F as Future>::Output>> {}
+        #[lazy] pub fn spawn_local_on<F: Future>(self, future: F, on: &LocalSet) -> std::io::Result<JoinHandle<<F as Future>::Output>> {}
+        #[lazy] pub fn spawn_blocking_on<R, F: FnOnce() -> R>(self, f: F, on: &tokio::runtime::Handle) -> std::io::Result<JoinHandle<R>> {}
+    }
+    pub struct LocalKey<T>;
+    impl<T> LocalKey<T> {
+        #[in_place] pub fn scope<F: Future>(&self, value: T, future: F) -> impl Future<Output = <F as Future>::Output> {}
+        pub fn sync_scope<R, F: FnOnce() -> R>(&self, value: T, f: F) -> R {}
+        #[same] pub fn with<R, F: FnOnce(&T) -> R>(&self, f: F) -> R {}
+        #[same] pub fn try_with<R, F: FnOnce(&T) -> R>(&self, f: F) -> Result<R, std::thread::AccessError> {}
+        #[same] pub fn get(&self) -> T {}
+    }
 }
 pub mod runtime {
     pub struct Runtime;
@@ -48,8 +87,39 @@ pub mod runtime {
         #[spawn] pub fn spawn_blocking<T, F: FnOnce() -> T>(&self, f: F) -> tokio::task::JoinHandle<T> {}
     }
     pub struct TryCurrentError;
+    pub struct LocalRuntime;
+    impl LocalRuntime {
+        pub fn new() -> std::io::Result<LocalRuntime> {}
+        #[in_place] pub fn block_on<F: Future>(&self, future: F) -> <F as Future>::Output {}
+        #[spawn] pub fn spawn_local<F: Future>(&self, future: F) -> tokio::task::JoinHandle<<F as Future>::Output> {}
+        #[spawn] pub fn spawn_blocking<T, F: FnOnce() -> T>(&self, f: F) -> tokio::task::JoinHandle<T> {}
+        pub fn handle(&self) -> &Handle {}
+    }
+    pub struct TaskMeta;
     pub struct Builder;
-    impl Builder { pub fn new_multi_thread() -> Builder {} pub fn new_current_thread() -> Builder {} pub fn enable_all(&mut self) -> &mut Builder {} pub fn worker_threads(&mut self, n: usize) -> &mut Builder {} pub fn thread_name(&mut self, name: &str) -> &mut Builder {} pub fn build(&mut self) -> std::io::Result<Runtime> {} }
+    impl Builder {
+        pub fn new_multi_thread() -> Builder {} pub fn new_current_thread() -> Builder {}
+        pub fn enable_all(&mut self) -> &mut Builder {} pub fn enable_io(&mut self) -> &mut Builder {} pub fn enable_time(&mut self) -> &mut Builder {}
+        pub fn worker_threads(&mut self, n: usize) -> &mut Builder {}
+        pub fn max_blocking_threads(&mut self, n: usize) -> &mut Builder {}
+        pub fn thread_name(&mut self, name: &str) -> &mut Builder {}
+        pub fn thread_stack_size(&mut self, n: usize) -> &mut Builder {}
+        pub fn thread_keep_alive(&mut self, d: std::time::Duration) -> &mut Builder {}
+        pub fn global_queue_interval(&mut self, n: u32) -> &mut Builder {}
+        pub fn event_interval(&mut self, n: u32) -> &mut Builder {}
+        pub fn start_paused(&mut self, paused: bool) -> &mut Builder {}
+        #[lazy] pub fn thread_name_fn<F: Fn() -> String>(&mut self, f: F) -> &mut Builder {}
+        #[lazy] pub fn on_thread_start<F: Fn()>(&mut self, f: F) -> &mut Builder {}
+        #[lazy] pub fn on_thread_stop<F: Fn()>(&mut self, f: F) -> &mut Builder {}
+        #[lazy] pub fn on_thread_park<F: Fn()>(&mut self, f: F) -> &mut Builder {}
+        #[lazy] pub fn on_thread_unpark<F: Fn()>(&mut self, f: F) -> &mut Builder {}
+        #[lazy] pub fn on_task_spawn<F: Fn(&TaskMeta)>(&mut self, f: F) -> &mut Builder {}
+        #[lazy] pub fn on_task_terminate<F: Fn(&TaskMeta)>(&mut self, f: F) -> &mut Builder {}
+        #[lazy] pub fn on_before_task_poll<F: Fn(&TaskMeta)>(&mut self, f: F) -> &mut Builder {}
+        #[lazy] pub fn on_after_task_poll<F: Fn(&TaskMeta)>(&mut self, f: F) -> &mut Builder {}
+        pub fn build(&mut self) -> std::io::Result<Runtime> {}
+        pub fn build_local<O>(&mut self, options: O) -> std::io::Result<LocalRuntime> {}
+    }
 }
 pub mod time {
     pub use std::time::Duration;
@@ -82,16 +152,35 @@ pub mod sync {
         #[same] pub fn into_inner(self) -> T {}
     }
     #[guard(task)] pub struct MutexGuard<T>;
-    impl<T> MutexGuard<T> { #[same] pub fn map<U, F: FnOnce(&mut T) -> &mut U>(guard: MutexGuard<T>, f: F) -> MappedMutexGuard<U> {} }
+    impl<T> MutexGuard<T> {
+        #[same] #[yields] pub fn map<U>(guard: MutexGuard<T>, f: impl FnOnce(&mut T) -> &mut U) -> MappedMutexGuard<U> {}
+        #[same] #[yields] pub fn try_map<U>(guard: MutexGuard<T>, f: impl FnOnce(&mut T) -> Option<&mut U>) -> Result<MappedMutexGuard<U>, Self> {}
+    }
     impl<T> Deref for MutexGuard<T> { type Target = T; }
     #[guard(task)] pub struct MappedMutexGuard<T>;
+    impl<T> MappedMutexGuard<T> {
+        #[same] #[yields] pub fn map<U>(guard: MappedMutexGuard<T>, f: impl FnOnce(&mut T) -> &mut U) -> MappedMutexGuard<U> {}
+        #[same] #[yields] pub fn try_map<U>(guard: MappedMutexGuard<T>, f: impl FnOnce(&mut T) -> Option<&mut U>) -> Result<MappedMutexGuard<U>, Self> {}
+    }
     impl<T> Deref for MappedMutexGuard<T> { type Target = T; }
     #[guard(task)] pub struct OwnedMutexGuard<T>;
+    impl<T> OwnedMutexGuard<T> {
+        #[same] #[yields] pub fn map<U>(guard: OwnedMutexGuard<T>, f: impl FnOnce(&mut T) -> &mut U) -> OwnedMappedMutexGuard<T, U> {}
+        #[same] #[yields] pub fn try_map<U>(guard: OwnedMutexGuard<T>, f: impl FnOnce(&mut T) -> Option<&mut U>) -> Result<OwnedMappedMutexGuard<T, U>, Self> {}
+    }
     impl<T> Deref for OwnedMutexGuard<T> { type Target = T; }
+    #[guard(task)] pub struct OwnedMappedMutexGuard<T, U>;
+    impl<T, U> OwnedMappedMutexGuard<T, U> {
+        #[same] #[yields] pub fn map<V>(guard: OwnedMappedMutexGuard<T, U>, f: impl FnOnce(&mut U) -> &mut V) -> OwnedMappedMutexGuard<T, V> {}
+        #[same] #[yields] pub fn try_map<V>(guard: OwnedMappedMutexGuard<T, U>, f: impl FnOnce(&mut U) -> Option<&mut V>) -> Result<OwnedMappedMutexGuard<T, V>, Self> {}
+    }
+    impl<T, U> Deref for OwnedMappedMutexGuard<T, U> { type Target = U; }
     #[lock(rwlock)] pub struct RwLock<T>;
     impl<T> RwLock<T> {
         #[same] pub fn new(value: T) -> RwLock<T> {}
         #[same] pub fn const_new(value: T) -> RwLock<T> {}
+        #[same] pub fn with_max_readers(value: T, n: u32) -> RwLock<T> {}
+        #[same] pub fn const_with_max_readers(value: T, n: u32) -> RwLock<T> {}
         #[acquire(shared)] pub async fn read(&self) -> RwLockReadGuard<T> {}
         #[acquire(exclusive)] pub async fn write(&self) -> RwLockWriteGuard<T> {}
         #[acquire(shared)] pub async fn read_owned(self) -> OwnedRwLockReadGuard<T> {}
@@ -100,19 +189,57 @@ pub mod sync {
         #[acquire(exclusive)] pub fn blocking_write(&self) -> RwLockWriteGuard<T> {}
         #[acquire(shared, try)] pub fn try_read(&self) -> Result<RwLockReadGuard<T>, TryLockError> {}
         #[acquire(exclusive, try)] pub fn try_write(&self) -> Result<RwLockWriteGuard<T>, TryLockError> {}
+        #[acquire(shared)] pub fn blocking_read_owned(self) -> OwnedRwLockReadGuard<T> {}
+        #[acquire(exclusive)] pub fn blocking_write_owned(self) -> OwnedRwLockWriteGuard<T> {}
+        #[acquire(shared, try)] pub fn try_read_owned(self) -> Result<OwnedRwLockReadGuard<T>, TryLockError> {}
+        #[acquire(exclusive, try)] pub fn try_write_owned(self) -> Result<OwnedRwLockWriteGuard<T>, TryLockError> {}
         #[same] pub fn get_mut(&mut self) -> &mut T {}
         #[same] pub fn into_inner(self) -> T {}
     }
     #[guard(task)] pub struct RwLockReadGuard<T>;
-    impl<T> RwLockReadGuard<T> { #[same] pub fn map<U, F: FnOnce(&T) -> &U>(guard: RwLockReadGuard<T>, f: F) -> RwLockReadGuard<U> {} }
+    impl<T> RwLockReadGuard<T> {
+        #[same] #[yields] pub fn map<U>(guard: RwLockReadGuard<T>, f: impl FnOnce(&T) -> &U) -> RwLockReadGuard<U> {}
+        #[same] #[yields] pub fn try_map<U>(guard: RwLockReadGuard<T>, f: impl FnOnce(&T) -> Option<&U>) -> Result<RwLockReadGuard<U>, Self> {}
+    }
     impl<T> Deref for RwLockReadGuard<T> { type Target = T; }
     #[guard(task)] pub struct RwLockWriteGuard<T>;
-    impl<T> RwLockWriteGuard<T> { #[same] #[becomes(shared)] pub fn downgrade(self) -> RwLockReadGuard<T> {} }
+    impl<T> RwLockWriteGuard<T> {
+        #[same] #[yields] pub fn map<U>(guard: RwLockWriteGuard<T>, f: impl FnOnce(&mut T) -> &mut U) -> RwLockMappedWriteGuard<U> {}
+        #[same] #[yields] pub fn try_map<U>(guard: RwLockWriteGuard<T>, f: impl FnOnce(&mut T) -> Option<&mut U>) -> Result<RwLockMappedWriteGuard<U>, Self> {}
+        #[same] pub fn into_mapped(guard: RwLockWriteGuard<T>) -> RwLockMappedWriteGuard<T> {}
+        #[same] #[becomes(shared)] pub fn downgrade(self) -> RwLockReadGuard<T> {}
+        #[same] #[yields] #[becomes(shared)] pub fn downgrade_map<U>(guard: RwLockWriteGuard<T>, f: impl FnOnce(&T) -> &U) -> RwLockReadGuard<U> {}
+        #[same] #[yields] #[becomes(shared)] pub fn try_downgrade_map<U>(guard: RwLockWriteGuard<T>, f: impl FnOnce(&T) -> Option<&U>) -> Result<RwLockReadGuard<U>, Self> {}
+    }
     impl<T> Deref for RwLockWriteGuard<T> { type Target = T; }
+    #[guard(task)] pub struct RwLockMappedWriteGuard<T>;
+    impl<T> RwLockMappedWriteGuard<T> {
+        #[same] #[yields] pub fn map<U>(guard: RwLockMappedWriteGuard<T>, f: impl FnOnce(&mut T) -> &mut U) -> RwLockMappedWriteGuard<U> {}
+        #[same] #[yields] pub fn try_map<U>(guard: RwLockMappedWriteGuard<T>, f: impl FnOnce(&mut T) -> Option<&mut U>) -> Result<RwLockMappedWriteGuard<U>, Self> {}
+    }
+    impl<T> Deref for RwLockMappedWriteGuard<T> { type Target = T; }
     #[guard(task)] pub struct OwnedRwLockReadGuard<T>;
+    impl<T> OwnedRwLockReadGuard<T> {
+        #[same] #[yields] pub fn map<U>(guard: OwnedRwLockReadGuard<T>, f: impl FnOnce(&T) -> &U) -> OwnedRwLockReadGuard<U> {}
+        #[same] #[yields] pub fn try_map<U>(guard: OwnedRwLockReadGuard<T>, f: impl FnOnce(&T) -> Option<&U>) -> Result<OwnedRwLockReadGuard<U>, Self> {}
+    }
     impl<T> Deref for OwnedRwLockReadGuard<T> { type Target = T; }
     #[guard(task)] pub struct OwnedRwLockWriteGuard<T>;
+    impl<T> OwnedRwLockWriteGuard<T> {
+        #[same] #[yields] pub fn map<U>(guard: OwnedRwLockWriteGuard<T>, f: impl FnOnce(&mut T) -> &mut U) -> OwnedRwLockMappedWriteGuard<T, U> {}
+        #[same] #[yields] pub fn try_map<U>(guard: OwnedRwLockWriteGuard<T>, f: impl FnOnce(&mut T) -> Option<&mut U>) -> Result<OwnedRwLockMappedWriteGuard<T, U>, Self> {}
+        #[same] pub fn into_mapped(guard: OwnedRwLockWriteGuard<T>) -> OwnedRwLockMappedWriteGuard<T, T> {}
+        #[same] #[becomes(shared)] pub fn downgrade(self) -> OwnedRwLockReadGuard<T> {}
+        #[same] #[yields] #[becomes(shared)] pub fn downgrade_map<U>(guard: OwnedRwLockWriteGuard<T>, f: impl FnOnce(&T) -> &U) -> OwnedRwLockReadGuard<U> {}
+        #[same] #[yields] #[becomes(shared)] pub fn try_downgrade_map<U>(guard: OwnedRwLockWriteGuard<T>, f: impl FnOnce(&T) -> Option<&U>) -> Result<OwnedRwLockReadGuard<U>, Self> {}
+    }
     impl<T> Deref for OwnedRwLockWriteGuard<T> { type Target = T; }
+    #[guard(task)] pub struct OwnedRwLockMappedWriteGuard<T, U>;
+    impl<T, U> OwnedRwLockMappedWriteGuard<T, U> {
+        #[same] #[yields] pub fn map<V>(guard: OwnedRwLockMappedWriteGuard<T, U>, f: impl FnOnce(&mut U) -> &mut V) -> OwnedRwLockMappedWriteGuard<T, V> {}
+        #[same] #[yields] pub fn try_map<V>(guard: OwnedRwLockMappedWriteGuard<T, U>, f: impl FnOnce(&mut U) -> Option<&mut V>) -> Result<OwnedRwLockMappedWriteGuard<T, V>, Self> {}
+    }
+    impl<T, U> Deref for OwnedRwLockMappedWriteGuard<T, U> { type Target = U; }
     #[lock(semaphore)] pub struct Semaphore;
     impl Semaphore {
         pub fn new(n: usize) -> Semaphore {}
@@ -123,16 +250,22 @@ pub mod sync {
         #[acquire(shared)] pub async fn acquire_many_owned(self, n: u32) -> Result<OwnedSemaphorePermit, AcquireError> {}
         #[acquire(shared, try)] pub fn try_acquire(&self) -> Result<SemaphorePermit, TryAcquireError> {}
         #[acquire(shared, try)] pub fn try_acquire_owned(self) -> Result<OwnedSemaphorePermit, TryAcquireError> {}
+        #[acquire(shared, try)] pub fn try_acquire_many(&self, n: u32) -> Result<SemaphorePermit, TryAcquireError> {}
+        #[acquire(shared, try)] pub fn try_acquire_many_owned(self, n: u32) -> Result<OwnedSemaphorePermit, TryAcquireError> {}
+        #[acquire(shared)] pub fn blocking_acquire(&self) -> Result<SemaphorePermit, AcquireError> {}
+        #[acquire(shared)] pub fn blocking_acquire_many(&self, n: u32) -> Result<SemaphorePermit, AcquireError> {}
+        #[acquire(shared)] pub fn blocking_acquire_owned(self) -> Result<OwnedSemaphorePermit, AcquireError> {}
+        #[acquire(shared)] pub fn blocking_acquire_many_owned(self, n: u32) -> Result<OwnedSemaphorePermit, AcquireError> {}
         pub fn add_permits(&self, n: usize) {}
         pub fn available_permits(&self) -> usize {}
         pub fn close(&self) {}
     }
     #[guard(task)] pub struct SemaphorePermit;
-    impl SemaphorePermit { pub fn forget(self) {} }
+    impl SemaphorePermit { pub fn forget(self) {} #[put] pub fn merge(&mut self, other: Self) {} }
     #[guard(task)] pub struct OwnedSemaphorePermit;
-    impl OwnedSemaphorePermit { pub fn forget(self) {} }
+    impl OwnedSemaphorePermit { pub fn forget(self) {} #[put] pub fn merge(&mut self, other: Self) {} }
     pub struct Notify;
-    impl Notify { pub fn new() -> Notify {} pub fn notify_one(&self) {} pub fn notify_waiters(&self) {} pub async fn notified(&self) {} }
+    impl Notify { pub fn new() -> Notify {} pub fn notify_one(&self) {} pub fn notify_waiters(&self) {} pub async fn notified(&self) {} pub async fn notified_owned(self) {} pub fn notify_last(&self) {} pub fn const_new() -> Notify {} }
     pub struct Barrier;
     impl Barrier { pub fn new(n: usize) -> Barrier {} pub async fn wait(&self) {} }
     pub struct OnceCell<T>;
@@ -142,18 +275,39 @@ pub mod sync {
         pub fn set(&self, value: T) -> Result<(), T> {}
         #[same] pub async fn get_or_init<F>(&self, f: F) -> &T {}
         #[same] pub async fn get_or_try_init<E, F>(&self, f: F) -> Result<&T, E> {}
+        pub fn new_with(value: Option<T>) -> OnceCell<T> {} pub fn const_new_with(value: T) -> OnceCell<T> {}
+        #[same] pub fn get_mut(&mut self) -> Option<&mut T> {}
+        #[same] pub fn into_inner(self) -> Option<T> {}
+        #[same] #[take] pub fn take(&mut self) -> Option<T> {}
+    }
+    pub struct SetOnce<T>;
+    impl<T> SetOnce<T> {
+        pub fn new() -> SetOnce<T> {} pub fn const_new() -> SetOnce<T> {}
+        #[same] pub fn get(&self) -> Option<&T> {}
+        pub fn set(&self, value: T) -> Result<(), T> {}
+        #[same] pub async fn wait(&self) -> &T {}
+        #[same] pub fn into_inner(self) -> Option<T> {}
     }
     pub mod mpsc {
         pub fn channel<T>(bound: usize) -> (Sender<T>, Receiver<T>) {}
         pub fn unbounded_channel<T>() -> (UnboundedSender<T>, UnboundedReceiver<T>) {}
-        #[hollow] pub struct Sender<T>; #[hollow] pub struct UnboundedSender<T>; #[hollow] pub struct WeakSender<T>;
+        #[hollow] pub struct Sender<T>; #[hollow] pub struct UnboundedSender<T>; #[hollow] pub struct WeakSender<T>; #[hollow] pub struct WeakUnboundedSender<T>;
         #[hollow] pub struct Permit<T>; #[hollow] pub struct OwnedPermit<T>;
         pub struct Receiver<T>; pub struct UnboundedReceiver<T>;
-        pub mod error { pub struct SendError<T>; pub struct TrySendError<T>; pub struct TryRecvError; }
+        pub mod error { pub struct SendError<T>; pub struct TrySendError<T>; pub struct SendTimeoutError<T>; pub struct TryRecvError; }
         impl<T> Sender<T> { pub async fn send(&self, value: T) -> Result<(), error::SendError<T>> {} pub fn try_send(&self, value: T) -> Result<(), error::TrySendError<T>> {} pub fn blocking_send(&self, value: T) -> Result<(), error::SendError<T>> {} pub async fn reserve(&self) -> Result<Permit<T>, error::SendError<()>> {} pub async fn closed(&self) {} pub fn is_closed(&self) -> bool {} #[same] pub fn clone(&self) -> Sender<T> {} pub fn capacity(&self) -> usize {} pub fn max_capacity(&self) -> usize {} }
-        impl<T> UnboundedSender<T> { pub fn send(&self, value: T) -> Result<(), error::SendError<T>> {} pub fn is_closed(&self) -> bool {} #[same] pub fn clone(&self) -> UnboundedSender<T> {} pub async fn closed(&self) {} }
-        impl<T> Receiver<T> { pub async fn recv(&mut self) -> Option<T> {} pub fn try_recv(&mut self) -> Result<T, error::TryRecvError> {} pub fn blocking_recv(&mut self) -> Option<T> {} pub fn close(&mut self) {} pub fn len(&self) -> usize {} pub async fn recv_many(&mut self, buffer: &mut Vec<T>, n: usize) -> usize {} pub fn is_empty(&self) -> bool {} pub fn is_closed(&self) -> bool {} }
-        impl<T> UnboundedReceiver<T> { pub async fn recv(&mut self) -> Option<T> {} pub fn try_recv(&mut self) -> Result<T, error::TryRecvError> {} pub fn blocking_recv(&mut self) -> Option<T> {} pub fn close(&mut self) {} pub fn len(&self) -> usize {} pub async fn recv_many(&mut self, buffer: &mut Vec<T>, n: usize) -> usize {} }
+        impl<T> Sender<T> {
+            pub async fn send_timeout(&self, value: T, d: std::time::Duration) -> Result<(), error::SendTimeoutError<T>> {}
+            pub async fn reserve_owned(self) -> Result<OwnedPermit<T>, error::SendError<()>> {}
+            pub async fn reserve_many(&self, n: usize) -> Result<impl Iterator<Item = Permit<T>>, error::SendError<()>> {}
+            pub fn try_reserve(&self) -> Result<Permit<T>, error::TrySendError<()>> {}
+            #[same] pub fn downgrade(&self) -> WeakSender<T> {}
+        }
+        impl<T> WeakSender<T> { #[same] pub fn upgrade(&self) -> Option<Sender<T>> {} }
+        impl<T> WeakUnboundedSender<T> { #[same] pub fn upgrade(&self) -> Option<UnboundedSender<T>> {} }
+        impl<T> UnboundedSender<T> { pub fn send(&self, value: T) -> Result<(), error::SendError<T>> {} pub fn is_closed(&self) -> bool {} #[same] pub fn clone(&self) -> UnboundedSender<T> {} #[same] pub fn downgrade(&self) -> WeakUnboundedSender<T> {} pub async fn closed(&self) {} }
+        impl<T> Receiver<T> { pub async fn recv(&mut self) -> Option<T> {} pub fn try_recv(&mut self) -> Result<T, error::TryRecvError> {} pub fn blocking_recv(&mut self) -> Option<T> {} pub fn blocking_recv_many(&mut self, buffer: &mut Vec<T>, n: usize) -> usize {} pub fn close(&mut self) {} pub fn len(&self) -> usize {} pub async fn recv_many(&mut self, buffer: &mut Vec<T>, n: usize) -> usize {} pub fn is_empty(&self) -> bool {} pub fn is_closed(&self) -> bool {} }
+        impl<T> UnboundedReceiver<T> { pub async fn recv(&mut self) -> Option<T> {} pub fn try_recv(&mut self) -> Result<T, error::TryRecvError> {} pub fn blocking_recv(&mut self) -> Option<T> {} pub fn blocking_recv_many(&mut self, buffer: &mut Vec<T>, n: usize) -> usize {} pub fn close(&mut self) {} pub fn len(&self) -> usize {} pub async fn recv_many(&mut self, buffer: &mut Vec<T>, n: usize) -> usize {} }
     }
     pub mod oneshot {
         pub fn channel<T>() -> (Sender<T>, Receiver<T>) {}
@@ -167,8 +321,8 @@ pub mod sync {
         pub fn channel<T>(bound: usize) -> (Sender<T>, Receiver<T>) {}
         #[hollow] pub struct Sender<T>; pub struct Receiver<T>;
         pub mod error { pub struct SendError<T>; pub enum RecvError { Closed, Lagged(u64) } pub enum TryRecvError { Empty, Closed, Lagged(u64) } }
-        impl<T> Sender<T> { pub fn send(&self, value: T) -> Result<usize, error::SendError<T>> {} pub fn subscribe(&self) -> Receiver<T> {} pub fn receiver_count(&self) -> usize {} #[same] pub fn clone(&self) -> Sender<T> {} pub fn len(&self) -> usize {} }
-        impl<T> Receiver<T> { pub async fn recv(&mut self) -> Result<T, error::RecvError> {} pub fn try_recv(&mut self) -> Result<T, error::TryRecvError> {} pub fn resubscribe(&self) -> Receiver<T> {} }
+        impl<T> Sender<T> { pub fn send(&self, value: T) -> Result<usize, error::SendError<T>> {} pub fn subscribe(&self) -> Receiver<T> {} pub async fn closed(&self) {} pub fn receiver_count(&self) -> usize {} #[same] pub fn clone(&self) -> Sender<T> {} pub fn len(&self) -> usize {} }
+        impl<T> Receiver<T> { pub async fn recv(&mut self) -> Result<T, error::RecvError> {} pub fn try_recv(&mut self) -> Result<T, error::TryRecvError> {} pub fn blocking_recv(&mut self) -> Result<T, error::RecvError> {} pub fn resubscribe(&self) -> Receiver<T> {} }
     }
     pub mod watch {
         #[ends] pub fn channel<T>(value: T) -> (Sender<T>, Receiver<T>) {}
@@ -178,6 +332,7 @@ pub mod sync {
         #[guard(blocking)] pub struct Ref<T>;
         impl<T> Deref for Ref<T> { type Target = T; }
         impl<T> Sender<T> {
+            #[same] pub fn new(value: T) -> Sender<T> {}
             #[acquire(exclusive)] pub fn send(&self, value: T) -> Result<(), error::SendError<T>> {}
             #[acquire(exclusive)] pub fn send_replace(&self, value: T) -> T {}
             #[acquire(exclusive)] pub fn send_modify<F: FnOnce(&mut T)>(&self, f: F) {}

@@ -15,6 +15,7 @@ mod gates;
 mod holders;
 mod levels;
 mod lock_arguments;
+mod lock_libraries;
 mod lock_orders;
 mod look_alikes;
 mod moved_and_returned;
