@@ -33,13 +33,13 @@ impl<T> RwLock<T> {
     #[acquire(shared, upgradable)] pub fn upgradable_read_blocking(&self) -> RwLockUpgradableReadGuard<T> {}
     #[acquire(shared)] pub fn read_arc_blocking(&self) -> RwLockReadGuardArc<T> {}
     #[acquire(exclusive)] pub fn write_arc_blocking(&self) -> RwLockWriteGuardArc<T> {}
-    #[acquire(shared)] pub fn upgradable_read_arc_blocking(&self) -> RwLockUpgradableReadGuardArc<T> {}
+    #[acquire(shared, upgradable)] pub fn upgradable_read_arc_blocking(&self) -> RwLockUpgradableReadGuardArc<T> {}
     #[acquire(shared, try)] pub fn try_read(&self) -> Option<RwLockReadGuard<T>> {}
     #[acquire(exclusive, try)] pub fn try_write(&self) -> Option<RwLockWriteGuard<T>> {}
     #[acquire(shared, upgradable, try)] pub fn try_upgradable_read(&self) -> Option<RwLockUpgradableReadGuard<T>> {}
     #[acquire(shared, try)] pub fn try_read_arc(&self) -> Option<RwLockReadGuardArc<T>> {}
     #[acquire(exclusive, try)] pub fn try_write_arc(&self) -> Option<RwLockWriteGuardArc<T>> {}
-    #[acquire(shared, try)] pub fn try_upgradable_read_arc(&self) -> Option<RwLockUpgradableReadGuardArc<T>> {}
+    #[acquire(shared, upgradable, try)] pub fn try_upgradable_read_arc(&self) -> Option<RwLockUpgradableReadGuardArc<T>> {}
     #[same] pub fn get_mut(&mut self) -> &mut T {}
     #[same] pub fn into_inner(self) -> T {}
 }

@@ -129,14 +129,14 @@ pub mod rwlock {
         #[acquire(exclusive, try)] pub fn try_write_arc(&self) -> Option<ArcRwLockWriteGuard<R, T>> {}
         #[acquire(exclusive, try)] pub fn try_write_arc_for(&self, d: Duration) -> Option<ArcRwLockWriteGuard<R, T>> {}
         #[acquire(exclusive, try)] pub fn try_write_arc_until(&self, at: Instant) -> Option<ArcRwLockWriteGuard<R, T>> {}
-        #[acquire(shared)] pub fn upgradable_read(&self) -> RwLockUpgradableReadGuard<R, T> {}
-        #[acquire(shared, try)] pub fn try_upgradable_read(&self) -> Option<RwLockUpgradableReadGuard<R, T>> {}
-        #[acquire(shared, try)] pub fn try_upgradable_read_for(&self, d: Duration) -> Option<RwLockUpgradableReadGuard<R, T>> {}
-        #[acquire(shared, try)] pub fn try_upgradable_read_until(&self, at: Instant) -> Option<RwLockUpgradableReadGuard<R, T>> {}
-        #[acquire(shared)] pub fn upgradable_read_arc(&self) -> ArcRwLockUpgradableReadGuard<R, T> {}
-        #[acquire(shared, try)] pub fn try_upgradable_read_arc(&self) -> Option<ArcRwLockUpgradableReadGuard<R, T>> {}
-        #[acquire(shared, try)] pub fn try_upgradable_read_arc_for(&self, d: Duration) -> Option<ArcRwLockUpgradableReadGuard<R, T>> {}
-        #[acquire(shared, try)] pub fn try_upgradable_read_arc_until(&self, at: Instant) -> Option<ArcRwLockUpgradableReadGuard<R, T>> {}
+        #[acquire(shared, upgradable)] pub fn upgradable_read(&self) -> RwLockUpgradableReadGuard<R, T> {}
+        #[acquire(shared, upgradable, try)] pub fn try_upgradable_read(&self) -> Option<RwLockUpgradableReadGuard<R, T>> {}
+        #[acquire(shared, upgradable, try)] pub fn try_upgradable_read_for(&self, d: Duration) -> Option<RwLockUpgradableReadGuard<R, T>> {}
+        #[acquire(shared, upgradable, try)] pub fn try_upgradable_read_until(&self, at: Instant) -> Option<RwLockUpgradableReadGuard<R, T>> {}
+        #[acquire(shared, upgradable)] pub fn upgradable_read_arc(&self) -> ArcRwLockUpgradableReadGuard<R, T> {}
+        #[acquire(shared, upgradable, try)] pub fn try_upgradable_read_arc(&self) -> Option<ArcRwLockUpgradableReadGuard<R, T>> {}
+        #[acquire(shared, upgradable, try)] pub fn try_upgradable_read_arc_for(&self, d: Duration) -> Option<ArcRwLockUpgradableReadGuard<R, T>> {}
+        #[acquire(shared, upgradable, try)] pub fn try_upgradable_read_arc_until(&self, at: Instant) -> Option<ArcRwLockUpgradableReadGuard<R, T>> {}
         #[acquire(shared, recursive)] #[version("<0.5")] pub fn read_recursive(&self) -> RwLockReadGuard<R, T> {}
         #[acquire(shared, try)] #[version("<0.5")] pub fn try_read_recursive(&self) -> Option<RwLockReadGuard<R, T>> {}
         #[acquire(shared, try)] #[version("<0.5")] pub fn try_read_recursive_for(&self, d: Duration) -> Option<RwLockReadGuard<R, T>> {}

@@ -102,14 +102,14 @@ impl<T> RwLock<T> {
     #[acquire(exclusive, try)] pub fn try_write_arc(&self) -> Option<ArcRwLockWriteGuard<RawRwLock, T>> {}
     #[acquire(exclusive, try)] pub fn try_write_arc_for(&self, d: Duration) -> Option<ArcRwLockWriteGuard<RawRwLock, T>> {}
     #[acquire(exclusive, try)] pub fn try_write_arc_until(&self, at: Instant) -> Option<ArcRwLockWriteGuard<RawRwLock, T>> {}
-    #[acquire(shared)] pub fn upgradable_read(&self) -> RwLockUpgradableReadGuard<T> {}
-    #[acquire(shared, try)] pub fn try_upgradable_read(&self) -> Option<RwLockUpgradableReadGuard<T>> {}
-    #[acquire(shared, try)] pub fn try_upgradable_read_for(&self, d: Duration) -> Option<RwLockUpgradableReadGuard<T>> {}
-    #[acquire(shared, try)] pub fn try_upgradable_read_until(&self, at: Instant) -> Option<RwLockUpgradableReadGuard<T>> {}
-    #[acquire(shared)] pub fn upgradable_read_arc(&self) -> ArcRwLockUpgradableReadGuard<RawRwLock, T> {}
-    #[acquire(shared, try)] pub fn try_upgradable_read_arc(&self) -> Option<ArcRwLockUpgradableReadGuard<RawRwLock, T>> {}
-    #[acquire(shared, try)] pub fn try_upgradable_read_arc_for(&self, d: Duration) -> Option<ArcRwLockUpgradableReadGuard<RawRwLock, T>> {}
-    #[acquire(shared, try)] pub fn try_upgradable_read_arc_until(&self, at: Instant) -> Option<ArcRwLockUpgradableReadGuard<RawRwLock, T>> {}
+    #[acquire(shared, upgradable)] pub fn upgradable_read(&self) -> RwLockUpgradableReadGuard<T> {}
+    #[acquire(shared, upgradable, try)] pub fn try_upgradable_read(&self) -> Option<RwLockUpgradableReadGuard<T>> {}
+    #[acquire(shared, upgradable, try)] pub fn try_upgradable_read_for(&self, d: Duration) -> Option<RwLockUpgradableReadGuard<T>> {}
+    #[acquire(shared, upgradable, try)] pub fn try_upgradable_read_until(&self, at: Instant) -> Option<RwLockUpgradableReadGuard<T>> {}
+    #[acquire(shared, upgradable)] pub fn upgradable_read_arc(&self) -> ArcRwLockUpgradableReadGuard<RawRwLock, T> {}
+    #[acquire(shared, upgradable, try)] pub fn try_upgradable_read_arc(&self) -> Option<ArcRwLockUpgradableReadGuard<RawRwLock, T>> {}
+    #[acquire(shared, upgradable, try)] pub fn try_upgradable_read_arc_for(&self, d: Duration) -> Option<ArcRwLockUpgradableReadGuard<RawRwLock, T>> {}
+    #[acquire(shared, upgradable, try)] pub fn try_upgradable_read_arc_until(&self, at: Instant) -> Option<ArcRwLockUpgradableReadGuard<RawRwLock, T>> {}
     #[acquire(shared, recursive)] #[version("<0.13")] pub fn read_recursive(&self) -> RwLockReadGuard<T> {}
     #[acquire(shared, try)] #[version("<0.13")] pub fn try_read_recursive(&self) -> Option<RwLockReadGuard<T>> {}
     #[acquire(shared, try)] #[version("<0.13")] pub fn try_read_recursive_for(&self, d: Duration) -> Option<RwLockReadGuard<T>> {}
@@ -201,14 +201,14 @@ impl<T> Deref for MappedRwLockWriteGuard<T> { type Target = T; }
     #[acquire(exclusive, try)] pub fn try_write_arc(&self) -> Option<ArcRwLockWriteGuard<RawRwLockRecursive, T>> {}
     #[acquire(exclusive, try)] pub fn try_write_arc_for(&self, d: Duration) -> Option<ArcRwLockWriteGuard<RawRwLockRecursive, T>> {}
     #[acquire(exclusive, try)] pub fn try_write_arc_until(&self, at: Instant) -> Option<ArcRwLockWriteGuard<RawRwLockRecursive, T>> {}
-    #[acquire(shared)] pub fn upgradable_read(&self) -> RecursiveRwLockUpgradableReadGuard<T> {}
-    #[acquire(shared, try)] pub fn try_upgradable_read(&self) -> Option<RecursiveRwLockUpgradableReadGuard<T>> {}
-    #[acquire(shared, try)] pub fn try_upgradable_read_for(&self, d: Duration) -> Option<RecursiveRwLockUpgradableReadGuard<T>> {}
-    #[acquire(shared, try)] pub fn try_upgradable_read_until(&self, at: Instant) -> Option<RecursiveRwLockUpgradableReadGuard<T>> {}
-    #[acquire(shared)] pub fn upgradable_read_arc(&self) -> ArcRwLockUpgradableReadGuard<RawRwLockRecursive, T> {}
-    #[acquire(shared, try)] pub fn try_upgradable_read_arc(&self) -> Option<ArcRwLockUpgradableReadGuard<RawRwLockRecursive, T>> {}
-    #[acquire(shared, try)] pub fn try_upgradable_read_arc_for(&self, d: Duration) -> Option<ArcRwLockUpgradableReadGuard<RawRwLockRecursive, T>> {}
-    #[acquire(shared, try)] pub fn try_upgradable_read_arc_until(&self, at: Instant) -> Option<ArcRwLockUpgradableReadGuard<RawRwLockRecursive, T>> {}
+    #[acquire(shared, upgradable)] pub fn upgradable_read(&self) -> RecursiveRwLockUpgradableReadGuard<T> {}
+    #[acquire(shared, upgradable, try)] pub fn try_upgradable_read(&self) -> Option<RecursiveRwLockUpgradableReadGuard<T>> {}
+    #[acquire(shared, upgradable, try)] pub fn try_upgradable_read_for(&self, d: Duration) -> Option<RecursiveRwLockUpgradableReadGuard<T>> {}
+    #[acquire(shared, upgradable, try)] pub fn try_upgradable_read_until(&self, at: Instant) -> Option<RecursiveRwLockUpgradableReadGuard<T>> {}
+    #[acquire(shared, upgradable)] pub fn upgradable_read_arc(&self) -> ArcRwLockUpgradableReadGuard<RawRwLockRecursive, T> {}
+    #[acquire(shared, upgradable, try)] pub fn try_upgradable_read_arc(&self) -> Option<ArcRwLockUpgradableReadGuard<RawRwLockRecursive, T>> {}
+    #[acquire(shared, upgradable, try)] pub fn try_upgradable_read_arc_for(&self, d: Duration) -> Option<ArcRwLockUpgradableReadGuard<RawRwLockRecursive, T>> {}
+    #[acquire(shared, upgradable, try)] pub fn try_upgradable_read_arc_until(&self, at: Instant) -> Option<ArcRwLockUpgradableReadGuard<RawRwLockRecursive, T>> {}
     pub fn is_locked(&self) -> bool {}
     pub fn is_locked_exclusive(&self) -> bool {}
 }

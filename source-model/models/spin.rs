@@ -74,7 +74,7 @@ pub mod rwlock {
         #[acquire(shared, try)] pub fn try_read(&self) -> Option<RwLockReadGuard<T>> {}
         #[acquire(exclusive, try)] pub fn try_write(&self) -> Option<RwLockWriteGuard<T>> {}
         #[acquire(exclusive, try)] pub fn try_write_weak(&self) -> Option<RwLockWriteGuard<T>> {}
-        #[acquire(shared, try)] pub fn try_upgradeable_read(&self) -> Option<RwLockUpgradableGuard<T>> {}
+        #[acquire(shared, upgradable, try)] pub fn try_upgradeable_read(&self) -> Option<RwLockUpgradableGuard<T>> {}
         #[same] pub fn get_mut(&mut self) -> &mut T {}
         #[same] pub fn into_inner(self) -> T {}
     }

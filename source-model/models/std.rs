@@ -906,6 +906,11 @@ pub mod string {
     pub struct FromUtf8Error;
     pub trait ToString { fn to_string(&self) -> String; }
 }
+pub mod primitive {
+    // Stands for `bool` and the numbers.
+    pub struct Scalar;
+    impl Scalar { #[yields] pub fn then<T, F: FnOnce() -> T>(self, f: F) -> Option<T> {} }
+}
 pub mod str {
     pub struct Str;
     impl Str {

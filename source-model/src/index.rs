@@ -29,7 +29,7 @@ use crate::ir::{
     AliasDef, EnumDef, Field, FnDef, Generics, ImplDef, Item, Name, StaticDef, StructDef, TraitDef,
     TypeRef, UseLeaf,
 };
-use crate::library_models::{FnModel, MODELS, TypeModel, exists_in, parsed_models};
+use crate::library_models::{FnModel, MODELS, TypeModel, exists_in, parsed_model, used_models};
 use crate::project::Edition;
 use crate::resolve::ResolveMemo;
 use crate::sources::Sources;
@@ -290,9 +290,14 @@ impl Index {
     /// Indexes the curated library models and every crate of the workspace.
     pub(crate) fn build(sources: &Sources) -> Index {
         let mut index = Index::default();
-        for (position, ((name, _), parsed)) in MODELS.iter().zip(parsed_models()).enumerate() {
+        for position in used_models(sources) {
             let file = FileId(MODEL_FILES + u32::try_from(position).unwrap_or(0));
-            index.add_model(name, file, &parsed.items(), sources);
+            index.add_model(
+                MODELS[position].0,
+                file,
+                &parsed_model(position).items(),
+                sources,
+            );
         }
 
         index.origins = sources.origins();

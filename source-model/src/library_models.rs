@@ -1,7 +1,8 @@
 //! Library models, both curated and user-written: declarations with attributes that describe a
 //! library's locks, one file per library. A library model overrides source code.
 
-use std::sync::LazyLock;
+use std::collections::BTreeSet;
+use std::sync::OnceLock;
 
 use semver::{Version, VersionReq};
 
@@ -11,7 +12,7 @@ use crate::locks::{Extent, LockFamily, Mode};
 use crate::lower::encode_file;
 use crate::lower::parse_file;
 use crate::macros::FileMacros;
-use crate::sources::in_pool;
+use crate::sources::{Sources, in_pool};
 use crate::span::TextRange;
 use crate::types::{TraitId, TypeId};
 
@@ -80,20 +81,65 @@ pub(crate) const MODELS: &[(&str, &str)] = curated![
     triomphe,
 ];
 
-/// Returns the curated library models in the order of `MODELS`. They are parsed once per process.
-pub(crate) fn parsed_models() -> &'static [EncodedFile] {
-    static PARSED: LazyLock<Vec<EncodedFile>> = LazyLock::new(|| {
-        MODELS
-            .iter()
-            .map(|(_, text)| encode_file(text, FileMacros::of_text(text)))
-            .collect()
-    });
-    debug_assert!(PARSED.iter().all(|model| {
-        model
-            .outline()
-            .is_some_and(|outline| outline.gaps.is_empty())
-    }));
-    &PARSED
+/// Returns the curated library model at this position of `MODELS`. It is parsed once per process.
+pub(crate) fn parsed_model(at: usize) -> &'static EncodedFile {
+    static PARSED: [OnceLock<EncodedFile>; MODELS.len()] =
+        [const { OnceLock::new() }; MODELS.len()];
+    PARSED[at].get_or_init(|| {
+        let text = MODELS[at].1;
+        let parsed = encode_file(text, FileMacros::of_text(text));
+        debug_assert!(
+            parsed
+                .outline()
+                .is_some_and(|outline| outline.gaps.is_empty())
+        );
+        parsed
+    })
+}
+
+/// Returns the positions in `MODELS` of the library models that a workspace can reach: `std`, those
+/// of its dependencies and own crates, and those that these library models mention.
+pub(crate) fn used_models(sources: &Sources) -> BTreeSet<usize> {
+    let packages = &sources.project.packages;
+    // A file that is analysed without a manifest may use any library.
+    if packages
+        .iter()
+        .any(|package| package.dependencies.is_empty() && !package.manifest.is_file())
+    {
+        return (0..MODELS.len()).collect();
+    }
+
+    let dependencies = packages.iter().flat_map(|package| &package.dependencies);
+    let mut names: BTreeSet<&str> = dependencies
+        .flat_map(|used| [used.crate_name.as_str(), used.extern_name.as_str()])
+        .collect();
+    names.extend(sources.crates.iter().map(|source| source.name.as_str()));
+    names.extend(sources.models.iter().map(|model| model.krate.as_str()));
+    let aliased = ALIASES.iter().filter(|(alias, _)| names.contains(alias));
+    let aliased: Vec<&str> = aliased.map(|(_, name)| *name).chain(["std"]).collect();
+    names.extend(aliased);
+
+    let all = || MODELS.iter().enumerate();
+    let mut used: BTreeSet<usize> = all()
+        .filter(|(_, (name, _))| names.contains(name))
+        .map(|(at, _)| at)
+        .collect();
+    let mut unread: Vec<&str> = used.iter().map(|at| MODELS[*at].1).collect();
+    unread.extend(sources.models.iter().map(|model| model.text.as_str()));
+    while let Some(text) = unread.pop() {
+        let qualifiers = text.split("::").filter_map(|before| {
+            before
+                .rsplit(|c: char| !c.is_alphanumeric() && c != '_')
+                .next()
+        });
+        let mentioned: BTreeSet<&str> = qualifiers.collect();
+        for (at, (name, own)) in all() {
+            if mentioned.contains(name) && used.insert(at) {
+                unread.push(own);
+            }
+        }
+    }
+    used
 }
 
 /// Returns the crate name of each curated library model, and the versions that it was written for.

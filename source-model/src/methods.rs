@@ -38,7 +38,8 @@ impl Index {
         n_args: usize,
     ) -> Option<MethodMatch> {
         self.method_where(receiver, name, |function| {
-            n_args > 0 || self.fn_data(function).def.params.is_empty()
+            let def = &self.fn_data(function).def;
+            def.self_param.is_some() && (n_args > 0 || def.params.is_empty())
         })
     }
 
@@ -100,6 +101,9 @@ impl Index {
                 .map(|function| (function, None)),
             Ty::Slice(_) => self
                 .method_of_type(self.well_known.slice, ty, name, is_wanted)
+                .map(|function| (function, None)),
+            Ty::Scalar => self
+                .method_of_type(self.well_known.scalar, ty, name, is_wanted)
                 .map(|function| (function, None)),
             Ty::Str => self
                 .method_of_type(self.well_known.str, ty, name, is_wanted)

@@ -16,7 +16,7 @@ use crate::cfg::CfgSet;
 use crate::conditions::{Condition, Ignored};
 use crate::encoding::EncodedFile;
 use crate::ir::{Item, Name, Outline};
-use crate::library_models::{UserModel, parsed_models};
+use crate::library_models::{UserModel, parsed_model};
 use crate::macros::Macros;
 use crate::project::{Edition, LoadError, LoadOptions, Project, TargetKind, discover};
 use crate::span::{FileId, TextRange};
@@ -133,7 +133,7 @@ impl Sources {
     /// Finds the workspace and loads every file of its crates.
     pub fn load(options: &LoadOptions) -> Result<Sources, LoadError> {
         // Parse the library models while `cargo metadata` runs.
-        let (project, _) = in_pool(|| rayon::join(|| discover(options), parsed_models));
+        let (project, _) = in_pool(|| rayon::join(|| discover(options), || parsed_model(0)));
         Ok(Sources::of_project(project?, options))
     }
 

@@ -281,3 +281,25 @@ fn an_assumption_names_the_trait_call_and_the_surest_path_is_shown() {
         ["reentrant-lock"]
     );
 }
+
+#[test]
+fn a_method_call_never_means_a_function_without_self() {
+    let text = "pub fn f(map: Arc<dashmap::DashMap<u8, u8>>) { let held = map.get_mut(&1); map.remove(&1); }";
+    check(
+        text,
+        "dashmap-guard-reentry",
+        ("map.remove", "drop(held); map.remove"),
+    );
+}
+
+#[test]
+fn two_clones_of_a_map_are_two_maps() {
+    let text = "pub fn f(map: &dashmap::DashMap<u8, u8>) { let (a, b) = (map.clone(), map.clone()); let held = a.get(&1); a.remove(&1); }";
+    check(text, "dashmap-guard-reentry", ("a.remove", "b.remove"));
+}
+
+#[test]
+fn then_of_a_bool_runs_its_closure() {
+    let text = "pub fn f(m: &M, on: bool) { let held = m.lock(); on.then(|| *m.lock()); }";
+    check(text, "reentrant-lock", ("on.then", "drop(held); on.then"));
+}

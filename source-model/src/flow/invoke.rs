@@ -237,7 +237,8 @@ impl Builder<'_> {
         if model.element {
             return element_of(&first);
         }
-        if model.acquire.is_some() {
+        // A copy of a map is another map.
+        if model.acquire.is_some() && !self.index.is_lock(ty) {
             return first;
         }
 

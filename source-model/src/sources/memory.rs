@@ -42,7 +42,7 @@ impl Sources {
         };
 
         Sources {
-            project: Arc::new(project(name, root)),
+            project: Arc::new(project(name, root, text)),
             files: vec![file],
             crates: vec![source],
             unread: Vec::new(),
@@ -56,10 +56,17 @@ impl Sources {
     }
 }
 
-fn project(name: &str, root: PathBuf) -> Project {
+/// Returns a project of one package, which depends on the modelled libraries that `text` names.
+fn project(name: &str, root: PathBuf, text: &str) -> Project {
     let modelled = crate::library_models::MODELS
         .iter()
-        .map(|(krate, _)| *krate);
+        .map(|(krate, _)| *krate)
+        .chain(
+            crate::library_models::ALIASES
+                .iter()
+                .map(|(alias, _)| *alias),
+        )
+        .filter(|krate| *krate == "std" || text.contains(krate));
     let package = Package {
         name: name.to_owned(),
         id: None,
