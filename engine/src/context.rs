@@ -15,10 +15,9 @@ use crate::core::names::{GroupName, ServerId};
 use crate::core::write_error::{ErrorClass, WriteError};
 use crate::disk::{Disk, Vfs, sync_folder};
 use crate::events::{Event, Events};
-use crate::peer::{PeerFrame, PeerNetwork};
+use crate::peer::{CatchupAnswer, PeerFrame, PeerNetwork};
 use crate::raft::{Network, Reactions, Salvage, salvage};
 use crate::settings::Settings;
-use crate::stream::catchup::CatchupAnswer;
 
 /// A write error whose class concerns the whole server.
 pub(crate) struct FatalError {

@@ -85,6 +85,20 @@ pub enum PeerFrame {
     },
 }
 
+/// The response to a catch-up request.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum CatchupAnswer {
+    /// A chunk of messages, in order.
+    Messages {
+        /// Encoded messages.
+        messages: Vec<bytes::Bytes>,
+        /// The next sequence to request. A value beyond the requested range ends the catch-up.
+        next_seq: u64,
+    },
+    /// The server cannot serve the request.
+    Refused(String),
+}
+
 /// A network between servers.
 pub trait PeerNetwork: Send + Sync + 'static {
     /// Sends a frame. Never blocks; a full queue or a missing connection drops the frame.

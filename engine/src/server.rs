@@ -30,10 +30,9 @@ use crate::disk::Disk;
 use crate::engine::Engine;
 use crate::events::Event;
 use crate::liveness::Liveness;
-use crate::peer::{PeerFrame, PeerNetwork};
+use crate::peer::{CatchupAnswer, PeerFrame, PeerNetwork};
 pub use crate::settings::Settings;
 use crate::sticky::Sticky;
-use crate::stream::catchup::CatchupAnswer;
 
 /// The time after which a shutdown abandons the tasks that are still running.
 const SHUTDOWN_LIMIT: Duration = Duration::from_secs(30);

@@ -10,6 +10,7 @@ pub mod meta;
 mod orphans;
 mod placement;
 mod removal;
+mod resets;
 mod retry;
 mod running;
 mod serving;
@@ -112,7 +113,7 @@ pub struct Engine {
     /// lock of a stream or consumer.
     placing: interlock_sync::lock::AsyncMutex<()>,
     /// The recent resets of each stream. A leaf lock.
-    resets: interlock_sync::lock::Mutex<removal::Resets>,
+    resets: interlock_sync::lock::Mutex<resets::Resets>,
     /// The slot that tracks the meta monitor task.
     meta_slot: crate::slot::Slot,
 }

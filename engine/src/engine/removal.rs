@@ -1,6 +1,5 @@
 //! Removals and resets that a server initiates itself, rather than the meta layer.
 
-use std::collections::BTreeMap;
 use std::future::Future;
 use std::pin::Pin;
 use std::sync::Arc;
@@ -18,33 +17,6 @@ use crate::stream::Stream;
 /// If a stream must be reopened again within this time, the previous reopening is considered to
 /// have failed.
 const REOPEN_WINDOW: Duration = Duration::from_secs(60);
-/// The delay before a stream's second consecutive reset. It doubles with each further reset.
-const PAUSE: Duration = Duration::from_secs(1);
-const PAUSE_MAX: Duration = Duration::from_secs(16);
-/// The time after a stream's last reset at which its backoff is forgotten.
-const BACKOFF_EXPIRY: Duration = Duration::from_secs(120);
-
-/// The backoff state of recently reset streams: the number of consecutive resets, and when the last
-/// one was due.
-#[derive(Default)]
-pub(super) struct Resets(BTreeMap<String, (u32, Instant)>);
-
-impl Resets {
-    /// Records a reset and returns the delay before it may run. Repeating a reset that just failed
-    /// would not help immediately.
-    fn pause(&mut self, stream: &str, now: Instant) -> Duration {
-        self.0
-            .retain(|_, (_, due)| now.saturating_duration_since(*due) < BACKOFF_EXPIRY);
-        let (n_earlier, due) = self.0.entry(stream.to_owned()).or_insert((0, now));
-        let doublings = n_earlier.checked_sub(1);
-        let pause = doublings.map_or(Duration::ZERO, |n| {
-            PAUSE.saturating_mul(1 << n.min(10)).min(PAUSE_MAX)
-        });
-        *n_earlier = n_earlier.saturating_add(1);
-        *due = now + pause;
-        pause
-    }
-}
 
 impl Engine {
     /// Deletes an inactive consumer that the cluster does not manage: one on a standalone server,
@@ -169,29 +141,5 @@ impl Engine {
     /// Replaces the meta layer's node and returns the previous one.
     pub fn swap_meta(&self, node: Option<crate::raft::Node>) -> Option<crate::raft::Node> {
         std::mem::replace(&mut self.state.write().meta, node)
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::{Resets, *};
-
-    #[test]
-    fn resets_in_a_row_are_further_and_further_apart() {
-        let mut resets = Resets::default();
-        let mut now = Instant::now();
-        let mut pauses = Vec::new();
-        for _ in 0..7 {
-            let pause = resets.pause("S", now);
-            pauses.push(pause.as_secs());
-            now += pause + Duration::from_secs(1);
-        }
-        assert_eq!(pauses, [0, 1, 2, 4, 8, 16, 16]);
-        assert_eq!(resets.pause("T", now), Duration::ZERO, "another stream");
-        assert_eq!(
-            resets.pause("S", now + BACKOFF_EXPIRY + PAUSE_MAX),
-            Duration::ZERO,
-            "that was long ago"
-        );
     }
 }

@@ -12,11 +12,20 @@ use super::appends::is_contiguous;
 use super::error::{ChangeError, ProposeError};
 use super::log::LogView;
 use super::logger::logger;
-use super::node::Proposed;
 use super::options::{GroupOptions, Limits, Timing};
 use super::status::{Peer, Role, Status};
 use crate::core::names::ServerId;
 use crate::core::write_error::WriteError;
+
+/// The log position of a proposal. The proposal succeeded if the entry applied at this index has
+/// the same term. Otherwise another entry replaced it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Proposed {
+    /// The proposal's index in the log.
+    pub index: u64,
+    /// The term in which the proposal was appended.
+    pub term: u64,
+}
 
 /// A raft node that is driven by a single owner.
 pub(super) struct Machine {

@@ -34,7 +34,8 @@ pub use raft::eraftpb;
 pub use apply::{Apply, ApplyQueue};
 pub use checkpoint::{Checkpoint, CheckpointRefused, InstallError};
 pub use error::{ChangeError, Closed, ProposeError, ReadIndexError};
-pub use node::{Node, Proposed};
+pub use machine::Proposed;
+pub use node::Node;
 pub use options::{GroupOptions, Limits, Network, NodeContext, NodeHost, Reactions, Timing};
 pub use salvage::{Salvage, salvage};
 #[cfg(feature = "shared-lock")]

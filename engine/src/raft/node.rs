@@ -14,21 +14,12 @@ use super::checkpoint::{Checkpoint, CheckpointRefused, CheckpointSlot, InstallEr
 use super::driver::Input;
 use super::error::{ChangeError, Closed, ProposeError, ReadIndexError};
 use super::log::LogView;
+use super::machine::Proposed;
 use super::options::{GroupOptions, NodeContext};
 use super::start;
 use super::status::{Role, Status};
 use crate::core::names::{GroupName, ServerId};
 use crate::core::write_error::WriteError;
-
-/// The log position of a proposal. The proposal succeeded if the entry applied at this index has
-/// the same term. Otherwise another entry replaced it.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Proposed {
-    /// The proposal's index in the log.
-    pub index: u64,
-    /// The term in which the proposal was appended.
-    pub term: u64,
-}
 
 /// The state shared between the handles and the driver.
 pub(super) struct Shared {

@@ -25,6 +25,7 @@ use crate::core::stream::{StreamSnapshot, StreamState};
 use crate::core::write_error::WriteError;
 use crate::engine::Engine;
 use crate::events::Event;
+pub use crate::peer::CatchupAnswer;
 use crate::peer::PeerFrame;
 use crate::raft::Node;
 use crate::store::{NewMessage, StoredMessage};
@@ -34,20 +35,6 @@ const START_LIMIT: Duration = Duration::from_secs(5);
 /// The number of catch-up attempts. `PAUSE` is the delay between them.
 const ATTEMPTS: u32 = 3;
 const PAUSE: Duration = Duration::from_secs(2);
-
-/// The response to a catch-up request.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum CatchupAnswer {
-    /// A chunk of messages, in order.
-    Messages {
-        /// Encoded messages.
-        messages: Vec<Bytes>,
-        /// The next sequence to request. A value beyond the requested range ends the catch-up.
-        next_seq: u64,
-    },
-    /// The server cannot serve the request.
-    Refused(String),
-}
 
 /// The result of adopting a snapshot.
 pub(super) enum CatchupEnd {
