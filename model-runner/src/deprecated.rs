@@ -7,8 +7,10 @@ use crate::{Failure, ShardResults, StepRow};
 pub type Part = ShardResults;
 
 /// The former name of [`StepRow`].
-#[deprecated(note = "renamed to `StepRow`")]
-pub type Told<'a> = StepRow<'a>;
+// A re-export, because `use Told::Variant` does not compile through a type alias. Rust ignores
+// `#[deprecated]` on a re-export, so the former name is hidden instead.
+#[doc(hidden)]
+pub use crate::StepRow as Told;
 
 impl Failure {
     /// The former name of [`Self::step_rows`].

@@ -214,8 +214,10 @@ fn busy(facts: &Facts) -> Option<SkipReason> {
 }
 
 /// The former name of [`SnapshotTrigger`].
-#[deprecated(note = "renamed to `SnapshotTrigger`")]
-pub type Occasion = SnapshotTrigger;
+// A re-export, because `use Occasion::Variant` does not compile through a type alias. Rust ignores
+// `#[deprecated]` on a re-export, so the former name is hidden instead.
+#[doc(hidden)]
+pub use SnapshotTrigger as Occasion;
 
 #[cfg(test)]
 mod tests {
