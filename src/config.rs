@@ -370,7 +370,7 @@ fn read_model(model: &RawLibraryModel, text: &str, file: &Path) -> anyhow::Resul
             bad(
                 file,
                 &format!(
-                    "the model of `{krate}` names `{name}`, which cannot be read: {}",
+                    "the library model of `{krate}` names `{name}`, which cannot be read: {}",
                     error.root_cause()
                 ),
             )
@@ -387,7 +387,7 @@ fn read_model(model: &RawLibraryModel, text: &str, file: &Path) -> anyhow::Resul
         let hint = "give it `source = \"\"\"..\"\"\"` or `files = [..]`";
         return Err(bad(
             file,
-            &format!("the model of `{krate}` has no declarations; {hint}"),
+            &format!("the library model of `{krate}` has no declarations; {hint}"),
         )
         .into());
     }
@@ -404,7 +404,7 @@ fn check_model(model: &UserModel) -> Result<(), UsageError> {
         .map(|(word, known)| suggestion(word, known))
         .unwrap_or_default();
     let what = format!(
-        "{}:{}: model of `{}`: {}{near}",
+        "{}:{}: library model of `{}`: {}{near}",
         model.file, error.line, model.krate, error.problem
     );
     Err(UsageError(format!(
@@ -492,19 +492,21 @@ mod tests {
         let error = read(&model(
             "#[lock(mutex)] pub struct Cell<T>;\nimpl<T> Cell<T> {\n    #[aquire(exclusive)] pub fn take(&self) {}\n}",
         ));
-        let expected = "interlock.toml:7: model of `store`: unknown attribute `aquire`; did you mean `acquire`? \
+        let expected = "interlock.toml:7: library model of `store`: unknown attribute `aquire`; did you mean `acquire`? \
                         (docs/library-models.md lists the attributes)";
         assert_eq!(error.unwrap_err(), expected);
         let error = read(&model("#[lock(mutx)] pub struct Cell<T>;")).unwrap_err();
         assert!(
             error.starts_with(
-                "interlock.toml:5: model of `store`: `#[lock]` has no `mutx`; did you mean `mutex`?"
+                "interlock.toml:5: library model of `store`: `#[lock]` has no `mutx`; did you mean `mutex`?"
             ),
             "{error}"
         );
         let error = read(&model("pub struct Cell<T>;\npub fnn make() {}")).unwrap_err();
         assert!(
-            error.starts_with("interlock.toml:6: model of `store`: not read as Rust declarations"),
+            error.starts_with(
+                "interlock.toml:6: library model of `store`: not read as Rust declarations"
+            ),
             "{error}"
         );
     }
@@ -528,7 +530,7 @@ mod tests {
     fn a_model_needs_declarations_and_known_keys() {
         let error = read("[[model]]\ncrate = 'store'\n").unwrap_err();
         assert!(
-            error.contains("the model of `store` has no declarations; give it `source"),
+            error.contains("the library model of `store` has no declarations; give it `source"),
             "{error}"
         );
         let error = read("[[model]]\ncrate = 'store'\nfile = ['a.rs']\n").unwrap_err();

@@ -539,7 +539,7 @@ files = ['models/std.rs']
     assert_eq!(run.code, 2, "{}{}", run.out, run.err);
     assert!(
         run.err.contains(
-            "models/std.rs:2: model of `std`: unknown attribute `look`; did you mean `lock`?"
+            "models/std.rs:2: library model of `std`: unknown attribute `look`; did you mean `lock`?"
         ),
         "{}",
         run.err
