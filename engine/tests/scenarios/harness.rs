@@ -36,7 +36,7 @@ const MAX_BUSY: u32 = 30 * MAX_IDLE;
 /// The body is an async block that evaluates to an [`Outcome`].
 macro_rules! scenario {
     ($name:ident, $id:literal, [$($mutation:ident => $symptom:literal),* $(,)?], $body:expr) => {
-        #[allow(non_snake_case, reason = "the tests of twins carry the ids of their mutations")]
+        #[allow(non_snake_case, reason = "the tests of twins carry the names of their mutations")]
         mod $name {
             #[allow(unused_imports, reason = "not every body names something of its file")]
             use super::*;
