@@ -50,7 +50,7 @@ pub struct Context {
     /// Cancellation tokens of the catch-ups that this server is serving to others.
     pub served: Served,
     /// The number of staged batches across all streams.
-    pub(crate) places: StagedBatchCount,
+    pub(crate) staged_batches: StagedBatchCount,
     fatal_errors: mpsc::UnboundedSender<FatalError>,
 }
 
@@ -74,7 +74,7 @@ impl Context {
             seen: Seen::default(),
             catchups: Calls::numbered_from(clock.now_ns()),
             served: Served::default(),
-            places: StagedBatchCount::default(),
+            staged_batches: StagedBatchCount::default(),
             fatal_errors,
         };
         (Arc::new(context), received)
@@ -115,7 +115,7 @@ impl Context {
 
     /// Returns the path of the tombstone that records that this server no longer leads a group as
     /// its only replica.
-    pub fn alone_tombstone(&self, group: &GroupName) -> PathBuf {
+    pub fn unreplicated_tombstone(&self, group: &GroupName) -> PathBuf {
         self.settings
             .folder
             .join("ended")
@@ -126,7 +126,7 @@ impl Context {
     ///
     /// # Errors
     /// Fails on a disk error.
-    pub async fn note_ended(&self, tombstone: PathBuf) -> Result<(), WriteError> {
+    pub async fn write_tombstone(&self, tombstone: PathBuf) -> Result<(), WriteError> {
         let made = tombstone.clone();
         let noted = self
             .disk
@@ -142,7 +142,7 @@ impl Context {
     ///
     /// # Errors
     /// Fails on a disk error or a corrupt log.
-    pub async fn lone_log(&self, group: &GroupName) -> Result<Option<Salvage>, WriteError> {
+    pub async fn salvage_log(&self, group: &GroupName) -> Result<Option<Salvage>, WriteError> {
         let (tombstone, folder) = (self.group_tombstone(group), self.group_folder(group));
         let (ended, left) = (tombstone.clone(), folder.clone());
         let has_ended = self.disk.run(&tombstone, move |vfs| {
@@ -169,7 +169,7 @@ impl Context {
     /// # Errors
     /// Fails on a disk error.
     pub async fn drop_log(&self, group: &GroupName) -> Result<(), WriteError> {
-        self.note_ended(self.group_tombstone(group)).await?;
+        self.write_tombstone(self.group_tombstone(group)).await?;
         let folder = self.group_folder(group);
         let removed = folder.clone();
         let outcome = self
@@ -188,6 +188,24 @@ impl Context {
     #[deprecated(note = "renamed to `report_fatal_error`")]
     pub fn react(&self, source: &str, error: &WriteError) {
         self.report_fatal_error(source, error)
+    }
+
+    /// The former name of [`Self::unreplicated_tombstone`].
+    #[deprecated(note = "renamed to `unreplicated_tombstone`")]
+    pub fn alone_tombstone(&self, group: &GroupName) -> PathBuf {
+        self.unreplicated_tombstone(group)
+    }
+
+    /// The former name of [`Self::write_tombstone`].
+    #[deprecated(note = "renamed to `write_tombstone`")]
+    pub async fn note_ended(&self, tombstone: PathBuf) -> Result<(), WriteError> {
+        self.write_tombstone(tombstone).await
+    }
+
+    /// The former name of [`Self::salvage_log`].
+    #[deprecated(note = "renamed to `salvage_log`")]
+    pub async fn lone_log(&self, group: &GroupName) -> Result<Option<Salvage>, WriteError> {
+        self.salvage_log(group).await
     }
 }
 

@@ -97,7 +97,7 @@ impl Liveness {
     }
 
     /// Records a frame from another server.
-    pub(crate) fn heard(&self, from: ServerId, frame: &PeerFrame) {
+    pub(crate) fn record_frame(&self, from: ServerId, frame: &PeerFrame) {
         let Some(peer) = self.peers.get(&from) else {
             return;
         };

@@ -33,7 +33,7 @@ pub struct Member {
     /// arrived while it was busy.
     updates: watch::Sender<u64>,
     /// The latest caught-up report of each other member. A leaf lock.
-    whole: Mutex<BTreeMap<ServerId, CaughtUp>>,
+    caught_up: Mutex<BTreeMap<ServerId, CaughtUp>>,
 }
 
 /// Another member's report that its stream has all messages up to an index of a group.
@@ -64,7 +64,7 @@ impl Member {
                 leadership: None,
             }),
             updates: watch::Sender::new(0),
-            whole: Mutex::default(),
+            caught_up: Mutex::default(),
         }
     }
 
@@ -109,7 +109,7 @@ impl Member {
 
     /// Records another member's caught-up report.
     pub(crate) fn record_caught_up(&self, from: ServerId, group: GroupName, applied: u64) {
-        self.whole.lock().insert(
+        self.caught_up.lock().insert(
             from,
             CaughtUp {
                 group,
@@ -122,8 +122,8 @@ impl Member {
     /// Returns `true` if `server` recently reported having all messages up to `index`. No snapshot
     /// can undo that, because the log sent to the server starts after that index.
     pub(crate) fn is_caught_up(&self, server: ServerId, group: &GroupName, index: u64) -> bool {
-        let whole = self.whole.lock();
-        let said = whole
+        let caught_up = self.caught_up.lock();
+        let said = caught_up
             .get(&server)
             .filter(|said| said.group == *group && said.said.elapsed() < REPORT_VALIDITY);
         said.is_some_and(|said| said.applied >= index)
@@ -156,7 +156,7 @@ impl Member {
     }
 
     /// Switches to leading without a raft group.
-    pub fn lead_alone(&self) {
+    pub fn lead_unreplicated(&self) {
         let mut link = self.link.lock();
         link.node = None;
         link.leads_alone = true;
@@ -225,5 +225,11 @@ impl Member {
                 ..ClusterInfo::default()
             },
         }
+    }
+
+    /// The former name of [`Self::lead_unreplicated`].
+    #[deprecated(note = "renamed to `lead_unreplicated`")]
+    pub fn lead_alone(&self) {
+        self.lead_unreplicated()
     }
 }

@@ -113,7 +113,7 @@ impl Server {
     /// Handles a frame from another server. Never blocks.
     pub fn deliver(&self, from: ServerId, frame: PeerFrame) {
         if let Some(liveness) = &self.liveness {
-            liveness.heard(from, &frame);
+            liveness.record_frame(from, &frame);
         }
 
         match frame {

@@ -197,7 +197,7 @@ impl Slot {
     /// Stops the driver and returns the number of registered tasks, read before any task can
     /// register again.
     #[cfg(feature = "mutation")]
-    pub async fn stop_and_look(&self) -> usize {
+    pub async fn stop_and_count(&self) -> usize {
         self.stop_then(|slot| slot.status().count).await
     }
 
@@ -209,6 +209,13 @@ impl Slot {
             slot: self.clone(),
             entered: false,
         }
+    }
+
+    /// The former name of [`Self::stop_and_count`].
+    #[cfg(feature = "mutation")]
+    #[deprecated(note = "renamed to `stop_and_count`")]
+    pub async fn stop_and_look(&self) -> usize {
+        self.stop_and_count().await
     }
 }
 

@@ -126,7 +126,7 @@ pub(crate) fn capture_first_panic<T>(
     HOOK.call_once(|| {
         let before = std::panic::take_hook();
         std::panic::set_hook(Box::new(move |info| {
-            if heard(info) {
+            if record_panic(info) {
                 before(info);
             }
         }));
@@ -168,7 +168,7 @@ pub(crate) fn muted<T>(run: impl FnOnce() -> T) -> T {
 
 /// Records a panic. Returns `true` if the previous hook should print it: for the first panic of a
 /// search, and for panics outside a model.
-fn heard(info: &PanicHookInfo<'_>) -> bool {
+fn record_panic(info: &PanicHookInfo<'_>) -> bool {
     // The hook must not panic. If the session is borrowed or destroyed, the panic is printed as
     // usual.
     let is_first = SESSION.try_with(|session| {

@@ -495,8 +495,8 @@ fn write(path: &Path, bytes: &[u8]) -> Result<(), OverlayError> {
     if let Some(folder) = path.parent() {
         std::fs::create_dir_all(folder).map_err(fail)?;
     }
-    let beside = path.with_extension("new");
-    std::fs::write(&beside, bytes)
-        .and_then(|()| std::fs::rename(&beside, path))
+    let temp_path = path.with_extension("new");
+    std::fs::write(&temp_path, bytes)
+        .and_then(|()| std::fs::rename(&temp_path, path))
         .map_err(fail)
 }

@@ -173,7 +173,7 @@ impl Consumer {
             .lone_log(self.context.settings.id)
             .filter(|_| self.member.node().is_none());
         let Some(left) = lone_log else { return Ok(()) };
-        let Some(salvaged) = self.context.lone_log(left).await? else {
+        let Some(salvaged) = self.context.salvage_log(left).await? else {
             return Ok(());
         };
 

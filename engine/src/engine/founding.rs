@@ -214,7 +214,7 @@ impl Engine {
         &self,
         group: &GroupName,
     ) -> Result<(), WriteError> {
-        self.ensure_no_tombstone(self.context.alone_tombstone(group))
+        self.ensure_no_tombstone(self.context.unreplicated_tombstone(group))
             .await
     }
 
@@ -227,7 +227,7 @@ impl Engine {
         group: &GroupName,
     ) -> Result<(), WriteError> {
         self.context
-            .note_ended(self.context.alone_tombstone(group))
+            .write_tombstone(self.context.unreplicated_tombstone(group))
             .await
     }
 
@@ -238,7 +238,7 @@ impl Engine {
     /// Fails on a disk error.
     pub(super) async fn end_group(&self, group: &GroupName) -> Result<(), WriteError> {
         self.context
-            .note_ended(self.context.group_tombstone(group))
+            .write_tombstone(self.context.group_tombstone(group))
             .await
     }
 

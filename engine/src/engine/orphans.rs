@@ -86,7 +86,7 @@ impl Engine {
         let alone = group
             .grown_from
             .iter()
-            .map(|name| self.context.alone_tombstone(name));
+            .map(|name| self.context.unreplicated_tombstone(name));
         logs.chain(tombstones).chain(alone).collect()
     }
 

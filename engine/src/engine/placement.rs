@@ -327,7 +327,7 @@ impl Engine {
             (Step::LinkAssignment, Some(running)) => self.link(entity, &running).await,
             (Step::UpdateConfig, Some(running)) => self.update_config(entity, &running).await,
             (Step::SpawnMonitor, Some(running)) => self.spawn_monitor(running).await,
-            (Step::LeadAlone, Some(running)) => self.lead_alone(running).await,
+            (Step::LeadAlone, Some(running)) => self.lead_unreplicated(running).await,
             (Step::RemoveHere, Some(running)) => self.remove(running, old, false).await?,
             (Step::Delete, Some(running)) => self.remove(running, old, true).await?,
         }
@@ -479,8 +479,8 @@ impl Engine {
         }
     }
 
-    async fn lead_alone(self: &Arc<Self>, running: Running) {
-        running.member().lead_alone();
+    async fn lead_unreplicated(self: &Arc<Self>, running: Running) {
+        running.member().lead_unreplicated();
         if let Running::Consumer(consumer) = &running
             && crate::mutant!(UnregisteredLeadershipTask)
         {
@@ -516,7 +516,7 @@ impl Engine {
 
     /// Starts the unreplicated driver of a consumer that has no plan, such as a direct consumer.
     pub(super) async fn lead_consumer_unreplicated(self: &Arc<Self>, consumer: Arc<Consumer>) {
-        self.lead_alone(Running::Consumer(consumer)).await;
+        self.lead_unreplicated(Running::Consumer(consumer)).await;
     }
 
     async fn close(&self, running: Running) {

@@ -102,7 +102,7 @@ impl Stream {
         let opened = Batches::open(
             disk,
             self.staged_folder(),
-            self.context.places.clone(),
+            self.context.staged_batches.clone(),
             tell,
         )
         .await;

@@ -126,7 +126,7 @@ impl Stream {
             .lone_log(context.settings.id)
             .filter(|_| node.is_none());
         let salvaged = match lone_log {
-            Some(group) => context.lone_log(group).await?,
+            Some(group) => context.salvage_log(group).await?,
             None => None,
         };
         let covered = |log: &Salvage| log.snapshot.as_ref().map_or(0, |(index, _)| *index);

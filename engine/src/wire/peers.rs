@@ -13,7 +13,7 @@ const CATCHUP_REQUEST: u8 = 0x32;
 const CATCHUP_MESSAGES: u8 = 0x33;
 const CATCHUP_REFUSED: u8 = 0x34;
 const HEARTBEAT: u8 = 0x35;
-const WHOLE: u8 = 0x36;
+const CAUGHT_UP: u8 = 0x36;
 
 /// Appends a peer frame. A forwarded client request has the same encoding as on the client's
 /// connection.
@@ -63,7 +63,7 @@ pub fn put_peer_frame(buffer: &mut Vec<u8>, frame: &PeerFrame) {
             stream,
             group,
             applied,
-        } => append(buffer, WHOLE, 0, |body| {
+        } => append(buffer, CAUGHT_UP, 0, |body| {
             put_text(body, stream);
             put_text(body, group.as_str());
             put_number(body, *applied);
@@ -117,7 +117,7 @@ pub fn peer_frame_of(frame: &Frame) -> Result<PeerFrame, WireError> {
             reason: body.text("reason")?,
         },
         HEARTBEAT => heartbeat_of(&mut body)?,
-        WHOLE => PeerFrame::Whole {
+        CAUGHT_UP => PeerFrame::Whole {
             stream: body.text("stream")?,
             group: group_of(&mut body)?,
             applied: body.number("applied index")?,

@@ -852,7 +852,7 @@ scenario!(s_17_starts_and_stops, "S-17", [RegisterRacesWithStop => "somebody had
             }
             failpoint::release("slot_is_empty");
         };
-        let both = async { tokio::join!(slot.stop_and_look(), releasing).0 };
+        let both = async { tokio::join!(slot.stop_and_count(), releasing).0 };
         let count = tokio::time::timeout(SOON, both).await.map_err(|_| "a stop hangs".to_owned())?;
         early += u64::from(count > 0);
         tokio::task::yield_now().await;

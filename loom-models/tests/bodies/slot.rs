@@ -102,7 +102,7 @@ pub(crate) fn start_races_stop() {
             async move {
                 name_task("stopper");
                 assert_eq!(
-                    slot.stop_and_look().await,
+                    slot.stop_and_count().await,
                     0,
                     "who stops finds somebody registered"
                 );
