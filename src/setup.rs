@@ -101,7 +101,7 @@ pub(crate) fn show_config(args: &RootArgs) -> anyhow::Result<Outcome> {
     );
     let models = settings.models.iter().map(|own| {
         format!(
-            "# model of `{}`: {}:{}\n",
+            "# library model of `{}`: {}:{}\n",
             own.krate,
             name(own.file.as_ref()),
             own.line
