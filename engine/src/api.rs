@@ -42,7 +42,8 @@ pub struct Publish {
     pub headers: Vec<u8>,
     /// The message's payload.
     pub payload: Vec<u8>,
-    /// The id for deduplication: messages with the same id are stored once per duplicate window.
+    /// The id for deduplication. Messages with the same id are stored only once within the stream's
+    /// `duplicate_window`.
     pub msg_id: Option<String>,
     /// The preconditions for storing the message.
     pub expect: Expectations,
@@ -57,7 +58,7 @@ pub enum MessageAt {
     Sequence(u64),
     /// The last message on this subject.
     LastOf(String),
-    /// The first message at or after a sequence whose subject matches a filter.
+    /// The first message that matches the subject filter, searching from a given sequence.
     Next {
         /// The sequence at which the search starts.
         from: u64,
@@ -102,7 +103,8 @@ pub enum Request {
         /// The messages, in order.
         messages: Vec<Publish>,
     },
-    /// Store the messages of a restore. Sent by the meta leader to the stream's leader.
+    /// Store the messages of a stream that is being restored. The leader of the cluster's metadata
+    /// group sends this request to the stream's leader.
     StreamFill {
         /// The stream's name.
         stream: String,
@@ -139,7 +141,8 @@ pub enum Request {
         /// The preferred new leader, if any.
         preferred: Option<ServerId>,
     },
-    /// Transfer the meta layer's leadership to another server.
+    /// Transfer the leadership of the meta layer (the raft group for cluster metadata) to another
+    /// server.
     MetaStepDown,
     /// Store a message.
     Publish(Publish),
@@ -161,7 +164,7 @@ pub enum Request {
     ConsumerCreate {
         /// The stream's name.
         stream: String,
-        /// The configuration. An ephemeral consumer may leave the name empty.
+        /// The configuration. An ephemeral (non-durable) consumer may leave the name empty.
         config: ConsumerConfig,
     },
     /// Delete a consumer.
@@ -233,7 +236,7 @@ pub struct PubAck {
     pub seq: u64,
     /// `true` if the message is a duplicate and was not stored again.
     pub duplicate: bool,
-    /// The number of messages in the batch, if this message committed one.
+    /// The number of messages in the atomic batch, if this message was the batch's last.
     pub batch_count: Option<u64>,
 }
 
@@ -259,7 +262,7 @@ pub struct ClusterInfo {
     pub group: String,
     /// The leader.
     pub leader: Option<ServerId>,
-    /// The other members, each with `true` if the leader has heard from it recently.
+    /// The other members. The flag is `true` if the leader has heard from that member recently.
     pub replicas: Vec<(ServerId, bool)>,
 }
 

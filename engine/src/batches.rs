@@ -1,5 +1,6 @@
-//! Staging of a stream's atomic batches. The messages of a batch are buffered in a file until the
-//! last one arrives. Then they are all returned to be proposed consecutively; otherwise none is.
+//! Staging (buffering) of a stream's atomic batches. A batch's messages are kept in a file until
+//! the last one arrives. Only a complete batch is returned to the caller, which proposes its
+//! messages consecutively.
 //!
 //! The decisions are made in `core::batch`. Staged data is not part of the stream, so a failure
 //! here abandons the batch and leaves the stream healthy. Each batch ends exactly once, and the
@@ -22,8 +23,8 @@ use crate::core::write_error::WriteError;
 use crate::disk::{Disk, Open, Vfs};
 use crate::sticky::Sticky;
 
-/// The number of staged batches on a server, shared by all its streams. A leaf lock, held for a
-/// single update.
+/// The number of unfinished atomic batches on a server, across all its streams. The mutex is a leaf
+/// lock, held for a single update.
 #[derive(Clone, Debug, Default)]
 pub struct StagedBatchCount(Arc<Mutex<usize>>);
 
@@ -41,7 +42,7 @@ impl StagedBatchCount {
     }
 }
 
-/// The result of staging a message.
+/// The result of staging (buffering) one message of an atomic batch.
 #[derive(Debug)]
 pub enum Outcome {
     /// The message is staged, and the batch is not complete yet.
@@ -60,7 +61,7 @@ pub struct Abandoned {
     pub id: String,
     /// The reason why the batch was abandoned.
     pub reason: AbandonReason,
-    /// The write error that caused this, if any.
+    /// The write error that caused the batch to be abandoned, if any.
     pub cause: Option<WriteError>,
 }
 
@@ -70,7 +71,7 @@ pub type OnAbandoned = Box<dyn Fn(Abandoned) + Send + Sync>;
 struct Batch {
     id: String,
     path: PathBuf,
-    /// A leaf lock, held for one decision.
+    /// The batch's state machine. A leaf lock, held for one state transition.
     staging: Mutex<Staging>,
     /// The length of the file. Held across disk I/O while a message is written; only leaf locks are
     /// acquired under it.
@@ -81,13 +82,14 @@ struct Batch {
 #[derive(Default)]
 struct State {
     open: BTreeMap<String, Arc<Batch>>,
-    /// Sorted by deadline, because all batches have the same timeout.
+    /// The deadline of each batch, earliest first. Appending keeps that order, because all batches
+    /// have the same timeout.
     timers: VecDeque<(Instant, Arc<Batch>)>,
     n_opened: u64,
     n_cleaned: u64,
 }
 
-/// The staged batches of a stream.
+/// The atomic batches that a stream's leader buffers on disk until they are complete.
 pub struct Batches {
     folder: PathBuf,
     disk: Disk,
@@ -100,8 +102,8 @@ pub struct Batches {
 }
 
 impl Batches {
-    /// Sets up staging for a stream that has just become leader. Removes files that an earlier
-    /// leadership left in the directory.
+    /// Sets up batch buffering when this server has become the stream's leader. Removes any files
+    /// that remain in the directory from an earlier term as leader.
     ///
     /// # Errors
     /// Fails on a disk error.
@@ -206,8 +208,8 @@ impl Batches {
         if part.seq != 1 {
             return Err(ApiError::BATCH_INCOMPLETE);
         }
-        // Count the batch before locking the stream's state, and undo that if no batch is opened.
-        // This keeps both locks leaves.
+        // Count the batch before locking the stream's state, so that the two locks are never held
+        // together. The count is undone if no batch is opened.
         let n_on_server = self.places.take();
         let opened = self.open_batch(&part.id, n_on_server);
         match &opened {

@@ -47,8 +47,8 @@ pub enum Unanswered {
     Ended,
 }
 
-/// Cancellation tokens for work done on behalf of other servers, one per server. Each is cancelled
-/// when the connection to its server is lost.
+/// One cancellation token per remote server, covering the work done for that server. The token is
+/// cancelled when the connection to the server is lost.
 #[derive(Default)]
 pub struct Served {
     /// A leaf lock: nothing is called while it is held.
@@ -92,9 +92,8 @@ impl Seen {
 }
 
 impl<T> Calls<T> {
-    /// Creates a table whose call numbers start after the current time, so that numbers from before
-    /// a restart are not reused. A response to a request or proposal from before the restart can
-    /// arrive at any time, and must not complete a new call.
+    /// Creates a table whose call numbers start above `now_ns`, so that a restart does not reuse
+    /// numbers. Otherwise a late response from before the restart could complete a new call.
     pub fn numbered_from(now_ns: u64) -> Self {
         Self {
             waiting: Mutex::new(Waiting {

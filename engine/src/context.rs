@@ -19,7 +19,7 @@ use crate::peer::{CatchupAnswer, PeerFrame, PeerNetwork};
 use crate::raft::{Network, Reactions, Salvage, salvage};
 use crate::settings::Settings;
 
-/// A write error whose class concerns the whole server.
+/// A write error that affects the whole server, such as a full disk or a denied permission.
 pub(crate) struct FatalError {
     pub(crate) source: String,
     pub(crate) error: WriteError,
@@ -45,11 +45,11 @@ pub struct Context {
     pub requests: Calls<Response>,
     /// The numbers of recent requests from other servers, for deduplication.
     pub seen: Seen,
-    /// Pending catch-up requests to leaders.
+    /// This server's unanswered requests for stream messages that its replicas lack.
     pub catchups: Calls<CatchupAnswer>,
-    /// Cancellation tokens of the catch-ups that this server is serving to others.
+    /// Cancellation tokens for the tasks that send missing stream messages to other servers.
     pub served: Served,
-    /// The number of staged batches across all streams.
+    /// The number of unfinished atomic batches across all streams.
     pub(crate) staged_batches: StagedBatchCount,
     fatal_errors: mpsc::UnboundedSender<FatalError>,
 }
@@ -80,7 +80,8 @@ impl Context {
         (Arc::new(context), received)
     }
 
-    /// Creates a context without a server, for tests. No task handles its server-wide errors.
+    /// Creates a context without a server, for tests. Fatal write errors reported to this context
+    /// are ignored.
     #[cfg(feature = "mutation")]
     pub fn without_server(
         settings: Settings,
@@ -90,7 +91,8 @@ impl Context {
         Self::new(settings, disk, network, WallClock::system()).0
     }
 
-    /// Reports a write error to the server if its class affects the whole server. Does not block.
+    /// Reports a write error to the server if the disk is full or permission was denied. Does not
+    /// block.
     pub fn report_fatal_error(&self, source: &str, error: &WriteError) {
         let concerns_all = match error.class() {
             ErrorClass::Permission => true,
@@ -107,14 +109,14 @@ impl Context {
         }
     }
 
-    /// Returns the path of the tombstone that marks a raft group as ended on this server, because
-    /// it was removed or renamed.
+    /// Returns the path of a raft group's tombstone, an on-disk marker that records that the group
+    /// was removed from this server or renamed.
     pub fn group_tombstone(&self, group: &GroupName) -> PathBuf {
         self.settings.folder.join("ended").join(group.as_str())
     }
 
-    /// Returns the path of the tombstone that records that this server no longer leads a group as
-    /// its only replica.
+    /// Returns the path of a tombstone (an on-disk marker). It records that this server has stopped
+    /// acting as the only replica of `group`.
     pub fn unreplicated_tombstone(&self, group: &GroupName) -> PathBuf {
         self.settings
             .folder
@@ -122,7 +124,8 @@ impl Context {
             .join(format!("{group}.alone"))
     }
 
-    /// Durably creates a tombstone. Call this before removing any data of the thing that has ended.
+    /// Durably creates a tombstone, an on-disk marker that a group or a leadership has ended. Call
+    /// this before removing the corresponding data.
     ///
     /// # Errors
     /// Fails on a disk error.
@@ -136,9 +139,9 @@ impl Context {
             .map_err(|error| WriteError::io("create", &tombstone, &error))
     }
 
-    /// Reads the leftover log of a group whose last member is this server. Returns `None` if there
-    /// is no log, or if the group has a tombstone, which means that newer state exists elsewhere on
-    /// the disk.
+    /// Reads the log that a raft group left behind when this server was its last member. Returns
+    /// `None` if there is no log, or if the group is marked as ended. In the second case, newer
+    /// state exists elsewhere on the disk.
     ///
     /// # Errors
     /// Fails on a disk error or a corrupt log.
@@ -164,7 +167,8 @@ impl Context {
         }
     }
 
-    /// Writes a group's tombstone and removes its directory, once its log is no longer needed.
+    /// Marks a raft group as ended on disk and removes its directory. Call this once the group's
+    /// log is no longer needed.
     ///
     /// # Errors
     /// Fails on a disk error.

@@ -23,7 +23,8 @@ pub enum Event {
         /// The component whose write failed.
         source: String,
     },
-    /// A stream, consumer, group or the meta layer latched a write error.
+    /// A stream, a consumer or a raft group recorded a write error. The error remains until a
+    /// restart.
     WriteError {
         /// The component whose write failed.
         source: String,
@@ -63,7 +64,7 @@ pub enum Event {
         /// The number of times the message was delivered.
         n_deliveries: u32,
     },
-    /// A client terminated a message, so it is not redelivered.
+    /// A client declined all further deliveries of a message.
     MessageGivenUp {
         /// The consumer.
         consumer: ConsumerKey,
@@ -102,7 +103,7 @@ pub enum Event {
         /// The read error.
         reason: String,
     },
-    /// A catch-up request ended before it was answered.
+    /// A replica's request for missing messages ended before it was answered.
     CatchupEnded {
         /// The stream's name.
         stream: String,
@@ -111,7 +112,7 @@ pub enum Event {
         /// The reason why the request ended.
         reason: &'static str,
     },
-    /// A group could not be founded from this server's data. The attempt is retried.
+    /// A raft group could not be started from this server's data. The attempt is retried.
     FoundingFailed {
         /// The stream or consumer that the group belongs to.
         asset: String,
@@ -120,7 +121,7 @@ pub enum Event {
         /// The number of earlier attempts.
         n_earlier: u32,
     },
-    /// A second driver task was rejected, because the asset already has one.
+    /// A second task tried to run a stream or consumer that already has one, and was rejected.
     DriverTurnedAway {
         /// The stream or consumer concerned.
         asset: String,

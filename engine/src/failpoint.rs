@@ -1,8 +1,8 @@
 //! Failpoints: named points at which a test can pause a task or run a hook. A production build has
 //! none. Under a model checker, which can pause tasks anywhere, `failpoint!` does nothing.
 
-/// Waits at a named point while a test holds it. Write `failpoint!("after_node_delete");` in an
-/// async body.
+/// Waits at a named point for as long as a test blocks that point. Write
+/// `failpoint!("after_node_delete");` in an async body.
 #[macro_export]
 macro_rules! failpoint {
     ($name:literal) => {
@@ -13,8 +13,8 @@ macro_rules! failpoint {
     };
 }
 
-/// Calls the hook of the first argument on the current thread. Write `reach!(self, "before_lock");`
-/// where `self` has a hook.
+/// Synchronously calls a test hook at a named point. Write `reach!(self, "before_lock");`, where
+/// `self` has a `reach` method that runs the hook.
 #[macro_export]
 macro_rules! reach {
     ($hooked:expr, $name:literal) => {
@@ -23,8 +23,8 @@ macro_rules! reach {
     };
 }
 
-/// Evaluates to `true` if the given mutation is enabled. Always `false` in a production build, so
-/// the buggy branch is never taken.
+/// Evaluates to `true` if a test has switched on the given bug (a mutation). Always `false` in a
+/// production build, so the buggy branch is never taken.
 #[macro_export]
 macro_rules! mutant {
     ($id:ident) => {{

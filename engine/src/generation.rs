@@ -1,16 +1,18 @@
-//! One generation (run) of a monitor task: its start, the events it waits for, and its exit.
-//! Streams and consumers share this code and handle the events themselves.
+//! One generation (run) of a monitor, the task that applies a replica's committed entries. Streams
+//! and consumers share this code for starting, waiting and exiting, and handle the events
+//! themselves.
 //!
 //! A monitor handles ready events in this order of priority:
 //!
-//! 1. Server shutdown or a stop of the slot: exit, with a last snapshot if the engine is stopping.
+//! 1. A server shutdown or a request to stop: exit, with a last snapshot if the engine is stopping.
 //! 2. The node has stopped: exit without a snapshot.
-//! 3. A leadership change: a new leader starts its leadership token and brings members and
-//!    configuration in line with the assignment. A consumer also arms its inactivity timer.
+//! 3. A leadership change: a new leader creates a cancellation token for its term, and updates the
+//!    members and the configuration to match the assignment. A consumer also starts its inactivity
+//!    timer.
 //! 4. Committed entries: apply them in order, write the store and check the snapshot triggers.
 //! 5. An assignment update: read the latest assignment.
 //! 6. A finished snapshot: compact the log and allow removed messages to be reclaimed.
-//! 7. Timers: members and snapshots, and for a stream also expiry and the sync pass.
+//! 7. Timers: membership checks and snapshots, and for a stream also expiry and store syncs.
 
 use std::sync::Arc;
 
@@ -30,11 +32,12 @@ use crate::snapshots::Schedule;
 
 /// The interval at which the leader compares the group's membership with the assignment.
 const MEMBERS_INTERVAL: Duration = Duration::from_millis(500);
-/// The delay before the first membership check, by which the other members of a new group have
-/// started.
+/// The delay before the first membership check. It gives the other members of a new group time to
+/// start.
 const FIRST_MEMBERS_CHECK: Duration = Duration::from_millis(50);
 
-/// The handles of one monitor generation, obtained once when it starts.
+/// The state and handles for one run of a monitor, the task that applies a replica's committed
+/// entries. The handles are obtained once, at the start.
 pub(crate) struct Generation {
     pub(crate) engine: Arc<Engine>,
     pub(crate) node: Node,
@@ -47,9 +50,10 @@ pub(crate) struct Generation {
     members_due: Instant,
 }
 
-/// An event that wakes a monitor.
+/// An event that wakes a monitor, the task that applies a replica's committed entries.
 pub(crate) enum MonitorEvent {
-    /// The server or the engine is shutting down, or the slot was stopped. The monitor must exit.
+    /// The server or the engine is shutting down, or `Slot::stop` was called. The monitor must
+    /// exit.
     StopRequested,
     /// The raft node has stopped. The monitor exits without further work.
     NodeGone,
@@ -65,13 +69,13 @@ pub(crate) enum MonitorEvent {
     MembersDue,
     /// The periodic snapshot is due.
     SnapshotDue,
-    /// The monitor's own deadline was reached.
+    /// The deadline that the monitor passed to `Generation::next` was reached.
     Due,
 }
 
 impl Generation {
-    /// Enters the slot. Returns `None` if another task drives the entity, or if there is no node or
-    /// queue to drive.
+    /// Makes the calling task the monitor of a stream or consumer. Returns `None` if another task
+    /// already is, or if there is no raft node or entry queue.
     pub(crate) async fn begin(
         engine: Arc<Engine>,
         member: &Member,
@@ -84,8 +88,8 @@ impl Generation {
             return None;
         };
 
-        // If the cleanup is armed too early, a rejected monitor stops the node that the running
-        // monitor uses (O-6).
+        // The bug: the exit cleanup is set up before `enter` succeeds. A rejected monitor then
+        // stops the node that the running monitor uses (O-6).
         let armed = crate::mutant!(ExitGuardArmedEarly).then(|| node.clone());
         if !registration.enter() {
             engine.context().events.emit(Event::DriverTurnedAway {
@@ -102,7 +106,8 @@ impl Generation {
             return None;
         };
         if member.write_error.is_set() {
-            // A write error outlives the group. A server that cannot write must not become leader.
+            // A write error from an earlier raft group still applies. A server that cannot write
+            // must not become leader.
             let _closed = node.set_observer(true).await;
         }
 
@@ -174,8 +179,8 @@ impl Generation {
         }
     }
 
-    /// Returns `true` if an exiting monitor should take a final snapshot, because the engine is
-    /// shutting down, with or without the server (G-20).
+    /// Returns `true` if the engine is shutting down, even if the server keeps running (G-20). An
+    /// exiting monitor should then take a final snapshot.
     pub(crate) fn shuts_down(&self) -> bool {
         if crate::mutant!(MonitorMissesEngineShutdown) {
             self.engine.context().quit.is_cancelled()
@@ -184,15 +189,16 @@ impl Generation {
         }
     }
 
-    /// Ends the generation. No task consumes entries after this, so the node must not keep queueing
-    /// them.
+    /// Ends this run of the monitor. No task consumes committed entries afterwards, so the raft
+    /// node must stop queueing them.
     pub(crate) async fn end(self, member: &Member) {
         if !(crate::mutant!(FailedLeaderKeepsLeading) && member.write_error.is_set()) {
             // A closed node is no longer the leader, so the error is ignored.
             let _closed = self.node.step_down(None).await;
         }
         drop(self.queue);
-        // If the entity is closed, the task that closed it owns the node and stops it (O-7).
+        // If the stream or consumer is closed, the task that closed it owns the node and stops it
+        // (O-7).
         if !member.slot.is_closed() {
             self.node.stop().await;
         }

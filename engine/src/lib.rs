@@ -1,5 +1,5 @@
 //! The reference engine: streams and consumers replicated by raft. The typical races of clustered
-//! brokers are fixed here, and mutations can put them back.
+//! brokers are fixed here, and tests can switch each bug back on (a *mutation*).
 //!
 //! `core` makes decisions without side effects. `disk`, `store` and `raft` make them durable and
 //! replicated, and the modules above those run the tasks. The engine uses its runtime and locks

@@ -1,13 +1,13 @@
-//! Tracks the liveness of the other servers and of the groups they lead, by sending and handling
-//! heartbeats. It builds on [`crate::heartbeat`], with raft groups as the partitions.
+//! Uses heartbeats to track whether the other servers, and the raft groups that they lead, are
+//! alive. It builds on [`crate::heartbeat`], with raft groups as the partitions.
 //!
-//! Raft elects a leader within an election timeout by itself, so the response to a longer silence
-//! depends on the state of the group's local member:
+//! Raft replaces a failed leader by itself within an election timeout. If a group stays silent for
+//! longer, the response depends on this server's member of the group:
 //!
-//! - If the member is gone or leads, nothing is done: the group was deleted or renamed, or this
-//!   server leads it.
-//! - If the member follows a silent leader, the election fails with that reason: the leader's raft
-//!   node is alive, but no monitor applies its entries.
+//! - If there is no member (the group was deleted or renamed), or the member is the leader, nothing
+//!   is done.
+//! - If the member still follows a leader, the election fails. The leader's raft node is alive, but
+//!   no task there applies its entries.
 //! - If the member is an observer, the election fails, because an observer must not lead.
 //! - If the member follows no leader, it campaigns. Without a majority, the election times out.
 
@@ -40,7 +40,8 @@ pub struct PeerLiveness {
     pub silent_for: Option<Duration>,
     /// `true` if `silent_for` is below the failure threshold.
     pub is_alive: bool,
-    /// The number of groups with a local member that the server last reported leading.
+    /// The number of raft groups that the server leads, according to its last heartbeat. Only
+    /// groups with a member on this server count.
     pub n_led: usize,
 }
 
@@ -155,8 +156,8 @@ impl Liveness {
     }
 }
 
-/// Returns the partition that represents `group` in the table. The meta group maps to an internal
-/// topic, because it elects its leader by itself.
+/// Returns the key of `group` in the heartbeat table. The cluster's metadata group maps to an
+/// internal topic, so that its silence triggers no election here; raft alone elects its leader.
 fn partition_of(group: &GroupName) -> Partition {
     match group.as_str() {
         meta::GROUP => Partition::new(format!("__{}", meta::GROUP), 0),
@@ -164,7 +165,8 @@ fn partition_of(group: &GroupName) -> Partition {
     }
 }
 
-/// Periodically sends each other server a heartbeat that lists its groups which this server leads.
+/// Periodically sends a heartbeat to every other server. The heartbeat lists the raft groups that
+/// this server leads and that include the recipient.
 async fn send_heartbeats(server: Weak<Server>, context: Arc<Context>) {
     let mut beats = interval(context.settings.heartbeats.heartbeat);
     beats.set_missed_tick_behavior(MissedTickBehavior::Delay);
@@ -193,8 +195,8 @@ async fn send_heartbeats(server: Weak<Server>, context: Arc<Context>) {
     }
 }
 
-/// Returns, for each other server, its groups that this server leads. A server without an engine is
-/// alive but leads nothing.
+/// Returns the raft groups that this server leads, listed under each other server that is a member.
+/// Without an engine, every list is empty.
 fn locally_led_groups(
     context: &Context,
     engine: Option<&Engine>,
@@ -217,8 +219,8 @@ fn locally_led_groups(
     led
 }
 
-/// Adds the member's group for each peer if this server leads it. A raft leader whose monitor has
-/// not taken up leadership does not count.
+/// If this server leads the member's raft group, adds the group to each peer's list in `led`. Being
+/// the raft leader is not enough: the stream or consumer must also have begun acting as leader.
 fn add_led(led: &mut BTreeMap<ServerId, Vec<GroupName>>, member: &Member) {
     let Some(node) = member.node().filter(|node| node.status().is_leader()) else {
         return;

@@ -1,6 +1,7 @@
-//! A server's membership in a stream or consumer: its slot, raft node, leadership and write error.
+//! The state that a stream or consumer needs to take part in its raft group: its task, raft node,
+//! leadership and write error.
 //!
-//! Streams and consumers share this type, so the handover between monitors works the same for both.
+//! Streams and consumers share this type, so both replace their running task in the same way.
 
 use std::collections::BTreeMap;
 
@@ -17,26 +18,26 @@ use crate::raft::{Node, Role};
 use crate::slot::Slot;
 use crate::sticky::Sticky;
 
-/// The time for which another member's caught-up report stays valid. Members repeat the report
-/// periodically.
+/// The time for which a member's report that it has all messages stays valid. Members repeat the
+/// report periodically.
 const REPORT_VALIDITY: Duration = Duration::from_secs(2);
 
-/// A server's membership in a stream or consumer.
+/// The state that a local stream or consumer needs to take part in its raft group.
 pub struct Member {
-    /// The slot of the task that drives the entity.
+    /// Tracks the task that runs the stream or consumer, and allows only one such task at a time.
     pub slot: Slot,
-    /// The first failure of a write that the entity depends on.
+    /// The first write error of the stream or consumer.
     pub write_error: Sticky<WriteError>,
     /// A leaf lock: nothing is called while it is held.
     link: Mutex<Link>,
-    /// A counter of assignment updates. The monitor only reads the latest assignment, however many
-    /// arrived while it was busy.
+    /// A counter that is incremented on each assignment update. A subscriber that was busy during
+    /// several updates wakes once and reads only the latest assignment.
     updates: watch::Sender<u64>,
-    /// The latest caught-up report of each other member. A leaf lock.
+    /// Each other member's latest report of how far its replica is complete. A leaf lock.
     caught_up: Mutex<BTreeMap<ServerId, CaughtUp>>,
 }
 
-/// Another member's report that its stream has all messages up to an index of a group.
+/// Another member's report that its replica has all messages up to log index `applied` of `group`.
 struct CaughtUp {
     group: GroupName,
     applied: u64,
@@ -68,7 +69,8 @@ impl Member {
         }
     }
 
-    /// Stores a new assignment's group, and that group's node if there is one.
+    /// Stores the raft group of a new assignment. Also stores the group's raft node, if one is
+    /// passed.
     pub fn link(&self, group: RaftGroup, node: Option<Node>) {
         let signals_early = crate::mutant!(SignalAssignmentTooEarly);
         if signals_early {
@@ -107,7 +109,7 @@ impl Member {
         self.link.lock().node.take()
     }
 
-    /// Records another member's caught-up report.
+    /// Records that server `from` has all messages up to log index `applied` of `group`.
     pub(crate) fn record_caught_up(&self, from: ServerId, group: GroupName, applied: u64) {
         self.caught_up.lock().insert(
             from,
@@ -119,8 +121,8 @@ impl Member {
         );
     }
 
-    /// Returns `true` if `server` recently reported having all messages up to `index`. No snapshot
-    /// can undo that, because the log sent to the server starts after that index.
+    /// Returns `true` if `server` recently reported having all messages up to `index`. A snapshot
+    /// cannot invalidate the report, because the server receives the later entries through the log.
     pub(crate) fn is_caught_up(&self, server: ServerId, group: &GroupName, index: u64) -> bool {
         let caught_up = self.caught_up.lock();
         let said = caught_up
@@ -134,7 +136,7 @@ impl Member {
         self.updates.subscribe()
     }
 
-    /// Returns `true` if this server leads the entity.
+    /// Returns `true` if this server leads the stream or consumer.
     pub fn leads(&self) -> bool {
         let (node, leads_alone) = {
             let link = self.link.lock();
@@ -143,7 +145,7 @@ impl Member {
         node.map_or(leads_alone, |node| node.status().role == Role::Leader)
     }
 
-    /// Returns the entity's leader, as far as this server knows.
+    /// Returns the leader of the stream or consumer, as far as this server knows.
     pub fn leader(&self, me: ServerId) -> Option<ServerId> {
         let (node, leads_alone) = {
             let link = self.link.lock();
@@ -162,8 +164,8 @@ impl Member {
         link.leads_alone = true;
     }
 
-    /// Begins a leadership and returns a cancellation token that is cancelled when it ends. Any
-    /// previous leadership is ended.
+    /// Begins a period of leadership, and ends any previous one. Returns a cancellation token that
+    /// is cancelled when the new period ends.
     pub fn begin_leadership(&self) -> CancellationToken {
         let token = CancellationToken::new();
         let earlier = self.link.lock().leadership.replace(token.clone());
@@ -186,8 +188,9 @@ impl Member {
         self.link.lock().leadership.clone()
     }
 
-    /// Latches a write error, then steps down and becomes an observer (O-19, W10). The node keeps
-    /// running until the entity's driver has exited. Returns `false` if an error was already set.
+    /// Records a permanent write error, then steps down and stops standing for election (O-19,
+    /// W10). The raft node keeps running until the task that applies its entries has exited.
+    /// Returns `false` if an error was already set.
     pub async fn fail(&self, error: WriteError) -> bool {
         let (_, is_first) = self.write_error.set(error);
         if is_first && let Some(node) = self.node() {

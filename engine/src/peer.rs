@@ -34,7 +34,7 @@ pub enum PeerFrame {
         /// The response.
         response: Box<Response>,
     },
-    /// A request for messages from a follower that is catching up to a snapshot.
+    /// A follower's request for the messages that it lacks after receiving a snapshot.
     CatchupRequest {
         /// The request's number at the sender.
         id: u64,
@@ -50,8 +50,8 @@ pub enum PeerFrame {
         /// The last requested sequence.
         last_seq: u64,
     },
-    /// A chunk of the requested messages, in order. A `next_seq` beyond `last_seq` ends the
-    /// catch-up.
+    /// A chunk of the requested messages, in order. The transfer is complete once `next_seq`
+    /// exceeds the request's `last_seq`.
     CatchupMessages {
         /// The request's number.
         id: u64,
@@ -60,16 +60,17 @@ pub enum PeerFrame {
         /// The first sequence of the next request.
         next_seq: u64,
     },
-    /// The sender cannot serve the catch-up, because it lacks the stream or some of its messages.
+    /// The sender cannot supply the requested messages, because it lacks the stream or some of the
+    /// messages.
     CatchupRefused {
         /// The request's number.
         id: u64,
         /// The reason for the refusal.
         reason: String,
     },
-    /// Reports to a group's leader, during a membership change, that the sender's stream has all
-    /// messages up to an index. Having the log entry does not imply that, because after a snapshot
-    /// the messages arrive separately by catch-up.
+    /// A report that the sender's replica has all messages up to a log index. It is sent to the
+    /// group's leader during a membership change. The raft log alone does not show this, because a
+    /// snapshot's messages are fetched separately.
     Whole {
         /// The stream's name.
         stream: String,
@@ -78,14 +79,15 @@ pub enum PeerFrame {
         /// The log index up to which the stream is complete.
         applied: u64,
     },
-    /// The sender is alive, and leads the listed partitions of which the receiver is a member.
+    /// A heartbeat. It shows that the sender is alive, and lists the raft groups that the sender
+    /// leads and that include the receiver.
     Heartbeat {
         /// The raft groups that the sender leads, each as its name with partition number 0.
         partitions: Vec<(String, u32)>,
     },
 }
 
-/// The response to a catch-up request.
+/// The response to a follower's request for missing messages.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum CatchupAnswer {
     /// A chunk of messages, in order.

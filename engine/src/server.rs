@@ -2,16 +2,15 @@
 //!
 //! A server runs these tasks:
 //!
-//! - the handler for fatal error classes, and the heartbeat sender, monitor and election worker;
-//! - the meta monitor and the search for orphans;
+//! - the handler for fatal write errors, and the heartbeat sender, monitor and election worker;
+//! - the task that applies cluster metadata, and the search for unused directories;
 //! - one driver per raft node, and one flusher per open store;
-//! - one monitor per replicated stream or consumer, or one task per unreplicated one;
+//! - one task per stream or consumer, which applies committed entries if there is a raft group;
 //! - on a leader, one task for a stream's staged batches or for a consumer's inactivity timer;
 //! - one task per peer connection and two per client connection.
 //!
-//! Cancellation tokens (server, engine, meta layer, node, slot and leadership) and committed
-//! entries are never lost. Node status and assignment updates may be coalesced, but the latest
-//! value is always read. Frames between servers may be dropped.
+//! Cancellations and committed entries are never lost. Node status and assignment updates may be
+//! coalesced, but the latest value is always read. Frames between servers may be dropped.
 
 use std::sync::Arc;
 
@@ -141,8 +140,9 @@ impl Server {
         }
     }
 
-    /// Handles a lost connection to `peer`. Pending requests to it end with an unknown outcome,
-    /// catch-ups from it move to another member, and reads on its behalf are cancelled.
+    /// Handles a lost connection to `peer`. Pending requests to `peer` end with an unknown outcome.
+    /// Replicas that were fetching messages from `peer` switch to another member, and reads for
+    /// `peer` are cancelled.
     pub fn on_disconnect(&self, peer: ServerId) {
         self.context.requests.abandon_calls_to(peer);
         self.context.catchups.abandon_calls_to(peer);
@@ -237,7 +237,8 @@ impl Server {
     /// Shuts the server down within a time limit. Tasks that hang in disk I/O are abandoned.
     pub async fn shutdown(&self) {
         self.context.quit.cancel();
-        // No task starts from here on. A refused task drops its slot registration (O-8).
+        // No task starts from here on. The future of a refused task is dropped, so nothing waits
+        // for that task to exit (O-8).
         self.context.tasks.close();
         let orderly = async {
             self.stop_engine().await;
@@ -264,8 +265,8 @@ impl Server {
     }
 }
 
-/// Handles server-wide write errors, each class once per process. The handlers stop the engine and
-/// delete nothing (W14).
+/// Handles write errors that affect the whole server: a full disk or a denied permission. Each of
+/// the two is handled once per process, by stopping the engine. Nothing is deleted (W14).
 async fn handle_fatal_errors(
     server: Arc<Server>,
     mut received: mpsc::UnboundedReceiver<FatalError>,

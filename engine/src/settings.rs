@@ -23,12 +23,12 @@ pub struct Settings {
     pub timing: Timing,
     /// The timing of heartbeats between servers, and of failure detection.
     pub heartbeats: heartbeat::Timing,
-    /// The ownership mode of the raft nodes.
+    /// The way each raft node is owned: by one task exclusively, or shared behind a lock.
     pub host: NodeHost,
     /// The size of a message block in bytes.
     pub block_bytes: u64,
-    /// The snapshot interval for groups with new entries, overriding the default in
-    /// `docs/engine/replication.md`. A random jitter of up to the same length is added.
+    /// The interval between snapshots of a raft group that has new entries. Overrides the default
+    /// in `docs/engine/replication.md`. A random jitter of up to one more interval is added.
     pub snapshot_every: Option<Duration>,
     /// The interval at which a store is synced and reclaims space, overriding the default.
     pub sync_every: Option<Duration>,

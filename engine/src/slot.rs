@@ -1,5 +1,5 @@
-//! The monitor slot, which ensures that at most one task drives a stream or consumer, and that a
-//! replacement waits until that task has exited.
+//! The slot, which lets at most one task run a stream or consumer. A replacement task waits until
+//! the previous one has exited.
 //!
 //! ```text
 //!       register()              enter()
@@ -14,8 +14,8 @@
 //! [`Slot::stop`] cancels the running task and waits until every [`Registration`] is dropped.
 //!
 //! Streams and consumers share this type (G-1). Registering and stopping are mutually exclusive
-//! (O-5). The cancellation token is created when a generation registers, never on lookup (O-4). A
-//! closed entity gets none, so a task that starts on it finds an already cancelled one.
+//! (O-5). The cancellation token is created when a task registers, never on lookup (O-4). Once the
+//! slot is closed, a new task gets a token that is already cancelled.
 
 use std::sync::Arc;
 
@@ -23,15 +23,17 @@ use interlock_sync::channel::watch;
 use interlock_sync::lock::{AsyncMutex, Mutex};
 use interlock_sync::token::CancellationToken;
 
-/// A handle to a monitor slot. Clones refer to the same slot.
+/// A handle to a slot, which lets at most one task run a stream or consumer. Clones refer to the
+/// same slot.
 #[derive(Clone)]
 pub struct Slot {
     shared: Arc<Shared>,
 }
 
 struct Shared {
-    /// Held briefly by `register`, and by `stop` until the slot is empty. May be acquired under the
-    /// engine's `standalone` and `placing` locks, but not under a blocking lock.
+    /// Makes `register` and `stop` mutually exclusive. `register` holds this lock briefly, and
+    /// `stop` holds it until every task has exited. May be acquired under the engine's `standalone`
+    /// and `placing` locks, but not under a blocking lock.
     handover: AsyncMutex<()>,
     /// The slot's state. A leaf lock: nothing is called while it is held.
     state: Mutex<State>,
@@ -50,16 +52,16 @@ struct State {
 /// A snapshot of a slot's state.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct SlotStatus {
-    /// `true` if a task drives the entity.
+    /// `true` if a task is running the stream or consumer.
     pub running: bool,
-    /// The number of generations that have registered so far.
+    /// The number of tasks that have registered so far.
     pub generation: u64,
     /// The number of registered and running tasks.
     pub count: usize,
 }
 
 /// A guard for a task's registration with a slot. The task is counted until the guard is dropped,
-/// even if it never entered.
+/// even if the task never calls `enter`.
 pub struct Registration {
     slot: Slot,
     entered: bool,
@@ -79,8 +81,8 @@ impl Default for Slot {
 }
 
 impl Slot {
-    /// Registers and counts a generation, and creates its cancellation token unless the entity is
-    /// closed. Waits while another generation is being stopped.
+    /// Registers a task that is about to be spawned. Creates the task's cancellation token, unless
+    /// the slot is closed. Waits while an earlier task is being stopped.
     pub async fn register(&self) -> Registration {
         let exclusion = if crate::mutant!(RegisterRacesWithStop) {
             None
@@ -103,8 +105,8 @@ impl Slot {
         }
     }
 
-    /// Returns the current generation's cancellation token, or an already cancelled one if there is
-    /// none. Never creates a live one.
+    /// Returns the current task's cancellation token. If there is none, returns a token that is
+    /// already cancelled.
     pub fn token(&self) -> CancellationToken {
         let mut state = self.shared.state.lock();
         if crate::mutant!(GetterCreatesCancellationToken) {
@@ -120,13 +122,13 @@ impl Slot {
         })
     }
 
-    /// Stops the entity's driver and waits until it has exited. May be called repeatedly, but not
-    /// by the driver, which would wait for itself.
+    /// Cancels the task that runs the stream or consumer, and waits until it has exited. May be
+    /// called repeatedly. The task itself must not call this, because it would wait for itself.
     pub async fn stop(&self) {
         self.stop_then(|_| ()).await;
     }
 
-    /// Stops the driver, then runs `look` before any task can register again.
+    /// Stops the running task, then calls `look` before any task can register again.
     async fn stop_then<T>(&self, look: impl FnOnce(&Self) -> T) -> T {
         let exclusion = if crate::mutant!(RegisterRacesWithStop) {
             None
@@ -135,7 +137,7 @@ impl Slot {
         };
         let token = {
             let mut state = self.shared.state.lock();
-            // The bug: all generations share one signal, which the first one has used up.
+            // The bug: successive tasks share one stop signal, and the first task has used it up.
             if crate::mutant!(GenerationsShareCancellationToken) && state.generation > 1 {
                 None
             } else {
@@ -165,8 +167,8 @@ impl Slot {
         };
     }
 
-    /// Marks the entity as closed and cancels its driver. Later generations find their cancellation
-    /// token already cancelled.
+    /// Marks the slot as closed and cancels the running task. Tasks that register later find their
+    /// cancellation token already cancelled.
     pub fn close(&self) {
         let token = {
             let mut state = self.shared.state.lock();
@@ -178,7 +180,7 @@ impl Slot {
         }
     }
 
-    /// Returns `true` if the entity is closed.
+    /// Returns `true` if the stream or consumer is closed.
     pub fn is_closed(&self) -> bool {
         self.shared.state.lock().is_closed
     }
@@ -194,8 +196,8 @@ impl Slot {
         }
     }
 
-    /// Stops the driver and returns the number of registered tasks, read before any task can
-    /// register again.
+    /// Stops the running task and returns the number of registered tasks. The number is read before
+    /// any task can register again.
     #[cfg(feature = "mutation")]
     pub async fn stop_and_count(&self) -> usize {
         self.stop_then(|slot| slot.status().count).await
@@ -220,8 +222,8 @@ impl Slot {
 }
 
 impl Registration {
-    /// Makes this task the entity's driver. Returns `false` if there already is one; the caller
-    /// must then exit without touching the entity.
+    /// Makes this task the one that runs the stream or consumer. Returns `false` if another task
+    /// already does. The caller must then exit without touching the stream or consumer.
     #[must_use]
     pub fn enter(&mut self) -> bool {
         let mut state = self.slot.shared.state.lock();
@@ -239,8 +241,8 @@ impl Drop for Registration {
         if self.entered {
             self.slot.shared.state.lock().is_running = false;
         }
-        // Decrement last, and without the `handover` lock, which `stop` holds while it waits for
-        // this.
+        // Decrement the count last. Do not take the `handover` lock, because `stop` holds it while
+        // waiting for the count to reach zero.
         self.slot.shared.n_present.send_modify(|count| *count -= 1);
     }
 }

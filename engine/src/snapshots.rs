@@ -1,5 +1,5 @@
-//! A monitor's snapshot scheduling: the policy of `core::snapshot`, with a clock and the snapshot
-//! in progress.
+//! Schedules the snapshots of one raft group. Adds a timer to the policy of `core::snapshot`, and
+//! tracks the snapshot in progress.
 
 use std::future::pending;
 use std::sync::Arc;
@@ -28,14 +28,14 @@ pub(crate) struct Installed {
     result: Result<(), InstallError>,
 }
 
-/// The snapshot schedule of one monitor.
+/// The snapshot timer and counters of one raft group's local replica.
 pub(crate) struct Schedule {
     decisions: Snapshots,
     random: Random,
     is_recovering: bool,
     n_entries: u64,
     bytes: u64,
-    /// The part of `n_entries` and `bytes` that the snapshot in flight covers.
+    /// The values of `n_entries` and `bytes` when the snapshot in progress began.
     in_flight_covers: (u64, u64),
     last: Covered,
     last_at: Option<Instant>,
@@ -108,9 +108,11 @@ impl Schedule {
         verdict
     }
 
-    /// Installs a checkpoint's data. This normally runs in its own task, so that entries are
-    /// applied meanwhile. After a failure it runs inline, so that another failure is seen
-    /// immediately, and returns the index from [`Self::settle`].
+    /// Writes `data` as the snapshot that `checkpoint` started. The write normally runs in its own
+    /// task, so that entries are applied meanwhile, and the result is `None`.
+    ///
+    /// If the previous snapshot failed, the write runs inline, so that another failure is seen
+    /// immediately. The result is then that of [`Self::settle`].
     pub(crate) async fn install(
         &mut self,
         context: &Arc<Context>,
@@ -143,8 +145,8 @@ impl Schedule {
         }
     }
 
-    /// Records the result of an installation. On success, returns the index up to which the log is
-    /// no longer needed.
+    /// Records the result of writing a snapshot. On success, returns the index up to which the log
+    /// is no longer needed.
     pub(crate) fn settle(&mut self, installed: impl Into<Option<Installed>>) -> Option<u64> {
         self.in_flight = None;
         let Installed { covered, result } = installed.into()?;

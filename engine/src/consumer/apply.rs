@@ -97,8 +97,8 @@ impl Consumer {
                         n_deliveries,
                     });
                 }
-                // Only report terminations by a client, not those of messages that were removed
-                // from the stream.
+                // Emit the event only if a client gave up on the message. The server also uses this
+                // action for messages that were removed from the stream.
                 ConsumerAction::Terminated {
                     origin,
                     stream_seq: seq,
@@ -127,16 +127,16 @@ impl Consumer {
         }
     }
 
-    /// Notifies the stream that a message is settled, so that interest or work-queue retention can
-    /// remove it.
+    /// Notifies the stream that this consumer has finished with a message. The stream's retention
+    /// policy may then remove the message.
     fn notify_settled(&self, stream_seq: u64) {
         if let Some(stream) = self.stream.upgrade() {
             stream.note_settled(stream_seq);
         }
     }
 
-    /// Makes the stream recheck retention for all messages, since this consumer may now need
-    /// different ones.
+    /// Makes the stream check which of its messages can be removed, because this consumer may now
+    /// need different messages.
     pub(super) fn request_retention_scan(&self) {
         if let Some(stream) = self.stream.upgrade() {
             stream.request_full_scan();

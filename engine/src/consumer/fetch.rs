@@ -13,9 +13,9 @@ use crate::core::entry::{Ack, AckKind, ConsumerEntry, Origin};
 use crate::core::write_error::ErrorClass;
 use crate::stream::{NoAnswer, Stream, message};
 
-/// The minimum time a fetch waits before it retries a message that is due but could not be offered.
+/// The minimum time that a fetch waits before retrying a redelivery that is already due.
 const DUE_PAUSE: Duration = Duration::from_millis(100);
-/// The maximum time to wait for an offer or an acknowledgement to be applied.
+/// The maximum time to wait until a proposed delivery or acknowledgement is applied.
 const APPLY_LIMIT: Duration = Duration::from_secs(10);
 
 /// The size overhead of a delivery, in addition to its message.
@@ -43,9 +43,9 @@ struct Offer {
     unreadable: Option<String>,
 }
 
-/// The result of an offer.
+/// The result of proposing messages for delivery.
 enum Offered {
-    /// The delivered messages, and `true` if the size limit cut the offer short.
+    /// The delivered messages, and `true` if the response size limit excluded further messages.
     Delivered(Vec<Delivery>, bool),
     /// Nothing was delivered, because the next message cannot be read.
     Unreadable(String),
@@ -196,8 +196,8 @@ impl Consumer {
         ))
     }
 
-    /// Commits the consumer's start position to its log. The create request is answered only after
-    /// this.
+    /// Commits the consumer's start position to its raft log. The request that creates the consumer
+    /// is answered only after this commit.
     pub(crate) async fn begin(self: &Arc<Self>) -> Result<(), NoAnswer> {
         let policy = {
             let inner = self.inner.lock();
@@ -291,8 +291,8 @@ impl Consumer {
         offer
     }
 
-    /// Proposes to forget given-up messages that the stream has removed. They are tracked only
-    /// while the stream has them.
+    /// Proposes that the consumer stop tracking messages that reached the delivery limit, once the
+    /// stream has removed them.
     async fn skip_removed(self: &Arc<Self>, stream: &Arc<Stream>) -> Result<(), NoAnswer> {
         let first_given_up = self.inner.lock().state.first_given_up();
         let first_seq = stream.totals().first_seq;
@@ -322,8 +322,8 @@ impl Consumer {
         seq: u64,
         kind: api::AckKind,
     ) -> Result<Response, NoAnswer> {
-        // Check the leadership's cancellation token rather than the role: until it exists, the
-        // state may still be loading.
+        // Check for the leadership's cancellation token rather than the raft role. Until that token
+        // exists, the consumer's state may still be loading.
         let _leadership = self.member.leadership().ok_or(NoAnswer::NotLeader)?;
         let now_ns = self.context.clock.now_ns();
         let marks_late = crate::mutant!(MarkActivityAfterAck);

@@ -1,8 +1,8 @@
-//! The task that runs a consumer leader's inactivity timer: it waits, consults `core::inactivity`,
-//! and proposes the deletion.
+//! The inactivity timer task on a consumer's leader. It waits, asks `core::inactivity` whether the
+//! consumer is idle, and if so proposes its deletion.
 //!
 //! The task stops when leadership ends. It never deletes a clustered consumer itself, because only
-//! the meta layer may decide that.
+//! the meta layer (the raft group for cluster metadata) may decide that.
 
 use std::sync::Arc;
 
@@ -117,8 +117,8 @@ impl Consumer {
         });
     }
 
-    /// Proposes the deletion repeatedly, until the meta layer has applied it or this server should
-    /// no longer propose it.
+    /// Proposes the consumer's deletion repeatedly. Stops once the deletion is applied, or once a
+    /// recheck finds a reason not to continue.
     async fn propose_until_removed(
         self: &Arc<Self>,
         engine: &Arc<Engine>,

@@ -65,17 +65,18 @@ pub struct Consumer {
     member: Member,
     /// The delivery and acknowledgement state. Acquired before the store's lock.
     inner: Mutex<Inner>,
-    /// This server's proposals that wait to be applied.
+    /// The log entries that this server proposed and that have not been applied yet.
     answers: Calls<Answer>,
-    /// Serializes offers, since two concurrent ones would select the same messages. Held while
-    /// waiting for the log.
+    /// Lets only one fetch at a time propose a delivery, since concurrent fetches would select the
+    /// same messages. Held until the proposal is applied.
     offering: AsyncMutex<()>,
     /// A counter that wakes waiting fetches. It is incremented on changes such as acknowledgements
     /// and shortened redelivery delays.
     state_changes: watch::Sender<u64>,
     /// `true` if an unreplicated consumer's state has unsaved changes.
     dirty: watch::Sender<bool>,
-    /// The highest index that a request is waiting to see saved. Only used when unreplicated.
+    /// The highest entry index that a waiting request needs to have saved on disk. Only used while
+    /// the consumer is unreplicated.
     wanted_index: watch::Sender<u64>,
     /// The index up to which the state is saved.
     saved: watch::Sender<Saved>,
@@ -93,21 +94,21 @@ struct Saved {
 
 struct Inner {
     state: ConsumerState,
-    /// The consumer's own copy of its assignment. It is compared with the meta layer's before the
-    /// consumer is deleted.
+    /// The consumer's copy of its assignment (its configuration and placement). Before an inactive
+    /// consumer is deleted, this copy is compared with the cluster's current one.
     assignment: Option<Arc<ConsumerAssignment>>,
     activity: Activity,
     threshold: Option<Duration>,
     n_waiting: usize,
-    /// `true` if the server was clustered when the consumer was created. Cached because a shutdown
-    /// clears the state from which it would be read (G-7).
+    /// `true` if the server was part of a cluster when the consumer was created. The value is
+    /// cached, because a shutdown clears the server's cluster state (G-7).
     is_clustered: bool,
     random: Random,
 }
 
 impl Consumer {
-    /// Creates a consumer with an empty state. The unreplicated driver later loads the state, or
-    /// the monitor replays the log.
+    /// Creates a consumer with an empty state. A background task later loads the saved state, or
+    /// replays the raft log if the consumer is replicated.
     pub fn new(
         engine: &Arc<Engine>,
         stream: &Arc<Stream>,
@@ -166,7 +167,8 @@ impl Consumer {
         Ok(())
     }
 
-    /// Applies the leftover log of a group whose last member is this server, then deletes that log.
+    /// Applies and then deletes the log that a former raft group left behind. Such a log exists if
+    /// this server was the group's last member.
     async fn take_over_log(&self) -> Result<(), WriteError> {
         let group = self.member.group();
         let lone_log = group
@@ -242,8 +244,8 @@ impl Consumer {
         (inner.state.applied(), inner.state.hash())
     }
 
-    /// Marks the state as loaded. The raft log is now authoritative, so a state file from an
-    /// unreplicated period is ignored.
+    /// Marks the state as loaded, so that the raft log is the only source of state. A state file
+    /// saved while the consumer was unreplicated is then ignored.
     pub(super) async fn mark_replicated(&self) {
         *self.is_loaded.lock().await = true;
     }
@@ -263,8 +265,8 @@ impl Consumer {
         })
     }
 
-    /// Stores a new assignment and updates the inactivity threshold, which each server computes for
-    /// itself.
+    /// Stores the consumer's new assignment and updates the inactivity threshold. Each server
+    /// computes its own threshold.
     pub(crate) fn link(&self, assignment: &ConsumerAssignment) {
         let mut inner = self.inner.lock();
         let own = Some(Arc::new(assignment.clone()));
@@ -276,8 +278,8 @@ impl Consumer {
         }
     }
 
-    /// Proposes the assignment's configuration if this server is the leader and it is not applied
-    /// yet. Every new leader repeats this, because a proposal may be lost.
+    /// Proposes the assigned configuration if it differs from the applied one and this server is
+    /// the leader. Every new leader does this again, because a proposal may be lost.
     pub(crate) async fn update_config(self: &Arc<Self>) {
         let wanted = {
             let inner = self.inner.lock();
@@ -338,7 +340,8 @@ impl Consumer {
         fits && !state.has_settled(stream_seq)
     }
 
-    /// Returns `true` if the message matches the consumer's filter and is settled.
+    /// Returns `true` if the message matches the consumer's filter and the consumer has finished
+    /// with it, for example after an acknowledgement.
     pub(crate) fn has_settled(&self, stream_seq: u64, subject: &str) -> bool {
         let inner = self.inner.lock();
         let state = &inner.state;
@@ -363,8 +366,8 @@ impl Consumer {
         stream.store().count(next_seq, filter.as_deref())
     }
 
-    /// Returns the state that is reported to clients. Its pending count is an upper bound;
-    /// [`Self::n_pending`] is exact.
+    /// Returns the consumer state that is reported to clients. Its `n_pending` is only an upper
+    /// bound; [`Self::n_pending`] returns the exact count.
     pub(crate) fn info(&self) -> ConsumerInfo {
         let last_seq = self
             .stream
@@ -392,7 +395,7 @@ impl Consumer {
         }
     }
 
-    /// Latches a write error: see [`Member::fail`].
+    /// Records a permanent write error and gives up leadership. See [`Member::fail`].
     pub(crate) async fn fail(&self, error: &WriteError) {
         if self.member.fail(error.clone()).await {
             let source = format!("consumer {}", self.key);

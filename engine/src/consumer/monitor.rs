@@ -24,7 +24,8 @@ enum ExitReason {
 }
 
 impl Consumer {
-    /// Runs the consumer's monitor until it is stopped or fails.
+    /// Runs the monitor, the task that applies the consumer's committed log entries, until it is
+    /// stopped or fails.
     pub(crate) async fn monitor(
         self: Arc<Self>,
         engine: Arc<Engine>,
@@ -158,7 +159,7 @@ impl Consumer {
                         .schedule
                         .judge(SnapshotTrigger::Shutdown, &generation.node, 0);
                 if matches!(verdict, Verdict::Take { .. }) {
-                    // Best effort: without it the next start replays the log.
+                    // Errors are ignored: without the snapshot, the next start replays the log.
                     let _installed = generation.node.install_forced(self.snapshot().1).await;
                 }
             }

@@ -1,4 +1,5 @@
-//! The driver of an unreplicated consumer: a single task that makes it leader and saves its state.
+//! The task that runs an unreplicated consumer. It makes this server the consumer's leader and
+//! saves the consumer's state.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -20,7 +21,7 @@ const SAVE_DELAY: Duration = Duration::from_secs(1);
 const SAVE_LIMIT: Duration = Duration::from_secs(10);
 
 impl Consumer {
-    /// Drives the consumer while this server holds its only replica.
+    /// Runs the consumer and saves its state for as long as this server holds the only replica.
     pub(crate) async fn drive_unreplicated(
         self: Arc<Self>,
         engine: Arc<Engine>,
@@ -149,8 +150,8 @@ impl Consumer {
     }
 }
 
-/// Creates a consumer's directory and that directory's parent, and syncs the directories that
-/// contain them. Without the syncs, a power loss could remove both with all their contents.
+/// Creates a consumer's directory and any missing parent, then syncs the two directories above it.
+/// Without the syncs, a power loss could remove the new directories and their contents.
 fn create_durable(vfs: &dyn Vfs, folder: &Path) -> std::io::Result<()> {
     if vfs.exists(&folder.join("state")) {
         return Ok(());

@@ -1,8 +1,7 @@
-//! Admission checks that reject a stream or consumer which is invalid or conflicts with existing
-//! ones.
+//! Checks that reject a new stream or consumer if it is invalid or conflicts with an existing one.
 //!
-//! They run before the proposal, to answer the client early, and again when it is applied, because
-//! concurrent proposals cannot see each other.
+//! The checks run before the creation is proposed, to answer the client early. They run again when
+//! the proposal is applied, because concurrent proposals cannot see each other.
 
 use super::api_error::ApiError;
 use super::config::{
@@ -67,8 +66,8 @@ fn filter(config: &ConsumerConfig) -> &str {
     config.filter.as_deref().unwrap_or(">")
 }
 
-/// Returns an error if the configuration change would alter the meaning of the consumer's delivered
-/// and settled messages.
+/// Returns an error if the change is not allowed. A change must not affect which messages count as
+/// already delivered or acknowledged.
 pub fn refuse_change(
     stream: &StreamConfig,
     old: &ConsumerConfig,
@@ -84,7 +83,8 @@ pub fn refuse_change(
     } else if old.ack != new.ack {
         unchangeable("the acknowledgement policy")
     } else if old.filter != new.filter && stream.retention == Retention::WorkQueue {
-        // Messages that the old filter skipped would count as settled.
+        // Messages that the old filter skipped would count as processed, although they were never
+        // delivered.
         unchangeable("in a work queue, the filter")
     } else {
         None

@@ -76,8 +76,8 @@ fixed! {
     MAX_MESSAGES = 503 10077 "maximum messages exceeded";
     /// The stream's size limit is reached.
     MAX_BYTES = 503 10077 "maximum bytes exceeded";
-    /// Writing to the store failed. Only returned if the configuration asks for a response in that
-    /// case.
+    /// Writing to the store failed. Only returned if the server setting `answers_failed_writes` is
+    /// on.
     STORE_FAILED = 503 10077 "store failed";
     /// A work-queue consumer must acknowledge each message explicitly.
     WORK_QUEUE_NEEDS_EXPLICIT_ACK = 400 10098 "workqueue stream requires explicit ack";
@@ -103,9 +103,10 @@ fixed! {
     CONSUMER_EXISTS = 400 10148 "consumer already exists";
     /// The consumer to update does not exist.
     CONSUMER_DOES_NOT_EXIST = 400 10149 "consumer does not exist";
-    /// A message with the same id is in flight.
+    /// Another message with the same id is still being stored.
     DUPLICATE_IN_FLIGHT = 409 10158 "duplicate message id is in process";
-    /// A message on the subject is in flight, so the subject's last sequence is not known yet.
+    /// Another message on the subject is still being stored, so the subject's last sequence is not
+    /// known yet.
     WRONG_LAST_SEQUENCE_IN_FLIGHT = 400 10164 "wrong last sequence";
     /// The stream does not allow atomic batches.
     BATCH_DISABLED = 400 10174 "atomic publish is disabled";

@@ -16,10 +16,11 @@ pub struct RaftGroup {
     pub name: GroupName,
     /// Servers that hold a replica.
     pub peers: Vec<ServerId>,
-    /// Servers that hold the data when the group starts. The others join through a conf change.
+    /// The servers that hold the data when the group starts. Other servers join later through a
+    /// raft membership change.
     pub founders: Vec<ServerId>,
-    /// The desired replica set during a move. The group's leader changes the membership and then
-    /// reports to the meta layer.
+    /// The desired replica set while replicas are being moved. The group's leader changes the
+    /// membership to match, then reports completion to the cluster's metadata group.
     pub target: Option<Vec<ServerId>>,
     /// The group's earlier names, oldest first. A renamed group keeps its members and its log, and
     /// a server that was offline may still have the log under any of these names.
@@ -56,9 +57,9 @@ impl RaftGroup {
         self.founders == [server] && self.is_replicated()
     }
 
-    /// Returns the group of whose log `server` may have the last copy: this group if it is
-    /// unreplicated, or the group it was scaled up from. Acknowledged writes may exist only in that
-    /// log.
+    /// Returns the name of a raft group whose log may survive only on `server`. That is this group
+    /// if it has one replica, or else the single-replica group that it grew from. Acknowledged
+    /// writes may exist only in that log.
     pub fn lone_log(&self, server: ServerId) -> Option<&GroupName> {
         if !self.is_replicated() {
             Some(&self.name)
@@ -75,8 +76,8 @@ impl RaftGroup {
     }
 }
 
-/// The origin of a request. It only routes the response, so it is not part of an assignment's
-/// identity.
+/// The origin of a request. It is used only to route the response, and is ignored when deciding
+/// whether two assignments describe the same stream or consumer.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RequestOrigin {
     /// The server that received the request.
@@ -85,7 +86,7 @@ pub struct RequestOrigin {
     pub request: u64,
 }
 
-/// A stream's assignment.
+/// The cluster's record of a stream: its configuration and the servers that host it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct StreamAssignment {
     /// The stream's configuration.
@@ -101,7 +102,7 @@ pub struct StreamAssignment {
     pub revision: u64,
 }
 
-/// A consumer's assignment.
+/// The cluster's record of a consumer: its configuration and the servers that host it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ConsumerAssignment {
     /// The stream that the consumer reads.
@@ -129,17 +130,17 @@ impl ConsumerAssignment {
     }
 }
 
-/// The part of an assignment that determines what a server does with the entity (a stream or
-/// consumer).
+/// The raft group and creation time of a stream or consumer. These determine whether a server
+/// starts, changes or removes its replica.
 #[derive(Clone, Copy, Debug)]
 pub struct Placement<'a> {
-    /// The entity's raft group.
+    /// The raft group of the stream or consumer.
     pub group: &'a RaftGroup,
-    /// The entity's creation time, which distinguishes entities with the same name.
+    /// The creation time, which distinguishes streams or consumers that have the same name.
     pub created_ns: u64,
 }
 
-/// A step of a plan.
+/// One step that a server takes to start, change or remove its replica of a stream or consumer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Step {
     /// Transfer leadership, to the preferred member if there is one.
@@ -149,39 +150,43 @@ pub enum Step {
     RetireNode,
     /// Stop the raft node, wait for its tasks, drop the handle and remove the node's directory.
     DeleteNode,
-    /// Stop the task that drives the entity, and wait until it has exited.
+    /// Stop the task that runs the stream or consumer, and wait until it has exited.
     StopSlot,
-    /// Durably record that this server no longer leads the entity as its only replica.
+    /// Durably record that this server has stopped acting as the only replica.
     EndAlone,
-    /// Stop serving and receiving catch-ups, which only a replicated entity needs.
+    /// Stop exchanging missing messages with other replicas. Only a replicated stream needs that
+    /// exchange.
     StopCatchup,
-    /// Remove the old group's node from the engine's table.
+    /// Remove the old group's raft node from the engine's table of nodes.
     ClearGroupNode,
     /// Make the applied state durable, so that the log is no longer needed.
     Persist,
     /// Remove the old group's node from the engine's table, and delete its directory.
     DeleteGroup,
-    /// Create the entity and its store.
+    /// Create the stream or consumer, and its store.
     CreateEntity,
-    /// Give the entity its new assignment.
+    /// Give the stream or consumer its new assignment.
     LinkAssignment,
     /// Start the group's raft node and add it to the engine's table.
     CreateGroup,
-    /// Register with the slot and spawn the monitor. Unregister if the spawn is refused.
+    /// Spawn the monitor, the task that applies committed entries. The task is registered first,
+    /// and unregistered if the spawn is refused.
     SpawnMonitor,
-    /// Lead the entity as its only replica, without a raft group.
+    /// Run the stream or consumer as its only replica, without a raft group.
     LeadAlone,
-    /// Apply the new configuration and notify the monitor.
+    /// Apply the new configuration and notify the task that applies committed entries.
     UpdateConfig,
-    /// Close the entity and remove its data from this server only. It continues on other servers.
+    /// Close the stream or consumer and remove its data from this server only. Other servers keep
+    /// running it.
     RemoveHere,
-    /// Close the entity and remove its data, because it was deleted.
+    /// Close the stream or consumer and remove its data, because it was deleted.
     Delete,
 }
 
-/// Returns the steps that server `me` takes when an entity's placement changes from `old` to `new`.
+/// Returns the steps that server `me` takes when the placement of a stream or consumer changes from
+/// `old` to `new`.
 ///
-/// `exists` is `true` if the entity is running on this server.
+/// `exists` is `true` if the stream or consumer is running on this server.
 pub fn plan(
     me: ServerId,
     old: Option<Placement<'_>>,
@@ -224,7 +229,7 @@ fn create(me: ServerId, group: &RaftGroup) -> Vec<Step> {
     if !group.is_replicated() {
         vec![Step::CreateEntity, Step::LinkAssignment, Step::LeadAlone]
     } else if group.is_founded_by(me) {
-        // The group starts from the entity's data, so the entity is created first.
+        // The group starts from the data of the stream or consumer, so that data is opened first.
         vec![
             Step::CreateEntity,
             Step::EndAlone,
@@ -266,12 +271,14 @@ fn change(old: Option<&RaftGroup>, new: &RaftGroup) -> Vec<Step> {
     }
 }
 
-/// Returns the plan for renaming a group.
+/// Returns the steps for renaming the raft group of a stream or consumer.
 ///
-/// The node stops first, because its quit signal makes the monitor exit without a snapshot (O-3).
-/// The slot stops next, because the new monitor must not overlap with the old one (O-1). The engine
-/// drops the old node before the new group is linked (O-10). The entity gets its assignment before
-/// its group starts (O-11), and its node before the monitor does (O-12).
+/// The raft node stops first, so that the monitor (the task that applies entries) exits without a
+/// snapshot (O-3). The old monitor must have exited before the new one starts (O-1). The engine
+/// drops the old node before it sets up the new group (O-10).
+///
+/// The stream or consumer receives its assignment before the new group starts (O-11). It receives
+/// the new node before the new monitor starts (O-12).
 fn remap() -> Vec<Step> {
     let mut steps = vec![Step::RetireNode];
     if !crate::mutant!(RemapSkipsMonitorWait) {
@@ -298,9 +305,9 @@ fn scale_up() -> Vec<Step> {
     ]
 }
 
-/// Returns the plan for scaling down to one replica. Whatever the monitor uses is stopped after the
-/// monitor (O-2). The log is deleted last, because it may be the only durable copy of applied
-/// entries.
+/// Returns the steps for scaling down to one replica. The monitor (the task that applies entries)
+/// stops before anything that it uses (O-2). The log is deleted last, because it may be the only
+/// durable copy of applied entries.
 fn scale_down() -> Vec<Step> {
     let mut steps = vec![Step::RetireNode];
     if !crate::mutant!(DowngradeSkipsMonitorWait) {

@@ -1,5 +1,5 @@
-//! Atomic batches: collecting a batch's messages on every replica, and deciding on the leader
-//! whether a staged batch is committed or abandoned.
+//! The state machines for atomic batches. Every replica collects a batch's messages from the log.
+//! Before that, the leader buffers (stages) the batch and decides whether to commit or abandon it.
 
 use std::fmt;
 use std::time::Duration;
@@ -58,8 +58,8 @@ impl Collector {
         self.open.take()
     }
 
-    /// Adds a batch message. Returns the previously open batch if this message abandons it, and the
-    /// result for the message.
+    /// Adds a batch message. Returns the earlier unfinished batch if this message interrupts it,
+    /// and the result for the message itself.
     pub fn add(&mut self, index: u64, publish: Publish) -> (Option<OpenBatch>, Collected) {
         let Some(part) = publish.batch.clone() else {
             return (self.take(), Collected::Orphan(publish));
@@ -100,9 +100,9 @@ impl Collector {
 
 /// The time after which an unfinished batch is abandoned.
 pub const TIMEOUT: Duration = Duration::from_secs(10);
-/// The maximum number of staged batches per stream.
+/// The maximum number of unfinished batches that one stream may buffer.
 pub const MAX_STAGED_PER_STREAM: usize = 50;
-/// The maximum number of staged batches per server.
+/// The maximum number of unfinished batches that one server may buffer.
 pub const MAX_STAGED_PER_SERVER: usize = 1000;
 
 /// The reason why a staged batch was abandoned, as reported in the event.
@@ -114,7 +114,7 @@ pub enum AbandonReason {
     Incomplete,
     /// The batch exceeds the message or size limit.
     Large,
-    /// The staged data could not be flushed (G-4). The stream itself is healthy.
+    /// The buffered messages could not be flushed to disk (G-4). The stream itself is healthy.
     FlushError,
 }
 
@@ -161,8 +161,8 @@ pub fn refuse_new(
     }
 }
 
-/// The next action for the owner of a staged batch. Each batch is abandoned or committed exactly
-/// once, and the caller that gets that action cleans up the staged data.
+/// The action that the caller must take next for a buffered (staged) batch. Each batch yields
+/// exactly one `Commit` or `Abandon`. The caller that receives it also removes the buffered data.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Staged {
     /// Stage the message and wait for more.

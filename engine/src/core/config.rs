@@ -1,4 +1,5 @@
-//! The configuration of streams and consumers, as clients send it and the meta layer stores it.
+//! The configuration of streams and consumers, in the form that clients send and the cluster
+//! stores.
 
 use std::time::Duration;
 
@@ -15,7 +16,8 @@ pub enum Discard {
     New,
 }
 
-/// The policy that removes messages in addition to the stream's limits.
+/// The policy that decides whether acknowledgements remove messages. The stream's limits apply in
+/// every case.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Retention {
@@ -51,7 +53,7 @@ pub struct StreamConfig {
     pub max_msg_bytes: Option<u64>,
     /// The policy for new messages once a limit is reached.
     pub discard: Discard,
-    /// The policy that removes messages in addition to the limits.
+    /// The policy that decides whether acknowledgements remove messages.
     pub retention: Retention,
     /// The time for which a message id is remembered for deduplication.
     pub duplicate_window: Duration,
@@ -126,8 +128,8 @@ pub struct ConsumerConfig {
     /// `true` if the consumer outlives its clients. A durable consumer without an inactivity
     /// threshold never expires.
     pub durable: bool,
-    /// The number of replicas. 0 means the stream's number for a durable consumer, and 1 for an
-    /// ephemeral one.
+    /// The number of replicas. With 0, a durable consumer has as many replicas as its stream, and a
+    /// non-durable consumer has one.
     pub replicas: u8,
     /// The start position in the stream.
     pub deliver: DeliverPolicy,
@@ -151,7 +153,8 @@ pub struct ConsumerConfig {
     /// The idle time after which the consumer is deleted. Zero means the default: 5 s if ephemeral,
     /// never if durable.
     pub inactive_threshold: Duration,
-    /// `true` for an internal consumer that a server creates for itself, unknown to the meta layer.
+    /// `true` for an internal consumer that a server creates for itself. Such a consumer is not
+    /// recorded in the cluster's metadata.
     pub direct: bool,
 }
 

@@ -1,9 +1,9 @@
 //! The logical contents of a stream: the live sequences, the message and byte counts, and the
 //! subjects.
 //!
-//! The store is only asked for immutable facts, such as the subject and size of a sequence.
-//! Liveness is decided here, so a store that is ahead of this state after a crash yields the same
-//! answers.
+//! The store is asked only for immutable facts, such as a message's subject and size. This module
+//! decides which messages are live (not removed). The answers therefore stay the same if a crash
+//! leaves the store ahead of this state.
 
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
@@ -41,8 +41,8 @@ pub trait StoreView {
     fn previous_of_subject(&self, subject: &str, below: u64) -> Result<Option<u64>, LostMessage>;
 }
 
-/// The store is missing a live message. The state machine cannot continue, so the stream gets a
-/// write error.
+/// The error for a message that should exist but is missing from the store. The state machine
+/// cannot continue, so the stream gets a write error.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("the store has lost sequence {seq}")]
 pub struct LostMessage {
@@ -53,8 +53,8 @@ pub struct LostMessage {
 #[derive(Clone, Debug)]
 struct SubjectState {
     n_messages: u64,
-    /// A lower bound of the subject's live sequences, at which searches start. Its tightness
-    /// depends on earlier operations.
+    /// The sequence at which a search for the subject's first message starts. It is only a lower
+    /// bound, and may differ between otherwise equal states.
     first_from: u64,
     last_seq: u64,
 }
@@ -113,7 +113,8 @@ impl Extent {
         std::iter::successors(self.next_live(0), |seq| self.next_live(seq + 1))
     }
 
-    /// Returns the live sequences that the store lacks, which a catch-up must fetch.
+    /// Returns the sequences that should exist but are missing from the store. A follower must
+    /// fetch these from another replica.
     pub fn missing(&self, view: &dyn StoreView) -> Vec<RangeInclusive<u64>> {
         let missing: Ranges = self
             .live()
@@ -123,7 +124,8 @@ impl Extent {
     }
 }
 
-/// The logical contents of a stream: its extent and per-subject counts.
+/// The logical contents of a stream: which sequences exist, their totals and the counts per
+/// subject.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Contents {
     extent: Extent,
@@ -140,7 +142,8 @@ impl Default for Contents {
 }
 
 impl Contents {
-    /// Rebuilds the contents from a snapshot's extent, reading the subjects from the store.
+    /// Rebuilds the contents from the sequence range and totals of a snapshot. The subjects are
+    /// read from the store.
     ///
     /// # Errors
     /// Fails if the store lacks a live message.

@@ -1,8 +1,8 @@
 //! The duplicate window, which maps recently stored message ids to their sequences.
 //!
-//! It uses the timestamps of log entries, so every replica expires an id at the same entry. The
-//! window is part of each stream snapshot, which must fit into one frame, so its size is bounded
-//! too.
+//! The window uses the timestamps of log entries, so every replica expires an id at the same entry.
+//! Its size is bounded too, because each stream snapshot contains the window and must fit into one
+//! network frame.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;

@@ -1,5 +1,5 @@
-//! The log entries of stream and consumer groups, and their encoding: a version byte, a family
-//! byte, then the entry.
+//! The log entries of streams and consumers, and their encoding: a version byte, a type tag (the
+//! *family* byte), then the entry.
 //!
 //! An entry names its originating server and proposal, so that the waiting client can be answered.
 //! It contains everything needed to apply it, including timestamps.
@@ -18,8 +18,8 @@ pub const VERSION: u8 = 1;
 /// The size of the stored length prefix of a message id.
 pub const ID_LENGTH_BYTES: usize = 2;
 
-/// The source of an entry, which identifies the waiting client. Proposal 0 means that no client is
-/// waiting.
+/// The server and proposal number of a log entry, which together identify the waiting client.
+/// Proposal 0 means that no client is waiting.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Origin {
     /// The server that proposed the entry.
@@ -176,8 +176,8 @@ pub enum AckKind {
 /// A log entry of a consumer's raft group.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum ConsumerEntry {
-    /// Sets the start position, which the leader resolved from the deliver policy. Only the first
-    /// such entry has an effect.
+    /// Sets the consumer's start position, which the leader computed from the consumer's
+    /// `DeliverPolicy`. Only the first such entry has an effect.
     Begin {
         /// The first sequence that may be delivered.
         next_seq: u64,
@@ -228,12 +228,13 @@ pub enum DecodeError {
     /// The entry has a different encoding version.
     #[error("the entry has version {0}, this build reads version {VERSION}")]
     Version(u8),
-    /// The entry belongs to a different kind of group.
+    /// The entry's type tag differs from the expected one, as when a stream's entry is decoded as a
+    /// consumer's.
     #[error("the entry belongs to family {found}, not {expected}")]
     Family {
-        /// The family byte that was read.
+        /// The type tag that was read.
         found: u8,
-        /// The family byte of this group.
+        /// The type tag that was expected.
         expected: u8,
     },
     /// The entry is of an unknown kind, is truncated, or has trailing bytes.
@@ -241,7 +242,7 @@ pub enum DecodeError {
     Malformed(String),
 }
 
-/// An entry or snapshot type whose encoding starts with a version byte and a family byte.
+/// An entry or snapshot type whose encoding starts with a version byte and a one-byte type tag.
 pub trait Encoded: Serialize + DeserializeOwned {
     /// The byte that identifies this type in the encoding.
     const FAMILY: u8;
@@ -255,7 +256,7 @@ pub trait Encoded: Serialize + DeserializeOwned {
     /// Decodes a value.
     ///
     /// # Errors
-    /// Fails if the bytes are not a valid encoding of this version and family.
+    /// Fails if the bytes are not a valid encoding of this type in the current version.
     fn decode(bytes: &[u8]) -> Result<Self, DecodeError> {
         let (&version, rest) = bytes.split_first().ok_or(DecodeError::Empty)?;
         if version != VERSION {

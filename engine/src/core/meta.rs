@@ -1,7 +1,8 @@
-//! The meta layer's state machine: which streams and consumers exist, and where.
+//! The state machine of the meta layer, the raft group that records which streams and consumers
+//! exist and on which servers.
 //!
-//! The meta layer is the only authority on which of them exist. Applying an entry is deterministic,
-//! so every server computes the same assignments.
+//! The meta layer is the only authority on which streams and consumers exist. Applying an entry is
+//! deterministic, so every server computes the same assignments.
 
 use std::collections::BTreeMap;
 
@@ -15,8 +16,8 @@ use super::subjects::Subjects;
 /// The version byte at the start of meta entries and snapshots.
 const FORMAT: u8 = 1;
 
-/// The fields that decide whether two assignments refer to the same consumer. Client, reply and
-/// configuration are deliberately left out, so a configuration update keeps the identity.
+/// The fields that decide whether two assignments refer to the same consumer. The request's origin
+/// and the configuration are left out, so that a configuration update keeps the identity.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Identity {
     /// The consumer's stream and name.
@@ -37,7 +38,7 @@ impl Identity {
         }
     }
 
-    /// Returns `true` if `other` is the same consumer, remapped to another group.
+    /// Returns `true` if `other` is the same consumer in a different raft group.
     pub fn differs_in_group_only(&self, other: &Self) -> bool {
         self.key == other.key && self.created_ns == other.created_ns && self.group != other.group
     }
@@ -60,16 +61,16 @@ pub enum MetaChange {
     },
     /// A consumer is created, or its configuration or placement changes.
     AssignConsumer(ConsumerAssignment),
-    /// A group's membership has reached its target.
+    /// A raft group has finished moving its replicas to the requested servers.
     Settle(Settled),
-    /// The consumer with this identity is removed. The group is ignored, because a remapped
-    /// consumer is still the same consumer.
+    /// The consumer with this identity is removed. The identity's group name is ignored, because
+    /// renaming the raft group does not change the consumer.
     RemoveConsumer(Identity),
 }
 
-/// A report that a group's membership has reached its target. It only applies to the assignment
-/// revision for which it was observed: after a later change the members may have moved, even if the
-/// target is the same again.
+/// A report that a raft group has finished moving its replicas to the target servers. The report is
+/// valid for one revision of the assignment only. After a later change the members may have moved
+/// again, even if the target is the same.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Settled {
     /// The stream's name.
@@ -82,7 +83,7 @@ pub struct Settled {
     pub group: GroupName,
     /// The group's members.
     pub peers: Vec<super::names::ServerId>,
-    /// The revision of the assignment whose target was reached.
+    /// The revision of the assignment that requested this membership.
     pub revision: u64,
 }
 
@@ -256,8 +257,8 @@ impl Assignments {
         self.subjects.stream_of(subject)
     }
 
-    /// Applies an entry and returns the resulting changes, in the order in which they must be
-    /// carried out.
+    /// Applies an entry and returns the resulting assignment changes. The caller must start, update
+    /// or stop its replicas in the order of these changes.
     ///
     /// # Errors
     /// Returns the reason if the entry is rejected. The state is then unchanged.
@@ -392,8 +393,8 @@ impl Assignments {
             .ok_or(Refused::NoStream)?;
         match &settled.consumer {
             None => {
-                // Since the stream's leader checked, a consumer may have been placed on a server
-                // that the stream is leaving.
+                // The stream may be leaving a server that received one of its consumers after the
+                // stream's leader last checked.
                 if !stream.consumers_live_in(&settled.peers) {
                     return Err(Refused::Outdated);
                 }

@@ -54,7 +54,7 @@ impl Kind {
 /// The event that prompts a snapshot.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum SnapshotTrigger {
-    /// All committed entries were applied.
+    /// The queue of committed entries is empty, because all of them were applied.
     Drained,
     /// The periodic snapshot timer fired.
     Timer,
@@ -110,7 +110,7 @@ pub enum SkipReason {
     TooLittle,
     /// The last snapshot is too recent.
     TooSoon,
-    /// The last attempt failed, so the retry is left to the timer.
+    /// The last attempt failed, so the next attempt waits for the snapshot timer.
     WaitsForTimer,
     /// A snapshot is already being written.
     InProgress,
@@ -145,7 +145,7 @@ impl Snapshots {
         if facts.is_closed || facts.has_write_error {
             return Verdict::Skip(SkipReason::NodeUnusable);
         }
-        // A requesting follower knows of a change that may not be among the counted entries.
+        // A follower may request a snapshot because of a change that `n_entries` does not count.
         if facts.n_entries == 0 && occasion != SnapshotTrigger::Requested {
             return Verdict::Skip(SkipReason::NothingNew);
         }
@@ -188,13 +188,13 @@ impl Snapshots {
         }
     }
 
-    /// Records that a snapshot was written, synced, renamed and adopted.
+    /// Records that a snapshot was installed successfully, which resets the failure count.
     pub fn installed(&mut self) {
         self.n_failures = 0;
     }
 
-    /// Records a failed snapshot. Returns the timer's new delay, if it changes. Do not call this
-    /// for a closed node or an aborted checkpoint, which are not failures.
+    /// Records a failed snapshot. Returns the timer's new delay, if it changes. Do not call this if
+    /// the node was closed or the snapshot was aborted, since neither is a failure.
     pub fn failed(&mut self) -> Option<Duration> {
         self.n_failures += 1;
         (self.n_failures == 1).then_some(TIMER_AFTER_FAILURE)

@@ -71,7 +71,8 @@ impl Node {
         }
     }
 
-    /// Finds the stream for `subject`, which is the part of the subject that is not matched yet.
+    /// Finds the stream that matches below this node. `subject` holds only the segments that are
+    /// not matched yet.
     fn find(&self, subject: &str) -> Option<&str> {
         let (token, rest) = match subject.split_once('.') {
             Some((token, rest)) => (token, Some(rest)),

@@ -82,8 +82,8 @@ impl WriteError {
         }
     }
 
-    /// Returns the error with a different class. For example, a missing file is data loss in a live
-    /// store, but not after a race.
+    /// Returns the error with a different class. For example, a missing file means data loss in an
+    /// open store, but is harmless after a concurrent removal.
     pub fn reclassified(mut self, class: ErrorClass) -> Self {
         self.class = class;
         self

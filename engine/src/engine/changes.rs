@@ -1,4 +1,5 @@
-//! Proposing changes of assignments, with or without a cluster.
+//! Proposes changes to the assignments, which record the streams and consumers that exist and their
+//! servers. Works with or without a cluster.
 
 use std::sync::Arc;
 
@@ -36,8 +37,8 @@ pub enum ChangeError {
 }
 
 impl Engine {
-    /// Proposes a change and waits until it is applied locally. Call this on the meta leader or on
-    /// a standalone server.
+    /// Proposes a change of the cluster's metadata and waits until it is applied locally. Call this
+    /// on the leader of the metadata group, or on a standalone server.
     ///
     /// # Errors
     /// See [`ChangeError`].
@@ -72,8 +73,9 @@ impl Engine {
         }
     }
 
-    /// Proposes the removal of a consumer, locally or through the leader. There is no confirmation:
-    /// only the meta layer's assignments show whether it succeeded.
+    /// Proposes the removal of a consumer, forwarding the proposal to the leader if necessary.
+    /// There is no confirmation, so the caller must check whether the consumer's assignment
+    /// disappears.
     pub async fn propose_removal(self: &Arc<Self>, identity: Identity) {
         self.propose_change(MetaChange::RemoveConsumer(identity))
             .await;

@@ -1,5 +1,5 @@
-//! Starts raft groups: empty, from the data of a stream or consumer, from a predecessor's log, or
-//! by joining an existing group.
+//! Starts raft groups. A server can start a group empty, from the data of a stream or consumer, or
+//! from the log kept under the group's earlier name. It can also join an existing group.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -16,21 +16,21 @@ use crate::core::write_error::WriteError;
 use crate::disk::sync_folder;
 use crate::raft::{ApplyQueue, GroupOptions, Node, NodeContext, has_log_or_snapshot};
 
-/// The initial state that an existing stream or consumer contributes to its new group.
+/// The state of an existing stream or consumer, from which its new raft group starts.
 pub struct Foundation {
-    /// The entity's applied index.
+    /// The applied index of the stream or consumer.
     pub applied: u64,
-    /// The entity's encoded state at that index.
+    /// The encoded state at index `applied`.
     pub snapshot: Bytes,
 }
 
 impl Engine {
-    /// Stops unreplicated leadership, so that the state from which the group starts is durable and
-    /// no longer changes (O-21). A failed entity may not found a group, because a leader must be
-    /// able to write.
+    /// Stops a stream or consumer from running as the only replica, before a raft group starts from
+    /// its state. That state must be durable and must no longer change (O-21). A failed replica may
+    /// not start a group, because a leader must be able to write.
     ///
     /// # Errors
-    /// Fails if the entity has failed, or on a disk error.
+    /// Fails if the stream or consumer has already failed, or on a disk error.
     pub(super) async fn end_unreplicated_leadership(
         &self,
         entity: &Entity,
@@ -61,7 +61,7 @@ impl Engine {
         }
     }
 
-    /// Starts the raft node of an entity's group, unless it is already running.
+    /// Starts the raft node for a stream or consumer, unless the node is already running.
     ///
     /// # Errors
     /// Fails on a disk error.
@@ -182,9 +182,9 @@ impl Engine {
 
     /// Fails if `tombstone` exists.
     ///
-    /// A member that restarts with an empty log would vote as if it had never made any promise. An
-    /// outdated meta state can ask for that after a restart, so the server waits until the meta
-    /// layer has caught up.
+    /// A member that restarts with an empty log would forget its earlier votes and
+    /// acknowledgements. After a restart, outdated cluster metadata can still list the ended group.
+    /// The server therefore refuses to start the group and waits for newer metadata.
     async fn ensure_no_tombstone(&self, tombstone: PathBuf) -> Result<(), WriteError> {
         let looked_for = tombstone.clone();
         if self
@@ -205,11 +205,11 @@ impl Engine {
         Ok(())
     }
 
-    /// Checks that this server may lead a group as its only replica. It may have given that up in a
-    /// change that its local meta state does not contain yet.
+    /// Checks that this server may act as the only replica of `group`. The server may have given up
+    /// that role in a change that its copy of the cluster metadata does not contain yet.
     ///
     /// # Errors
-    /// Fails if a tombstone records that the server gave up this leadership.
+    /// Fails if an on-disk marker (a tombstone) records that the server gave up the role.
     pub(super) async fn ensure_may_lead_unreplicated(
         &self,
         group: &GroupName,
@@ -242,9 +242,9 @@ impl Engine {
             .await
     }
 
-    /// Moves the log of the newest local predecessor to the group's directory. The members are the
-    /// same, so no acknowledged entry is lost. This happens once, because it removes all
-    /// predecessor directories.
+    /// Moves a renamed group's log from its most recent earlier name to the directory `to`. The
+    /// members are unchanged, so no acknowledged entry is lost. The move happens only once, because
+    /// no directory with an earlier name remains afterwards.
     async fn inherit(&self, predecessors: &[GroupName], to: PathBuf) -> Result<(), WriteError> {
         if predecessors.is_empty() {
             return Ok(());

@@ -51,8 +51,8 @@ impl Engine {
         }
     }
 
-    /// Returns the assets assigned to this server in name order, each stream followed by its
-    /// consumers.
+    /// Returns the streams and consumers assigned to this server. Streams are sorted by name, and
+    /// each is followed by its consumers.
     fn assigned_here(&self) -> Vec<Assigned> {
         let me = self.me();
         let state = self.state.read();
@@ -134,8 +134,8 @@ impl Engine {
 
 fn entity_facts(member: &Member) -> EntityFacts {
     let (node, status) = (member.node(), member.slot.status());
-    // An unreplicated driver registers before the create request is answered and starts soon after,
-    // so it counts too.
+    // The task of an unreplicated stream or consumer may not have started when the create request
+    // is answered. It is already registered by then, so count it as running.
     let is_monitored = status.running || (node.is_none() && status.count > 0);
     EntityFacts {
         node: node.map(|node| node_facts(&node)),

@@ -5,10 +5,10 @@
 //! target, the meta layer is notified and the departed servers remove their copies. A copy is
 //! therefore never removed while an acknowledged write depends on it.
 //!
-//! A joining member may have the log and still lack messages. During a membership change it
-//! reports its progress to the leader twice a second, and becomes a voter only once that progress
-//! reaches the leader's last snapshot. Otherwise it could end up as the only voter, with no member
-//! to fetch the messages from.
+//! A joining member may have the log and still lack messages. During a membership change it reports
+//! its progress to the leader twice a second. It becomes a voter only once it has the messages of
+//! the leader's last snapshot. Otherwise it could end up as the only voter, with no member to fetch
+//! them from.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -132,11 +132,12 @@ impl Engine {
         }
     }
 
-    /// Takes the next step towards the membership in `group`, and returns `true` once its target is
-    /// reached. The group's leader calls this periodically.
+    /// Takes the next step to change the raft membership to the servers that `group` asks for.
+    /// Returns `true` once the membership equals `group.target`. The group's leader calls this
+    /// periodically.
     ///
-    /// `is_caught_up` checks that a server's state machine is complete up to an index. An
-    /// incomplete voter could become leader of a group in which no member has the missing data.
+    /// `is_caught_up` checks that a server has all data up to a log index. A voter that lacks data
+    /// could become leader after every member with that data has left.
     pub(crate) async fn follow_members(
         self: &Arc<Self>,
         group: &RaftGroup,
@@ -175,7 +176,7 @@ impl Engine {
         false
     }
 
-    /// Reports to the meta layer that a stream's membership has reached its target.
+    /// Reports to the cluster's metadata group that a stream's replicas have finished moving.
     pub(crate) async fn settle_stream(self: &Arc<Self>, assignment: &StreamAssignment) {
         let Some(peers) = assignment.group.target.clone() else {
             return;
@@ -191,7 +192,7 @@ impl Engine {
         self.propose_change(MetaChange::Settle(settled)).await;
     }
 
-    /// Reports to the meta layer that a consumer's membership has reached its target.
+    /// Reports to the cluster's metadata group that a consumer's replicas have finished moving.
     pub(crate) async fn settle_consumer(self: &Arc<Self>, assignment: &ConsumerAssignment) {
         let Some(peers) = assignment.group.target.clone() else {
             return;

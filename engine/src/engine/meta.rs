@@ -1,7 +1,8 @@
-//! The meta monitor, which applies the cluster's committed decisions about streams and consumers
-//! one entry at a time.
+//! The meta monitor: the task that applies the committed entries of the meta layer, the raft group
+//! that records which streams and consumers exist.
 //!
-//! It waits for other monitors to exit, so no monitor may wait for it.
+//! This task waits for the tasks of streams and consumers to exit, so none of those tasks may wait
+//! for it.
 
 use std::sync::Arc;
 
@@ -25,7 +26,7 @@ pub const GROUP: &str = "meta";
 const KNOWN_LIMIT: Duration = Duration::from_secs(5);
 const KNOWN_PAUSE: Duration = Duration::from_millis(2);
 
-/// Starts the meta layer's node and monitor.
+/// Starts the raft node for cluster metadata, and the task that applies its entries.
 ///
 /// # Errors
 /// Fails on a disk error.
@@ -95,8 +96,8 @@ async fn run(
                 schedule.count(data.len());
             }
             if !apply(&engine, &node, item).await {
-                // The meta layer is frozen. The rest of the server keeps running, and the health
-                // check reports the error.
+                // No more metadata entries are applied. The rest of the server keeps running, and
+                // the health check reports the error.
                 return;
             }
         }
@@ -114,9 +115,9 @@ async fn run(
 /// Applies one item. Returns `false` if the meta layer cannot continue.
 async fn apply(engine: &Arc<Engine>, node: &Node, item: Apply) -> bool {
     if engine.is_stopping() {
-        // Skip the item, since the next start finds it in the log. Applying it would put the state
-        // ahead of the index that the last snapshot records, and on replay a rejected entry could
-        // then be accepted.
+        // Skip the item, since the next start finds it in the log. Applying it now would put the
+        // state ahead of the index recorded in the last snapshot. The next start would then apply
+        // the entry twice, and might accept an entry that was rejected.
         return true;
     }
 
@@ -136,8 +137,8 @@ async fn apply(engine: &Arc<Engine>, node: &Node, item: Apply) -> bool {
         Apply::Entry { index, data, .. } => match decode::<MetaEntry>("meta entry", &data) {
             Ok(entry) => {
                 engine.apply_entry(entry).await;
-                // Do this even if shutdown began meanwhile: the state includes the entry, and the
-                // next start carries it out.
+                // Mark the entry as applied even if shutdown began meanwhile. The assignments
+                // already include it, and the next start updates the local replicas to match.
                 node.applied(index);
                 true
             }
@@ -157,7 +158,8 @@ async fn apply(engine: &Arc<Engine>, node: &Node, item: Apply) -> bool {
 }
 
 impl Engine {
-    /// Latches the meta layer's error.
+    /// Records a permanent error of the meta layer, which then applies no more entries. Always
+    /// returns `false`.
     fn freeze(&self, error: &crate::core::meta::DecodeError) -> bool {
         assert!(!crate::mutant!(PanicOnUndecodableEntry), "{error}");
         let error = WriteError::other(error.to_string());
@@ -169,9 +171,11 @@ impl Engine {
         false
     }
 
-    /// Waits until this server has applied everything that the meta layer had committed at the time
-    /// of the call. Returns `false` if that cannot be confirmed. A monitor must not await this,
-    /// because the meta layer waits for monitors.
+    /// Waits until this server has applied all cluster metadata that was committed before the call.
+    /// Returns `false` if that cannot be confirmed.
+    ///
+    /// The monitor task of a stream or consumer must not await this. It could deadlock, because
+    /// applying metadata may wait for that task to exit.
     pub(crate) async fn sync_assignments(&self) -> bool {
         if !self.context.settings.is_clustered() {
             return true;
@@ -197,8 +201,8 @@ impl Engine {
     pub(super) async fn apply_entry(self: &Arc<Self>, entry: MetaEntry) {
         let applied = self.state.write().assignments.apply(entry.change);
         let outcome = applied.as_ref().map(|_| ()).map_err(|refused| *refused);
-        // During recovery only the final state matters, so intermediate changes are not carried
-        // out.
+        // During recovery only the final assignments matter, so no replicas are started or stopped
+        // yet.
         if let Ok(all_changed) = applied
             && !self.is_recovering()
         {
@@ -220,7 +224,8 @@ impl Engine {
         }
     }
 
-    /// Carries out the assignments that result from replaying the log.
+    /// Ends recovery, and starts the streams and consumers that the replayed log assigns to this
+    /// server.
     pub(super) async fn finish_recovery(self: &Arc<Self>) {
         let assignments = self.state.read().assignments.clone();
         self.recovering.send_replace(false);
@@ -228,15 +233,15 @@ impl Engine {
             self.carry_out(changed).await;
         }
         let engine = self.clone();
-        // The spawn is refused during shutdown, when orphans are not removed.
+        // The spawn is refused during shutdown. Unused directories are then left in place.
         let _started = self
             .context
             .tasks
             .spawn(async move { engine.remove_orphans().await });
     }
 
-    /// Records why an asset is not running on this server, or clears the error if `error` is
-    /// `None`.
+    /// Records why a stream or consumer is not running on this server, or clears the record if
+    /// `error` is `None`.
     pub(super) fn note_error(&self, asset: AssetKey, error: Option<String>) {
         let mut state = self.state.write();
         match error {
@@ -281,7 +286,7 @@ async fn take_last_snapshot(engine: &Arc<Engine>, node: &Node, schedule: &mut Sc
     );
     if is_wanted && engine.meta_error().is_none() {
         let data = Bytes::from(encode(&engine.assignments()));
-        // Best effort: without it the next start replays the log.
+        // Errors are ignored: without the snapshot, the next start replays the log.
         let _installed = node.install_forced(data).await;
     }
 }

@@ -1,5 +1,5 @@
-//! The engine of a server, which owns its streams, its raft nodes and its replica of the meta
-//! layer.
+//! The engine of a server. It owns the server's streams, its raft nodes and its replica of the meta
+//! layer (the raft group for cluster metadata).
 
 mod changes;
 mod direct;
@@ -41,18 +41,19 @@ use crate::stream::Stream;
 pub use changes::ChangeError;
 pub use founding::Foundation;
 
-/// The total time that a shutdown waits for a running placement change and for the meta monitor.
+/// The total time that a shutdown waits for two things: a start or removal of a replica that is in
+/// progress, and the task that applies cluster metadata.
 const STOP_LIMIT: Duration = Duration::from_secs(10);
-/// The minimum time that a shutdown waits for the meta monitor.
+/// The minimum time that a shutdown waits for the task that applies cluster metadata.
 const STOP_AT_LEAST: Duration = Duration::from_secs(1);
 
 /// The maximum time that a shutdown waits for another server to take over the meta leadership.
 const META_TRANSFER_LIMIT: Duration = Duration::from_secs(2);
-/// The maximum time to wait for a connection on which to respond to another server.
+/// The maximum time that a response waits for a connection to the requesting server.
 const REACH_LIMIT: Duration = Duration::from_secs(5);
 const REACH_PAUSE: Duration = Duration::from_millis(20);
 
-/// The key of an asset, which is a stream or a consumer.
+/// The key that identifies a stream or a consumer.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum AssetKey {
     /// A stream.
@@ -70,23 +71,24 @@ impl std::fmt::Display for AssetKey {
     }
 }
 
-/// A raft node in the engine's table, with the queue that its first monitor takes.
+/// A raft node that the engine runs, and its queue of committed entries. The first task that
+/// applies the entries takes the queue.
 struct TableEntry {
     node: Node,
     queue: Option<ApplyQueue>,
 }
 
-/// The state under the engine's lock. That lock comes after those of streams and stores in the lock
-/// order, and is never held across a call to a stream or consumer.
+/// The state that the engine's lock protects. In the lock order, the engine's lock comes after the
+/// locks of streams and stores. It is never held across a call to a stream or consumer.
 #[derive(Default)]
 struct State {
     meta: Option<Node>,
     assignments: Assignments,
     nodes: BTreeMap<GroupName, TableEntry>,
     streams: BTreeMap<String, Arc<Stream>>,
-    /// The error for each asset that is assigned to this server but not running.
+    /// The error for each stream or consumer that is assigned to this server but not running.
     errors: BTreeMap<AssetKey, String>,
-    /// The number of failed attempts for each group that this server could not found.
+    /// The number of failed attempts to start each raft group from this server's data.
     founding_failures: BTreeMap<GroupName, u32>,
     /// The time at which each stream was last reopened.
     last_reopened: BTreeMap<String, Instant>,
@@ -109,12 +111,12 @@ pub struct Engine {
     /// Serializes assignment changes on a standalone server. Acquired before every other lock of
     /// the engine.
     standalone: interlock_sync::lock::AsyncMutex<()>,
-    /// Serializes placement changes, made by the meta monitor or by a reset. Acquired before every
-    /// lock of a stream or consumer.
+    /// Serializes the starting, changing and removing of local replicas. Held while an assignment
+    /// change or a stream reset is executed. Acquired before every lock of a stream or consumer.
     placing: interlock_sync::lock::AsyncMutex<()>,
-    /// The recent resets of each stream. A leaf lock.
+    /// The backoff state of streams that were recently wiped and recreated. A leaf lock.
     resets: interlock_sync::lock::Mutex<resets::Resets>,
-    /// The slot that tracks the meta monitor task.
+    /// Tracks the task that applies cluster metadata, so that shutdown can wait for it.
     meta_slot: crate::slot::Slot,
 }
 
@@ -190,7 +192,7 @@ impl Engine {
         self.meta_error.get()
     }
 
-    /// Returns `true` if the meta monitor is running.
+    /// Returns `true` if the task that applies cluster metadata is running.
     pub fn meta_is_monitored(&self) -> bool {
         self.meta_slot.status().running
     }
@@ -231,7 +233,7 @@ impl Engine {
         self.state.read().assignments.consumer(key).cloned()
     }
 
-    /// Runs `look` on the assignments in place, because cloning them all is expensive.
+    /// Calls `look` with the assignments under the read lock, which avoids an expensive clone.
     pub(crate) fn with_assignments<T>(&self, look: impl FnOnce(&Assignments) -> T) -> T {
         look(&self.state.read().assignments)
     }
@@ -275,7 +277,7 @@ impl Engine {
         self.state.read().assignments.clone()
     }
 
-    /// Returns the error that keeps an assigned asset from running on this server.
+    /// Returns the error that keeps an assigned stream or consumer from running on this server.
     pub fn assignment_error(&self, asset: &AssetKey) -> Option<String> {
         self.state.read().errors.get(asset).cloned()
     }
@@ -294,7 +296,7 @@ impl Engine {
         self.state.read().nodes.keys().cloned().collect()
     }
 
-    /// Takes a node's apply queue. Only the first call returns it.
+    /// Takes a raft node's queue of committed entries. Later calls return `None`.
     pub(crate) fn take_queue(&self, group: &GroupName) -> Option<ApplyQueue> {
         self.state.write().nodes.get_mut(group)?.queue.take()
     }
@@ -373,7 +375,7 @@ impl Engine {
             let _in_time = timeout(META_TRANSFER_LIMIT, meta.step_down(None)).await;
         }
 
-        // Wait for the running placement change first: a plan that continues on closed streams
+        // Wait for any assignment change in progress first. If it continued on closed streams, it
         // could delete a log that is still needed. No new change starts, because each checks for
         // shutdown after taking the lock.
         let deadline = Instant::now() + STOP_LIMIT;

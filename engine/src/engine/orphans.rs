@@ -11,7 +11,7 @@ use super::Engine;
 use crate::core::assignment::RaftGroup;
 use crate::disk::Vfs;
 
-/// The delay between the end of recovery and the search for orphans.
+/// The delay between the end of recovery and the search for unused directories.
 const GRACE: Duration = Duration::from_secs(30);
 /// The delay before the meta layer is queried again.
 const PAUSE: Duration = Duration::from_secs(1);
@@ -21,7 +21,8 @@ impl Engine {
     pub(super) async fn remove_orphans(self: Arc<Self>) {
         let current = async {
             sleep(GRACE).await;
-            // With an outdated meta state, newly assigned assets would look like orphans.
+            // With outdated cluster metadata, the directories of new streams and consumers would
+            // look unused.
             while !self.sync_assignments().await {
                 sleep(PAUSE).await;
             }
@@ -74,9 +75,9 @@ impl Engine {
         Ok(n_orphans)
     }
 
-    /// Returns the paths that this server keeps for a group: its log under any of its names, if
-    /// this server is a member, and its tombstones. The tombstones are needed after a restart with
-    /// an outdated meta state.
+    /// Returns the paths that this server must keep for a raft group. A member keeps the group's
+    /// log, under any of the group's names. Every server keeps the tombstones (markers of ended
+    /// groups), because it may restart with outdated cluster metadata.
     fn paths_of_group(&self, group: &RaftGroup) -> Vec<PathBuf> {
         let names = || group.predecessors.iter().chain([&group.name]);
         let logs = names()
@@ -91,8 +92,8 @@ impl Engine {
     }
 
     fn referenced_paths(&self) -> BTreeSet<PathBuf> {
-        // Direct consumers have no assignment, so include all running ones. Do this before taking
-        // the engine's lock.
+        // A server's internal (direct) consumers have no assignment, so keep the directory of every
+        // running consumer. Collect these before taking the engine's lock.
         let running = self
             .streams()
             .into_iter()

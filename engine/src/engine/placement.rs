@@ -1,5 +1,5 @@
-//! Executes the plans of `core::assignment`, which update what runs on this server when an
-//! assignment changes.
+//! Starts, changes and removes this server's replicas when an assignment changes. The steps come
+//! from `core::assignment`.
 
 use std::future::Future;
 use std::pin::Pin;
@@ -18,7 +18,7 @@ use crate::events::Event;
 use crate::failpoint;
 use crate::stream::Stream;
 
-/// The stream or consumer that a plan is executed for. It may not exist yet, or may have been
+/// The stream or consumer whose assignment is changing. It may not exist yet, or may have been
 /// removed.
 pub(super) enum Entity {
     Stream {
@@ -48,7 +48,8 @@ impl Entity {
 }
 
 impl Engine {
-    /// Carries out an assignment change for one entity. Waits for any monitors that have to exit.
+    /// Starts, changes or removes the local replica to match a changed assignment. Waits until any
+    /// task that has to stop has exited.
     pub(super) async fn carry_out(self: &Arc<Self>, changed: Changed) {
         failpoint!("before_placing");
         let _one_at_a_time = self.placing.lock().await;
@@ -59,7 +60,8 @@ impl Engine {
         }
     }
 
-    /// Carries out an assignment change. The caller must hold the `placing` lock.
+    /// Starts, changes or removes the local replica to match a changed assignment. The caller must
+    /// hold the `placing` lock.
     pub(super) async fn place(self: &Arc<Self>, changed: Changed) {
         match changed {
             Changed::Stream { old, new } => self.place_stream(old, new).await,
@@ -67,7 +69,8 @@ impl Engine {
         }
     }
 
-    /// A boxed version of `place`, for a task that `place` itself may spawn.
+    /// Returns `place` as a boxed future. The box breaks the type recursion when `place` spawns a
+    /// task that calls `place` again.
     pub(super) fn place_boxed<'a>(
         self: &'a Arc<Self>,
         changed: Changed,
@@ -131,7 +134,7 @@ impl Engine {
         .await;
 
         if is_made && self.stream(&name).is_some() {
-            // Place any consumers that were assigned before the stream was created here.
+            // Start any consumers that were assigned before the stream was created on this server.
             let assigned = self
                 .assignments()
                 .stream(&name)
@@ -155,7 +158,7 @@ impl Engine {
             && running.is_assigned(new)
             && !self.must_found_group(&Running::Consumer(running.clone()), &new.group)
         {
-            // The consumer was already placed together with its stream.
+            // The consumer was already started together with its stream.
             return;
         }
 
@@ -194,8 +197,9 @@ impl Engine {
             .await;
     }
 
-    /// Returns `true` if the `old` assignment has taken effect here. A group that this server has
-    /// failed to found counts as not placed, so any change of its assignment retries.
+    /// Returns `true` if the `old` assignment has taken effect on this server. Returns `false` if
+    /// this server still has to start the raft group from its own data, so that any assignment
+    /// change retries the start.
     fn was_placed(
         &self,
         running: Option<&Running>,
@@ -207,12 +211,12 @@ impl Engine {
         !new.is_some_and(|group| old.name == group.name && must_found_group(group))
     }
 
-    /// Closes an entity that a plan must not continue with, so that it is reopened from disk. There
-    /// are two cases.
+    /// Closes a stream or consumer whose in-memory state is unfit for an assignment change, so that
+    /// it is reopened from disk. There are two cases.
     ///
-    /// After a read failure, its state and store may have diverged. Or it is scaling down to one
-    /// replica without having applied the whole log, for example after a restart; the reopened
-    /// replica then takes over that log.
+    /// First, a read failure may have left the state and the store inconsistent. Second, the group
+    /// may be shrinking to this one replica before the whole log is applied, for example after a
+    /// restart. The reopened replica then applies the rest of the log.
     async fn close_if_inconsistent(
         self: &Arc<Self>,
         running: Running,
@@ -255,8 +259,9 @@ impl Engine {
         self.note_error(entity.asset(), None);
     }
 
-    /// Handles a failed step. An unreplicated leader that was about to found a group stays
-    /// available for reads only (W8), because no other server has its data until the group exists.
+    /// Handles a failed step of an assignment change. If this server holds the only replica and was
+    /// about to start a raft group, the replica stays readable (W8). No other server has the data
+    /// until the group exists.
     async fn handle_failed_step(self: &Arc<Self>, entity: &Entity, step: Step, error: &WriteError) {
         let founds = matches!(step, Step::EndAlone | Step::CreateGroup);
         let group = entity
@@ -266,11 +271,11 @@ impl Engine {
             .running(entity)
             .filter(|running| founds && running.member().leads())
         {
-            // The entity's driver reopens it, and it is placed again then.
+            // The stream's own task will reopen the stream, which executes the assignment again.
             Some(running) if running.is_unreadable() => {}
             Some(_) if group.is_some() => {}
             Some(running) => {
-                // The entity's data cannot be made durable.
+                // The data of the stream or consumer cannot be made durable.
                 running.fail(error).await;
                 self.note_failure(entity, error);
             }
@@ -299,8 +304,8 @@ impl Engine {
             (Step::CreateGroup, running) => self.create_group(entity, running.as_ref()).await?,
             (Step::CreateEntity, None) => self.create_entity(entity).await?,
             (Step::ClearGroupNode, _) => self.forget_group(old).await?,
-            // Keep the log: it is the only copy of what the store failed to make durable, and the
-            // next start recovers from it.
+            // Keep the log. The store failed to make some data durable, and the next start recovers
+            // that data from the log.
             (Step::DeleteGroup, Some(running)) if running.member().write_error.is_set() => {
                 self.forget_node(old)
             }
@@ -358,8 +363,8 @@ impl Engine {
         running.member().slot.stop().await;
     }
 
-    /// Removes the old group's node from the table. Deletes the node if it still runs, which means
-    /// that no entity was linked to it.
+    /// Removes the old group's raft node from the engine's table. A node that is still running is
+    /// also deleted, because no stream or consumer was using it.
     async fn forget_group(&self, old: Option<&RaftGroup>) -> Result<(), WriteError> {
         let Some(old) = old else { return Ok(()) };
         let entry = self.state.write().nodes.remove(&old.name);
@@ -401,7 +406,7 @@ impl Engine {
             return;
         }
         running.link(entity);
-        // Link the member last, because that notifies the tasks that read the new assignment.
+        // Update the `Member` last, because doing so wakes the tasks that read the new assignment.
         running.member().link(group.clone(), node);
     }
 
@@ -422,12 +427,12 @@ impl Engine {
             if !group.is_replicated() {
                 self.ensure_may_lead_unreplicated(&group.name).await?;
             } else if self.has_failed_to_found(&group.name) {
-                // The remains of the failed attempt are not a valid log. The group is founded from
-                // the entity's own files once it is open.
+                // The failed attempt did not leave a valid log. The group will start from the files
+                // of the stream or consumer instead.
                 self.remove_partial_log(&group.name).await?;
             } else if self.has_log(group).await? {
-                // The group was founded earlier, so the current state is in its log and not in the
-                // entity's own files.
+                // The group has run before, so its log holds the current state. The files of the
+                // stream or consumer may be outdated.
                 self.create_group(entity, None).await?;
             }
         }
@@ -514,7 +519,8 @@ impl Engine {
         };
     }
 
-    /// Starts the unreplicated driver of a consumer that has no plan, such as a direct consumer.
+    /// Starts the task for an unreplicated consumer that the cluster did not assign, such as a
+    /// server's internal (direct) consumer.
     pub(super) async fn lead_consumer_unreplicated(self: &Arc<Self>, consumer: Arc<Consumer>) {
         self.lead_unreplicated(Running::Consumer(consumer)).await;
     }
@@ -589,8 +595,8 @@ impl Engine {
         }
     }
 
-    /// Removes a stream and its consumers' nodes from the tables. Those nodes stop and restart
-    /// together with the stream.
+    /// Removes a stream and the raft nodes of its consumers from the engine's tables. Those nodes
+    /// stop and restart together with the stream.
     pub(super) fn forget_stream(&self, stream: &Stream) {
         let groups: Vec<_> = stream
             .consumers()
@@ -604,8 +610,8 @@ impl Engine {
         }
     }
 
-    /// Stops an asset after a failed step and records the error for the health check. Its data
-    /// stays on disk.
+    /// Stops a stream or consumer after its assignment change failed, and records the error for the
+    /// health check. The data stays on disk.
     async fn give_up(self: &Arc<Self>, entity: &Entity, error: &WriteError) {
         if self.is_stopping() {
             tracing::debug!("{}: {error}", entity.asset());
@@ -619,15 +625,15 @@ impl Engine {
         }
         if let Some(running) = self.running(entity) {
             running.member().slot.stop().await;
-            // A closed entity is unusable, so the next assignment change recreates it.
+            // A closed stream or consumer is unusable. Forget it, so that the next assignment
+            // change recreates it.
             self.forget(&running);
             self.close(running).await;
         }
     }
 }
 
-/// Deletes a node. A directory that cannot be removed becomes an orphan, which is cleaned up at the
-/// next start.
+/// Deletes a raft node. If its directory cannot be removed now, the next start removes it.
 async fn delete(node: &crate::raft::Node) {
     if let Err(error) = node.delete().await {
         tracing::warn!("group {}: its folder stays: {error}", node.group());

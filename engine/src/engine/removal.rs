@@ -1,4 +1,5 @@
-//! Removals and resets that a server initiates itself, rather than the meta layer.
+//! Consumer removals and stream resets that a server starts on its own, without a decision of the
+//! cluster.
 
 use std::future::Future;
 use std::pin::Pin;
@@ -42,8 +43,8 @@ impl Engine {
             .emit(Event::ConsumerDeleted { consumer: key });
     }
 
-    /// Wipes a stream and rebuilds it from its group's log and leader. Must run on its own task,
-    /// because it waits for the monitor that requested it.
+    /// Wipes a stream and rebuilds it from the raft log and the leader. Must run on its own task,
+    /// because it waits for the stream's monitor task to exit, and that task requests the reset.
     pub(crate) fn reset_stream(
         self: Arc<Self>,
         stream: Arc<Stream>,
@@ -53,8 +54,10 @@ impl Engine {
     }
 
     /// Reopens a stream after a read failure, rebuilding its index from disk. Must run on its own
-    /// task. If the failure recurs soon, a replicated stream is reset from its peers and an
-    /// unreplicated one stops accepting writes.
+    /// task.
+    ///
+    /// If the failure recurs soon, a replicated stream is wiped and rebuilt from its peers. An
+    /// unreplicated stream stops accepting writes instead.
     pub(crate) fn reopen(
         self: Arc<Self>,
         stream: Arc<Stream>,
@@ -117,7 +120,7 @@ impl Engine {
         let Some(assignment) = self.stream_assignment(stream.name()) else {
             return;
         };
-        // Placing the stream also places its consumers.
+        // Starting the stream also starts its consumers.
         self.place(Changed::Stream {
             old: None,
             new: Some(assignment),

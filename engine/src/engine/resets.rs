@@ -1,4 +1,5 @@
-//! The backoff between consecutive resets of a stream.
+//! The backoff between consecutive resets of a stream. A reset wipes the local replica and rebuilds
+//! it.
 
 use std::collections::BTreeMap;
 
@@ -7,7 +8,7 @@ use interlock_sync::time::{Duration, Instant};
 /// The delay before a stream's second consecutive reset. It doubles with each further reset.
 const PAUSE: Duration = Duration::from_secs(1);
 const PAUSE_MAX: Duration = Duration::from_secs(16);
-/// The time after a stream's last reset at which its backoff is forgotten.
+/// The time without a reset after which a stream's backoff starts over.
 const BACKOFF_EXPIRY: Duration = Duration::from_secs(120);
 
 /// The backoff state of recently reset streams: the number of consecutive resets, and when the last
@@ -16,8 +17,8 @@ const BACKOFF_EXPIRY: Duration = Duration::from_secs(120);
 pub(super) struct Resets(BTreeMap<String, (u32, Instant)>);
 
 impl Resets {
-    /// Records a reset and returns the delay before it may run. Repeating a reset that just failed
-    /// would not help immediately.
+    /// Records a reset of `stream` and returns the delay before the reset may run. An immediate
+    /// repeat of a failed reset would not help.
     pub(super) fn pause(&mut self, stream: &str, now: Instant) -> Duration {
         self.0
             .retain(|_, (_, due)| now.saturating_duration_since(*due) < BACKOFF_EXPIRY);

@@ -1,8 +1,9 @@
-//! Retries the founding of groups. After a failure, the server that has the data keeps it and tries
-//! again.
+//! Retries *founding* a raft group, that is, starting the group from this server's data. After a
+//! failure, the server keeps the data and tries again.
 //!
-//! No other server can found such a group. The partial log of a failed attempt is removed before
-//! the next one: no promise depends on it, and data that could not be synced is not trusted (W7).
+//! No other server can start such a group. The partial log of a failed attempt is removed before
+//! the next attempt. No acknowledgement depends on that log, and data that could not be synced is
+//! not trusted (W7).
 
 use std::sync::Arc;
 
@@ -22,8 +23,8 @@ const PAUSE: Duration = Duration::from_secs(1);
 const PAUSE_MAX: Duration = Duration::from_secs(32);
 
 impl Engine {
-    /// Returns `true` if an entity still runs unreplicated here and has yet to found its assigned
-    /// group.
+    /// Returns `true` if a stream or consumer still runs unreplicated, and this server has yet to
+    /// start `group` from its data.
     pub(super) fn must_found_group(&self, running: &Running, group: &RaftGroup) -> bool {
         let member = running.member();
         group.is_founded_by(self.me())
@@ -32,12 +33,13 @@ impl Engine {
             && self.node(&group.name).is_none()
     }
 
-    /// Returns `true` if an attempt to found `group` has failed since this server started.
+    /// Returns `true` if an attempt to start `group` from local data has failed since this server
+    /// started.
     pub(super) fn has_failed_to_found(&self, group: &GroupName) -> bool {
         self.state.read().founding_failures.contains_key(group)
     }
 
-    /// Records a failed attempt to found `group`.
+    /// Records a failed attempt to start `group` from this server's data.
     pub(super) fn record_founding_failure(&self, group: &GroupName) {
         *self
             .state
@@ -47,7 +49,7 @@ impl Engine {
             .or_insert(0) += 1;
     }
 
-    /// Removes the partial log that a failed attempt left behind.
+    /// Removes the partial log that a failed attempt to start `group` left behind.
     pub(super) async fn remove_partial_log(&self, group: &GroupName) -> Result<(), WriteError> {
         let folder = self.context.group_folder(group);
         let removed = folder.clone();
@@ -65,7 +67,8 @@ impl Engine {
             .map_err(|error| WriteError::io("remove", &folder, &error))
     }
 
-    /// Reports a failed attempt and schedules the next one after a backoff.
+    /// Reports that `group` could not be started from this server's data, and schedules a retry
+    /// after a backoff.
     pub(super) fn schedule_founding_retry(
         self: &Arc<Self>,
         asset: AssetKey,
@@ -91,7 +94,7 @@ impl Engine {
 
         let pause = PAUSE.saturating_mul(1 << n_earlier.min(10)).min(PAUSE_MAX);
         let engine = self.clone();
-        // The spawn is refused during shutdown. The next start founds the group.
+        // The spawn is refused during shutdown. The server tries again after its restart.
         let _started = self
             .context
             .tasks
@@ -112,7 +115,8 @@ impl Engine {
             () = sleep(pause) => {}
         }
         let _one_at_a_time = self.placing.lock().await;
-        // An assignment change may have made another attempt since, which schedules its own retry.
+        // An assignment change may have triggered a newer attempt meanwhile. That attempt schedules
+        // its own retry.
         let is_latest = self.state.read().founding_failures.get(&group) == Some(&n_failed);
         if self.is_stopping() || !is_latest {
             return;
@@ -123,8 +127,8 @@ impl Engine {
         }
     }
 
-    /// Returns an asset's current assignment as a creation, if the asset is still assigned to
-    /// `group`.
+    /// Returns a change that creates the stream or consumer from its current assignment. Returns
+    /// `None` if it is no longer assigned to `group`.
     fn assigned_to(&self, asset: &AssetKey, group: &GroupName) -> Option<Changed> {
         match asset {
             AssetKey::Stream(name) => {

@@ -46,8 +46,9 @@ impl Running {
         }
     }
 
-    /// Passes the new assignment to a consumer. Its `Member` is linked separately. A stream needs
-    /// only its `Member`'s group, because everything else arrives through the group's log.
+    /// Passes the new assignment to a consumer; the caller updates the consumer's `Member`
+    /// separately. Does nothing for a stream, which gets its raft group from its `Member` and
+    /// everything else from the log.
     pub(super) fn link(&self, entity: &Entity) {
         if let (Entity::Consumer { new: Some(new), .. }, Self::Consumer(consumer)) = (entity, self)
         {

@@ -1,4 +1,5 @@
-//! Serves catch-up requests from replicas on other servers.
+//! Serves catch-up requests, with which replicas on other servers fetch the messages that they
+//! lack.
 
 use std::sync::Arc;
 
@@ -8,7 +9,8 @@ use crate::events::Event;
 use crate::peer::PeerFrame;
 
 impl Engine {
-    /// Records the index up to which another member of a stream's group reports being caught up.
+    /// Records a report from server `from` that its replica of the stream is complete up to log
+    /// index `applied`.
     pub(crate) fn record_caught_up(
         &self,
         from: ServerId,

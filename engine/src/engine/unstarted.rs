@@ -1,8 +1,9 @@
-//! An engine that is never started, for models of its parts. It has no tasks, no meta layer and no
-//! assignments.
+//! An engine that is never started, for model-checker tests of its parts. It has no tasks, no meta
+//! layer and no assignments.
 //!
-//! The model plays the meta layer: it supplies the decisions, and reads proposals from the node
-//! that it installs with [`Engine::swap_meta`]. All code that runs is the real engine's.
+//! The test acts as the meta layer (the raft group for cluster metadata). It supplies the
+//! assignment changes, and reads proposals from a node installed with [`Engine::swap_meta`]. All
+//! code that runs is the real engine's.
 
 use std::sync::Arc;
 
@@ -29,8 +30,8 @@ impl Engine {
         .await;
     }
 
-    /// Applies several changes at once, as a snapshot would. Returns the differences that still
-    /// have to be carried out.
+    /// Applies several changes to the assignments at once, as a snapshot would. Returns the
+    /// differences, without starting or stopping any replica.
     ///
     /// # Panics
     /// Panics if a change is rejected.
@@ -45,7 +46,7 @@ impl Engine {
         self.state.write().assignments.replace(assignments)
     }
 
-    /// Carries out the differences returned by `learn`.
+    /// Starts, updates or stops the local replicas to match the differences that `learn` returned.
     pub async fn carry_out_all(self: &Arc<Self>, all_changed: Vec<Changed>) {
         for changed in all_changed {
             self.carry_out(changed).await;

@@ -1,5 +1,5 @@
-//! The election worker, which receives triggers and is the only caller of the elector. It runs at
-//! most one election per partition, each with a timeout.
+//! The election worker, which receives triggers (requests to elect a leader) and is the only caller
+//! of the [`Elector`]. It runs at most one election per partition, each with a timeout.
 
 use std::future::Future;
 use std::pin::Pin;
@@ -31,7 +31,7 @@ pub trait Elector: Send + Sync + 'static {
 /// The partitions that have an election in progress.
 type Marks = Arc<ConcurrentMap<Partition, ()>>;
 
-/// The task that starts an election for each trigger.
+/// The task that starts an election for each partition that is reported as silent.
 pub struct ElectionWorker {
     elector: Arc<dyn Elector>,
     table: Arc<Table>,
@@ -40,9 +40,9 @@ pub struct ElectionWorker {
     elections: JoinSet<()>,
 }
 
-/// A guard for a running election. However the election ends (success, failure, timeout, panic,
-/// drop), its mark is removed. Unless it succeeded, the partition is watched again, so that
-/// continued silence triggers another attempt.
+/// A guard for a running election. Dropping it clears the partition's "election in progress" mark,
+/// even after a timeout or a panic. If the election did not succeed, the partition is watched
+/// again, so that continued silence triggers another attempt.
 struct Election {
     marks: Marks,
     table: Arc<Table>,
@@ -60,7 +60,8 @@ impl Drop for Election {
 }
 
 impl ElectionWorker {
-    /// Creates an idle worker. Partitions whose election fails are watched again in `table`.
+    /// Creates an idle worker. If an election fails, the worker puts the partition back into
+    /// `table`, so that the election is retried later.
     pub fn new(elector: Arc<dyn Elector>, table: Arc<Table>, timing: Timing) -> Self {
         Self {
             elector,
@@ -76,8 +77,8 @@ impl ElectionWorker {
         self.marks.len()
     }
 
-    /// Handles triggers until `quit` is cancelled. Elections that are still running are then
-    /// dropped.
+    /// Starts an election for each queued partition until `quit` is cancelled. Elections that are
+    /// still running are then dropped.
     pub async fn run(mut self, mut queue: TriggerQueue, quit: CancellationToken) {
         loop {
             let has_room = self.elections.len() < self.timing.max_elections.max(1);
@@ -120,7 +121,8 @@ impl ElectionWorker {
             .spawn(elect(election, self.elector.clone(), self.timing));
     }
 
-    /// Marks a partition in one atomic operation (G-19). Returns `false` if it was already marked.
+    /// Atomically marks a partition as having an election in progress (G-19). Returns `false` if it
+    /// was already marked.
     fn mark(&self, partition: &Partition) -> bool {
         match self.marks.entry(partition.clone()) {
             Entry::Occupied(_) => false,

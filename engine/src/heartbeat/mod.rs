@@ -1,6 +1,6 @@
-//! Failure detection by heartbeats (`docs/engine/health.md`). A table tracks the partitions
-//! that other servers send to this one, a scan finds those that fell silent, and a worker elects
-//! new leaders for them.
+//! Failure detection by heartbeats (`docs/engine/health.md`). A table records when each partition
+//! was last heard from. A periodic scan finds the silent partitions and queues a *trigger* for
+//! each, and a worker then elects new leaders.
 //!
 //! ```text
 //! connections ──refresh──▶ Table ──scan──▶ TimeoutMonitor ──try_send──▶ triggers ──▶ ElectionWorker ──▶ Elector
@@ -11,9 +11,9 @@
 //! (I-S21).
 //!
 //! A shard's lock is not re-entrant and blocks the thread, not just the task. The monitor never
-//! calls the elector, because the elector waits for the raft node and the task that drives the
-//! node also uses the table. Up to four elections run concurrently, each with a time limit, so a
-//! stuck election does not delay the others.
+//! calls the elector. That could deadlock, because the elector waits for the raft node, whose task
+//! also uses the table. Up to four elections run concurrently, each with a time limit, so a stuck
+//! election does not delay the others.
 
 mod election;
 mod monitor;
@@ -73,7 +73,7 @@ pub struct Timing {
     pub silence: Duration,
     /// The timeout of an election.
     pub election: Duration,
-    /// The maximum number of queued triggers.
+    /// The maximum number of queued election requests.
     pub max_queued: usize,
     /// The maximum number of concurrent elections.
     pub max_elections: usize,

@@ -1,5 +1,5 @@
-//! The timeout monitor, which scans the table and queues a trigger for each partition that fell
-//! silent.
+//! The timeout monitor, which scans the heartbeat table. For each silent partition it queues a
+//! *trigger*, a request to elect a new leader.
 
 use std::sync::Arc;
 
@@ -18,14 +18,15 @@ use super::{Table, Timing};
 pub struct MonitorStatus {
     /// The number of running scan tasks.
     pub n_running: usize,
-    /// The number of triggers that were queued.
+    /// The number of election requests that were queued.
     pub n_queued: u64,
-    /// The number of triggers that found the queue full or closed. Their partitions are still
-    /// watched.
+    /// The number of election requests that were dropped because the queue was full or closed.
+    /// Their partitions stay in the heartbeat table.
     pub n_refused: u64,
 }
 
-/// Scans one table for silent partitions. Each receiver has one monitor, which stops with it.
+/// Scans a heartbeat table for silent partitions. Each heartbeat receiver has one monitor, and the
+/// two stop together.
 #[derive(Clone)]
 pub struct TimeoutMonitor {
     table: Arc<Table>,
@@ -66,7 +67,8 @@ impl TimeoutMonitor {
         }
     }
 
-    /// Gives the monitor direct access to the elector, which only a mutation uses.
+    /// Gives the monitor direct access to the elector. Only a bug that tests switch on (a mutation)
+    /// uses this access.
     #[cfg(feature = "mutation")]
     pub fn with_elector(self, elector: Arc<dyn Elector>) -> Self {
         Self {
@@ -94,8 +96,9 @@ impl TimeoutMonitor {
         }
     }
 
-    /// Runs one scan. The table is read first, and only modified once no guard is held. A key is
-    /// removed after its trigger was queued, and kept if the queue is full (O-34, G-19).
+    /// Scans the table once and requests an election for each silent partition. The table is
+    /// modified only after the iteration has released its locks. A partition is removed after its
+    /// request is queued, and stays if the queue is full (O-34, G-19).
     pub async fn scan(&self, now: Instant) {
         #[cfg(feature = "mutation")]
         if crate::mutant!(MonitorCallsElectorInline) {
@@ -143,8 +146,8 @@ mod tests {
     use std::collections::BTreeMap;
     use std::sync::Arc;
 
-    /// Checks I-S21 and I-L7 under random frames, scans, and a worker that takes triggers at random
-    /// times.
+    /// Checks that a silent partition is never forgotten (I-S21) and eventually gets an election
+    /// request (I-L7). Frames arrive at random times, and requests are dequeued at random times.
     #[tokio::test(start_paused = true)]
     async fn a_partition_is_watched_or_was_triggered_since_it_was_heard_of() {
         let partitions: Vec<Partition> = (0..8).map(|number| Partition::new("t", number)).collect();

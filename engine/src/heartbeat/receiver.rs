@@ -1,5 +1,5 @@
-//! The receiver, which handles the connections on which partitions arrive. All connections share
-//! one monitor and one worker.
+//! The receiver, which handles the heartbeat and data frames of all peer connections. All
+//! connections share one timeout monitor and one election worker.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -11,8 +11,8 @@ use interlock_sync::token::CancellationToken;
 use super::monitor::{MonitorStatus, TimeoutMonitor};
 use super::{ElectionWorker, Elector, Partition, Table, Timing, triggers};
 
-/// The receiving side of failure detection. Its monitor and worker stop with it, and are not
-/// spawned per connection (G-18).
+/// The receiving side of failure detection. It owns one timeout monitor and one election worker,
+/// which all connections share (G-18). Both stop when the receiver does.
 pub struct Receiver {
     table: Arc<Table>,
     monitor: TimeoutMonitor,
@@ -96,15 +96,16 @@ impl Drop for Receiver {
     }
 }
 
-/// A connection and the partitions multiplexed on it. They stay watched after the connection is
-/// dropped, so that the monitor notices their silence.
+/// A peer connection and the partitions that the peer sends over it. The partitions stay in the
+/// heartbeat table after the connection is dropped, so that their silence is noticed.
 pub struct Connection {
     table: Arc<Table>,
     partitions: BTreeSet<Partition>,
 }
 
 impl Connection {
-    /// Handles a data frame: refreshes the partition and associates it with this connection.
+    /// Handles a data frame: updates the partition's last-seen time and associates the partition
+    /// with this connection.
     pub fn data_frame(&mut self, partition: &Partition, now: Instant) {
         if self.table.refresh(partition, now).is_some() {
             tracing::debug!(%partition, "watched");
@@ -114,8 +115,9 @@ impl Connection {
         }
     }
 
-    /// Replaces the set of partitions that the peer carries. New ones are watched, and omitted ones
-    /// are no longer refreshed by this connection.
+    /// Replaces the set of partitions that this connection's heartbeats cover. New partitions are
+    /// added to the heartbeat table. Omitted partitions are no longer kept alive by this
+    /// connection.
     pub fn carries(&mut self, partitions: BTreeSet<Partition>, now: Instant) {
         for partition in partitions.difference(&self.partitions) {
             self.table.watch(partition, now);
@@ -123,7 +125,8 @@ impl Connection {
         self.partitions = partitions;
     }
 
-    /// Handles a heartbeat frame, which refreshes all partitions of this connection (G-16).
+    /// Handles a heartbeat frame by updating the last-seen time of every partition on this
+    /// connection (G-16).
     pub fn heartbeat_frame(&self, now: Instant) {
         if crate::mutant!(HeartbeatSkipsRefresh) {
             return;

@@ -5,7 +5,8 @@ use interlock_sync::time::{Duration, Instant};
 
 use super::Partition;
 
-/// Fixed, so that the same keys share shards on every machine.
+/// The number of shards in the table. It is fixed, so that the same keys share a shard on every
+/// machine.
 const N_SHARDS: usize = 16;
 
 /// The time of each partition's last frame. Each call locks one shard at a time and releases it
@@ -61,8 +62,9 @@ impl Table {
         self.seen.len()
     }
 
-    /// Returns the partitions that have been silent for at least `silence`, with their last times,
-    /// sorted by name. The table is not modified while the iteration holds guards (O-33).
+    /// Returns the partitions that have been silent for at least `silence`, each with its last-seen
+    /// time, sorted by name. The table is not modified while the iteration holds shard locks
+    /// (O-33).
     pub fn silent(&self, now: Instant, silence: Duration) -> Vec<(Partition, Instant)> {
         let mut silent = Vec::new();
         for entry in &self.seen {
@@ -88,7 +90,8 @@ impl Table {
         self.seen.remove_if(partition, is_observed).is_some()
     }
 
-    /// Implements mutation M-101, which calls the elector from within the iteration.
+    /// Implements the test-only bug M-101: calls the elector while the iteration holds a shard
+    /// lock.
     #[cfg(feature = "mutation")]
     pub(super) async fn elect_within_iteration(
         &self,

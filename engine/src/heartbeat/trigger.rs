@@ -1,5 +1,5 @@
-//! The bounded queue from the monitor to the worker. Sending never blocks, and each partition is
-//! queued at most once.
+//! The bounded queue of *triggers* (election requests) from the timeout monitor to the election
+//! worker. Sending never blocks, and each partition is queued at most once.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -9,7 +9,7 @@ use interlock_sync::lock::Mutex;
 
 use super::Partition;
 
-/// The result of queueing a trigger.
+/// The result of queueing a trigger, which is a request to elect a leader for a partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Offer {
     /// The trigger was queued.
@@ -25,14 +25,15 @@ pub enum Offer {
 /// The partitions that have a queued trigger. A leaf lock, held for one set operation.
 type Waiting = Arc<Mutex<BTreeSet<Partition>>>;
 
-/// The monitor's end of the trigger queue. Clones send to the same queue.
+/// The sending end of the queue of election requests, used by the timeout monitor. Clones send to
+/// the same queue.
 #[derive(Clone)]
 pub struct TriggerSender {
     sender: mpsc::Sender<Partition>,
     waiting: Waiting,
 }
 
-/// The worker's end of the trigger queue.
+/// The receiving end of the queue of election requests, used by the election worker.
 pub struct TriggerQueue {
     receiver: mpsc::Receiver<Partition>,
     waiting: Waiting,
@@ -52,9 +53,10 @@ pub fn triggers(max_queued: usize) -> (TriggerSender, TriggerQueue) {
 }
 
 impl TriggerSender {
-    /// Queues a trigger, without waiting.
+    /// Queues an election request for `partition`, without waiting.
     pub fn offer(&self, partition: &Partition) -> Offer {
-        // Mark the partition before sending, because the worker clears the mark when it receives.
+        // Add the partition to `waiting` before sending, because the worker removes it from that
+        // set on receipt.
         if !self.waiting.lock().insert(partition.clone()) {
             return Offer::AlreadyQueued;
         }
@@ -69,7 +71,8 @@ impl TriggerSender {
 }
 
 impl TriggerQueue {
-    /// Waits for the next trigger. Returns `None` once all senders are dropped.
+    /// Waits for the next partition that needs an election. Returns `None` once all senders are
+    /// dropped.
     pub async fn next(&mut self) -> Option<Partition> {
         let partition = self.receiver.recv().await?;
         self.waiting.lock().remove(&partition);

@@ -1,4 +1,5 @@
-//! Handles requests to create, change and delete consumers, on the meta leader.
+//! Handles requests to create, change and delete consumers. Runs on the leader of the cluster's
+//! metadata group.
 
 use std::sync::Arc;
 

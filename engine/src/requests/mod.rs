@@ -64,7 +64,8 @@ impl Engine {
 
     async fn try_once(self: &Arc<Self>, request: &Request) -> Response {
         let route = match self.route(request) {
-            // A server that is behind on the assignments cannot know that the asset does not exist.
+            // This server's metadata may be outdated, so it cannot conclude that the stream or
+            // consumer does not exist.
             Route::Unroutable(_) if !self.sync_assignments().await => {
                 return Response::Error(ApiError::NOT_LEADER);
             }
@@ -122,8 +123,9 @@ impl Engine {
         response
     }
 
-    /// Waits until a stream or consumer that another server created is known locally, since the
-    /// client may use it next. Times out, because this server may be partitioned from the others.
+    /// After another server has created a stream or consumer, waits until this server knows of it,
+    /// since the client may use it next. The wait has a timeout, because this server may be cut off
+    /// from the others.
     async fn wait_until_applied_locally(&self, request: &Request, response: &Response) {
         let deadline = Instant::now() + LEADER_LIMIT;
         let is_known = || match (request, response) {
@@ -208,8 +210,8 @@ impl Engine {
                 .stream_assignment(name)
                 .map(|assignment| assignment.group.peers)
                 .unwrap_or_default();
-            // Try this server first if it has a replica. If that is incomplete it declines, and the
-            // others are tried.
+            // Try this server first if it has a replica. An incomplete replica declines the
+            // request, and then the other servers are tried.
             let here = peers.iter().copied().filter(|peer| *peer == self.me());
             return here
                 .chain(peers.iter().copied().filter(|peer| *peer != self.me()))
@@ -382,8 +384,8 @@ impl Engine {
             NoAnswer::NotWritten if self.context().settings.answers_failed_writes => {
                 Response::Error(ApiError::STORE_FAILED)
             }
-            // Send neither an acknowledgement nor a rejection, on which the replicas would have to
-            // agree (W9).
+            // Send no response. A rejection would be a decision that all replicas must share, and
+            // this failure is local (W9).
             NoAnswer::NotWritten => Response::Silence,
         }
     }

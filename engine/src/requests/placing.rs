@@ -77,11 +77,12 @@ impl Engine {
             && wanted.iter().all(|server| old.peers.contains(server));
 
         match (old.is_replicated(), is_same) {
-            // A pure rename: the group continues with its predecessor's log.
+            // Only the name changes, so the group keeps its existing log.
             (true, true) => {
                 let mut predecessors = old.predecessors.clone();
                 predecessors.push(old.name.clone());
-                // Keep the founders, which still hold the data if the group has not started yet.
+                // Keep `founders`. If the group has not started yet, only those servers hold the
+                // data.
                 RaftGroup {
                     name,
                     predecessors,
@@ -116,8 +117,8 @@ impl Engine {
         }
     }
 
-    /// Moves a stream's consumers to the stream's servers. The meta leader calls this after moving
-    /// the stream.
+    /// Moves a stream's consumers to the stream's servers. The leader of the cluster's metadata
+    /// group calls this after moving the stream.
     pub(super) async fn move_consumers(self: &Arc<Self>, stream: &str) {
         let Some(assigned) = self.assigned_stream(stream) else {
             return;
@@ -130,9 +131,9 @@ impl Engine {
         }
     }
 
-    /// Proposes to move a stream's consumers to its servers. The stream's leader calls this
-    /// periodically, because the meta leader may have failed before moving them. A proposal based
-    /// on an outdated assignment is rejected.
+    /// Proposes to move a stream's consumers to the stream's servers. The stream's leader calls
+    /// this periodically, in case the server that moved the stream failed before moving the
+    /// consumers. A proposal based on an outdated assignment is rejected.
     pub(crate) async fn propose_consumer_moves(self: &Arc<Self>, stream: &str) {
         let Some(assigned) = self.assigned_stream(stream) else {
             return;
@@ -170,9 +171,11 @@ impl Engine {
     }
 }
 
-/// Returns the number of replicas for a consumer whose stream has `of_stream`. The default is the
-/// stream's number, or one if the consumer is ephemeral, and the stream's number is the maximum. If
-/// the stream removes settled messages, each of its members needs a replica to know about them.
+/// Returns the number of replicas for a consumer whose stream has `of_stream` replicas. The default
+/// is `of_stream` for a durable consumer and one otherwise, and `of_stream` is the maximum.
+///
+/// With interest or work-queue retention the result is always `of_stream`, because every stream
+/// replica must see the acknowledgements.
 pub(super) fn n_replicas_in(
     config: &ConsumerConfig,
     retention: Retention,
@@ -189,8 +192,8 @@ pub(super) fn n_replicas_in(
     }
 }
 
-/// Chooses a consumer's servers among those of its stream, preferring the servers that already host
-/// it.
+/// Chooses a consumer's servers from its stream's servers. Prefers the servers that already host
+/// the consumer.
 pub(super) fn servers_of_consumer(
     of_stream: &[ServerId],
     current: &[ServerId],

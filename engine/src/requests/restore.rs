@@ -1,5 +1,5 @@
-//! Restores a stream: the meta leader creates it, the stream's leader fills it, and it is deleted
-//! again if that fails.
+//! Restores a stream. The leader of the cluster's metadata group creates the stream, and the
+//! stream's leader stores the messages. If storing fails, the stream is deleted again.
 
 use std::sync::Arc;
 

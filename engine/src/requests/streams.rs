@@ -1,4 +1,5 @@
-//! Handles requests to create, change and delete streams, on the meta leader.
+//! Handles requests to create, change and delete streams. Runs on the leader of the cluster's
+//! metadata group.
 
 use std::sync::Arc;
 
@@ -34,7 +35,7 @@ pub(super) fn refusal(error: ChangeError) -> Response {
 }
 
 impl Engine {
-    /// Returns `true` if this server is the meta leader or is standalone.
+    /// Returns `true` if this server leads the cluster's metadata group or is standalone.
     pub(super) fn leads_meta(&self) -> bool {
         !self.context().settings.is_clustered()
             || self.meta().is_some_and(|meta| meta.status().is_leader())

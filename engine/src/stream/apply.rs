@@ -31,7 +31,7 @@ impl From<StoreError> for Failure {
             StoreError::Closed if !crate::mutant!(LatchClosedStoreError) => Self::Closed,
             StoreError::Write(error) => Self::Write(error),
             StoreError::Sequence { .. } => Self::Diverged(error.to_string()),
-            // A read error never latches, because nothing was written.
+            // A read error does not become a permanent write error, because nothing was written.
             StoreError::Read { .. } => Self::Unreadable(error.to_string()),
             other => Self::Write(WriteError::other(other.to_string())),
         }
@@ -64,8 +64,8 @@ impl Stream {
         Ok(())
     }
 
-    /// Discards an incomplete batch when the stream stops applying entries, and rewinds the state
-    /// to before it.
+    /// Discards an incomplete batch and rewinds the state to before the batch's first entry. Called
+    /// when the stream stops applying entries.
     pub(super) fn drop_open_batch(&self) {
         let mut inner = self.inner.lock();
         let was_open = inner.state.drop_open_batch();
@@ -110,8 +110,8 @@ impl Stream {
         }
     }
 
-    /// Applies entries to the state and the store in one critical section. Without a log index,
-    /// uses the next indices, which is only allowed while the stream is unreplicated.
+    /// Applies entries to the state and the store in one critical section. If `log_index` is
+    /// `None`, the entries get the next free indices. Only an unreplicated stream may pass `None`.
     fn apply<E: IntoIterator<Item = StreamEntry>>(
         &self,
         log_index: Option<u64>,
@@ -231,25 +231,25 @@ impl Stream {
         }
     }
 
-    /// Latches the failure that stopped an entry from being applied, and reports server-wide error
-    /// classes.
+    /// Records the failure that stopped an entry from being applied. A write error is permanent,
+    /// and is also reported to the server if it affects the whole server.
     pub(super) async fn latch(&self, failure: &Failure) {
         let error = match failure {
             Failure::Write(error) => error,
             // Without a group, there is no replica from which to recreate the stream.
             Failure::Diverged(reason) => &WriteError::other(reason),
             Failure::Unreadable(reason) => {
-                // Apply nothing to the possibly diverged state until the stream's driver has
-                // handled this.
+                // The state may no longer match the store, so apply nothing more until the stream
+                // is reopened.
                 self.set_unreplicated(false);
                 self.unreadable.send_replace(Some(reason.clone()));
                 return;
             }
             Failure::Closed => return,
         };
-        // On a full volume, an unreplicated stream latches the error and the engine keeps running,
-        // since other streams may be on other volumes (W15). A replicated stream shuts the engine
-        // down, and also latches (G-6).
+        // If the disk is full, an unreplicated stream only records the error (W15). The engine
+        // keeps running, since other streams may be on other volumes. A replicated stream records
+        // the error and also shuts the engine down (G-6).
         let is_replicated = self.member.group().is_replicated();
         let concerns_all = error.class() == ErrorClass::Permission || is_replicated;
         if concerns_all {

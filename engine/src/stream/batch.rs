@@ -1,5 +1,5 @@
-//! Atomic batches on a stream's leader, which stages them until the last message arrives and then
-//! proposes them consecutively. `core::stream` handles them on the replicas.
+//! Atomic batches on a stream's leader. The leader buffers (stages) a batch until its last message
+//! arrives, then proposes the messages consecutively. `core::stream` applies them on the replicas.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -16,10 +16,11 @@ use crate::core::entry::{self, Origin, StreamEntry};
 use crate::core::write_error::WriteError;
 use crate::events::Event;
 
-/// The staged batches of the current leadership, created on first use.
+/// The unfinished atomic batches that this server buffers as leader. The buffer is created on first
+/// use in each period of leadership.
 #[derive(Default)]
 pub(super) struct Stage {
-    /// Serializes the creation of a leadership's staging area. Held across disk I/O.
+    /// Lets only one task at a time create the batch buffer. Held across disk I/O.
     making: AsyncMutex<()>,
     /// A leaf lock: nothing is called while it is held.
     made: Mutex<Option<(CancellationToken, Arc<Batches>)>>,
@@ -84,7 +85,7 @@ impl Stream {
         }
     }
 
-    /// Returns the current leadership's staging area, creating it for the first batch.
+    /// Returns the batch buffer for the current period of leadership, creating it on first use.
     async fn batches(self: &Arc<Self>) -> Result<Result<Arc<Batches>, WriteError>, NoAnswer> {
         if let Some(batches) = self.stage.batches() {
             return Ok(Ok(batches));

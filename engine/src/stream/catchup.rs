@@ -1,13 +1,13 @@
 //! Catch-up: a follower that received a snapshot fetches the messages it lacks from the leader.
 //!
 //! The follower requests the messages that existed at the snapshot's index. Members also serve
-//! messages that were removed later, as long as they still hold the records. A gap after the
-//! follower's last message leads to a reset.
+//! messages that were removed later, as long as the records are still on disk. If a missing message
+//! precedes the follower's last one, the follower wipes and rebuilds its replica.
 //!
 //! A lost connection or a stopping server ends the request at once on both sides, and each side
-//! emits an event. The follower then asks another member after the usual pause. Such a failure
-//! says nothing about the messages, so it does not count as an attempt until as much time has
-//! passed as three unanswered attempts would take.
+//! emits an event. The follower then pauses and asks another member. Such a failure says nothing
+//! about the messages, so at first it does not count as an attempt. It counts once three unanswered
+//! attempts would have timed out.
 
 use std::ops::RangeInclusive;
 use std::sync::Arc;
@@ -30,13 +30,13 @@ use crate::peer::PeerFrame;
 use crate::raft::Node;
 use crate::store::{NewMessage, StoredMessage};
 
-/// The maximum time to wait for each catch-up response.
+/// The maximum time to wait for each response when fetching missing messages.
 const START_LIMIT: Duration = Duration::from_secs(5);
-/// The number of catch-up attempts. `PAUSE` is the delay between them.
+/// The number of attempts to fetch missing messages. `PAUSE` is the delay between attempts.
 const ATTEMPTS: u32 = 3;
 const PAUSE: Duration = Duration::from_secs(2);
 
-/// The result of adopting a snapshot.
+/// The result of bringing the local replica up to a snapshot received from the leader.
 pub(super) enum CatchupEnd {
     /// All messages are present and durable.
     Complete,
@@ -113,8 +113,8 @@ pub(super) fn decode_message(bytes: &Bytes) -> Option<StoredMessage> {
 }
 
 impl Stream {
-    /// Adopts a snapshot: applies its deletions, fetches the missing messages, then installs its
-    /// state.
+    /// Brings the stream up to a received snapshot. Applies the snapshot's deletions, fetches the
+    /// missing messages, then installs the snapshot's state.
     pub(super) async fn adopt_snapshot(
         self: &Arc<Self>,
         engine: &Arc<Engine>,
@@ -280,8 +280,8 @@ impl Stream {
         Ok(())
     }
 
-    /// Chooses the server to fetch from: the leader first, then the other members in turn. A leader
-    /// may have the snapshot and still lack its messages, which another member has.
+    /// Chooses the server to fetch messages from: the leader first, then the other members in turn.
+    /// Even the leader may lack the snapshot's messages.
     async fn source(&self, engine: &Arc<Engine>, node: &Node, attempt: u32) -> Option<ServerId> {
         if attempt == 0 {
             let mut status = node.watch();
@@ -334,8 +334,8 @@ impl Stream {
         Ok(())
     }
 
-    /// Fails if a live message below `seq` was skipped. The store then ends before the gap, so that
-    /// another source can fill it.
+    /// Fails if the sender skipped a message below `seq` that the snapshot contains. Nothing past
+    /// the gap is stored, so another server can still supply that message.
     fn check_for_gap(&self, snapshot: &StreamSnapshot, seq: u64) -> Result<(), AttemptEnd> {
         let next = snapshot.extent.next_live(self.store.totals().last_seq + 1);
         match next.filter(|live| *live < seq) {

@@ -66,13 +66,14 @@ pub struct Stream {
     /// The logical state. This lock also serializes access to the store, and is acquired before the
     /// store's and the engine's locks.
     inner: Mutex<Inner>,
-    /// This server's proposals that wait to be applied.
+    /// The log entries that this server proposed and that have not been applied yet.
     answers: Calls<Answer>,
     /// A leaf lock: nothing is called while it is held.
     consumers: Mutex<BTreeMap<String, Arc<Consumer>>>,
     /// The last sequence, which consumers watch for new messages.
     last_seq: watch::Sender<u64>,
-    /// The highest index that a request needs to be durable. Only used when unreplicated.
+    /// The highest entry index that a waiting request needs to have synced to disk. Only used while
+    /// the stream is unreplicated.
     wanted_index: watch::Sender<u64>,
     /// The index up to which all entries are durable.
     durable_index: watch::Sender<Durable>,
@@ -86,7 +87,8 @@ pub struct Stream {
     candidates: Candidates,
     /// Atomic batches that wait for their last message.
     stage: Stage,
-    /// The hold on space reclamation for followers that are catching up. A leaf lock.
+    /// Keeps removed messages on disk while a follower that is catching up may still fetch them. A
+    /// leaf lock.
     hold: Mutex<Option<Hold>>,
 }
 
@@ -95,8 +97,8 @@ struct Inner {
     /// `true` if the state matches the group's. It is `false` while a snapshot's messages are
     /// missing.
     is_caught_up: bool,
-    /// `true` if entries may be applied without a group. That holds while the stream is
-    /// unreplicated, but not while a group is being founded from its data.
+    /// `true` if entries may be applied directly, without a raft group. That is allowed while the
+    /// stream is unreplicated, except while a new group is being started from the stream's data.
     is_unreplicated: bool,
 }
 
@@ -109,8 +111,8 @@ struct Durable {
 }
 
 impl Stream {
-    /// Opens a stream and recovers its store. A replicated stream starts at its group's snapshot,
-    /// from which its monitor replays the log.
+    /// Opens a stream and recovers its store. A replicated stream starts at its raft group's
+    /// snapshot, and a background task then replays the rest of the log.
     ///
     /// # Errors
     /// Fails on a disk error, or on corruption that the store cannot repair.
@@ -120,7 +122,8 @@ impl Stream {
     ) -> Result<Arc<Self>, WriteError> {
         let context = engine.context().clone();
         let node = engine.node(&assignment.group.name);
-        // If the group has started, any leftover log was already taken over at that time.
+        // A leftover log of an earlier group matters only if the current group has not started.
+        // Otherwise that log was already applied.
         let lone_log = assignment
             .group
             .lone_log(context.settings.id)
@@ -193,7 +196,7 @@ impl Stream {
         Ok(Arc::new(stream))
     }
 
-    /// Applies the leftover log of the stream's former group, then deletes that log.
+    /// Applies the log that the stream's former raft group left behind, then deletes that log.
     async fn take_over(&self, salvaged: Salvage, group: &GroupName) -> Result<(), WriteError> {
         let failed = |error: &dyn std::fmt::Display| {
             WriteError::other(format!("stream {}: {error}", self.name))
@@ -283,8 +286,8 @@ impl Stream {
         self.consumers.lock().values().cloned().collect()
     }
 
-    /// Implements a mutation: the map stays locked during a call into a consumer, which calls back
-    /// into its stream.
+    /// Implements a test-only bug: calls `ask` while the consumer map is locked. The consumer then
+    /// calls back into its stream.
     #[cfg(feature = "mutation")]
     pub(crate) fn with_consumer<T>(
         &self,
@@ -320,7 +323,7 @@ impl Stream {
         }
     }
 
-    /// Latches a write error: see [`Member::fail`].
+    /// Records a permanent write error and gives up leadership. See [`Member::fail`].
     pub(crate) async fn fail(&self, error: &WriteError) {
         if self.member.fail(error.clone()).await {
             let source = format!("stream {}", self.name);
@@ -347,7 +350,7 @@ impl Stream {
             flushed = self.flush().await;
         }
         flushed.map_err(|error| write_error(&self.name, &error))?;
-        // Wake the waiters here, because the driver task may have exited.
+        // Wake the waiters here, because the task that normally wakes them may have exited.
         self.durable_index
             .send_modify(|durable| durable.index = durable.index.max(index));
         Ok(())
@@ -374,20 +377,20 @@ impl Stream {
         let _truncated = self.store.truncate(last_seq.saturating_sub(1));
     }
 
-    /// Stops serving and receiving catch-ups.
+    /// Clears the flag that shows that the stream is fetching missing messages from other replicas.
     pub(crate) fn stop_catchup(&self) {
         self.catching_up.send_replace(false);
     }
 
-    /// Stops the stream for the engine's shutdown: its driver takes a snapshot and exits, then the
-    /// store is closed (O-9).
+    /// Stops the stream for the engine's shutdown. The stream's task takes a snapshot and exits,
+    /// and only then is the store closed (O-9).
     pub(crate) async fn shutdown(&self, engine: &Engine) {
         for consumer in self.consumers() {
             consumer.shutdown(engine).await;
         }
         self.member.end_leadership();
-        // Close the slot first, so that this function stops the node and the exiting monitor does
-        // not (O-7).
+        // Close the slot first. The exiting monitor task then leaves the raft node running, and
+        // this function stops it (O-7).
         self.member.slot.close();
         if !crate::mutant!(SkipShutdownSnapshot) {
             self.member.slot.stop().await;
@@ -454,7 +457,8 @@ impl Stream {
             .await;
         if let Err(error) = closed {
             tracing::warn!("stream {}: {error}", self.name);
-            // Record the error, so that the log that still holds this data is not deleted.
+            // Record the error, so that the raft log is not deleted. The log still holds the data
+            // that the store failed to write.
             let _first = self.member.write_error.set(write_error(&self.name, &error));
         }
     }

@@ -1,8 +1,8 @@
 //! The monitor task of a replicated stream, which applies the entries that its raft group commits.
 //!
-//! No other task applies them. The monitor exits when the slot's cancellation token is cancelled,
-//! when its node or the server quits, or when an entry cannot be applied. On exit it ensures that
-//! the raft node stops queueing entries.
+//! No other task applies the entries. The monitor exits when it is cancelled, when its raft node or
+//! the server stops, or when an entry cannot be applied. On exit it ensures that the raft node
+//! stops queueing entries.
 
 use std::sync::Arc;
 
@@ -25,7 +25,7 @@ use crate::slot::Registration;
 /// The reason why the monitor exits.
 #[derive(Debug)]
 enum ExitReason {
-    /// The server or the engine is shutting down, or the slot was stopped.
+    /// The server or the engine is shutting down, or `Slot::stop` was called.
     StopRequested,
     /// The raft node has stopped, so there is nothing left to do.
     NodeGone,
@@ -56,7 +56,8 @@ struct PeriodicWork {
 }
 
 impl Stream {
-    /// Runs the stream's monitor until it is stopped or fails.
+    /// Runs the monitor, the task that applies the stream's committed log entries, until it is
+    /// stopped or fails.
     pub(crate) async fn monitor(
         self: Arc<Self>,
         engine: Arc<Engine>,
@@ -262,8 +263,8 @@ impl Stream {
         }
     }
 
-    /// Reads the latest assignment. On the leader, reconciles the membership and the configuration
-    /// with it.
+    /// Reads the latest assignment. On the leader, updates the raft membership and the stream's
+    /// configuration to match the assignment.
     async fn follow_update(self: &Arc<Self>, generation: &Generation) {
         if !generation.leads {
             self.report_caught_up(generation);
@@ -293,8 +294,8 @@ impl Stream {
     fn report_caught_up(&self, generation: &Generation) {
         let Generation { engine, node, .. } = generation;
         let status = node.status();
-        // Also report if the assignment has no target, because a newly added member is not a voter
-        // yet.
+        // Also report if no move is in progress but this server is not a voter yet, as happens to a
+        // newly added member.
         let is_changing =
             self.member.group().target.is_some() || !status.voters.contains(&engine.me());
         let leader = status.leader.filter(|leader| *leader != engine.me());
@@ -336,7 +337,7 @@ impl Stream {
             self.name
         );
         self.member.end_leadership();
-        // The next generation receives all entries of the open batch again.
+        // The next monitor task receives all entries of the unfinished batch again.
         self.drop_open_batch();
         match leave {
             ExitReason::StopRequested if generation.shuts_down() => {

@@ -21,7 +21,8 @@ pub(super) struct AwaitedSnapshot {
 }
 
 impl AwaitedSnapshot {
-    /// Starts a wait, or continues `earlier` if the newer snapshot's messages are also gone.
+    /// Starts waiting for a newer snapshot. If `earlier` is set, its start time is kept, so that
+    /// repeated failures do not extend the wait.
     pub(super) fn from(earlier: Option<Self>, reason: String) -> Self {
         Self {
             since: earlier.map_or_else(Instant::now, |awaited| awaited.since),
@@ -31,8 +32,8 @@ impl AwaitedSnapshot {
 }
 
 impl Stream {
-    /// Requests a newer snapshot; called periodically. A leader cannot request one, so it steps
-    /// down for a member that has the messages.
+    /// Requests a newer snapshot; called periodically. A leader cannot request a snapshot, so it
+    /// first steps down to let a member with the messages lead.
     pub(super) async fn request_newer_snapshot(
         self: &Arc<Self>,
         node: &Node,

@@ -19,8 +19,8 @@ use crate::raft::ProposeError;
 /// The maximum time a client waits for its entry to be applied.
 const ANSWER_LIMIT: Duration = Duration::from_secs(10);
 
-/// Returns an error if a message breaks the limits common to all streams. Any other message fits
-/// into a log entry, a store record and a frame.
+/// Returns an error if a message exceeds the limits common to all streams. A message within these
+/// limits always fits into a log entry, a store record and a network frame.
 fn refuse(publish: &Publish) -> Option<ApiError> {
     let Publish {
         subject,
@@ -78,8 +78,8 @@ impl Stream {
         Ok(self.response(answer))
     }
 
-    /// Stores the messages of a restore. Always returns a response, even if leadership is lost
-    /// midway, because the request is never retried.
+    /// Stores the messages of a stream that is being restored. Always returns a response, even if
+    /// leadership is lost midway, because the request is never retried.
     pub(crate) async fn fill(self: &Arc<Self>, messages: Vec<Publish>) -> Response {
         let failed = |reason: &str| Response::Error(ApiError::restore_failed(reason));
         for publish in messages {
@@ -178,8 +178,8 @@ impl Stream {
     /// unreplicated.
     pub(super) async fn propose_unawaited(self: &Arc<Self>, entry: StreamEntry) {
         match self.member.node() {
-            // If the proposal is lost, the next leader repeats it as needed. Do not wait for it to
-            // be applied: the caller may be the monitor, which is the task that applies it.
+            // Do not wait for the entry to be applied, because the caller may be the task that
+            // applies entries. If the proposal is lost, the next leader repeats it as needed.
             Some(node) => {
                 let proposed = node.propose(None, Self::encode(&entry)).await;
                 #[cfg(feature = "mutation")]

@@ -29,8 +29,8 @@ impl Stream {
         }
     }
 
-    /// Waits until this member has applied everything committed before the call. A follower gets
-    /// that index from the leader.
+    /// Waits until this replica has applied everything committed before the call. A follower asks
+    /// the leader for the commit index.
     pub(crate) async fn until_caught_up(&self) -> Result<(), NoAnswer> {
         let Some(node) = self.member.node() else {
             return Ok(());
@@ -45,8 +45,8 @@ impl Stream {
             .unwrap_or(Err(NoAnswer::Unknown))
     }
 
-    /// Waits until the monitor has applied the log up to `index`. The monitor itself must not call
-    /// this.
+    /// Waits until the log is applied up to `index`. The task that applies the entries must not
+    /// call this, because it would wait for itself.
     pub(super) async fn until_applied(&self, index: u64) {
         let mut applied = self.applied_index.subscribe();
         // The stream owns the sender, so it outlives every waiter.
@@ -75,8 +75,8 @@ impl Stream {
         }
     }
 
-    /// Returns the stream's totals. After a write error, returns the store's actual totals, because
-    /// the state machine is ahead of it.
+    /// Returns the stream's message and byte counts. After a write error these come from the store,
+    /// because the state machine counts messages that were never written.
     pub fn totals(&self) -> StreamTotals {
         if self.store.write_error().is_some() {
             let Totals {
@@ -97,8 +97,8 @@ impl Stream {
         self.decided_totals()
     }
 
-    /// Returns the state machine's totals. In a group they are valid even if the local store
-    /// failed, because acknowledged entries are in the logs of a majority.
+    /// Returns the state machine's totals. For a replicated stream these are valid even if the
+    /// local store failed, because a majority of the logs hold every acknowledged entry.
     fn decided_totals(&self) -> StreamTotals {
         let consumers = self.consumers().len() as u64;
         let inner = self.inner.lock();
@@ -133,7 +133,8 @@ impl Stream {
     }
 }
 
-/// Converts a stored message to an API message by removing its envelope.
+/// Converts a stored message to an API message. Strips the message id that the store keeps in front
+/// of the headers.
 pub(crate) fn message(stored: StoredMessage) -> Message {
     let headers = envelope::unpack(&stored.headers)
         .map(|(_, headers)| headers)

@@ -1,19 +1,19 @@
-//! Interest and work-queue retention: removes messages that the consumers have settled, or that no
-//! consumer wants.
+//! Interest and work-queue retention: removes messages that the consumers have *settled* (finished
+//! with), or that no consumer wants.
 //!
 //! Every member of the stream has a replica of each consumer, so the stream's leader sees which
-//! messages are settled. It removes them through log entries. Each new leader scans the stream once
-//! for messages that an earlier leader or server run failed to remove.
+//! messages are settled. It removes them through log entries. Each new leader scans the stream
+//! once, in case removals were missed before a leader change or restart.
 //!
-//! The leader examines a message a few milliseconds after it is settled or, under interest
-//! retention, published. It scans the whole stream when it becomes leader and when a consumer is
-//! added, removed, reconfigured or loaded. It rechecks proposed removals after a second, because
-//! proposals can be lost.
+//! The leader examines a message a few milliseconds after it is settled. Under interest retention,
+//! it also examines each new message. It scans the whole stream when a consumer is added, removed,
+//! reconfigured or loaded. It rechecks proposed removals after a second, because proposals can be
+//! lost.
 //!
-//! Under interest retention, the leader first waits for everything that the meta layer has decided
-//! so far. Nothing is removed while an assigned consumer is not yet running on the leader's
-//! server, because that consumer may want any message. A consumer's creation is confirmed only
-//! once its log records its start position.
+//! Under interest retention, the leader first waits until its cluster metadata is up to date.
+//! Nothing is removed while an assigned consumer is not yet running on the leader's server, because
+//! that consumer may want any message. A consumer's creation is confirmed only once its log records
+//! its start position.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -30,7 +30,7 @@ use crate::core::config::Retention;
 use crate::core::entry::{Origin, StreamEntry};
 use crate::engine::Engine;
 
-/// The delay before a pass, so that candidates which arrive meanwhile are checked together.
+/// The delay before messages are checked for removal, so that several can be checked together.
 const PAUSE: Duration = Duration::from_millis(5);
 /// The delay before retrying messages that could not be removed.
 const RETRY: Duration = Duration::from_secs(1);
@@ -47,7 +47,7 @@ pub(super) struct Candidates {
 
 #[derive(Default)]
 struct State {
-    /// Messages that a consumer has settled.
+    /// Messages that a consumer has finished with.
     settled: BTreeSet<u64>,
     /// Newly stored messages.
     stored: BTreeSet<u64>,
@@ -96,7 +96,8 @@ impl Readers {
 }
 
 impl Stream {
-    /// Records that a consumer has settled a message.
+    /// Records that a consumer has finished with a message, so that the leader checks whether to
+    /// remove it.
     pub(crate) fn note_settled(&self, seq: u64) {
         // A follower records nothing, because a new leader scans the whole stream.
         if self.has_consumer_retention() && self.member.leads() {
@@ -219,13 +220,14 @@ impl Stream {
         left
     }
 
-    /// Returns the consumers that decide retention. With interest retention, first catches up with
-    /// the meta layer, so that no message is removed that a new consumer wants.
+    /// Returns the consumers whose progress decides which messages are kept. With interest
+    /// retention, first waits for up-to-date cluster metadata, so that a newly created consumer is
+    /// not missed.
     async fn readers(&self, engine: &Arc<Engine>, retention: Retention) -> Readers {
         let is_current = retention == Retention::WorkQueue || engine.sync_assignments().await;
         let assigned = engine.consumers_of(&self.name, self.created_ns);
         let mut running = self.consumers();
-        // Direct consumers neither retain nor release messages.
+        // A server's internal (direct) consumers have no effect on retention.
         running.retain(|consumer| !consumer.is_direct());
         let runs = |(name, created_ns): (String, u64)| {
             running

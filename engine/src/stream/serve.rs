@@ -1,5 +1,5 @@
-//! The serving side of a catch-up: reads messages for a follower, and keeps them from being
-//! reclaimed meanwhile.
+//! Reads the messages that a lagging follower requests, and keeps them on disk until the follower
+//! has caught up.
 
 use bytes::Bytes;
 use interlock_sync::time::{Duration, Instant};
@@ -11,13 +11,14 @@ use crate::store::StoreError;
 /// The maximum number of messages in one response. `CHUNK_BYTES` limits its size.
 const CHUNK_MESSAGES: usize = 512;
 const CHUNK_BYTES: usize = 1 << 20;
-/// The time for which a hold lasts after a follower's latest request.
+/// The time for which removed messages stay on disk after a lagging follower's latest request.
 const HOLD: Duration = Duration::from_secs(10);
-/// The maximum duration of a hold, even if followers keep sending requests.
+/// The maximum time for which removed messages stay on disk for lagging followers, even if requests
+/// keep arriving.
 const HOLD_LIMIT: Duration = Duration::from_secs(600);
 
-/// A hold for followers that are catching up. Messages that were live at `index` are not reclaimed
-/// while it lasts.
+/// A temporary ban on reclaiming disk space, for followers that are catching up. Messages that
+/// existed at log index `index` stay on disk while the ban lasts.
 pub(super) struct Hold {
     index: u64,
     since: Instant,
@@ -37,7 +38,8 @@ impl Stream {
         inner.is_caught_up && inner.state.extent().last_seq >= seq
     }
 
-    /// Starts or extends the hold for a follower that is catching up to the snapshot at `index`.
+    /// Keeps the messages that existed at log index `index` on disk, for a follower that is
+    /// catching up. Each call extends the time for which they are kept.
     pub(crate) fn hold(&self, index: u64) {
         let now = Instant::now();
         let mut hold = self.hold.lock();
@@ -49,14 +51,16 @@ impl Stream {
                     asked: now,
                 })
             }
-            // An expired hold is not renewed until the space has been reclaimed.
+            // Do not extend an expired hold. `raise_floor` must clear it first, so that the disk
+            // space can be reclaimed.
             Some(held) if held.is_over(now) => {}
             Some(held) => (held.index, held.asked) = (held.index.min(index), now),
         }
     }
 
-    /// Lets the store reclaim messages removed up to `index`, since the log is never replayed from
-    /// below it. A hold for a follower that is catching up lowers that bound.
+    /// Lets the store reclaim the space of messages that were removed up to log index `index`. The
+    /// log is never replayed from an earlier index. Messages that a lagging follower still needs
+    /// are kept.
     pub(super) fn raise_floor(&self, index: u64) {
         let held = {
             let mut hold = self.hold.lock();
@@ -71,9 +75,9 @@ impl Stream {
         self.store.set_reclaim_floor(index.min(held));
     }
 
-    /// Returns a chunk of the messages in a range that were live at `index`, and the next sequence
-    /// to request. A message that was since removed and reclaimed is omitted, and the follower
-    /// detects the gap.
+    /// Returns one chunk of the requested messages as they existed at log index `index`, and the
+    /// next sequence to request. A message whose space has since been reclaimed is omitted, and the
+    /// follower detects the gap.
     ///
     /// # Errors
     /// Fails if the store is closed, or if the chunk's first message cannot be read.

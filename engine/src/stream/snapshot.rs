@@ -1,9 +1,9 @@
-//! Takes stream snapshots, with the flush, the encoding of the state and the installation in the
-//! required order.
+//! Takes stream snapshots. The order matters: flush the store, encode the state, then write the
+//! snapshot.
 //!
-//! The checkpoint is refused while a peer is catching up, while another snapshot is being written,
-//! or if nothing new was applied. A refusal counts as a failure, and after a failure the timer
-//! forces the next snapshot.
+//! The raft node refuses to start a snapshot while a peer is catching up, while another snapshot is
+//! being written, or if nothing new was applied. A refusal counts as a failure, and after a failure
+//! the timer forces the next snapshot.
 
 use std::sync::Arc;
 
@@ -19,8 +19,8 @@ use crate::snapshots::{Covered, Schedule};
 use crate::store::StoreError;
 
 impl Stream {
-    /// Takes a snapshot if one is due: checkpoint, then flush (O-28), then encode (O-21), then
-    /// install.
+    /// Takes a snapshot if one is due. The steps must run in this order: start the snapshot on the
+    /// raft node, flush the store (O-28), encode the state (O-21), write the snapshot.
     pub(super) async fn take_snapshot(
         self: &Arc<Self>,
         node: &Node,

@@ -1,5 +1,5 @@
-//! The driver of an unreplicated stream: a single task that makes writes durable, expires messages
-//! and syncs the store.
+//! The task that runs an unreplicated stream. It makes writes durable, expires messages and syncs
+//! the store.
 
 use std::sync::Arc;
 
@@ -23,7 +23,7 @@ pub(super) const EXPIRY_INTERVAL: Duration = Duration::from_secs(1);
 const DURABLE_LIMIT: Duration = Duration::from_secs(10);
 
 impl Stream {
-    /// Drives the stream while this server holds its only replica.
+    /// Runs the stream and syncs its writes for as long as this server holds the only replica.
     pub(crate) async fn drive_unreplicated(
         self: Arc<Self>,
         engine: Arc<Engine>,
@@ -74,7 +74,7 @@ impl Stream {
         drop(registration);
     }
 
-    /// Reopens the stream in a separate task, because reopening waits for the stream's driver to
+    /// Reopens the stream in a separate task, because reopening waits for the stream's own task to
     /// exit.
     pub(super) fn reopen(self: &Arc<Self>, engine: &Arc<Engine>, reason: String) {
         engine.context().events.emit(Event::OpenedAgain {
@@ -97,7 +97,8 @@ impl Stream {
         });
         let mut durable = self.durable_index.subscribe();
         let waiting = durable.wait_for(|seen| seen.index >= index || seen.has_failed);
-        // The driver may have exited. The wait then times out and the client is not acknowledged.
+        // The task that syncs the store may have exited. The wait then times out, and the client
+        // gets no acknowledgement.
         let reached = timeout(DURABLE_LIMIT, waiting)
             .await
             .ok()
@@ -108,8 +109,9 @@ impl Stream {
         })
     }
 
-    /// Makes the applied state durable before the group's log is deleted. A failed write becomes
-    /// the stream's write error: the stream stays readable and keeps its log.
+    /// Makes the applied state durable before the raft log is deleted. If a write fails, the error
+    /// is recorded on the stream and the result is still `Ok`. The stream then stays readable and
+    /// keeps its log.
     ///
     /// # Errors
     /// Fails if durability is unknown, because the store is closed or cannot be read.
@@ -175,8 +177,8 @@ impl Stream {
         }
     }
 
-    /// Latches any error of the background flusher, so that it surfaces even if nothing else is
-    /// written.
+    /// Records any error of the store's background writes as the stream's write error. The error is
+    /// then noticed even if nothing else is written.
     pub(super) async fn check_store_error(&self) {
         if let Err(error) = self.store.check_write_error()
             && self.member.write_error.get().is_none()
@@ -199,7 +201,7 @@ impl Stream {
         }
     }
 
-    /// Runs the store's periodic sync pass.
+    /// Runs the store's periodic maintenance, which syncs all blocks and reclaims space.
     pub(super) async fn sync_store(&self) {
         let (store, folder) = (self.store.clone(), self.store.folder().to_owned());
         let synced = self

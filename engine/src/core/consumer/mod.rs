@@ -2,8 +2,9 @@
 //! for redelivery.
 //!
 //! The leader proposes messages for delivery (an *offer*), and applying the log decides which are
-//! delivered: an offer that was overtaken by another delivers nothing. If a due message was removed
-//! from the stream, the leader settles it with [`AckKind::Term`].
+//! delivered. An offer delivers nothing if an earlier log entry has already delivered its messages.
+//! If a message is due for redelivery but the stream has removed it, the leader discards it with
+//! [`AckKind::Term`].
 
 #[cfg(test)]
 mod tests;
@@ -36,10 +37,11 @@ pub struct Pending {
     pub due_ns: Option<u64>,
 }
 
-/// A side effect that the owner of the consumer state must execute.
+/// A side effect that the caller must execute after applying a consumer's log entry.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ConsumerAction {
-    /// Send a message to the pull request, if it originated on this server and is still waiting.
+    /// Send a message in response to a pull request, if that request is still waiting on this
+    /// server.
     Send {
         /// The waiting pull request.
         origin: Origin,
@@ -52,19 +54,20 @@ pub enum ConsumerAction {
         /// The time of the delivery.
         time_ns: u64,
     },
-    /// An offer was applied, and `n_sent` of its messages were sent.
+    /// A proposed delivery was applied, and `n_sent` of its messages were sent.
     Offered {
         /// The waiting pull request.
         origin: Origin,
         /// The number of messages sent.
         n_sent: u64,
     },
-    /// A message is settled, so the stream may remove it if its retention policy says so.
+    /// The consumer has finished with a message, so the stream's retention policy may remove it.
     Settled {
         /// The message's sequence in the stream.
         stream_seq: u64,
     },
-    /// A client terminated a message, which also settles it.
+    /// A client declined all further deliveries of a message. The consumer has then finished with
+    /// that message.
     Terminated {
         /// The waiting client, or `Origin::NOBODY` if the message was removed from the stream.
         origin: Origin,
@@ -105,8 +108,9 @@ pub struct ConsumerState {
     pending: BTreeMap<u64, Pending>,
     /// The number of redeliveries by stream sequence. Invariant: each of these messages is pending.
     redelivered: BTreeMap<u64, u32>,
-    /// Unsettled messages that reached the delivery limit. A stream that removes settled messages
-    /// keeps these. Invariant: none is pending, and none is above `delivered`.
+    /// Messages that reached the delivery limit without an acknowledgement. Interest and work-queue
+    /// retention do not remove these messages. Invariant: none is pending, and none is above
+    /// `delivered`.
     given_up: BTreeSet<u64>,
 }
 
@@ -161,8 +165,9 @@ impl ConsumerState {
         &self.pending
     }
 
-    /// Returns `true` if a message is settled: it was delivered or precedes the start position, and
-    /// it is neither pending nor given up.
+    /// Returns `true` if the consumer has finished with a message. The message must have been
+    /// delivered, or precede the start position. It must not be awaiting an acknowledgement, even
+    /// past the delivery limit.
     pub fn has_settled(&self, stream_seq: u64) -> bool {
         let is_open = self.pending.contains_key(&stream_seq) || self.given_up.contains(&stream_seq);
         self.has_begun && stream_seq <= self.delivered.stream_seq && !is_open
@@ -220,8 +225,8 @@ impl ConsumerState {
     /// still be processing one.
     pub fn last_due_ns(&self) -> Option<u64> {
         let deadline_ns = |(seq, pending): (&u64, &Pending)| {
-            // Delivery counts are keyed by stream sequence. The consumer sequence would find
-            // another message's count, or none.
+            // Delivery counts are keyed by stream sequence. A lookup by consumer sequence would
+            // find the wrong count, or none.
             let seq = if crate::mutant!(LookUpByConsumerSeq) {
                 pending.consumer_seq
             } else {
@@ -396,8 +401,8 @@ impl ConsumerState {
         match ack.origin {
             origin if !origin.is_awaited() => {}
             origin if is_delivered => actions.push(ConsumerAction::Confirm { origin }),
-            // The state was saved before the delivery, so a message confirmed now would still be
-            // redelivered.
+            // A crash lost the record of this delivery, so the message will be delivered again.
+            // Confirming the acknowledgement would be wrong.
             origin => actions.push(ConsumerAction::NotDelivered { origin }),
         }
     }
@@ -457,8 +462,8 @@ impl ConsumerState {
         self.delivered.stream_seq = self.delivered.stream_seq.max(first_seq.saturating_sub(1));
     }
 
-    /// Stops tracking a message. Returns `true` if it was pending or given up. A given-up message
-    /// is not settled yet, so a late acknowledgement still counts.
+    /// Stops tracking a message. Returns `true` if the message was pending or had reached the
+    /// delivery limit. A late acknowledgement still counts in the second case.
     fn forget(&mut self, seq: u64) -> bool {
         self.redelivered.remove(&seq);
         let was_given_up = self.given_up.remove(&seq);

@@ -33,7 +33,8 @@ impl Log {
         self.0.apply(self.1, entry)
     }
 
-    /// Offers messages without a waiting request, so that no `Offered` action is returned.
+    /// Proposes messages for delivery without a waiting request, so that no `Offered` action is
+    /// returned.
     fn deliver(&mut self, seqs: &[u64], time_ns: u64) -> Vec<ConsumerAction> {
         self.apply(ConsumerEntry::Deliver {
             origin: Origin::NOBODY,

@@ -1,8 +1,8 @@
 //! Evaluates a server's health from previously gathered facts, in the order given in
 //! `docs/engine/health.md`.
 //!
-//! Gathering copies the assignments under the engine's lock, releases it, and then queries each
-//! stream and consumer. The evaluation itself takes no locks, so it cannot nest them.
+//! The caller gathers the facts. It copies the assignments under the engine's lock, releases the
+//! lock, and then queries each stream and consumer. The evaluation itself takes no locks.
 
 #[cfg(test)]
 mod tests;
@@ -12,7 +12,8 @@ use std::time::Duration;
 
 use super::names::GroupName;
 
-/// The time after its creation for which a consumer may be missing without being reported.
+/// The grace period for a new consumer. During this time, the health check does not report the
+/// consumer as missing.
 pub const CONSUMER_GRACE: Duration = Duration::from_secs(5);
 
 /// The options of a health request.
@@ -22,7 +23,7 @@ pub struct Options {
     pub enabled_only: bool,
     /// Only check that the server accepts connections.
     pub server_only: bool,
-    /// Stop after checking the meta layer.
+    /// Check the cluster's metadata group, but no streams or consumers.
     pub meta_only: bool,
     /// The account of the stream or consumer to check.
     pub account: Option<String>,
@@ -48,13 +49,13 @@ pub struct NodeFacts {
 /// The state of a stream or consumer that runs on this server.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct EntityFacts {
-    /// The raft node that the entity uses.
+    /// The raft node that the stream or consumer uses.
     pub node: Option<NodeFacts>,
-    /// The entity's write error, if any.
+    /// The write error of the stream or consumer, if any.
     pub write_error: Option<String>,
-    /// `true` if a task drives the entity.
+    /// `true` if the task that runs the stream or consumer is alive.
     pub is_monitored: bool,
-    /// `true` if the entity is catching up to a snapshot.
+    /// `true` if the stream has received a snapshot and is still fetching the snapshot's messages.
     pub is_catching_up: bool,
 }
 
@@ -63,21 +64,22 @@ pub struct EntityFacts {
 pub struct AssetFacts {
     /// The stream's name.
     pub stream: String,
-    /// The consumer's name, if the asset is a consumer.
+    /// The consumer's name, or `None` for a stream.
     pub consumer: Option<String>,
     /// The number of replicas.
     pub n_replicas: usize,
-    /// The time since the asset was created.
+    /// The time since the stream or consumer was created.
     pub age: Duration,
-    /// The error from processing the asset's assignment, if any.
+    /// The error that occurred when this server tried to start or update the stream or consumer, if
+    /// any.
     pub assignment_error: Option<String>,
-    /// The node of the asset's group in the engine's table.
+    /// The raft node that the engine has registered for the assigned group.
     pub node: Option<NodeFacts>,
     /// The running stream or consumer, or `None` if it is not running on this server.
     pub entity: Option<EntityFacts>,
 }
 
-/// The meta layer on this server.
+/// The state of this server's replica of the meta layer, the raft group for cluster metadata.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct MetaFacts {
     /// The write error of the meta layer's node or state.
@@ -99,9 +101,10 @@ pub struct MetaFacts {
 pub enum EngineFacts {
     /// The engine was shut down, with the error that caused this, if any.
     Disabled(Option<String>),
-    /// A standalone engine, with one asset per stream directory and per consumer.
+    /// A standalone engine, with the state of each stream and consumer.
     Standalone(Vec<AssetFacts>),
-    /// A clustered engine, with the assets assigned to this server.
+    /// A clustered engine, with the state of its metadata group and of each stream and consumer
+    /// assigned to this server.
     Clustered(MetaFacts, Vec<AssetFacts>),
 }
 

@@ -1,14 +1,15 @@
 //! Deletion of inactive consumers: when the timer runs, what to do when it fires, and how the
 //! deletion is proposed.
 //!
-//! A clustered consumer is never deleted locally; its deletion is proposed to the meta layer, with
-//! retries (O-13). The caller captures [`Facts`] under the consumer's lock and releases the lock
-//! before acting (O-14). `docs/engine/consumers.md` describes the behaviour that clients see.
+//! A clustered consumer is never deleted locally. Its deletion is proposed, with retries, to the
+//! meta layer, the raft group for cluster metadata (O-13). The caller captures [`Facts`] under the
+//! consumer's lock and releases the lock before acting (O-14). `docs/engine/consumers.md` describes
+//! the behaviour that clients see.
 //!
-//! When the timer fires, [`on_fire`] does nothing for a consumer that is closed or led elsewhere,
-//! or for a push consumer with a listener, whose departure arms the timer. It rearms the timer for
-//! a consumer that was used recently, has a waiting pull request or has pending messages.
-//! Otherwise the consumer is inactive, and [`decide`] chooses the action:
+//! When the timer fires, [`on_fire`] does nothing if the consumer is closed or another server leads
+//! it. It also does nothing for a push consumer with a listener; the timer starts when the listener
+//! leaves. It restarts the timer for a consumer that was used recently, has a waiting pull request
+//! or has pending messages. Otherwise the consumer is inactive, and [`decide`] chooses the action:
 //!
 //! | situation | action |
 //! | --- | --- |
@@ -20,7 +21,7 @@
 //! | the meta layer has the consumer in another group | check again after the threshold |
 //! | the meta layer has a different consumer, or none | do nothing |
 //!
-//! The requesting client, the reply address and the configuration are not part of the identity.
+//! A consumer's identity is its stream, name, creation time and raft group.
 
 mod retry;
 #[cfg(test)]
@@ -43,7 +44,7 @@ pub const RETRY_START: Duration = Duration::from_secs(30);
 pub const RETRY_MAX: Duration = Duration::from_secs(300);
 /// The default inactivity threshold of an ephemeral consumer.
 pub const EPHEMERAL_THRESHOLD: Duration = Duration::from_secs(5);
-/// The fixed margin that is added to a threshold along with its jitter.
+/// A fixed margin that is added to the inactivity threshold whenever random jitter is added.
 const THRESHOLD_SLACK: Duration = Duration::from_millis(100);
 /// The exclusive upper bound of a threshold's random jitter.
 pub const THRESHOLD_JITTER: Duration = Duration::from_millis(900);
@@ -115,10 +116,10 @@ pub struct Facts {
     pub is_closed: bool,
     /// `true` if this server leads the consumer.
     pub is_leader: bool,
-    /// `true` if the consumer is unknown to the meta layer.
+    /// `true` for a server's internal consumer, which is not recorded in the cluster's metadata.
     pub is_direct: bool,
-    /// `true` if a clustered server created the consumer. Fixed at creation, and not read again
-    /// from a server that is shutting down (G-7).
+    /// `true` if the server was part of a cluster when it created the consumer. The value never
+    /// changes, because a server that is shutting down cannot report it reliably (G-7).
     pub is_clustered: bool,
     /// The delivery mode: pull or push.
     pub mode: DeliverMode,
@@ -132,29 +133,31 @@ pub struct Facts {
     pub activity: Activity,
     /// The latest redelivery deadline of the pending messages.
     pub last_due_ns: Option<u64>,
-    /// The consumer's own copy of its assignment.
+    /// The consumer's copy of its assignment (its configuration and placement).
     pub assignment: Option<Arc<ConsumerAssignment>>,
 }
 
-/// The state of a consumer when its timer found it inactive. Later checks compare against this.
+/// The state of a consumer at the moment when its timer found it inactive. Retries of the deletion
+/// compare the current state with this one.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Captured {
     /// The consumer's stream and name.
     pub key: ConsumerKey,
-    /// `true` if the consumer is unknown to the meta layer.
+    /// `true` for a server's internal consumer, which is not recorded in the cluster's metadata.
     pub is_direct: bool,
     /// `true` if a clustered server created the consumer.
     pub is_clustered: bool,
     /// The inactivity threshold that was exceeded.
     pub threshold: Duration,
-    /// The consumer's own copy of its assignment.
+    /// The consumer's copy of its assignment (its configuration and placement).
     pub assignment: Option<Arc<ConsumerAssignment>>,
 }
 
 /// The outcome of the inactivity timer firing.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Fired {
-    /// Stop this timer. The consumer's leader runs its own.
+    /// Stop this timer without deleting the consumer. If another server leads the consumer, that
+    /// server runs its own timer.
     Return,
     /// Check again after this duration.
     Rearm(Duration),
@@ -209,10 +212,10 @@ fn remaining_after(since_ns: u64, wait: Duration, now_ns: u64) -> Duration {
     Duration::from_nanos(since_ns.saturating_add(wait_ns).saturating_sub(now_ns))
 }
 
-/// The meta layer's state, captured under the engine's lock.
+/// The cluster metadata that the inactivity decision needs, captured under the engine's lock.
 #[derive(Clone, Copy, Debug)]
 pub struct MetaFacts<'a> {
-    /// The current assignment for the consumer's stream and name.
+    /// The assignment that the cluster currently records under the consumer's stream and name.
     pub assigned: Option<&'a ConsumerAssignment>,
     /// `true` while the meta log is still being replayed.
     pub is_recovering: bool,
@@ -221,10 +224,10 @@ pub struct MetaFacts<'a> {
 /// The reason why the timer is rearmed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum RearmReason {
-    /// The meta layer is unavailable. This warrants a warning: a timer that stopped silently would
-    /// leave a ghost consumer (G-2).
+    /// The cluster's metadata group is unavailable. The caller should log a warning. Stopping the
+    /// timer instead would leave a consumer that is never deleted (G-2).
     NoMetaLayer,
-    /// The consumer does not know its own assignment. This warrants a warning.
+    /// The consumer has no copy of its assignment. The caller should log a warning.
     NoOwnAssignment,
     /// The consumer was moved to another raft group (G-8).
     Remapped,
@@ -237,7 +240,8 @@ pub enum RearmReason {
 pub enum Decision {
     /// Delete the consumer on this server now.
     DeleteLocally,
-    /// Propose the removal of this identity to the meta layer, and repeat with [`Retry`].
+    /// Propose the removal of this consumer to the cluster's metadata group. [`Retry`] repeats the
+    /// proposal.
     Propose(Identity),
     /// Arm the timer again.
     Rearm(Duration, RearmReason),
@@ -270,8 +274,9 @@ pub fn decide(captured: &Captured, meta: Option<MetaFacts<'_>>) -> Decision {
     }
 }
 
-/// Decides for a consumer that lacks its own assignment, and so cannot be identified in a proposal.
-/// If a fully recovered meta layer has no assignment either, the removal is already committed.
+/// Decides what to do with an inactive consumer that has no copy of its assignment. Without that
+/// copy, a proposal cannot identify the consumer. If the fully replayed cluster metadata has no
+/// assignment either, the removal is already committed.
 fn without_assignment(meta: MetaFacts<'_>) -> Decision {
     let is_removed = meta.assigned.is_none() && !meta.is_recovering;
     if is_removed {

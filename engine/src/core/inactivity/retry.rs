@@ -1,12 +1,12 @@
 //! The loop that repeats a deletion proposal until the meta layer has applied it, written as a
 //! state machine.
 //!
-//! A forwarded proposal returns no result, so the meta layer's assignments are the only evidence of
-//! success. The driver waits for the interval and for the cancellation tokens of the server, the
-//! cluster and the leadership. It uses one timer that is reset in place.
+//! A forwarded proposal returns no result, so success shows only when the consumer's assignment
+//! disappears. The task that runs the loop waits on one reusable timer. A server shutdown, a
+//! cluster shutdown or a loss of leadership ends the wait.
 //!
-//! The loop ends with a single warning if the consumer is closed but still assigned, because a
-//! retry loop needs an exit condition that does not depend on the retried operation.
+//! If the consumer is closed but still assigned, the loop ends with a single warning. Otherwise a
+//! proposal that never succeeds would be retried forever.
 
 use std::time::Duration;
 
@@ -47,17 +47,18 @@ pub enum LeaveReason {
     Signalled,
     /// The meta layer no longer has the consumer.
     Removed,
-    /// The consumer is closed but still assigned, so it is left to the meta layer. This warrants
-    /// one warning.
+    /// The consumer is closed, but the cluster's metadata still lists it. This server stops
+    /// proposing the removal and should log one warning.
     ClosedButAssigned,
-    /// The consumer has another leader, or no longer has a threshold.
+    /// Another server leads the consumer, or the consumer no longer has an inactivity threshold.
     NotResponsible,
 }
 
-/// The next action for the driver of the retry loop.
+/// The next action for the task that runs the retry loop.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Step {
-    /// Propose the removal of this identity, then wait. A repeated proposal warrants a warning.
+    /// Propose the removal of this consumer, then wait. The caller should log a warning if the
+    /// proposal is a repeat.
     Propose {
         /// The consumer to remove.
         identity: Identity,
@@ -68,7 +69,8 @@ pub enum Step {
     Leave(LeaveReason),
     /// End the loop and arm the inactivity timer.
     Rearm(Duration, RearmReason),
-    /// End the loop and delete the consumer on this server. Only mutations produce this step.
+    /// End the loop and delete the consumer on this server. Only bugs that tests switch on
+    /// (mutations) produce this step.
     DeleteLocally,
 }
 
@@ -117,7 +119,8 @@ impl Retry {
         }
     }
 
-    /// Checks the consumer again. The removal of a different identity is never proposed (O-15).
+    /// Checks the consumer again before the next proposal. Never proposes to remove a different
+    /// consumer that has the same name (O-15).
     fn recheck(&mut self, facts: RetryFacts<'_>) -> Step {
         let (Some(meta), Some(own)) = (facts.meta, &self.captured.assignment) else {
             return Step::Rearm(RETRY_START, RearmReason::NoMetaLayer);
@@ -144,8 +147,8 @@ impl Retry {
         }
     }
 
-    /// Returns the step that ends the loop if the consumer is in use again, or a new threshold
-    /// allows it to idle longer (G-9).
+    /// Returns the step that ends the loop, or `None` to continue. The loop ends if the consumer is
+    /// in use again, or if a new threshold lets it idle longer (G-9).
     fn activity_since(&self, facts: RetryFacts<'_>) -> Option<Step> {
         if facts.consumer.is_closed {
             return None;
@@ -166,8 +169,8 @@ fn leave(reason: LeaveReason) -> Step {
     }
 }
 
-/// Doubles the interval and clamps it to the maximum. Merely doubling while below the maximum would
-/// overshoot it (G-3).
+/// Doubles the interval and clamps it to [`RETRY_MAX`]. Checking the maximum only before doubling
+/// would let the interval exceed it (G-3).
 fn longer(interval: Duration) -> Duration {
     let factor = if crate::mutant!(NoRetryBackoff) { 1 } else { 2 };
     let longest = if crate::mutant!(UnboundedRetryInterval) {

@@ -2,9 +2,9 @@
 //! every replica.
 //!
 //! An entry's actions are executed before the next entry is applied. A restart replays the log on
-//! top of a snapshot, so the store must still know every message that was live in that snapshot. It
-//! can either undo its changes after the snapshot's index, or keep the messages removed by `Remove`
-//! and `Compact` until a snapshot covers the entry.
+//! top of a snapshot, so the store must still have every message that existed in that snapshot. The
+//! store has two options: undo its changes after the snapshot's index, or keep removed messages
+//! until a snapshot includes their `Remove` or `Compact`.
 
 mod step;
 #[cfg(test)]
@@ -44,7 +44,7 @@ pub enum Answer {
     Refused(ApiError),
 }
 
-/// A side effect that the owner of the stream state must execute.
+/// A side effect that the caller must execute after applying a stream's log entry.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum StreamAction {
     /// Write a message. If the store already has this sequence, it holds the same message.
@@ -81,7 +81,7 @@ pub enum StreamAction {
         /// The number of the batch's messages that were committed to the log.
         n_messages: u32,
     },
-    /// Respond to the client, if the proposal originated on this server and is still awaited.
+    /// Respond to the client, if the client is still waiting on this server.
     Answer {
         /// The waiting client.
         origin: Origin,
@@ -95,7 +95,8 @@ pub enum StreamAction {
 pub struct StreamSnapshot {
     /// The configuration.
     pub config: StreamConfig,
-    /// The last log index that the snapshot includes. Never past the start of an open batch.
+    /// The last log index that the snapshot includes. It is always before the first entry of an
+    /// unfinished atomic batch.
     pub applied: u64,
     /// The sequence range and the totals.
     pub extent: Extent,
@@ -105,7 +106,7 @@ pub struct StreamSnapshot {
     pub last_time_ns: u64,
     /// The id of the last stored message.
     pub last_msg_id: Option<String>,
-    /// The duplicate window.
+    /// The recently stored message ids, used to detect duplicates.
     pub dedup: Vec<Remembered>,
 }
 
@@ -158,15 +159,15 @@ impl StreamState {
         })
     }
 
-    /// Adds a message found in the store of a stream that has no log. Call this for each message,
-    /// in order, before applying any entry.
+    /// Adds a stored message to the state, when the state of a stream without a raft log is rebuilt
+    /// from its store. Call this for each message, in order, before applying any entry.
     pub fn adopt(&mut self, seq: u64, facts: &Facts, msg_id: Option<&str>) {
         self.contents.adopt(seq, facts);
         self.remember(seq, facts.time_ns, msg_id);
     }
 
-    /// Finishes a series of `adopt` calls with the last index and sequence that the store has seen,
-    /// even if those messages were removed.
+    /// Finishes a series of `adopt` calls. `index` and `last_seq` are the highest that the store
+    /// has ever written, even if that message was later removed.
     pub fn adopt_end(&mut self, index: u64, last_seq: u64) {
         self.processed = self.processed.max(index);
         self.contents.adopt_end(last_seq);
@@ -216,8 +217,8 @@ impl StreamState {
                 .is_some_and(|limit| self.contents.subjects().any(|(_, n)| n > limit))
     }
 
-    /// Returns the index up to which entries have taken full effect. It stays before the start of
-    /// an open batch.
+    /// Returns the log index up to which entries have taken full effect. While an atomic batch is
+    /// unfinished, the index stays before the batch's first entry.
     pub fn applied(&self) -> u64 {
         self.collector
             .open()
@@ -276,8 +277,8 @@ impl StreamState {
         actions
     }
 
-    /// Discards the open batch and rewinds to before its first entry. Returns `true` if a batch was
-    /// open. Only for a state that will apply no more entries.
+    /// Discards the unfinished atomic batch and rewinds to before its first entry. Returns `true`
+    /// if there was such a batch. Call this only if no more entries will be applied to this state.
     pub fn drop_open_batch(&mut self) -> bool {
         let applied = self.applied();
         let was_open = self.collector.take().is_some();

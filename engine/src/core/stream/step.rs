@@ -59,7 +59,7 @@ impl StoreView for StoreWithPending<'_> {
     }
 }
 
-/// Messages of a batch that passed admission but are not stored yet.
+/// The messages of a batch that have been accepted but not stored yet.
 #[derive(Default)]
 struct Pending<'a> {
     parts: Vec<&'a Publish>,
@@ -249,8 +249,8 @@ impl<'a> Step<'a> {
         Ok(())
     }
 
-    /// Checks whether a message may be stored after the pending ones. Returns the reason if it may
-    /// not.
+    /// Checks whether a message may be stored after the earlier messages of its batch (`pending`).
+    /// Returns the reason if it may not.
     fn admit(
         &self,
         publish: &Publish,
@@ -347,8 +347,8 @@ impl<'a> Step<'a> {
         }
     }
 
-    /// Returns the count and size of the messages that the per-subject limit would evict for this
-    /// message. Messages of the same batch are not evicted.
+    /// Returns the count and total size of the messages that storing `publish` would evict under
+    /// the per-subject limit. Messages of the same batch are not evicted.
     fn replaced_by(
         &self,
         publish: &Publish,
