@@ -2,8 +2,8 @@
 //! reconnects when the connection breaks.
 //!
 //! Requests are sent in the order in which they were started. If the connection breaks before the
-//! response arrives, the request may or may not have been executed. The caller must check that, or
-//! use a message id to make a retry safe.
+//! response arrives, the request may or may not have been executed. The caller must find out which,
+//! or use a message id to make a retry safe.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -93,7 +93,8 @@ type ResponseResult = Result<Response, ClientError>;
 struct PendingRequest {
     request: Request,
     answer: oneshot::Sender<ResponseResult>,
-    /// The number of servers that refused the request because their engine is shut down.
+    /// The number of servers that refused the request because they have shut down their stream
+    /// engine.
     n_refusals: usize,
 }
 
@@ -106,13 +107,14 @@ pub struct Client {
     timeout: Duration,
 }
 
-/// The state shared by the client's tasks. All its locks are leaf locks.
+/// The state shared by the client's tasks. No other lock is acquired while one of its locks is
+/// held.
 #[derive(Default)]
 struct State {
     /// The requests in flight, by request number.
     waiting: Mutex<BTreeMap<u64, PendingRequest>>,
-    /// A request to resend to the next server, because the previous server's engine was shut down
-    /// and did not execute it.
+    /// A request to resend to the next server. The previous server did not execute it, because that
+    /// server has shut down its stream engine.
     refused: Mutex<Option<PendingRequest>>,
     link: Mutex<Link>,
 }
@@ -131,7 +133,8 @@ pub struct Answer {
 }
 
 impl Answer {
-    /// Waits for the response, up to the client's timeout plus the request's own waiting time.
+    /// Waits for the response, up to the client's timeout. For a fetch, the time that the server
+    /// may wait for messages is added to the timeout.
     ///
     /// # Errors
     /// Fails if no response arrives.
@@ -312,9 +315,10 @@ impl Connector {
     }
 }
 
-/// Passes each response to its caller until the connection breaks. If a server's engine is shut
-/// down and there are other servers, disconnects: that server executed nothing and will refuse
-/// every request until it is restarted.
+/// Passes each response to its caller until the connection breaks.
+///
+/// Disconnects if the server has shut down its stream engine and another server can be tried. Such
+/// a server has not executed the request, and will refuse every request until it is restarted.
 async fn read(mut source: FrameSource, state: Arc<State>, n_servers: usize) -> ConnectionError {
     source.set_limit(Limit::PEER);
     loop {
@@ -382,7 +386,8 @@ async fn write(
             put_request(&mut bytes, *last_number, &begun.request);
             let n_bytes = bytes.len() - begin - HEADER_BYTES;
             if n_bytes > Limit::CLIENT.0 as usize {
-                // The server would close the connection, which would fail all requests in flight.
+                // Do not send an oversized request. The server would close the connection and so
+                // fail all requests in flight.
                 bytes.truncate(begin);
                 let _unwanted = begun.answer.send(Err(ClientError::TooLarge { n_bytes }));
                 continue;

@@ -1,5 +1,5 @@
-//! Throughput benchmarks of a three-node raft group: bare raft in memory, and full nodes that each
-//! sync a log.
+//! Throughput benchmarks of a three-node raft group. One runs the raft library alone, in memory.
+//! The other runs complete nodes, each syncing its own log.
 
 use std::fmt;
 use std::io;
@@ -75,7 +75,7 @@ impl fmt::Display for Measured {
 /// The column headers for the `Display` output of [`Measured`].
 pub const COLUMNS: &str = "window    entries/s    p50 us    p99 us  syncs/entry";
 
-/// Benchmarks bare raft: three nodes on the current thread, with no disk and no tasks.
+/// Benchmarks the raft library alone: three nodes on the current thread, with no disk and no tasks.
 ///
 /// # Errors
 /// Fails if raft rejects its configuration.
@@ -141,7 +141,8 @@ fn memory_node(id: u64) -> raft::Result<RawNode<MemStorage>> {
     )
 }
 
-/// Handles all of a node's pending `Ready`s. Returns the number of non-empty entries applied.
+/// Handles all pending work (`Ready` batches) of a node. Returns the number of non-empty entries
+/// applied.
 fn drain_readies(node: &mut RawNode<MemStorage>, messages: &mut Vec<Message>) -> usize {
     let mut n_applied = 0;
     while node.has_ready() {

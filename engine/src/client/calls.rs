@@ -157,7 +157,8 @@ impl Client {
         expect!(self.request(request).await, Response::Message(message) => message)
     }
 
-    /// Reads a message from the replica that receives the request, which may lag behind the others.
+    /// Reads a message from the replica on the contacted server. That replica may lag behind the
+    /// others.
     ///
     /// # Errors
     /// Fails if the server rejects the request or no response arrives.

@@ -1,4 +1,5 @@
-//! The engine's file system abstraction, and the way to run its blocking calls.
+//! The engine's file system abstraction, and a helper that runs its blocking calls from async
+//! tasks.
 //!
 //! All writes go through [`Vfs`], so that a test can make any write, sync, rename or removal fail.
 
@@ -51,7 +52,8 @@ pub trait Vfs: Send + Sync + 'static {
     fn sync_folder(&self, folder: &Path) -> io::Result<()>;
     /// Returns `true` if a file or directory exists at `path`.
     fn exists(&self, path: &Path) -> bool;
-    /// Returns a future to await before accessing the path, if a test has stalled the disk.
+    /// Returns a future that completes when a test stops stalling the disk for this path. Returns
+    /// `None` if the path is not stalled.
     fn stalled(&self, _path: &Path) -> Option<Pin<Box<dyn Future<Output = ()> + Send>>> {
         None
     }

@@ -1,5 +1,5 @@
-//! An in-memory disk that tracks live and durable bytes separately and can simulate faults and
-//! power loss. Clones share one disk.
+//! An in-memory disk that can simulate faults and power loss. It keeps two copies of each file: the
+//! *live* bytes that reads see, and the *durable* bytes that were synced. Clones share one disk.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::future::Future;
@@ -38,7 +38,7 @@ pub enum Operation {
     AnyWrite,
 }
 
-/// The matching calls on which a fault triggers.
+/// Selects which of the matching disk calls fail.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum When {
     /// Every matching call.
@@ -56,7 +56,7 @@ pub struct Fault {
     pub path: String,
     /// The errno: 5 EIO, 28 ENOSPC, 13 EACCES, 30 EROFS, 2 ENOENT, 95 EOPNOTSUPP.
     pub errno: i32,
-    /// The matching calls on which the fault triggers.
+    /// Selects which of the matching calls fail: all of them or only the n-th.
     pub when: When,
     /// `true` if a failing write first writes half of its bytes.
     pub short: bool,
@@ -148,7 +148,8 @@ impl SimulatedDisk {
         self.state.lock().faults.clear();
     }
 
-    /// Stalls tasks that access a path containing `path`.
+    /// Makes `Disk::run` wait for every path that contains `path`, as on a hung disk, until the
+    /// stall is released.
     pub fn stall(&self, path: &str) {
         self.state
             .lock()
@@ -158,7 +159,7 @@ impl SimulatedDisk {
 
     /// Ends the stall for `path`.
     pub fn release(&self, path: &str) {
-        // Dropping the sender is the signal.
+        // Dropping the sender wakes the stalled tasks.
         self.state.lock().stalls.remove(path);
     }
 
@@ -182,8 +183,8 @@ impl SimulatedDisk {
         self.state.lock().n_write_faults
     }
 
-    /// Simulates a power loss, in which each unsynced sector survives at random. Calls from tasks
-    /// that are still running fail until [`Self::power_on`].
+    /// Simulates a power loss, in which each unsynced sector is kept or lost at random. Tasks may
+    /// still be running, and their disk calls fail until [`Self::power_on`].
     pub fn power_off(&self, random: &mut Random) {
         let mut state = self.state.lock();
         state.is_off = true;
@@ -241,7 +242,7 @@ impl SimulatedDisk {
         self.state.lock().is_off = false;
     }
 
-    /// Returns the path and live contents of every file.
+    /// Returns the path and current contents of every file, including unsynced data.
     pub fn files(&self) -> BTreeMap<PathBuf, Vec<u8>> {
         let state = self.state.lock();
         state
@@ -251,7 +252,7 @@ impl SimulatedDisk {
             .collect()
     }
 
-    /// Corrupts a file by changing both its live and its durable bytes.
+    /// Corrupts a file by applying `change` to both its current and its synced contents.
     pub fn corrupt(&self, path: &Path, change: impl Fn(&mut Vec<u8>)) {
         let mut state = self.state.lock();
         if let Some(inode) = state.live.get(path).copied() {
@@ -470,7 +471,7 @@ impl Vfs for SimulatedDisk {
             .find(|(text, _)| path.contains(text.as_str()));
         let mut stalled = stall.map(|(_, sender)| sender.subscribe())?;
         Some(Box::pin(async move {
-            // The error is the signal: it means that the sender was dropped.
+            // An error means that the sender was dropped, which is how a stall ends.
             let _released = stalled.wait_for(|stalled| !stalled).await;
         }))
     }
@@ -550,7 +551,8 @@ impl VfsFile for SimulatedFile {
     }
 }
 
-/// Does `bytes.resize(len, 0)`, which writes byte by byte in an unoptimised test build.
+/// Has the same effect as `bytes.resize(len, 0)`. That call is slow in an unoptimised test build,
+/// where it writes byte by byte.
 fn resize(bytes: &mut Vec<u8>, len: usize) {
     bytes.truncate(len);
     bytes.append(&mut vec![0; len - bytes.len()]);

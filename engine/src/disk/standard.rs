@@ -80,8 +80,8 @@ impl VfsFile for StandardFile {
     }
 
     fn reserve(&self, bytes: u64) -> io::Result<()> {
-        // Write zeros instead of only allocating, because syncing a never-written block costs a
-        // journal commit.
+        // Write zeros instead of only allocating space. The first sync of a never-written disk
+        // block would cost an extra commit of the file system's journal.
         let zeros = vec![0; 256 * 1024];
         let mut position = self.0.metadata()?.len();
         while position < bytes {

@@ -1,5 +1,5 @@
-//! The catalogue of mutations. Each has an id, the scenarios that must catch it, and a one-sentence
-//! description (`docs/engine/testing.md`).
+//! The catalogue of mutations: known bugs that a test can switch on. Each has an id, a list of the
+//! test scenarios that must catch it, and a one-sentence description (`docs/engine/testing.md`).
 //!
 //! Long because it is a flat list.
 
@@ -21,14 +21,14 @@ macro_rules! catalogue {
                 match self { $(Self::$id => $text,)+ }
             }
 
-            /// Returns the ids of the scenarios listed for this mutation.
+            /// Returns the ids of the test scenarios that the catalogue lists for this bug.
             pub fn names(self) -> impl Iterator<Item = &'static str> {
                 let scenarios = match self { $(Self::$id => $scenarios,)+ };
                 scenarios.split(' ')
             }
 
-            /// Returns the listed scenarios that must catch this mutation, which excludes those in
-            /// `MISSED`.
+            /// Returns the ids of the test scenarios that must fail when this bug is switched on.
+            /// These are [`Self::names`] without the exceptions in `MISSED`.
             pub fn caught_by(self) -> impl Iterator<Item = &'static str> {
                 let is_missed = move |scenario: &str| MISSED.iter().any(|(bug, by, _)| *bug == self && *by == scenario);
                 self.names().filter(move |scenario| !is_missed(scenario))
@@ -42,7 +42,8 @@ macro_rules! catalogue {
     };
 }
 
-/// The scenarios that are listed for a mutation but still pass with it, each with the reason.
+/// The test scenarios that are listed for a bug but still pass when that bug is switched on. Each
+/// entry gives the bug, the scenario and the reason.
 pub const MISSED: &[(Mutation, &str, &str)] = &[
     (
         Mutation::RemapSkipsMonitorWait,

@@ -1,7 +1,8 @@
 //! Mutations: known bugs that a test can switch on individually, at run time and per thread.
 //!
-//! This module exists only with the `mutation` feature. A scenario runs as shipped, where it must
-//! pass, and again with each of its mutations, where it must fail with the expected symptom.
+//! This module exists only with the `mutation` feature. Each test scenario first runs without a
+//! mutation and must pass. It then runs once with each of its mutations and must fail with the
+//! expected symptom.
 
 mod catalogue;
 mod deprecated;
@@ -12,7 +13,8 @@ use std::sync::OnceLock;
 
 pub use catalogue::{MISSED, Mutation};
 
-/// The environment variable that enables a mutation for a whole process: `INTERLOCK_MUTATION=M-61`.
+/// The environment variable that switches on a known bug for a whole process:
+/// `INTERLOCK_MUTATION=M-61`.
 pub const VARIABLE: &str = "INTERLOCK_MUTATION";
 
 thread_local! {
@@ -24,7 +26,8 @@ pub fn is(mutation: Mutation) -> bool {
     ACTIVE.get().or_else(of_process) == Some(mutation)
 }
 
-/// Returns the mutation enabled on this thread, so that it can be passed to spawned threads.
+/// Returns the known bug that is switched on for this thread, so that the caller can also switch it
+/// on in threads that it spawns.
 pub fn active() -> Option<Mutation> {
     ACTIVE.get()
 }

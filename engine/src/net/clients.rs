@@ -68,7 +68,8 @@ pub struct Clients {
     quit: CancellationToken,
 }
 
-/// A message for a connection to write: a response with its in-flight permit, or a reply to a ping.
+/// An item to write to a client: a response or a reply to a ping. A response carries the semaphore
+/// permit that counts its request as unanswered.
 enum Outgoing {
     Response {
         number: u64,
@@ -78,7 +79,7 @@ enum Outgoing {
     Pong,
 }
 
-/// The state of one connection that its request tasks use.
+/// The state that the tasks handling one connection's requests share.
 struct Connection<H> {
     host: Arc<H>,
     in_flight: Arc<Semaphore>,
@@ -289,8 +290,8 @@ impl Clients {
         }
     }
 
-    /// Starts a request. It is polled once here, to preserve request order, and a spawned task
-    /// completes it if necessary.
+    /// Starts handling a request. Its future is polled once here, so that requests start in the
+    /// order of arrival. If the future is not ready, a spawned task completes it.
     async fn begin_request<H: Host>(
         &self,
         number: u64,
@@ -368,7 +369,8 @@ impl Writer {
             let n_outgoing = select! {
                 biased;
                 n_outgoing = receiver.recv_many(&mut outgoing, BATCH_RESPONSES) => n_outgoing,
-                // This branch comes after the queue, so that earlier responses are written first.
+                // This branch comes second, so that responses that are already queued are written
+                // before the task exits.
                 () = gone.cancelled() => 0,
             };
             if n_outgoing == 0 {
@@ -392,7 +394,8 @@ impl Writer {
         let mut permits = Vec::with_capacity(outgoing.len());
         for message in outgoing.drain(..) {
             match message {
-                // Drop the response and its permit. The client waits until it times out.
+                // `Silence` means that no response is sent, so only the permit is released. The
+                // client waits until it times out.
                 Outgoing::Response {
                     response: Response::Silence,
                     ..

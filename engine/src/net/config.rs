@@ -95,10 +95,11 @@ pub struct Timing {
     pub election_min_ms: u64,
     /// The maximum time without a leader before a server starts an election.
     pub election_max_ms: u64,
-    /// The interval between server-to-server heartbeats, which list the groups that this server
-    /// leads.
+    /// The interval between server-to-server heartbeats. Each heartbeat lists the raft groups that
+    /// its sender leads.
     pub peer_heartbeat_ms: u64,
-    /// The silence after which a server, or a group that it leads, counts as dead.
+    /// The time without a heartbeat after which another server counts as dead. A raft group's
+    /// leader counts as dead if no heartbeat has listed the group for this long.
     pub peer_silence_ms: u64,
 }
 

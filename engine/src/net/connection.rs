@@ -85,8 +85,8 @@ impl FrameSource {
     }
 }
 
-/// Connects and performs the handshake. Returns the welcome, which names the cluster and server,
-/// and both halves of the socket.
+/// Connects and performs the handshake. Returns the server's welcome frame and both halves of the
+/// socket. The welcome names the cluster and the server.
 ///
 /// # Errors
 /// Fails if the connection cannot be made, times out or is refused.

@@ -104,8 +104,8 @@ fn health_options(options: &Options) -> Result<(health::Options, bool), String> 
     Ok((asked, switch(&["details"])?))
 }
 
-/// Builds the `/healthz` response with the first problem, or all of them if `has_details`. A
-/// healthy server returns exactly `{"status":"ok"}`.
+/// Builds the `/healthz` response. It lists all problems if `has_details` is `true`, and otherwise
+/// only the first. A healthy server returns exactly `{"status":"ok"}`.
 fn health_document(report: &health::Report, has_details: bool) -> Value {
     let status = report.word();
     match report.problems.first() {

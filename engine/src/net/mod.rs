@@ -31,12 +31,13 @@ pub use counters::Counters;
 pub trait Host: Send + Sync + 'static {
     /// Handles a frame from another server. Never blocks.
     fn deliver(&self, from: ServerId, frame: PeerFrame);
-    /// Reports that a connection to a peer was lost, along with its frames, so pending responses
-    /// may never arrive. Never blocks.
+    /// Reports that a connection to a peer was lost. Frames in transit are lost too, so responses
+    /// from that peer may never arrive. Never blocks.
     fn lose(&self, peer: ServerId);
-    /// Handles a request. [`Response::Silence`] is not sent to the client. The futures of one
-    /// connection are first polled in request order, so order-sensitive work must happen before the
-    /// first await.
+    /// Handles a client's request. For [`Response::Silence`], nothing is sent to the client.
+    ///
+    /// Requests of one connection run concurrently. Only the first poll of each future happens in
+    /// request order, so work that depends on that order must precede the first await.
     fn handle(self: Arc<Self>, request: Request) -> impl Future<Output = Response> + Send;
     /// Runs a health check.
     fn health(&self, options: &health::Options) -> impl Future<Output = health::Report> + Send;

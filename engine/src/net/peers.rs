@@ -90,14 +90,15 @@ struct Link {
     is_up: AtomicBool,
     /// The number of connections from the peer to this server. The peer's frames arrive on them.
     n_incoming: AtomicUsize,
-    /// Notified when the peer connects, which makes an outgoing attempt likely to succeed.
+    /// Notified when the peer connects to this server. The peer is then evidently up, so this
+    /// server retries its own connection at once.
     peer_connected: Notify,
-    /// The estimated size of the queue. It is increased before a frame is queued and decreased when
-    /// the frame leaves.
+    /// The estimated size of the queued frames, in bytes. Increased before a frame is queued, and
+    /// decreased when the frame leaves the queue.
     queued_bytes: AtomicUsize,
     sender: mpsc::Sender<PeerFrame>,
-    /// The queue's receiver, until the sender task takes it. The lock is a leaf lock and is held
-    /// only to take the receiver.
+    /// The queue's receiver, until the sending task takes it. The lock is held only to take the
+    /// receiver, and no other lock is acquired meanwhile.
     receiver: Mutex<Option<mpsc::Receiver<PeerFrame>>>,
 }
 
@@ -154,8 +155,8 @@ impl Drop for Incoming {
 
 impl PeerNetwork for Peers {
     fn try_send(&self, to: ServerId, frame: PeerFrame) -> bool {
-        // The peer would close the connection for all groups on an oversized frame, and the frame
-        // would be resent endlessly.
+        // Drop an oversized frame here. On receiving it, the peer would close the connection that
+        // all raft groups share, and the frame would be resent endlessly.
         let is_readable = estimated_frame_bytes(&frame) <= Limit::PEER.0 as usize;
         if !is_readable {
             tracing::error!(%to, "a frame of {} bytes is more than a server takes, and is dropped", estimated_frame_bytes(&frame));
@@ -182,8 +183,8 @@ impl PeerNetwork for Peers {
 }
 
 impl Peers {
-    /// Creates the transport. It is idle until started, because the host is constructed from it
-    /// first.
+    /// Creates the transport, which does nothing until [`Self::start`]. The two steps are separate
+    /// because the [`Host`] that `start` needs is itself built from the transport.
     pub fn new(options: PeerOptions, counters: Counters) -> Arc<Self> {
         let links = options.addresses.keys().filter(|peer| **peer != options.me);
         let links = links
@@ -389,8 +390,8 @@ impl<H: Host> Sender<H> {
             let was_up = self.link.is_up.swap(false, Ordering::AcqRel);
             self.forget_queued();
             if was_up {
-                // This must follow clearing `is_up`: frames sent from now on are refused, and those
-                // sent earlier are lost.
+                // Report the loss only after clearing `is_up`. New frames are then refused, so the
+                // report covers every frame that was lost.
                 self.host.lose(self.peer);
             }
 
@@ -521,7 +522,8 @@ impl<H: Host> Sender<H> {
     }
 }
 
-/// Checks that a frame is a pong, the only frame that a peer may send on an outgoing connection.
+/// Checks that a frame is a pong. A peer may send nothing else on a connection that this server
+/// opened.
 fn only_pong(frame: Option<crate::wire::Frame>) -> Result<(), ConnectionError> {
     let frame = frame.ok_or(ConnectionError::Closed)?;
     match greeting_of(&frame)? {

@@ -16,7 +16,7 @@ use super::config::Config;
 use super::peers::{PeerLimits, PeerOptions, Peers};
 use super::{Counters, Host, http};
 
-/// The time that client connections get to close after the host has shut down.
+/// The time that client connections get to close after the backend has shut down.
 const CLIENTS_LIMIT: Duration = Duration::from_secs(8);
 
 /// The reason why a server failed to start.
@@ -91,8 +91,8 @@ where
     }
 
     quit.cancel();
-    // Shut down the host first. It completes the waiting requests, and the connections then write
-    // their responses.
+    // Shut down the backend first. That completes the waiting requests, so the connections can
+    // still write the responses.
     host.shutdown().await;
     peers.wait().await;
     started?.wait().await;
@@ -118,8 +118,8 @@ impl Started {
     }
 }
 
-/// Binds the listeners and starts serving. Waiting for a leader must come after this, because the
-/// votes that elect one arrive through the listeners (O-36).
+/// Binds the listeners and starts serving. The caller must not wait for a leader before this call,
+/// because election votes arrive through the listeners (O-36).
 async fn start<H: Host>(
     config: &Config,
     peers: &Arc<Peers>,

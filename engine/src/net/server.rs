@@ -28,7 +28,8 @@ use crate::settings::Settings;
 
 pub use counted_disk::{CountedVfs, DiskCounters};
 
-/// The number of liveness scans per silence timeout, which bounds how late a silence is detected.
+/// The number of times per `peer_silence_ms` that the server checks for silent peers. More checks
+/// detect a dead peer sooner.
 const SCANS_PER_SILENCE: u32 = 6;
 
 /// A server together with its disk counters.

@@ -1,9 +1,9 @@
 //! Repairs and checks append messages, because raft 0.7.0 can build one whose entries do not
 //! directly follow the message's `index`.
 //!
-//! With `batch_append`, raft adds entries to an empty append message of the same turn without
-//! checking that message's index. The receiver counts from the index and so acknowledges more
-//! entries than it has. The leader then commits entries that no follower has. Seeded runs lost
+//! With `batch_append`, raft adds new entries to an empty append message that is still queued. It
+//! does not check that message's index. The receiver counts from the index and so acknowledges more
+//! entries than it has. The leader then commits entries that no follower has. Simulation runs lost
 //! acknowledged entries this way.
 
 use raft::eraftpb::{Message, MessageType};
@@ -16,8 +16,9 @@ pub(super) fn is_contiguous(message: &Message) -> bool {
         .all(|(index, entry)| entry.index == index)
 }
 
-/// Sets the `index` and `log_term` of each append message to those of the entry before its first
-/// entry. Drops a message that cannot be repaired, since raft resends lost messages.
+/// Repairs each append message, so that its `index` and `log_term` identify the entry just before
+/// the entries that it carries. Drops a message that cannot be repaired, since raft resends lost
+/// messages.
 pub(super) fn repair_appends(messages: &mut Vec<Message>, term: impl Fn(u64) -> Option<u64>) {
     messages.retain_mut(|message| {
         if message.get_msg_type() != MessageType::MsgAppend {

@@ -1,5 +1,5 @@
-//! The apply queue, which delivers committed entries to the state machine in order. The consumer
-//! takes all queued items at once.
+//! The apply queue, which delivers committed entries to the state machine in order. The state
+//! machine takes all queued items at once.
 
 use std::sync::Arc;
 
@@ -21,8 +21,8 @@ pub enum Apply {
         /// The proposed data.
         data: Bytes,
     },
-    /// A committed membership change that the node has already applied. It occupies a log index but
-    /// does not affect the state machine.
+    /// A committed membership change that the raft node has already put into effect. The change
+    /// occupies a log index but does not affect the state machine.
     Members {
         /// The entry's index.
         index: u64,
@@ -42,7 +42,8 @@ pub enum Apply {
         /// The data that a state machine passed to [`super::Checkpoint::install`].
         data: Bytes,
     },
-    /// Marks that all entries known to be committed when this server started have been delivered.
+    /// Marks the end of recovery. The queue has now delivered every entry that was known to be
+    /// committed at startup.
     RecoveryDone,
 }
 
@@ -64,11 +65,11 @@ struct QueueState {
     is_paused: bool,
     /// `true` if no more items will be pushed.
     is_closed: bool,
-    /// `true` if the consumer has been dropped.
+    /// `true` if the receiving end, the `ApplyQueue`, has been dropped.
     is_abandoned: bool,
 }
 
-/// The state shared by both ends of the queue. No other lock is acquired while its lock is held.
+/// The state shared by both ends of the queue. No other lock is acquired while `waiting` is locked.
 #[derive(Default)]
 pub(super) struct ApplyChannel {
     waiting: Mutex<QueueState>,
@@ -102,7 +103,7 @@ impl ApplyChannel {
     }
 }
 
-/// The state machine's end of the queue. Once it is dropped, new items are discarded.
+/// The state machine's end of the queue. Once this end is dropped, new items are discarded.
 pub struct ApplyQueue {
     channel: Arc<ApplyChannel>,
 }
@@ -120,7 +121,7 @@ impl ApplyQueue {
                 return popped;
             }
             // A change between the check and the wait is not missed: `Notify` stores a permit, and
-            // there is only one consumer.
+            // only one task waits.
             self.channel.changed.notified().await;
         }
     }

@@ -1,5 +1,6 @@
-//! Snapshots of the state machine. A snapshot starts at an applied entry, is written to a temporary
-//! file and is adopted. Only then is the log compacted.
+//! Takes snapshots of the state machine. A snapshot covers the log up to an applied entry. It is
+//! written to a temporary file and then becomes the group's current snapshot. Only then is the log
+//! compacted.
 
 use std::path::{Path, PathBuf};
 use std::sync::atomic::Ordering;
@@ -144,7 +145,8 @@ impl Checkpoint {
         self.position.term
     }
 
-    /// Makes the snapshot durable (O-22), adopts it, and compacts the log.
+    /// Writes the snapshot durably (O-22), makes it the group's current snapshot, and compacts the
+    /// log.
     ///
     /// # Errors
     /// See [`InstallError`]. On error, the partly written snapshot is removed.
@@ -247,7 +249,8 @@ impl Checkpoint {
         }
     }
 
-    /// Cleans up after an interruption: removes the written file and only logs a write error.
+    /// Removes the file of an interrupted snapshot and returns `why`. A write `error` is logged but
+    /// does not stop the node.
     async fn give_up(
         &self,
         path: PathBuf,
@@ -266,7 +269,7 @@ impl Checkpoint {
     }
 
     /// Cleans up after a failed write. The previous snapshot remains in effect. A permission or
-    /// out-of-space error fails the whole node.
+    /// out-of-space error also stops the node.
     async fn fail(&self, operation: &str, path: PathBuf, error: &std::io::Error) -> InstallError {
         let error = WriteError::io(operation, &path, error);
         self.remove(path).await;

@@ -1,21 +1,23 @@
-//! The task that drives a raft node. It takes inputs, handles one `Ready` at a time, and persists
-//! state before it sends messages that depend on that state.
+//! The driver: the task that runs a raft node. It takes inputs and handles one `Ready` (raft's
+//! batch of pending work) at a time. It persists state before it sends messages that depend on that
+//! state.
 //!
-//! Between taking a `Ready` and advancing raft, the driver makes no other call to the node.
+//! Between taking a `Ready` and advancing raft (reporting the `Ready` as handled), the driver makes
+//! no other call to the node.
 //!
-//! One turn has these steps:
+//! One iteration of the driver's loop is called a *turn* and has these steps:
 //!
 //! 1. Take a bounded number of inputs, and a tick if one is due.
 //! 2. Take a `Ready`. A leader sends its messages now.
-//! 3. Persist the snapshot, entries and hard state. On failure nothing more is sent or advanced,
-//!    the error's class handler starts, and the node stops.
-//! 4. Send the messages that waited for the write, apply membership changes, and consume the
-//!    `LightReady`.
+//! 3. Persist the snapshot, entries and hard state. On failure, the driver starts the error handler
+//!    and stops the node without sending or advancing anything.
+//! 4. Send the messages that waited for the write, apply membership changes, and handle the
+//!    follow-up work (`LightReady`) that advancing returns.
 //! 5. Publish the status, and then deliver the committed entries.
 //!
-//! A node behind a shared lock advances the `Ready` early and confirms it once it is durable. The
-//! lock is therefore never held during disk I/O, and no other holder can act between taking a
-//! `Ready` and advancing it.
+//! If other tasks share the node through a lock, the driver advances raft before the write, and
+//! reports afterwards that the write is durable. The lock is therefore never held during disk I/O,
+//! and no other task can use the node between taking a `Ready` and advancing raft.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -38,10 +40,11 @@ use super::turn::{Outcome, Turn};
 use crate::core::names::ServerId;
 use crate::core::write_error::WriteError;
 
-/// The maximum number of inputs that one turn processes.
+/// The maximum number of inputs that the driver processes in one loop iteration.
 const INPUTS_PER_TURN: usize = 4096;
 
-/// The mask for the sequence number in a read's context. The remaining bits hold the server id.
+/// The mask for the low bits of a read request's id, which hold a counter. The remaining bits hold
+/// the server id.
 const READ_NUMBER: u64 = (1 << 40) - 1;
 
 /// A request from a node handle to the driver.
@@ -86,7 +89,7 @@ pub(super) enum Input {
     },
     /// The state machine needs a newer snapshot.
     RequestSnapshot,
-    /// Another holder of the lock has changed the node.
+    /// Wakes the driver because another task has locked and changed the node.
     #[cfg(feature = "shared-lock")]
     Wake,
 }
@@ -105,7 +108,7 @@ impl From<WriteError> for ExitReason {
     }
 }
 
-/// Says if the next turn starts at once or waits for an input or a tick.
+/// Says if the driver's next loop iteration starts at once or waits for an input or a tick.
 enum Next {
     Again,
     Wait,
@@ -122,17 +125,19 @@ pub(super) struct Driver {
     shown: Status,
     reads: BTreeMap<u64, oneshot::Sender<u64>>,
     n_reads: u64,
-    /// `true` if the node could serve reads at the end of the last turn.
+    /// `true` if the node could serve reads at the end of the driver's previous loop iteration.
     answers_reads: bool,
-    /// The highest index that all responsive peers have, while this node is the leader.
+    /// The highest log index that every responsive peer has stored. Known only on the leader.
     pub(super) slowest: Option<u64>,
-    /// Pending step-down requests, each with the tick at which the step-down is forced.
+    /// The unanswered requests to give up leadership. Each has a deadline in ticks, at which the
+    /// node becomes a follower even without a successor.
     pending_step_downs: Vec<(oneshot::Sender<()>, u64)>,
-    /// Replies to send at the end of the turn, after the turn's messages.
+    /// Replies to send at the end of the current loop iteration, after the raft messages have been
+    /// sent.
     replies: Vec<oneshot::Sender<()>>,
     pub(super) compactions: Vec<(u64, oneshot::Sender<()>)>,
-    /// `true` if a heartbeat interval has passed since the commit index was last checked for
-    /// persisting.
+    /// `true` if it is time to write the commit index to disk, should it have changed. Set once per
+    /// heartbeat interval.
     pub(super) commit_write_due: bool,
 }
 
@@ -222,11 +227,12 @@ impl Driver {
         let outcome = self.handle_ready(host).await?;
         let mut held = host.hold().await;
         self.conclude(&mut held);
-        // Publish in every turn and before delivery, so that the task that applies an entry finds
-        // the entry's leader in the status (G-15).
+        // Always publish the status before delivering entries. The task that applies an entry then
+        // finds that entry's leader in the status (G-15).
         self.publish(&held);
         let goes_on = held.has_ready() && !outcome.waits;
-        // Release the node first, because a receiver of the entries may lock it (O-35).
+        // Release the node's lock first, because the task that receives the entries may acquire it
+        // (O-35).
         held.release();
         self.deliver(outcome).await?;
         self.compact().await?;
@@ -238,8 +244,9 @@ impl Driver {
         })
     }
 
-    /// Handles one `Ready`, if there is one: persists it, sends the messages that had to wait for
-    /// that (O-23, O-24, W13), and applies the committed entries.
+    /// Handles raft's next batch of pending work (`Ready`), if there is one. Persists the batch,
+    /// sends the messages that had to wait for the write (O-23, O-24, W13), and collects the
+    /// committed entries for delivery.
     async fn handle_ready(&mut self, host: &mut Host) -> Result<Outcome, ExitReason> {
         let mut held = host.hold().await;
         if !held.has_ready() {
@@ -255,8 +262,8 @@ impl Driver {
             self.persist(&mut turn).await?;
             return self.settle(held, turn, false).await;
         }
-        // A shared node is advanced now, so that raft can continue during the disk write. An
-        // actor-owned node stays in this turn until the write completes.
+        // If other tasks share the node, advance raft now, so that they can use the node during the
+        // disk write. Otherwise raft is advanced after the write.
         let is_early = held.is_shared() && !crate::mutant!(UnlockBetweenReadyAndAdvance);
         if is_early {
             held.advance_early(&mut turn);
@@ -266,7 +273,8 @@ impl Driver {
         self.settle(host.hold().await, turn, is_early).await
     }
 
-    /// Completes a turn after it has been persisted, and returns its outcome.
+    /// Finishes handling a `Ready` after its changes are on disk. Sends the messages that waited
+    /// for the write, and returns the committed entries to deliver.
     async fn settle(
         &mut self,
         mut held: NodeGuard<'_>,
@@ -388,14 +396,14 @@ impl Driver {
         }
     }
 
-    /// Returns the context of a read. It must be unique in the group, because the leader serves the
-    /// reads of all members.
+    /// Returns the id (raft's "context") of a read request. The id must be unique in the group,
+    /// because the leader serves the reads of all members.
     fn read_context(&self, number: u64) -> u64 {
         (self.shared.options.server.0 << READ_NUMBER.count_ones()) | (number & READ_NUMBER)
     }
 
-    /// Resubmits pending reads. Raft ignores a read until the leader has committed in its term, and
-    /// a message may be lost.
+    /// Resubmits the unanswered read requests. Raft ignores a read until the leader has committed
+    /// an entry in its current term, and a message may be lost.
     fn retry_reads(&mut self, machine: &mut Machine) {
         self.reads.retain(|_, reply| !reply.is_closed());
         for number in self.reads.keys() {
@@ -403,7 +411,8 @@ impl Driver {
         }
     }
 
-    /// Does the bookkeeping at the end of a turn: step-downs, pending reads and the limit for
+    /// Does the bookkeeping at the end of a loop iteration. Completes requests to step down,
+    /// retries reads if they have become possible, and records the slowest peer's index for log
     /// compaction.
     fn conclude(&mut self, machine: &mut Machine) {
         let now = machine.n_ticks();

@@ -22,7 +22,7 @@ pub enum ProposeError {
         /// The current leader, if this server knows one.
         leader: Option<ServerId>,
     },
-    /// The proposal was made for a different term of this leader.
+    /// The caller required a term other than the leader's current term.
     #[error("made for another term than {term}")]
     StaleTerm {
         /// The node's current term.
@@ -57,7 +57,7 @@ pub enum ChangeError {
     Closed(#[from] Closed),
 }
 
-/// The reason why a read index request failed.
+/// The reason why [`super::Node::read_index`] failed.
 #[derive(Clone, Debug, PartialEq, Error)]
 pub enum ReadIndexError {
     /// The node is closed.

@@ -116,7 +116,8 @@ pub(super) fn put_u64(buffer: &mut Vec<u8>, value: u64) {
     buffer.extend_from_slice(&value.to_le_bytes());
 }
 
-/// Writes a length as 32 bits. Longer inputs were rejected when they entered the engine.
+/// Writes a length as 32 bits. The length always fits, because the engine rejects larger data on
+/// arrival.
 pub(super) fn put_length(buffer: &mut Vec<u8>, length: usize) {
     put_u32(
         buffer,

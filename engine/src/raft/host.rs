@@ -9,12 +9,12 @@ use interlock_sync::lock::{AsyncMutex, AsyncMutexGuard};
 
 use super::machine::Machine;
 
-/// The driver's access to the raft node.
+/// The raft node as its driver task holds it: owned exclusively or shared through a lock.
 pub(super) enum Host {
     /// The driver owns the node exclusively.
     Actor(Box<Machine>),
     /// Other tasks also lock the node. The lock is held only for in-memory work, never during disk
-    /// I/O, and no other lock is acquired under it.
+    /// I/O. No other lock is acquired while it is held.
     #[cfg(feature = "shared-lock")]
     SharedLock(Arc<AsyncMutex<Machine>>),
 }

@@ -17,8 +17,8 @@ use super::status::{Peer, Role, Status};
 use crate::core::names::ServerId;
 use crate::core::write_error::WriteError;
 
-/// The log position of a proposal. The proposal succeeded if the entry applied at this index has
-/// the same term. Otherwise another entry replaced it.
+/// The log position of a proposal. The proposal has succeeded if the entry that is later applied at
+/// `index` has this `term`. A different term means that another entry replaced the proposal.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Proposed {
     /// The proposal's index in the log.
@@ -27,7 +27,8 @@ pub struct Proposed {
     pub term: u64,
 }
 
-/// A raft node that is driven by a single owner.
+/// A raft node plus the engine's own rules for elections and leadership. It does no writes and
+/// sends no messages itself.
 pub(super) struct Machine {
     pub(super) node: RawNode<LogView>,
     pub(super) view: LogView,
@@ -49,7 +50,8 @@ pub(super) struct Machine {
     pub(super) asked: u64,
     /// The index of the last entry that was pushed to the apply queue.
     pub(super) delivered: u64,
-    /// The index of the last entry that the state machine has processed, as of this turn.
+    /// The index of the last entry that the state machine has processed. Updated once per iteration
+    /// of the driver's loop.
     processed: u64,
     voters: Vec<ServerId>,
     learners: Vec<ServerId>,
@@ -144,9 +146,11 @@ impl Machine {
         }
     }
 
-    /// Advances time by one tick. Raft handles a leader's ticks. Election timeouts are counted
-    /// here, because they derive from the seed, and because time must pass for an observer (so that
-    /// its lease expires and it may vote) without ever starting an election.
+    /// Advances time by one tick. On a leader, raft handles the tick.
+    ///
+    /// On other nodes, this method counts the election timeout itself, for two reasons. The timeout
+    /// must derive from the engine's random seed. And an observer (a node that never starts
+    /// elections) must still notice that its leader is silent, so that it may vote for another.
     pub(super) fn tick(&mut self) {
         self.n_ticks += 1;
         if self.is_leader() {
@@ -187,7 +191,8 @@ impl Machine {
         }
     }
 
-    /// Steps down if this leader has become a learner. Raft itself would let it keep leading.
+    /// Steps down if this leader has become a learner (a non-voting member). Raft itself would let
+    /// it keep leading.
     fn step_down_if_demoted(&mut self) {
         if self.is_leader()
             && !self.node.raft.promotable()
@@ -197,8 +202,8 @@ impl Machine {
         }
     }
 
-    /// Treats a snapshot as lost after an election timeout, because the network does not report
-    /// lost messages.
+    /// Marks a snapshot transfer as failed after one election timeout, so that raft sends the
+    /// snapshot again. The network does not report lost messages.
     fn resend_snapshots(&mut self) {
         let waiting: Vec<u64> = self.peers_in_snapshot().collect();
         self.snapshot_since.retain(|peer, _| waiting.contains(peer));
@@ -256,8 +261,8 @@ impl Machine {
         self.refresh_timeout();
     }
 
-    /// Appends a proposal to the log if `term` is absent or current (O-38). The entry is neither
-    /// durable nor committed yet.
+    /// Appends a proposal to the log, provided that `term` is `None` or the current term (O-38).
+    /// The entry is neither durable nor committed yet.
     pub(super) fn propose(
         &mut self,
         term: Option<u64>,
@@ -325,13 +330,13 @@ impl Machine {
         self.node.read_index(context.to_le_bytes().to_vec());
     }
 
-    /// Starts an election now, unless this node is an observer.
+    /// Starts an election now, unless this node is in observer mode, which forbids elections.
     pub(super) fn campaign(&mut self) {
-        // Raft asserts that a candidate's log is durable. With a shared lock, another task may call
-        // this during a write.
+        // Raft asserts that a candidate's log is durable. If the node is shared through a lock,
+        // another task may call this method while the log is being written.
         let is_durable = self.node.raft.raft_log.persisted == self.node.raft.raft_log.last_index();
-        // Raft fails if a non-voter wins an election, and a node that is about to join has no
-        // voters to elect it.
+        // Raft fails if a non-voter wins an election. Also, a node that has not joined yet knows no
+        // voters that could elect it.
         if !self.observer && is_durable && self.node.raft.promotable() {
             self.ask_for_votes();
             self.refresh_timeout();
@@ -347,9 +352,9 @@ impl Machine {
         self.node.raft.lead_transferee == Some(to.0)
     }
 
-    /// Gives up leadership. Transfers it to the preferred peer if that is healthy, otherwise to the
-    /// most up-to-date healthy peer, otherwise just becomes a follower. A transfer may take several
-    /// turns; see [`Self::follow`].
+    /// Gives up leadership. Transfers it to `preferred` if that peer is responsive, and otherwise
+    /// to the most up-to-date responsive peer. Without such a peer, the node just becomes a
+    /// follower. A transfer takes time; use [`Self::follow`] to stop leading at once.
     pub(super) fn step_down(&mut self, preferred: Option<ServerId>) {
         if self.is_leader()
             && !self
@@ -384,9 +389,11 @@ impl Machine {
             .map_or(0, |progress| progress.matched)
     }
 
-    /// Steps down at once if this leader is no longer a member, because raft would panic at the
-    /// next commit. Asks the best peer to take over. Returns the messages queued as leader, since a
-    /// follower's messages would have to wait for the disk.
+    /// Steps down at once if this leader was removed from the group, because raft would panic at
+    /// the next commit. Asks an up-to-date peer to take over.
+    ///
+    /// Returns the messages that the node queued while it led. If they stayed queued, raft would
+    /// treat them as a follower's messages and delay them until after the next disk write.
     pub(super) fn step_down_if_removed(&mut self) -> Vec<Message> {
         if !self.is_leader() || self.node.raft.prs().get(self.node.raft.id).is_some() {
             return Vec::new();
@@ -409,7 +416,8 @@ impl Machine {
         self.refresh_timeout();
     }
 
-    /// Sets observer mode. An observer follows and votes, but never campaigns.
+    /// Turns observer mode on or off. An observer follows the leader and votes, but never starts an
+    /// election.
     pub(super) fn set_observer(&mut self, observer: bool) {
         self.observer = observer;
         if matches!(
@@ -431,7 +439,8 @@ impl Machine {
 
     // ---- status ----
 
-    /// Returns the voters. In a joint configuration these are both the old and the new voters.
+    /// Returns the voters. During a membership change (raft's joint configuration), the list has
+    /// both the old and the new voters.
     pub(super) fn voters(&self) -> Vec<ServerId> {
         self.voters.clone()
     }
@@ -465,7 +474,8 @@ impl Machine {
         })
     }
 
-    /// Returns the highest index that all responsive peers of this leader have.
+    /// Returns the highest log index that every responsive peer has stored. Returns `None` if this
+    /// node does not lead or no peer responds.
     pub(super) fn min_responsive_match(&self) -> Option<u64> {
         self.peers()
             .filter(|peer| peer.heard)
@@ -473,8 +483,8 @@ impl Machine {
             .min()
     }
 
-    /// Returns `true` if this node can serve reads, which requires a leader that has committed in
-    /// its term.
+    /// Returns `true` if this node can serve reads: it is the leader and has committed an entry in
+    /// its current term.
     pub(super) fn answers_reads(&self) -> bool {
         self.is_leader() && self.node.raft.commit_to_current_term()
     }

@@ -1,8 +1,8 @@
 //! Raft groups. One task owns each group's raft node. Handles send messages to that task and read
 //! the status it publishes.
 //!
-//! `driver.rs` has the driver's loop, `machine.rs` the node's own rules (observers, elections,
-//! stepping down), and `log/` the log. The state machine receives its input through an
+//! `driver.rs` has that task's loop, and `log/` has the log. `machine.rs` has the engine's own
+//! rules for elections and stepping down. The state machine receives its input through an
 //! [`ApplyQueue`]. It reports progress with [`Node::applied`] and takes snapshots with
 //! [`Node::checkpoint`].
 

@@ -21,14 +21,15 @@ use super::status::{Role, Status};
 use crate::core::names::{GroupName, ServerId};
 use crate::core::write_error::WriteError;
 
-/// The state shared between the handles and the driver.
+/// The state shared between the `Node` handles and the driver task that runs the node.
 pub(super) struct Shared {
     pub(super) options: GroupOptions,
     pub(super) context: NodeContext,
     pub(super) view: LogView,
     pub(super) applies: Arc<ApplyChannel>,
     pub(super) status: watch::Sender<Status>,
-    /// The applied and processed indexes that the state machine has reported.
+    /// The last log index that the state machine has reported as applied. `processed` can be
+    /// higher, because it also counts the entries of an unfinished atomic batch.
     pub(super) applied: AtomicU64,
     pub(super) processed: AtomicU64,
     /// The numbers of messages and proposals in the driver's input queue.
@@ -59,9 +60,10 @@ impl Shared {
         is_first
     }
 
-    /// Latches an error and notifies the error handler before anything is closed (O-20, G-5). The
-    /// order is: abort the checkpoint in progress, start the handler for the error's class, and
-    /// then the caller closes the node (W12).
+    /// Records the node's first write error and starts the error handler. Later errors are ignored.
+    ///
+    /// The order matters (O-20, G-5): any snapshot in progress is aborted first, then the handler
+    /// starts, and only then does the caller close the node (W12).
     pub(super) fn fail(&self, error: &WriteError) {
         if !self.latch(error) {
             return;
@@ -128,7 +130,7 @@ impl Node {
     /// Opens the member's log and starts its task.
     ///
     /// # Errors
-    /// Fails if the log cannot be opened or has lost data that it had acknowledged.
+    /// Fails if the log cannot be opened or has lost data that it had reported as durable.
     pub async fn start(
         options: GroupOptions,
         context: NodeContext,
@@ -178,12 +180,12 @@ impl Node {
         self.shared.n_syncs.load(Ordering::Relaxed)
     }
 
-    /// Proposes an entry and returns its log position. This member must be the leader, in `term` if
-    /// one is given.
+    /// Proposes an entry and returns its log position. This member must be the leader. If `term` is
+    /// set, it must be the current term.
     ///
     /// # Errors
-    /// See [`ProposeError`]. Nothing was proposed on error, except that after `Closed` the entry
-    /// may have been accepted.
+    /// See [`ProposeError`]. After `Closed`, the entry may or may not be in the log. After any
+    /// other error, it is not.
     pub async fn propose(&self, term: Option<u64>, data: Bytes) -> Result<Proposed, ProposeError> {
         self.admit_proposal()?;
         self.ask(|reply| Input::Propose { term, data, reply })
@@ -222,8 +224,8 @@ impl Node {
         Ok(())
     }
 
-    /// Proposes a membership change. With more than one change, the group enters a joint
-    /// configuration and then leaves it.
+    /// Proposes a membership change. If several members change at once, the group passes through
+    /// raft's joint configuration, in which both the old and the new voters must agree.
     ///
     /// # Errors
     /// See [`ChangeError`].
@@ -231,9 +233,9 @@ impl Node {
         self.ask(|reply| Input::Change { change, reply }).await?
     }
 
-    /// Returns an index that covers everything committed before this call. A read that waits until
-    /// the index is applied sees all of those entries. Waits for a leader that has committed in its
-    /// term.
+    /// Returns a log index that covers everything committed before this call. Once that index is
+    /// applied, a read of the state machine is up to date. The call waits until there is a leader
+    /// that has committed an entry in its current term.
     ///
     /// # Errors
     /// Fails if the node closes before the index is known.
@@ -250,7 +252,7 @@ impl Node {
         self.ask(|reply| Input::Transfer { to, reply }).await
     }
 
-    /// Starts an election now, unless this member is an observer.
+    /// Starts an election now, unless observer mode forbids it (see [`Self::set_observer`]).
     ///
     /// # Errors
     /// Fails if the node is closed.
@@ -258,9 +260,9 @@ impl Node {
         self.ask(|reply| Input::Campaign { reply }).await
     }
 
-    /// If this member leads, transfers leadership to the preferred peer or to the most up-to-date
-    /// healthy peer. The member becomes a follower within three heartbeats in any case. Returns
-    /// once it is no longer the leader.
+    /// Gives up leadership, and returns once this member is no longer the leader. The successor is
+    /// `preferred` or else the most up-to-date responsive peer. If the transfer takes more than
+    /// three heartbeats, the member becomes a follower anyway.
     ///
     /// # Errors
     /// Fails if the node is closed.
@@ -268,7 +270,8 @@ impl Node {
         self.ask(|reply| Input::StepDown { preferred, reply }).await
     }
 
-    /// Sets observer mode. An observer follows and votes, but never campaigns.
+    /// Turns observer mode on or off. An observer follows the leader and votes, but never starts an
+    /// election.
     ///
     /// # Errors
     /// Fails if the node is closed.
@@ -297,15 +300,16 @@ impl Node {
         self.shared.status.subscribe()
     }
 
-    /// Reports that the state machine has applied all entries up to `index`. Snapshots may cover
-    /// them from now on.
+    /// Reports that the state machine has applied all entries up to `index`. A snapshot may now
+    /// include those entries.
     pub fn applied(&self, index: u64) {
         self.shared.applied.fetch_max(index, Ordering::AcqRel);
         self.processed(index);
     }
 
-    /// Reports that the state machine has processed all entries up to `index`, but holds back their
-    /// effects because a batch is still open.
+    /// Reports that the state machine has read all entries up to `index`. Unlike with
+    /// [`Self::applied`], some may not have taken effect yet, because they belong to an unfinished
+    /// atomic batch.
     pub fn processed(&self, index: u64) {
         self.shared.processed.fetch_max(index, Ordering::AcqRel);
     }
@@ -374,9 +378,12 @@ impl Node {
         self.shared.applies.len()
     }
 
-    /// Requests a snapshot from the leader that covers this member's whole log, and accepts no
-    /// entries until it arrives. A state machine calls this when it cannot use the latest snapshot.
-    /// Does nothing if no leader is known or this member leads, so the caller repeats the request.
+    /// Asks the leader for a snapshot that covers this member's whole log. The member accepts no
+    /// entries until the snapshot arrives. A state machine calls this method when it cannot use the
+    /// latest snapshot.
+    ///
+    /// The call does nothing if no leader is known or if this member is the leader, so the caller
+    /// must repeat it.
     pub fn request_snapshot(&self) {
         // A stopped node needs no snapshot.
         let _ended = self.inputs.send(Input::RequestSnapshot);
@@ -386,13 +393,15 @@ impl Node {
     /// this call and before encoding its state.
     ///
     /// # Errors
-    /// See [`CheckpointRefused`]. With `force`, a running catch-up does not prevent the snapshot.
+    /// See [`CheckpointRefused`]. With `force`, the snapshot starts even while another member is
+    /// catching up from the previous one.
     pub fn checkpoint(&self, force: bool) -> Result<Checkpoint, CheckpointRefused> {
         Checkpoint::begin(self, force)
     }
 
-    /// Installs a snapshot at the applied index, aborting any installation in progress. Used at
-    /// shutdown. Returns `false` if an existing snapshot already covers that index.
+    /// Stores `data` as the snapshot at the applied index, and aborts any other snapshot in
+    /// progress. Used at shutdown. Returns `false` if an existing snapshot already covers that
+    /// index.
     ///
     /// # Errors
     /// See [`InstallError`].
@@ -404,13 +413,14 @@ impl Node {
         }
     }
 
-    /// Compacts the log up to `index`, which a durable snapshot must cover, and waits for
-    /// completion.
+    /// Compacts the log up to `index` and waits for completion. A durable snapshot must already
+    /// cover `index`.
     pub(super) async fn compact(&self, index: u64) -> Result<(), Closed> {
         self.ask(|reply| Input::Compact { index, reply }).await
     }
 
-    /// Makes [`Self::checkpoint`] fail as if a catch-up were running, until it is unblocked.
+    /// Makes [`Self::checkpoint`] fail as if a peer were catching up from a snapshot. Pass `false`
+    /// to allow snapshots again.
     #[cfg(feature = "mutation")]
     pub fn block_snapshots(&self, blocked: bool) {
         self.shared

@@ -12,14 +12,13 @@ use crate::core::names::{GroupName, ServerId};
 use crate::core::write_error::WriteError;
 use crate::disk::Disk;
 
-/// The ownership mode of the raft node.
+/// Says if a raft node is owned by one task or shared through a lock.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum NodeHost {
     /// One task owns the node exclusively.
     #[default]
     Actor,
-    /// One task drives the node and shares it, behind a lock, with callers of
-    /// [`super::Node::shared`].
+    /// One task runs the node. Other tasks can lock the node through [`super::Node::shared`].
     #[cfg(feature = "shared-lock")]
     SharedLock,
 }
@@ -33,7 +32,8 @@ pub struct Timing {
     pub heartbeat_ticks: usize,
     /// The range of the election timeout, in ticks. A new random timeout is chosen for each term.
     pub election_ticks: Range<usize>,
-    /// The time that a stop waits for a write in progress before abandoning it.
+    /// The time for which a stopping node waits for a disk write in progress. After that, the write
+    /// is abandoned.
     pub stop_patience: Duration,
 }
 
@@ -57,7 +57,8 @@ pub struct Limits {
     pub recent_bytes: usize,
     /// The number of entries that a compaction keeps for slow followers.
     pub kept_entries: u64,
-    /// The number of committed but unprocessed entries at which a follower refuses appends.
+    /// The maximum backlog of a follower's state machine, in committed entries. At this limit the
+    /// follower refuses new entries from the leader.
     pub unapplied: u64,
     /// The number of uncommitted entries at which a leader steps down.
     pub uncommitted: u64,
@@ -69,7 +70,8 @@ pub struct Limits {
     pub proposals: usize,
     /// The maximum size of an entry in bytes.
     pub entry_bytes: usize,
-    /// The maximum size in bytes of the committed entries that one turn delivers.
+    /// The maximum total size, in bytes, of the committed entries that the state machine receives
+    /// from raft in one batch.
     pub committed_bytes_per_turn: u64,
 }
 
@@ -84,7 +86,7 @@ impl Default for Limits {
             uncommitted_bytes: 64 << 20,
             inbound: 4096,
             proposals: 16_384,
-            // Room for a message, its id and its expectations about the previous message.
+            // Room for the largest published message, plus its id and its publish preconditions.
             entry_bytes: 9 << 20,
             committed_bytes_per_turn: 4 << 20,
         }
@@ -98,14 +100,15 @@ pub struct GroupOptions {
     pub name: GroupName,
     /// The server that this member runs on.
     pub server: ServerId,
-    /// The initial voters, which must be the same on each of them. Empty for a server that joins an
-    /// existing group. Ignored if the directory already has a log.
+    /// The group's initial voters. Every initial member must pass the same list. Empty for a server
+    /// that joins an existing group. Ignored if the directory already has a log.
     pub voters: Vec<ServerId>,
-    /// The initial learners. The rules for `voters` apply here too.
+    /// The group's initial non-voting members. Every initial member must pass the same list.
+    /// Ignored if the directory already has a log.
     pub learners: Vec<ServerId>,
     /// The member's own directory. It is created if it is missing.
     pub folder: PathBuf,
-    /// The ownership mode of the raft node.
+    /// The choice between a raft node that one task owns and a node that is shared through a lock.
     pub host: NodeHost,
     /// The timing parameters.
     pub timing: Timing,
@@ -117,13 +120,14 @@ pub struct GroupOptions {
     /// The index of the last entry that the state machine has applied and persisted. Entries up to
     /// it are not delivered again.
     pub applied: u64,
-    /// The applied index and the state of the state machine that the group starts from. The initial
-    /// voters have this state. Ignored if the directory already has a log.
+    /// The snapshot that a new group starts from: an applied index and the encoded state. All
+    /// initial voters must have this state. Ignored if the directory already has a log.
     pub snapshot: Option<(u64, Bytes)>,
 }
 
 impl GroupOptions {
-    /// Creates default options: an actor-owned node, production timing and an empty state machine.
+    /// Creates default options: a node that one task owns exclusively, production timing and an
+    /// empty state machine.
     pub fn new(name: GroupName, server: ServerId, voters: Vec<ServerId>, folder: PathBuf) -> Self {
         Self {
             name,
@@ -149,9 +153,9 @@ pub trait Network: Send + Sync + 'static {
 
 /// The callbacks through which the rest of the engine handles a node's errors.
 pub trait Reactions: Send + Sync + 'static {
-    /// Called once, after the node's first write error is latched and before the node closes.
-    /// Permission and out-of-space errors shut the engine down. The implementation must not block,
-    /// and spawns a task for slow work.
+    /// Handles a node's first write error. Called once, after the error is recorded and before the
+    /// node closes. Permission and out-of-space errors shut the engine down. The implementation
+    /// must not block, so it spawns a task for slow work.
     fn on_write_error(&self, group: &GroupName, error: &WriteError);
 }
 

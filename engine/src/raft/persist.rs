@@ -15,7 +15,8 @@ use super::turn::{Outcome, Turn};
 use crate::core::write_error::WriteError;
 use crate::disk::{Vfs, sync_folder};
 
-/// The factor by which compaction may exceed `kept_entries` for a responsive peer that lags behind.
+/// Compaction keeps up to this many times `kept_entries` entries for a peer that responds but lags
+/// behind.
 const LAGGING_PEER_FACTOR: u64 = 64;
 
 impl Driver {
@@ -51,8 +52,8 @@ impl Driver {
         }
     }
 
-    /// Persists a turn's snapshot and then its batch (O-32). A failure is never ignored: it stops
-    /// the node (G-10, G-12).
+    /// Writes a `Ready`'s changes to disk: first any received snapshot, then the log batch (O-32).
+    /// A failure is never ignored: it stops the node (G-10, G-12).
     pub(super) async fn persist(&mut self, turn: &mut Turn) -> Result<(), ExitReason> {
         if turn.batch.is_empty() {
             return Ok(());
@@ -83,8 +84,8 @@ impl Driver {
         Ok(())
     }
 
-    /// Persists the membership that a turn's entries produced, and then delivers the entries to the
-    /// state machine (G-14).
+    /// Delivers committed entries to the state machine. If they changed the membership, the new
+    /// membership is persisted first (G-14).
     pub(super) async fn deliver(&mut self, outcome: Outcome) -> Result<(), ExitReason> {
         if outcome.members.is_some() {
             let batch = Batch {
@@ -103,8 +104,8 @@ impl Driver {
         Ok(())
     }
 
-    /// Writes the commit index if the one on disk is out of date. It is normally written along with
-    /// entries, so this matters when there are none.
+    /// Writes the commit index if the value on disk is out of date. The commit index is normally
+    /// written along with new entries, so this write is needed only when no entries arrive.
     async fn persist_commit(&mut self) -> Result<(), ExitReason> {
         let hard_state = self.shared.view.with(|state| state.hard_state.clone());
         if self
@@ -123,7 +124,8 @@ impl Driver {
         Ok(())
     }
 
-    /// Compacts the log up to the adopted snapshots, keeping some entries for slow followers.
+    /// Performs the requested log compactions. Each drops the entries that a stored snapshot
+    /// covers, except for some that are kept for slow followers.
     pub(super) async fn compact(&mut self) -> Result<(), ExitReason> {
         for (index, reply) in std::mem::take(&mut self.compactions) {
             let kept = self.shared.options.limits.kept_entries;
@@ -173,8 +175,8 @@ fn write(
     writer.append(vfs, batch)
 }
 
-/// Stores a received snapshot durably under its final name. This must happen before the log is
-/// reset to it.
+/// Stores a received snapshot durably under its final name. This must happen before the log drops
+/// the entries that the snapshot replaces.
 fn install(vfs: &dyn Vfs, folder: &Path, snapshot: &StoredSnapshot) -> Result<(), WriteError> {
     let temp_path = folder.join("received.new");
     let adopted = adopted_path(folder, snapshot.position);
@@ -185,8 +187,8 @@ fn install(vfs: &dyn Vfs, folder: &Path, snapshot: &StoredSnapshot) -> Result<()
     removed.map_err(|error| WriteError::io("install", &adopted, &error))
 }
 
-/// Returns `true` if a failed write is ignored. This happens only under a mutation, never in the
-/// shipped engine.
+/// Returns `true` if a failed write is to be ignored. That happens only when a test has switched on
+/// a deliberate bug, never in the shipped engine.
 fn is_failure_ignored(batch: &Batch, own: u64) -> bool {
     let vote = batch
         .hard_state

@@ -1,9 +1,9 @@
-//! Snapshots that a follower requests. It does so when the data that its state machine needs for
-//! the latest snapshot is gone, so it needs a newer one.
+//! Snapshot requests from followers. A follower requests a newer snapshot when it cannot restore
+//! the latest one, because the data that the snapshot refers to is gone.
 //!
-//! While the request is pending the follower accepts no entries, so that replacing its log loses
-//! nothing that it has acknowledged. The leader's state machine sees the request in
-//! [`super::Status::wanted_snapshot`].
+//! While the request is pending, the follower accepts no entries. The snapshot can therefore
+//! replace the follower's log without losing an acknowledged entry. The leader's state machine sees
+//! the request in [`super::Status::wanted_snapshot`].
 
 use raft::ProgressState;
 use raft::eraftpb::{Message, MessageType};
@@ -11,7 +11,7 @@ use raft::eraftpb::{Message, MessageType};
 use super::machine::Machine;
 
 impl Machine {
-    /// Requests a snapshot from the leader that covers the whole local log. Returns `true` if the
+    /// Asks the leader for a snapshot that covers the whole local log. Returns `true` if the
     /// request was made.
     pub(super) fn request_snapshot(&mut self) -> bool {
         let has_more = self.node.raft.raft_log.last_index()
@@ -22,25 +22,26 @@ impl Machine {
         has_more && self.node.request_snapshot().is_ok()
     }
 
-    /// Withdraws the request, and so accepts entries again, once the state machine has stopped
-    /// repeating it.
+    /// Withdraws this node's snapshot request if the state machine has stopped repeating the
+    /// request. The node then accepts entries again.
     pub(super) fn withdraw_request(&mut self) {
         if self.n_ticks() - self.asked > self.request_timeout_ticks() {
             self.node.raft.pending_request_snapshot = 0;
         }
     }
 
-    /// Returns `true` if the message's snapshot is older than the requested one and must be
-    /// refused. During a request, raft accepts any snapshot above its commit index and drops later
-    /// entries that it has already acknowledged.
+    /// Returns `true` if the message's snapshot is older than the snapshot that this node
+    /// requested. Such a snapshot must be refused. Raft would accept it if it is above the commit
+    /// index, and would then drop later entries that this node has already acknowledged.
     pub(super) fn is_older_than_requested(&self, message: &Message) -> bool {
         message.get_snapshot().get_metadata().index < self.node.raft.pending_request_snapshot
     }
 
-    /// Steps a message and, on a leader, tracks snapshot requests. A request also counts as an
-    /// acknowledgement of the follower's log. The follower acknowledges nothing else meanwhile, so
-    /// a leader that needs it for a quorum could never commit the entries that the snapshot must
-    /// cover.
+    /// Passes a message to raft. On a leader, also tracks the followers' snapshot requests.
+    ///
+    /// A waiting follower sends no acknowledgements, so its request counts as an acknowledgement of
+    /// its log. Without this rule, a leader that needs the follower for a quorum could never commit
+    /// the entries that the snapshot must cover.
     pub(super) fn step_tracking_requests(&mut self, message: Message) -> raft::Result<()> {
         if !self.is_leader() || message.get_msg_type() != MessageType::MsgAppendResponse {
             return self.node.step(message);
@@ -59,8 +60,8 @@ impl Machine {
         Ok(())
     }
 
-    /// Returns the acknowledgement that a snapshot request implies: the end of the follower's log,
-    /// if its last entry is from this leader's term.
+    /// Builds an acknowledgement of the follower's whole log from that follower's snapshot request.
+    /// Returns `None` unless the follower's last entry is from this leader's term.
     fn acknowledgement_in(&self, request: &Message) -> Option<Message> {
         let raft = &self.node.raft;
         let is_ours = request.log_term == raft.term
@@ -88,8 +89,8 @@ impl Machine {
             .is_some_and(|progress| progress.state == ProgressState::Snapshot)
     }
 
-    /// Clears a peer's snapshot request. Raft would keep it until the transport reports on the
-    /// snapshot, and send that peer nothing else.
+    /// Clears a peer's snapshot request. Raft would keep the request until the transport reports
+    /// the snapshot as delivered or lost, and would send that peer nothing else.
     fn forget_request(&mut self, peer: u64) {
         self.requests.remove(&peer);
         if let Some(progress) = self.node.raft.mut_prs().get_mut(peer) {
@@ -97,8 +98,9 @@ impl Machine {
         }
     }
 
-    /// Clears the requests that were not renewed. A follower repeats its request with each
-    /// heartbeat, so one that stops has found the data it needs or has restarted.
+    /// Clears the snapshot requests that were not repeated in time. A waiting follower repeats its
+    /// request with each heartbeat. It stops only if it has restarted or no longer needs the
+    /// snapshot.
     pub(super) fn expire_requests(&mut self) {
         let patience = self.request_timeout_ticks();
         let now = self.n_ticks();

@@ -15,7 +15,7 @@ use crate::disk::{Disk, Vfs};
 /// The number of bytes of entries to read at a time.
 const CHUNK_BYTES: u64 = 4 << 20;
 
-/// The contents of a salvaged log.
+/// The snapshot and entries read from the log of a group's last remaining member.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Salvage {
     /// The snapshot's index and state, or `None` if there is no snapshot.
@@ -25,8 +25,8 @@ pub struct Salvage {
     pub entries: Vec<(u64, Bytes)>,
 }
 
-/// Reads a group's directory, or returns `None` if it does not exist. Changes nothing except to
-/// recover from a torn write.
+/// Reads the snapshot and entries in a group's directory. Returns `None` if the directory does not
+/// exist. Changes the files only to repair the damage of a crash.
 ///
 /// # Errors
 /// Fails on a disk error or a corrupt log.

@@ -9,8 +9,8 @@ use super::driver::Input;
 use super::machine::Machine;
 use crate::core::names::ServerId;
 
-/// A handle to the raft node's lock. The node's task is blocked while the lock is held, so hold it
-/// briefly and never while waiting.
+/// A handle to the raft node's lock. The node's task is blocked while the lock is held, so hold the
+/// lock briefly and never across an await.
 #[derive(Clone)]
 pub struct SharedNode {
     pub(super) machine: Arc<AsyncMutex<Machine>>,
@@ -34,7 +34,8 @@ pub struct SharedGuard<'a> {
 }
 
 impl SharedGuard<'_> {
-    /// Starts an election, unless the node is an observer or its log is still being written.
+    /// Starts an election, unless the node is in observer mode (which forbids elections) or its log
+    /// is still being written.
     pub fn campaign(&mut self) {
         self.machine.campaign();
         self.wake();

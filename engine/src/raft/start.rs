@@ -57,8 +57,8 @@ pub(super) async fn start(
         )));
     }
 
-    // Restore the snapshot even if the log still has the entries before it, because the state
-    // machine's other stored data matches the snapshot.
+    // Restore the snapshot even if the log still has the entries that the snapshot covers. The data
+    // that the state machine stores elsewhere matches the snapshot, not an earlier index.
     let restores = options.applied < snapshot.position.index;
     if restores {
         options.applied = snapshot.position.index;
@@ -124,8 +124,8 @@ async fn open(options: &GroupOptions, context: &NodeContext) -> Result<Recovered
     opening.await
 }
 
-/// Returns `true` if the directory holds a log or a snapshot. Temporary files from an interrupted
-/// bootstrap do not count.
+/// Returns `true` if the directory holds a log or a snapshot. Temporary files that a crash left
+/// behind do not count.
 ///
 /// # Errors
 /// Fails on a disk error.
@@ -159,9 +159,9 @@ fn bootstrap_from_snapshot(
         .map_err(|error| WriteError::io("found", folder, &error))
 }
 
-/// Bootstraps a group. The log of every initial member starts with the same entries, which add the
-/// initial members. A server that joins later thus learns of them as it does of any other
-/// membership change.
+/// Writes the first entries of a new group's log, one for each initial member. All initial members
+/// write the same entries. A server that joins later thus learns the initial members from ordinary
+/// membership changes.
 fn bootstrap(
     vfs: &dyn Vfs,
     recovered: &mut Recovered,

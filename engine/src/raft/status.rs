@@ -46,8 +46,8 @@ pub struct Status {
     pub last_index: u64,
     /// The index of the last entry that the snapshot covers, or 0 if there is no snapshot.
     pub snapshot_index: u64,
-    /// On a leader, the index that a snapshot requested by a follower must cover. 0 if there is no
-    /// request.
+    /// The log index that the next snapshot must cover because a follower has requested it. 0 if
+    /// there is no request or this node is not the leader.
     pub wanted_snapshot: u64,
     /// The voting members.
     pub voters: Vec<ServerId>,
@@ -57,10 +57,11 @@ pub struct Status {
     pub is_changing: bool,
     /// The other members. Empty unless this node is the leader.
     pub peers: Vec<Peer>,
-    /// `true` if the node is an observer, which follows and votes but never campaigns.
+    /// `true` if the node is in observer mode: it follows the leader and votes, but never starts an
+    /// election.
     pub observer: bool,
-    /// `true` if the node is caught up: it leads, or it is in contact with a leader and has applied
-    /// all entries it knows to be committed.
+    /// `true` if the node is up to date. A leader always is. A follower must be in contact with the
+    /// leader and have processed every entry that it knows to be committed.
     pub current: bool,
 }
 

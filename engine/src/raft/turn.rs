@@ -1,4 +1,5 @@
-//! One turn of the raft node: take a `Ready`, let the driver persist it, and finish it.
+//! Handles one `Ready`, raft's batch of pending work, in three steps: take it, let the driver
+//! persist it, and finish it. One such round is called a *turn*.
 
 use raft::eraftpb::{Entry, EntryType, Message};
 use raft::{ReadState, Ready};
@@ -10,11 +11,12 @@ use super::log::{Batch, EntryLocation, Members, Position, StoredSnapshot};
 use super::machine::Machine;
 use crate::core::write_error::WriteError;
 
-/// A `Ready` that has been taken but not yet finished.
+/// The contents of one `Ready` (raft's batch of pending work) while the driver persists and handles
+/// them.
 #[derive(Default)]
 pub(super) struct Turn {
     number: u64,
-    /// `None` once raft has been advanced.
+    /// The `Ready` itself. `None` once it has been handed back to raft.
     ready: Option<Ready>,
     /// The changes to persist before `persisted_messages` are sent or entries are applied.
     pub(super) batch: Batch,
@@ -27,14 +29,15 @@ pub(super) struct Turn {
     pub(super) reads: Vec<ReadState>,
 }
 
-/// The work that remains after a turn has finished.
+/// The work that remains after a `Ready` has been handled: messages to send and committed entries
+/// to deliver.
 #[derive(Default)]
 pub(super) struct Outcome {
     pub(super) applies: Vec<Apply>,
     pub(super) messages: Vec<Message>,
     /// The new membership, which must be persisted before `applies` are delivered.
     pub(super) members: Option<Members>,
-    /// `true` if the next turn must wait for an input or a tick.
+    /// `true` if the driver must wait for an input or a tick before it handles another `Ready`.
     pub(super) waits: bool,
 }
 
@@ -53,7 +56,8 @@ impl Machine {
         self.node.has_ready()
     }
 
-    /// Takes a `Ready`. No other call may be made to the node until [`Self::finish`] (O-30).
+    /// Takes raft's next batch of pending work (`Ready`). No other call may be made to the node
+    /// until [`Self::finish`] (O-30).
     pub(super) fn begin(&mut self) -> Result<Turn, WriteError> {
         let mut ready = self.node.ready();
         let mut batch = Batch::default();
@@ -67,7 +71,8 @@ impl Machine {
         }
 
         if ready.must_sync() {
-            // This includes the commit index, which need not be durable but is free to write here.
+            // The hard state includes the commit index. That index need not be durable, but writing
+            // it here costs nothing extra.
             batch.hard_state = Some(self.node.raft.hard_state());
         }
         batch.entries = ready.take_entries();
@@ -103,7 +108,7 @@ impl Machine {
         });
     }
 
-    /// Records that the turn's batch is durable.
+    /// Updates the in-memory log after `turn.batch` has been written to disk.
     pub(super) fn persisted(&mut self, turn: &Turn, is_stored: bool) {
         if !is_stored {
             self.store(turn);
@@ -114,8 +119,8 @@ impl Machine {
         }
     }
 
-    /// Adds the turn's changes, which are durable or about to be, to the in-memory log that raft
-    /// reads.
+    /// Adds the snapshot, entries and hard state of `turn` to the in-memory log that raft reads.
+    /// They may not be on disk yet.
     fn store(&mut self, turn: &Turn) {
         if turn.snapshot.is_some() {
             self.refresh_members();
@@ -133,8 +138,8 @@ impl Machine {
         });
     }
 
-    /// Advances raft before the turn's batch is durable. The turn's messages still wait for the
-    /// write.
+    /// Hands the `Ready` back to raft before `turn.batch` is on disk, so that raft can continue.
+    /// The messages that depend on the write are still held back.
     pub(super) fn advance_early(&mut self, turn: &mut Turn) {
         self.store(turn);
         if let Some(ready) = turn.ready.take() {
@@ -142,8 +147,9 @@ impl Machine {
         }
     }
 
-    /// Finishes a turn whose batch is durable: applies the committed entries and advances raft. The
-    /// `LightReady` is handled at once, because raft returns its contents only here (O-31, G-13).
+    /// Finishes a `Ready` whose changes are on disk: advances raft and collects the committed
+    /// entries for delivery. Advancing returns follow-up work (`LightReady`). That work is handled
+    /// at once, because raft never returns it again (O-31, G-13).
     pub(super) fn finish(&mut self, turn: Turn) -> Result<Outcome, WriteError> {
         let mut outcome = Outcome::default();
         if let Some(snapshot) = turn.snapshot {
@@ -204,9 +210,9 @@ impl Machine {
         Ok(())
     }
 
-    /// Applies a membership change, unless the stored or received membership already includes it.
-    /// An undecodable change stops the node, because a member that skipped it would count different
-    /// votes (G-14).
+    /// Applies a membership change, unless the current membership already includes it, as after a
+    /// restart or a snapshot. A change that cannot be decoded stops the node. Skipping it would
+    /// make this member disagree with the others about who votes (G-14).
     fn apply_change(&mut self, entry: &Entry, outcome: &mut Outcome) -> Result<Apply, WriteError> {
         if entry.index > self.view.with(|state| state.members.index) {
             let change = conf_change::decode(&entry.data)

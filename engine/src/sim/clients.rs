@@ -20,7 +20,7 @@ use crate::core::entry::BatchPart;
 const TIMEOUT: Duration = Duration::from_secs(5);
 /// The number of clients that publish one message at a time.
 const N_PUBLISHERS: u64 = 3;
-/// The maximum number of attempts for a message with an id.
+/// The maximum number of times that a client sends a message that has a deduplication id.
 const MAX_TRIES: usize = 4;
 
 /// The state shared by the clients of a run.
@@ -145,7 +145,8 @@ enum PublishMode {
     Plain,
     /// With a message id, retried until it is acknowledged.
     WithId,
-    /// On condition that the stream's last sequence has not changed since it was read.
+    /// The client reads the stream's last sequence number, and publishes on condition that this
+    /// number has not changed.
     Expecting,
 }
 
@@ -353,8 +354,8 @@ async fn read_for_ever(clients: Arc<Clients>, mut random: Random) {
     }
 }
 
-/// Deletes acknowledged messages from the streams that are scaled and moved, and occasionally
-/// purges a stream.
+/// Deletes acknowledged messages from streams `B` and `C`, and occasionally purges one of them.
+/// These are the streams whose replica count or servers change during a run.
 async fn delete_for_ever(clients: Arc<Clients>, mut random: Random) {
     while !clients.is_over() {
         sleep(Duration::from_millis(random.below(3_000))).await;

@@ -13,20 +13,22 @@ use crate::core::api_error::ApiError;
 use crate::core::config::{AckPolicy, ConsumerConfig, DeliverPolicy};
 use crate::core::names::ConsumerKey;
 
-/// The name of the consumer of stream `A`, which has the atomic batches.
+/// The name of the durable consumer of stream `A`, the stream that receives atomic batches.
 pub(super) const DURABLE: &str = "D";
 /// The name of the work queue's consumer.
 pub(super) const WORKER: &str = "W";
-/// The name prefix of durable consumers that would expire but are kept active. A number follows it.
+/// The name prefix of the consumers that `keep_alive` keeps from expiring by fetching regularly. A
+/// number follows the prefix.
 pub(super) const KEPT_ALIVE: &str = "K";
 
-/// The name prefix of consumers whose client processes a message slowly. A number follows it.
+/// The name prefix of the consumers whose client processes a message slowly. A number follows the
+/// prefix.
 pub(super) const WAITED_FOR: &str = "L";
 
-/// The inactivity after which a kept-alive consumer is removed.
+/// The idle time after which the engine removes a consumer that `keep_alive` created.
 const THRESHOLD: Duration = Duration::from_secs(6);
-/// The margin by which a client may find its consumer removed early. A leader that was just deposed
-/// may still respond, and the activity that it recorded is lost.
+/// The tolerance for a consumer that is removed before its idle time is up. A leader that was just
+/// replaced may still answer a fetch, and the new leader never learns of that activity.
 const SLACK: Duration = Duration::from_secs(3);
 
 /// Returns the configuration of a consumer that never expires.
@@ -153,7 +155,8 @@ pub(super) async fn churn_consumers(clients: Arc<Clients>, mut random: Random) {
                 sleep(Duration::from_millis(random.below(500))).await;
             }
             if random.chance(20) {
-                // Remap the consumer at about the moment when it is found inactive.
+                // Rename the consumer's raft group at about the moment when the consumer is due to
+                // expire.
                 let until = threshold + Duration::from_millis(random.below(600));
                 sleep(until.saturating_sub(Duration::from_millis(300))).await;
                 let remap = Request::ConsumerRemap {
@@ -174,7 +177,8 @@ pub(super) async fn churn_consumers(clients: Arc<Clients>, mut random: Random) {
     }
 }
 
-/// Keeps a consumer active with non-waiting fetches, and reports a violation if it expires anyway.
+/// Keeps a consumer active with fetches that return at once, and reports a violation if the
+/// consumer expires anyway.
 pub(super) async fn keep_alive(clients: Arc<Clients>, mut random: Random) {
     let stream = TestStream::A.name();
     // No acknowledgements are pending, so only the fetches keep the consumer alive.
@@ -208,15 +212,15 @@ pub(super) async fn keep_alive(clients: Arc<Clients>, mut random: Random) {
     }
 }
 
-/// Uses a consumer until it is removed. Returns how long it had been idle if it was removed too
-/// early.
+/// Fetches from a consumer every second until the consumer is removed. If the removal came too
+/// early, returns how long the consumer had been idle.
 async fn keep_one_alive(
     clients: &Clients,
     random: &mut Random,
     key: &ConsumerKey,
 ) -> Option<Duration> {
-    // A single use does not count, because the timer may have found the consumer inactive just
-    // before.
+    // Require two successful fetches in a row. The expiry timer may have decided to remove the
+    // consumer just before the first one.
     let (mut n_uses, mut last_used) = (0, 0);
     while !clients.is_over() {
         sleep(Duration::from_secs(1)).await;
@@ -232,7 +236,8 @@ async fn keep_one_alive(
                 let unused = Duration::from_nanos(clients.now().saturating_sub(last_used));
                 return (n_uses > 1 && unused + SLACK < THRESHOLD).then_some(unused);
             }
-            // A removal that was proposed before this use may be committed after it.
+            // Count the fetch only if no server has proposed removing the consumer. An earlier
+            // proposal may still be committed after this fetch.
             Response::Fetched(..) if clients.servers.n_removals(key) == 0 => {
                 n_uses += 1;
                 last_used = asked;
@@ -243,8 +248,8 @@ async fn keep_one_alive(
     None
 }
 
-/// Holds a redelivered message for a long time, and checks that its consumer is not removed while
-/// the message is pending.
+/// Delays the acknowledgement of a redelivered message for a long time. Checks that the consumer
+/// does not expire while that acknowledgement is pending.
 pub(super) async fn process_slowly(clients: Arc<Clients>, mut random: Random) {
     // The second delivery has a longer acknowledgement timeout than the first.
     const WAITS: [Duration; 2] = [Duration::from_secs(2), Duration::from_secs(10)];
@@ -286,7 +291,8 @@ pub(super) async fn process_slowly(clients: Arc<Clients>, mut random: Random) {
             continue;
         };
 
-        // A removal that was proposed before this delivery may be committed after it.
+        // Check the consumer only if no server has proposed removing it. An earlier proposal may
+        // still be committed after this delivery.
         let is_kept = clients.servers.n_removals(&key) == 0;
         sleep(WORK).await;
         let seq = delivery.message.seq;

@@ -18,17 +18,19 @@ use crate::core::names::ServerId;
 use crate::disk::{Fault, Operation};
 use crate::failpoint;
 
-/// The duration of the fault phase.
+/// The duration of the part of a run in which faults are injected.
 const LENGTH: Duration = Duration::from_secs(40);
 /// The longest pause between two actions, in milliseconds.
 const PAUSE_MS: u64 = 2_000;
-/// The longest time for which a failpoint delays a task, in milliseconds.
+/// The longest time for which a task is paused at a failpoint (a named test hook in the engine), in
+/// milliseconds.
 const LINGER_MS: u64 = 400;
-/// The longest wait for a disk fault to trigger before the power loss that follows it.
+/// The longest time to wait for an injected disk fault to trigger. The server then loses power in
+/// any case.
 const STRIKES_WITHIN: Duration = Duration::from_secs(3);
 /// The longest delay between a disk fault and the power loss, in milliseconds.
 const CRASH_WITHIN_MS: u64 = 600;
-/// The paths at which a disk can be stalled.
+/// Substrings of the paths whose disk access can be made to hang.
 const STALLED: [&str; 3] = ["streams", "groups", "consumers"];
 
 /// The fault injector of a run.
@@ -41,7 +43,8 @@ pub(super) struct FaultInjector<'a> {
 }
 
 impl FaultInjector<'_> {
-    /// Injects faults and operator requests until the fault phase ends. Returns their number.
+    /// Injects faults and operator requests for the duration `LENGTH`. Returns how many were
+    /// injected.
     pub(super) async fn inject_all(mut self) -> Result<usize, Violation> {
         let mut n_actions = 0;
         while self.clients.started.elapsed() < LENGTH {
@@ -86,8 +89,8 @@ impl FaultInjector<'_> {
             Action::BreakAndCrash => {
                 let n_before = self.world.n_write_faults(id);
                 let broken = self.break_disk(id);
-                // Crash soon after the fault, so that any data that it silently left unsynced is
-                // lost.
+                // Crash soon after the fault. If the engine ignored the fault, the data that it
+                // failed to sync is then lost.
                 self.world
                     .until(STRIKES_WITHIN, |world| world.n_write_faults(id) > n_before)
                     .await;
@@ -136,8 +139,8 @@ impl FaultInjector<'_> {
         })
     }
 
-    /// Cuts a server's power. The other servers notice either at once from their connections or
-    /// later from its silence.
+    /// Cuts a server's power. The other servers either see the connection close at once, or notice
+    /// later that the server is silent.
     fn crash(&mut self, id: ServerId) {
         self.world.crash(id);
         if self.random.chance(50) {
@@ -203,7 +206,8 @@ impl FaultInjector<'_> {
         }
     }
 
-    /// Picks a permanent or a short-lived consumer, which may not exist.
+    /// Picks the name of a permanent or a short-lived consumer. The consumer may not exist at the
+    /// moment.
     fn some_consumer(&mut self) -> (String, String) {
         const NAMES: [&str; 6] = [DURABLE, DURABLE, KEPT_ALIVE, WAITED_FOR, "E0", "E1"];
         let mut name = (*self.pick(&NAMES)).to_owned();
@@ -234,8 +238,8 @@ impl FaultInjector<'_> {
     }
 
     async fn restart(&mut self, id: ServerId) -> Result<String, Violation> {
-        // Release stalls first. A shutdown on a hung disk leaves tasks behind, which is not what
-        // this action tests.
+        // End any simulated disk hang first. A shutdown on a hung disk leaves tasks behind, and
+        // this action does not test that case.
         STALLED
             .iter()
             .for_each(|path| self.world.disk(id).release(path));

@@ -127,9 +127,11 @@ pub enum Violation {
     Unsent(Vec<u8>),
     /// A message was acknowledged before another was sent, but has the higher sequence.
     Order(Box<Attempt>, Box<Attempt>),
-    /// A read that started after an acknowledgement does not reflect that message.
+    /// A read of the stream's last sequence number missed a message that was acknowledged before
+    /// the read started.
     StaleRead(Box<LastSeqRead>, u64),
-    /// A message was delivered again although its acknowledgement was confirmed.
+    /// A message was delivered again although the server had confirmed the client's acknowledgement
+    /// of it.
     Redelivered(DeliveryEvent),
     /// A message is still stored although its removal was confirmed.
     Undead(Removal),
@@ -390,8 +392,8 @@ impl History {
         Ok(())
     }
 
-    /// Checks that no fetch receives a message whose acknowledgement was confirmed before the fetch
-    /// started.
+    /// Checks that a message is not delivered again once the server has confirmed its
+    /// acknowledgement. Only fetches that started after the confirmation count.
     pub fn check_deliveries(&self) -> Result<(), Violation> {
         let mut confirmed: BTreeMap<u64, Moment> = BTreeMap::new();
         for delivery in &self.deliveries {
@@ -414,7 +416,8 @@ impl History {
     }
 }
 
-/// Groups the stored sequences by subject, for the messages that match a known attempt.
+/// Groups the stored sequence numbers by subject. Skips messages whose payload matches no publish
+/// attempt.
 fn by_subject<'a>(attempts: &[&'a Attempt], held: &Contents) -> BTreeMap<&'a str, BTreeSet<u64>> {
     let subjects: BTreeMap<&[u8], &str> = attempts
         .iter()

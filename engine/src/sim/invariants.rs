@@ -103,7 +103,8 @@ pub(super) async fn stop_gracefully(world: &mut World, id: ServerId) -> Result<(
     match world.stop(id).await {
         0 => Ok(()),
         n_left => {
-            // The engine's remaining members show what the shutdown is waiting for.
+            // List the streams and consumers that still have a task, to show what the shutdown is
+            // waiting for.
             let left = server
                 .and_then(|server| server.engine())
                 .map(|engine| members(&engine))
@@ -117,8 +118,8 @@ pub(super) async fn stop_gracefully(world: &mut World, id: ServerId) -> Result<(
     }
 }
 
-/// Shuts an idle server down and checks that each replicated stream has a snapshot of all applied
-/// entries, so that the next start replays nothing.
+/// Shuts an idle server down. Then checks that each replicated stream has a snapshot of all applied
+/// entries, so that a restart would replay nothing.
 pub(super) async fn stop_at_rest(world: &mut World, id: ServerId) -> Result<(), Violation> {
     let streams = world
         .engine(id)
@@ -160,11 +161,11 @@ fn members(engine: &Engine) -> Vec<(AssetKey, RaftGroup, MemberState)> {
     members
 }
 
-/// The state of a group member, including its first write error.
+/// The state of a stream's or consumer's replica on one server, including its first write error.
 struct MemberState {
     error: Option<WriteError>,
-    /// `true` if the error affects the whole server. Out of space does not if it is only a single
-    /// replica's own error.
+    /// `true` if the error must shut down the server's whole engine. That holds for any permission
+    /// error, and for an out-of-space error of the raft node.
     concerns_all: bool,
     leads: bool,
     n_drivers: usize,
@@ -188,9 +189,11 @@ impl MemberState {
     }
 }
 
-/// Returns the latched errors of a server's streams, consumers and meta layer.
+/// Returns the first write error of each stream and consumer on a server, and of its metadata raft
+/// group.
 fn errors(engine: &Engine) -> Vec<(String, WriteError)> {
-    // Ignore assets that were moved away or deleted but whose files could not be removed.
+    // Ignore a stream or consumer that is no longer assigned to this server. It is left over only
+    // because its files could not be removed.
     let is_assigned = |key: &AssetKey| {
         let group = match key {
             AssetKey::Stream(name) => engine
@@ -249,8 +252,8 @@ pub(super) fn check_while_running(world: &World) -> Result<(), Violation> {
     Ok(())
 }
 
-/// Checks the invariants that hold once elections and leadership transfers are over, even if errors
-/// have latched.
+/// Checks the invariants that hold once elections and leadership transfers are over. They hold even
+/// if some replicas have failed with write errors.
 pub(super) fn check_settled(world: &World) -> Result<(), Violation> {
     for id in world.running() {
         let Some(engine) = world.engine(id) else {
@@ -278,7 +281,8 @@ pub(super) fn check_settled(world: &World) -> Result<(), Violation> {
     Ok(())
 }
 
-/// Checks that a server runs exactly the assets that the meta layer has assigned to it (I-S5).
+/// Checks that a server runs exactly the streams and consumers that the cluster's metadata assigns
+/// to it (I-S5).
 fn check_assigned(id: ServerId, engine: &Engine) -> Result<(), Violation> {
     if engine.is_recovering() || engine.meta_error().is_some() {
         return Ok(());
@@ -307,8 +311,8 @@ fn check_assigned(id: ServerId, engine: &Engine) -> Result<(), Violation> {
         .filter_map(|(key, ..)| Some((key.clone(), created_ns(engine, &key)?)))
         .collect();
     for (key, created) in &assigned {
-        // An asset with a recorded assignment error need not run, and neither do the consumers of
-        // such a stream.
+        // A stream or consumer need not run if the engine has recorded an error that prevents it.
+        // The consumers of such a stream need not run either.
         let stream = AssetKey::Stream(stream_of(key).to_owned());
         let is_excused = [key, &stream]
             .iter()
@@ -341,11 +345,12 @@ fn stream_of(key: &AssetKey) -> &str {
     }
 }
 
-/// Returns the replicated streams that must elect a leader, because in each member's view a
-/// majority of the voters runs without an error (I-L5).
+/// Returns the replicated streams that must be able to elect a leader (I-L5). A stream qualifies if
+/// a majority of its voters run without an error, according to every working member's list of
+/// voters.
 pub(super) fn streams_with_quorum(world: &World) -> Vec<String> {
-    // Key by group name, because a member left behind under an earlier name does not count towards
-    // the quorum.
+    // Key by group name. A stream's raft group can be renamed, and a member that still uses the old
+    // name does not count towards the quorum.
     let mut able: BTreeMap<(String, GroupName), Vec<(ServerId, Status)>> = BTreeMap::new();
     for id in world.running() {
         let Some(engine) = world.engine(id) else {
@@ -397,8 +402,7 @@ fn check_leaders(world: &World) -> Result<(), Violation> {
     }
 }
 
-/// Checks that each assigned stream and consumer is driven by exactly one task, on its group's node
-/// (I-S1).
+/// Checks that exactly one task runs each stream and each consumer on every server (I-S1).
 fn check_monitors(world: &World) -> Result<(), Violation> {
     for id in world.running() {
         let Some(engine) = world.engine(id) else {
@@ -454,8 +458,8 @@ fn check_voters(world: &World) -> Result<(), Violation> {
     Ok(())
 }
 
-/// Checks that no directory remains for a group, stream or consumer that does not run on the server
-/// (I-S3).
+/// Checks that a server has no leftover directory: each one belongs to a raft group, stream or
+/// consumer that runs there (I-S3).
 fn check_folders(world: &World) -> Result<(), Violation> {
     for id in world.running() {
         let Some(engine) = world.engine(id) else {
@@ -498,7 +502,8 @@ fn check_folders(world: &World) -> Result<(), Violation> {
     Ok(())
 }
 
-/// Checks that the handler for each error class runs at most once per process (I-S17).
+/// Checks that the out-of-space handler and the permission handler each run at most once per server
+/// process (I-S17).
 fn check_handlers(world: &World) -> Result<(), Violation> {
     for id in world.running() {
         let Some(server) = world.server(id) else {

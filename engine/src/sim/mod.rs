@@ -1,5 +1,5 @@
-//! A simulated cluster on one thread, with virtual time and a network and disks that are driven by
-//! a random seed.
+//! A simulated cluster on one thread, with virtual time. A random seed determines the behaviour of
+//! its network and disks.
 
 mod clients;
 mod consumer_clients;

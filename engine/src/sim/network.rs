@@ -50,20 +50,23 @@ struct State {
     random: Random,
     link: Link,
     servers: BTreeMap<ServerId, Weak<Server>>,
-    /// The running incarnation of each server. Frames from other incarnations are dropped.
+    /// The start count (incarnation) of each running server. Frames that a server sends from an
+    /// earlier start are dropped.
     powered: BTreeMap<ServerId, u64>,
     /// The directed links that are cut.
     cut: BTreeSet<(ServerId, ServerId)>,
-    /// The groups whose messages are dropped on a directed link.
+    /// The raft groups whose messages are dropped between two servers, as `(from, to, group)`.
     cut_groups: BTreeSet<(ServerId, ServerId, String)>,
-    /// The number of forwarded proposals still to drop.
+    /// The number of proposals still to drop on their way from a follower to the leader.
     n_proposals_to_lose: u64,
-    /// The number of catch-up responses still to corrupt.
+    /// The number of catch-up responses (batches of messages for a lagging replica) still to
+    /// corrupt.
     n_catchups_to_damage: u64,
     n_catchup_requests: u64,
     n_proposals: u64,
     n_sent: u64,
-    /// The leader of each group in each term, as observed in its messages.
+    /// The leader of each raft group in each term, inferred from the messages that only a leader
+    /// sends.
     leaders: BTreeMap<(String, u64), ServerId>,
     two_leaders: Option<String>,
     queue: BinaryHeap<Reverse<(Instant, u64)>>,
@@ -117,7 +120,8 @@ impl SimulatedNetwork {
         act(&mut self.shared.0.lock())
     }
 
-    /// Creates the endpoint with which a server is started.
+    /// Creates the network endpoint to pass to a starting server. `incarnation` distinguishes this
+    /// start from the server's earlier ones.
     pub fn endpoint(&self, id: ServerId, incarnation: u64) -> Arc<dyn PeerNetwork> {
         self.with(|state| {
             state.servers.remove(&id);
@@ -161,7 +165,7 @@ impl SimulatedNetwork {
         }
     }
 
-    /// Drops one group's messages on the link in one direction.
+    /// Drops all raft messages of `group` that `from` sends to `to`.
     pub fn cut_group(&self, from: ServerId, to: ServerId, group: &str) {
         self.with(|state| state.cut_groups.insert((from, to, group.to_owned())));
     }
@@ -175,17 +179,18 @@ impl SimulatedNetwork {
         });
     }
 
-    /// Drops the next `n` forwarded proposals.
+    /// Drops the next `n` proposals that a server forwards to its group's leader.
     pub fn lose_proposals(&self, n: u64) {
         self.with(|state| state.n_proposals_to_lose = n);
     }
 
-    /// Corrupts one message in each of the next `n` catch-up responses.
+    /// Corrupts one message in each of the next `n` catch-up responses, which carry messages to a
+    /// lagging replica.
     pub fn damage_catchups(&self, n: u64) {
         self.with(|state| state.n_catchups_to_damage = n);
     }
 
-    /// Returns the number of catch-up requests so far.
+    /// Returns the number of times that a lagging replica has requested missing messages.
     pub fn n_catchup_requests(&self) -> u64 {
         self.with(|state| state.n_catchup_requests)
     }

@@ -1,5 +1,5 @@
-//! One seeded simulation run. Clients, an operator and faults act on a cluster. The cluster then
-//! settles, and every invariant is checked.
+//! One simulation run for one random seed. Clients use a cluster while faults and operator requests
+//! are injected. The cluster then gets time to recover, and every invariant is checked.
 
 use std::sync::Arc;
 

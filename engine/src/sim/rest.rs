@@ -12,12 +12,13 @@ use super::world::World;
 use crate::api::{ConsumerInfo, Request, Response};
 use crate::core::names::ServerId;
 
-/// The time after the last fault for elections, catch-ups and leadership transfers to finish,
-/// without any restart.
+/// The time that the cluster gets to recover after the last fault, before any server is restarted.
+/// Elections and leadership transfers must finish, and lagging replicas must catch up.
 const SETTLED_AFTER: Duration = Duration::from_secs(15);
 /// The time within which the cluster must become healthy after all servers are restarted.
 const HEALTHY_WITHIN: Duration = Duration::from_secs(180);
-/// The time allowed for orphan cleanup and for replicas to reach the same index.
+/// The time allowed for removing leftover directories and for all replicas to reach the same log
+/// index.
 const QUIET: Duration = Duration::from_secs(45);
 /// The timeout for any operation in a cluster without faults.
 const TIMEOUT: Duration = Duration::from_secs(60);
@@ -36,8 +37,8 @@ pub(super) async fn until(
     Err(Violation::Broken(format!("there is never {what}")))
 }
 
-/// Ends all faults without restarting any server, and checks that failures are reported and
-/// unaffected streams keep working.
+/// Ends all faults without restarting any server. Then checks that health checks report the write
+/// errors, and that each stream with a working majority elects a leader.
 pub(super) async fn settle(world: &World) -> Result<(), Violation> {
     world.network.heal();
     for id in world.ids() {

@@ -1,6 +1,6 @@
-//! The features of a run, chosen from its seed. Each run has only a subset of the streams, faults
-//! and operations, so that it reaches interactions that are unlikely when everything is enabled
-//! (swarm testing: Groce and others, ISSTA 2012).
+//! The features of a simulation run, chosen from its seed. Each run enables only some of the
+//! streams, faults and operations. This reaches interactions that are unlikely when everything is
+//! enabled (swarm testing: Groce and others, ISSTA 2012).
 
 use interlock_sync::random::Random;
 use interlock_sync::time::Duration;
@@ -13,7 +13,8 @@ use crate::raft::NodeHost;
 pub(super) enum TestStream {
     /// A stream with three replicas, atomic batches and a durable consumer.
     A,
-    /// A stream that is scaled down and up, and moved.
+    /// A stream whose replica count changes between one and three, and whose replicas are
+    /// reassigned.
     B,
     /// A stream with one replica, which is moved between servers.
     C,
@@ -147,7 +148,7 @@ const ACTIONS: [(Action, u64, u64); 18] = [
 
 /// The features that are enabled in a run.
 pub(super) struct Swarm {
-    /// The ownership mode of the raft nodes.
+    /// The choice between raft nodes that one task owns and nodes that are shared through a lock.
     pub host: NodeHost,
     /// The streams of the run.
     pub parts: Vec<TestStream>,
@@ -157,7 +158,7 @@ pub(super) struct Swarm {
     pub has_deletions: bool,
     /// The snapshot interval, if the run takes frequent snapshots.
     pub snapshot_every: Option<Duration>,
-    /// The interval of the stores' sync pass, if the run syncs and reclaims space frequently.
+    /// The interval at which the stores sync and free disk space, if the run uses a short one.
     pub sync_every: Option<Duration>,
     /// `true` if the disks support directory syncs.
     pub has_folder_syncs: bool,
@@ -175,7 +176,8 @@ impl Swarm {
             }
         }
 
-        // In some runs the operator is busier, so that changes overlap.
+        // In some runs, operator requests are more frequent, so that the changes they cause
+        // overlap.
         let haste = if random.chance(25) { 4 } else { 1 };
         let actions = ACTIONS
             .into_iter()

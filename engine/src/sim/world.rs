@@ -22,14 +22,14 @@ use crate::server::Server;
 use crate::settings::Settings;
 use crate::stream::Stream;
 
-/// The start time of a world's clock, in nanoseconds since the Unix epoch.
+/// The start time of a simulated cluster's clock, in nanoseconds since the Unix epoch.
 const EPOCH_NS: u64 = 1_700_000_000_000_000_000;
 /// The polling interval of [`World::until`].
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
 thread_local! {
-    /// The raft node ownership mode for worlds created on this thread, and the number of worlds
-    /// created.
+    /// The `NodeHost` that new simulated clusters on this thread use, and the number of clusters
+    /// created since it was set.
     static HOST: Cell<(NodeHost, u64)> = const { Cell::new((NodeHost::Actor, 0)) };
 }
 
@@ -44,12 +44,12 @@ struct Machine {
     server: Option<Arc<Server>>,
 }
 
-/// The running servers, for clients that run concurrently with the world. Clones share the same
-/// set.
+/// The set of running servers. Client tasks use this handle while the test holds the [`World`]
+/// mutably. Clones share the same set.
 #[derive(Clone, Default)]
 pub struct Servers {
     running: Arc<Mutex<BTreeMap<ServerId, Arc<Server>>>>,
-    /// The consumer removals proposed by servers that have since stopped.
+    /// The consumers whose removal was proposed by a server that has since stopped.
     past_removals: Arc<Mutex<Vec<ConsumerKey>>>,
 }
 
@@ -111,25 +111,27 @@ pub struct World {
     ids: Vec<ServerId>,
     machines: BTreeMap<ServerId, Machine>,
     servers: Servers,
-    /// The ownership mode of the raft nodes.
+    /// The choice between raft nodes that one task owns and nodes that are shared through a lock.
     pub host: NodeHost,
     /// The callback that adjusts each server's settings before it starts.
     pub adjust: Adjust,
 }
 
 impl World {
-    /// Sets the raft node ownership mode for the worlds that this thread creates from now on.
+    /// Sets the [`NodeHost`] for the simulated clusters that this thread creates from now on. It
+    /// says if a raft node is owned by one task or shared through a lock.
     pub fn set_node_host(host: NodeHost) {
         HOST.set((host, 0));
     }
 
-    /// Returns the number of worlds that this thread has created since the ownership mode was last
-    /// set.
+    /// Returns the number of simulated clusters that this thread has created since the last call to
+    /// [`Self::set_node_host`].
     pub fn n_made() -> u64 {
         HOST.get().1
     }
 
-    /// Starts a cluster of `n_servers` servers and waits for a leader of the meta layer.
+    /// Starts a cluster of `n_servers` servers and waits until its metadata raft group has a
+    /// leader.
     pub async fn start(n_servers: u64, seed: u64) -> Self {
         let mut world = Self::machines(n_servers, seed);
         for id in world.ids.clone() {
@@ -328,7 +330,7 @@ impl World {
         })
     }
 
-    /// Returns a server that considers itself the leader of the meta layer.
+    /// Returns a server that considers itself the leader of the cluster's metadata raft group.
     pub fn meta_leader(&self) -> Option<ServerId> {
         let leads = |id: &ServerId| {
             let meta = self.engine(*id).and_then(|engine| engine.meta());

@@ -25,12 +25,12 @@ use crate::sticky::Sticky;
 pub(super) struct Block {
     pub(super) number: u64,
     pub(super) path: PathBuf,
-    /// The first write error. It is set under the lock of `inner`, so a reader that sees the error
-    /// also sees the lost range.
+    /// The block's first write error. It is set while `inner` is locked, so a reader that sees the
+    /// error also sees `Inner::lost`.
     pub(super) write_error: Sticky<WriteError>,
-    /// Protects all of the block's state. It is held during file reads and writes, but during a
-    /// sync only where every call syncs. It is acquired after the store's lock. Two blocks are
-    /// never locked at once.
+    /// Protects all of the block's state. The lock is held during file reads and writes. A flush
+    /// releases it before syncing, but a write under `SyncPolicy::Always` does not. It is acquired
+    /// after the store's lock. Two blocks are never locked at once.
     inner: Mutex<Inner>,
 }
 
@@ -48,25 +48,26 @@ pub(super) struct Inner {
     pub(super) synced: u64,
     /// `true` if data was written since the last sync started.
     pub(super) need_sync: bool,
-    /// The encoded records that follow `written` and are not in the file yet.
+    /// The encoded records that are not in the file yet. They will be written at offset `written`.
     pub(super) pending: Vec<u8>,
     pub(super) entries: Entries,
     /// The highest raft index among the block's records.
     pub(super) last_index: u64,
     /// The number of removal records, which may refer to messages in earlier blocks.
     pub(super) n_removals: u64,
-    /// The first and last sequence lost by a failed write. The call that sees the error subtracts
-    /// them from the totals.
+    /// The first and last sequence number of the messages that a failed write lost. The next store
+    /// call that sees the error subtracts those messages from the totals.
     pub(super) lost: Option<(u64, u64)>,
-    /// `true` if the file still has records of messages that were truncated.
+    /// `true` if the file still has records of messages that a truncation has removed from the
+    /// stream.
     pub(super) must_rewrite: bool,
-    /// The store's count of reclaimed blocks when this block was last searched for droppable
-    /// removal records.
+    /// The value of `State::n_reclaimed` when compaction last tried to drop this block's removal
+    /// records. Another try is useful only after that value has changed.
     pub(super) last_attempt: Option<u64>,
 }
 
-/// Converts an I/O error into a sticky write error. A missing file is sticky too, because a live
-/// block must have its file.
+/// Converts an I/O error into a write error that permanently fails the store. Even "not found" does
+/// so, because a block that is in use must have its file.
 pub(super) fn sticky_write_error(operation: &str, path: &Path, error: &io::Error) -> WriteError {
     let error = WriteError::io(operation, path, error);
     if error.class() == ErrorClass::NotFound {
@@ -85,7 +86,8 @@ fn sync_file(file: &dyn VfsFile) -> io::Result<()> {
     }
 }
 
-/// A sync that is still to be done: the file and the number of bytes written to it.
+/// A file sync that is still to be done. Holds the file and the number of bytes that the sync will
+/// make durable.
 pub(super) struct PendingSync {
     file: Arc<dyn VfsFile>,
     written: u64,
@@ -128,8 +130,9 @@ impl Block {
         self.inner.lock()
     }
 
-    /// Returns the block's write error, if any, and releases the lock on every path (W4). Locking
-    /// ensures that a concurrently failing write is observed in full.
+    /// Returns the block's write error, if any. Takes the block's lock, so that a write that is
+    /// failing concurrently has finished recording its losses. The lock is released on every path
+    /// (W4).
     pub(super) fn check_write_error(&self) -> Result<(), WriteError> {
         let inner = self.lock();
         let Some(error) = self.write_error.get() else {
@@ -203,8 +206,9 @@ impl Block {
         vfs.open(&self.path, Open::Read)?.read_from(0)
     }
 
-    /// Rewrites the file's contents and syncs them. A sync that failed before a restart may have
-    /// left them only in the page cache, where a later sync would skip them.
+    /// Writes the file's contents again and syncs them. If a sync failed before a restart, the
+    /// contents may be only in the page cache. Those pages are marked clean, so a plain sync would
+    /// skip them.
     pub(super) fn write_again(&self, inner: &mut Inner, vfs: &dyn Vfs) -> Result<(), StoreError> {
         let mut bytes = self
             .read_whole(vfs)
@@ -218,8 +222,8 @@ impl Block {
         Ok(self.sync(inner, vfs)?)
     }
 
-    /// Syncs the written data with the lock held. Used where every call syncs, and before the next
-    /// block is started.
+    /// Syncs the written data while the block's lock is held. Used under `SyncPolicy::Always`, and
+    /// before the next block is started.
     pub(super) fn sync(&self, inner: &mut Inner, vfs: &dyn Vfs) -> Result<(), WriteError> {
         let Some(owed) = self.begin_sync(inner, vfs)? else {
             return Ok(());
@@ -228,7 +232,8 @@ impl Block {
         self.record_sync_result(inner, &owed, result)
     }
 
-    /// Takes over the block's pending sync, if any. Later writes need another sync (O-25).
+    /// Returns the sync that the block needs, if any, for the caller to perform. That sync does not
+    /// cover later writes (O-25).
     pub(super) fn begin_sync(
         &self,
         inner: &mut Inner,
@@ -419,7 +424,7 @@ impl Inner {
         Ok(file)
     }
 
-    /// Replaces the handle with that of the file now at the block's path, or clears it.
+    /// Replaces the block's open file handle, for example after a rewrite. `None` closes the file.
     pub(super) fn set_file(&mut self, file: Option<Arc<dyn VfsFile>>) {
         self.file = file.map(|file| (file, Open::Write));
     }
@@ -449,8 +454,8 @@ impl Inner {
         u32::try_from(offset).expect("blocks end long before offsets do")
     }
 
-    /// Discards the pending records from `offset` on, unless a failed write has already consumed
-    /// them.
+    /// Discards the buffered records from `offset` on. Does nothing if part of them has already
+    /// reached the file.
     pub(super) fn discard_pending_from(&mut self, offset: u32) {
         if let Some(length) = u64::from(offset).checked_sub(self.written) {
             self.pending.truncate(length as usize);

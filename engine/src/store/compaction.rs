@@ -1,14 +1,15 @@
 //! Reclaims disk space: rewrites blocks without their removed messages, and deletes empty blocks.
 //!
-//! A removal record must be durable before its message is dropped from a file. The message must be
-//! durably gone before the removal record is dropped.
+//! The order matters. A message is dropped from its file only after the record of its removal is
+//! durable. That record is dropped only after the message is durably gone.
 //!
-//! The *reclaim floor* is the highest raft index that a durable snapshot covers. A message whose
-//! removal is above the floor is kept, and so is a block whose last index is above the floor. A
-//! stream without a group has no floor, and a new group continues the indices of its predecessor.
+//! The *reclaim floor* is the highest raft index that a durable snapshot covers. A restart may undo
+//! later changes, so messages removed above the floor stay on disk, and so do blocks with records
+//! above it. An unreplicated stream has no floor. A new raft group continues the indices of the
+//! stream's previous group.
 //!
-//! A `remove` record is kept until the block with its message has been rewritten or deleted and
-//! the directory has been synced.
+//! A removal record is kept until two things have happened: the message's block was rewritten or
+//! deleted, and the directory was synced.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -29,19 +30,19 @@ use crate::mutant;
 /// The context in which a block is rewritten.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum RewriteContext {
-    /// A mutating call, which holds the store's lock.
+    /// The rewrite is part of a call that removes messages. That call holds the store's write lock.
     Inline,
-    /// The sync pass.
+    /// The rewrite is part of the periodic [`Store::sync_pass`].
     Pass,
 }
 
-/// The records other than messages that a rewrite keeps.
+/// Selects the non-message records that survive the rewrite of a block.
 enum Keep {
     /// Keeps the removal records at these offsets. Drops the `Compact` and `Skip` records, because
     /// the next block's header has the same information.
     Removals(BTreeSet<u32>),
-    /// Keeps all removal records, and clamps the `Compact` and `Skip` records to this last
-    /// sequence.
+    /// Keeps all removal records. Lowers the sequence numbers in `Compact` and `Skip` records so
+    /// that the stream ends at the given sequence number.
     UpTo(u64),
 }
 
@@ -114,8 +115,8 @@ impl Image {
 }
 
 impl Store {
-    /// Reclaims the space of a removed range if every call syncs. Otherwise the sync pass reclaims
-    /// it.
+    /// Frees the disk space of the removed messages `from..=to`, but only under
+    /// `SyncPolicy::Always`. Otherwise the periodic [`Store::sync_pass`] frees it later.
     pub(super) fn reclaim(&self, state: &mut State, from: u64, to: u64) -> Result<(), StoreError> {
         if state.sync != super::SyncPolicy::Always {
             return Ok(());
@@ -160,8 +161,9 @@ impl Store {
         Ok(())
     }
 
-    /// Compacts blocks as part of the sync pass. Some may have been removed since the pass started.
-    /// Rewritten blocks are synced here (O-27), and the directory at the end of the pass.
+    /// Compacts `blocks` on behalf of [`Store::sync_pass`]. Another call may have removed some of
+    /// them in the meantime. Each rewritten block is synced here (O-27). The caller syncs the
+    /// directory afterwards.
     pub(super) fn compact_in_pass(&self, blocks: &[Arc<Block>]) -> Result<(), StoreError> {
         for block in blocks {
             if self.compaction_action(&self.state.read(), block) == CompactionAction::Unchanged {
@@ -169,8 +171,8 @@ impl Store {
             }
             crate::reach!(self, "sync_before_compact_recheck");
             match self.compact_block(block) {
-                // Nothing was changed. The read error is returned to any caller that reads the
-                // data.
+                // The block is unchanged. A caller that reads the damaged data will get the error
+                // itself.
                 Err(error @ StoreError::Read { .. }) => self.warn_of(&error),
                 result => result?,
             }
@@ -217,8 +219,8 @@ impl Store {
         }
     }
 
-    /// Persists the removals made since the pass synced the last block. The caller's lock keeps the
-    /// state unchanged meanwhile.
+    /// Writes and syncs the last block, so that all removals recorded so far are durable. The
+    /// caller holds the store's lock, so no new removal can occur meanwhile.
     fn sync_last(&self, state: &State) -> Result<(), StoreError> {
         let Some(block) = state.last_block() else {
             return Ok(());
@@ -228,8 +230,9 @@ impl Store {
         Ok(block.sync(&mut inner, self.vfs())?)
     }
 
-    /// Decides how to compact a block. The last block is still growing and is kept, as is any block
-    /// with records that a replay may undo.
+    /// Decides how to compact a block. The last block is left alone because it is still growing. So
+    /// is a block with records that no snapshot covers yet, because a restart may undo those
+    /// records.
     fn compaction_action(&self, state: &State, block: &Block) -> CompactionAction {
         let is_last = state
             .last_block()
@@ -248,8 +251,8 @@ impl Store {
         let all = inner.written - HEADER_BYTES as u64;
         let removals = inner.n_removals * RECORD_BYTES as u64;
         let garbage = all.saturating_sub(inner.entries.live_bytes() + held_bytes + removals);
-        // A removal record can be dropped once earlier blocks have dropped its messages, so retry
-        // only after some block was reclaimed.
+        // A removal record can be dropped only after its message is gone from an earlier block. So
+        // try again only if some block was rewritten or deleted since the last try.
         let may_drop_removals = inner.last_attempt != Some(state.n_reclaimed);
         let is_sparse =
             garbage * 2 >= all || (may_drop_removals && (garbage + removals) * 2 >= all);
@@ -260,7 +263,8 @@ impl Store {
         }
     }
 
-    /// Rewrites a sparse block, or returns `CompactionAction::Delete` if it would be empty.
+    /// Rewrites a block without the records that are no longer needed. Returns
+    /// `CompactionAction::Delete` instead if no record would remain.
     fn write_sparse(
         &self,
         state: &State,
@@ -419,8 +423,9 @@ impl Store {
         Ok(())
     }
 
-    /// Removes everything after `last_seq`. The last block is rewritten first, because its header
-    /// invalidates the truncated records in earlier blocks.
+    /// Removes all messages after `last_seq`. The last block is rewritten first. Its new header
+    /// marks the truncated messages in earlier blocks as invalid, even if a crash prevents
+    /// rewriting those blocks.
     pub(super) fn truncate_to(&self, state: &mut State, last_seq: u64) -> Result<(), StoreError> {
         self.sync_recovered_state(state)?;
         if last_seq >= state.last_seq {
@@ -432,15 +437,15 @@ impl Store {
 
         if let Some(block) = state.last_block().cloned() {
             let mut image = self.image(&block, &block.lock(), &Keep::UpTo(last_seq))?;
-            // Record the last sequence explicitly, because the messages that implied it may be
-            // removed and missing from the new file.
+            // Record the last sequence number explicitly. The message with that number may have
+            // been removed, and is then missing from the new file.
             let skip = Record::mark(Kind::Skip, last_seq, state.last_index);
             image.push(&skip, RECORD_BYTES as u32, None);
             let fresh = self.replace_block_file(&block, image, RewriteContext::Inline)?;
             state.forget_after(last_seq);
             adopt(&mut block.lock(), fresh);
-            // The truncation must be durable before earlier blocks are rewritten. Otherwise a crash
-            // could drop their records but restore the old end of the stream.
+            // The truncation must be durable before earlier blocks are rewritten. Otherwise, after
+            // a crash, those blocks could lack messages that the stream still claims to have.
             state.note_reclaimed();
             self.sync_folder_locked(state)?;
         }
@@ -463,8 +468,8 @@ impl Store {
         Ok(())
     }
 
-    /// Completes a truncation that a crash interrupted, by rewriting the blocks with records beyond
-    /// the end that a later block's header declares.
+    /// Completes a truncation that a crash interrupted. Rewrites each block that still has records
+    /// of truncated messages.
     pub(super) fn finish_interrupted_truncation(&self) -> Result<(), StoreError> {
         let mut state = self.state.write();
         let cut: Vec<_> = state.slots.iter().map(|slot| slot.block.clone()).collect();
@@ -475,11 +480,12 @@ impl Store {
         if cut.is_empty() {
             return Ok(());
         }
-        // The later block must be durable before the earlier blocks drop the records that it
-        // invalidates.
+        // A later block's header marks the truncated records as invalid. That block must be durable
+        // before the earlier blocks drop those records.
         self.sync_folder_locked(&mut state)?;
         for block in &cut {
-            // The index already lacks the truncated messages, and nothing else is to be dropped.
+            // The in-memory index already omits the truncated messages, so pass a limit that cuts
+            // off nothing more.
             self.truncate_block(block, u64::MAX - 1)?;
         }
         state.note_reclaimed();

@@ -11,7 +11,7 @@ const REMOVED: u32 = 1 << 31;
 /// 8-byte alignment.
 #[derive(Clone, Copy)]
 struct Entry {
-    /// The sequence, relative to the block's base sequence.
+    /// The message's sequence number minus that of the block's first message.
     delta: u32,
     offset: u32,
     length: u32,
@@ -34,8 +34,8 @@ impl MessageLocation {
     }
 }
 
-/// A range of removed messages that must be retained, because a replay of the raft log from an
-/// earlier index may undo the removal.
+/// A range of removed messages whose records must stay in the file. No snapshot covers the removal
+/// yet, so a restart may undo it and replay the raft log.
 #[derive(Clone, Copy, Debug)]
 struct Held {
     from: u64,
@@ -60,7 +60,7 @@ pub(super) struct Entries {
 }
 
 impl Entries {
-    /// Creates the index of an empty block. Its subject column counts as loaded.
+    /// Creates the index of an empty block. Its (empty) list of subject ids counts as loaded.
     pub(super) fn new() -> Self {
         Self {
             subjects: Some(Vec::new()),
@@ -87,7 +87,8 @@ impl Entries {
             .partition_point(|entry| u64::from(entry.delta) < delta)
     }
 
-    /// Returns `true` if `seq` is close enough to the block's base sequence to be added.
+    /// Returns `true` if message `seq` can be added to this block. Its distance from the block's
+    /// first sequence number must fit in 32 bits.
     pub(super) fn reaches(&self, seq: u64) -> bool {
         self.list.is_empty() || seq - self.base <= u64::from(u32::MAX)
     }
@@ -146,8 +147,9 @@ impl Entries {
         (place.seq == seq).then_some(place)
     }
 
-    /// Returns up to `limit` sequences in a range whose messages existed at raft index `index`:
-    /// live messages, and messages removed later whose records are still retained.
+    /// Returns up to `limit` sequence numbers in `from..=to` of the messages that existed at raft
+    /// index `index`. A message that was removed after that index is included only while its record
+    /// is still retained.
     pub(super) fn as_of(&self, (from, to): (u64, u64), index: u64, limit: usize) -> Vec<u64> {
         let mut later: Vec<&Held> = self.held.iter().filter(|held| held.index > index).collect();
         later.sort_unstable_by_key(|held| held.from);
@@ -194,8 +196,9 @@ impl Entries {
         })
     }
 
-    /// Removes the messages in a range and calls `on_removed` for each. Their records are retained
-    /// if `index` is above `floor`.
+    /// Marks the messages in `from..=to` as removed, and calls `on_removed` for each. `index` is
+    /// the raft index of the removal. A restart may undo a removal whose index is above `floor`, so
+    /// in that case the records are retained.
     pub(super) fn remove(
         &mut self,
         (from, to): (u64, u64),
@@ -244,8 +247,8 @@ impl Entries {
         }
     }
 
-    /// Drops the entries after `last_seq`, whose records are gone from the file, and calls
-    /// `on_removed` for each live one.
+    /// Drops the index entries after `last_seq`, because those messages were truncated or lost.
+    /// Calls `on_removed` for each message that was still live.
     pub(super) fn forget_after(
         &mut self,
         last_seq: u64,
@@ -289,8 +292,9 @@ impl Entries {
             .any(|entry| entry.length & REMOVED != 0)
     }
 
-    /// Returns the total size of the records whose removal a replay may undo. Stops retaining those
-    /// removed at or below `floor`.
+    /// Returns the total size of the removed messages that must stay in the file because a restart
+    /// may undo their removal. Removals up to raft index `floor` are final, so this method first
+    /// stops retaining their messages.
     pub(super) fn held_bytes(&mut self, floor: u64) -> u64 {
         self.held.retain(|held| held.index > floor);
         let of = |held: &Held| {
@@ -308,7 +312,7 @@ impl Entries {
     }
 
     /// Returns the reason why a message's record must stay in the file, if any: the message is
-    /// live, or its removal may be undone.
+    /// live, or a restart may undo its removal.
     pub(super) fn is_needed(&self, seq: u64, offset: u32) -> Option<Needed> {
         let entry = self.list.get(self.position(seq))?;
         let place = self.place(entry);
@@ -330,7 +334,7 @@ impl Entries {
             held: self.held.clone(),
             ..Self::default()
         };
-        // Carry the subject ids over from the old column, if it is loaded.
+        // Copy the subject ids from the old index, if they are loaded.
         let mut subjects = self
             .subjects
             .as_ref()
@@ -413,7 +417,7 @@ impl Entries {
 pub(super) enum Needed {
     /// The message is live.
     Live,
-    /// The message's removal may still be undone.
+    /// The message is removed, but no snapshot covers the removal yet, so a restart may undo it.
     Held,
 }
 

@@ -1,4 +1,5 @@
-//! The errors of a store. Only write errors are sticky.
+//! The errors of a store. A write error is permanent: every later write fails with it. Other errors
+//! affect only one call.
 
 use std::path::{Path, PathBuf};
 
@@ -13,7 +14,8 @@ pub enum StoreError {
     /// No message has this sequence.
     #[error("no message has sequence {0}")]
     NotFound(u64),
-    /// A message or a gap arrived out of order.
+    /// An appended message or a skip of sequence numbers does not continue from the store's last
+    /// sequence number.
     #[error("the next sequence is {expected}, not {given}")]
     Sequence {
         /// The sequence that the store expected.
@@ -49,7 +51,8 @@ impl StoreError {
         }
     }
 
-    /// Returns the error's class. The store does not enforce limits, so it has no limit errors.
+    /// Returns the error's class. The class is never that of an exceeded stream limit, because the
+    /// store does not enforce limits.
     pub fn class(&self) -> ErrorClass {
         match self {
             Self::Closed => ErrorClass::Ignored,

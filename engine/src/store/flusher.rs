@@ -16,7 +16,8 @@ const COALESCE_MS: [u64; 3] = [1, 2, 4];
 /// Writes pending records in batches until `quit` is cancelled or the store is closed. Does not
 /// sync.
 ///
-/// An error is stored in the block. The next mutating call or sync pass reports it (W5).
+/// A write error is stored in the affected block. The next call that changes or syncs the store
+/// returns that error (W5).
 pub async fn flusher(store: Arc<Store>, quit: CancellationToken) {
     loop {
         select! {

@@ -12,8 +12,8 @@ use crate::disk::Disk;
 pub enum SyncPolicy {
     /// Sync before each mutating call returns.
     Always,
-    /// Sync on each flush: before a snapshot, before a batch is acknowledged, and in each sync
-    /// pass.
+    /// Sync only when the store is flushed: before a snapshot, before a batch is acknowledged, and
+    /// periodically in [`super::Store::sync_pass`].
     OnFlush,
 }
 

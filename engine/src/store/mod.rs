@@ -1,11 +1,13 @@
-//! The message store of a stream: block files, an in-memory index, and sticky write errors.
+//! The message store of a stream: block files and an in-memory index. After its first write error,
+//! a store refuses all further writes.
 //!
 //! `docs/engine/store-format.md` describes the format and the rules. A raft group's log is stored
 //! separately.
 //!
 //! Methods are synchronous and may block on the disk. `flush`, `sync_pass`, `open`, `truncate` and
-//! `close` can block for a long time and belong in `Disk::run`. The lock order is sync → store →
-//! block, and no lock is acquired under a block's lock.
+//! `close` can block for a long time, so call them inside `Disk::run`. Locks are acquired in this
+//! order: `Store::sync`, `Store::state`, then a block's lock. No lock is acquired while a block's
+//! lock is held.
 //!
 //! The store does not enforce limits, purges or expiry. `core::stream` decides those and calls
 //! [`Store::remove`] and [`Store::compact`].
@@ -50,10 +52,10 @@ pub type Hook = Arc<dyn Fn(&'static str) + Send + Sync>;
 /// The messages of one stream on one server.
 pub struct Store {
     options: StoreOptions,
-    /// Protects the block list, the totals and the subjects. It is held for one call, and during a
-    /// sync only where every call syncs.
+    /// Protects the block list, the totals and the subjects. The lock is held for one call. A flush
+    /// releases it before syncing, but a write under `SyncPolicy::Always` does not.
     state: RwLock<State>,
-    /// Allows only one flush or sync pass at a time. Acquired before the store's lock.
+    /// Allows only one `flush` or `sync_pass` at a time. Acquired before the `state` lock.
     sync: Mutex<()>,
     /// The first write error. Set under the store's lock (W3).
     write_error: Sticky<WriteError>,
@@ -112,7 +114,8 @@ impl Store {
         self.lost.get()
     }
 
-    /// Reports an error that the flusher left in its block, as any mutating call would (W5).
+    /// Checks for a write error without changing any message. This also finds an error of the
+    /// background flusher task, which only stores the error in the affected block (W5).
     ///
     /// # Errors
     /// Returns an earlier write error.
@@ -137,9 +140,12 @@ impl Store {
         self.state.write().sync = sync;
     }
 
-    /// Allows reclaiming the space of messages removed at or before this raft index. A durable
-    /// snapshot must cover the index, so that the log is never replayed from below it. A later call
-    /// may lower the floor for data not yet reclaimed, as when an unreplicated stream gets a log.
+    /// Allows the store to free the disk space of messages that were removed at or before raft
+    /// index `index`. A durable snapshot must cover that index, so that the log is never replayed
+    /// from an earlier one.
+    ///
+    /// A later call may lower the index, for example when an unreplicated stream becomes
+    /// replicated. The lower index protects only data that is still on disk.
     pub fn set_reclaim_floor(&self, index: u64) {
         self.state.write().reclaim_floor = index;
     }
@@ -193,8 +199,8 @@ impl Store {
         self.options.disk.vfs().as_ref()
     }
 
-    /// Runs a mutating call: locks the state, checks for errors, runs `act`, and latches any write
-    /// error (W2, W3).
+    /// Runs `act` with the state write-locked, unless the store is closed or has a write error. A
+    /// write error from `act` is stored and fails all later writes (W2, W3).
     fn mutate<T>(
         &self,
         act: impl FnOnce(&mut State) -> Result<T, StoreError>,
@@ -230,14 +236,16 @@ impl Store {
         if let Some(error) = self.write_error.get() {
             return Err(error.into());
         }
-        // The flusher stores its error in the block that it wrote, which is the last block (W5).
+        // The background flusher task stores its error in the block that it wrote, which is the
+        // last block (W5).
         Ok(state
             .last_block()
             .map_or(Ok(()), |block| block.check_write_error())?)
     }
 
-    /// Latches a write error in `result` and replaces it with the store's first error. Every result
-    /// passes through here before the lock is released.
+    /// Stores the write error in `result` permanently, if it is the store's first. For any write
+    /// error, returns that first error instead. Every result passes through here before the store's
+    /// lock is released.
     fn keep<T>(&self, state: &mut State, result: Result<T, StoreError>) -> Result<T, StoreError> {
         let error = match result {
             Err(StoreError::Write(error)) => error,
@@ -257,8 +265,8 @@ impl Store {
         Err(kept.into())
     }
 
-    /// Removes the messages lost by a failed write from the state, so that it matches the disk
-    /// (W6).
+    /// Updates the index and the totals after a failed write, so that they no longer count the lost
+    /// messages (W6).
     fn discard_lost_messages(&self, state: &mut State) {
         let lost = state
             .last_block()
@@ -274,7 +282,8 @@ impl Store {
         recovery::block_path(&self.options.folder, number)
     }
 
-    /// Runs the test hook at a named point. No lock is held at a point unless its name says so.
+    /// Calls the test hook, if any, with the name of the code location that was reached. The caller
+    /// holds the `state` lock only if that name contains `locked`.
     #[cfg(feature = "mutation")]
     fn reach(&self, point: &'static str) {
         let hook = self.hook.lock().clone();
@@ -283,7 +292,8 @@ impl Store {
         }
     }
 
-    /// Sets the hook to call at each named point, on the thread that reaches the point.
+    /// Sets a test callback that runs at named locations in the store's code. It runs on the thread
+    /// that reaches the location.
     #[cfg(feature = "mutation")]
     pub fn set_hook(&self, hook: Option<Hook>) {
         *self.hook.lock() = hook;

@@ -1,5 +1,5 @@
-//! The store's read methods. They ignore write errors (W8), and their own errors are not sticky
-//! (I-S16).
+//! The store's read methods. They keep working after a write error (W8). A read error affects only
+//! the call that gets it (I-S16).
 
 use super::Store;
 use super::error::StoreError;
@@ -54,9 +54,9 @@ impl Store {
             .transpose()
     }
 
-    /// Returns up to `limit` sequences in a range whose messages existed at raft index `index`.
-    /// Messages removed since then are included only while their removal may still be undone (see
-    /// [`Self::set_reclaim_floor`]).
+    /// Returns up to `limit` sequence numbers in the range `run` of the messages that existed at
+    /// raft index `index`. A message that was removed after that index is included only until its
+    /// space may be freed (see [`Self::set_reclaim_floor`]).
     ///
     /// # Errors
     /// Fails if the store is closed.

@@ -75,7 +75,8 @@ impl<'a> Record<'a> {
     pub(super) fn length(&self) -> Option<u32> {
         let fits = self.subject.len() <= usize::from(u16::MAX);
         let bytes = RECORD_BYTES + self.subject.len() + self.headers.len() + self.payload.len();
-        // The index uses the top bit of a length to mark a removed message.
+        // The in-memory index uses the top bit of a length to mark a removed message, so that bit
+        // must be free.
         u32::try_from(bytes)
             .ok()
             .filter(|bytes| fits && *bytes <= u32::MAX >> 1)
@@ -169,7 +170,8 @@ pub(super) struct Header {
     pub(super) index: u64,
     /// All messages below this sequence are removed.
     pub(super) first_seq: u64,
-    /// The last sequence before this block. Earlier blocks have no valid message above it.
+    /// The stream's last sequence number when this block starts. A message with a higher number in
+    /// an earlier block was truncated and is invalid.
     pub(super) last_seq: u64,
 }
 
@@ -270,9 +272,10 @@ pub(super) fn end_of_complete_batches(block: u64, bytes: &[u8], from: usize) -> 
 pub(super) enum Tail {
     /// There are no more bytes, or only zeros.
     Clean,
-    /// A write was torn. The remaining bytes were never durable.
+    /// A crash interrupted a write. The remaining bytes were never durable.
     Torn,
-    /// Durable data is corrupt: a later record was created after this offset had been synced.
+    /// Durable data is corrupt. A flag in a later record proves that the unreadable bytes had been
+    /// synced.
     Damaged,
 }
 

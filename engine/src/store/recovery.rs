@@ -26,10 +26,11 @@ pub(super) fn temp_block_path(folder: &Path, number: u64) -> PathBuf {
     folder.join(format!("{number}.{TEMP_EXTENSION}"))
 }
 
-/// The point at which recovery truncates the store. The data after it will be replayed from the
-/// raft log or was never durable.
+/// The point at which recovery truncates the store. The data after this point either was never
+/// durable or will be restored from the raft log.
 struct Cut {
-    /// The position of the block to truncate. All later blocks are removed.
+    /// The position of the block to truncate in the sorted list of blocks. All later blocks are
+    /// removed.
     at: usize,
     /// The number of bytes of that block to keep. With 0, the block is removed too.
     bytes: u64,
@@ -43,8 +44,8 @@ struct Recovery<'a> {
     state: State,
 }
 
-/// Reads the blocks in the store's directory, repairs torn writes, and undoes the records that the
-/// raft log will replay.
+/// Reads the blocks in the store's directory and cuts off partly written records. Also drops the
+/// records above raft index `replay_from`, because the raft log will replay those changes.
 pub(super) fn recover(
     options: &StoreOptions,
     replay_from: Option<u64>,
@@ -152,7 +153,8 @@ impl Recovery<'_> {
 
         self.state.begin_block(&header);
         let block = self.state.add_block(path.clone(), header);
-        // A sealed block is fully durable.
+        // Every block except the last was fully synced, so only the last can end in an incomplete
+        // batch.
         let whole = if is_last {
             end_of_complete_batches(number, &bytes, HEADER_BYTES)
         } else {
@@ -181,8 +183,8 @@ impl Recovery<'_> {
 
         let mut inner = block.lock();
         inner.written = end as u64;
-        // A sealed block is durable. After a process crash, the last block may exist only in the
-        // page cache.
+        // Every block except the last is durable. After a process crash, the last block may exist
+        // only in the page cache.
         inner.synced = if is_last { 0 } else { end as u64 };
         inner.need_sync = inner.synced < inner.written;
         inner.entries.shrink();
@@ -213,8 +215,8 @@ impl Recovery<'_> {
         Ok(())
     }
 
-    /// Checks the bytes after the last complete record. Returns the length to truncate to if the
-    /// last block has a torn write, and fails on corruption.
+    /// Checks the bytes after the last complete record. If the last block ends in a partly written
+    /// record, returns the length to truncate the block to. Fails if durable data is corrupt.
     fn check_tail(
         &self,
         path: &Path,
@@ -238,8 +240,9 @@ impl Recovery<'_> {
         }
     }
 
-    /// Truncates the store. Blocks are removed from the end backwards, so that a crash never leaves
-    /// a hole. The result is synced, so that truncated data cannot reappear after later writes.
+    /// Truncates the store at `cut`. Removes the newest block first, so that a crash never leaves a
+    /// gap between blocks. Syncs the result, so that truncated data cannot reappear after later
+    /// writes.
     fn cut(&mut self, numbers: &[u64], cut: &Cut) -> Result<(), StoreError> {
         let n_kept = if cut.bytes == 0 { cut.at } else { cut.at + 1 };
         for number in numbers[n_kept..].iter().rev() {

@@ -12,7 +12,8 @@ use super::record::{HEADER_BYTES, Header, Kind, Record};
 use super::subjects::{Filter, SubjectId, Subjects};
 use crate::disk::Vfs;
 
-/// An entry in the store's block list, with the lower bound that is used for lookups.
+/// An entry in the store's block list: a block, and a lower bound on its sequence numbers for
+/// finding a message by binary search.
 #[derive(Clone)]
 pub(super) struct Slot {
     /// A lower bound on the block's sequences. It never decreases from one slot to the next.
@@ -34,17 +35,18 @@ pub(super) struct State {
     pub(super) first_seq: u64,
     pub(super) last_seq: u64,
     pub(super) subjects: Subjects,
-    /// The raft log is never replayed from below this index.
+    /// The raft index up to which removals are final, because the log is never replayed from an
+    /// earlier index.
     pub(super) reclaim_floor: u64,
     /// The raft index of the last record.
     pub(super) last_index: u64,
-    /// The number of file creations, renames and removals in the directory. `folder_synced` counts
-    /// those that are durable.
+    /// The number of file creations, renames and removals in the directory. `folder_synced` is the
+    /// number of those changes that are durable.
     pub(super) folder_changes: u64,
     pub(super) folder_synced: u64,
-    /// `true` once the state found at startup is durable. A crashed process may have left the last
-    /// block, its directory entry, a truncation or a removal only in the page cache, and nothing
-    /// may be written until those are synced.
+    /// `true` once the files found at startup have been synced. A crashed process may have left its
+    /// last changes only in the page cache: the last block, that block's directory entry, a
+    /// truncation or a removal. Nothing may be written until they are synced.
     pub(super) is_recovery_synced: bool,
     /// The number of blocks rewritten or removed so far.
     pub(super) n_reclaimed: u64,
@@ -75,14 +77,15 @@ impl State {
         self.slots.last().map(|slot| &slot.block)
     }
 
-    /// Returns the position of the slot that may hold `seq`, or 0 if all slots start after it.
+    /// Returns the position in `slots` of the block that may hold message `seq`. Returns 0 if all
+    /// blocks start after `seq`.
     fn slot_of(&self, seq: u64) -> usize {
         self.slots
             .partition_point(|slot| slot.first_seq <= seq)
             .saturating_sub(1)
     }
 
-    /// Returns the slots that may hold messages in the range.
+    /// Returns the blocks that may hold messages with sequence numbers in `from..=to`.
     pub(super) fn slots_of(&self, from: u64, to: u64) -> &[Slot] {
         let begin = self.slot_of(from);
         let end = self
@@ -134,8 +137,8 @@ impl State {
         Some((slot.block.clone(), place))
     }
 
-    /// Returns up to `limit` sequences in a range whose messages existed at raft index `index` and
-    /// still have their records.
+    /// Returns up to `limit` sequence numbers in `from..=to` of the messages that existed at raft
+    /// index `index`. Omits removed messages whose records are no longer retained.
     pub(super) fn as_of(&self, (from, to): (u64, u64), index: u64, limit: usize) -> Vec<u64> {
         let mut seqs = Vec::new();
         for slot in self.slots_of(from, to) {
@@ -189,8 +192,8 @@ impl State {
         }
     }
 
-    /// Loads the subject ids of the messages in a range, unless they are in memory. The per-subject
-    /// totals depend on them.
+    /// Loads the subject ids of the messages in `from..=to`, unless the ids are in memory. Removing
+    /// a message needs its subject id to update the per-subject totals.
     pub(super) fn load_subjects(
         &self,
         vfs: &dyn Vfs,
@@ -211,8 +214,8 @@ impl State {
         Ok(())
     }
 
-    /// Applies a record and returns the number of messages removed. The subjects of those messages
-    /// must be in memory.
+    /// Applies a record to the in-memory state and returns the number of messages that it removed.
+    /// The subject ids of those messages must already be loaded.
     pub(super) fn apply(&mut self, record: &Record<'_>, offset: u32, length: u32) -> u64 {
         match record.kind {
             Kind::Message => {
@@ -314,7 +317,7 @@ impl State {
     }
 
     /// Drops the messages after `last_seq` from the totals and the index, and marks their blocks
-    /// for rewriting. Their subjects must be in memory.
+    /// for rewriting. The subject ids of those messages must already be loaded.
     pub(super) fn forget_after(&mut self, last_seq: u64) {
         for slot in &self.slots {
             let Self {
@@ -427,8 +430,9 @@ impl State {
         Ok(found.and_then(|(place, subject)| Some((place, self.subjects.name(subject?)))))
     }
 
-    /// Returns a subject's totals, searching for its first and last message if removals made them
-    /// stale. A caller with write access should cache the result.
+    /// Returns a subject's totals. If removals have made the cached first or last sequence number
+    /// inexact, searches the blocks for the exact one. A caller that holds the write lock should
+    /// cache the result.
     pub(super) fn subject_totals(
         &self,
         vfs: &dyn Vfs,

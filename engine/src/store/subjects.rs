@@ -124,7 +124,8 @@ impl Subjects {
             (subject.last_seq, subject.is_last_stale) = (seq - 1, true);
         }
         if subject.messages == 1 && subject.is_first_stale != subject.is_last_stale {
-            // Only one message remains, so the exact bound is its sequence.
+            // Only one message remains, so the bound that is still exact is that message's sequence
+            // number.
             let only = if subject.is_first_stale {
                 subject.last_seq
             } else {

@@ -1,5 +1,5 @@
-//! Durability: flushes, and the sync pass, which also reclaims disk space
-//! (`docs/engine/store-format.md`).
+//! Makes the store's data durable, either by a flush or by the periodic `sync_pass`. The latter
+//! also frees disk space (`docs/engine/store-format.md`).
 
 use std::sync::Arc;
 
@@ -33,8 +33,8 @@ impl Store {
         self.latch_sync_error(flushed)
     }
 
-    /// Writes the pending records without syncing, on behalf of the flusher. An error is stored in
-    /// the block for the next mutating call.
+    /// Writes the buffered records without syncing. The background flusher task calls this method.
+    /// An error is stored in the block, and the next call that changes the store returns it.
     pub fn write_pending(&self) {
         let state = self.state.read();
         let Some(block) = state.last_block().filter(|_| !state.is_closed) else {
@@ -60,11 +60,11 @@ impl Store {
             .map_or(0, |block| block.lock().pending.len())
     }
 
-    /// Runs one sync pass: writes and syncs every block, closes idle files, rewrites sparse blocks
-    /// and removes empty ones.
+    /// Runs the store's periodic maintenance. Writes and syncs every block, closes idle files,
+    /// rewrites blocks that consist mostly of unneeded records, and removes empty blocks.
     ///
     /// # Errors
-    /// Returns the first write error of this pass, or an earlier one.
+    /// Returns the store's first write error, which may come from an earlier call.
     pub fn sync_pass(&self) -> Result<(), StoreError> {
         let _one_at_a_time = self.sync.lock();
         let looked = self.mutate(|state| {
@@ -111,8 +111,8 @@ impl Store {
         self.run_pending_sync(block, &owed)
     }
 
-    /// Fails if a live block's file has been deleted. Its data is then lost, although the open
-    /// handle still accepts writes (G-22).
+    /// Fails if the file of a block that is in use has been deleted. The block's data is then lost,
+    /// although the open handle still accepts writes (G-22).
     fn ensure_file_exists(&self, block: &Block) -> Result<(), StoreError> {
         if self.vfs().exists(&block.path) || block.lock().is_removed {
             return Ok(());
@@ -121,8 +121,9 @@ impl Store {
         Err(block.keep(error).into())
     }
 
-    /// Writes a block's pending records and takes over its sync. Needs the store's lock, so that
-    /// the index has every message that a failed write loses.
+    /// Writes a block's buffered records and returns the sync that the caller must then perform.
+    /// The caller must hold the store's lock, so that every buffered message is already in the
+    /// index. A failed write uses the index to find the lost messages.
     fn write_and_begin_sync(
         &self,
         block: &Block,

@@ -1,4 +1,5 @@
-//! The store's mutating methods. Each one first logs a record and then applies it in memory.
+//! The methods that change a store. Each first appends a record to the last block and then applies
+//! that record to the in-memory state.
 
 use interlock_sync::task;
 
@@ -12,7 +13,8 @@ use crate::core::write_error::WriteError;
 use crate::disk::{self, Open};
 use crate::mutant;
 
-/// The number of pending bytes in a block at which a call writes them itself.
+/// The buffer size at which a call writes a block's buffered records itself, without waiting for
+/// the background flusher task.
 const PENDING_BYTES_MAX: usize = 1 << 20;
 /// The maximum size of a block, chosen so that offsets fit in 32 bits.
 const BLOCK_BYTES_MAX: u64 = 1 << 30;
@@ -120,8 +122,9 @@ impl Store {
             return Ok(false);
         }
         state.load_subjects(self.vfs(), seq, seq)?;
-        // Remove the first message with a `Compact` record. The next block's header supersedes that
-        // record, so it need not be kept.
+        // Use a `Compact` record to remove the stream's first message. Unlike a removal record, it
+        // can be dropped when the block is rewritten, because the next block's header has the same
+        // information.
         let record = if seq == state.first_seq {
             let next = state
                 .first_from(seq + 1)
@@ -135,8 +138,9 @@ impl Store {
         Ok(true)
     }
 
-    /// Removes all messages below `first_seq` under a single lock acquisition, and marks the lower
-    /// sequences as used. Returns the number of messages removed.
+    /// Removes all messages below `first_seq` in one atomic step. Sequence numbers below
+    /// `first_seq` are not assigned afterwards, even if they were unused. Returns the number of
+    /// messages removed.
     ///
     /// # Errors
     /// Fails if a block cannot be read, or on a write error.
@@ -150,8 +154,8 @@ impl Store {
         })
     }
 
-    /// A deliberate bug: a compaction that covers all messages purges them under a second lock
-    /// acquisition, along with any appended in between.
+    /// A deliberate bug: releases the lock between checking that all messages are to be removed and
+    /// removing them. A message that is appended in between is removed too.
     fn compact_non_atomically(&self, first_seq: u64, index: u64) -> Result<u64, StoreError> {
         let covers_all = self.state.read().last_seq < first_seq;
         crate::reach!(self, "store_locked_in_compact");
@@ -178,8 +182,9 @@ impl Store {
         Ok(removed)
     }
 
-    /// Removes all messages after `last_seq`, so that their sequences are reused. The truncation is
-    /// durable on return, and no replay undoes it.
+    /// Removes all messages after `last_seq`, so that their sequence numbers are reused. The
+    /// truncation is durable on return. Unlike other removals, it is not undone when the store is
+    /// reopened to replay the raft log.
     ///
     /// # Errors
     /// Fails if a block cannot be read, or on a write error.
@@ -249,8 +254,9 @@ impl Store {
         Ok(n_removed)
     }
 
-    /// Makes the state found at startup durable. This must happen before any new write and before
-    /// that state is reported as durable.
+    /// Syncs the files found at startup, because a crashed process may have left them only in the
+    /// page cache. This must happen before any new write, and before their data is reported as
+    /// durable.
     pub(super) fn sync_recovered_state(&self, state: &mut State) -> Result<(), StoreError> {
         if state.is_recovery_synced {
             return Ok(());
@@ -265,8 +271,8 @@ impl Store {
         Ok(())
     }
 
-    /// Starts a new block if a batch of `n_bytes` that ends with `record` does not fit into the
-    /// last block.
+    /// Starts a new block if a batch does not fit into the last block. `n_bytes` is the batch's
+    /// size, and `record` is its last record.
     fn make_room(
         &self,
         state: &mut State,
@@ -287,8 +293,8 @@ impl Store {
         }
     }
 
-    /// Seals the last block and starts the next one. Every block except the last is durable,
-    /// including its directory entry.
+    /// Writes and syncs the last block, and then starts a new one. This keeps every block except
+    /// the last durable, including its directory entry.
     pub(super) fn roll(&self, state: &mut State) -> Result<(), StoreError> {
         self.sync_recovered_state(state)?;
         if let Some(block) = state.last_block() {

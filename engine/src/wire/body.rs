@@ -155,8 +155,8 @@ impl Body {
         }
     }
 
-    /// Reads the number of items that follow. Each item takes at least one byte, which bounds the
-    /// count so that a bogus one cannot cause a large allocation.
+    /// Reads the number of items that follow. Each item takes at least one byte, so a count above
+    /// the remaining bytes is rejected. A bogus count therefore cannot cause a large allocation.
     ///
     /// # Errors
     /// Fails if the count exceeds the number of remaining bytes.

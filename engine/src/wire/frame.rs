@@ -7,7 +7,8 @@ use super::{VERSION, WireError};
 /// The size of a frame's header: 4 bytes of length, 4 of checksum, 1 of version, 1 of kind and 8 of
 /// request number.
 pub const HEADER_BYTES: usize = 18;
-/// The header bytes that the length field counts, which are all that follow that field.
+/// The number of header bytes that a frame's length includes: the whole header except the 4-byte
+/// length field itself.
 const COUNTED_HEADER_BYTES: usize = HEADER_BYTES - 4;
 
 /// A frame with a valid length and checksum and a supported version.
@@ -30,7 +31,8 @@ impl Limit {
     pub const GREETING: Self = Self(1024);
     /// The limit for a client's frames: a message of 8 MiB with its subject and headers.
     pub const CLIENT: Self = Self(9 << 20);
-    /// The limit for a peer's frames: a batch of raft entries or of catch-up messages.
+    /// The limit for frames from other servers. It leaves room for a batch of raft entries, or of
+    /// messages for a lagging replica.
     pub const PEER: Self = Self(64 << 20);
 }
 
@@ -41,8 +43,8 @@ pub fn append(buffer: &mut Vec<u8>, kind: u8, number: u64, put_body: impl FnOnce
     buffer.extend_from_slice(&[VERSION, kind]);
     buffer.extend_from_slice(&number.to_le_bytes());
     put_body(buffer);
-    // If the length overflows, it saturates, and the reader rejects the frame like any other above
-    // the limit.
+    // A length that does not fit is written as `u32::MAX`. The reader then rejects the frame as too
+    // large.
     let length = u32::try_from(buffer.len() - start - 4).unwrap_or(u32::MAX);
     let checksum = crc32c::crc32c(&buffer[start + 8..]);
     buffer[start..start + 4].copy_from_slice(&length.to_le_bytes());

@@ -46,8 +46,9 @@ impl Hello {
         }
     }
 
-    /// Returns the reason why server `me` of `cluster` refuses this hello, if any. `wants_server`
-    /// is `true` on the listener for peers.
+    /// Returns the reason to refuse this handshake, if any. `cluster` and `me` identify the
+    /// receiving server. `wants_server` is `true` if the connection arrived on the port for other
+    /// servers.
     pub fn refusal(&self, cluster: &str, me: ServerId, wants_server: bool) -> Option<String> {
         if self.version != VERSION {
             return Some(format!(
@@ -74,7 +75,7 @@ impl Hello {
     }
 }
 
-/// A control frame: the reply to a hello, or a keep-alive.
+/// A control frame: the server's reply in the handshake, or a keep-alive.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Greeting {
     /// Accepts the connection.
@@ -141,8 +142,8 @@ impl TryFrom<Frame> for Hello {
             _ => return Err(body.unreadable("role")),
         };
 
-        // Ignore extra fields from another protocol version. That hello is refused for its version
-        // anyway.
+        // Allow extra fields if the caller uses another protocol version. The handshake is refused
+        // later anyway, with an error that names the version.
         if version == VERSION {
             body.end()?;
         }

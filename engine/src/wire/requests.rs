@@ -21,8 +21,8 @@ const MESSAGE: u8 = 0x22;
 const DONE: u8 = 0x23;
 const OTHER_RESPONSE: u8 = 0x2f;
 
-/// The flag bits in a publish request's first byte. They say which optional fields follow, in this
-/// order.
+/// The flag bits in a publish request's first byte. They say which optional fields are present. The
+/// fields follow in the order of these constants.
 const HAS_MSG_ID: u8 = 1;
 const EXPECTS_STREAM: u8 = 1 << 1;
 const EXPECTS_LAST_SEQ: u8 = 1 << 2;

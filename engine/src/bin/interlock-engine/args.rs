@@ -219,20 +219,20 @@ pub(crate) struct PublishArgs {
     /// Message id; the message is stored once, however often it is sent with this id
     #[arg(long, conflicts_with = "count")]
     pub(crate) msg_id: Option<String>,
-    /// Publish this many numbered messages, in order, each exactly once; no other client may
-    /// publish to the stream meanwhile
+    /// Publish this many messages that carry their number in the payload, in order, each exactly
+    /// once; no other client may publish to the stream meanwhile
     #[arg(long)]
     pub(crate) count: Option<u64>,
     /// The stream, if its name differs from the subject
     #[arg(long, requires = "count")]
     pub(crate) stream: Option<String>,
-    /// Size of a numbered message, in bytes
+    /// Size of each message published with `--count`, in bytes
     #[arg(long, default_value_t = 128, value_parser = clap::value_parser!(u32).range(20..=8_000_000))]
     pub(crate) size: u32,
-    /// Maximum number of unacknowledged numbered messages
+    /// Maximum number of unacknowledged messages when publishing with `--count`
     #[arg(long, default_value_t = 256, value_parser = clap::value_parser!(u32).range(1..=4096))]
     pub(crate) in_flight: u32,
-    /// Seconds without progress after which numbered publishing gives up
+    /// Seconds without progress after which publishing with `--count` gives up
     #[arg(long, default_value_t = 60)]
     pub(crate) patience: u64,
 }
@@ -255,7 +255,8 @@ pub(crate) struct ConsumeArgs {
     /// Number of messages to request at once
     #[arg(long, default_value_t = 100, value_parser = clap::value_parser!(u32).range(1..=10_000))]
     pub(crate) batch: u32,
-    /// Check that this many numbered messages arrive exactly in order, instead of printing them
+    /// Check that this many messages from `publish --count` arrive exactly in order, instead of
+    /// printing them
     #[arg(long, value_name = "N", conflicts_with = "count")]
     pub(crate) verify: Option<u64>,
 }
@@ -272,11 +273,12 @@ pub(crate) struct GetArgs {
     /// Read the last message of this subject
     #[arg(long, group = "which", value_name = "SUBJECT")]
     pub(crate) last_of: Option<String>,
-    /// Check that this many numbered messages are stored exactly in order, starting at the first
-    /// message
+    /// Check that this many messages from `publish --count` are stored exactly in order, starting
+    /// at the first message
     #[arg(long, group = "which", value_name = "N")]
     pub(crate) verify: Option<u64>,
-    /// Read from the contacted replica, even if there is no leader; it may lag behind the others
+    /// Read from the contacted replica, even if there is no leader; that replica may lag behind the
+    /// others
     #[arg(long, conflicts_with = "verify")]
     pub(crate) direct: bool,
 }

@@ -1,5 +1,5 @@
-//! The `bench` command. One run prints one table that covers the disk, bare raft, an in-process
-//! group, and streams over loopback.
+//! The `bench` command. It prints one table with a row per benchmark: the disk, raft without I/O, a
+//! raft group in one process, and streams over loopback.
 
 mod disk;
 mod groups;
@@ -38,7 +38,7 @@ impl Row {
     }
 }
 
-/// The selection of rows to run and their duration.
+/// The benchmarks to run and the duration of each.
 pub(crate) struct Plan<'a> {
     args: &'a BenchArgs,
 }
@@ -107,7 +107,8 @@ pub(crate) async fn run(args: &BenchArgs) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Compares the results over sockets with their performance targets, for the rows that were run.
+/// Returns one line per performance target, comparing the three-replica stream's result with that
+/// target. Skips a target whose benchmarks were not run.
 fn target_comparisons(rows: &[Row]) -> Vec<String> {
     let rate = |name: &str| {
         rows.iter()

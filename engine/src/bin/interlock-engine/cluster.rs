@@ -142,7 +142,8 @@ async fn announce(cluster: &Cluster) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Returns the leader of the meta layer, as reported by the first server that knows one.
+/// Returns the leader of the cluster's metadata raft group, as reported by the first server that
+/// knows one.
 async fn leader_of(cluster: &Cluster) -> Option<String> {
     for node in &cluster.nodes {
         let Ok(text) = pages::get(&node.http, "/varz").await else {

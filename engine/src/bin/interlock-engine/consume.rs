@@ -10,7 +10,8 @@ use crate::args::ConsumeArgs;
 use crate::get;
 use crate::numbered::Checker;
 
-/// The time that a fetch waits for messages. Stored messages arrive much sooner.
+/// The time that a fetch waits for new messages. Messages that are already stored arrive much
+/// sooner.
 const WAIT: Duration = Duration::from_secs(2);
 
 /// Runs the `consume` command.
@@ -69,7 +70,8 @@ async fn read(
         let (deliveries, end) = client.fetch(&args.stream, consumer, batch, WAIT).await?;
         for delivery in &deliveries {
             match &mut checker {
-                // Skip a redelivery of a checked message, which at-least-once delivery allows.
+                // Skip a message that was already checked. At-least-once delivery allows it to
+                // arrive again.
                 Some(checker)
                     if delivery.n_deliveries > 1 && delivery.message.seq <= checker.n_checked() =>
                 {

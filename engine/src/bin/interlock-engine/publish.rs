@@ -68,9 +68,9 @@ async fn many(client: &Client, args: &PublishArgs, count: u64) -> anyhow::Result
     outcome
 }
 
-/// The state of publishing numbered messages. Message `n` requires that it gets sequence
-/// `before + n`, so no message can be duplicated or reordered. After an error, the missing messages
-/// are those beyond the stream's last sequence.
+/// The state of a `publish --count` run. Message `n` is sent on condition that it gets sequence
+/// number `before + n`, so no message can be duplicated or reordered. After an error, the stream's
+/// last sequence number shows which messages are still missing.
 struct Numbered<'a> {
     client: &'a Client,
     args: &'a PublishArgs,
@@ -104,8 +104,8 @@ impl Numbered<'_> {
         Ok(())
     }
 
-    /// Updates `acked` from the stream's last sequence. Messages beyond the last acknowledgement
-    /// were stored, but their responses were lost.
+    /// Raises `acked` to the number of messages that the stream has stored. That number can be
+    /// higher, because acknowledgements may have been lost.
     async fn refresh_acked(&mut self, stream: &str) {
         match self.client.stream_info(stream).await {
             Ok(info) => {

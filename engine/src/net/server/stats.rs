@@ -18,7 +18,7 @@ use crate::server::Server;
 use crate::store::Store;
 use crate::stream::Stream;
 
-/// Returns the fields of `/varz` other than the socket counters.
+/// Returns the fields of the `/varz` monitoring page, except for the socket counters.
 pub(super) fn of_server(server: &Arc<Server>) -> Map<String, Value> {
     let settings = &server.context().settings;
     let engine = server.engine();
@@ -47,7 +47,7 @@ pub(super) fn of_server(server: &Arc<Server>) -> Map<String, Value> {
     ])
 }
 
-/// Returns this server's view of its peers' liveness, or null if there is no cluster.
+/// Returns JSON that says which peers this server considers alive, or null if there is no cluster.
 fn of_liveness(server: &Server) -> Value {
     let Some(liveness) = server.liveness() else {
         return Value::Null;
@@ -168,7 +168,8 @@ fn of_cluster(server: &Arc<Server>, member: &Member) -> Value {
     })
 }
 
-/// Returns a member's internal state for tests and debugging. It is reported under a separate key.
+/// Returns the internal state of a stream's or consumer's local replica, for tests and debugging.
+/// `/jsz` shows it under the key `interlock`.
 fn of_member(member: &Member, applied: u64) -> Value {
     let slot = member.slot.status();
     json!({

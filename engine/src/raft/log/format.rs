@@ -1,4 +1,5 @@
-//! The format of log segments: a header followed by frames, each with a checksum over its items.
+//! The format of a log segment file: a header followed by frames. A frame is a group of records
+//! (items) with one checksum.
 //!
 //! `docs/engine/log-format.md` describes every field.
 
@@ -31,7 +32,7 @@ pub(in crate::raft) struct Position {
 /// The group's membership as of a given entry.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(in crate::raft) struct Members {
-    /// The index of the last applied membership change.
+    /// The log index of the last membership change that this membership includes.
     pub(in crate::raft) index: u64,
     pub(in crate::raft) conf_state: ConfState,
 }
@@ -41,13 +42,13 @@ pub(in crate::raft) struct Members {
 pub(super) enum Item {
     HardState(HardState),
     Members(Members),
-    /// An entry, with the location and checksum of its bytes. It replaces all entries from its
-    /// index on.
+    /// A log entry, with the location and checksum of its bytes. It replaces any previously written
+    /// entries with the same or a higher index.
     Entry(Entry, FrameSpan),
     /// The log starts after this position. Older entries have been removed.
     Base(Position),
-    /// The log restarts after this position. A snapshot has replaced all entries, including later
-    /// ones.
+    /// A snapshot has replaced the whole log, including any entries beyond this position. The log
+    /// restarts after this position.
     Reset(Position),
 }
 

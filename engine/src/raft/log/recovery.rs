@@ -1,5 +1,5 @@
-//! Recovers a group's log after a shutdown or crash. Reads the complete frames, truncates a torn
-//! write, and rejects a log that has lost data.
+//! Recovers a group's log after a shutdown or crash. Reads the complete frames, cuts off a partly
+//! written frame, and rejects a log that has lost data.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -39,7 +39,7 @@ pub(in crate::raft) struct LogSizeLimits {
 /// Opens the log in `folder`, creating the directory if it is missing.
 ///
 /// # Errors
-/// Fails on a disk error, or if the log has lost data that it had acknowledged.
+/// Fails on a disk error, or if the log has lost data that it had reported as durable.
 pub(in crate::raft) fn recover(
     vfs: &Arc<dyn Vfs>,
     folder: &Path,
@@ -79,8 +79,8 @@ struct LogRecovery<'a> {
     folder: &'a Path,
     state: LogState,
     writer: LogWriter,
-    /// The last index of a range of entries whose segments were removed. A later base record must
-    /// cover the range.
+    /// The index of the last entry that is missing because its segment was removed. The gap is an
+    /// error unless a later record moves the start of the log past it.
     hole: Option<u64>,
 }
 
@@ -117,8 +117,9 @@ impl<'a> LogRecovery<'a> {
         numbers.sort_unstable();
         let last = numbers.last().copied();
 
-        // If a crash undid a removal, an old segment remains with a gap after it. Skip such
-        // segments. If they held needed entries, that is detected below.
+        // A crash can undo the deletion of an old segment, which leaves a gap in the segment
+        // numbers. Skip the segments before the gap. The check below notices if needed entries are
+        // then missing.
         let n_resurrected = numbers
             .windows(2)
             .rposition(|pair| pair[0] + 1 != pair[1])
@@ -135,7 +136,7 @@ impl<'a> LogRecovery<'a> {
             )));
         }
 
-        // Remove these segments only now, so that a rejected log is left untouched.
+        // Remove the skipped segments only now, so that a rejected log is left untouched.
         for number in resurrected {
             let path = segment_path(self.folder, number);
             self.vfs
@@ -201,8 +202,8 @@ impl<'a> LogRecovery<'a> {
         self.reopen(number, file, &bytes, position, last_frame, is_clean)
     }
 
-    /// Applies the frames of a segment. Returns the offsets of the end and of the start of the last
-    /// frame.
+    /// Applies the frames of a segment. Returns two offsets: where the last valid frame ends, and
+    /// where it starts.
     fn frames(&mut self, number: u64, bytes: &Bytes) -> (usize, usize) {
         let (mut position, mut last_frame) = (SEGMENT_HEADER_BYTES, SEGMENT_HEADER_BYTES);
         while let Some(frame) = read_frame(&bytes.slice(position..)) {
@@ -254,7 +255,7 @@ impl<'a> LogRecovery<'a> {
         let highest = self.writer.segments.entry(place.segment).or_default();
         *highest = (*highest).max(entry.index);
         if entry.index <= self.state.base.index {
-            // The entry is in a segment that is older than the base and has not been removed yet.
+            // The entry was already compacted away, but its segment has not been removed yet.
             return;
         }
         if entry.index > self.state.last_index() + 1 {
@@ -268,8 +269,9 @@ impl<'a> LogRecovery<'a> {
         self.state.written(entry.index, &[place]);
     }
 
-    /// Reopens the last segment for appending. Truncates a torn frame and rewrites the last
-    /// complete frame, because its sync may have failed and left the bytes only in the page cache.
+    /// Reopens the last segment for appending and cuts off a partly written frame. Also writes the
+    /// last complete frame again, because a failed sync may have left that frame only in the page
+    /// cache.
     fn reopen(
         &mut self,
         number: u64,

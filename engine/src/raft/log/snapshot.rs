@@ -91,8 +91,8 @@ pub(in crate::raft) fn write_initial_snapshot(
     sync_folder(vfs, folder)
 }
 
-/// Removes the snapshots older than `index`. If the directory cannot be listed they remain, which
-/// is harmless because only the latest one is used.
+/// Removes the snapshots older than `index`. If the directory cannot be listed, the old snapshots
+/// remain. That is harmless, because only the latest snapshot is used.
 pub(in crate::raft) fn remove_older(vfs: &dyn Vfs, folder: &Path, index: u64) -> io::Result<()> {
     let older = |path: &PathBuf| index_of(path).is_some_and(|of_file| of_file < index);
     let listed = vfs.list(folder).unwrap_or_else(|error| {

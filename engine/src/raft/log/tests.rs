@@ -91,7 +91,7 @@ fn model_of(recovered: &Recovered) -> Model {
 enum LogOperation {
     Append(Batch),
     Compact(Position),
-    /// Adopts a snapshot of the local state machine.
+    /// Stores a snapshot of the local state machine.
     Adopt(StoredSnapshot),
     /// Installs a snapshot that another server sent.
     Receive(StoredSnapshot, Batch),
@@ -204,7 +204,7 @@ fn any_entry(index: u64, term: u64, random: &mut Random) -> Entry {
     }
 }
 
-/// Performs `act` on the disk in the same way as the driver.
+/// Performs the operation `act` on the disk, with the same steps as a running raft node.
 fn act_on_disk(
     disk: &SimulatedDisk,
     writer: &mut LogWriter,
@@ -242,8 +242,9 @@ fn act_on_model(model: &mut Model, act: &LogOperation) {
     }
 }
 
-/// Returns `true` if `found` is a valid recovery result: it has all durable data, and the last
-/// operation took effect fully, not at all, or in a harmless part.
+/// Returns `true` if `found` is a valid log state after a crash. It must match the state `before`
+/// or `after` the interrupted operation. The snapshot and the rest of the log may each come from
+/// either state.
 fn is_allowed(found: &Model, before: &Model, after: &Model) -> bool {
     // Recovery clamps the commit index to the range that the log and the snapshot support.
     let same = |model: &Model| {

@@ -38,7 +38,8 @@ struct Slot {
 pub(in crate::raft) struct StoredSnapshot {
     /// The last entry that the snapshot covers. Index 0 means that there is no snapshot.
     pub(in crate::raft) position: Position,
-    /// The membership when the snapshot was taken, which may be newer than `position`.
+    /// The group's membership when the snapshot was taken. It may include changes from entries
+    /// after `position`.
     pub(in crate::raft) members: Members,
     /// The encoded state of the state machine.
     pub(in crate::raft) data: Bytes,
@@ -47,7 +48,7 @@ pub(in crate::raft) struct StoredSnapshot {
 /// The log's in-memory state, protected by the lock in `LogView`.
 #[derive(Debug, Default)]
 pub(in crate::raft) struct LogState {
-    /// The position before the first entry.
+    /// The index and term of the entry just before the first entry that the log still has.
     pub(in crate::raft) base: Position,
     slots: VecDeque<Slot>,
     /// A cache of the most recent entries. It always ends with the log's last entry.
@@ -73,7 +74,8 @@ impl LogState {
         self.base.index + self.slots.len() as u64
     }
 
-    /// Returns the term at `index`, which may be an entry's index or the base index.
+    /// Returns the term of the entry at `index`. The term is also known for the entry just before
+    /// the start of the log.
     pub(in crate::raft) fn term(&self, index: u64) -> Option<u64> {
         if index == self.base.index {
             return Some(self.base.term);
@@ -104,8 +106,8 @@ impl LogState {
         self.recent.extend(entries.iter().cloned());
     }
 
-    /// Records the disk locations of the entries from `first_index` on, and evicts written entries
-    /// that exceed the cache size.
+    /// Records the disk locations of the entries that start at `first_index`. Then evicts the
+    /// oldest written entries until the cache fits its size limit.
     pub(in crate::raft) fn written(&mut self, first_index: u64, places: &[EntryLocation]) {
         let skipped =
             usize::try_from(first_index - self.base.index - 1).expect("the log fits into memory");
@@ -159,8 +161,8 @@ fn bytes_of(entry: &Entry) -> usize {
     ENTRY_FIELD_BYTES + entry.data.len() + entry.context.len()
 }
 
-/// Shared read access to the log, for raft and the node handles. Its lock is a leaf lock and is
-/// never held during disk I/O.
+/// Shared read access to the log, for raft and the node handles. The `state` lock is never held
+/// during disk I/O or while acquiring another lock.
 #[derive(Clone)]
 pub(in crate::raft) struct LogView {
     state: Arc<Mutex<LogState>>,
@@ -317,9 +319,9 @@ impl Storage for LogView {
     }
 }
 
-/// Builds the snapshot that is sent to a peer. It carries the current membership, so that a server
-/// that joined after the snapshot was taken can accept it. The data is prefixed with the index of
-/// the last included membership change.
+/// Builds the snapshot that is sent to a peer. It carries the current membership, because a server
+/// that joined later would reject a snapshot that does not list it. The data starts with the log
+/// index of the latest membership change.
 fn to_wire_snapshot(stored: &StoredSnapshot, members: &Members) -> Snapshot {
     let mut data = BytesMut::with_capacity(8 + stored.data.len());
     data.put_u64_le(members.index);

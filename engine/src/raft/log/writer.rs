@@ -54,8 +54,8 @@ pub(in crate::raft) struct LogWriter {
     pub(super) segments: BTreeMap<u64, u64>,
     pub(super) tail: Option<Tail>,
     pub(super) next_frame: u64,
-    /// The base, hard state and membership are repeated at the start of each new segment, so that
-    /// older segments can be removed.
+    /// The position just before the log's first entry. Each new segment repeats this position, the
+    /// hard state and the membership, so that older segments can be removed.
     pub(super) base: Position,
     pub(in crate::raft) hard_state: HardState,
     pub(super) members: Members,
@@ -103,7 +103,8 @@ impl LogWriter {
         }
     }
 
-    /// Records the state that the next segment's first frame will repeat.
+    /// Remembers the log's start position, hard state and membership, which the next segment's
+    /// first frame will repeat.
     fn remember(&mut self, batch: &Batch) {
         self.base = batch.reset.unwrap_or(self.base);
         if let Some(hard_state) = &batch.hard_state {
@@ -181,7 +182,8 @@ impl LogWriter {
         Ok((number, position))
     }
 
-    /// Starts a new segment. Its first frame repeats the base, the hard state and the membership.
+    /// Starts a new segment. Its first frame repeats the log's start position, the hard state and
+    /// the membership.
     fn roll(&mut self, vfs: &dyn Vfs) -> Result<(), WriteError> {
         let number = self
             .segments
@@ -227,8 +229,8 @@ impl LogWriter {
     }
 }
 
-/// Starts a frame with everything in the batch except the entries. These items come first, so that
-/// no entry survives a crash without its term.
+/// Starts a frame with everything in the batch except the entries. The entries come last, so that a
+/// crash cannot keep an entry but lose the hard state with that entry's term.
 fn frame_of(batch: &Batch) -> FrameWriter {
     let mut frame = FrameWriter::new();
     if let Some(base) = batch.reset {

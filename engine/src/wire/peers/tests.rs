@@ -135,8 +135,8 @@ fn a_cut_body_is_refused_or_is_a_shorter_proposal() {
                 body: frame.body.slice(..cut),
                 ..frame.clone()
             });
-            // A proposal's data is the rest of the body, so only its own decoder can detect
-            // truncation.
+            // A proposal has no length prefix: its data is the rest of the body. The frame decoder
+            // therefore cannot detect that the data was cut short.
             let is_shorter = matches!(read, Ok(PeerFrame::Proposal { .. }));
             assert!(
                 read.is_err() || is_shorter,

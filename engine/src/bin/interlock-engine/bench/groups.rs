@@ -1,5 +1,5 @@
-//! Benchmarks of a three-node raft group without sockets: bare raft, and full in-process nodes that
-//! each sync a log.
+//! Benchmarks of a three-node raft group without sockets. One runs raft without any I/O. The other
+//! runs complete nodes in this process, each syncing its own log.
 
 use anyhow::Context;
 use interlock_engine::bench::raft::{Load, Measured, alone, group};
@@ -8,7 +8,8 @@ use super::{Plan, Row};
 use crate::args::BenchArgs;
 
 const ALONE: &str = "raft alone, no I/O";
-/// The name of the baseline that the rows over sockets are compared with.
+/// The name of the benchmark with three nodes in one process. The benchmarks over sockets are
+/// compared with it.
 pub(crate) const IN_PROCESS: &str = "3 nodes in process, synced logs";
 const SIZE: usize = 128;
 const WINDOWS: [usize; 2] = [1, 256];

@@ -1,4 +1,4 @@
-//! A histogram of the latencies of one row.
+//! A histogram of the latencies measured by one benchmark.
 
 use std::time::Duration;
 

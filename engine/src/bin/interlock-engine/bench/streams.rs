@@ -103,7 +103,7 @@ async fn rows(
     Ok(())
 }
 
-/// Returns a client of the stream's leader, which is the server that a real client would choose.
+/// Returns a client that connects to the stream's leader, as a real client would.
 async fn at_leader(cluster: &Cluster, client: &Client, stream: &str) -> anyhow::Result<Client> {
     let leader = client.stream_info(stream).await?.cluster.leader;
     let node = cluster
@@ -126,7 +126,8 @@ async fn syncs(cluster: &Cluster) -> Option<f64> {
     Some(sum)
 }
 
-/// Publishes in a closed loop, in which each acknowledgement allows the next message to be sent.
+/// Publishes for `duration`, with `window` messages in flight. Each acknowledgement allows the next
+/// message to be sent.
 async fn publish_for(
     client: &Client,
     stream: &str,
