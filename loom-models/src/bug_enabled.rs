@@ -1,11 +1,12 @@
-//! The bug that is enabled in this process, if it runs a twin.
+//! The known bug that is switched on in this process, if any. A model is rerun with a bug switched
+//! on (a *twin*) to show that it detects the bug.
 
 use std::sync::OnceLock;
 
 static ENABLED: OnceLock<String> = OnceLock::new();
 
-/// Returns `true` if this process runs the twin that enables `bug`. A process runs one model, with
-/// at most one bug enabled.
+/// Returns `true` if the known bug named `bug` is switched on in this process. A process runs one
+/// model, with at most one bug switched on.
 pub fn bug_enabled(bug: &str) -> bool {
     ENABLED.get().is_some_and(|enabled| enabled == bug)
 }

@@ -1,5 +1,5 @@
-//! The child process's side of the model protocol: it handles one request for one model and appends
-//! JSON lines to a file.
+//! The code that runs in a test process started by the model runner. It handles one request for one
+//! model, and appends the results to a file as JSON lines.
 
 use std::path::Path;
 use std::time::Duration;
@@ -100,8 +100,9 @@ fn end(plan: &Plan, outcome: &Outcome) {
     session::write(&end_value(outcome, plan.shard));
 }
 
-/// Replays a replay token. If it is invalid or does not match, writes a `refused` line with the
-/// reason and no `end` line, and fails the test.
+/// Replays the schedule encoded in `token`. If the replay token is invalid or does not match this
+/// model, writes a `refused` line with the reason and fails the test. No `end` line is written in
+/// that case.
 fn replay(plan: &Plan, origin: &Origin, token: &str, body: &Body) {
     let token = ReplayToken::read(token);
     let refusal = match &token {

@@ -4,9 +4,9 @@
 /// Declares a model: a module that holds one test, `interlock_model`. The crate's documentation has
 /// an example.
 ///
-/// The doc comment is the model's question, which reports print. The fields are those of
-/// [`Model`](crate::Model); omitted fields take their defaults. The body function runs once per
-/// execution and may have any name.
+/// The doc comment states the question that the model answers; reports print it. The fields are
+/// those of [`Model`](crate::Model); omitted fields take their defaults. The body function runs
+/// once per execution and may have any name.
 #[cfg(any(feature = "model-shuttle", feature = "model-loom"))]
 #[macro_export]
 macro_rules! model {

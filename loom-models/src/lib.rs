@@ -2,8 +2,9 @@
 //! stated bound.
 //!
 //! A model is a function that runs once per schedule, on [shuttle] (tasks, threads, async code) or
-//! [loom] (a few threads, atomics, weak memory). It has a question, a property, and *twins*: runs
-//! with a known bug put back, each of which must fail with its stated symptom.
+//! [loom] (a few threads, atomics, weak memory). It states the question that it answers and the
+//! property that must hold. It also has *twins*: runs with a known bug put back, each of which must
+//! fail with a stated message.
 //!
 //! ```text
 //! interlock_models::model! {
@@ -19,9 +20,9 @@
 //! ```
 //!
 //! This declares a test in the module `two_updates`. Plain `cargo test` runs the search, compares
-//! the number of executions with the pinned number, and checks that each twin is caught. The search
-//! and each twin run in their own process. `cargo interlock model` runs the same test through the
-//! protocol in `docs/model-protocol.md`.
+//! the number of executions with `pinned`, and checks that each twin fails. The search and each
+//! twin run in their own process. `cargo interlock model` runs the same test through the protocol
+//! in `docs/model-protocol.md`.
 //!
 //! Models need one of the features `model-shuttle` and `model-loom`. The command that runs them
 //! enables it; no manifest of this workspace does. Without either feature, this crate only provides

@@ -1,5 +1,5 @@
-//! The output lines of the protocol (`docs/model-protocol.md`). Each is one JSON object, appended
-//! and flushed immediately.
+//! The JSON lines in which a model's process reports to the runner (`docs/model-protocol.md`). Each
+//! is one JSON object, appended and flushed immediately.
 
 use std::fs::{File, OpenOptions};
 use std::io::Write;
@@ -74,13 +74,15 @@ fn search_value(search: Search) -> Value {
     }
 }
 
-/// Builds the `bound` line for a completed bound. The bound's key is `preemptions` or `delays`.
+/// Builds the `bound` line, which reports that all schedules within one limit on preemptions or
+/// delays were searched. The limit is stored under the key `preemptions` or `delays`.
 pub(crate) fn bound_value(bound: Bound, executions: u64, is_bounded: bool) -> Value {
     let (word, number) = (bound.word(), bound.number());
     json!({"line": "bound", word: number, "executions": executions, "bounded": is_bounded})
 }
 
-/// Builds a `failure` line. It includes delays only if the search counts them.
+/// Builds the `failure` line for a failed execution. The field `delays` (tasks skipped in the
+/// round-robin order) is present only if the search counts delays.
 fn failure_value(failure: &Failure, token: &str) -> Value {
     let mut value = json!({
         "line": "failure",

@@ -24,18 +24,19 @@ const INTERVAL: u64 = 256;
 const SCHEDULER: &str = "loom";
 /// Loom's panic message for a program that exceeds the branch limit.
 const TOO_MANY_BRANCHES: &str = "Model exceeded maximum number of branches";
-/// Loom's panic message for a path that it cannot reproduce.
+/// Part of loom's panic message when the model behaves differently under the same schedule.
 const OTHER_PATH: &str = "Is the model fully deterministic?";
 /// The loom assertion that fails when a model starts too many threads.
 const TOO_MANY_THREADS: &str = "self.threads.len() < self.max()";
 
-/// Runs a search at increasing bounds, or once without a bound.
+/// Runs the search once for each preemption limit from 0 to `preemptions`, or once without a limit
+/// if that is `None`.
 pub(crate) fn run(plan: &Plan, preemptions: Option<u32>, body: &Body) -> Outcome {
     let started = Instant::now();
     let mut outcome = Outcome::of(Verdict::Complete);
     unexplored::forget();
-    // Splitting the search would defeat loom's partial-order reduction, so the first shard runs all
-    // of it.
+    // Splitting the search across machines would stop loom from skipping equivalent schedules, so
+    // the first shard runs the whole search.
     if plan.shard.index > 0 {
         outcome
             .notes
@@ -83,7 +84,7 @@ pub(crate) fn run(plan: &Plan, preemptions: Option<u32>, body: &Body) -> Outcome
     outcome
 }
 
-/// Searches at one bound.
+/// Runs the search with at most `bound` preemptions per execution.
 fn search(
     plan: &Plan,
     bound: Option<u32>,
@@ -114,8 +115,8 @@ fn search(
         return verdict_of(&message, done);
     }
 
-    // Loom checks its limits before each execution whose number is a multiple of the interval. It
-    // may also have finished normally at that point.
+    // Loom checks its time and execution limits only once per `INTERVAL` executions. If it returned
+    // at such a check, it may have hit a limit or finished normally.
     let is_looking = (executions + 1).is_multiple_of(INTERVAL);
     if is_looking && since.elapsed() >= left {
         return cut(Cut::Budget);
@@ -277,8 +278,8 @@ fn record_failure_steps(plan: &Plan, body: &Body, outcome: &mut Outcome) {
     }
 }
 
-/// Replays an execution by its number. Loom searches up to that execution again, writes its path to
-/// a checkpoint file, and is restarted from that file.
+/// Replays an execution by its number. Loom repeats the search up to that execution and saves its
+/// state to a checkpoint file. A second run then starts from that file.
 pub(crate) fn replay(way: &str, scheduler: &str, plan: &Plan, body: &Body) -> ReplayResult {
     let Some((bound, execution)) = read(way).filter(|_| scheduler == SCHEDULER) else {
         return ReplayResult {

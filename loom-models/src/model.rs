@@ -1,8 +1,8 @@
-//! The definition of a model: its question, its property, its search strategy, and the twins that
-//! show that it can fail.
+//! The definition of a model (a test that runs under a model checker): the property that it checks,
+//! its search strategy, and the known bugs that it must detect.
 
-/// The definition of a model. The macro [`model!`](crate::model!) fills in the name, the question
-/// and the locations from the source.
+/// The definition of a test that runs under a model checker. The macro [`model!`](crate::model!)
+/// fills in `name`, `question`, `module`, `file` and `package` from the source.
 #[derive(Clone, Copy, Debug)]
 pub struct Model {
     /// The name of the model's module.
@@ -27,8 +27,8 @@ pub struct Model {
     /// The expected number of executions of the default search. It detects a model that explores
     /// less than it used to.
     pub pinned: Option<u64>,
-    /// A hook that enables a twin's bug, called once before the search.
-    /// [`bug_enabled`](crate::armed) works with or without it.
+    /// A hook that switches on a known bug by name. It is called once, before a search that must
+    /// find that bug. [`bug_enabled`](crate::bug_enabled()) works with or without this hook.
     pub arm: Option<fn(&str)>,
     /// The limits that stop a search which would not finish by itself.
     pub limits: Limits,
@@ -51,7 +51,7 @@ impl Model {
         limits: Limits::DEFAULT,
     };
 
-    /// Returns the twin that enables `bug`.
+    /// Returns the entry of `twins` for the known bug named `bug`.
     pub fn twin(&self, bug: &str) -> Option<&'static Twin> {
         self.twins.iter().find(|twin| twin.bug == bug)
     }
@@ -60,29 +60,33 @@ impl Model {
 /// The search strategy of a model.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Search {
-    /// Explores every schedule with at most this many preemptions, on shuttle, at bounds 0, 1, 2,
-    /// .. in turn.
+    /// Explores every schedule with at most `preemptions` preemptions, on shuttle. The limit starts
+    /// at 0 and is raised one at a time.
     Bounded {
-        /// The highest bound.
+        /// The maximum number of times per execution that the scheduler switches away from a task
+        /// that could continue.
         preemptions: u32,
     },
-    /// Explores every schedule with at most this many delays, on shuttle, at bounds 0, 1, 2, .. in
-    /// turn. Meant for models with so many tasks that trying every successor of a blocked task is
-    /// too expensive. The tasks run in one round-robin order, and each skipped turn is a delay.
+    /// Runs the tasks in round-robin order on shuttle, and explores every schedule that skips a
+    /// task at most `delays` times. The limit starts at 0 and is raised one at a time. Meant for
+    /// models with so many tasks that trying each of them whenever a task blocks is too expensive.
     Delays {
-        /// The highest bound.
+        /// The maximum number of times per execution that the next task in the round-robin order is
+        /// skipped.
         delays: u32,
     },
-    /// Samples schedules on shuttle, alternating between random, PCT of depth 1 to 4 and uniform
-    /// random walk. Then runs the bounded search for at most the same number of executions.
+    /// Samples random schedules on shuttle, alternating between its schedulers: plain random, PCT
+    /// (probabilistic concurrency testing) of depth 1 to 4, and uniform random walk. Then runs the
+    /// `Bounded` search for at most the same number of executions.
     Portfolio {
         /// The number of schedules to sample.
         schedules: u64,
     },
     /// Explores every interleaving on loom, and every value that the memory model lets a thread
-    /// read, at bounds 0, 1, 2, .. in turn.
+    /// read. The preemption limit starts at 0 and is raised one at a time.
     Loom {
-        /// The highest bound. `None` runs a single unbounded search.
+        /// The maximum number of preemptions per execution. `None` runs a single search without a
+        /// limit.
         preemptions: Option<u32>,
     },
 }
@@ -90,12 +94,12 @@ pub enum Search {
 /// A second run of a model with a known bug put back, which the model must find.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Twin {
-    /// The bug's name, as passed to [`Model::arm`] and [`bug_enabled`](crate::armed).
+    /// The bug's name, as passed to [`Model::arm`] and [`bug_enabled`](crate::bug_enabled()).
     pub bug: &'static str,
     /// Text that the failure message must contain.
     pub symptom: &'static str,
-    /// The bound within which the bug must be found: preemptions or delays, depending on the
-    /// search, or sampled schedules for a portfolio.
+    /// The search limit within which the bug must be found. It replaces the number in the model's
+    /// [`Search`]: preemptions, delays or sampled schedules.
     pub found_within: u32,
 }
 

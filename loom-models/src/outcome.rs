@@ -7,12 +7,13 @@ use std::fmt;
 pub struct Outcome {
     /// The verdict of the search.
     pub verdict: Verdict,
-    /// The number of executions across all bounds, excluding those counted in `prefixes`.
+    /// The total number of executions in the search, excluding those counted in `prefixes`.
     pub executions: u64,
-    /// The number of executions that only served to identify the parts of the search that belong to
-    /// other shards.
+    /// The number of executions that were started only to work out how to split the search among
+    /// shards (separate machines).
     pub prefixes: u64,
-    /// Each completed bound, with its number of executions.
+    /// Each limit on preemptions or delays that was searched completely, with the number of
+    /// executions that this took.
     pub bounds: Vec<(Bound, u64)>,
     /// The first execution that failed.
     pub failure: Option<Failure>,
@@ -38,13 +39,14 @@ impl Outcome {
     }
 }
 
-/// The bound of a search. Preemption bounds and delay bounds are not comparable.
+/// The limit on how often a schedule may deviate from the default. A limit on preemptions cannot be
+/// compared with a limit on delays.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Bound {
-    /// The maximum number of switches away from a task that could continue. Any task may follow a
-    /// blocked one at no cost.
+    /// The maximum number of switches away from a task that could continue. Switches away from a
+    /// blocked task are not counted.
     Preemptions(u32),
-    /// The maximum number of times that a task is skipped when its turn has come.
+    /// The maximum number of times that the next task in the round-robin order is skipped.
     Delays(u32),
 }
 
@@ -91,10 +93,10 @@ pub enum Verdict {
     Complete,
     /// Every execution within this bound was explored.
     CompleteUpTo {
-        /// The highest completed bound.
+        /// The highest limit on preemptions or delays that was searched completely.
         bound: Bound,
-        /// The fairness limit, if the search reached it. Executions beyond that limit were not
-        /// explored.
+        /// The number of times that yielding tasks may skip a runnable task, if the search reached
+        /// that limit. Executions with more skips were not explored.
         passed_over: Option<u32>,
     },
     /// Schedules were sampled at random, and none failed.
@@ -106,7 +108,7 @@ pub enum Verdict {
     CutOff {
         /// The limit that stopped the search.
         reason: Cut,
-        /// The highest completed bound.
+        /// The highest limit on preemptions or delays that was searched completely.
         done: Option<Bound>,
     },
     /// An execution failed.
@@ -207,21 +209,23 @@ pub struct Failure {
     pub execution: u64,
     /// The number of preemptions in the execution, if they are counted.
     pub preemptions: Option<u32>,
-    /// The number of delays in the execution, if the search counts them.
+    /// The number of times that the execution skipped a task in the round-robin order, if the
+    /// search counts these delays.
     pub delays: Option<u32>,
     /// The scheduler that produced the schedule: `bounded`, `delays`, `random`, `pct-3`, `urw` or
     /// `loom`.
     pub scheduler: String,
     /// The encoded schedule, which a replay follows.
     pub way: String,
-    /// The steps in order; empty until the execution is replayed. For a very long execution, only
-    /// the stuck steps and the last ones are kept.
+    /// The steps in order; empty until the execution is replayed. A very long execution keeps only
+    /// its last steps and the waits that never end.
     pub steps: Vec<Step>,
     /// The total number of steps, including omitted ones.
     pub n_steps: u64,
-    /// The number of steps that ran without exploration, in one fixed order.
+    /// The number of steps in the model's set-up and clean-up, where tasks run in one fixed order.
     pub n_quiet: u64,
-    /// The lock classes involved in the failure, as far as the recorder knows them.
+    /// The lock classes (locks grouped by their declaration) that are known to be involved in the
+    /// failure.
     pub classes: Vec<String>,
 }
 
@@ -230,7 +234,8 @@ pub struct Failure {
 pub struct Step {
     /// The step's number in the execution, starting at 1.
     pub number: u64,
-    /// `true` if the step ran without exploration, in one fixed order.
+    /// `true` if the step is part of the model's set-up or clean-up, where tasks run in one fixed
+    /// order.
     pub is_quiet: bool,
     /// The name of the task.
     pub task: String,

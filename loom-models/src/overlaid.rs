@@ -1,5 +1,5 @@
-//! Runs an ordinary test of an unchanged crate as a model. An overlay's `#[test]` and
-//! `#[tokio::test]` call this.
+//! Runs an ordinary test of an unmodified crate under the model checker. The replacements for
+//! `#[test]` and `#[tokio::test]` in `overlay/` call this module.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -11,8 +11,8 @@ use crate::model::{Limits, Model, Search};
 use crate::plan::Plan;
 use crate::request::{OUT, REQUEST};
 
-/// The default search. An ordinary test states no bound, so it is sampled and then searched
-/// systematically, which fully explores a small test.
+/// The default search for an ordinary test, which states no limit on preemptions. Random schedules
+/// run first. A systematic search follows, and covers every schedule of a small test.
 const SEARCH: Search = Search::Portfolio { schedules: 1_000 };
 const FULL_SEARCH: Search = Search::Portfolio { schedules: 20_000 };
 
@@ -24,8 +24,8 @@ const LIMITS: Limits = Limits {
     ..Limits::DEFAULT
 };
 
-/// The limit on fired timers for overlaid code. A test that only waits for time eventually fails
-/// with a message that says so.
+/// The maximum number of timers that may fire in one execution. A test that keeps sleeping without
+/// finishing then fails with a message that says so.
 const TIMERS_MAX: usize = 1_000;
 
 /// Runs a test's body under every schedule that the search explores. Panics if the test panics or
@@ -54,8 +54,8 @@ pub fn overlaid(body: impl Fn() + Send + Sync + 'static) {
     }
 }
 
-/// Returns `true` if the run's notes name code that the checker does not control. No search counts
-/// as complete in that case.
+/// Returns `true` if the runner reported that the tested crate uses code that the model checker
+/// does not control. No search counts as complete in that case.
 pub(crate) fn is_partly_real() -> bool {
     std::env::var_os("INTERLOCK_OVERLAY_PARTLY_REAL").is_some()
 }

@@ -20,7 +20,7 @@ pub struct Plan {
     pub search: Search,
     /// The limits that stop a search which would not finish by itself.
     pub limits: Limits,
-    /// The shard of the search to run.
+    /// The part of the search to run, if the search is split across machines.
     pub shard: Shard,
     /// The time budget.
     pub budget: Duration,

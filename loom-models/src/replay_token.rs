@@ -1,5 +1,5 @@
-//! Replay tokens. Each encodes the model, the model checker, the source digest and the failing
-//! schedule as one shell-safe word.
+//! Replay tokens: single shell-safe words with which a failure can be reproduced. Each encodes the
+//! model, the model checker, a hash of the source code and the failing schedule.
 
 use std::fmt;
 use std::path::Path;
@@ -15,7 +15,8 @@ const LOOM: &str = "0.7.2";
 /// The maximum length of a schedule in a replay token. A longer one is written to a file.
 const SCHEDULE_LEN_MAX: usize = 2_000;
 
-/// The parts of a replay token other than the scheduler and the schedule.
+/// The part of a replay token that identifies where a failure was found: the model checker, the
+/// model, the enabled bug and the source version.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Origin {
     /// The model checker, its version and this crate's version, such as `shuttle-0.9.9-0.1.0`.

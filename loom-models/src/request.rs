@@ -68,8 +68,8 @@ impl Request {
         })
     }
 
-    /// Returns the search for this request. A twin is searched up to the bound within which it must
-    /// be found.
+    /// Returns the search strategy for this request. If a known bug is switched on (`twin`), the
+    /// search's limit is that bug's `found_within`.
     pub(crate) fn search(&self, model: &Model, twin: Option<&Twin>) -> Search {
         let search = if self.is_full {
             model.full.unwrap_or(model.search)

@@ -88,7 +88,8 @@ pub(crate) fn progress(bound: Option<u32>, executions: u64) {
     );
 }
 
-/// Reports that a bound is complete, and whether it excluded any schedule of this shard.
+/// Reports that all schedules within `bound` were searched. `is_bounded` is `true` if the bound
+/// excluded any schedule from this process's part of the search.
 pub(crate) fn bound(bound: Bound, executions: u64, is_bounded: bool) {
     write(&bound_value(bound, executions, is_bounded));
 }
@@ -117,8 +118,8 @@ pub(crate) fn checked(executions: u64) {
     write(&json!({"line": "checked", "executions": executions}));
 }
 
-/// Runs `run` and captures this thread's first panic as a failure. The panic hook is installed
-/// before shuttle's, which calls it.
+/// Runs `run` and captures this thread's first panic as a failure. The capturing panic hook is
+/// installed first, so that shuttle's hook wraps and calls it.
 pub(crate) fn capture_first_panic<T>(
     describe: impl Fn(String) -> Option<Failure> + 'static,
     run: impl FnOnce() -> T,

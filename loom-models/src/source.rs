@@ -9,7 +9,8 @@ use std::path::{Path, PathBuf};
 
 use toml::{Table, Value};
 
-/// The crates whose versions determine the meaning of a schedule.
+/// The model checker crates. A recorded schedule is valid only for the same versions of these
+/// crates.
 const ENGINES: [&str; 6] = [
     "generator",
     "loom",

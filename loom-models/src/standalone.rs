@@ -1,4 +1,5 @@
-//! Runs a model under plain `cargo test`: the search and each twin in a separate process.
+//! Runs a model under plain `cargo test`. The normal search has its own process, and so does each
+//! run with a known bug switched on.
 
 use std::fs::File;
 use std::path::{Path, PathBuf};
@@ -14,8 +15,9 @@ use crate::lines::PROTOCOL;
 use crate::model::{Model, Twin};
 use crate::request::{OUT, REQUEST};
 
-/// The entry point of a model's test. Handles the parent process's request if there is one;
-/// otherwise checks the model and its twins itself.
+/// The entry point of a model's test. If a parent process passed a request in the environment,
+/// handles that request. Otherwise runs the model in child processes, once normally and once per
+/// known bug.
 pub fn run_test(model: &'static Model, body: fn()) {
     match (std::env::var_os(OUT), std::env::var(REQUEST)) {
         (Some(out), Ok(request)) => child::answer(model, Arc::new(body), Path::new(&out), &request),
@@ -23,7 +25,8 @@ pub fn run_test(model: &'static Model, body: fn()) {
     }
 }
 
-/// Runs the model and its twins, and panics with a description of any unexpected result.
+/// Runs the model once normally and once with each known bug switched on. Panics with a description
+/// of any unexpected result.
 fn check(model: &Model) {
     let shipped = ask(model, None);
     let complaint = check_unmutated(model, &shipped);
@@ -95,7 +98,8 @@ impl ChildOutput {
         self.line("end").unwrap_or(&Value::Null)
     }
 
-    /// Returns the last `failure` line, which is the one with the steps, unless it was retracted.
+    /// Returns the last `failure` line of the output, which includes the steps. Returns `None` if a
+    /// later `taken-back` line withdrew that failure.
     fn failure(&self) -> Option<&Value> {
         let of_failures = |line: &&Value| line["line"] == "failure" || line["line"] == "taken-back";
         self.lines

@@ -17,7 +17,8 @@ pub(crate) struct Table {
     pub(crate) n_quiet: u64,
 }
 
-/// A context switch. The table shows these if the recorder has no events.
+/// A context switch. A failure report lists context switches if no lock or channel events were
+/// recorded.
 #[cfg(feature = "model-shuttle")]
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Switch {
@@ -60,7 +61,8 @@ pub(crate) fn of_switches(switches: &[Switch]) -> Table {
 }
 
 impl Table {
-    /// Builds a table from the steps observed in an overlay. All of them count as explored.
+    /// Builds a table from steps that were reconstructed from stack traces. None of them is marked
+    /// as fixed-order set-up (`is_quiet`).
     #[cfg(feature = "model-overlay")]
     pub(crate) fn of_seen(mut steps: Vec<Step>) -> Table {
         for (step, number) in steps.iter_mut().zip(1..) {
@@ -116,8 +118,8 @@ fn of_record(record: &Record, max: usize) -> Table {
     }
 }
 
-/// Selects at most `max` steps to report: first the stuck ones, then the latest. Steps that ran
-/// without exploration are kept only if there is room.
+/// Selects at most `max` steps to report. Waits that never end have priority, then the latest
+/// steps. Steps of the model's fixed-order set-up and clean-up come last.
 fn kept(steps: &[recorder::Step], max: usize) -> Vec<bool> {
     let mut order: Vec<usize> = (0..steps.len()).collect();
     order.sort_by_key(|idx| (steps[*idx].is_stuck, !steps[*idx].event.is_quiet, *idx));

@@ -10,16 +10,16 @@ thread_local! {
     static EVER: Cell<bool> = const { Cell::new(false) };
 }
 
-/// A guard that disables exploration while it lives: no task is preempted, and tasks run in one
-/// fixed order. Value choices are still explored.
+/// A guard that stops the checker from exploring schedules while it lives: no task is preempted,
+/// and tasks run in one fixed order. Every result of `choose` is still explored.
 #[derive(Debug)]
 pub struct WithoutExploration(());
 
 /// Runs the following code in one fixed order, until the returned guard is dropped.
 ///
 /// A model's set-up (electing a leader, filling a stream) has far more interleavings than the code
-/// under test. A search that skips them says so in its notes, and misses any bug that only they
-/// would reveal.
+/// under test. Skipping these interleavings can hide a bug in the set-up, so the result of the
+/// search carries a note.
 pub fn without_exploration() -> WithoutExploration {
     set_depth(DEPTH.get() + 1);
     EVER.set(true);
@@ -68,7 +68,8 @@ fn set_depth(depth: u32) {
     recorder::set_quiet(depth > 0);
 }
 
-/// Returns the caveat for the verdict, if any part ran without exploration.
+/// Returns a note to print with the search's result if any code ran in one fixed order, with its
+/// other schedules unexplored.
 pub(crate) fn note() -> Option<String> {
     was_on().then(|| "what the model does quietly was run in one order".to_owned())
 }

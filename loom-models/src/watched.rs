@@ -1,5 +1,5 @@
-//! Builds a failure's step table for code that does not use the recorder, from the tasks' stack
-//! traces and shuttle's semaphore trace.
+//! Builds a failure's table of steps from the tasks' stack traces and shuttle's semaphore trace.
+//! This is for code that does not use the event recorder of `interlock-sync`.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -29,8 +29,8 @@ struct Table<'a> {
     /// Objects, numbered in the order in which they were first used.
     objects: BTreeMap<usize, usize>,
     holds: Vec<Hold>,
-    /// The objects that were released by a different task than acquired them. They are not shown as
-    /// having holders.
+    /// The objects that one task acquired and another task released. The table shows no holders for
+    /// these objects.
     passed_on: BTreeSet<usize>,
     /// Each task's pending wait: the index of its step, and the object if there is one.
     waits: BTreeMap<u32, (usize, Option<usize>)>,
@@ -50,8 +50,8 @@ fn self_deadlocked_task(failure: &str) -> Option<u32> {
     task.rsplit('(').next()?.parse().ok()
 }
 
-/// Returns the steps of a failed execution. `positions` holds each task's position when the
-/// execution ended.
+/// Returns the steps of a failed execution. `positions` holds the call that each task was about to
+/// make when the execution ended.
 pub(crate) fn steps(
     time_slices: &[TimeSlice],
     positions: &[Option<Call>],
@@ -85,7 +85,8 @@ pub(crate) fn steps(
 }
 
 impl Table<'_> {
-    /// Adds the events of a time slice. If it has none, adds the call itself.
+    /// Adds a row for each event of a time slice. If there are no events, adds a row for the call
+    /// with which the slice began.
     fn add(&mut self, stretch: &TimeSlice, events: &[(u32, Event)]) {
         let before = self.steps.len();
         for (task, event) in events {
@@ -104,8 +105,8 @@ impl Table<'_> {
         }
     }
 
-    /// Returns `true` if the task's last step belongs to this same call, which then has several
-    /// scheduling points.
+    /// Returns `true` if the task's last row already describes `call`. That happens when one call
+    /// has several scheduling points.
     fn is_repeated(&self, task: u32, call: &Call) -> bool {
         let name = self.name(task);
         let last = self.steps.iter().rev().find(|step| step.task == name);

@@ -1,4 +1,5 @@
-//! Models of staged batches (`engine/src/batches.rs`): the last message races with the timeout.
+//! Models of message batches that are buffered until their last message arrives
+//! (`engine/src/batches.rs`). The last message races with the batch's timeout.
 
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex};

@@ -126,8 +126,9 @@ fn delays_of_sixty_drawn_programs() {
     }
 }
 
-/// A preemption bound does not limit forced switches: five tasks that block have 120 orders, but
-/// only one without a delay.
+/// A preemption bound does not limit which task runs after another one ends, but a delay bound
+/// does. Five tasks have at least 120 schedules without a preemption, and only one without a delay
+/// (a skip in the round-robin order).
 #[test]
 fn delays_also_limit_who_follows_a_task_that_ends() {
     let program = steps(&[0, 0, 0, 0, 0]);
@@ -136,7 +137,8 @@ fn delays_also_limit_who_follows_a_task_that_ends() {
     check_delays(&program, 2);
 }
 
-/// With enough delays, the search covers every schedule.
+/// The search covers every schedule if it may skip tasks in the round-robin order (delay them)
+/// often enough.
 #[test]
 fn without_a_bound_delays_are_all_schedules() {
     check_delays(&steps(&[2, 1]), 100);
@@ -164,8 +166,8 @@ fn shards_add_up() {
     }
 }
 
-/// Every shard runs the executions without delays, even those that it does not own, so a failure
-/// among them has an execution number in each shard.
+/// In a split search, every shard runs the default round-robin execution, even if another shard
+/// owns it. If that execution fails, every shard reports it as its first.
 #[test]
 fn what_always_fails_is_the_first_execution_of_each_part() {
     let fails = || {
@@ -207,8 +209,8 @@ fn check_shards(program: &Program, bound: Bound, count: u32) {
     }
 }
 
-/// The first delays of a search are assigned to shards one by one, so that no shard gets most of
-/// the work.
+/// A split search assigns executions to shards by the point of their first delay (skipped task).
+/// The points are dealt out one by one, so that no shard gets most of the work.
 #[test]
 fn parts_of_a_search_by_delays_are_alike() {
     let program = steps(&[12, 12]);

@@ -1,9 +1,9 @@
-//! Models of the whole engine: servers with their meta layer, streams and raft nodes, on simulated
-//! disks and a simulated network.
+//! Models of the whole engine: servers with their cluster metadata, streams and raft nodes, on
+//! simulated disks and a simulated network.
 //!
-//! These models have too many tasks for a preemption bound, so their searches are bounded by
-//! delays. The set-up runs in one fixed order. All keys of a server's map share one shard, so a
-//! task that holds the shard contends with every other task.
+//! These models have too many tasks for a preemption bound, so their searches limit delays (skips
+//! in the round-robin order) instead. The set-up runs in one fixed order. All keys of a server's
+//! map share one shard, so a task that holds the shard contends with every other task.
 
 use std::time::Duration;
 

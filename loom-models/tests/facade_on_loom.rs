@@ -1,4 +1,5 @@
-//! Tests the step table of a failure, built from the facade's recorder under loom.
+//! Tests the table of steps in a failure report, built from the events that `interlock-sync`
+//! records under loom.
 
 mod opposite;
 

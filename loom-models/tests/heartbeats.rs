@@ -1,5 +1,5 @@
-//! Models of heartbeats (`engine/src/heartbeat`): the table sweep races with incoming frames, and
-//! elections race with the loop that holds the raft node.
+//! Models of heartbeats (`engine/src/heartbeat`). The scan for timed-out partitions races with
+//! incoming heartbeats. Elections race with the loop that holds the raft node's lock.
 
 use std::collections::BTreeSet;
 use std::future::Future;
@@ -97,8 +97,8 @@ interlock_models::model! {
     }
 }
 
-/// An elector like a broker's: it proposes through the raft node, and takes the node's lock to do
-/// so.
+/// An `Elector` that locks the raft node for each election, as a real broker does to propose the
+/// new leader.
 struct ThroughNode(Arc<AsyncMutex<usize>>);
 
 impl Elector for ThroughNode {
@@ -141,7 +141,7 @@ interlock_models::model! {
                 }
             });
 
-            // A frame arrives just as the partition is found to be silent.
+            // A heartbeat arrives just as the partition is found to have timed out.
             let driver = spawn({
                 let table = table.clone();
                 async move {

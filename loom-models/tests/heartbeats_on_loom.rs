@@ -1,5 +1,5 @@
-//! A model of the heartbeat table sweep on loom: the lock of a map shard, two threads and an
-//! iteration.
+//! A loom model of the scan for timed-out heartbeats. One thread iterates over the heartbeat table
+//! while another updates it.
 
 mod bodies;
 

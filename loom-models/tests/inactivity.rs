@@ -1,7 +1,9 @@
-//! Models of unused consumers (`engine/src/consumer/inactivity_timer.rs`): the inactivity timer,
-//! the removal proposal and its back-off race with the meta layer, a client and a shutdown.
+//! Models of the removal of unused consumers (`engine/src/consumer/inactivity_timer.rs`). A timer
+//! proposes the removal, and retries with back-off. It races with cluster metadata changes, a
+//! client and a shutdown.
 //!
-//! The engine runs on one server, with a single-replica consumer. The model plays the meta layer.
+//! The engine runs on one server, with a single-replica consumer. The test simulates the raft group
+//! for cluster metadata.
 
 mod bodies;
 
@@ -57,8 +59,8 @@ fn end_exploration() -> WithoutExploration {
 /// A time shortly before the inactivity timer first fires.
 const NEARLY: Duration = Duration::from_secs(4);
 
-/// Returns the assignment of a consumer. The first consumer is removed after five seconds of
-/// inactivity; the second, with the same name, is durable.
+/// Returns the metadata change that creates a consumer. The consumer created at `FIRST` is removed
+/// after five seconds of inactivity. The one created at `SECOND` has the same name and is durable.
 fn assigned(created_ns: u64) -> MetaChange {
     let name = format!("c{created_ns}");
     let config = ConsumerConfig {
@@ -84,7 +86,8 @@ async fn with_consumer() -> (Bare, Arc<Consumer>) {
     (bare, consumer)
 }
 
-/// Stops the stream's driver. It is not under test, and its timers would add scheduling steps.
+/// Stops the background task that drives the stream. That task is not under test, and its timers
+/// would add scheduling steps.
 async fn stop_stream_driver(bare: &Bare) {
     bare.engine
         .stream("T")
@@ -95,7 +98,7 @@ async fn stop_stream_driver(bare: &Bare) {
         .await;
 }
 
-/// Returns, for each proposed removal, the number of proposals that preceded it.
+/// Returns the attempt number, starting at 0, of each proposal to remove the consumer.
 fn proposals(bare: &Bare) -> Vec<u64> {
     let told = bare
         .engine
@@ -176,7 +179,7 @@ interlock_models::model! {
     }
 }
 
-/// Makes the consumer deliver the stream's only message. The message's acknowledgement wait is
+/// Publishes one message and fetches it without acknowledging it. The acknowledgement timeout is
 /// longer than the consumer's inactivity threshold.
 async fn deliver(bare: &Bare) {
     let stored = bare.publish().await;
@@ -250,12 +253,12 @@ interlock_models::model! {
             allow_one_early_timer().await;
             drop(begins);
 
-            // The server learns of both changes at once, and applies them later.
+            // The server records the removal and the re-creation together, and acts on them later.
             let changed = bare.engine.learn(vec![MetaChange::RemoveConsumer(identity(&bare)), assigned(SECOND)]);
 
             let _ends = end_exploration();
-            // Any proposal has arrived by then, and the new consumer has not been idle for long
-            // enough.
+            // One second is long enough for any proposal to arrive, and too short for the new
+            // consumer to count as idle.
             sleep(Duration::from_secs(1)).await;
             let proposed = select! {
                 biased;
@@ -295,10 +298,12 @@ interlock_models::model! {
             let proposed = bare.proposed.recv().await.expect("the engine lives");
             allow_one_early_timer().await;
             drop(begins);
-            // The server learns of both changes at once, and applies them much later.
+            // The server records the removal and the re-creation together, and acts on them much
+            // later.
             let changed = bare.engine.learn(vec![MetaChange::RemoveConsumer(proposed), assigned(SECOND)]);
             let _ends = end_exploration();
-            // The loop may have checked just before the change, so allow one more proposal.
+            // The retry loop may have checked the assignment just before it changed, so allow one
+            // more proposal.
             let n_allowed = proposals(&bare).len() + 1;
             sleep(Duration::from_secs(400)).await;
             assert!(proposals(&bare).len() <= n_allowed, "the old consumer was proposed again");

@@ -1,4 +1,5 @@
-//! Tests with known bugs, and the bound at which each is found.
+//! Tests that the search finds the known bugs of small programs, each with the expected number of
+//! preemptions or delays.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -312,7 +313,8 @@ fn who_is_left_out_by_yields_runs_after_all() {
     assert_eq!(outcome.verdict.to_string(), text);
 }
 
-/// Round-robin order gives every task a turn, so no fairness limit excludes any schedule.
+/// A delay-bounded search runs tasks round-robin. No task can starve, so no schedule has to be
+/// excluded for fairness.
 #[test]
 fn delays_leave_nobody_out() {
     let limits = Limits {
@@ -418,7 +420,7 @@ fn a_draw_without_a_range_is_one_stream_and_makes_no_search_complete() {
     );
 }
 
-/// The bug needs three tasks to run in one particular order, so it has depth three.
+/// Random sampling finds a bug that needs three tasks to run in one particular order.
 #[test]
 fn a_portfolio_finds_an_order() {
     let plan = Plan::new("order", Search::Portfolio { schedules: 5_000 });

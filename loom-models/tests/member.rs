@@ -1,5 +1,5 @@
-//! A model of a server's membership in an entity (`engine/src/member.rs`): one task follows the
-//! assignment while others change it.
+//! A model of `Member` (`engine/src/member.rs`), which holds the raft group assigned to a stream or
+//! consumer on one server. One task watches the assignment while others change it.
 
 use std::sync::{Arc, Mutex};
 
@@ -49,8 +49,8 @@ interlock_models::model! {
                                 quits = true;
                                 continue;
                             }
-                            // All changes precede the quit, and the biased select handles pending
-                            // notifications first.
+                            // `quit` is cancelled only after all changes, and the biased select
+                            // handles pending notifications first.
                             () = std::future::ready(()), if quits => return,
                         }
                         *seen.lock().expect("nobody panics in it") = Some(member.group().name);

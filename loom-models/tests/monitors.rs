@@ -1,5 +1,6 @@
-//! Models of a replicated stream's monitors (`engine/src/generation.rs`,
-//! `engine/src/stream/monitor.rs`): a second monitor, a shutdown, and a failing disk.
+//! Models of a replicated stream's *monitor*, the task that drives the stream
+//! (`engine/src/generation.rs`, `engine/src/stream/monitor.rs`). The monitor races with a second
+//! monitor, a shutdown, and a failing disk.
 //!
 //! The engine runs on one server, which leads the stream's two-member group. The model plays the
 //! other member, and replies immediately.

@@ -1,6 +1,6 @@
-//! Models of the raft node (`engine/src/raft`): a membership change under the loop's own guard, and
-//! snapshots that overtake each other, race with the deletion of their group, or arrive from the
-//! leader.
+//! Models of the raft node (`engine/src/raft`). In one, a membership change commits while the raft
+//! loop holds the node's lock. In the others, writing a snapshot races with a later snapshot, with
+//! the group's deletion, or with a snapshot from the leader.
 
 use std::path::PathBuf;
 use std::sync::Arc;

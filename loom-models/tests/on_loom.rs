@@ -1,5 +1,5 @@
-//! Tests of searches on loom: the bound at which each bug is found, and the verdicts for cases that
-//! loom itself does not report.
+//! Tests of searches on loom. They check how many preemptions each bug needs, and that a search is
+//! reported as cut off even where loom stops silently.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,5 +1,5 @@
-//! Models of the monitor slot (`engine/src/slot.rs`): a monitor's replacement waits until the old
-//! monitor has exited, and then runs.
+//! Models of `Slot` (`engine/src/slot.rs`), which allows one *monitor* task per stream or consumer.
+//! A new monitor waits until the old one has exited, and then runs.
 
 mod bodies;
 

@@ -1,5 +1,5 @@
-//! Models of the monitor slot on loom: the same programs as on shuttle, with every value that the
-//! memory model lets a thread read.
+//! Models of `Slot` (`engine/src/slot.rs`) on loom. They run the same programs as on shuttle, and
+//! also try every value that the memory model lets a thread read.
 
 mod bodies;
 

@@ -1,5 +1,5 @@
-//! Models of the store (`engine/src/store`): calls that race with a failing write, a sync pass, a
-//! removal or each other.
+//! Models of the message store (`engine/src/store`). Calls to the store race with a failing write,
+//! the periodic sync, a removal or each other.
 
 use std::sync::Arc;
 
@@ -147,8 +147,8 @@ interlock_models::model! {
     fn body() {
         block_on(async {
             let disk = SimulatedDisk::default();
-            // A replica's store: messages removed above the reclaim floor stay in their block until
-            // the sync pass.
+            // Open the store as a replica does: a message removed at a raft index above the reclaim
+            // floor stays in its block file until `sync_pass` runs.
             let store = Store::open(options(&disk, SyncPolicy::Always), Some(0)).expect("the disk is well");
             for seq in 1..=4 {
                 append(&store, seq).expect("the disk is well");

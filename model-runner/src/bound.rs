@@ -1,14 +1,15 @@
-//! The bound of a search, and its unit.
+//! The limit on how often a searched schedule may deviate from the default, and the unit of that
+//! limit.
 
 use serde::Deserialize;
 
-/// The bound of a search. Preemption bounds and delay bounds are not comparable, so one cannot
-/// satisfy a request for the other.
+/// The limit on how often a searched schedule may deviate from the default. Preemptions and delays
+/// cannot be compared, so a search by one does not satisfy a request for the other.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Bound {
     /// The maximum number of switches away from a task that could continue.
     Preemptions(u32),
-    /// The maximum number of times that a task is skipped when its turn has come.
+    /// The maximum number of times that the next task in the round-robin order is skipped.
     Delays(u32),
 }
 
@@ -58,10 +59,10 @@ impl std::fmt::Display for Bound {
 /// The unit of a bound.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Counted {
-    /// Preemptions.
+    /// Switches away from a task that could continue.
     #[default]
     Preemptions,
-    /// Delays.
+    /// Skips of the next task in the round-robin order.
     Delays,
     /// Sampled schedules.
     Schedules,
@@ -80,11 +81,11 @@ impl Counted {
     }
 }
 
-/// A bound that was searched completely.
+/// The result of searching every schedule within one limit on preemptions or delays.
 #[derive(Clone, Copy, Debug, Deserialize, PartialEq, Eq)]
 #[serde(try_from = "BoundFields")]
 pub struct BoundDone {
-    /// The bound.
+    /// The limit on preemptions or delays.
     pub bound: Bound,
     /// The number of executions at this bound.
     pub executions: u64,

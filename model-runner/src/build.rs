@@ -8,14 +8,14 @@ use cargo_metadata::{Message, Package};
 
 use crate::suite::{ModelWorkspace, Suite, SuiteError};
 
-/// The environment variable that confirms a model build to the libraries, so that model features
-/// cannot slip into a production build.
+/// The environment variable that marks a build as intended for model checking. `interlock-sync`
+/// refuses its model features without it, so they cannot slip into a production build.
 pub(crate) const BUILD_VARIABLE: &str = "INTERLOCK_MODEL_BUILD";
 
-/// The default build profile: optimised, with assertions, overflow checks and line tables. It is
-/// used unless the workspace's manifest defines a profile of this name, which an overlay's never
-/// does. It inherits from `dev`, because a workspace's release settings (abort on panic, link-time
-/// optimisation) do not suit tests.
+/// The default build profile: optimised, with assertions, overflow checks and line tables. A
+/// workspace can replace it by defining the profile `interlock-model`. It inherits from `dev`,
+/// because a workspace's release settings (abort on panic, link-time optimisation) do not suit
+/// tests.
 const PROFILE: [&str; 3] = [
     "profile.interlock-model.inherits=\"dev\"",
     "profile.interlock-model.opt-level=3",
@@ -178,8 +178,8 @@ fn declares_profile(manifest: &str) -> bool {
     profile.is_some_and(|profile| profile.get("inherits").is_some())
 }
 
-/// Returns the target directory of a suite. A cfg rebuilds every dependency, so each combination of
-/// cfgs has its own directory.
+/// Returns the target directory for building `suite`. Changing a `--cfg` flag rebuilds every
+/// dependency, so each combination of flags has its own directory.
 fn target_directory(workspace: &ModelWorkspace, suite: &Suite) -> PathBuf {
     let plain = |cfg: &String| cfg.replace(|char: char| !char.is_ascii_alphanumeric(), "_");
     match suite.cfgs.as_slice() {
@@ -191,9 +191,9 @@ fn target_directory(workspace: &ModelWorkspace, suite: &Suite) -> PathBuf {
     }
 }
 
-/// Returns the caller's flags and the suite's, encoded for `CARGO_ENCODED_RUSTFLAGS`. Lints are
-/// capped in an overlay, because the crate's denied lints were not written with the replacement
-/// dependencies in mind.
+/// Returns the flags from the environment plus the suite's `--cfg` flags, encoded for
+/// `CARGO_ENCODED_RUSTFLAGS`. If the crate is built with replaced dependencies, lints are capped at
+/// `warn`, because the replacements may trigger lints that the crate denies.
 fn rust_flags(suite: &Suite) -> String {
     let set = |name: &str| std::env::var(name).ok().filter(|value| !value.is_empty());
     let plain =

@@ -29,15 +29,15 @@ const READ_BYTES_MAX: u64 = 1024 * 1024;
 pub(crate) struct Limits {
     /// The maximum total running time.
     pub(crate) time: Duration,
-    /// The maximum time without a sign of life: a protocol line or, for a process that does not use
-    /// the protocol, any CPU use.
+    /// The maximum time without a sign of life. For a process that reports in JSON lines, that is a
+    /// new line. For any other process, it is any use of the CPU.
     pub(crate) silence: Duration,
     pub(crate) memory_bytes: u64,
     /// The number of output bytes kept at the start, and again at the end.
     pub(crate) kept_bytes: usize,
 }
 
-/// The signal that counts as a sign of life.
+/// The evidence that a child process has not hung: new JSON lines, or CPU use.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Liveness {
     Lines,

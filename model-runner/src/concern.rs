@@ -1,8 +1,8 @@
-//! Relates a model's failure to the static analysis: the lock classes of its steps, and the lints
-//! that cover this kind of failure.
+//! Adds results of the static analysis to a model's failure: the names of the locks involved (their
+//! *lock classes*), and the lints that detect this kind of failure.
 //!
-//! A step gives the location of an acquisition, and the analyser knows which lock is acquired on
-//! that line. The analyser runs only if there is a failure, and for at most [`ANALYSIS_MAX`].
+//! A step of the failure gives the line that acquires a lock, and the analyser knows which lock
+//! that is. The analyser runs only if there is a failure, and for at most [`ANALYSIS_MAX`].
 //! Anything that it cannot determine is omitted, with a note.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -22,7 +22,7 @@ const ANALYSIS_MAX: Duration = Duration::from_secs(20);
 /// The maximum number of findings reported per lint.
 const FINDINGS_MAX: usize = 3;
 
-/// The object kinds that are locks, as steps name them.
+/// The object kinds in a failure's steps that denote locks.
 const LOCKS: [&str; 4] = ["Mutex", "RwLock", "AsyncMutex", "Shard"];
 /// The lock kinds that block a thread.
 const BLOCKING_LOCKS: [&str; 3] = ["Mutex", "RwLock", "Shard"];
@@ -36,14 +36,14 @@ const READS: [&str; 4] = ["get", "contains_key", "iter", "len"];
 pub struct ConcernOptions {
     /// The workspace to load. Each model adds its own features and cfgs.
     pub load: LoadOptions,
-    /// The user's own library models.
+    /// The user's descriptions of the locks in other libraries.
     pub models: Vec<UserModel>,
     /// The settings of the lints.
     pub lints: Config,
 }
 
-/// Annotates failures with lock classes and lints. Each build configuration is analysed once, on
-/// first use.
+/// Adds the names of the locks involved and the relevant lints to model failures. Each build
+/// configuration is analysed once, on first use.
 #[derive(Debug)]
 pub struct Concerns {
     options: ConcernOptions,
@@ -77,7 +77,8 @@ impl Concerns {
         }
     }
 
-    /// Annotates a run's failure with the lock classes of its steps and with the related lints.
+    /// Adds static-analysis results to a run's failure: the declaration (lock class) of each step's
+    /// lock, and the lints that detect this kind of failure.
     pub fn name(&mut self, run: &mut ModelRun) {
         let Some(failure) = &mut run.failure else {
             return;
@@ -132,8 +133,8 @@ fn facts(options: &ConcernOptions, package: &str, suite: &str) -> Result<Facts, 
     while let Some(word) = words.next() {
         match word {
             "--cfg" => load.cfgs.extend(words.next().map(str::to_owned)),
-            // Skip model features: they select the checker's facade, whose locks are not those of
-            // the real libraries.
+            // Skip the model-checker features: they replace the real locks with the checker's, and
+            // the analysis needs the real ones.
             feature if MODEL_FEATURES.contains(&feature) => {}
             feature => load.features.push(format!("{package}/{feature}")),
         }
@@ -211,8 +212,8 @@ fn kind(step: &FailureStep) -> &str {
     step.object_name().split(' ').next().unwrap_or_default()
 }
 
-/// Sets the lock class of each step. If all known steps of a lock agree on one class, its other
-/// steps get that class too.
+/// Sets the lock class (the lock's declaration) of each step. If the steps on one lock yield
+/// exactly one class, that class is also used for the steps where the analyser found none.
 fn name_classes(failure: &mut Failure, facts: &Facts) {
     let mut of_noun: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
     for step in failure
@@ -238,7 +239,8 @@ fn name_classes(failure: &mut Failure, facts: &Facts) {
     }
 }
 
-/// Returns the lock class that the analyser sees acquired on the step's line, if it is unambiguous.
+/// Returns the lock class (declaration) of the lock that is acquired on the step's line. Returns
+/// `None` if the analyser finds none there, or cannot choose among several.
 fn class_at(step: &FailureStep, facts: &Facts) -> Option<String> {
     let known = facts.acquisitions.get(&(step.file.clone()?, step.line?))?;
     let one = |classes: BTreeSet<&String>| {
@@ -252,7 +254,8 @@ fn class_at(step: &FailureStep, facts: &Facts) -> Option<String> {
     one(same).or_else(|| one(known.iter().map(|(_, class)| class).collect()))
 }
 
-/// Returns the classes of the locks that one task holds while a task is stuck waiting for them.
+/// Returns the lock classes (declarations) of the locks that are still held and waited for when the
+/// execution ends.
 fn classes(failure: &Failure) -> BTreeSet<String> {
     let waited_for = failure
         .steps
@@ -263,8 +266,8 @@ fn classes(failure: &Failure) -> BTreeSet<String> {
 
 // ---- lints ----
 
-/// Returns the lints that cover the final state of the execution, with their findings on the same
-/// locks.
+/// Returns the lints that detect the kind of deadlock in which the execution ended. Each comes with
+/// its findings on the locks involved.
 fn lints(failure: &Failure, facts: &Facts) -> Vec<LintConcerned> {
     let stuck: Vec<&FailureStep> = failure
         .steps
@@ -329,7 +332,8 @@ fn lints(failure: &Failure, facts: &Facts) -> Vec<LintConcerned> {
     concerned.into_iter().map(told).collect()
 }
 
-/// Returns the locations of the stuck waits, and those where the awaited locks were acquired.
+/// Returns the source locations of the waits that never end, and the locations where the awaited
+/// locks were acquired.
 fn places(stuck: &[&FailureStep]) -> BTreeSet<(String, u32)> {
     let waits = stuck
         .iter()

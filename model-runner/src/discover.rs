@@ -10,11 +10,11 @@ use crate::suite::{ModelKind, ModelWorkspace, Suite};
 
 /// The suffix of the path of a test that implements the model protocol.
 const MODEL_SUFFIX: &str = "::interlock_model";
-/// The environment variable that passes the directories of the source under test to the overlay
-/// library.
+/// The environment variable that lists the directories of the code under test. A test built with
+/// replaced dependencies uses the list to find that code in stack traces.
 const SOURCES_VARIABLE: &str = "INTERLOCK_OVERLAY_SOURCES";
-/// The environment variable that tells the overlay library that the checker does not control all of
-/// the code.
+/// The environment variable that tells a test process that the model checker does not control all
+/// of the tested code.
 const PARTLY_REAL_VARIABLE: &str = "INTERLOCK_OVERLAY_PARTLY_REAL";
 /// The limits for listing tests. A binary that takes longer does not know `--list` and is doing
 /// something else.
@@ -62,7 +62,8 @@ pub struct FoundModel {
     pub(crate) executable: PathBuf,
     pub(crate) folder: PathBuf,
     pub(crate) package_version: String,
-    /// For an overlaid crate, the directories of the source under test.
+    /// The directories of the code under test, if the crate was built with replaced dependencies
+    /// (an overlay).
     pub(crate) sources: Vec<PathBuf>,
     /// `true` if the checker does not control all of the source under test.
     pub(crate) is_partly_real: bool,

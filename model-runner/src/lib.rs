@@ -1,8 +1,9 @@
-//! The model runner. It builds models as tests, lists them, runs each in its own process, judges
-//! the results, and merges the results of shards.
+//! The model runner. It builds and lists models (tests that run under a model checker), runs each
+//! in its own process, and judges the results. It also merges the results of a run that was split
+//! across machines.
 //!
-//! The contract with the processes is `docs/model-protocol.md`. Only the overlay's manifests know
-//! about loom or shuttle.
+//! `docs/model-protocol.md` describes how the runner talks to these processes. Loom and shuttle
+//! appear only in the manifests that `overlay` generates.
 
 mod bound;
 mod build;

@@ -1,4 +1,5 @@
-//! Merges the shards of a run, and verifies that together they cover the whole run.
+//! Merges the results of shards (the parts of a run that was split across machines), and verifies
+//! that no part is missing.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,11 +12,11 @@ use crate::protocol::Twin;
 use crate::shard::Shard;
 use crate::verdict::Verdict;
 
-/// The key by which runs are merged: a model, plus the bug for a twin.
+/// The key by which runs are merged: the model, and the known bug that was switched on, if any.
 type Key = (ModelId, Option<String>);
 
-/// Merges shards into one report. Any gap in their coverage is listed as a problem of the report
-/// and of the affected models.
+/// Merges the results of a run's shards into one report. Missing or mismatched shards are listed in
+/// the report's `problems`, and the affected models count as cut off.
 #[must_use]
 pub fn merge(parts: &[ShardResults]) -> ModelReport {
     let mut problems = problems_of_files(parts);
@@ -64,7 +65,8 @@ pub fn merge(parts: &[ShardResults]) -> ModelReport {
     }
 }
 
-/// The prefix of the cut-off reason for a model whose shards do not cover its search.
+/// The prefix of the reason in `Verdict::CutOff` when the shards' results do not add up to a
+/// model's whole search.
 const NOT_COVERED: &str = "not covered: ";
 
 fn union<T: PartialEq>(items: impl Iterator<Item = T>) -> Vec<T> {
@@ -141,8 +143,8 @@ fn problems_of_files(parts: &[ShardResults]) -> Vec<String> {
     problems
 }
 
-/// Returns the runs that must exist according to the shards: those that one shard leaves to
-/// another, and the twins of their models.
+/// Returns the runs that the merged results must contain: each run that one shard left to another,
+/// and one run for each known bug that a model declares.
 fn expected_runs(parts: &[ShardResults]) -> BTreeSet<Key> {
     let mut expected_runs = BTreeSet::new();
     for part in parts {
@@ -213,8 +215,9 @@ fn join(runs: &[&ModelRun]) -> ModelRun {
     joined.elapsed_ms = runs.iter().map(|run| run.elapsed_ms).sum();
     joined.bounds = joined_bounds(runs);
     joined.executions = match runs {
-        // Shards cannot know that a bound was exhaustive for all of them, so each continued to its
-        // last bound. Count only the bounds that were needed.
+        // A shard cannot know that a lower bound already covered every schedule in all shards, so
+        // each continued to its highest bound. Count only the executions of the bounds that were
+        // needed.
         [_, _, ..] if reaches_all(&joined.bounds) => {
             joined.bounds.iter().map(|bound| bound.executions).sum()
         }
@@ -242,9 +245,9 @@ fn join(runs: &[&ModelRun]) -> ModelRun {
     joined
 }
 
-/// Merges the shards' bounds. A bound is complete if every shard completed it, and excludes
-/// schedules if it did so in any shard. Bounds after the first one that excludes nothing are
-/// dropped, because they explored nothing new.
+/// Merges the shards' results for each bound (limit on preemptions or delays). A bound is kept only
+/// if every shard completed it. The list ends at the first bound that excluded no schedule in any
+/// shard, because higher bounds explore nothing new.
 fn joined_bounds(runs: &[&ModelRun]) -> Vec<BoundDone> {
     let of = |run: &ModelRun, bound| run.bounds.iter().find(|done| done.bound == bound).copied();
     let join = |bound| {
@@ -270,7 +273,8 @@ fn reaches_all(bounds: &[BoundDone]) -> bool {
     bounds.last().is_some_and(|done| !done.is_bounded)
 }
 
-/// Returns the most severe verdict of the shards, with their numbers combined.
+/// Returns the most severe verdict among the shards. Sample counts are summed, and the bound is the
+/// highest that all shards completed.
 fn joined_verdict(runs: &[&ModelRun]) -> Verdict {
     let runs = non_empty_shards(runs);
     let runs = runs.as_slice();
@@ -322,7 +326,8 @@ fn non_empty_shards<'a>(runs: &[&'a ModelRun]) -> Vec<&'a ModelRun> {
     if got.is_empty() { runs.to_vec() } else { got }
 }
 
-/// Returns the fairness limit, if any shard reached it.
+/// Returns the limit on how often yielding tasks may skip another task, if any shard reached that
+/// limit.
 fn fairness_limit(runs: &[&ModelRun]) -> Option<u32> {
     let of = |run: &&ModelRun| match run.verdict {
         Verdict::CompleteUpTo { passed_over, .. } => passed_over,
@@ -331,7 +336,8 @@ fn fairness_limit(runs: &[&ModelRun]) -> Option<u32> {
     runs.iter().filter_map(of).min()
 }
 
-/// Returns the reason why the runs of one model are not exactly its shards, if they are not.
+/// Checks that `runs` contains each shard of one model's search exactly once, with the same source
+/// and settings. Returns a description of the mismatch, if any.
 fn gap(runs: &[&ModelRun]) -> Option<String> {
     let source = |run: &ModelRun| {
         run.description
@@ -432,7 +438,8 @@ mod tests {
         }
     }
 
-    /// Returns two shards of one model. The twin is in the second.
+    /// Returns the results of two shards of one model. The second also has the run with the known
+    /// bug switched on.
     fn parts() -> Vec<ShardResults> {
         let part = |index: u32, runs| ShardResults {
             file: format!("{index}.jsonl"),
@@ -573,7 +580,8 @@ mod tests {
         for part in &mut parts {
             let bounds = &mut part.runs[0].bounds;
             bounds[1].is_bounded = false;
-            // Each shard continued to the next bound, not knowing about the other.
+            // Each shard continued to the next bound, because it could not know that the other
+            // shard had also covered every schedule.
             bounds.push(done(2, 5, false));
         }
         let run = &merge(&parts).runs[0];

@@ -39,21 +39,24 @@ pub struct ModelReport {
     pub workspace: String,
     /// The subcommand that was run.
     pub command: ModelCommand,
-    /// The shard that was run.
+    /// The part of the run that this machine executed.
     pub shard: Shard,
-    /// `ci` or `full`.
+    /// The size of the searches: `ci` for the default, `full` for the larger one.
     pub scale: String,
-    /// The time budget of each model and each twin.
+    /// The time budget of each search, in milliseconds.
     pub budget_ms: u64,
-    /// The models, each followed by its twins.
+    /// The result of each model, followed by the results of its twins (reruns with a known bug
+    /// switched on).
     pub runs: Vec<ModelRun>,
-    /// The models, and the twins by their bugs, that run in another shard.
+    /// The runs left to another shard. Each is a model, with the name of a known bug if the run
+    /// switches one on.
     pub elsewhere: Vec<(ModelId, Option<String>)>,
     /// The binaries that should contain a model but contain none.
     pub empty: Vec<EmptyBinary>,
     /// The reasons why the shards do not cover the whole run.
     pub problems: Vec<String>,
-    /// Notes on what was not monitored.
+    /// Notes on code that the checker does not control, and on resources that the runner could not
+    /// monitor.
     pub notes: Vec<String>,
 }
 
@@ -64,16 +67,18 @@ pub struct ModelCounts {
     pub models: usize,
     /// The number of models that were explored as far as requested.
     pub models_fine: usize,
-    /// The number of twins that were run.
+    /// The number of twins: runs of a model with a known bug switched on.
     pub twins: usize,
-    /// The number of twins that were caught.
+    /// The number of runs with a known bug switched on in which the model found that bug as
+    /// declared.
     pub twins_caught: usize,
     /// The total number of executions of all runs.
     pub executions: u64,
 }
 
 impl ModelReport {
-    /// Returns the totals of models, twins and executions.
+    /// Returns the total numbers of models, of runs with a known bug switched on, and of
+    /// executions.
     #[must_use]
     pub fn counts(&self) -> ModelCounts {
         let mut counts = ModelCounts::default();
@@ -93,10 +98,10 @@ impl ModelReport {
         counts
     }
 
-    /// Returns the first exit code that applies: 5 if nothing was found to run; 1 for a failed
-    /// model or an uncaught twin; 4 for a model that was not explored or sampled as requested, or
-    /// for shards with gaps; otherwise 0. A replay returns 1 if the failure recurred, and 4 if it
-    /// did not.
+    /// Returns the first exit code that applies. It is 5 if nothing was found to run. It is 1 if a
+    /// model failed or missed a known bug. It is 4 if a search did less than requested or shards
+    /// are missing. Otherwise it is 0. A replay returns 1 if the failure recurred, and 4 if it did
+    /// not.
     #[must_use]
     pub fn exit_code(&self) -> u8 {
         if !self.empty.is_empty() || (self.runs.is_empty() && self.elsewhere.is_empty()) {

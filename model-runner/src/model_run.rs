@@ -1,5 +1,5 @@
-//! The result of one model or twin. The protocol lines and the exit status of its process are
-//! turned into a verdict.
+//! The result of one run of a model. The verdict is derived from the JSON lines that the model's
+//! process wrote and from its exit status.
 
 use crate::bound::BoundDone;
 use crate::child::{Ended, Stop, Termination};
@@ -12,7 +12,7 @@ use crate::verdict::{Judgement, Verdict};
 /// The amount of output, in bytes, above which a run gets a note.
 const MUCH_OUTPUT_BYTES: u64 = 1 << 20;
 
-/// The result of running one model or one of its twins.
+/// The result of one run of a model, with or without a known bug switched on.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ModelRun {
     /// The identity of the model.
@@ -21,21 +21,22 @@ pub struct ModelRun {
     pub name: String,
     /// The kind of test.
     pub kind: ModelKind,
-    /// The twin, if this run has a bug put back.
+    /// The known bug that was switched on for this run, if any.
     pub twin: Option<Twin>,
     /// The model's own description, from its `model` line.
     pub description: Option<Description>,
-    /// The shard of the search that was run.
+    /// The part of the search that was run, if the search is split across machines.
     pub shard: Shard,
     /// The verdict of the run.
     pub verdict: Verdict,
     /// The number of executions, excluding `prefixes` and `checked`.
     pub executions: u64,
-    /// The number of executions that only ran another shard's prefix.
+    /// The number of executions that were started only to work out how to split the search among
+    /// shards (separate machines).
     pub prefixes: u64,
     /// The number of executions of the determinism check.
     pub checked: u64,
-    /// The bounds that were searched completely.
+    /// The limits on preemptions or delays within which every schedule was searched.
     pub bounds: Vec<BoundDone>,
     /// The total running time, in milliseconds.
     pub elapsed_ms: u64,
@@ -45,7 +46,8 @@ pub struct ModelRun {
     pub replay_file: Option<String>,
     /// The command-line options that the model was built with, which a replay must repeat.
     pub replay_options: Vec<String>,
-    /// `true` if the number of executions differs from the pinned number.
+    /// `true` if the number of executions differs from the number that the model declares in
+    /// `pinned`.
     pub is_off_pin: bool,
     /// Additional notes on the run.
     pub notes: Vec<String>,
@@ -70,8 +72,8 @@ impl ModelRun {
         self.kind != ModelKind::OwnTest
     }
 
-    /// Compares the executions of a complete, unsharded search with the pinned number, which
-    /// applies only at the `ci` scale.
+    /// Flags the run if its number of executions differs from the model's `pinned` value. This
+    /// applies only to a finished, unsplit search of the default size (`ci`).
     pub(crate) fn check_pinned(&mut self, scale: &str) {
         let pinned = self
             .description
@@ -99,7 +101,8 @@ impl ModelRun {
             .unwrap_or_default()
     }
 
-    /// Returns the judgement of a twin, or `None` if this run is not a twin.
+    /// Returns whether the model found the known bug that was switched on, or `None` if this run
+    /// has no such bug.
     #[must_use]
     pub fn judgement(&self) -> Option<Judgement> {
         Judgement::of(
@@ -110,8 +113,8 @@ impl ModelRun {
         )
     }
 
-    /// Returns `true` if the result is as expected: a model was explored as requested, or a twin
-    /// was caught.
+    /// Returns `true` if the result is as expected: the search passed and went as far as requested,
+    /// or it found the known bug that was switched on.
     #[must_use]
     pub fn is_fine(&self) -> bool {
         match self.judgement() {
@@ -121,8 +124,8 @@ impl ModelRun {
         }
     }
 
-    /// Returns `true` if the run shows a defect: a violated property, or a twin's bug that was
-    /// missed.
+    /// Returns `true` if the run shows a defect: the model's property was violated, or the model
+    /// did not find a known bug as declared.
     #[must_use]
     pub fn is_failure(&self) -> bool {
         match self.judgement() {
@@ -152,7 +155,8 @@ impl ModelRun {
         ))
     }
 
-    /// Returns the replay token of the run's failure: `NAME=TOKEN`, or `NAME+BUG=TOKEN` for a twin.
+    /// Returns the replay token of the run's failure: `NAME=TOKEN`, or `NAME+BUG=TOKEN` if a known
+    /// bug was switched on.
     #[must_use]
     pub fn replay_token(&self) -> Option<String> {
         let token = &self
@@ -339,8 +343,8 @@ fn stopped(stop: Stop, bounds: &[BoundDone]) -> Verdict {
     }
 }
 
-/// Adjusts the verdict of an overlaid test that the checker did not run. Its ordinary pass or
-/// failure says nothing about schedules.
+/// Adjusts the verdict of a test that was built for the model checker but ran without it. A plain
+/// pass or failure says nothing about schedules, so it becomes `NothingExplored`.
 fn not_overlaid(verdict: Verdict) -> Verdict {
     match verdict {
         Verdict::Passed | Verdict::Failed => Verdict::NothingExplored(
@@ -350,7 +354,8 @@ fn not_overlaid(verdict: Verdict) -> Verdict {
     }
 }
 
-/// Returns the verdict of a test that does not use the protocol, based on how its process ended.
+/// Returns the verdict of a test that writes no JSON lines for the runner, based on how its process
+/// ended.
 fn own_verdict(ended: &Ended, budget_ms: u64) -> Verdict {
     match &ended.ending {
         Termination::NotStarted(error) => Verdict::Crashed(format!("it did not run: {error}")),
@@ -383,7 +388,7 @@ fn own_verdict(ended: &Ended, budget_ms: u64) -> Verdict {
     }
 }
 
-/// Returns the first panic of a test that does not use the protocol, as a failure.
+/// Returns the first panic as the failure, for a test that writes no JSON lines for the runner.
 fn own_failure(run: &ModelRun, ended: &Ended) -> Option<Failure> {
     if run.kind != ModelKind::OwnTest || !run.verdict.is_failure() {
         return None;

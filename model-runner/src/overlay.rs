@@ -24,14 +24,16 @@ use manifest::Overlaid;
 use crate::build::BuildOptions;
 use crate::suite::{ModelKind, ModelWorkspace, Suite, SuiteError, has_targets};
 
-/// The options for creating an overlay.
+/// The options for creating an overlay: a workspace that builds unchanged source with the model
+/// checker's replacement dependencies.
 #[derive(Clone, Debug, Default)]
 pub struct OverlayRequest {
     /// The packages whose tests are run. Empty means the whole workspace.
     pub packages: Vec<String>,
     /// Additional test files that do not belong to the package.
     pub tests: Vec<PathBuf>,
-    /// Dependencies to overlay as well, so that the checker controls their locks and threads.
+    /// Registry dependencies to rebuild with the replacement crates too, so that the checker
+    /// controls their locks and threads.
     pub also: Vec<String>,
     /// The features to enable.
     pub features: Vec<String>,
@@ -39,7 +41,8 @@ pub struct OverlayRequest {
     pub keeps_std: bool,
 }
 
-/// An overlay that has been written to disk.
+/// A generated workspace on disk that builds the user's unchanged source with the model checker's
+/// replacement dependencies.
 #[derive(Debug)]
 pub struct Overlay {
     /// The overlay's workspace.
@@ -55,8 +58,8 @@ pub struct Overlay {
     pub lock: File,
 }
 
-/// The origin of an overlaid package: the working directory of its tests, and its source
-/// directories.
+/// The original location of a package that is rebuilt for the model checker: the working directory
+/// of its tests, and its source directories.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct OverlaidFrom {
     /// The directory of the package's original manifest.
@@ -85,7 +88,8 @@ pub enum OverlayError {
     /// The library sources embedded in the command are invalid.
     #[error("the library that this command carries cannot be read: {0}")]
     Library(String),
-    /// A dependency that should be overlaid does not come from the registry.
+    /// A dependency that was named for rebuilding with the replacement crates does not come from
+    /// crates.io.
     #[error(
         "`{0}` is no dependency from crates.io: only those can be overlaid with the packages by path"
     )]
@@ -101,7 +105,8 @@ pub enum OverlayError {
     WhosePackage,
 }
 
-/// Creates an overlay of a workspace, in `interlock/overlay` under its target directory. Calls
+/// Creates an overlay: a workspace that builds the user's source with the model checker's
+/// replacement dependencies. It is written to `interlock/overlay` under the target directory. Calls
 /// `waits` if another run holds that directory.
 ///
 /// # Errors
@@ -178,7 +183,8 @@ pub fn overlay(
 }
 
 impl Overlay {
-    /// Returns a suite like `asked` for each requested package that has the requested targets.
+    /// Returns a copy of the suite `asked` for each selected package that has the test targets
+    /// named in `asked`.
     #[must_use]
     pub fn suites(&self, asked: &Suite) -> Vec<Suite> {
         let suite = |package: &String| {
@@ -221,8 +227,8 @@ fn write_workspace_manifest(
     )
 }
 
-/// Returns the origin of each package by name. Code that the checker does not control is reported
-/// in `notes`.
+/// Returns the original directories of each package, by package name. Code that the checker does
+/// not control is reported in `notes`.
 fn origins(
     metadata: &Metadata,
     packages: &[&Package],
@@ -270,7 +276,8 @@ fn metadata(
     Ok(command.exec().map_err(SuiteError::from)?)
 }
 
-/// Returns the requested packages that can be overlaid, and adds notes on the targets that cannot.
+/// Returns the requested packages that can be rebuilt for the model checker. Adds a note for each
+/// package or binary that cannot.
 fn asked(
     metadata: &Metadata,
     names: &[String],
@@ -321,8 +328,8 @@ fn asked(
     Ok(asked)
 }
 
-/// Returns the requested packages and their transitive path dependencies. Procedural macros run in
-/// the compiler and are not overlaid.
+/// Returns the requested packages and their transitive path dependencies. Procedural macros are
+/// left out, because they run in the compiler and not under the checker.
 fn by_path<'a>(metadata: &'a Metadata, asked: &BTreeSet<PackageId>) -> Vec<&'a Package> {
     let mut found: Vec<&Package> = metadata
         .packages
@@ -352,7 +359,8 @@ fn by_path<'a>(metadata: &'a Metadata, asked: &BTreeSet<PackageId>) -> Vec<&'a P
     found
 }
 
-/// Returns the registry packages to overlay in addition to the path packages.
+/// Returns the crates.io packages listed in `names`, which are rebuilt for the model checker along
+/// with the path dependencies.
 fn also<'a>(metadata: &'a Metadata, names: &[String]) -> Result<Vec<&'a Package>, OverlayError> {
     let mut found = Vec::new();
     for name in names {

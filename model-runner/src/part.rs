@@ -1,5 +1,5 @@
-//! A shard's results, read back from the JSON lines of `cargo interlock model run --message-format
-//! json`.
+//! The results of one shard (one machine's part of a run), parsed from the output of `cargo
+//! interlock model run --message-format json`.
 
 use serde::Deserialize;
 
@@ -10,7 +10,7 @@ use crate::protocol::{Description, Failure, Twin, VerdictObject};
 use crate::shard::Shard;
 use crate::suite::ModelKind;
 
-/// The schema of the JSON lines that is understood.
+/// The supported schema version of the JSON lines.
 const SCHEMA: u32 = 1;
 
 /// The results of one shard of a run.

@@ -1,6 +1,6 @@
-//! Replay tokens: `NAME=TOKEN`, or `NAME+BUG=TOKEN` for a twin. The part after `=` is defined by
-//! the model. A replay token of `interlock-models` names its model and twin itself, so it is also
-//! accepted without the prefix, as `cargo test` prints it.
+//! Replay tokens, which identify a failing schedule: `NAME=TOKEN`, or `NAME+BUG=TOKEN` if a known
+//! bug was switched on. The model defines the part after `=`. With `interlock-models`, that part
+//! already names the model and the bug, so it is also accepted alone, as `cargo test` prints it.
 
 /// The start of a replay token of `interlock-models`: `im1:<engine>:<model>:<twin>:..`.
 const OWN_FORM: &str = "im1:";
@@ -10,7 +10,7 @@ const OWN_FORM: &str = "im1:";
 pub struct ReplayToken {
     /// The model's name.
     pub name: String,
-    /// The enabled bug, for a twin.
+    /// The known bug that was switched on, if any.
     pub bug: Option<String>,
     /// The schedule, as the model's library encodes it.
     pub token: String,

@@ -1,4 +1,5 @@
-//! Runs models in parallel, with one process for each model and each twin.
+//! Runs models in parallel. Each model has its own process, and so does each twin (a rerun with a
+//! known bug switched on).
 
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -17,7 +18,8 @@ use crate::verdict::Verdict;
 /// The number of output bytes kept at the start of a process's output, and again at the end.
 const KEPT_BYTES: usize = 16 * 1024;
 
-/// The environment variable that names the file for shuttle's trace of an overlaid test's failure.
+/// The environment variable that names the file to which shuttle writes its event trace when a
+/// failure is replayed.
 const TRACE_FILE_VARIABLE: &str = "SHUTTLE_ANNOTATION_FILE";
 
 /// The explanation for a failure that does not recur when its schedule is replayed in a fresh
@@ -28,7 +30,7 @@ const NOT_REPRODUCIBLE: &str = "the failing schedule, run alone in a process, do
 /// The options for running models.
 #[derive(Clone, Debug)]
 pub struct RunOptions {
-    /// The time budget of each model and each twin.
+    /// The time budget of each search.
     pub budget: Duration,
     /// The maximum time that a process may show no sign of life.
     pub silence: Duration,
@@ -36,9 +38,9 @@ pub struct RunOptions {
     pub memory_bytes: u64,
     /// The number of processes that run in parallel.
     pub jobs: usize,
-    /// The shard that is run.
+    /// The part of the run that this machine executes.
     pub shard: Shard,
-    /// `ci` or `full`.
+    /// The size of the searches: `ci` for the default, `full` for the larger one.
     pub scale: String,
     /// The directory for the temporary protocol files.
     pub folder: PathBuf,
@@ -46,12 +48,15 @@ pub struct RunOptions {
     pub root: PathBuf,
 }
 
-/// The results of this shard, and the runs that belong to other shards.
+/// The results of this machine's part of a run (its shard), and the list of runs left to other
+/// shards.
 #[derive(Clone, Debug, Default)]
 pub struct Runs {
-    /// The models, each followed by its twins.
+    /// The result of each model, followed by the results of its twins (reruns with a known bug
+    /// switched on).
     pub runs: Vec<ModelRun>,
-    /// The models, and the twins by their bugs, that cannot be split and run in another shard.
+    /// The runs that cannot be split and are left to another shard. Each is a model, with the name
+    /// of a known bug if the run switches one on.
     pub elsewhere: Vec<(ModelId, Option<String>)>,
 }
 
@@ -60,14 +65,14 @@ pub struct Runs {
 pub enum RunEvent<'a> {
     /// A process has started.
     Started {
-        /// The model's name, with the bug for a twin.
+        /// The model's name, followed by `+BUG` if a known bug is switched on.
         name: String,
     },
     /// A process has reported progress.
     Progress {
-        /// The model's name, with the bug for a twin.
+        /// The model's name, followed by `+BUG` if a known bug is switched on.
         name: String,
-        /// The bound being searched.
+        /// The current limit on preemptions or delays.
         bound: Option<u32>,
         /// Executions so far.
         executions: u64,
@@ -114,7 +119,7 @@ pub fn describe_all(
     each.collect()
 }
 
-/// Runs the models and their twins.
+/// Runs each model once normally, and once with each of its known bugs switched on.
 pub fn run_all(
     models: &[FoundModel],
     options: &RunOptions,
@@ -144,7 +149,8 @@ pub fn run_all(
             .iter()
             .flat_map(|description| &description.twins)
         {
-            // Finding the bug once is enough, so a twin is never split.
+            // A run with a known bug only has to find that bug once, so it is never split among
+            // shards.
             match options.shard.has(&format!("{key}+{}", twin.bug)) {
                 true => jobs.push(job(model, &described, Some(twin), Shard::WHOLE)),
                 false => result
@@ -159,14 +165,15 @@ pub fn run_all(
     for run in &mut result.runs {
         run.check_pinned(&options.scale);
     }
-    // Each model is followed by its twins. The sort is stable, so they stay in declaration order.
+    // Put each model's normal run before its runs with known bugs. The sort is stable, so the bugs
+    // stay in declaration order.
     result
         .runs
         .sort_by(|a, b| (&a.id, a.twin.is_some()).cmp(&(&b.id, b.twin.is_some())));
     result
 }
 
-/// Replays a failure of a model, or of a twin of it.
+/// Replays a failure of a model, with the known bug `bug` switched on if one is given.
 pub fn replay(
     model: &FoundModel,
     bug: Option<&str>,
@@ -202,8 +209,8 @@ pub fn replay(
         .unwrap_or_default()
 }
 
-/// Returns the part of a model that this shard of the run executes. A model that cannot be split
-/// runs entirely in one shard.
+/// Returns the part of a model's search that `shard` executes. A search that cannot be split runs
+/// entirely in one shard, and the others get `None`.
 fn shard_of(described: &ModelRun, shard: Shard) -> Option<Shard> {
     match described.search().splits() {
         true => Some(shard),
@@ -279,7 +286,7 @@ fn take<'a, 'b>(next: &AtomicUsize, jobs: &'a [Job<'b>]) -> Option<(usize, &'a J
     jobs.get(at).map(|job| (at, job))
 }
 
-/// Returns the model's name, with the bug for a twin.
+/// Returns the model's name, followed by `+BUG` if a known bug is switched on.
 fn full_name(run: &ModelRun) -> String {
     match &run.twin {
         Some(twin) => format!("{}+{}", run.name, twin.bug),
@@ -367,8 +374,9 @@ fn run_one(
     run
 }
 
-/// Replays a failure in a fresh process. If it does not recur, it was caused by state left over
-/// from earlier executions and not by its schedule. Twins are not replayed.
+/// Replays a failure in a fresh process. If the failure does not recur, its cause was state left
+/// over from earlier executions, and the model is reported as not deterministic. Failures caused by
+/// a known bug that was switched on are not replayed.
 fn confirm(at: usize, job: &Job<'_>, mut run: ModelRun, options: &RunOptions) -> ModelRun {
     let is_asked =
         job.ask == RequestKind::Run && run.twin.is_none() && run.verdict == Verdict::Failed;
@@ -393,8 +401,9 @@ fn confirm(at: usize, job: &Job<'_>, mut run: ModelRun, options: &RunOptions) ->
     run
 }
 
-/// Returns the limits of a process. A model enforces its own budget, so it gets extra time to
-/// report that. A test of another library does not.
+/// Returns the time and memory limits for a test's process. A model stops itself when its budget
+/// runs out, so it gets extra time to report its result. A test that uses another library gets
+/// exactly the budget.
 fn limits(options: &RunOptions, kind: ModelKind) -> Limits {
     let time = match kind {
         ModelKind::Interlock | ModelKind::Overlaid => options.budget + options.silence,

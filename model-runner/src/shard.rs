@@ -1,10 +1,10 @@
-//! Shards: the parts of a run, `--shard i/n`, from 0.
+//! Shards: the parts into which `--shard i/n` splits a run, numbered from 0.
 
 use std::str::FromStr;
 
 use sha2::{Digest, Sha256};
 
-/// Shard `index` of `count`, starting at 0.
+/// One part of a run that is split across machines: number `index` of `count` parts, starting at 0.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Shard {
     /// The index of the shard, starting at 0.
@@ -23,8 +23,8 @@ impl Shard {
         self.count == 1
     }
 
-    /// Returns `true` if this shard owns the unsplittable job with this key. Each key belongs to
-    /// exactly one shard.
+    /// Returns `true` if this shard runs the job named `key`. A job that cannot be split is
+    /// assigned to exactly one shard, by the hash of its key.
     pub(crate) fn has(self, key: &str) -> bool {
         let digest = Sha256::digest(key.as_bytes());
         let number = digest

@@ -1,8 +1,8 @@
 //! Selects the steps of a long failing execution that the report shows.
 //!
-//! An execution of whole servers has tens of thousands of steps. The important ones are the stuck
-//! steps, the acquisitions of the objects that they wait for, and the last steps. Set-up steps that
-//! ran without exploration (marked `quiet`) are dropped first.
+//! An execution of whole servers has tens of thousands of steps. The report keeps the waits that
+//! never end, the steps that acquired the awaited locks, and the last steps. Set-up steps that ran
+//! in one fixed order (marked `quiet`) are dropped first.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -83,9 +83,9 @@ impl Failure {
             .max(u64::try_from(self.steps.len()).unwrap_or(u64::MAX))
     }
 
-    /// Returns the rows of a table of about `max` steps, in order. Stuck steps and the acquisitions
-    /// that they wait for are always included, even beyond `max`. The last steps fill the remaining
-    /// room, with unexplored steps last in priority.
+    /// Returns the rows of a table of about `max` steps, in order. Waits that never end are always
+    /// included, even beyond `max`, as are the steps that acquired the awaited locks. The latest
+    /// steps fill the remaining room. Set-up and clean-up steps (`quiet`) have the lowest priority.
     #[must_use]
     pub fn step_rows(&self, max: usize) -> Vec<StepRow<'_>> {
         let shown = self.chosen(max);
@@ -109,7 +109,8 @@ impl Failure {
         step_rows
     }
 
-    /// Drops the steps beyond the number that the results keep. Returns `true` if any were dropped.
+    /// Reduces `steps` to about `KEPT_MAX` entries, keeping the most relevant ones. Returns `true`
+    /// if any were dropped.
     pub fn shorten(&mut self) -> bool {
         if self.steps.len() <= KEPT_MAX {
             return false;
@@ -131,8 +132,8 @@ impl Failure {
         chosen
     }
 
-    /// Returns the indices of the stuck steps, and of each holder's last acquisition of an object
-    /// that they wait for.
+    /// Returns the indices of the steps that a report must show: the waits that never end, and the
+    /// steps that acquired the awaited locks.
     fn needed(&self) -> BTreeSet<usize> {
         let stuck = self
             .steps
@@ -184,8 +185,8 @@ mod tests {
         }
     }
 
-    /// Returns a failure in which step 5 is stuck on a lock that step 1 acquired. Steps 1 to 3 ran
-    /// without exploration.
+    /// Returns a failure in which step 5 waits forever for a lock that step 1 acquired. Steps 1 to
+    /// 3 are set-up steps (`quiet`).
     fn failure() -> Failure {
         let held = HolderAt {
             task: "t1".to_owned(),

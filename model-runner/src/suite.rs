@@ -20,7 +20,8 @@ pub enum ModelKind {
     Interlock,
     /// Any test, treated as a model of another library. It reports only pass or fail.
     OwnTest,
-    /// Any test of an overlaid crate. It implements the protocol if the overlay could wrap it.
+    /// Any test of a crate that is rebuilt with the checker's replacement dependencies. It
+    /// implements the protocol if the replacement `#[test]` could wrap it.
     Overlaid,
 }
 
@@ -44,7 +45,8 @@ pub struct Suite {
     pub kind: ModelKind,
     /// `true` if the suite was derived from the features that the package's test targets require.
     pub is_derived: bool,
-    /// For an overlaid package, the original that it was made from.
+    /// The location of the original package, if it is rebuilt with the checker's replacement
+    /// dependencies.
     pub overlaid: Option<OverlaidFrom>,
 }
 
@@ -103,14 +105,15 @@ pub struct ModelWorkspace {
     /// The target directory for all model builds.
     pub target: PathBuf,
     pub(crate) packages: Vec<Package>,
-    /// For an overlay, its packages, each with the original that it was made from.
+    /// The original location of each package, by name, if this workspace was generated to rebuild
+    /// them for the model checker.
     pub(crate) overlaid: BTreeMap<String, OverlaidFrom>,
     name: String,
 }
 
 impl ModelWorkspace {
-    /// Loads the workspace with `cargo metadata`. Unlike an analysis, this respects the target's
-    /// toolchain file, because its tests are about to be run.
+    /// Loads the workspace with `cargo metadata`. Unlike the static analysis, this respects the
+    /// workspace's toolchain file, because the workspace's tests are about to be run.
     ///
     /// # Errors
     /// Cargo cannot read the manifest.
@@ -134,8 +137,8 @@ impl ModelWorkspace {
         })
     }
 
-    /// Loads the workspace of an overlay. It takes the name of the original workspace, and builds
-    /// under the original's target directory.
+    /// Loads the workspace that was generated in `root` to rebuild `over` for the model checker.
+    /// The result has the name of `over`, and builds under the target directory of `over`.
     pub(crate) fn overlaid(
         root: &Path,
         over: &Metadata,
@@ -231,8 +234,8 @@ pub fn suites(
     Ok(suites)
 }
 
-/// Returns `true` if the package has the targets that a suite names. When several packages are
-/// selected, only those are built.
+/// Returns `true` if the suite's package has all the targets that the suite names. Selected
+/// packages that lack them are not built.
 pub(crate) fn has_targets(workspace: &ModelWorkspace, suite: &Suite) -> bool {
     let Ok(package) = workspace.package(&suite.package) else {
         return false;

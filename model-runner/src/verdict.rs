@@ -1,4 +1,5 @@
-//! The verdicts of models and the judgements of twins, with their display text.
+//! The outcome of a model's run (`Verdict`), and whether a run found the known bug that was
+//! switched on (`Judgement`).
 
 use crate::bound::{Bound, Counted};
 use crate::protocol::{Failure, SearchPlan, Twin};
@@ -10,10 +11,10 @@ pub enum Verdict {
     Complete,
     /// Every schedule within a bound was run.
     CompleteUpTo {
-        /// The bound.
+        /// The limit on preemptions or delays.
         bound: Bound,
-        /// The fairness limit, if the search reached it: the number of times that yielding tasks
-        /// may skip another task.
+        /// The number of times that yielding tasks may skip a runnable task, if the search reached
+        /// that limit.
         passed_over: Option<u32>,
     },
     /// This many sampled schedules were run.
@@ -24,7 +25,7 @@ pub enum Verdict {
     CutOff {
         /// The limit that stopped the search.
         reason: String,
-        /// The highest completed bound.
+        /// The highest limit on preemptions or delays that was searched completely.
         done: Option<Bound>,
     },
     /// An execution violated the property.
@@ -99,7 +100,7 @@ impl Verdict {
         matches!(self, Verdict::Failed | Verdict::Crashed(_))
     }
 
-    /// Returns `true` if the verdict satisfies the requested search.
+    /// Returns `true` if the run passed and explored at least as much as `search` requests.
     #[must_use]
     pub fn answers(&self, search: &SearchPlan, n_shards: u32) -> bool {
         match (self, search) {
@@ -126,8 +127,8 @@ impl Verdict {
         )
     }
 
-    /// Returns the severity of the verdict; higher is worse. The most severe verdict of a model's
-    /// shards wins.
+    /// Returns the severity of the verdict; higher is worse. When the parts of a split search are
+    /// merged, the most severe verdict wins.
     pub(crate) fn severity(&self) -> u8 {
         match self {
             Verdict::Complete => 0,
@@ -181,30 +182,32 @@ impl std::fmt::Display for Verdict {
     }
 }
 
-/// The result of a twin, which must fail because its bug is put back.
+/// The result of a *twin*: a run of a model with a known bug switched on, which must fail.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Judgement {
-    /// The twin failed with its symptom, within its bound.
+    /// The run failed with the expected message, within the search limit declared for the bug.
     Caught,
-    /// The twin failed with its symptom, but beyond its stated bound.
+    /// The run failed with the expected message, but only beyond the search limit declared for the
+    /// bug.
     Late {
-        /// The preemptions or delays of the failing schedule, or its number for a sampled model.
+        /// The number of preemptions or delays in the failing schedule. For random sampling, the
+        /// number of schedules run up to the failure.
         found: u64,
-        /// The stated bound.
+        /// The search limit declared for the bug.
         within: u32,
         /// The unit of `found` and `within`.
         counted: Counted,
     },
-    /// The twin failed with a different message.
+    /// The run failed, but not with the message expected for the bug.
     OtherSymptom,
-    /// The search completed as requested, and the twin did not fail.
+    /// The search completed as requested without finding the bug.
     Missed,
-    /// The twin did not fail, but its search did not complete.
+    /// The bug was not found, but the search did not complete.
     Undecided,
 }
 
 impl Judgement {
-    /// Judges a twin from its verdict and failure.
+    /// Decides from a run's verdict and failure whether the run found the known bug `twin`.
     pub(crate) fn of(
         twin: &Twin,
         search: &SearchPlan,

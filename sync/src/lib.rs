@@ -3,7 +3,7 @@
 //! libraries directly, so a model checker can replace them.
 //!
 //! The features `model-shuttle` and `model-loom` select a model checker. The module `model`
-//! documents which operations are then scheduling steps, and what is not modelled.
+//! documents at which operations the checker can switch tasks, and what is not modelled.
 
 #[cfg(all(feature = "model-loom", feature = "model-shuttle"))]
 compile_error!("`model-loom` and `model-shuttle` exclude each other");
@@ -15,8 +15,8 @@ const _: () = assert!(
     "the features `model-loom` and `model-shuttle` are for model checkers: build with INTERLOCK_MODEL_BUILD=1"
 );
 
-/// `true` if the facade is built for a model checker. The pause points at which tests hold a task
-/// are then disabled, because the checker can pause a task at any step.
+/// `true` if this crate is built for a model checker. The hooks with which tests pause a task are
+/// then disabled, because the checker can itself pause a task at any synchronisation operation.
 pub const IS_MODEL: bool = cfg!(any(feature = "model-loom", feature = "model-shuttle"));
 
 pub mod channel;

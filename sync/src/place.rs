@@ -1,5 +1,5 @@
-//! Caller locations for the recorder of a model build. In other builds they are zero-sized and cost
-//! nothing.
+//! Caller locations, which model-checker builds record for failure reports. In other builds they
+//! are zero-sized and cost nothing.
 
 #[cfg(any(feature = "model-loom", feature = "model-shuttle"))]
 mod recorded {

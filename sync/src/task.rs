@@ -27,8 +27,8 @@ where
 pub type PendingFuture<T> = Pin<Box<dyn Future<Output = T> + Send>>;
 
 /// Polls a future once, inline. Returns its output if it is ready, and otherwise the pending
-/// future, to be spawned. Everything before the future's first wait has run when this returns, so
-/// callers can guarantee an order that spawned tasks would not have.
+/// future, to be spawned. The code before the future's first wait has run when this returns. That
+/// code therefore runs in call order, which `spawn` does not guarantee.
 ///
 /// # Errors
 /// The future is still pending, and is returned as the error.
@@ -57,8 +57,9 @@ pub async fn blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'stat
     }
 }
 
-/// Runs a closure that may block on the disk on the current thread, because it needs locks that the
-/// caller holds. On a multi-threaded runtime, other threads take over this thread's queued tasks.
+/// Runs a closure that may block on disk I/O. The closure stays on the current thread, because it
+/// needs locks that the caller holds. On a multi-threaded runtime, other threads take over this
+/// thread's queued tasks.
 #[cfg(not(any(feature = "model-loom", feature = "model-shuttle")))]
 pub fn block_in_place<T>(work: impl FnOnce() -> T) -> T {
     let has_others = Handle::try_current()
@@ -70,8 +71,8 @@ pub fn block_in_place<T>(work: impl FnOnce() -> T) -> T {
     }
 }
 
-/// Runs a closure inline. This is not a scheduling step, because the checker already schedules all
-/// other tasks independently of this one.
+/// Runs a closure inline. No scheduling point is added, because the model checker already schedules
+/// all other tasks independently of this one.
 #[cfg(any(feature = "model-loom", feature = "model-shuttle"))]
 pub fn block_in_place<T>(work: impl FnOnce() -> T) -> T {
     work()

@@ -228,7 +228,7 @@ impl<T> Clone for Receiver<T> {
     }
 }
 
-// Model builds have their own tests, which run on the checker's tasks.
+// Model-checker builds have their own tests, which run under the checker.
 #[cfg(all(test, not(any(feature = "model-loom", feature = "model-shuttle"))))]
 mod tests {
     use std::sync::Arc;

@@ -1,6 +1,6 @@
-//! Checks which small programs hang on the real libraries, using real threads and a watchdog. The
-//! lock and map policies of model builds are based on these verdicts, and the same programs must
-//! get the same verdicts there.
+//! Checks which small programs hang on the real lock and map libraries, using real threads and a
+//! watchdog. The locks and the map for model checking imitate this behaviour, so the same programs
+//! must hang under the checker.
 #![cfg(not(any(feature = "model-loom", feature = "model-shuttle")))]
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 

@@ -1,4 +1,5 @@
 //! Bounded search: explores every schedule with at most a given number of preemptions or delays.
+//! Both terms are defined below.
 //!
 //! **Preemptions.** Follows Musuvathi and Qadeer, "Iterative Context Bounding for Systematic
 //! Testing of Multithreaded Programs" (PLDI 2007). Switching away from a task that could continue
@@ -7,32 +8,32 @@
 //!
 //! - *Forced switches.* When a task blocks, finishes or yields, each runnable task is tried in
 //!   turn, at no cost. A yielding task is not picked again immediately if another task can run.
-//! - *Fairness.* Tasks that yield to each other could starve a third task, so yields may skip a
-//!   runnable task only a limited number of times before it must run. If this removes an option,
-//!   `met_the_limit` is set and the verdict mentions it. A program whose tasks do not spin never
-//!   reaches the limit.
+//! - *Fairness.* Tasks that yield to each other could starve a third task. A runnable task must
+//!   therefore run once yields have skipped it a set number of times. If this limit removes an
+//!   option, `met_the_limit` is set and the verdict mentions the limit. A program whose tasks do
+//!   not spin never reaches the limit.
 //! - *Choices* made by the model (`choose`) are explored with every value, at no cost.
 //! - *A spurious wake-up*, which shuttle offers for a parked task, costs one preemption.
 //!
-//! **Delays** (`turns`). With many tasks, forced switches alone give too many schedules, so a delay
-//! bound limits those switches too. All tasks are put in one order, and picking the i-th task of
-//! that order instead of the first costs i delays. A preemption is a delay of the running task. The
-//! order starves no task, so no fairness limit is needed. Choices are explored with every value
-//! here too.
+//! **Delays** (`turns`). With many tasks, there are too many schedules even without preemptions. A
+//! delay bound therefore also limits the choice of the next task after one blocks, finishes or
+//! yields. All tasks are put in a round-robin order, and skipping a task in that order costs one
+//! delay. A preemption is a delay of the running task. The order starves no task, so no fairness
+//! limit is needed. `choose` is explored with every value here too.
 //!
 //! The search is depth-first over the points that have more than one option, and runs each
 //! execution from the start. If a point offers different options than before, the search stops: the
 //! model depends on something other than its schedule.
 //!
-//! **Shards.** The first few points of an execution are its prefix. Prefixes are numbered in search
-//! order and assigned to shards round-robin. An execution whose prefix belongs to another shard is
-//! abandoned at the end of the prefix, so each execution belongs to exactly one shard. Every shard
-//! computes the same prefix length independently: the shortest of 1, 2, 4, .. points that gives
-//! enough prefixes to balance the shards.
+//! **Shards.** A search can be split into shards, each run by one machine. An execution's first few
+//! decisions are its *prefix*. Prefixes are numbered in search order and assigned to shards
+//! round-robin. A shard abandons an execution after the prefix if another shard owns that prefix.
+//! Every shard computes the same prefix length independently: the shortest of 1, 2, 4, .. decisions
+//! that gives enough prefixes to balance the shards.
 //!
-//! In a delay-bounded search most executions follow an early first delay, so the prefix instead
-//! extends up to and including the first delay. Each shard runs the executions without delays, and
-//! learns from them all possible first delays, its own and those of other shards.
+//! In a delay-bounded search, most executions have their first delay early, so the prefix instead
+//! ends with the first delay. Every shard runs the executions that have no delay, because they
+//! reveal all points at which a first delay is possible.
 
 use super::pick_request::PickRequest;
 use super::policy::{Next, Policy};
@@ -40,21 +41,24 @@ use super::record::{Record, Stop};
 use crate::outcome::Bound;
 use crate::shard::Shard;
 
-/// The division of a search among shards.
+/// The settings that divide a search among shards (parts that run on separate machines).
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Split {
     pub(crate) shard: Shard,
     pub(crate) prefix: Prefix,
-    /// If set, the search only counts prefixes, and stops once it has found this many.
+    /// If set, the search only counts prefixes (the distinct beginnings of executions), and stops
+    /// once it has found this many.
     pub(crate) prefixes_only: Option<u64>,
 }
 
-/// The extent of an execution's prefix, which decides the shard that owns the execution.
+/// The length of an execution's prefix: the first few scheduling decisions, which determine the
+/// shard (part of a split search) that runs the execution.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Prefix {
-    /// A fixed number of points.
+    /// A fixed number of decisions.
     Points(usize),
-    /// All points up to and including the first delay.
+    /// All decisions up to and including the first delay, which is a skipped task in the
+    /// round-robin order.
     FirstDelay,
 }
 
@@ -78,13 +82,14 @@ struct Point {
 }
 
 impl Point {
-    /// Returns `true` if the option being explored is a delay: it skips a task whose turn has come.
+    /// Returns `true` if the option being explored is a delay: it skips the next task in the
+    /// round-robin order.
     fn delays(&self) -> bool {
         self.at > 0 && !self.is_choice
     }
 }
 
-/// The state of the search at one bound.
+/// The state of a depth-first search with one fixed limit on preemptions or delays.
 #[derive(Debug)]
 pub(crate) struct Bounded {
     bound: Bound,
@@ -96,16 +101,17 @@ pub(crate) struct Bounded {
     begun: bool,
     prefix: u64,
     is_foreign: bool,
-    /// `true` if any execution was abandoned at the end of its prefix.
+    /// `true` if any execution was stopped after its first few decisions (its prefix), instead of
+    /// running to the end.
     has_abandoned: bool,
     /// For each task, the number of times that yields have skipped it since it last ran.
     passed_over: Vec<u32>,
     /// A reusable buffer for the current options. `spare` holds the buffers of removed points.
     options: Vec<u32>,
     spare: Vec<Vec<u32>>,
-    /// `true` if the bound excluded any schedule.
+    /// `true` if the limit on preemptions or delays excluded any schedule.
     pub(crate) met_the_bound: bool,
-    /// `true` if the fairness limit excluded any schedule.
+    /// `true` if any schedule was excluded because it would have starved a runnable task.
     pub(crate) met_the_limit: bool,
 }
 
@@ -129,8 +135,9 @@ impl Bounded {
         }
     }
 
-    /// Returns `true` if the requested number of prefixes was found, or if no longer prefixes
-    /// exist.
+    /// Returns `true` if the prefixes (the first decisions of each execution) are long enough to
+    /// split the search: either the requested number was found, or no execution is longer than its
+    /// prefix.
     pub(crate) fn is_split_enough(&self) -> bool {
         !self.has_abandoned
             || self
@@ -139,9 +146,9 @@ impl Bounded {
                 .is_some_and(|enough| self.prefix >= enough)
     }
 
-    /// Returns `true` if the rest of this execution belongs to another shard and can be abandoned.
-    /// With [`Prefix::FirstDelay`] it cannot: an execution without delays reveals the possible
-    /// first delays.
+    /// Returns `true` if the rest of this execution can be skipped because another shard runs it.
+    /// Always `false` with [`Prefix::FirstDelay`], where every shard must finish the executions
+    /// without delays to learn where a first delay is possible.
     fn is_abandoned(&self) -> bool {
         match self.split.prefix {
             Prefix::Points(n) => self.is_foreign && self.depth >= n,
@@ -163,8 +170,8 @@ impl Bounded {
                 Prefix::FirstDelay => !self.points.iter().any(Point::delays),
             };
             self.prefix += u64::from(is_in_prefix);
-            // A prefix that ends with this option is known without running it, so another shard's
-            // can be skipped.
+            // If this option is the first delay, the prefix ends here and its shard is already
+            // known. Skip the execution if it belongs to another shard.
             let is_known = self.split.prefix == Prefix::FirstDelay && point.delays();
             self.points.push(point);
             if !(is_in_prefix && is_known && !self.split.shard.has(self.prefix)) {
@@ -201,7 +208,8 @@ impl Bounded {
         point.options[point.at]
     }
 
-    /// Fills `self.options` with the tasks that the bound allows next, in turn order.
+    /// Fills `self.options` with the tasks that may run next without exceeding the bound, in
+    /// round-robin order.
     fn list_options(&mut self, ask: &PickRequest<'_>, record: &Record) {
         record.turns.order(ask, &mut self.options);
         match self.bound {
@@ -215,8 +223,8 @@ impl Bounded {
         }
     }
 
-    /// Removes the options that cost a preemption unless `may_preempt` is set, and applies the
-    /// fairness limit.
+    /// Removes the options that cost a preemption, unless `may_preempt` is set. At a yield, also
+    /// gives priority to tasks that have been skipped too often.
     fn keep_within_preemptions(&mut self, ask: &PickRequest<'_>, may_preempt: bool) {
         let n_free = if ask.continuing_task().is_some() {
             1

@@ -11,8 +11,8 @@ use crate::outcome::Bound;
 pub(crate) const LIKELY_CAUSES: &str = "likely causes: a hash map's random order, `thread_rng` or another random \
     generator of its own, the real clock, a static that outlives the execution, a real thread, an address used as a number";
 
-/// A delay is allowed at one in this many points, so that the few available delays are spread over
-/// the whole execution.
+/// The inverse of the probability that a scheduling decision may skip a task (a *delay*). An
+/// execution may have only a few delays, and a low probability spreads them over its whole length.
 const DELAY_ONE_IN: usize = 16;
 
 /// A scheduling decision and its result, to be compared with the second run of the schedule.
@@ -42,7 +42,8 @@ impl Decision {
 #[derive(Debug)]
 pub(crate) struct DeterminismCheck {
     schedules: u64,
-    /// The bound of the search that follows. The check stays within the same bound.
+    /// The limit on preemptions or delays in the main search. The determinism check runs first and
+    /// stays within the same limit.
     bound: Bound,
     begun: u64,
     /// The decisions of the first run of the current schedule. `at` is the second run's position
@@ -68,8 +69,8 @@ impl DeterminismCheck {
         self.begun.is_multiple_of(2)
     }
 
-    /// Returns the first run's decision at this position if it had the same options. Otherwise
-    /// stops the search as diverged.
+    /// Returns the decision that the first run made at this position. If the second run now has
+    /// different options, stops the search and reports the model as non-deterministic.
     fn answer(&mut self, now: &Decision, record: &mut Record) -> Option<Decision> {
         let before = self.asked.get(self.at).cloned();
         self.at += 1;

@@ -37,8 +37,8 @@ use crate::outcome::{Bound, Cut, Failure, Outcome, Verdict};
 use crate::plan::{Body, Plan, ReplayResult};
 use crate::{session, unexplored};
 
-/// The minimum number of prefixes per shard, if that many exist. With fewer, one shard could get
-/// most of the work.
+/// The minimum number of prefixes (distinct beginnings of executions) to assign to each shard of a
+/// split search, if that many exist. With fewer, one shard could get most of the work.
 const PREFIXES_PER_SHARD: u64 = 8;
 
 /// A search in progress, with its budget and its results so far.
@@ -126,8 +126,8 @@ impl Run<'_> {
         }
     }
 
-    /// Searches at increasing bounds, until one finds a failure, is cut off, or excludes no
-    /// schedule.
+    /// Repeats the search with bounds from 0 up to `last`. Stops early if a search finds a failure,
+    /// exceeds a resource limit, or covers every schedule.
     fn bounds(&mut self, last: Bound) -> Verdict {
         let Plan { limits, shard, .. } = self.plan;
         let mut done = None;
@@ -150,8 +150,8 @@ impl Run<'_> {
             done = Some(bound);
             is_limited |= policy.met_the_limit;
             is_all = !policy.met_the_bound;
-            // A shard cannot know whether the bound excludes schedules in another shard, so it
-            // continues to the last bound.
+            // In a split search, this shard cannot know whether the bound excludes schedules in
+            // other shards, so it continues to the last bound.
             if is_all && shard.is_whole() {
                 break;
             }
@@ -160,7 +160,8 @@ impl Run<'_> {
         let is_whole = !is_limited && !self.record.borrow().is_narrowed() && !unexplored::was_on();
         match is_all {
             true if is_whole => Verdict::Complete,
-            // The bound excluded nothing, but something else narrowed the search.
+            // The bound excluded no schedule, but some were left out for another reason, such as
+            // the fairness limit.
             true => Verdict::CompleteUpTo {
                 bound: last,
                 passed_over: is_limited.then_some(limits.passed_over),
@@ -172,8 +173,8 @@ impl Run<'_> {
         }
     }
 
-    /// Searches at one bound. Returns the verdict as an error if the search failed or stopped
-    /// early.
+    /// Runs the search with one limit on preemptions or delays. Returns the verdict as an error if
+    /// the search failed or stopped early.
     fn bound(
         &mut self,
         bound: Bound,
@@ -194,8 +195,9 @@ impl Run<'_> {
         }
     }
 
-    /// Returns the division of the search at this bound among the shards, with prefixes that are
-    /// long enough.
+    /// Decides how to divide the search at `bound` among the shards. Executions are assigned by
+    /// their first decisions (their prefix), so the prefix is lengthened until there are enough to
+    /// balance the shards.
     fn split(&mut self, bound: Bound, done: Option<Bound>) -> Result<Split, Verdict> {
         let shard = self.plan.shard;
         if shard.is_whole() {
@@ -284,8 +286,9 @@ impl Run<'_> {
         }
     }
 
-    /// Checks determinism by running some schedules twice. A failure found here is returned for
-    /// later use, because the search may find it with fewer preemptions.
+    /// Checks determinism by running some schedules twice. If one of them fails, returns the
+    /// failure as a fallback: the main search still runs, because it may find the failure with
+    /// fewer preemptions.
     fn check_determinism(&mut self) -> Result<Option<Failure>, String> {
         let Plan { limits, .. } = self.plan;
         let record = shared(new_record(self.plan, self.until));
@@ -490,8 +493,8 @@ fn config(limits: &Limits) -> Config {
     config.stack_size = limits.stack_bytes;
     config.failure_persistence = FailurePersistence::None;
     config.silence_warnings = true;
-    // The search's own step limit is reached first and is not a failure. This one bounds
-    // destructors, which run without consulting the scheduler.
+    // The search applies its own, lower step limit, and reaching that is not a failure. Shuttle's
+    // limit is needed only for destructors, which run without consulting the scheduler.
     config.max_steps = MaxSteps::FailAfter(limits.steps as usize * 8 + 100_000);
     config
 }

@@ -64,9 +64,9 @@ impl<'a> PickRequest<'a> {
         self.tasks.iter().map(|task| number(task.id()))
     }
 
-    /// Returns the default pick, which a schedule need not record. The current task continues if it
-    /// can; a yielding task hands over to the next one, round-robin; otherwise the first runnable
-    /// task runs.
+    /// Returns the task that runs next unless the schedule says otherwise. The current task
+    /// continues if it can. A yielding task hands over to the next one, round-robin. Otherwise the
+    /// first runnable task runs.
     pub(crate) fn default_pick(&self) -> u32 {
         let current = self.current.map(number);
         let next = || {

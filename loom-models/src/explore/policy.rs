@@ -11,9 +11,10 @@ use crate::{session, unexplored};
 /// The parameters of the next execution.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Next {
-    /// The seed for the execution's random numbers that have no stated range.
+    /// The seed for the random numbers that the tested code requests other than through `choose`.
     pub(crate) seed: u64,
-    /// `true` if the execution belongs to another shard.
+    /// `true` if the search is split across machines and another shard is responsible for this
+    /// execution.
     pub(crate) is_foreign: bool,
 }
 
@@ -28,7 +29,7 @@ pub(crate) trait Policy {
     /// Chooses a value below `n`, which is at least 2.
     fn choose(&mut self, n: u32, record: &mut Record) -> u32;
 
-    /// Returns the current bound, for progress reports.
+    /// Returns the current limit on preemptions or delays, for progress reports.
     fn bound(&self) -> Option<u32> {
         None
     }
@@ -130,9 +131,9 @@ impl<P: Policy> Scheduler for PolicyScheduler<P> {
     }
 }
 
-/// Returns the tasks without the clock task, if another task is runnable. When tasks wait on
-/// primitives outside the facade, only the scheduler knows which can run
-/// ([`interlock_sync::model::TimeMode::WhenAlone`]).
+/// Removes the task that fires timers from `tasks` if another task is runnable, and otherwise
+/// returns `None`. The timer task cannot hold back by itself, because it cannot see waits on
+/// primitives outside `interlock-sync` ([`interlock_sync::model::TimeMode::WhenAlone`]).
 #[cfg(feature = "model-overlay")]
 fn without_the_clock<'a>(tasks: &[&'a Task]) -> Option<Vec<&'a Task>> {
     let is_clock = |task: &&Task| {

@@ -27,7 +27,8 @@ pub(crate) enum Stop {
     Diverged(String),
 }
 
-/// The resource limits of a search, across all its bounds.
+/// The resource limits of a search. They are not reset when the search is repeated with a higher
+/// bound.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct SearchBudget {
     pub(crate) steps: u32,
@@ -38,26 +39,28 @@ pub(crate) struct SearchBudget {
 /// The state of the current execution, and totals over the earlier ones.
 #[derive(Debug)]
 pub(crate) struct Record {
-    /// The number of started executions that belong to this shard. `prefixes` counts those that
-    /// only ran another shard's prefix.
+    /// The number of started executions that belong to this shard of the search. `prefixes` counts
+    /// the executions that were started but belong to another shard.
     pub(crate) own: u64,
     pub(crate) prefixes: u64,
     /// The number of steps in this execution.
     pub(crate) steps: u32,
     /// The number of preemptions in this execution.
     pub(crate) preemptions: u32,
-    /// The number of delays in this execution, if delays are counted.
+    /// The number of delays (skipped tasks in the round-robin order) in this execution, if delays
+    /// are counted.
     pub(crate) delays: Option<u32>,
     /// The round-robin order of the tasks.
     pub(crate) turns: Turns,
-    /// The number of random numbers without a stated range in this execution. `n_drawn_choices`
-    /// counts the choices that were decided at random.
+    /// The number of random numbers that this execution requested other than through `choose`.
+    /// `n_drawn_choices` counts the `choose` calls that were answered at random.
     pub(crate) n_draws: u64,
     pub(crate) n_drawn_choices: u64,
     pub(crate) schedule: Schedule,
-    /// `true` if two tasks were ever runnable at once, or a value was ever chosen.
+    /// `true` if the search ever had a decision to make: two tasks were runnable at once, or the
+    /// model called `choose`.
     pub(crate) ever_chose: bool,
-    /// `true` if any execution requested a random number without a stated range.
+    /// `true` if any execution requested a random number other than through `choose`.
     pub(crate) ever_drew: bool,
     /// `true` if a timer was ever kept from firing because another task was runnable.
     pub(crate) ever_held_time_back: bool,
@@ -90,7 +93,8 @@ impl Record {
         }
     }
 
-    /// Returns `true` if the search omitted executions for a reason other than its bound.
+    /// Returns `true` if the search omitted executions for a reason other than its limit on
+    /// preemptions or delays.
     pub(crate) fn is_narrowed(&self) -> bool {
         #[cfg(feature = "model-overlay")]
         if crate::overlaid::is_partly_real() {
@@ -175,15 +179,17 @@ impl Record {
         self.schedule.push([n].into_iter(), chosen, 0);
     }
 
-    /// Returns the next random number without a stated range.
+    /// Returns the next random number for a request that does not come from `choose`, and whose
+    /// range is therefore unknown.
     pub(crate) fn draw(&mut self) -> u64 {
         self.ever_drew = true;
         self.n_draws += 1;
         draw(self.schedule.seed, self.n_draws)
     }
 
-    /// Returns the next random number for a choice. It comes from a separate stream, because a
-    /// replay reads the choices from the schedule and regenerates only the other numbers.
+    /// Returns the next random number for answering a `choose` call. A replay reads those answers
+    /// from the schedule, so they use a separate stream and do not shift the numbers that `draw`
+    /// returns.
     pub(crate) fn draw_choice(&mut self) -> u64 {
         self.n_drawn_choices += 1;
         draw(!self.schedule.seed, self.n_drawn_choices)

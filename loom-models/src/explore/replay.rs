@@ -9,7 +9,8 @@ use super::schedule::ParsedSchedule;
 #[derive(Debug)]
 pub(crate) struct Replay {
     route: ParsedSchedule,
-    /// The number of picks so far. `next_non_default` is the index of the next non-default pick.
+    /// The number of scheduling decisions so far. `next_non_default` is the index of the next
+    /// recorded decision that differs from the default.
     n_picks: usize,
     next_non_default: usize,
     begun: bool,
@@ -25,8 +26,8 @@ impl Replay {
         }
     }
 
-    /// Returns the pick at this position if it is not the default. Past the end of the schedule,
-    /// while a failure unwinds, all picks are the default.
+    /// Returns the recorded decision at this position, or `None` if the default applies. The
+    /// default always applies after the end of the schedule, while a failure unwinds.
     fn non_default(&mut self) -> Option<u32> {
         let (at, pick) = *self.route.non_default.get(self.next_non_default)?;
         let is_here = at == self.n_picks;

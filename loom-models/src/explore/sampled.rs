@@ -1,5 +1,6 @@
-//! Sampled schedules: shuttle's random, PCT (probabilistic concurrency testing) and URW (uniform
-//! random walk) schedulers, which take turns in units.
+//! Random sampling of schedules with shuttle's random, PCT (probabilistic concurrency testing) and
+//! URW (uniform random walk) schedulers. The schedulers alternate after each batch of schedules,
+//! called a *unit*.
 //!
 //! A unit is one scheduler with one seed and a hundred schedules. PCT and URW learn the program's
 //! length from the first of these. Units are assigned to shards round-robin, so the shards together
@@ -15,10 +16,10 @@ use super::record::Record;
 use super::schedule::draw;
 use crate::session;
 
-/// The number of schedules in a unit.
+/// The number of schedules in a unit: a batch that one scheduler generates from one seed.
 pub(crate) const UNIT: u64 = 100;
 
-/// The scheduler that generates the schedules of a unit.
+/// The shuttle scheduler that generates one batch of random schedules.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Sampler {
     Random,
@@ -26,7 +27,7 @@ pub(crate) enum Sampler {
     Urw,
 }
 
-/// The samplers, in the order in which units use them.
+/// The schedulers, in the order in which successive batches of schedules use them.
 const TURNS: [Sampler; 6] = [
     Sampler::Random,
     Sampler::Pct(1),
@@ -37,7 +38,7 @@ const TURNS: [Sampler; 6] = [
 ];
 
 impl Sampler {
-    /// Returns the sampler for a unit.
+    /// Returns the scheduler for the batch of schedules numbered `unit`.
     pub(crate) fn of_unit(unit: u64) -> Sampler {
         TURNS[usize::try_from(unit % TURNS.len() as u64).expect("it is below the number of turns")]
     }
@@ -60,18 +61,19 @@ impl Sampler {
     }
 }
 
-/// The policy that runs one unit of sampled schedules.
+/// The search policy that runs one batch of random schedules.
 pub(crate) struct Sampled {
     sampler: Sampler,
     inner: Box<dyn Scheduler>,
     seed: u64,
     begun: u64,
-    /// `true` if any step in this unit had more than one task to pick from.
+    /// `true` if any step in this batch of schedules had more than one task to pick from.
     chose: bool,
 }
 
 impl Sampled {
-    /// Creates a unit, with a seed derived from the model's name and the unit's number.
+    /// Creates the policy for the batch numbered `unit`. Its seed is derived from that number and
+    /// the model's name.
     pub(crate) fn new(unit: u64, name: &str, schedules: u64) -> Sampled {
         let sampler = Sampler::of_unit(unit);
         let of_name = name
@@ -87,8 +89,8 @@ impl Sampled {
         }
     }
 
-    /// Calls shuttle's scheduler. A panic in the scheduler (PCT panics if a model has no
-    /// concurrency) ends the unit and is not a failure of the model.
+    /// Calls shuttle's scheduler. A panic in the scheduler ends this batch of schedules and is not
+    /// a failure of the model. The PCT scheduler panics if a model has no concurrency.
     fn ask_inner<T>(
         &mut self,
         ask: impl FnOnce(&mut Box<dyn Scheduler>) -> Option<T>,

@@ -1,14 +1,15 @@
-//! The schedule of an execution: the pick at every point that had more than one option.
+//! The schedule of an execution: the option that the scheduler picked wherever it had more than
+//! one.
 
-/// The picks of one execution. Default picks (see
-/// [`default_pick`](crate::explore::ask::Ask::usual)) are omitted from the text form.
+/// The scheduling decisions of one execution. The text form omits decisions that equal the
+/// [default](super::pick_request::PickRequest::default_pick).
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Schedule {
-    /// The seed for random numbers without a stated range.
+    /// The seed for the random numbers that the tested code requests other than through `choose`.
     pub(crate) seed: u64,
-    /// The picks, each with the default at that point.
+    /// The scheduling decisions, each with the option that was picked and the default option.
     pub(crate) picks: Vec<Pick>,
-    /// A digest of the options at all points.
+    /// A hash of the options that were available at every decision.
     pub(crate) digest: u64,
 }
 
@@ -44,8 +45,9 @@ impl Schedule {
         });
     }
 
-    /// Encodes the schedule as text: the seed, the number of picks and the digest; then, for each
-    /// non-default pick, the number of default picks before it and the pick itself.
+    /// Encodes the schedule as numbers separated by dots. The seed, the number of decisions and the
+    /// digest come first. Each non-default decision then adds two numbers: how many default
+    /// decisions directly precede it, and the option picked.
     pub(crate) fn text(&self) -> String {
         let mut text = format!("{:x}.{}.{:x}", self.seed, self.picks.len(), self.digest);
         let mut n_usual = 0;

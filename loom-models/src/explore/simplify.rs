@@ -8,8 +8,8 @@ use super::{Run, run_policy};
 use crate::outcome::{Bound, Failure};
 use crate::session;
 
-/// The budget for simplification. It is small, because a shorter step table is not worth a long
-/// wait.
+/// The maximum number of executions spent on finding a simpler failing schedule. It is small,
+/// because a shorter report is not worth a long wait.
 const EXECUTIONS: u64 = 2_000;
 const TIME: Duration = Duration::from_secs(2);
 

@@ -1,5 +1,5 @@
-//! Finds a task's position from its stack: the frames in the source under test, and the function
-//! that the innermost of them calls.
+//! Uses a stack trace to find where a task is in the code under test, and which library function it
+//! is calling from there.
 
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;

@@ -1,5 +1,5 @@
-//! Reads the semaphore events from shuttle's annotated schedules, format version 0 (shuttle-engine
-//! 0.1.7, `annotations`).
+//! Reads semaphore events from the JSON trace that shuttle writes (an "annotated schedule", format
+//! version 0; see `annotations` in shuttle-engine 0.1.7).
 
 use std::io::{Error, ErrorKind};
 use std::path::Path;
@@ -47,8 +47,9 @@ pub(crate) fn read(path: &Path) -> std::io::Result<SchedulerTrace> {
 
 fn trace(value: &Value) -> SchedulerTrace {
     let mut trace = SchedulerTrace::default();
-    // The task that owns the time slice, until it reaches a scheduling point. Events between that
-    // point and the next pick come from tearing down the remaining tasks.
+    // The task that runs in the current time slice. It is `None` from that task's next scheduling
+    // point until another task is picked, because events in between come from tearing down the
+    // remaining tasks.
     let mut whose = None;
     for event in value["events"].as_array().into_iter().flatten() {
         // The first event of a time slice lists the tasks that could have been picked.

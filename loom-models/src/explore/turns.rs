@@ -9,10 +9,10 @@
 
 use super::pick_request::PickRequest;
 
-/// The round-robin state: the time of each task's last turn.
+/// The state of round-robin scheduling, which records when each task last ran or was skipped.
 #[derive(Debug, Default)]
 pub(crate) struct Turns {
-    /// The number of each task's last turn, indexed by task.
+    /// For each task, the value of the counter `n_turns` when the task last ran or was skipped.
     last: Vec<u32>,
     n_turns: u32,
     /// A reusable buffer for the order at one scheduling decision.
@@ -26,16 +26,17 @@ impl Turns {
         self.n_turns = 0;
     }
 
-    /// Sorts tasks so that the one that has waited longest for a turn comes first.
+    /// Sorts tasks into round-robin order: the task that least recently ran or was skipped comes
+    /// first.
     pub(crate) fn sort(&self, tasks: &mut [u32]) {
         tasks.sort_unstable_by_key(|task| {
             (self.last.get(*task as usize).copied().unwrap_or(0), *task)
         });
     }
 
-    /// Fills `order` with the tasks that may be picked, in turn order. Picking the i-th instead of
-    /// the first costs i delays. Spurious wake-ups come last. A yielding task is left out if
-    /// another task can run.
+    /// Fills `order` with the tasks that may run next, in round-robin order. Picking the task at
+    /// index i skips i tasks, which counts as i *delays*. Tasks that could only wake spuriously
+    /// come last. A yielding task is left out if another task can run.
     pub(crate) fn order(&self, ask: &PickRequest<'_>, order: &mut Vec<u32>) {
         order.clear();
         let continuing_task = ask.continuing_task();
@@ -49,7 +50,7 @@ impl Turns {
         order.extend(ask.spuriously_wakeable());
     }
 
-    /// Records that `task` ran. Skipped tasks do not lose their turn.
+    /// Moves `task` to the back of the round-robin order. All other tasks keep their positions.
     pub(crate) fn ran(&mut self, task: u32) {
         let at = task as usize;
         if self.last.len() <= at {
@@ -59,8 +60,8 @@ impl Turns {
         self.last[at] = self.n_turns;
     }
 
-    /// Records that `picked` ran and that the tasks before it in the order were delayed. Returns
-    /// the number of delays.
+    /// Records that `picked` ran. The tasks ahead of it in the round-robin order were skipped, and
+    /// also move to the back. Returns the number of skipped tasks (*delays*).
     pub(crate) fn ran_in_order(&mut self, ask: &PickRequest<'_>, picked: u32) -> u32 {
         if ask.tasks.len() == 1 {
             self.ran(picked);

@@ -1,9 +1,9 @@
-//! Reconstructs the steps of an execution whose code does not use the recorder. They are derived
-//! from the tasks' stack traces and from shuttle's trace of its semaphores, which underlie all its
-//! locks and channels.
+//! Reconstructs the steps of an execution for code that does not use the event recorder of
+//! `interlock-sync`. The steps come from the tasks' stack traces and from shuttle's trace of
+//! semaphore events. All of shuttle's locks and channels are built on semaphores.
 //!
-//! A task reaches a scheduling point *before* each operation, so its position at the last such
-//! point is the source location of the events in its next time slice. Only replays are observed,
+//! A task reaches a scheduling point *before* each operation. A stack trace taken there therefore
+//! locates the operation that the task performs when it next runs. Only replays are observed,
 //! because one stack trace costs more than most executions.
 
 use std::cell::RefCell;
@@ -28,16 +28,18 @@ thread_local! {
 }
 
 struct Watch {
-    /// The first time slice for which stack traces are captured.
+    /// The index of the first time slice (a task's run between two scheduling decisions) for which
+    /// stack traces are captured.
     from: usize,
-    /// Each task's position at its last scheduling point.
+    /// For each task, the call that it was about to make at its last scheduling point.
     positions: Vec<Option<Call>>,
     time_slices: Vec<TimeSlice>,
     /// The names of the tasks that have one.
     names: BTreeMap<u32, String>,
 }
 
-/// The number of final steps for which stack traces are captured. No reader needs more.
+/// The number of steps at the end of an execution for which stack traces are captured. Earlier
+/// steps rarely help to explain a failure.
 const WATCHED_STEPS: u32 = 2_000;
 
 /// Starts observing the next execution, which has `n_steps` steps. Returns `false` if observation
@@ -57,7 +59,7 @@ pub(crate) fn start(n_steps: u32) -> bool {
     true
 }
 
-/// Records the current task's position at a scheduling point.
+/// Records where in the source the current task is, when it reaches a scheduling point.
 pub(crate) fn switches(current: Option<TaskId>) {
     WATCH.with_borrow_mut(|watch| {
         if let (Some(watch), Some(task)) = (watch, current) {
@@ -66,8 +68,8 @@ pub(crate) fn switches(current: Option<TaskId>) {
     });
 }
 
-/// Records the current task's position when the execution fails. For a panic in a task, that is the
-/// location of the failure.
+/// Records where in the source the current task is, when the execution fails. For a panic in a
+/// task, that is the location of the failure.
 pub(crate) fn fails() {
     // The state is already borrowed if the panic comes from this module.
     let _ = WATCH.try_with(|watch| {
@@ -82,7 +84,8 @@ pub(crate) fn fails() {
 }
 
 impl Watch {
-    /// Records the position of `task`, which must be the running task.
+    /// Captures a stack trace and stores it as the source position of `task`, which must be the
+    /// running task.
     fn record_position(&mut self, task: u32) {
         let at = task as usize;
         if self.positions.len() <= at {
@@ -119,9 +122,9 @@ pub(crate) fn task_picked(task: TaskId, tasks: &[&Task]) {
     });
 }
 
-/// Stops observing and, if the execution failed again, replaces the failure's steps with the
-/// observed ones. Overlaid code does not use the recorder, so the recorded steps only cover the
-/// clock.
+/// Stops capturing stack traces. If the replay failed again, replaces the failure's steps with
+/// steps built from the captured traces. The original steps show only timers, because an unmodified
+/// crate reports no other events.
 pub(crate) fn end(mut failure: Failure, has_failed: bool) -> Failure {
     let Some(watch) = WATCH.take() else {
         return failure;

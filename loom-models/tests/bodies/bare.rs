@@ -1,5 +1,5 @@
-//! A bare engine that contains only what a model adds to it. It runs on one server of a cluster,
-//! and the model plays the other servers.
+//! A minimal engine for model checking, with only the streams and consumers that a test adds. It
+//! runs as one server of a cluster, and the test simulates the other servers.
 
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, OnceLock, Weak};
@@ -21,17 +21,18 @@ use interlock_engine::stream::Stream;
 use interlock_sync::channel::mpsc;
 use interlock_sync::time::{Duration, sleep};
 
-/// The id of the engine's server. `OTHER` is the simulated peer, which leads the meta layer.
+/// The id of the server under test. `OTHER` is the simulated peer, which leads the raft group for
+/// cluster metadata.
 pub(crate) const ME: ServerId = ServerId(1);
 pub(crate) const OTHER: ServerId = ServerId(2);
 
-/// The simulated peer. It acts as a fully caught-up member of every group and replies immediately.
-/// It also receives the proposals to the meta layer.
+/// The simulated second server. It acts as a fully caught-up member of every raft group and replies
+/// immediately. It also receives the proposed changes to the cluster metadata.
 struct SimulatedPeer {
     engine: OnceLock<Weak<Engine>>,
     proposed: mpsc::UnboundedSender<Identity>,
-    /// The types of the raft messages that the peer received. This is outside the model: accessing
-    /// it is not a scheduling step.
+    /// The types of the raft messages that the peer received. The mutex is from `std`, so locking
+    /// it adds no scheduling point.
     told: Mutex<Vec<MessageType>>,
 }
 
@@ -83,7 +84,8 @@ fn reply(message: &Message) -> Option<Message> {
     Some(reply)
 }
 
-/// A bare engine, and a channel of the consumer removals that it proposes.
+/// A minimal engine for model checking, with a channel that receives the consumer removals that the
+/// engine proposes.
 pub(crate) struct Bare {
     pub(crate) engine: Arc<Engine>,
     pub(crate) disk: SimulatedDisk,
@@ -91,7 +93,7 @@ pub(crate) struct Bare {
     other: Arc<SimulatedPeer>,
 }
 
-/// Returns a timing whose raft tick is so long that only the timers under test fire.
+/// Returns raft timing settings with a tick so long that only the timers under test fire.
 fn timing() -> Timing {
     Timing {
         tick: Duration::from_secs(1 << 20),
@@ -104,7 +106,7 @@ impl Bare {
         Self::adjusted(|_| {})
     }
 
-    /// Creates a bare engine with settings that `adjust` has modified.
+    /// Creates the minimal engine, after `adjust` has modified its default settings.
     pub(crate) fn adjusted(adjust: impl FnOnce(&mut Settings)) -> Self {
         let disk = SimulatedDisk::default();
         let mut settings = Settings {
@@ -173,7 +175,7 @@ impl Bare {
         self.engine.handle(Request::Publish(message)).await
     }
 
-    /// Gives the engine a meta-layer node that follows the peer.
+    /// Starts the engine's raft node for cluster metadata, as a follower of the simulated peer.
     pub(crate) async fn follow_meta(&self) {
         let name = GroupName::new("meta");
         let options = GroupOptions {
@@ -201,7 +203,8 @@ impl Bare {
             .await
             .is_ok();
         assert!(known, "it is not closed");
-        // No monitor runs for the meta layer: the model applies its decisions directly.
+        // No task reads the node's committed entries: the test applies metadata changes to the
+        // engine directly.
         drop(queue);
         drop(self.engine.swap_meta(Some(node)));
     }

@@ -1,4 +1,5 @@
-//! Model bodies for the monitor slot (`engine/src/slot.rs`), shared by shuttle and loom.
+//! Model-checker tests for `Slot` (`engine/src/slot.rs`), shared by shuttle and loom. A slot
+//! ensures that a stream or consumer has at most one *monitor*, the task that drives it.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
@@ -14,8 +15,8 @@ pub(crate) fn enable_bug(bug: &str) {
     ));
 }
 
-/// Counters of what the monitors of one slot have done. They are outside the model: accessing them
-/// is not a scheduling step.
+/// Counters that the tasks competing for one `Slot` update. They are `std` atomics, so accessing
+/// them adds no scheduling point.
 #[derive(Default)]
 struct Seen {
     n_running: AtomicUsize,
@@ -23,8 +24,8 @@ struct Seen {
     was_turned_away: AtomicBool,
 }
 
-/// A monitor like those of streams and consumers. It enters the slot, takes its cancellation token,
-/// runs until cancelled, and leaves.
+/// Simulates a monitor, the task that drives a stream or consumer. It enters the slot, runs until
+/// the slot's cancellation token is cancelled, and leaves.
 async fn monitor(slot: Slot, mut registration: Registration, seen: Arc<Seen>) {
     name_task("monitor");
     if !registration.enter() {
@@ -39,14 +40,16 @@ async fn monitor(slot: Slot, mut registration: Registration, seen: Arc<Seen>) {
     drop(registration);
 }
 
-/// Simulates an assignment change: stops the running monitor and spawns its successor.
+/// Stops the task that occupies the slot and spawns its successor, as the engine does when a stream
+/// or consumer is reassigned.
 async fn replace(slot: &Slot, seen: &Arc<Seen>) -> JoinHandle<()> {
     slot.stop().await;
     let registration = slot.register().await;
     spawn(monitor(slot.clone(), registration, seen.clone()))
 }
 
-/// Stops the slot, waits for all monitors, and checks the results.
+/// Stops the slot and waits for the tasks in `monitors`. Checks that each task entered the slot and
+/// that none is still registered.
 async fn end(slot: &Slot, monitors: Vec<JoinHandle<()>>, seen: &Seen) {
     slot.stop().await;
     let n_monitors = monitors.len();
@@ -81,7 +84,7 @@ pub(crate) fn two_remaps() {
     remaps(2);
 }
 
-/// Runs `n` assignment changes in a row.
+/// Starts a task in a slot, then replaces that task `n` times in a row.
 pub(crate) fn remaps(n: usize) {
     block_on(async {
         let (slot, seen) = (Slot::default(), Arc::default());
@@ -138,8 +141,8 @@ pub(crate) fn start_races_close() {
     });
 }
 
-/// A remap starts a new monitor for the entity while a deletion closes the entity and stops its
-/// running monitor.
+/// Races a reassignment against a deletion of the same stream or consumer. The reassignment
+/// replaces the task in the slot, while the deletion closes the slot and stops the task.
 #[allow(
     clippy::async_yields_async,
     reason = "the remap ends, and the monitor that it has started goes on"

@@ -1,5 +1,5 @@
-//! Two tasks that acquire two facade locks in opposite orders, and checks on the step table of
-//! their deadlock.
+//! Two tasks that acquire two `interlock-sync` locks in opposite orders, and checks of the steps
+//! reported for their deadlock.
 
 use std::sync::Arc;
 

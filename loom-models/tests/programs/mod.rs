@@ -1,5 +1,6 @@
-//! Small programs that run under shuttle and whose schedules are also counted independently, by a
-//! recursion over an abstract machine that shares no code with the scheduler under test.
+//! Small programs for checking the scheduler's count of schedules. Each program runs under shuttle.
+//! An abstract machine, which shares no code with the scheduler, counts the same schedules
+//! recursively.
 
 use std::sync::Arc;
 
@@ -45,7 +46,8 @@ fn run(program: &Program) {
     }
 }
 
-/// Searches a program up to `bound`. The outcome has the number of executions at each bound.
+/// Searches a program's schedules with limits from 0 up to `bound`. The outcome has the number of
+/// executions for each limit.
 pub(crate) fn searched(program: &Program, bound: Bound, shard: Shard) -> Outcome {
     let program = program.clone();
     searched_of(move || run(&program), bound, shard)
@@ -57,7 +59,8 @@ pub(crate) fn searched_of(
     bound: Bound,
     shard: Shard,
 ) -> Outcome {
-    // These programs are too short to reach this fairness limit.
+    // Allow yielding tasks to skip another task so often that these short programs never reach the
+    // limit.
     let limits = Limits {
         checked_twice: 2,
         passed_over: 1_000,
@@ -112,8 +115,9 @@ impl Machine {
         }
     }
 
-    /// Advances a task to operation `from`, and past any choices there, which have no scheduling
-    /// point. Returns the number of value combinations of those choices.
+    /// Advances a task to the operation at index `from`, then past any `Choose` operations, which
+    /// have no scheduling point. Returns the number of combinations of values that those operations
+    /// can return.
     fn arrive(&self, at: &mut [At], task: usize, from: usize) -> u64 {
         let (mut op, mut values) = (from, 1);
         while let Some(Do::Own(Op::Choose(n))) = self.tasks[task].get(op) {
@@ -128,7 +132,8 @@ impl Machine {
         values
     }
 
-    /// Runs one step of a task. Returns the number of value combinations that it chooses from.
+    /// Runs a task up to its next scheduling point. Returns the number of combinations of values
+    /// that `Choose` operations on the way can return.
     fn step(&self, at: &mut [At], task: usize) -> u64 {
         match at[task] {
             At::NotBegun => self.arrive(at, task, 0),
@@ -172,9 +177,9 @@ impl Machine {
         sum
     }
 
-    /// Counts the schedules from this state, with `left` delays remaining. The tasks form a queue:
-    /// the first runnable task runs until it blocks or yields, and each delay moves the task whose
-    /// turn it is to the back.
+    /// Counts the schedules from this state, with `left` delays remaining. The tasks form a queue,
+    /// whose first runnable task runs until it blocks or yields. A delay moves that task to the
+    /// back instead of running it.
     fn count_delayed(&self, at: &[At], queue: &[usize], current: usize, left: u32) -> u64 {
         let mut waiting: Vec<usize> = queue
             .iter()

@@ -1,5 +1,5 @@
-//! The support library of overlaid crates: this project's own packages, unpacked into the overlay's
-//! workspace.
+//! The packages of this project that a user's crate needs to run under the model checker. They are
+//! embedded in the command and unpacked into the generated workspace (the overlay).
 
 use std::path::Path;
 
@@ -44,8 +44,9 @@ impl OverlayLibrary {
         Ok(())
     }
 
-    /// Builds the overlay's workspace manifest: the library's members and the overlaid ones, the
-    /// settings that the library's packages inherit, and the patches.
+    /// Builds the manifest of the generated workspace. Its members are this project's support
+    /// packages and the user's `members`. It also has the settings that the support packages
+    /// inherit, and `patches`.
     pub(super) fn workspace(
         &self,
         members: &[String],

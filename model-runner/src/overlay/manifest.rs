@@ -1,5 +1,5 @@
-//! Generates the manifest of an overlaid package: the original one, with replaced dependencies and
-//! without the targets that are not modelled.
+//! Generates the manifest that rebuilds a package for the model checker. It is the original
+//! manifest with dependencies replaced, and with only the library and test targets.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -15,7 +15,8 @@ const STD: &str = "interlock-overlay-std";
 
 /// The inputs for generating an overlay's manifests.
 pub(super) struct Overlaid<'a> {
-    /// Maps each overlaid package's original directory to the name of its directory in the overlay.
+    /// Maps each rebuilt package's original directory to the name of its directory in the generated
+    /// workspace.
     pub(super) folders: &'a BTreeMap<PathBuf, String>,
     /// Additional test files that do not belong to the package.
     pub(super) tests: &'a [PathBuf],
@@ -136,8 +137,8 @@ impl Overlaid<'_> {
         spec
     }
 
-    /// Returns the manifest entry of a dependency that is not replaced. A path dependency points to
-    /// its overlaid package, if there is one.
+    /// Returns the manifest entry of a dependency that is not replaced. If a path dependency is
+    /// also rebuilt for the model checker, the entry points to its generated package.
     fn real(&self, dependency: &Dependency) -> Table {
         let mut spec = Table::new();
         if dependency.rename.is_some() {

@@ -1,13 +1,13 @@
-//! The `[patch]` section of the overlay's workspace: the user's own patches, plus the overlaid
-//! registry packages.
+//! The `[patch]` section of the workspace that is generated for the model checker. It has the
+//! user's own patches, plus one for each registry package that is rebuilt.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use toml::{Table, Value};
 
-/// Returns the user's `[patch]` section with its paths adjusted for the overlay, plus a path patch
-/// for each overlaid registry package.
+/// Returns the user's `[patch]` section, with paths that are valid from the generated workspace.
+/// Adds a patch for each registry package that is rebuilt for the model checker.
 pub(super) fn patches(
     workspace: &Path,
     folders: &BTreeMap<PathBuf, String>,
@@ -41,7 +41,8 @@ pub(super) fn patches(
     patches
 }
 
-/// Returns the patch entry for an overlaid registry package, under a unique key.
+/// Returns a patch entry, under a unique key, that redirects a registry package to its generated
+/// manifest.
 fn own(folder: &str, name: &str) -> (String, Value) {
     let spec = [
         ("package", name.to_owned()),
@@ -57,7 +58,8 @@ fn own(folder: &str, name: &str) -> (String, Value) {
     )
 }
 
-/// Sets a patch's path to its package's directory, or to the overlaid directory if there is one.
+/// Points a patch to the package at `path`, or to that package's generated manifest if it is
+/// rebuilt for the model checker.
 fn move_to(patch: &mut Value, path: &Path, folders: &BTreeMap<PathBuf, String>) {
     let path = path.canonicalize().unwrap_or_else(|_| path.to_owned());
     let overlaid = folders.get(&path).map(|folder| format!("crates/{folder}"));

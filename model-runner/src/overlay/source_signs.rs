@@ -1,10 +1,11 @@
-//! Finds constructs in an overlaid package's source that the checker cannot observe or reset. Each
+//! Scans a package's source for constructs that the model checker cannot observe or reset. Each
 //! gets a note, and no search then counts as complete. The scan is textual, not semantic;
 //! `docs/overlays.md` lists what it misses.
 
 use std::path::{Path, PathBuf};
 
-/// Text patterns of accesses that are not scheduling steps, each with its note.
+/// Text patterns of shared-memory accesses at which the model checker cannot switch tasks, each
+/// with the note to print.
 const NO_STEPS: [(&str, &str); 6] = [
     ("core::sync::atomic", "atomics of `core` are no steps"),
     (

@@ -1,4 +1,5 @@
-//! The dependencies of an overlaid crate that are replaced, and their replacements.
+//! The dependencies that are replaced when a crate is built for the model checker, and their
+//! replacements.
 
 use cargo_metadata::Dependency;
 use toml::{Table, Value};
@@ -21,7 +22,7 @@ struct Swap {
 enum PackageSource {
     /// This version from the registry, with its `shuttle` feature enabled.
     Registry(&'static str),
-    /// A directory of the overlay library.
+    /// A directory under `loom-models/overlay`.
     Shim(&'static str),
 }
 

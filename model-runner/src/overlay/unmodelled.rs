@@ -1,5 +1,5 @@
-//! Finds the parts of an overlaid crate that stay real, outside the checker's control: dependencies
-//! with their own locks, threads or tasks.
+//! Finds the dependencies that are not rebuilt for the model checker, but have locks, threads or
+//! tasks. The checker cannot control these.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::path::{Path, PathBuf};
@@ -11,8 +11,8 @@ use super::{source_signs, swap};
 /// Names that indicate threads or blocking locks in a source file that also mentions `std::sync`.
 const SIGNS: [&str; 5] = ["Condvar", "Mutex", "RwLock", "mpsc", "Barrier"];
 
-/// Returns a note for each dependency of these packages that is not overlaid although the checker
-/// would need to control it.
+/// Returns a note for each dependency of `asked` that uses locks, threads or tasks and is not
+/// rebuilt for the model checker.
 pub(super) fn notes(
     metadata: &Metadata,
     asked: &BTreeSet<PackageId>,
@@ -139,8 +139,8 @@ fn any_sign(folder: &Path) -> bool {
     })
 }
 
-/// Returns notes on what the checker cannot observe or reset in the overlaid packages' source and
-/// in the tests of `asked`.
+/// Returns notes on constructs that the model checker cannot observe or reset. Scans the libraries
+/// of the `overlaid` packages, the tests of `asked`, and the files in `tests`.
 pub(super) fn source_notes(
     asked: &Package,
     overlaid: &[&Package],

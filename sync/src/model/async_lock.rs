@@ -13,8 +13,8 @@ use super::operation::{Completion, Operation};
 use super::platform;
 use super::recorder::{Kind, Place};
 
-/// A modelled `tokio::sync::Mutex`. Waiters acquire the lock in FIFO order. Releasing the lock is
-/// not a scheduling step.
+/// A `tokio::sync::Mutex` for model checking. Waiters acquire the lock in FIFO order. The checker
+/// does not switch tasks when the lock is released.
 pub struct AsyncMutex<T> {
     object: Object,
     inner: tokio::sync::Mutex<T>,
@@ -107,8 +107,8 @@ impl<T> DerefMut for AsyncMutexGuard<'_, T> {
     }
 }
 
-/// A modelled `tokio::sync::Semaphore`. Releasing a permit is a scheduling step, because other
-/// tasks can try to acquire one without waiting.
+/// A `tokio::sync::Semaphore` for model checking. The checker may switch tasks before a permit is
+/// released, because `try_acquire_owned` lets other tasks observe whether the permit is still held.
 pub struct Semaphore {
     object: Arc<Object>,
     inner: Arc<tokio::sync::Semaphore>,

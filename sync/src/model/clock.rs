@@ -1,4 +1,5 @@
-//! Virtual time. Time is advanced by the clock, a task that fires one pending timer per step.
+//! Virtual time. A dedicated task, the clock task, advances time by firing one pending timer each
+//! time it is scheduled.
 
 use std::future::poll_fn;
 use std::sync::Arc;
@@ -13,8 +14,8 @@ use super::platform::{Gate, choose, is_anyone_runnable, note, spawn_clock, world
 use super::recorder::{Kind, Place};
 use super::{Config, TIMERS_SPENT, TimeMode};
 
-/// The time that reading the clock takes in [`TimeMode::WhenAlone`], so that two readings always
-/// differ. That mode is for code that does not expect time to stand still.
+/// The virtual time that each clock reading adds in [`TimeMode::WhenAlone`], so that two readings
+/// always differ. The code tested in that mode may assume that time never stands still.
 const READ_COST: Duration = Duration::from_nanos(1);
 
 /// A pending sleep that a task waits for.
@@ -40,8 +41,8 @@ pub(crate) struct Clock {
 }
 
 impl Clock {
-    /// Returns the time since the execution began. This is a scheduling step if time may advance
-    /// while a task is runnable.
+    /// Returns the virtual time since the execution began. If a timer may fire while tasks are
+    /// runnable, the checker may switch tasks before the reading.
     pub(crate) fn now() -> Duration {
         if Self::may_pass() {
             Gate::new().step();
@@ -168,8 +169,8 @@ impl Clock {
         if world().is_some_and(|world| world.clock.borrow().is_ready(&world.config.borrow())) {
             context.waker().wake_by_ref();
         }
-        // Yield so that the woken task runs first, without counting as a preemption in a bounded
-        // search.
+        // Yield so that the woken task runs first. A switch after a yield does not count towards
+        // the search's limit on preemptions.
         ExecutionState::request_yield();
         Poll::Pending
     }

@@ -12,8 +12,8 @@ use super::object::Object;
 use super::platform::Monitor;
 use super::recorder::{Kind, Place};
 
-/// A modelled mutex. Waiters may acquire the lock in any order. Releasing the lock is not a
-/// scheduling step, because it delays no task.
+/// A mutex for model checking. Waiters may acquire the lock in any order. The checker does not
+/// switch tasks at a release, because a release never blocks a task.
 pub struct Mutex<T> {
     object: Object,
     is_held: Monitor<bool>,
@@ -185,8 +185,7 @@ impl Condvar {
         Self::default()
     }
 
-    /// Releases the lock and starts waiting in a single step, then reacquires the lock when
-    /// notified.
+    /// Atomically releases the lock and starts waiting, then reacquires the lock when notified.
     #[track_caller]
     pub fn wait<T>(&self, guard: &mut MutexGuard<'_, T>) {
         let place = Location::caller();

@@ -1,6 +1,6 @@
-//! The loom implementation of steps, blocking and tasks. A task is a loom thread, and each step is
-//! an atomic access that loom's conflict search sees. No thread is woken while a panic unwinds,
-//! because loom would panic again.
+//! The loom implementation of scheduling points, blocking and tasks. A task is a loom thread. A
+//! scheduling point is an access to an atomic, because loom tries the different orders of such
+//! accesses. No thread is woken while a panic unwinds, because loom would panic again.
 
 use std::cell::Cell;
 use std::pin::pin;
@@ -32,8 +32,8 @@ pub(crate) fn recorded_task() -> Option<u64> {
     (recorder::is_on() && !std::thread::panicking()).then(|| TASK.with(Cell::get))
 }
 
-/// The scheduling point before an operation that other tasks can observe. Two steps on the same
-/// primitive conflict.
+/// The scheduling point before an operation that other tasks can observe. If two tasks pass the
+/// same gate, loom tries both orders.
 pub(crate) struct Gate(Option<AtomicUsize>);
 
 impl Gate {
@@ -41,7 +41,8 @@ impl Gate {
         Self(Some(AtomicUsize::new(0)))
     }
 
-    /// Creates a no-op gate, for a primitive whose [`Monitor`] already provides the conflict.
+    /// Creates a no-op gate, for a primitive that already has a scheduling point in its
+    /// [`Monitor`].
     pub(crate) fn of_monitor() -> Self {
         Self(None)
     }
@@ -55,12 +56,14 @@ impl Gate {
     }
 }
 
-/// Takes a step when a task finishes, because other tasks can observe that.
+/// Adds a scheduling point at the end of a task, because other tasks can observe that the task has
+/// finished.
 pub(crate) fn ends(gate: &Gate) {
     gate.step();
 }
 
-/// Does nothing: under loom, no bookkeeping is needed between the steps of a thread.
+/// Does nothing. The shuttle version notes that the current task has done something since it was
+/// scheduled; loom does not need to know.
 pub(crate) fn note() {}
 
 /// A position in an execution. Loom does not need positions, so all marks are equal.
@@ -72,8 +75,8 @@ pub(crate) fn mark() -> Mark {
     Mark
 }
 
-/// Shared state that blocks a thread until a condition on the state holds. Two calls of `enter`
-/// conflict. Leaving delays no thread, so it is not a conflict.
+/// Shared state that blocks a thread until a condition on the state holds. Loom tries both orders
+/// of two `enter` calls. It does not reorder `change` calls, which never block a thread.
 pub(crate) struct Monitor<S> {
     gate: Gate,
     watched: Mutex<MonitorState<S>>,
@@ -153,8 +156,8 @@ pub(crate) fn configure(config: Config) {
     CONFIG.set(config);
 }
 
-/// Returns the assignment of map keys to shards. [`Shards::Drawn`] becomes [`Shards::Together`],
-/// the assignment that blocks most.
+/// Returns the configured assignment of map keys to shards. Loom cannot choose at random, so
+/// [`Shards::Drawn`] becomes [`Shards::Together`], under which tasks block each other most often.
 pub(crate) fn shards() -> Shards {
     match CONFIG.get().shards {
         Shards::Drawn => Shards::Together,
@@ -162,8 +165,8 @@ pub(crate) fn shards() -> Shards {
     }
 }
 
-/// The waker of a thread that is blocked on a future. Waking adds no conflict, because the awaited
-/// primitive has its own.
+/// The waker of a thread that is blocked on a future. Waking is not a scheduling point for loom,
+/// because the awaited primitive already has one.
 struct Signal {
     thread: Thread,
     is_given: AtomicBool,

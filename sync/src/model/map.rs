@@ -1,6 +1,6 @@
-//! The concurrent map under a model checker: two shards, each with a lock that follows DashMap's
-//! policy. The scheduler chooses each key's shard once per execution, because any two keys may
-//! share a shard in the real map.
+//! The concurrent map under a model checker. It has two shards, each with a lock that admits
+//! readers and writers as DashMap's does. The scheduler chooses each key's shard once per
+//! execution, because any two keys may share a shard in the real map.
 
 use std::borrow::Borrow;
 use std::collections::BTreeMap;

@@ -1,5 +1,5 @@
-//! The facade under a model checker. Each operation is a *step*: a scheduling point at which the
-//! checker chooses the next task to run.
+//! This crate's primitives, implemented for a model checker. Each operation is a *step*: a
+//! scheduling point at which the checker chooses the next task to run.
 //!
 //! One task runs at a time, and the code between two steps runs without interruption. The async
 //! primitives (`mpsc`, `oneshot`, `watch`, `Notify`, `Semaphore`, `AsyncMutex`,
@@ -26,25 +26,25 @@
 //!   and observing its end are one step each. Yielding is a step that switches to another task.
 //! - Firing a timer is a step of the clock task. Reading the clock, including by polling a timer,
 //!   is a step only if time may advance while a task is runnable.
-//! - Under shuttle, an operation needs no step of its own if its task has done nothing since it was
-//!   scheduled.
+//! - Under shuttle, the step before an operation is skipped if the task has done nothing since it
+//!   was scheduled.
 //! - `std` atomics and other state shared outside the facade are not steps: no task can run between
 //!   such an access and the preceding step.
 //!
 //! # Shuttle and loom
 //!
-//! Under shuttle, the whole facade is modelled except sockets. Timers fire according to
-//! [`TimeMode`]; a key's shard and [`choose`] are random choices of the scheduler ([`n_choices`]).
-//! `model::clock` and `model::task` document what fails an execution. A task whose handle was
-//! dropped may be stuck without a deadlock being reported, and is cancelled wherever it is when the
-//! execution ends; a `Drop` that has to wait then aborts the process. A model should therefore stop
-//! every task that it starts.
+//! Under shuttle, everything in this crate except sockets is modelled. Timers fire according to
+//! [`TimeMode`]. The scheduler makes the random choices: a key's shard and the result of [`choose`]
+//! (see [`n_choices`]). `model::clock` and `model::task` document what fails an execution. A model
+//! should stop every task that it starts. A task whose handle was dropped can be stuck without a
+//! deadlock being reported. Such a task is cancelled when the execution ends, and if a `Drop` then
+//! has to wait, the process aborts.
 //!
 //! Under loom, a task is a thread, and there are at most four besides the first. Locks, channels,
-//! cancellation tokens and tasks are modelled. Time is not (timers are tokio's, and panic without a
-//! runtime), nor are random choices ([`choose`] always returns 0, and the keys of a map share a
-//! shard unless [`Config`] says otherwise). Releasing a lock creates no ordering for loom's own
-//! atomics and cells, so the data that a lock protects must be stored inside the lock.
+//! cancellation tokens and tasks are modelled. Time is not: timers are tokio's, and panic without a
+//! runtime. Random choices are not modelled either: [`choose`] always returns 0, and the keys of a
+//! map share a shard unless [`Config`] says otherwise. Releasing a lock creates no ordering for
+//! loom's own atomics and cells, so the data that a lock protects must be stored inside the lock.
 
 #[cfg(feature = "model-loom")]
 #[path = "loom.rs"]
@@ -80,9 +80,9 @@ pub enum TimeMode {
     /// time.
     #[default]
     WhenIdle,
-    /// Like `WhenIdle`, for tasks that also wait on primitives outside the facade. The task
-    /// [`CLOCK`] is always runnable while timers are pending, and the scheduler runs it only when
-    /// no other task can run. Reading the clock takes a nanosecond.
+    /// Like `WhenIdle`, for tasks that also wait on primitives from other crates. The task that
+    /// fires timers ([`CLOCK`]) stays runnable while timers are pending. The scheduler must run it
+    /// only when no other task can run. Reading the clock advances time by a nanosecond.
     WhenAlone,
     /// Timers fire in deadline order at any step, as if the code could be arbitrarily slow.
     DeadlineOrder,
@@ -110,8 +110,9 @@ pub struct Config {
     /// The maximum number of timers that may fire while a task is runnable. Further timers fire
     /// only when no task can run.
     pub max_early: usize,
-    /// The maximum number of timers that may fire in total. One more fails the execution with
-    /// [`TIMERS_SPENT`], because a model that is still running by then is only waiting.
+    /// The maximum number of timers that may fire in one execution. Exceeding it fails the
+    /// execution with [`TIMERS_SPENT`], on the assumption that the tasks keep sleeping without
+    /// making progress.
     pub max_fired: usize,
     /// The assignment of map keys to shards.
     pub shards: Shards,
@@ -138,9 +139,9 @@ thread_local! {
     static N_CHOICES: Cell<Option<usize>> = const { Cell::new(None) };
 }
 
-/// Returns the number of alternatives while the facade is requesting a random number from the
-/// scheduler. A searching scheduler can then return a number below that count, and explore each of
-/// the others later.
+/// Returns the number of options in the random choice that the scheduler is being asked to make, or
+/// `None` if no choice is in progress. With this count, an exhaustive scheduler can try every
+/// option in turn.
 pub fn n_choices() -> Option<usize> {
     N_CHOICES.get()
 }
@@ -160,7 +161,7 @@ pub fn choose(n: usize) -> usize {
     platform::choose(n)
 }
 
-/// Sets the name of the calling task in the recording.
+/// Sets the name under which the calling task appears in the recorded events.
 pub fn name_task(name: &str) {
     platform::name_task(name);
 }

@@ -42,8 +42,9 @@ impl Notify {
         self.inner.notify_waiters();
     }
 
-    /// Waits for a notification. The future receives `notify_waiters` from its creation on, so
-    /// creating it is a step. The first poll shares that step if nothing happens in between.
+    /// Waits for a notification. The future sees every `notify_waiters` call made after its
+    /// creation, so the checker may switch tasks before the creation. The first poll adds no second
+    /// scheduling point if nothing has happened since.
     #[track_caller]
     pub fn notified(&self) -> impl Future<Output = ()> {
         self.object.step();

@@ -1,5 +1,5 @@
-//! The state that the checker and the recorder keep for each primitive: its scheduling point and
-//! its identity in the recording.
+//! The model checker's state for each lock, channel or other primitive: a scheduling point, and the
+//! primitive's index in the recorded events.
 
 use std::panic::Location;
 use std::sync::Arc;
@@ -30,7 +30,7 @@ impl Object {
         Self::of(kind, Gate::new(), Location::caller())
     }
 
-    /// Creates the state of a lock that blocks through a monitor.
+    /// Creates the state of a blocking lock, whose waiters are parked by a `Monitor`.
     pub(crate) fn of_monitor(kind: &'static str, made: Place) -> Self {
         Self::of(kind, Gate::of_monitor(), made)
     }
@@ -63,15 +63,15 @@ impl Object {
         }
     }
 
-    /// Takes a step and records an operation that never waits.
+    /// Lets the checker switch tasks, then records an operation that never waits.
     #[track_caller]
     pub(crate) fn step_and_record(&self, operation: &'static str) {
         self.step();
         self.record(Kind::Does, operation, Location::caller());
     }
 
-    /// Takes a step and records that a handle of the primitive is dropped. A drop has no caller
-    /// location, so the event uses the location where the primitive was created.
+    /// Lets the checker switch tasks, then records that a handle of the primitive is dropped. A
+    /// drop has no caller location, so the event uses the location where the primitive was created.
     pub(crate) fn ends(&self, operation: &'static str) {
         self.step();
         self.record(Kind::Does, operation, self.made);

@@ -1,4 +1,5 @@
-//! A wrapper that adds scheduling steps to a future of a real primitive.
+//! A wrapper for the futures of tokio's primitives that lets the model checker switch tasks before
+//! each poll.
 
 use std::ops::Deref;
 use std::pin::Pin;
@@ -8,15 +9,15 @@ use super::object::Object;
 use super::platform;
 use super::recorder::{Kind, Place};
 
-/// A future that polls the real primitive's future. Each poll that may make progress is a
-/// scheduling step.
+/// A future that wraps the future of a tokio primitive. The checker may switch tasks before each
+/// poll that can make progress.
 pub(crate) struct Operation<O: Deref<Target = Object>, F> {
     future: Pin<Box<F>>,
     object: O,
     name: &'static str,
     place: Place,
-    /// Selects the event that is recorded on completion. For example, receiving a value leaves the
-    /// task holding nothing.
+    /// The effect of completion: the task then holds a lock or permit, or holds nothing. This
+    /// selects the event that is recorded.
     done: Completion,
     is_waiting: bool,
     is_step: bool,
@@ -53,16 +54,16 @@ impl<O: Deref<Target = Object>, F: Future> Operation<O, F> {
         }
     }
 
-    /// Creates an operation whose polls take no step, because the caller has already taken one for
-    /// them.
+    /// Creates an operation whose polls are not scheduling points, because the caller has already
+    /// added one.
     pub(crate) fn unstepped(object: O, name: &'static str, place: Place, future: F) -> Self {
         let mut operation = Self::new(object, name, place, Completion::HoldsNothing, future);
         operation.is_step = false;
         operation
     }
 
-    /// Creates an operation whose construction was a step. The first poll shares that step unless
-    /// something happens in between.
+    /// Creates an operation right after a scheduling point. The first poll adds another scheduling
+    /// point only if something has happened since.
     pub(crate) fn begun(
         object: O,
         name: &'static str,

@@ -59,8 +59,8 @@ pub struct Event {
     pub object: usize,
     /// The source location of the call.
     pub place: SourceLocation,
-    /// `true` if the event happened while schedules were not being explored: before or after the
-    /// part of the model that is under test.
+    /// `true` if the event happened during the test's set-up or clean-up, where the checker runs
+    /// tasks in one fixed order.
     pub is_quiet: bool,
 }
 
@@ -88,7 +88,7 @@ pub struct Holder {
     pub place: SourceLocation,
 }
 
-/// A row of the step table that reports show.
+/// A row of the table of events in a failure report.
 #[derive(Clone, Debug)]
 pub struct Step {
     /// The event that the row shows.
@@ -123,7 +123,8 @@ pub fn start() {
     }));
 }
 
-/// Marks whether the following events happen without exploration, in one fixed order.
+/// Sets the flag `is_quiet` of the following events. Pass `true` while the checker runs tasks in
+/// one fixed order instead of exploring schedules.
 pub fn set_quiet(is_quiet: bool) {
     IS_QUIET.set(is_quiet);
 }
@@ -244,8 +245,8 @@ impl Recording {
 }
 
 impl Record {
-    /// Returns the events, with each wait annotated with the object's holders and with whether the
-    /// wait ever ends.
+    /// Returns one row per event. The row of a wait also lists the tasks that hold the awaited
+    /// object, and says whether the wait ever ends.
     pub fn steps(&self) -> Vec<Step> {
         let mut held: Vec<(usize, Holder)> = Vec::new();
         let is_answered = self.waits_ended();
@@ -307,8 +308,8 @@ impl Record {
         blocked
     }
 
-    /// Returns a flag for each event: `true` if a later event of the same task would end the wait,
-    /// assuming that the event is a wait.
+    /// Returns one flag per event. For a wait, the flag is `true` if a later event of the same task
+    /// ends the wait. The flags of other events have no meaning.
     fn waits_ended(&self) -> Vec<bool> {
         let mut later = BTreeSet::new();
         let mut answered = vec![false; self.events.len()];

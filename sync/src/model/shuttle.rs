@@ -1,5 +1,5 @@
-//! The shuttle implementation of steps, blocking and tasks. One task runs at a time, and shuttle's
-//! scheduler chooses the task at each step.
+//! The shuttle implementation of scheduling points, blocking and tasks. One task runs at a time,
+//! and shuttle's scheduler chooses the next task at each scheduling point.
 
 use std::cell::{Cell, RefCell};
 use std::pin::Pin;
@@ -21,7 +21,8 @@ use super::{Config, Shards};
 /// The per-execution state, dropped when the execution ends.
 pub(crate) struct ExecutionContext {
     execution: usize,
-    /// The task that took the last step, and the number of scheduling decisions at that time.
+    /// The task that last performed an observable operation, and the number of scheduling decisions
+    /// at that time.
     last_step: Cell<Mark>,
     pub(crate) config: RefCell<Config>,
     pub(crate) clock: RefCell<Clock>,
@@ -94,7 +95,8 @@ impl Gate {
         Self
     }
 
-    /// Creates the gate of a primitive that has a [`Monitor`].
+    /// Creates the scheduling point of a blocking lock, which has a [`Monitor`]. Under shuttle,
+    /// this is the same as `new`.
     pub(crate) fn of_monitor() -> Self {
         Self
     }
@@ -120,8 +122,8 @@ impl Gate {
 /// Does nothing: shuttle already makes a scheduling decision when a task finishes.
 pub(crate) fn ends(_gate: &Gate) {}
 
-/// Notes a change that other tasks can observe and that had no step before it, so that this task's
-/// next operation is a step again.
+/// Notes that the current task has made a change that other tasks can observe. The scheduling point
+/// before the task's next operation is then not skipped.
 pub(crate) fn note() {
     if let Some(world) = world() {
         world.last_step.set(now());
@@ -215,8 +217,8 @@ pub(crate) fn is_anyone_runnable(but: TaskId, and: Option<TaskId>) -> bool {
     })
 }
 
-/// Returns a number in `0..n`, chosen by the scheduler. A searching scheduler can get `n` from
-/// [`super::n_choices`].
+/// Returns a number in `0..n`, chosen by the scheduler. A scheduler that tries every value can get
+/// `n` from [`super::n_choices`].
 pub(crate) fn choose(n: usize) -> usize {
     if n < 2 || world().is_none() {
         return 0;
@@ -331,7 +333,7 @@ impl Drop for Detach {
     }
 }
 
-/// Spawns a task. This is a scheduling step.
+/// Spawns a task. The checker may switch tasks here.
 pub(crate) fn spawn(future: impl Future<Output = ()> + Send + 'static, place: Place) -> Detach {
     let stack_size = ExecutionState::with(|state| state.config.stack_size);
     // Without its own name, the task would inherit its parent's.

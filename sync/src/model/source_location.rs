@@ -1,5 +1,5 @@
-//! Source locations for reports. They point into the modelled code, not into the libraries that it
-//! calls through.
+//! Source locations for reports. Each location is in the code under test, not in a library that
+//! this code calls.
 //!
 //! `#[track_caller]` gives the direct caller. If that is generic code of `std`
 //! (`Arc::<Mutex<T>>::default()`, `entry(..).or_default()`, `map(Mutex::new)`), the location is a
@@ -59,8 +59,8 @@ pub(crate) fn restart() {
     N_STACKS.set(0);
 }
 
-/// Returns `place`, or the nearest calling location in the modelled code if `place` is in a
-/// library.
+/// Returns `place` if it is in the code under test. If `place` is in a library, returns the nearest
+/// caller in the code under test.
 pub(crate) fn source_location(place: Place) -> SourceLocation {
     let told = SourceLocation::of(place);
     if !is_foreign(told.file) {
@@ -71,7 +71,7 @@ pub(crate) fn source_location(place: Place) -> SourceLocation {
 }
 
 /// Returns `true` if the file belongs to the standard library, a downloaded dependency or this
-/// facade.
+/// crate.
 fn is_foreign(file: &str) -> bool {
     // All paths of this crate have the same form as this file's: relative in its own workspace,
     // absolute otherwise.
@@ -91,8 +91,8 @@ fn is_foreign(file: &str) -> bool {
             .any(|part| file.replace('\\', "/").contains(part))
 }
 
-/// Returns the innermost frame of the current stack that is in the modelled code. Requires line
-/// tables.
+/// Returns the location of the innermost stack frame that is in the code under test. Requires debug
+/// info with line tables.
 fn nearest() -> Option<SourceLocation> {
     let n_stacks = N_STACKS.get();
     if n_stacks == STACKS_MAX {

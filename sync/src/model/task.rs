@@ -146,7 +146,7 @@ where
 }
 
 impl<T> JoinHandle<T> {
-    /// Aborts the task at its next await point. This is a scheduling step.
+    /// Aborts the task at its next await point. The checker may switch tasks before the abort.
     #[track_caller]
     pub fn abort(&self) {
         self.object.step_and_record("abort");

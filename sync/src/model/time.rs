@@ -151,7 +151,8 @@ impl Future for Sleep {
     type Output = ();
 
     fn poll(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<()> {
-        // Reading the clock is the scheduling step of this poll.
+        // The checker may switch tasks when the clock is read, so this poll needs no scheduling
+        // point of its own.
         if self.is_elapsed() {
             let kind = if self.timer.is_some() {
                 Kind::GoesOn

@@ -1,4 +1,5 @@
-//! Tests of the facade under loom: the lock policies, and the primitives that wait for a signal.
+//! Tests of this crate under loom: which tasks each lock admits, and the primitives that wait for a
+//! signal.
 
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 

@@ -1,6 +1,6 @@
-//! Small programs that use the facade's locks and map, each with its expected verdict. They run on
-//! real threads against the real libraries, and under a model checker against the modelled
-//! policies. Both must give the same verdicts.
+//! Small programs that use this crate's locks and map, each expected either to finish or to hang.
+//! Each program runs on real threads with the real libraries, and also under a model checker. The
+//! outcome must be the same in both.
 
 use std::sync::Arc;
 
@@ -232,8 +232,8 @@ fn get_while_removing(map: &ConcurrentMap<u32, u32>, [a, _]: [u32; 2]) {
     map.remove_if(&a, |key, _| map.get(key).is_some());
 }
 
-/// Inserts both keys while an exhausted iterator is alive. One of them is in the shard that the
-/// iterator visited last.
+/// Inserts both keys while an exhausted iterator is alive. One of the keys is in the last shard,
+/// whose lock the iterator still holds.
 fn insert_beside_an_iterator(map: &ConcurrentMap<u32, u32>, keys: [u32; 2]) {
     let mut entries = map.iter();
     while entries.next().is_some() {}

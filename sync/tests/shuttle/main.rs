@@ -1,4 +1,5 @@
-//! Tests of the facade under shuttle: scheduling steps, lock policies, timers and the recorder.
+//! Tests of this crate under shuttle: scheduling points, which tasks each lock admits, timers and
+//! the event recorder.
 
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 

@@ -1,5 +1,5 @@
-//! Tests that recorded locations point into the modelled code, even if `std` or the facade creates
-//! or acquires the object.
+//! Tests that recorded source locations point into the code under test, even if `std` or this crate
+//! creates or acquires the lock on its behalf.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, LazyLock};
@@ -21,8 +21,8 @@ fn recorded(body: impl Fn() + Send + Sync + 'static) -> Record {
     recorder::take().expect("it was started")
 }
 
-/// Checks the kind and creation line of each object, with lines relative to the first. All objects
-/// must be created in this file.
+/// Checks the kind of each recorded primitive and the line that created it. Lines are relative to
+/// the lowest such line, and must all be in this file.
 #[track_caller]
 fn check_made(record: &Record, expected: &[(&str, u32)]) {
     let first = record

@@ -16,8 +16,8 @@ use interlock_sync::token::CancellationToken;
 
 use crate::{every, is_deadlock};
 
-/// Runs every schedule, and returns the result with the record of the failing execution, or else of
-/// the last one.
+/// Runs `body` under every schedule. Returns the overall result and the events of one execution:
+/// the failing one, or else the last.
 fn recorded(body: impl Fn() + Send + Sync + 'static) -> (Result<usize, String>, Record) {
     let result = every(move || {
         recorder::start();

@@ -12,8 +12,8 @@ use interlock_sync::token::CancellationToken;
 
 use crate::every;
 
-/// Runs `operation` twice and checks the number of steps in the second run. The first run ensures
-/// that no step is skipped for being the task's first.
+/// Runs `operation` twice and checks the number of scheduling points in the second run. The first
+/// run is a warm-up, because a task's first scheduling point is skipped.
 #[track_caller]
 fn check(n_steps: usize, operation: impl AsyncFn() + Send + Sync + 'static) {
     let caller = std::panic::Location::caller();
@@ -56,7 +56,8 @@ fn a_channel_s_operation_is_one_step() {
         receiver.recv().await.unwrap();
         std::mem::forget((sender, receiver));
     });
-    // Dropping the last sender and dropping the receiver are observable, so they are steps too.
+    // Other tasks can observe the drop of the last sender and of the receiver, so each drop is a
+    // scheduling point too.
     check(2, || async { drop(mpsc::unbounded_channel::<()>()) });
     check(3, || async {
         let (sender, receiver) = oneshot::channel();

@@ -162,8 +162,8 @@ fn a_select_may_see_the_second_before_the_first() {
             first
         })
     });
-    // Result 2 arises if the first branch is polled, both are cancelled, and then the second branch
-    // is polled.
+    // The result is 2 if both cancellation tokens are cancelled between the poll of the first
+    // branch and the poll of the second.
     assert_eq!(first, [1, 2]);
 }
 

@@ -1,5 +1,5 @@
-//! The replacement for `parking_lot` in an overlaid crate: shuttle's implementation, plus the
-//! condition variable that it lacks.
+//! The replacement for `parking_lot` in a crate that is built for the model checker. It consists of
+//! shuttle's implementation, plus a condition variable, which shuttle's lacks.
 
 mod condvar;
 

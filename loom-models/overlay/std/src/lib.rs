@@ -1,9 +1,10 @@
-//! The replacement for `std` in an overlaid crate: the standard library, with threads, locks,
-//! channels, atomics and tests run under the checker.
+//! The replacement for `std` in a crate that is built for the model checker. It is the standard
+//! library, except that threads, locks, channels, atomics and tests run under the checker.
 //!
 //! A dependency named `std` replaces the standard library in paths, in macros and as the prelude.
 //! Everything not listed here is the real thing: files, sockets, clocks, and once-initialised cells
-//! (`OnceLock`, `LazyLock`), whose initialisation is a single step unless it blocks.
+//! (`OnceLock`, `LazyLock`). The checker treats the initialisation of such a cell as a single step
+//! unless it blocks.
 
 mod condvar;
 
@@ -91,7 +92,8 @@ pub mod hint {
 }
 
 pub mod prelude {
-    //! The preludes, with `test` replaced by the overlay's attribute.
+    //! The preludes, with `#[test]` replaced by an attribute that runs the test under the model
+    //! checker.
 
     macro_rules! prelude {
         ($($name:ident)*) => {$(

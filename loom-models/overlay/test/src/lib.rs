@@ -1,8 +1,8 @@
-//! The `#[test]` attribute of an overlaid crate. The checker runs the test's body under every
-//! schedule that it explores.
+//! The replacement for `#[test]` in a crate that is built for the model checker. The checker runs
+//! the test's body under every schedule that it explores.
 //!
-//! The overlay's `std` exports this `test` through its prelude, as the real `std` does, so a
-//! crate's tests become models without being changed.
+//! The replacement `std` exports this attribute through its prelude, as the real `std` does, so a
+//! crate's tests are model-checked without being changed.
 
 use proc_macro::{Delimiter, Group, Ident, Span, TokenStream, TokenTree};
 

@@ -1,5 +1,6 @@
-//! The replacement for `tokio` in an overlaid crate: shuttle's implementation, with the facade's
-//! virtual clock and with tests run by this project's checker.
+//! The replacement for `tokio` in a crate that is built for the model checker. It is shuttle's
+//! implementation, except that timers use the virtual clock of `interlock-sync` and this project's
+//! checker runs the tests.
 
 pub use shuttle_tokio_impl::*;
 
