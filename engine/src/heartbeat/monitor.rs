@@ -131,6 +131,7 @@ impl TimeoutMonitor {
     }
 
     /// The former name of [`Self::with_elector`].
+    #[cfg(feature = "mutation")]
     #[deprecated(note = "renamed to `with_elector`")]
     pub fn knowing(self, elector: Arc<dyn Elector>) -> Self {
         self.with_elector(elector)
