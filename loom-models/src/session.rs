@@ -88,7 +88,8 @@ pub(crate) fn progress(bound: Option<u32>, executions: u64) {
     );
 }
 
-/// Reports that a bound is complete, and whether it excluded any schedule of this shard.
+/// Reports that all schedules within `bound` were searched. `is_bounded` is `true` if the bound
+/// excluded any schedule from this process's part of the search.
 pub(crate) fn bound(bound: Bound, executions: u64, is_bounded: bool) {
     write(&bound_value(bound, executions, is_bounded));
 }
@@ -117,8 +118,8 @@ pub(crate) fn checked(executions: u64) {
     write(&json!({"line": "checked", "executions": executions}));
 }
 
-/// Runs `run` and captures this thread's first panic as a failure. The panic hook is installed
-/// before shuttle's, which calls it.
+/// Runs `run` and captures this thread's first panic as a failure. The capturing panic hook is
+/// installed first, so that shuttle's hook wraps and calls it.
 pub(crate) fn capture_first_panic<T>(
     describe: impl Fn(String) -> Option<Failure> + 'static,
     run: impl FnOnce() -> T,
@@ -126,7 +127,7 @@ pub(crate) fn capture_first_panic<T>(
     HOOK.call_once(|| {
         let before = std::panic::take_hook();
         std::panic::set_hook(Box::new(move |info| {
-            if heard(info) {
+            if record_panic(info) {
                 before(info);
             }
         }));
@@ -168,7 +169,7 @@ pub(crate) fn muted<T>(run: impl FnOnce() -> T) -> T {
 
 /// Records a panic. Returns `true` if the previous hook should print it: for the first panic of a
 /// search, and for panics outside a model.
-fn heard(info: &PanicHookInfo<'_>) -> bool {
+fn record_panic(info: &PanicHookInfo<'_>) -> bool {
     // The hook must not panic. If the session is borrowed or destroyed, the panic is printed as
     // usual.
     let is_first = SESSION.try_with(|session| {

@@ -1,6 +1,6 @@
-//! Removals and resets that a server initiates itself, rather than the meta layer.
+//! Consumer removals and stream resets that a server starts on its own, without a decision of the
+//! cluster.
 
-use std::collections::BTreeMap;
 use std::future::Future;
 use std::pin::Pin;
 use std::sync::Arc;
@@ -18,33 +18,6 @@ use crate::stream::Stream;
 /// If a stream must be reopened again within this time, the previous reopening is considered to
 /// have failed.
 const REOPEN_WINDOW: Duration = Duration::from_secs(60);
-/// The delay before a stream's second consecutive reset. It doubles with each further reset.
-const PAUSE: Duration = Duration::from_secs(1);
-const PAUSE_MAX: Duration = Duration::from_secs(16);
-/// The time after a stream's last reset at which its backoff is forgotten.
-const BACKOFF_EXPIRY: Duration = Duration::from_secs(120);
-
-/// The backoff state of recently reset streams: the number of consecutive resets, and when the last
-/// one was due.
-#[derive(Default)]
-pub(super) struct Resets(BTreeMap<String, (u32, Instant)>);
-
-impl Resets {
-    /// Records a reset and returns the delay before it may run. Repeating a reset that just failed
-    /// would not help immediately.
-    fn pause(&mut self, stream: &str, now: Instant) -> Duration {
-        self.0
-            .retain(|_, (_, due)| now.saturating_duration_since(*due) < BACKOFF_EXPIRY);
-        let (n_earlier, due) = self.0.entry(stream.to_owned()).or_insert((0, now));
-        let doublings = n_earlier.checked_sub(1);
-        let pause = doublings.map_or(Duration::ZERO, |n| {
-            PAUSE.saturating_mul(1 << n.min(10)).min(PAUSE_MAX)
-        });
-        *n_earlier = n_earlier.saturating_add(1);
-        *due = now + pause;
-        pause
-    }
-}
 
 impl Engine {
     /// Deletes an inactive consumer that the cluster does not manage: one on a standalone server,
@@ -70,8 +43,8 @@ impl Engine {
             .emit(Event::ConsumerDeleted { consumer: key });
     }
 
-    /// Wipes a stream and rebuilds it from its group's log and leader. Must run on its own task,
-    /// because it waits for the monitor that requested it.
+    /// Wipes a stream and rebuilds it from the raft log and the leader. Must run on its own task,
+    /// because it waits for the stream's monitor task to exit, and that task requests the reset.
     pub(crate) fn reset_stream(
         self: Arc<Self>,
         stream: Arc<Stream>,
@@ -81,8 +54,10 @@ impl Engine {
     }
 
     /// Reopens a stream after a read failure, rebuilding its index from disk. Must run on its own
-    /// task. If the failure recurs soon, a replicated stream is reset from its peers and an
-    /// unreplicated one stops accepting writes.
+    /// task.
+    ///
+    /// If the failure recurs soon, a replicated stream is wiped and rebuilt from its peers. An
+    /// unreplicated stream stops accepting writes instead.
     pub(crate) fn reopen(
         self: Arc<Self>,
         stream: Arc<Stream>,
@@ -145,7 +120,7 @@ impl Engine {
         let Some(assignment) = self.stream_assignment(stream.name()) else {
             return;
         };
-        // Placing the stream also places its consumers.
+        // Starting the stream also starts its consumers.
         self.place(Changed::Stream {
             old: None,
             new: Some(assignment),
@@ -169,29 +144,5 @@ impl Engine {
     /// Replaces the meta layer's node and returns the previous one.
     pub fn swap_meta(&self, node: Option<crate::raft::Node>) -> Option<crate::raft::Node> {
         std::mem::replace(&mut self.state.write().meta, node)
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::{Resets, *};
-
-    #[test]
-    fn resets_in_a_row_are_further_and_further_apart() {
-        let mut resets = Resets::default();
-        let mut now = Instant::now();
-        let mut pauses = Vec::new();
-        for _ in 0..7 {
-            let pause = resets.pause("S", now);
-            pauses.push(pause.as_secs());
-            now += pause + Duration::from_secs(1);
-        }
-        assert_eq!(pauses, [0, 1, 2, 4, 8, 16, 16]);
-        assert_eq!(resets.pause("T", now), Duration::ZERO, "another stream");
-        assert_eq!(
-            resets.pause("S", now + BACKOFF_EXPIRY + PAUSE_MAX),
-            Duration::ZERO,
-            "that was long ago"
-        );
     }
 }
