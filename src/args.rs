@@ -92,6 +92,19 @@ pub(crate) struct BaselineArgs {
     /// Rewrite the baseline, adding the findings that it lacks
     #[arg(long)]
     pub(crate) accept_new: bool,
+    #[command(flatten)]
+    pub(crate) extent: ExtentArgs,
+}
+
+/// The options that extend a run to code that is left out by default.
+#[derive(Args, Clone, Debug, Default)]
+pub(crate) struct ExtentArgs {
+    /// Analyse as many builds as it takes to read the code of each feature, and merge the findings
+    #[arg(long, conflicts_with_all = ["all_features", "no_default_features"])]
+    pub(crate) each_feature: bool,
+    /// Report findings in path dependencies outside the repository, too
+    #[arg(long)]
+    pub(crate) external_paths: bool,
 }
 
 /// The options that select the code to analyse.
@@ -164,14 +177,29 @@ impl WorkspaceArgs {
             target_directory: std::env::var_os("CARGO_TARGET_DIR")
                 .filter(|dir| !dir.is_empty())
                 .map(|dir| here.join(dir)),
+            rustflags: rustflags(),
+            cargo_home: std::env::var_os("CARGO_HOME")
+                .map(|dir| here.join(dir))
+                .or_else(|| Some(std::env::home_dir()?.join(".cargo"))),
         }
     }
+}
+
+/// Returns the compiler's flags that the environment sets, by cargo's rules.
+fn rustflags() -> Option<Vec<String>> {
+    if let Ok(encoded) = std::env::var("CARGO_ENCODED_RUSTFLAGS") {
+        return Some(encoded.split('\x1f').map(str::to_owned).collect());
+    }
+    let plain = std::env::var("RUSTFLAGS").ok()?;
+    Some(plain.split_whitespace().map(str::to_owned).collect())
 }
 
 #[derive(Args, Clone, Debug, Default)]
 pub(crate) struct CheckArgs {
     #[command(flatten)]
     pub(crate) workspace: WorkspaceArgs,
+    #[command(flatten)]
+    pub(crate) extent: ExtentArgs,
     /// Report only findings in this package (the whole workspace is still analysed)
     #[arg(long = "package", short, value_name = "PACKAGE")]
     pub(crate) packages: Vec<String>,
@@ -185,11 +213,11 @@ pub(crate) struct CheckArgs {
     pub(crate) levels: LevelArgs,
     /// Report only findings introduced since this branch diverged from a git revision, including
     /// uncommitted changes
-    #[arg(long, value_name = "REV")]
+    #[arg(long, value_name = "REV", conflicts_with = "each_feature")]
     pub(crate) since: Option<String>,
     /// Report only findings introduced by a unified diff that is already applied to the tree; `-`
     /// is stdin
-    #[arg(long, value_name = "FILE", conflicts_with = "since")]
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["since", "each_feature"])]
     pub(crate) in_diff: Option<PathBuf>,
     /// Exclude the findings of this baseline; by default interlock.baseline, if the workspace has
     /// one

@@ -6,6 +6,7 @@ use std::time::Instant;
 use interlock_lints::Baseline;
 
 use crate::args::{BaselineArgs, LevelArgs};
+use crate::each_feature::Builds;
 use crate::exit_code::{Outcome, UsageError};
 use crate::input::read_optional;
 use crate::levels::Levels;
@@ -23,15 +24,17 @@ pub(crate) fn run(args: &BaselineArgs) -> anyhow::Result<Outcome> {
         .clone()
         .unwrap_or_else(|| sources.project.root.join(FILE));
     let old = if args.accept_new { None } else { read(&file)? };
-    let levels = Levels::of(&sources, &settings, &LevelArgs::default())?;
+    let builds = Builds::of(sources, &args.workspace, &args.extent)?;
+    let levels =
+        Levels::of(&builds.first, &settings, &LevelArgs::default())?.reporting(&args.extent, &[]);
 
-    let workspace = crate::run::analyse(sources, &settings, &args.workspace, start);
+    let (workspace, report, _) = builds.run(&settings, &levels, &args.workspace, start);
     if workspace.coverage().n_bodies == 0 {
         print_stderr("nothing was analysed, so no baseline is written");
         return Ok(Outcome::NothingAnalysed);
     }
 
-    let mut baseline = Baseline::of(&workspace, &levels.run_by_place(&workspace).findings);
+    let mut baseline = Baseline::of(&workspace, &report.findings);
     let (gaps, mut n_new) = (&workspace.coverage().unparsed, 0);
     crate::run::note_gaps(&workspace);
     if let Some(old) = &old {

@@ -15,6 +15,7 @@ use interlock_reports::stats;
 use crate::args::CheckArgs;
 use crate::config::parse_level;
 use crate::documents::targets;
+use crate::each_feature::Builds;
 use crate::exit_code::Outcome;
 use crate::levels::Levels;
 use crate::output::print_stderr;
@@ -34,12 +35,14 @@ pub(crate) fn run(args: &CheckArgs, paths: &[PathBuf]) -> anyhow::Result<Outcome
         settings.fail_on
     };
     let fail_on = fail_on.unwrap_or(threshold).max(Level::Note);
-    let levels = Levels::of(&sources, &settings, &args.levels)?;
-    let known = KnownFindings::of(&sources, &settings, &levels, args)?;
-    let workspace = crate::run::analyse(sources, &settings, &args.workspace, start);
+    let builds = Builds::of(sources, &args.workspace, &args.extent)?;
+    let levels =
+        Levels::of(&builds.first, &settings, &args.levels)?.reporting(&args.extent, &args.packages);
+    let known = KnownFindings::of(&builds.first, &settings, &levels, args)?;
 
-    let mut by_place = levels.run_by_place(&workspace);
-    let mut remarks = known.remove_from(&mut by_place.findings, &workspace, &levels);
+    let (workspace, mut by_place, mut remarks) =
+        builds.run(&settings, &levels, &args.workspace, start);
+    remarks.extend(known.remove_from(&mut by_place.findings, &workspace, &levels));
     let mut report = join_places(&workspace, by_place);
     remarks.extend(scope.narrow(&mut report, &workspace));
 

@@ -1,14 +1,15 @@
 //! The lint levels of each package. The package's own settings override the workspace's, and the
 //! command line overrides both.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
 use interlock_lints::{Config, Finding, Level, Report, run_by_place};
 use interlock_lockgraph::LockGraph;
-use interlock_source::{Sources, Workspace};
+use interlock_source::{Membership, Sources, Workspace};
 
-use crate::args::LevelArgs;
+use crate::args::{ExtentArgs, LevelArgs};
+use crate::baseline::places;
 use crate::config::{Settings, levels_of_member, suggestion};
 use crate::exit_code::UsageError;
 
@@ -19,6 +20,8 @@ pub(crate) type PackageLevels = BTreeMap<String, BTreeMap<String, (Level, PathBu
 pub(crate) struct Levels {
     common: Config,
     by_package: BTreeMap<String, Config>,
+    /// The path dependencies outside the repository that are not reported.
+    external: BTreeSet<String>,
 }
 
 impl Levels {
@@ -48,6 +51,50 @@ impl Levels {
         Ok(Levels {
             common: with(BTreeMap::new()),
             by_package,
+            external: sources
+                .project
+                .packages
+                .iter()
+                .filter(|package| package.membership == Membership::External)
+                .map(|package| package.name.clone())
+                .collect(),
+        })
+    }
+
+    /// Enables the findings in the external packages that `--external-paths` or `--package` ask for.
+    pub(crate) fn reporting(mut self, extent: &ExtentArgs, packages: &[String]) -> Levels {
+        self.external
+            .retain(|name| !extent.external_paths && !packages.contains(name));
+        self
+    }
+
+    /// Removes the findings that lie entirely in external packages, and returns a remark on them.
+    pub(crate) fn remove_external(
+        &self,
+        report: &mut Report,
+        workspace: &Workspace,
+    ) -> Option<String> {
+        if self.external.is_empty() {
+            return None;
+        }
+        let is_reported = |finding: &Finding| {
+            let places = finding.steps.iter().map(|step| &step.place);
+            places.chain([&finding.primary]).any(|place| {
+                !self
+                    .external
+                    .contains(workspace.owner_of(place.span.file).package)
+            })
+        };
+
+        let n_before = report.findings.len();
+        report.findings.retain(is_reported);
+        report.suppressed.retain(|(own, _)| is_reported(own));
+        let n_hidden = n_before - report.findings.len();
+        (n_hidden > 0).then(|| {
+            format!(
+                "path dependencies outside the repository have findings at {}; `--external-paths` shows them",
+                places(n_hidden)
+            )
         })
     }
 

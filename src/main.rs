@@ -7,6 +7,7 @@ mod baseline;
 mod check;
 mod config;
 mod documents;
+mod each_feature;
 mod exit_code;
 mod explain;
 mod git;

@@ -1,12 +1,13 @@
 //! The provenance of an audit: the target's commit, the date and the command line.
 
 use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime};
 
 use interlock_source::Workspace;
 
 use crate::args::AuditArgs;
-use crate::git::{commit_of, git};
+use crate::git::{commit_of, git, repository_root};
 
 /// The first second of the year 10000, whose date does not fit a four-digit year.
 const SECONDS_MAX: u64 = 253_402_300_800;
@@ -39,11 +40,7 @@ impl Checkout {
             }
             _ => {}
         }
-        differences.extend(
-            commit
-                .as_ref()
-                .and_then(|_| uncommitted(builds, &tracked.split('\0').collect())),
-        );
+        differences.extend(commit.as_ref().and_then(|_| uncommitted(builds)));
 
         Checkout {
             commit,
@@ -52,35 +49,61 @@ impl Checkout {
     }
 }
 
+/// The files besides sources that decide which code is analysed.
+const SETTINGS: [&str; 4] = [
+    "Cargo.toml",
+    "interlock.toml",
+    "build.rs",
+    ".cargo/config.toml",
+];
+
 /// Describes the analysed files that differ from the commit, if there are any.
-fn uncommitted(builds: &[Workspace], tracked: &BTreeSet<&str>) -> Option<String> {
+fn uncommitted(builds: &[Workspace]) -> Option<String> {
+    // Path dependencies may lie above the workspace's root, so git is asked about the whole checkout.
+    let root = builds[0].root();
+    let top = repository_root(root).unwrap_or(root);
+    let list = |args: &[&str]| -> Option<BTreeSet<PathBuf>> {
+        let names = git(top, args)?;
+        let names = names.split('\0').filter(|name| !name.is_empty());
+        Some(names.map(|name| top.join(name)).collect())
+    };
     let diff = [
         "diff",
         "--no-ext-diff",
         "--no-textconv",
         "--name-only",
-        "--relative",
         "-z",
         "HEAD",
         "--",
     ];
-    let Some(changed) = git(builds[0].root(), &diff) else {
+    let tracked = list(&["ls-tree", "-r", "-z", "--name-only", "HEAD"]);
+    let (Some(changed), Some(tracked)) = (list(&diff), tracked) else {
         return Some("git could not say whether the tree is dirty".to_owned());
     };
 
-    let read: BTreeSet<&str> = builds
-        .iter()
-        .flat_map(Workspace::files)
-        .map(|file| file.path.as_str())
-        .collect();
-    let is_input = |path: &&str| {
-        read.contains(path) || path.ends_with("Cargo.toml") || path.ends_with("interlock.toml")
+    // Git lists a submodule in place of its files.
+    let is_dirty = |file: &Path| {
+        let listed = file.ancestors().find(|above| tracked.contains(*above));
+        listed.is_none_or(|listed| changed.contains(listed))
     };
-    let dirty: BTreeSet<&str> = changed
-        .split('\0')
-        .filter(is_input)
-        .chain(read.difference(tracked).copied())
+    let files = builds.iter().flat_map(Workspace::files);
+    let mut dirty: BTreeSet<String> = files
+        .filter(|file| is_dirty(&file.absolute))
+        .map(|file| file.path.clone())
         .collect();
+
+    let settings = changed
+        .iter()
+        .filter(|path| SETTINGS.iter().any(|name| path.ends_with(name)))
+        .filter_map(|path| path.strip_prefix(root).ok());
+    dirty.extend(settings.map(|path| path.to_string_lossy().replace('\\', "/")));
+    for (_, folder) in builds.iter().flat_map(Workspace::packages) {
+        let manifest = format!("{folder}/Cargo.toml");
+        let is_changed = |path: PathBuf| changed.contains(&path);
+        if folder.starts_with("..") && root.join(&manifest).canonicalize().is_ok_and(is_changed) {
+            dirty.insert(manifest);
+        }
+    }
 
     let more = if dirty.len() > 1 {
         format!(" and {} more", dirty.len() - 1)

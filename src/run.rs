@@ -41,6 +41,9 @@ pub(crate) fn analyse(
             coverage.n_files, coverage.n_lines
         ),
     );
+    if let Some(hint) = workspace.features_hint() {
+        print_stderr(&format!("warning: {hint}"));
+    }
     workspace
 }
 

@@ -19,7 +19,7 @@ pub struct Reading {
     pub builds: Vec<Build>,
     /// The library models that the target defines, each as its crate name and location.
     pub models: Vec<String>,
-    /// Path dependencies that were not read because they are not workspace members.
+    /// Path dependencies that were not read, because they are missing or not part of the build.
     pub unread_dependencies: Vec<String>,
     /// Differences between the working tree and its commit, or the manifest's commit. Filled in by
     /// the caller.
@@ -92,7 +92,7 @@ impl Reading {
     }
 }
 
-/// Collects the non-member path dependencies from every `[dependencies]` table, including those
+/// Collects the unread path dependencies from every `[dependencies]` table, including those
 /// under `[workspace]` and `[target]`.
 fn add_path_dependencies(
     table: &toml::Table,

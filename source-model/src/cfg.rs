@@ -115,6 +115,32 @@ impl CfgSet {
         set
     }
 
+    /// Returns the host's options with a package's features, the options that its build sets, and
+    /// those of the command line.
+    pub(crate) fn of_package(
+        features: &BTreeSet<String>,
+        of_build: &[String],
+        given: &[String],
+    ) -> CfgSet {
+        let features = features.iter();
+        features
+            .fold(CfgSet::host(), |cfg, feature| cfg.with_feature(feature))
+            .with_flags(of_build.iter().chain(given))
+    }
+
+    /// Applies [`CfgSet::with_flag`] for each flag in order.
+    pub(crate) fn with_flags<'a>(self, flags: impl IntoIterator<Item = &'a String>) -> CfgSet {
+        flags
+            .into_iter()
+            .fold(self, |cfg, flag| cfg.with_flag(flag))
+    }
+
+    /// Returns the values that are enabled for a key, such as `feature`.
+    pub(crate) fn values_of<'a>(&'a self, key: &'a str) -> impl Iterator<Item = &'a str> {
+        let values = self.values.iter().filter(move |(own, _)| own == key);
+        values.map(|(_, value)| value.as_str())
+    }
+
     /// Enables a feature.
     #[must_use]
     pub fn with_feature(mut self, feature: &str) -> CfgSet {

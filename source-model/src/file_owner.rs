@@ -4,6 +4,7 @@ use std::path::Path;
 
 use crate::ir::Name;
 use crate::project::{Edition, TargetKind};
+use crate::sources::CrateSource;
 use crate::span::FileId;
 use crate::workspace::Workspace;
 
@@ -31,9 +32,16 @@ impl Workspace {
     #[must_use]
     pub fn owner_of(&self, file: FileId) -> FileOwner<'_> {
         let crates = &self.sources.crates;
+        // With `--each-feature`, a file may belong only to the crates of another build.
+        let nearest = || {
+            let folder = |source: &CrateSource| self.file(source.root).absolute.parent();
+            let mut above = self.file(file).absolute.ancestors();
+            above.find_map(|above| crates.iter().find(|source| folder(source) == Some(above)))
+        };
         let source = crates
             .iter()
             .find(|source| source.has_file(file))
+            .or_else(nearest)
             .unwrap_or(&crates[0]);
         let package = &self.sources.project.packages[source.package];
 

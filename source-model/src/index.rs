@@ -6,6 +6,7 @@ mod guard_holders;
 mod impls;
 mod lookup;
 mod mentions;
+mod model_versions;
 mod own_libraries;
 mod own_locks;
 mod trait_locks;
@@ -49,10 +50,12 @@ pub(crate) struct CrateData {
     pub(crate) is_model: bool,
     /// `true` if crates outside the workspace can depend on this crate.
     pub(crate) is_library: bool,
-    /// For a library model, the version of the library in the workspace's lock file.
+    /// For a library model, the version of the library that it describes.
     version: Option<Version>,
     /// The extern prelude: maps the names that a path may start with to crate names.
     pub(crate) externs: HashMap<Name, Name>,
+    /// The known versions of the crates in the extern prelude.
+    extern_versions: HashMap<Name, Version>,
     /// The crates imported with `#[macro_use]`.
     pub(crate) macro_crates: Vec<Name>,
     cfg: CfgSet,
@@ -238,6 +241,10 @@ pub(crate) struct Index {
     calls: HashMap<FileId, Vec<TextRange>>,
     pub(crate) well_known: WellKnown,
     crates_by_name: HashMap<Name, Vec<u32>>,
+    /// The root module of a library model for an older version, by the root for the newest version.
+    model_versions: HashMap<(ModuleId, Version), ModuleId>,
+    /// The module that receives the names of each file of an `include!`, by the file's scope.
+    include_hosts: HashMap<ModuleId, ModuleId>,
     /// The types that wrap a single lock around their type parameter, with the field that holds the
     /// lock.
     wrappers: HashMap<TypeId, Name>,
@@ -292,7 +299,7 @@ impl Index {
         let mut index = Index::default();
         for (position, ((name, _), parsed)) in MODELS.iter().zip(parsed_models()).enumerate() {
             let file = FileId(MODEL_FILES + u32::try_from(position).unwrap_or(0));
-            index.add_model(name, file, &parsed.items(), sources);
+            index.add_curated_model(name, file, &parsed.items(), sources);
         }
 
         index.origins = sources.origins();
@@ -319,14 +326,39 @@ impl Index {
         index
     }
 
-    fn add_model(&mut self, name: &str, file: FileId, items: &[Item], sources: &Sources) {
+    fn add_model(
+        &mut self,
+        name: &str,
+        file: FileId,
+        items: &[Item],
+        sources: &Sources,
+    ) -> ModuleId {
+        let version = model_versions::newest_version(&sources.project, name);
+        self.add_model_of(name, version, file, items, sources)
+    }
+
+    /// Adds a library model for one version of its library, and returns its root module.
+    fn add_model_of(
+        &mut self,
+        name: &str,
+        version: Option<Version>,
+        file: FileId,
+        items: &[Item],
+        sources: &Sources,
+    ) -> ModuleId {
+        let lock_file = &sources.project.lock_file;
+        let used = version
+            .iter()
+            .flat_map(|own| lock_file.dependencies(name, own));
+        let extern_versions = used.map(|(name, own)| (name.into(), own)).collect();
         let krate = self.new_crate(CrateData {
             name: name.into(),
             root: ModuleId(0),
             edition: Edition::E2021,
             is_model: true,
             is_library: true,
-            version: sources.project.locked.get(name).cloned(),
+            version,
+            extern_versions,
             externs: HashMap::default(),
             macro_crates: Vec::new(),
             cfg: CfgSet::default(),
@@ -340,6 +372,7 @@ impl Index {
             decoded: HashMap::default(),
         }
         .items(root, items);
+        root
     }
 
     fn add_crate(&mut self, sources: &Sources, source: &crate::sources::CrateSource) {
@@ -367,6 +400,11 @@ impl Index {
             is_library: source.kind.is_library(),
             version: None,
             externs,
+            extern_versions: package
+                .dependencies
+                .iter()
+                .filter_map(|own| Some((own.extern_name, own.version.clone()?)))
+                .collect(),
             macro_crates: Vec::new(),
             cfg: source.cfg.clone(),
         });

@@ -157,7 +157,15 @@ pub struct Item {
     pub kind: ItemKind,
 }
 
+/// The name of the item for an `include!`, which is lowered like a module with `#[path]`.
+pub(crate) const INCLUDE: &str = "include!";
+
 impl Item {
+    /// Returns `true` for an `include!`, whose file adds its items to the enclosing module.
+    pub(crate) fn is_include(&self) -> bool {
+        self.name == INCLUDE
+    }
+
     /// Returns the item's direct children.
     pub(crate) fn members(&self) -> &[Item] {
         match &self.kind {

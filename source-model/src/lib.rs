@@ -87,7 +87,7 @@ pub use locks::{
     Root, Wait,
 };
 pub use objects::Aliasing;
-pub use project::{Edition, LoadError, LoadOptions};
+pub use project::{Edition, LoadError, LoadOptions, Membership};
 pub use prover::{Answer, Doubt, DoubtStep, Goal, LiveCall, Prover, Question, Subject};
 pub use sources::{SourceFile, Sources, in_pool};
 pub use span::{FileId, LineCol, Span, TextRange};

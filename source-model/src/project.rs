@@ -2,17 +2,26 @@
 //! built or run.
 
 mod features;
+mod lock_file;
 mod manifest;
 mod metadata;
+mod path_dependencies;
+mod platform;
+mod rustflags;
 #[cfg(test)]
 pub(crate) mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
-use semver::Version;
+use semver::{Version, VersionReq};
 
+use crate::cfg::CfgSet;
 use crate::ir::Name;
+use crate::library_models::MODELS;
+use crate::lower::script_cfgs;
+use lock_file::LockFile;
+pub(crate) use platform::host_triple;
 
 /// The command-line options that select what to load.
 #[derive(Clone, Debug, Default)]
@@ -39,6 +48,10 @@ pub struct LoadOptions {
     pub use_cache: bool,
     /// `CARGO_TARGET_DIR`, which overrides the target directory that Cargo reports.
     pub target_directory: Option<PathBuf>,
+    /// The compiler's flags from the environment, which override those of cargo's configuration.
+    pub rustflags: Option<Vec<String>>,
+    /// Cargo's home directory, whose configuration applies after those above the workspace.
+    pub cargo_home: Option<PathBuf>,
 }
 
 /// A Cargo workspace, which is the unit of analysis.
@@ -48,7 +61,7 @@ pub struct Project {
     pub root: PathBuf,
     /// The name of the root package, or of the root directory if there is no root package.
     pub name: String,
-    /// The members, sorted by name.
+    /// The members and their path dependencies, sorted by name.
     pub packages: Vec<Package>,
     /// Notes for the user on how the workspace was loaded.
     pub notes: Vec<String>,
@@ -58,6 +71,14 @@ pub struct Project {
     pub target_directory: PathBuf,
     /// The newest version of each crate in `Cargo.lock`, by crate name.
     pub locked: BTreeMap<String, Version>,
+    /// The compiler's flags, from the environment or from cargo's configuration.
+    pub rustflags: Vec<String>,
+    pub(crate) lock_file: LockFile,
+    /// The libraries with a curated library model that the packages use, directly or through
+    /// another such library, with their versions.
+    pub(crate) modelled_dependencies: BTreeSet<(String, Version)>,
+    /// The manifests of the path dependencies that could not be read, each with the reason.
+    pub(crate) unread: Vec<(PathBuf, String)>,
 }
 
 impl Project {
@@ -94,16 +115,28 @@ impl Project {
         finish(
             Draft {
                 root: root.to_owned(),
-                target_directory: None,
                 packages: files.iter().map(package).collect(),
                 notes,
+                ..Draft::default()
             },
             options,
         )
     }
 }
 
-/// A member of the workspace.
+/// The relation of a package to the workspace.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Membership {
+    /// A member.
+    #[default]
+    Member,
+    /// A path dependency in the workspace's repository.
+    Repository,
+    /// A path dependency outside the workspace's repository.
+    External,
+}
+
+/// A member of the workspace, or a path dependency.
 #[derive(Clone, Debug)]
 pub struct Package {
     /// The package's name, as written in the manifest.
@@ -123,6 +156,14 @@ pub struct Package {
     /// `true` if no crate outside the workspace can depend on the package: publishing is disabled,
     /// or it lacks the description that registries require.
     pub is_internal: bool,
+    /// The package's relation to the workspace.
+    pub membership: Membership,
+    /// All features that the package declares.
+    pub declared_features: BTreeSet<String>,
+    /// The `cfg` options that the compiler's flags and the package's build script enable.
+    pub cfgs: Vec<String>,
+    /// The manifest from which the package inherits, if cargo did not resolve that.
+    pub workspace_manifest: Option<PathBuf>,
 }
 
 impl Package {
@@ -143,6 +184,8 @@ pub struct Dependency {
     pub extern_name: Name,
     /// The name of the crate that `extern_name` refers to.
     pub crate_name: Name,
+    /// The version that the package uses, if it is known.
+    pub version: Option<Version>,
 }
 
 /// A crate of a package.
@@ -277,10 +320,23 @@ pub(crate) fn discover(options: &LoadOptions) -> Result<Project, LoadError> {
         let detail = draft.notes.iter().map(|note| format!("\n{note}")).collect();
         return Err(LoadError::NoPackages { path, detail });
     }
-    draft
-        .packages
-        .sort_by(|a, b| (&a.name, &a.manifest).cmp(&(&b.name, &b.manifest)));
-    features::turn_on(&mut draft.packages, options)?;
+
+    let by_name =
+        |a: &PackageDraft, b: &PackageDraft| (&a.name, &a.manifest).cmp(&(&b.name, &b.manifest));
+    draft.packages.sort_by(by_name);
+    draft.rustflags = rustflags::of(&draft.root, options, &mut draft.notes);
+    let root_table = manifest::table_at(&draft.root.join("Cargo.toml")).unwrap_or_default();
+    let resolver = features::Resolver::of(&root_table, &draft.rustflags, options);
+    let mut search = path_dependencies::Search::of(&draft, &root_table);
+
+    // Features enable dependencies, which in turn ask for features.
+    let mut outcome = resolver.turn_on(&mut draft.packages);
+    while search.add_next(&mut draft, &resolver) {
+        outcome = resolver.turn_on(&mut draft.packages);
+    }
+    outcome?;
+
+    draft.packages.sort_by(by_name);
     Ok(finish(draft, options))
 }
 
@@ -314,12 +370,15 @@ fn parse_manifest(path: &Path, text: &str) -> Result<toml::Table, LoadError> {
 }
 
 /// A workspace as its manifests describe it, before features are resolved.
+#[derive(Default)]
 struct Draft {
     root: PathBuf,
     /// The target directory that Cargo reports. `None` means `target` under the root.
     target_directory: Option<PathBuf>,
     packages: Vec<PackageDraft>,
     notes: Vec<String>,
+    rustflags: Vec<String>,
+    unread: Vec<(PathBuf, String)>,
 }
 
 /// A package before feature resolution, with all its optional dependencies and targets.
@@ -334,8 +393,11 @@ struct PackageDraft {
     features: std::collections::BTreeMap<String, Vec<String>>,
     features_on: BTreeSet<String>,
     targets: Vec<(Target, Vec<String>)>,
-    n_build_scripts: usize,
+    build_script: Option<PathBuf>,
     is_internal: bool,
+    version: Option<Version>,
+    membership: Membership,
+    workspace_manifest: Option<PathBuf>,
 }
 
 impl PackageDraft {
@@ -356,9 +418,20 @@ struct DependencyDraft {
     optional: bool,
     default_features: bool,
     features: Vec<String>,
+    requirement: VersionReq,
+    /// The directory of a path dependency.
+    path: Option<PathBuf>,
+    is_from_crates_io: bool,
+    /// The key of the `[target]` table that declares the dependency.
+    platform: Option<String>,
 }
 
 impl DependencyDraft {
+    /// Returns `true` if a version meets the requirement. Without one, pre-releases do too.
+    fn allows(&self, version: &Version) -> bool {
+        self.requirement.comparators.is_empty() || self.requirement.matches(version)
+    }
+
     /// Returns the dependency's key in the manifest, which is the name that features refer to.
     fn key(&self) -> &str {
         self.rename.as_deref().unwrap_or(&self.package)
@@ -371,19 +444,33 @@ fn finish(draft: Draft, options: &LoadOptions) -> Project {
     let n_build_scripts = draft
         .packages
         .iter()
-        .map(|package| package.n_build_scripts)
-        .sum();
+        .filter(|package| package.build_script.is_some())
+        .count();
+    let lock_file = LockFile::read(&draft.root, &mut notes);
+    let flag_cfgs = rustflags::cfgs(&draft.rustflags);
+    if !flag_cfgs.is_empty() {
+        notes.push(format!(
+            "cargo's rustflags turn on: {}",
+            flag_cfgs.join(", ")
+        ));
+    }
+
     let dependencies: Vec<_> = draft
         .packages
         .iter()
-        .map(|package| dependencies(package, &draft.packages, options))
+        .map(|package| dependencies(package, &draft.packages, &lock_file, options))
         .collect();
 
     let mut packages = Vec::new();
     for (mut package, dependencies) in draft.packages.into_iter().zip(dependencies) {
         let targets = targets(&package, options, &mut notes);
         let default_features = features::defaults(&mut package);
+        let mut cfgs = flag_cfgs.clone();
+        cfgs.extend(build_script_cfgs(&package, &flag_cfgs, options, &mut notes));
+        let declared_features = package.features.keys().cloned().collect();
         let PackageDraft {
+            membership,
+            workspace_manifest,
             name,
             id,
             manifest,
@@ -400,47 +487,79 @@ fn finish(draft: Draft, options: &LoadOptions) -> Project {
             default_features,
             targets,
             is_internal,
+            membership,
+            declared_features,
+            cfgs,
+            workspace_manifest,
         });
     }
 
     let given = options.target_directory.clone().or(draft.target_directory);
     let target_directory = given.unwrap_or_else(|| draft.root.join("target"));
-    let locked = locked_versions(&draft.root);
     Project {
+        modelled_dependencies: modelled_dependencies(&packages, &lock_file),
         root: draft.root,
         name,
         packages,
         notes,
         n_build_scripts,
         target_directory,
-        locked,
+        locked: lock_file.newest(),
+        rustflags: draft.rustflags,
+        lock_file,
+        unread: draft.unread,
     }
 }
 
-/// Returns the newest version of each crate in `Cargo.lock`. The map is empty if the file is
-/// missing or unreadable.
-fn locked_versions(root: &Path) -> BTreeMap<String, Version> {
-    let text = std::fs::read_to_string(root.join("Cargo.lock")).unwrap_or_default();
-    let table: toml::Table = text.parse().unwrap_or_default();
-    let mut locked: BTreeMap<String, Version> = BTreeMap::new();
-    for package in table
-        .get("package")
-        .and_then(toml::Value::as_array)
-        .into_iter()
-        .flatten()
-    {
-        let field = |key: &str| package.get(key).and_then(toml::Value::as_str);
-        if let (Some(name), Some(version)) = (
-            field("name"),
-            field("version").and_then(|text| text.parse().ok()),
-        ) {
-            let newest = locked
-                .entry(name.replace('-', "_"))
-                .or_insert_with(|| Version::clone(&version));
-            *newest = version.max(newest.clone());
+/// Returns the `cfg` options that a package's build script certainly sets, and notes the others.
+fn build_script_cfgs(
+    package: &PackageDraft,
+    flag_cfgs: &[String],
+    options: &LoadOptions,
+    notes: &mut Vec<String>,
+) -> Vec<String> {
+    let Some(script) = package.build_script.as_ref().filter(|path| path.is_file()) else {
+        return Vec::new();
+    };
+    let cfg = CfgSet::of_package(&package.features_on, flag_cfgs, &options.cfgs);
+    let text = std::fs::read(script).unwrap_or_default();
+    let found = script_cfgs(&String::from_utf8_lossy(&text), &cfg);
+
+    let off = found.undecided.iter();
+    let mut flags: Vec<String> = off
+        .filter(|option| cfg.clone().with_flag(option) != cfg)
+        .map(|option| match option.contains('"') {
+            true => format!("`--cfg '{option}'`"),
+            false => format!("`--cfg {option}`"),
+        })
+        .collect();
+    flags.extend(
+        found
+            .has_unnamed
+            .then(|| "`--cfg` with a name that it computes".to_owned()),
+    );
+    if !flags.is_empty() {
+        notes.push(format!(
+            "the build script of `{}` may set cfgs that are off here; to turn them on: {}",
+            package.name,
+            flags.join(", ")
+        ));
+    }
+    found.on
+}
+
+fn modelled_dependencies(packages: &[Package], lock: &LockFile) -> BTreeSet<(String, Version)> {
+    let direct = packages.iter().flat_map(|package| &package.dependencies);
+    let mut open: Vec<(String, Version)> = direct
+        .filter_map(|own| Some((own.crate_name.to_string(), own.version.clone()?)))
+        .collect();
+    let mut found = BTreeSet::new();
+    while let Some(library) = open.pop() {
+        if MODELS.iter().any(|(name, _)| *name == library.0) && found.insert(library.clone()) {
+            open.extend(lock.dependencies(&library.0, &library.1));
         }
     }
-    locked
+    found
 }
 
 fn project_name(root: &Path, packages: &[PackageDraft]) -> String {
@@ -460,6 +579,7 @@ fn project_name(root: &Path, packages: &[PackageDraft]) -> String {
 fn dependencies(
     package: &PackageDraft,
     members: &[PackageDraft],
+    lock_file: &LockFile,
     options: &LoadOptions,
 ) -> Vec<Dependency> {
     let used = package
@@ -468,10 +588,12 @@ fn dependencies(
         .filter(|dependency| options.all_targets || !dependency.is_dev);
     let named: BTreeSet<Dependency> = used
         .map(|dependency| {
-            let library = members
+            let member = members
                 .iter()
-                .find(|member| member.name == dependency.package)
-                .and_then(PackageDraft::library);
+                .find(|member| member.name == dependency.package);
+            let library = member.and_then(PackageDraft::library);
+            let on_disk = member.filter(|_| dependency.path.is_some());
+            let version = on_disk.and_then(|member| member.version.clone());
             let crate_name = library
                 .cloned()
                 .unwrap_or_else(|| crate_name(&dependency.package));
@@ -482,6 +604,7 @@ fn dependencies(
             Dependency {
                 extern_name,
                 crate_name,
+                version: version.or_else(|| lock_file.version_of(package, dependency)),
             }
         })
         .collect();

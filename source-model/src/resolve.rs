@@ -256,7 +256,8 @@ impl Index {
             krate.externs.contains_key(first) || matches!(first.as_str(), "std" | "core" | "alloc");
         for found in self.crates_named(meant) {
             known = true;
-            let from_root = self.walk(Def::Module(found.root), segments, 1, namespace, depth + 1);
+            let root = self.root_for(krate, first, found);
+            let from_root = self.walk(Def::Module(root), segments, 1, namespace, depth + 1);
             if from_root.is_some() {
                 return from_root;
             }

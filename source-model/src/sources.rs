@@ -2,8 +2,10 @@
 //! builds from them.
 
 mod edited;
+mod includes;
 mod memory;
 mod mount;
+mod optional;
 
 use std::collections::{BTreeSet, HashMap};
 use std::path::{Path, PathBuf};
@@ -18,7 +20,7 @@ use crate::encoding::EncodedFile;
 use crate::ir::{Item, Name, Outline};
 use crate::library_models::{UserModel, parsed_models};
 use crate::macros::Macros;
-use crate::project::{Edition, LoadError, LoadOptions, Project, TargetKind, discover};
+use crate::project::{Edition, LoadError, LoadOptions, Package, Project, TargetKind, discover};
 use crate::span::{FileId, TextRange};
 
 use mount::{Loaded, ModuleLocation};
@@ -104,6 +106,13 @@ pub struct Unread {
 }
 
 impl CrateSource {
+    /// Returns the files of the crate's module tree, sorted.
+    fn files(&self) -> Vec<FileId> {
+        let mut files: Vec<FileId> = self.places.keys().copied().collect();
+        files.sort_unstable();
+        files
+    }
+
     pub(crate) fn has_file(&self, file: FileId) -> bool {
         self.places.contains_key(&file)
     }
@@ -156,7 +165,7 @@ impl Sources {
         let cfgs: Vec<CfgSet> = project
             .packages
             .iter()
-            .map(|package| cfg_of(&package.features, options))
+            .map(|package| cfg_of(package, options))
             .collect();
         let targets: Vec<_> = project
             .packages
@@ -277,7 +286,11 @@ impl Sources {
 
         let mut whole = format!(
             "{:?}",
-            (&self.project.packages, &self.project.locked, &self.models)
+            (
+                &self.project.packages,
+                &self.project.lock_file,
+                &self.models
+            )
         );
         for source in &self.crates {
             let mut links: Vec<_> = source.module_files.iter().collect();
@@ -329,14 +342,8 @@ impl Sources {
     }
 }
 
-fn cfg_of(features: &BTreeSet<String>, options: &LoadOptions) -> CfgSet {
-    let with_features = features
-        .iter()
-        .fold(CfgSet::host(), |cfg, feature| cfg.with_feature(feature));
-    let given = options
-        .cfgs
-        .iter()
-        .fold(with_features, |cfg, flag| cfg.with_flag(flag));
+fn cfg_of(package: &Package, options: &LoadOptions) -> CfgSet {
+    let given = CfgSet::of_package(&package.features, &package.cfgs, &options.cfgs);
     if options.all_targets {
         given.with_flag("test")
     } else {
@@ -414,9 +421,11 @@ fn assemble(project: &Project, targets: &Targets<'_>, cfgs: &[CfgSet], loaded: L
         });
     }
 
+    let manifests = project.unread.iter().cloned();
     let unread: BTreeSet<Unread> = loaded
         .unread
         .into_iter()
+        .chain(manifests.map(|(path, reason)| (path, 1, reason)))
         .map(|(path, line, reason)| Unread {
             path: relative(&project.root, &path),
             line,
@@ -438,7 +447,7 @@ fn assemble(project: &Project, targets: &Targets<'_>, cfgs: &[CfgSet], loaded: L
 }
 
 /// Returns `path` relative to `root`, with `/` as the separator on every platform.
-fn relative(root: &Path, path: &Path) -> String {
+pub(crate) fn relative(root: &Path, path: &Path) -> String {
     let shared = root
         .components()
         .zip(path.components())

@@ -18,7 +18,7 @@ use crate::locks::{BodyId, LockClass};
 use crate::memo::Memo;
 use crate::objects::Objects;
 use crate::project::{LoadError, LoadOptions};
-use crate::sources::{SourceFile, Sources, in_pool};
+use crate::sources::{SourceFile, Sources, in_pool, relative};
 use crate::span::{FileId, Span, TextRange};
 use crate::summaries::Summaries;
 use crate::symbols::SymbolPattern;
@@ -76,6 +76,7 @@ pub struct Workspace {
     /// Memoized function definitions, by function. Each one requires decoding its file again.
     pub(crate) declarations: Memo<u32, Option<Arc<FnDef>>>,
     cache_notes: Vec<String>,
+    features_hint: Option<String>,
 }
 
 impl Workspace {
@@ -116,14 +117,7 @@ impl Workspace {
     /// root package.
     #[must_use]
     pub fn packages(&self) -> Vec<(String, String)> {
-        let folder = |manifest: &Path| {
-            let folder = manifest
-                .parent()
-                .and_then(|folder| folder.strip_prefix(self.root()).ok());
-            folder
-                .map(|folder| folder.to_string_lossy().replace('\\', "/"))
-                .unwrap_or_default()
-        };
+        let folder = |manifest: &Path| relative(self.root(), manifest.parent().unwrap_or(manifest));
         let packages = self.sources.project.packages.iter();
         packages
             .map(|package| (package.name.clone(), folder(&package.manifest)))
@@ -146,6 +140,13 @@ impl Workspace {
     #[must_use]
     pub fn coverage(&self) -> &Coverage {
         &self.coverage
+    }
+
+    /// Returns a sentence with the command that reads the rest, if features that are off hide most
+    /// of the code. It is also a note of the coverage.
+    #[must_use]
+    pub fn features_hint(&self) -> Option<&str> {
+        self.features_hint.as_deref()
     }
 
     /// Returns notes about the cache for the user. The cache never affects the findings.
@@ -377,7 +378,9 @@ impl Workspace {
 fn analyse(sources: Sources) -> Workspace {
     let index = Index::build(&sources);
     let mut built = build(&index, &sources);
-    let coverage = coverage(&sources, &index, &mut built);
+    let mut coverage = coverage(&sources, &index, &mut built);
+    let features_hint = sources.features_hint(coverage.n_bodies);
+    coverage.notes.extend(features_hint.clone());
     let generic = index
         .types
         .iter()
@@ -437,6 +440,7 @@ fn analyse(sources: Sources) -> Workspace {
         gates,
         declarations: Memo::default(),
         cache_notes,
+        features_hint,
     }
 }
 
@@ -505,7 +509,11 @@ fn coverage(sources: &Sources, index: &Index, built: &mut Built) -> Coverage {
         ..Coverage::default()
     };
 
-    for unread in &sources.unread {
+    let includes = sources.unfollowed_includes();
+    coverage.n_macros_unread += includes.generated.len();
+    coverage.notes.extend(includes.note());
+
+    for unread in sources.unread.iter().chain(&includes.refused) {
         coverage.unparsed.push(Unparsed {
             file: unread.path.clone(),
             line: unread.line,

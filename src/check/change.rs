@@ -139,6 +139,8 @@ impl Change {
         let mut options = LoadOptions {
             manifest_path: Some(copy.path(root).join("Cargo.toml")),
             use_cache: false,
+            // The copy has none of cargo's configuration files.
+            rustflags: Some(sources.project.rustflags.clone()),
             ..options.clone()
         };
         loop {
@@ -208,6 +210,9 @@ impl TreeCopy {
         {
             add_inputs(&member, &mut Vec::new(), &mut files);
         }
+
+        let packages = sources.project.packages.iter();
+        files.extend(packages.filter_map(|package| package.workspace_manifest.clone()));
 
         let top = repository_root(root).unwrap_or(root);
         let from = top

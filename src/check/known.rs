@@ -60,7 +60,9 @@ impl KnownFindings {
                         .with_models(settings.models.clone())
                         .ignoring(&args.workspace.without),
                 );
-                Baseline::of(&before, &levels.run_by_place(&before).findings)
+                let mut report = levels.run_by_place(&before);
+                levels.remove_external(&mut report, &before);
+                Baseline::of(&before, &report.findings)
             })?;
         Ok(KnownFindings {
             accepted,

@@ -17,3 +17,4 @@ mod robustness;
 mod sandbox;
 mod schemas;
 mod settings;
+mod workspaces;

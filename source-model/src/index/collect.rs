@@ -46,6 +46,9 @@ impl Collector<'_, '_> {
                 if item.attrs.iter().any(|attr| attr.name == "macro_use") {
                     krate.macro_crates.push(meant);
                 }
+                if let Some(version) = krate.extern_versions.get(name).cloned() {
+                    krate.extern_versions.insert(item.name, version);
+                }
                 krate.externs.insert(item.name.clone(), meant);
             }
             ItemKind::Struct(def) => self.add_type(module, item, Shape::Struct(Arc::clone(def))),
@@ -105,7 +108,13 @@ impl Collector<'_, '_> {
         path
     }
 
+    /// Returns the module that receives the names declared in `module`.
+    fn host(&self, module: ModuleId) -> ModuleId {
+        *self.index.include_hosts.get(&module).unwrap_or(&module)
+    }
+
     fn define(&mut self, module: ModuleId, name: &Name, def: Def) {
+        let module = self.host(module);
         self.index.modules[module.0 as usize]
             .names
             .entry(name.clone())
@@ -177,6 +186,7 @@ impl Collector<'_, '_> {
     }
 
     fn uses(&mut self, module: ModuleId, leaves: &[UseLeaf]) {
+        let module = self.host(module);
         let data = &mut self.index.modules[module.0 as usize];
         for leaf in leaves {
             if leaf.glob {
@@ -200,6 +210,17 @@ impl Collector<'_, '_> {
             .new_module(self.krate, Some(module), path, file, true, is_test);
         self.index.block_scopes.insert((module, id), scope);
         self.items(scope, items);
+    }
+
+    /// Creates the scope of an included file. Its items keep their own file, but their names belong
+    /// to the enclosing module.
+    fn include_scope(&mut self, parent: ModuleId, file: FileId, is_test: bool) -> ModuleId {
+        let (path, host) = (self.index.module(parent).path, self.host(parent));
+        let scope = self
+            .index
+            .new_module(self.krate, Some(parent), path, file, true, is_test);
+        self.index.include_hosts.insert(scope, host);
+        scope
     }
 
     fn module(&mut self, parent: ModuleId, item: &Item, inline: Option<&[Item]>) {
@@ -235,10 +256,15 @@ impl Collector<'_, '_> {
         }
 
         let is_test = is_test || declared.outline.cfg.as_ref().is_some_and(requires_test);
-        let id = self
-            .index
-            .new_module(self.krate, Some(parent), path, *file, false, is_test);
-        self.define(parent, &item.name, Def::Module(id));
+        let id = if item.is_include() {
+            self.include_scope(parent, *file, is_test)
+        } else {
+            let id = self
+                .index
+                .new_module(self.krate, Some(parent), path, *file, false, is_test);
+            self.define(parent, &item.name, Def::Module(id));
+            id
+        };
         let items = self
             .decoded
             .remove(file)

@@ -13,7 +13,7 @@ use crate::lower::expand::Position;
 use crate::lower::items::Head;
 use crate::lower::ranges::{attributes_start, end_of, macro_range, start_of, visibility_start};
 use crate::lower::types::{self, name_of};
-use crate::lower::{Lowerer, attrs, cfg_if};
+use crate::lower::{Lowerer, attrs, cfg_if, includes};
 use crate::span::TextRange;
 
 impl Lowerer {
@@ -30,6 +30,7 @@ impl Lowerer {
             "cfg_select" => {
                 self.items_under_cfg(cfg_if::selected(call.tokens.clone()), written, into)
             }
+            "include" => into.push(includes::include_item(call, written)),
             "lazy_static" => self.statics(call, &["lazy_static", "LazyStatic"], into),
             // Also matches the project's own wrappers of `thread_local!`.
             name if name.ends_with("thread_local") => {

@@ -3,6 +3,7 @@
 
 mod attrs;
 mod blocks;
+mod build_script;
 mod cfg_if;
 mod comments;
 pub(crate) mod expand;
@@ -11,6 +12,7 @@ mod formats;
 mod generators;
 mod guard_methods;
 mod imports;
+mod includes;
 mod item_macros;
 mod items;
 mod lists;
@@ -33,6 +35,7 @@ use crate::ir::{FileIr, Gap, Item};
 use crate::lower::expand::Expander;
 use crate::macros::FileMacros;
 use crate::span::{LineCol, TextRange};
+pub(crate) use build_script::script_cfgs;
 
 /// Lowering state of one file.
 #[derive(Default)]
@@ -68,6 +71,15 @@ fn parse(text: &str, macros: FileMacros) -> FileIr {
     // Spans index a thread-local source map, which would otherwise grow with every file.
     proc_macro2::extra::invalidate_current_thread_spans();
     ir
+}
+
+/// Parses the text between the parentheses of `cfg(..)`.
+pub(crate) fn parse_predicate(text: &str) -> Option<CfgExpr> {
+    if nesting::too_deep(text).is_some() {
+        return None;
+    }
+    let parsed = syn::parse_str::<attrs::Predicate>(text).ok();
+    parsed.map(|predicate| predicate.0)
 }
 
 /// Returns the line and message of the syntax error, if the text is not a valid Rust file.

@@ -3,29 +3,84 @@
 
 use std::collections::BTreeSet;
 
-use super::{LoadError, LoadOptions, PackageDraft, TargetKind};
+use toml::{Table, Value};
 
-/// Enables features until a fixpoint is reached, across all members at once, as a workspace build
-/// would.
-pub(super) fn turn_on(
-    packages: &mut [PackageDraft],
-    options: &LoadOptions,
-) -> Result<(), LoadError> {
-    for request in requests(options) {
-        turn_on_request(packages, request)?;
-    }
-    for package in packages.iter_mut() {
-        if options.all_features {
-            package.features_on = package.features.keys().cloned().collect();
-        } else if !options.no_default_features {
-            enable_feature(package, "default");
-            turn_on_required(package);
+use super::{
+    DependencyDraft, LoadError, LoadOptions, Membership, PackageDraft, TargetKind, platform,
+    rustflags,
+};
+use crate::cfg::CfgSet;
+
+/// The settings that decide which dependencies and features are enabled.
+pub(super) struct Resolver<'a> {
+    options: &'a LoadOptions,
+    /// The options against which `[target]` tables are evaluated.
+    cfg: CfgSet,
+    /// `true` for cargo's resolver 1, which enables the features of every platform.
+    joins_platforms: bool,
+}
+
+impl<'a> Resolver<'a> {
+    /// Creates the resolver of a workspace whose root manifest is `root`.
+    pub(super) fn of(root: &Table, flags: &[String], options: &'a LoadOptions) -> Resolver<'a> {
+        let (package, workspace) = (root.get("package"), root.get("workspace"));
+        let written = [workspace, package]
+            .into_iter()
+            .find_map(|table| table?.get("resolver")?.as_str());
+        let edition = match package.and_then(|package| package.get("edition")) {
+            Some(Value::Table(_)) => workspace.and_then(|own| own.get("package")?.get("edition")),
+            own => own,
+        };
+        let is_old = matches!(
+            edition.and_then(Value::as_str),
+            None | Some("2015" | "2018")
+        );
+
+        Resolver {
+            options,
+            cfg: CfgSet::of_package(&BTreeSet::new(), &rustflags::cfgs(flags), &options.cfgs),
+            joins_platforms: written.map_or(is_old, |version| version == "1"),
         }
     }
-    // The loop terminates because every round but the last enables at least one of finitely many
-    // features.
-    while spread(packages, options) {}
-    Ok(())
+
+    /// Enables features until a fixpoint is reached, across all packages at once, as a workspace
+    /// build would. A request for an unknown feature is an error, but does not stop the others.
+    pub(super) fn turn_on(&self, packages: &mut [PackageDraft]) -> Result<(), LoadError> {
+        let mut outcome = Ok(());
+        for request in requests(self.options) {
+            outcome = outcome.and(turn_on_request(packages, request));
+        }
+        for package in packages.iter_mut().filter(|own| is_member(own)) {
+            if self.options.all_features {
+                package.features_on = package.features.keys().cloned().collect();
+            } else if !self.options.no_default_features {
+                enable_feature(package, "default");
+                turn_on_required(package);
+            }
+        }
+
+        // The loop terminates because every round but the last enables at least one of finitely
+        // many features.
+        while spread(packages, self) {}
+        outcome
+    }
+
+    /// Returns `true` if a dependency of `package` is compiled.
+    pub(super) fn builds(&self, package: &PackageDraft, dependency: &DependencyDraft) -> bool {
+        let key = dependency.platform.as_deref();
+        self.is_enabled(package, dependency)
+            && key.is_none_or(|key| platform::applies(key, &self.cfg))
+    }
+
+    /// Returns `true` if a dependency of `package` is compiled on some platform.
+    fn is_enabled(&self, package: &PackageDraft, dependency: &DependencyDraft) -> bool {
+        (self.options.all_targets || !dependency.is_dev)
+            && (!dependency.optional || is_active(package, dependency.key()))
+    }
+}
+
+fn is_member(package: &PackageDraft) -> bool {
+    package.membership == Membership::Member
 }
 
 /// Returns the features that `default` enables within a package.
@@ -66,7 +121,7 @@ fn turn_on_request(packages: &mut [PackageDraft], request: &str) -> Result<(), L
     let mut known = false;
     for package in packages
         .iter_mut()
-        .filter(|package| only.is_none_or(|only| only == package.name))
+        .filter(|package| only.map_or(is_member(package), |only| only == package.name))
     {
         known |= package.features.contains_key(feature);
         enable_feature(package, feature);
@@ -103,12 +158,12 @@ fn enable_feature(package: &mut PackageDraft, feature: &str) -> bool {
     true
 }
 
-/// Enables the features that members request of the members they depend on. Returns `true` if
+/// Enables the features that packages request of the packages they depend on. Returns `true` if
 /// anything changed.
-fn spread(packages: &mut [PackageDraft], options: &LoadOptions) -> bool {
+fn spread(packages: &mut [PackageDraft], resolver: &Resolver<'_>) -> bool {
     let asked: Vec<(String, String)> = packages
         .iter()
-        .flat_map(|package| dependency_features(package, options))
+        .flat_map(|package| dependency_features(package, resolver))
         .collect();
     let mut changed = false;
     for (name, feature) in asked {
@@ -120,11 +175,14 @@ fn spread(packages: &mut [PackageDraft], options: &LoadOptions) -> bool {
 }
 
 /// Returns the features that a package enables in other packages.
-fn dependency_features(package: &PackageDraft, options: &LoadOptions) -> Vec<(String, String)> {
+fn dependency_features(package: &PackageDraft, resolver: &Resolver<'_>) -> Vec<(String, String)> {
     let mut asked = Vec::new();
     for dependency in &package.dependencies {
-        let used = options.all_targets || !dependency.is_dev;
-        if !used || dependency.optional && !is_active(package, dependency.key()) {
+        let counts = match resolver.joins_platforms {
+            true => resolver.is_enabled(package, dependency),
+            false => resolver.builds(package, dependency),
+        };
+        if !counts {
             continue;
         }
         let written = dependency.features.iter().cloned();

@@ -1,21 +1,26 @@
 //! Reads a workspace's members, targets and features directly from its manifests. This is the
-//! fallback if `cargo metadata` fails.
+//! fallback if `cargo metadata` fails, and the way to read path dependencies that are not members.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::{Path, PathBuf};
+use std::path::{Component, Path, PathBuf};
 
 use toml::{Table, Value};
 
 use super::{DependencyDraft, Draft, Edition, PackageDraft, Target, TargetKind, crate_name};
 
+/// The `[workspace]` table that a package inherits from.
+#[derive(Default)]
+struct Inherited {
+    /// The manifest that contains the table.
+    manifest: Option<PathBuf>,
+    table: Table,
+}
+
 /// Reads the given manifest, and those of its members.
 pub(super) fn read(path: &Path, table: &Table, reason: String) -> Draft {
     let folder = path.parent().unwrap_or(Path::new("/"));
     let workspace = table.get("workspace").and_then(Value::as_table);
-    let inherited = workspace
-        .cloned()
-        .or_else(|| workspace_above(folder))
-        .unwrap_or_default();
+    let inherited = inherited(path, table);
     let first_line = reason
         .lines()
         .find(|line| !line.trim().is_empty())
@@ -24,11 +29,11 @@ pub(super) fn read(path: &Path, table: &Table, reason: String) -> Draft {
 
     let mut draft = Draft {
         root: folder.to_owned(),
-        target_directory: None,
         packages: package(path, table, &inherited).into_iter().collect(),
         notes: vec![format!(
             "`cargo metadata` failed, so the manifests were read directly: {first_line}"
         )],
+        ..Draft::default()
     };
 
     for member in workspace
@@ -42,31 +47,76 @@ pub(super) fn read(path: &Path, table: &Table, reason: String) -> Draft {
     draft
 }
 
-fn add_member(draft: &mut Draft, path: &Path, inherited: &Table) {
-    let table = std::fs::read_to_string(path)
-        .map_err(|error| error.to_string())
-        .and_then(|text| text.parse::<Table>().map_err(|error| error.to_string()));
-    match table {
+/// Reads the manifest of a single package. The error is a lower-case sentence fragment.
+pub(super) fn package_at(path: &Path) -> Result<PackageDraft, String> {
+    let table = table_at(path)?;
+    package(path, &table, &inherited(path, &table)).ok_or_else(|| "it has no package".to_owned())
+}
+
+/// Reads a TOML file. The error is a lower-case sentence fragment.
+pub(super) fn table_at(path: &Path) -> Result<Table, String> {
+    // Reading a pipe or a device could block or never end.
+    if !path.is_file() {
+        return Err("no such file".to_owned());
+    }
+    let text = std::fs::read_to_string(path).map_err(|error| error.to_string().to_lowercase())?;
+    text.parse()
+        .map_err(|error: toml::de::Error| format!("not valid TOML: {}", error.message().trim()))
+}
+
+/// Joins a path to a directory and resolves `..` without looking at the disk, as cargo does.
+pub(super) fn joined(folder: &Path, path: &str) -> PathBuf {
+    let mut joined = PathBuf::new();
+    for part in folder.join(path).components() {
+        if part == Component::ParentDir {
+            joined.pop();
+        } else {
+            joined.push(part);
+        }
+    }
+    joined
+}
+
+fn add_member(draft: &mut Draft, path: &Path, inherited: &Inherited) {
+    match table_at(path) {
         Ok(table) => draft.packages.extend(package(path, &table, inherited)),
-        Err(error) => draft.notes.push(format!(
-            "member `{}` is not read: {}",
-            path.display(),
-            error.trim()
-        )),
+        Err(error) => draft
+            .notes
+            .push(format!("member `{}` is not read: {error}", path.display())),
     }
 }
 
-/// Finds the `[workspace]` table that a package inherits from. Only its inheritable values are
-/// used.
-fn workspace_above(folder: &Path) -> Option<Table> {
-    folder.ancestors().skip(1).find_map(|above| {
-        let text = std::fs::read_to_string(above.join("Cargo.toml")).ok()?;
-        text.parse::<Table>()
-            .ok()?
-            .get("workspace")?
-            .as_table()
-            .cloned()
-    })
+/// Finds the `[workspace]` table of the package at `path`: its own, the one that it names, or the
+/// nearest above it that does not exclude it.
+fn inherited(path: &Path, table: &Table) -> Inherited {
+    let of = |manifest: PathBuf, table: &Table| {
+        Some(Inherited {
+            manifest: Some(manifest),
+            table: table.get("workspace")?.as_table()?.clone(),
+        })
+    };
+    let at = |folder: &Path| {
+        let manifest = folder.join("Cargo.toml");
+        of(manifest.clone(), &table_at(&manifest).ok()?)
+    };
+
+    let folder = path.parent().unwrap_or(Path::new("/"));
+    let named = || {
+        at(&joined(
+            folder,
+            table.get("package")?.get("workspace")?.as_str()?,
+        ))
+    };
+    let containing = |above: &Path| {
+        let found = at(above)?;
+        let lists =
+            |key| strings(found.table.get(key)).any(|own| folder.starts_with(above.join(own)));
+        (lists("members") || !lists("exclude")).then_some(found)
+    };
+    of(path.to_owned(), table)
+        .or_else(named)
+        .or_else(|| folder.ancestors().skip(1).find_map(containing))
+        .unwrap_or_default()
 }
 
 /// Returns the directories listed in `members`, minus those in `exclude`.
@@ -141,12 +191,13 @@ fn entries(folder: &Path) -> Vec<PathBuf> {
     paths
 }
 
-fn package(path: &Path, table: &Table, workspace: &Table) -> Option<PackageDraft> {
+fn package(path: &Path, table: &Table, inherited: &Inherited) -> Option<PackageDraft> {
+    let workspace = &inherited.table;
     let header = table.get("package")?.as_table()?;
     let name = header.get("name")?.as_str()?.to_owned();
     let folder = path.parent()?;
 
-    let dependencies = dependencies(table, workspace);
+    let dependencies = dependencies(folder, table, inherited);
     let found = Targets {
         folder,
         table,
@@ -157,23 +208,34 @@ fn package(path: &Path, table: &Table, workspace: &Table) -> Option<PackageDraft
         id: None,
         features: features(table, &dependencies),
         targets: found.all(header),
-        n_build_scripts: usize::from(
-            folder.join("build.rs").is_file() || header.get("build").is_some_and(Value::is_str),
-        ),
+        build_script: match header.get("build") {
+            Some(Value::String(script)) => Some(folder.join(script)),
+            Some(Value::Boolean(false)) => None,
+            _ => Some(folder.join("build.rs")).filter(|script| script.is_file()),
+        },
+        version: field(header, workspace, "version").and_then(|own| own.as_str()?.parse().ok()),
+        workspace_manifest: inherited.manifest.clone(),
         manifest: path.to_owned(),
         dependencies,
         features_on: BTreeSet::new(),
         is_internal: is_internal(header, workspace),
         name,
+        ..PackageDraft::default()
     })
 }
 
-fn is_internal(header: &Table, workspace: &Table) -> bool {
-    let shared = workspace.get("package").and_then(Value::as_table);
-    let value = |name: &str| match header.get(name) {
-        Some(Value::Table(inherits)) if inherits.contains_key("workspace") => shared?.get(name),
+/// Returns a value of `[package]`, which may be inherited.
+fn field<'a>(header: &'a Table, workspace: &'a Table, name: &str) -> Option<&'a Value> {
+    match header.get(name) {
+        Some(Value::Table(inherits)) if inherits.contains_key("workspace") => {
+            workspace.get("package")?.get(name)
+        }
         own => own,
-    };
+    }
+}
+
+fn is_internal(header: &Table, workspace: &Table) -> bool {
+    let value = |name: &str| field(header, workspace, name);
     let may_go_out = match value("publish") {
         Some(Value::Boolean(may)) => *may,
         Some(Value::Array(registries)) => !registries.is_empty(),
@@ -222,47 +284,60 @@ fn features(table: &Table, dependencies: &[DependencyDraft]) -> BTreeMap<String,
     features
 }
 
-fn dependencies(table: &Table, workspace: &Table) -> Vec<DependencyDraft> {
+fn dependencies(folder: &Path, table: &Table, inherited: &Inherited) -> Vec<DependencyDraft> {
     let platforms = table
         .get("target")
         .and_then(Value::as_table)
         .into_iter()
         .flatten();
-    let tables =
-        std::iter::once(table).chain(platforms.filter_map(|(_, platform)| platform.as_table()));
-    let shared = workspace.get("dependencies").and_then(Value::as_table);
+    let platforms = platforms.filter_map(|(key, table)| Some((Some(key), table.as_table()?)));
     let mut all = Vec::new();
-    for table in tables {
+    for (platform, table) in std::iter::once((None, table)).chain(platforms) {
         for (section, is_dev) in [("dependencies", false), ("dev-dependencies", true)] {
             let entries = table
                 .get(section)
                 .and_then(Value::as_table)
                 .into_iter()
                 .flatten();
-            all.extend(entries.map(|(key, entry)| dependency(key, entry, shared, is_dev)));
+            all.extend(entries.map(|(key, entry)| DependencyDraft {
+                is_dev,
+                platform: platform.cloned(),
+                ..dependency(folder, key, entry, inherited)
+            }));
         }
     }
     all
 }
 
-fn dependency(key: &str, entry: &Value, shared: Option<&Table>, is_dev: bool) -> DependencyDraft {
+fn dependency(folder: &Path, key: &str, entry: &Value, inherited: &Inherited) -> DependencyDraft {
     let flag = |value: &Value, name: &str| value.get(name).and_then(Value::as_bool);
     let base = flag(entry, "workspace")
         .unwrap_or(false)
-        .then(|| shared?.get(key))
+        .then(|| inherited.table.get("dependencies")?.get(key))
         .flatten();
-    let package = base
-        .unwrap_or(entry)
-        .get("package")
-        .and_then(Value::as_str)
-        .unwrap_or(key);
+    let source = base.unwrap_or(entry);
+    let text = |name: &str| source.get(name).and_then(Value::as_str);
+    let package = text("package").unwrap_or(key);
+    let defaults = |value| flag(value, "default-features").or(flag(value, "default_features"));
+
+    // An inherited path is relative to the workspace's manifest.
+    let root = base
+        .and(inherited.manifest.as_deref())
+        .and_then(Path::parent);
+    let requirement = source.as_str().or(text("version"));
     let sources = base.into_iter().chain([entry]);
     DependencyDraft {
         package: package.to_owned(),
         rename: (package != key).then(|| key.to_owned()),
-        is_dev,
+        is_dev: false,
+        platform: None,
+        requirement: requirement
+            .and_then(|own| own.parse().ok())
+            .unwrap_or_default(),
+        path: text("path").map(|path| joined(root.unwrap_or(folder), path)),
+        is_from_crates_io: text("git").or(text("registry")).is_none(),
         optional: flag(entry, "optional").unwrap_or(false),
-        default_features: flag(base.unwrap_or(entry), "default-features").unwrap_or(true),
+        default_features: defaults(source).unwrap_or(true) || defaults(entry) == Some(true),
         features: sources
             .flat_map(|source| strings(source.get("features")))
             .map(str::to_owned)
@@ -270,7 +345,7 @@ fn dependency(key: &str, entry: &Value, shared: Option<&Table>, is_dev: bool) ->
     }
 }
 
-fn strings(value: Option<&Value>) -> impl Iterator<Item = &str> {
+pub(super) fn strings(value: Option<&Value>) -> impl Iterator<Item = &str> {
     value
         .and_then(Value::as_array)
         .into_iter()

@@ -22,7 +22,7 @@ pub(super) fn read(manifest: &Path, options: &LoadOptions) -> Result<Draft, Stri
         root: root(&metadata),
         target_directory,
         packages,
-        notes: Vec::new(),
+        ..Draft::default()
     })
 }
 
@@ -74,11 +74,12 @@ fn package(package: &cargo_metadata::Package) -> PackageDraft {
             .map(|(name, parts)| (name.clone(), parts.clone()))
             .collect(),
         targets: package.targets.iter().filter_map(target).collect(),
-        n_build_scripts: package
+        build_script: package
             .targets
             .iter()
-            .filter(|target| is_build(target))
-            .count(),
+            .find(|target| is_build(target))
+            .map(|target| target.src_path.clone().into_std_path_buf()),
+        version: Some(package.version.clone()),
         is_internal: package.publish.as_ref().is_some_and(Vec::is_empty)
             || package.description.is_none(),
         ..PackageDraft::default()
@@ -93,6 +94,14 @@ fn dependency(dependency: &cargo_metadata::Dependency) -> Option<DependencyDraft
         optional: dependency.optional,
         default_features: dependency.uses_default_features,
         features: dependency.features.clone(),
+        requirement: dependency.req.clone(),
+        path: dependency.path.clone().map(Into::into),
+        is_from_crates_io: dependency.registry.is_none()
+            && dependency
+                .source
+                .as_ref()
+                .is_some_and(|source| !source.to_string().starts_with("git+")),
+        platform: dependency.target.as_ref().map(ToString::to_string),
     })
 }
 

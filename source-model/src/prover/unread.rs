@@ -78,7 +78,7 @@ impl Unread {
                 }
 
                 unread.add_items((source, id, &file.absolute), &items, Owners::default());
-                unread.add_holes(workspace, source.name, id);
+                unread.add_holes(workspace, source, id);
             }
         }
         unread
@@ -127,7 +127,8 @@ impl Unread {
                     );
                 }
                 (None, ItemKind::Module { items: None, .. })
-                    if !source.module_files.contains_key(&(file, item.range)) =>
+                    if !item.is_include()
+                        && !source.module_files.contains_key(&(file, item.range)) =>
                 {
                     self.add_hole(
                         krate,
@@ -193,9 +194,9 @@ impl Unread {
         });
     }
 
-    /// Adds a file's parse gaps and `include!` calls that are outside of any function.
-    fn add_holes(&mut self, workspace: &Workspace, krate: Name, id: FileId) {
-        let file = workspace.file(id);
+    /// Adds a file's parse gaps and unread `include!` calls that are outside of any function.
+    fn add_holes(&mut self, workspace: &Workspace, source: &CrateSource, id: FileId) {
+        let (krate, file) = (source.name, workspace.file(id));
         let is_outside = |range: TextRange| {
             !workspace
                 .functions()
@@ -233,7 +234,9 @@ impl Unread {
                 start: position_of(text, token.start),
                 end: position_of(text, token.end),
             };
-            if is_outside(range) {
+            let mut links = source.module_files.keys();
+            let is_read = links.any(|(from, call)| *from == id && call.contains(range));
+            if is_outside(range) && !is_read {
                 self.add_hole(
                     krate,
                     Span { file: id, range },

@@ -11,7 +11,7 @@ use crate::cfg::CfgSet;
 use crate::conditions::Ignored;
 use crate::lower::encode_file;
 use crate::macros::FileMacros;
-use crate::project::{Dependency, Edition, Package, Project, TargetKind};
+use crate::project::{Dependency, Edition, Membership, Package, Project, TargetKind};
 use crate::span::FileId;
 
 impl Sources {
@@ -68,12 +68,17 @@ fn project(name: &str, root: PathBuf) -> Project {
             .map(|krate| Dependency {
                 extern_name: krate.into(),
                 crate_name: krate.into(),
+                version: None,
             })
             .collect(),
         features: BTreeSet::new(),
         default_features: BTreeSet::new(),
         targets: Vec::new(),
         is_internal: false,
+        membership: Membership::Member,
+        declared_features: BTreeSet::new(),
+        cfgs: Vec::new(),
+        workspace_manifest: None,
     };
 
     Project {
@@ -84,5 +89,9 @@ fn project(name: &str, root: PathBuf) -> Project {
         notes: Vec::new(),
         n_build_scripts: 0,
         locked: BTreeMap::new(),
+        rustflags: Vec::new(),
+        lock_file: Default::default(),
+        modelled_dependencies: BTreeSet::new(),
+        unread: Vec::new(),
     }
 }

@@ -371,6 +371,7 @@ pub(super) fn links(outline: &Outline, place: &ModuleLocation, cfg: &CfgSet) -> 
     {
         let search = Search {
             cfg,
+            file: &place.path,
             for_paths: place.folder().to_owned(),
             for_names: place.modules(),
         };
@@ -382,6 +383,8 @@ pub(super) fn links(outline: &Outline, place: &ModuleLocation, cfg: &CfgSet) -> 
 /// The directories in which the submodules of one module are searched for.
 struct Search<'a> {
     cfg: &'a CfgSet,
+    /// The file that contains the module.
+    file: &'a Path,
     /// The directory that `#[path = ".."]` is relative to.
     for_paths: PathBuf,
     /// The directory in which `mod x;` means `x.rs` or `x/mod.rs`.
@@ -409,6 +412,14 @@ impl Search<'_> {
         match inline {
             _ if !is_on => found.n_cfg_skipped += usize::from(inline.is_none()),
             Some(items) => self.inline(&item.name, path).items(items, found),
+            None if item.is_include() => {
+                let target = super::includes::target(self.file, path);
+                found.links.extend(target.ok().map(|path| Link {
+                    range: item.range,
+                    candidates: vec![path],
+                    is_path_attr: true,
+                }));
+            }
             None => found.links.push(self.link(item, path)),
         }
     }
@@ -422,6 +433,7 @@ impl Search<'_> {
         };
         Search {
             cfg: self.cfg,
+            file: self.file,
             for_paths: folder.clone(),
             for_names: folder,
         }

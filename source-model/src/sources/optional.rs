@@ -1,0 +1,215 @@
+//! Code behind features: the hint that most of it is off, and the builds that read all of it.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
+use std::sync::Arc;
+
+use rayon::prelude::*;
+
+use super::{CrateSource, SourceFile, Sources, collect_rust_files, file_id, in_pool, mount};
+use crate::cfg::CfgSet;
+use crate::ir::{Item, ItemKind};
+use crate::project::{LoadError, LoadOptions, Membership};
+use crate::span::{FileId, TextRange};
+
+/// The maximum number of features that the hint lists.
+const N_LISTED_MAX: usize = 4;
+
+/// An enabled item, or a whole file, with the enabled features that its code mentions.
+type Part = (String, Option<TextRange>, Vec<String>);
+
+impl Sources {
+    /// Loads builds that together read every part of the code that a feature enables or disables:
+    /// the build with all features, the one that `options` select, and those with no feature or one
+    /// feature that read something more. Each build comes with its flags.
+    ///
+    /// All builds have the same list of files, so a [`FileId`] means the same in each.
+    pub fn load_each_feature(options: &LoadOptions) -> Result<Vec<(String, Sources)>, LoadError> {
+        let all = Sources::load(&LoadOptions {
+            all_features: true,
+            ..options.clone()
+        })?;
+        // The other builds find the parsed files in the cache.
+        if all.files.iter().any(|file| !file.is_kept) {
+            all.keep(&[]);
+        }
+
+        let members = all.project.packages.iter();
+        let names: BTreeSet<&String> = members
+            .filter(|package| package.membership == Membership::Member)
+            .flat_map(|package| &package.declared_features)
+            .filter(|name| *name != "default")
+            .collect();
+        let only = |feature: Option<&String>| {
+            let flag = feature.map(|name| format!(" --features {name}"));
+            let features = options.features.iter().chain(feature).cloned().collect();
+            let options = LoadOptions {
+                features,
+                no_default_features: true,
+                ..options.clone()
+            };
+            let flags = format!("--no-default-features{}", flag.unwrap_or_default());
+            (flags, options)
+        };
+        let mut candidates = vec![(String::new(), options.clone()), only(None)];
+        candidates.extend(names.into_iter().map(Some).map(only));
+
+        let mut seen = all.parts();
+        let mut builds = vec![("--all-features".to_owned(), all)];
+        for (flags, options) in candidates {
+            let (mut sources, n_before) = (Sources::load(&options)?, seen.len());
+            seen.extend(sources.parts());
+            if flags.is_empty() || seen.len() > n_before {
+                sources.cache = Arc::default();
+                builds.push((flags, sources));
+            }
+        }
+
+        let files = builds.iter().flat_map(|(_, sources)| &sources.files);
+        let files: BTreeMap<String, SourceFile> = files
+            .map(|file| (file.path.clone(), file.clone()))
+            .collect();
+        for (_, sources) in &mut builds {
+            sources.add_files(&files);
+        }
+        Ok(builds)
+    }
+
+    /// Returns a sentence with the command that reads the rest, if features that are off hide most
+    /// of the files or all function bodies.
+    pub(crate) fn features_hint(&self, n_bodies: usize) -> Option<String> {
+        if n_bodies > 0 && self.n_unreached_files <= self.files.len() {
+            return None;
+        }
+
+        let (mut features, mut hidden) = (BTreeSet::new(), BTreeSet::new());
+        for source in &self.crates {
+            let package = &self.project.packages[source.package];
+            if package.membership != Membership::Member {
+                continue;
+            }
+            let off = || package.declared_features.difference(&package.features);
+            let with_all = off().fold(source.cfg.clone(), |cfg, name| cfg.with_feature(name));
+            for id in source.files() {
+                let mentions = feature_mentions(self.file(id).text());
+                features.extend(off().filter(|name| mentions.iter().any(|own| own.1 == *name)));
+                for module in self.modules_off(source, id, &with_all) {
+                    let is_folder = module.ends_with("mod.rs");
+                    let folder = module.parent().filter(|_| is_folder).map(Path::to_owned);
+                    collect_rust_files(folder.unwrap_or(module.with_extension("")), &mut hidden);
+                    hidden.insert(module);
+                }
+            }
+        }
+
+        if features.is_empty() || n_bodies > 0 && hidden.len() <= self.files.len() {
+            return None;
+        }
+        let features: Vec<&str> = features.into_iter().map(String::as_str).collect();
+        let flags = if features.len() > N_LISTED_MAX {
+            "--all-features".to_owned()
+        } else {
+            format!("--features {}", features.join(","))
+        };
+        Some(format!(
+            "most of the code is behind features that are off; to read it: cargo interlock check {flags}"
+        ))
+    }
+
+    /// Returns the files of the modules that `file` declares only under the options `wider`.
+    fn modules_off(
+        &self,
+        source: &CrateSource,
+        file: FileId,
+        wider: &CfgSet,
+    ) -> Vec<std::path::PathBuf> {
+        let links = mount::links(&self.file(file).outline, &source.places[&file], wider).links;
+        links
+            .into_iter()
+            .filter(|link| !source.module_files.contains_key(&(file, link.range)))
+            .filter_map(|link| link.candidates.into_iter().find(|path| path.is_file()))
+            .collect()
+    }
+
+    /// Returns the parts of the code that this build reads.
+    fn parts(&self) -> BTreeSet<Part> {
+        let of_file = |(source, id): (&CrateSource, FileId)| {
+            let (file, mut parts) = (self.file(id), Vec::new());
+            let is_on = |predicate| source.cfg.matches(predicate);
+            if file.outline.cfg.as_ref().is_none_or(is_on) {
+                parts.push((file.path.clone(), None, Vec::new()));
+                if file.text().contains("cfg") {
+                    let mentions = feature_mentions(file.text());
+                    add_parts((file, &source.cfg, &mentions), &file.items(), &mut parts);
+                }
+            }
+            parts
+        };
+
+        let crates = self.crates.iter();
+        let files: Vec<_> = crates
+            .flat_map(|source| source.files().into_iter().map(move |id| (source, id)))
+            .collect();
+        in_pool(|| files.into_par_iter().flat_map_iter(of_file).collect())
+    }
+
+    /// Extends the list of files to `all`, which is keyed by path, and renumbers the crates' files.
+    fn add_files(&mut self, all: &BTreeMap<String, SourceFile>) {
+        let files = all.values().map(|file| match self.file_id(&file.path) {
+            Some(own) => self.file(own).clone(),
+            None => file.clone(),
+        });
+        let files: Vec<SourceFile> = files.collect();
+        let own = all.keys().enumerate();
+        let ids: Vec<FileId> = own
+            .filter(|(_, path)| self.file_id(path).is_some())
+            .map(|(position, _)| file_id(position))
+            .collect();
+
+        let new = |old: FileId| ids[old.0 as usize];
+        for source in &mut self.crates {
+            let links = std::mem::take(&mut source.module_files).into_iter();
+            let places = std::mem::take(&mut source.places).into_iter();
+            source.root = new(source.root);
+            source.module_files = links
+                .map(|((from, range), to)| ((new(from), range), new(to)))
+                .collect();
+            source.places = places.map(|(file, place)| (new(file), place)).collect();
+        }
+        self.files = files;
+    }
+}
+
+/// Collects the enabled items. A function counts once for each selection of the features in it.
+fn add_parts(
+    (file, cfg, mentions): (&SourceFile, &CfgSet, &[(u32, &str)]),
+    items: &[Item],
+    parts: &mut Vec<Part>,
+) {
+    let is_on = |item: &&Item| item.cfg.as_ref().is_none_or(|own| cfg.matches(own));
+    for item in items.iter().filter(is_on) {
+        let (range, is_function) = (item.range.plain(), matches!(item.kind, ItemKind::Fn(_)));
+        let features = mentions
+            .iter()
+            .filter(|(line, _)| is_function && (range.start.line..=range.end.line).contains(line))
+            .filter(|(_, name)| cfg.values_of("feature").any(|own| own == *name))
+            .map(|(_, name)| (*name).to_owned());
+        parts.push((file.path.clone(), Some(item.range), features.collect()));
+        add_parts((file, cfg, mentions), item.members(), parts);
+    }
+}
+
+/// Returns the line and the name of each `feature = "name"` in a text.
+fn feature_mentions(text: &str) -> Vec<(u32, &str)> {
+    fn name(rest: &str) -> Option<&str> {
+        let quoted = rest.trim_start().strip_prefix('=')?.trim_start();
+        quoted.strip_prefix('"')?.split('"').next()
+    }
+
+    let mut mentions = Vec::new();
+    for (number, line) in (1..).zip(text.lines()) {
+        let names = line.split("feature").skip(1).filter_map(name);
+        mentions.extend(names.map(|name| (number, name)));
+    }
+    mentions
+}

@@ -1,0 +1,131 @@
+//! `--each-feature`: runs the lints on several builds of a workspace and merges their findings.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Instant;
+
+use anyhow::Context;
+use interlock_lints::{Finding, Level, Report};
+use interlock_source::{LoadOptions, Sources, Span, Workspace};
+
+use crate::args::{ExtentArgs, WorkspaceArgs};
+use crate::config::Settings;
+use crate::levels::Levels;
+use crate::output::progress;
+
+/// The lint that reports a suppression without a finding.
+const UNUSED_SUPPRESSION: &str = "unused-suppression";
+
+/// The parts of a fingerprint that are the same in every build: lint, location and locks.
+type Identity = (&'static str, Span, Vec<String>);
+
+/// The builds of one run.
+pub(crate) struct Builds {
+    /// The build whose coverage is reported.
+    pub(crate) first: Sources,
+    /// The other builds with their flags, starting with the one that the command line selects.
+    others: Vec<(String, Sources)>,
+}
+
+impl Builds {
+    /// Loads the builds that `--each-feature` asks for. Without it, `sources` is the only build.
+    pub(crate) fn of(
+        sources: Sources,
+        args: &WorkspaceArgs,
+        extent: &ExtentArgs,
+    ) -> anyhow::Result<Builds> {
+        let mut packages = sources.project.packages.iter();
+        if !extent.each_feature || packages.all(|own| own.declared_features.is_empty()) {
+            return Ok(Builds {
+                first: sources,
+                others: Vec::new(),
+            });
+        }
+
+        let options = LoadOptions {
+            manifest_path: Some(sources.project.root.join("Cargo.toml")),
+            ..args.options()
+        };
+        let mut others =
+            Sources::load_each_feature(&options).context("failed to load the workspace")?;
+        let (_, first) = others.remove(0);
+        Ok(Builds { first, others })
+    }
+
+    /// Analyses each build. Returns the first, the unmerged findings of all, and remarks.
+    pub(crate) fn run(
+        self,
+        settings: &Settings,
+        levels: &Levels,
+        args: &WorkspaceArgs,
+        start: Instant,
+    ) -> (Workspace, Report, Vec<String>) {
+        let workspace = crate::run::analyse(self.first, settings, args, start);
+        let mut report = levels.run_by_place(&workspace);
+        let mut remarks = Vec::new();
+        if !self.others.is_empty() {
+            remarks.push(format!(
+                "findings of {} builds are merged; the counts of code are those of `--all-features`",
+                self.others.len() + 1
+            ));
+        }
+
+        for (flags, sources) in self.others {
+            progress(args.quiet, format!("analysing a build {flags}").trim_end());
+            let sources = sources.with_models(settings.models.clone());
+            let other = Workspace::analyse(sources.ignoring(&args.without));
+            let found = levels.run_by_place(&other);
+            if flags.is_empty() {
+                remove_lower(&mut report.findings, &found.findings);
+            }
+            merge(&mut report, found);
+
+            let gaps = other.coverage().unparsed.iter();
+            for gap in gaps.filter(|gap| !workspace.coverage().unparsed.contains(gap)) {
+                let remark = format!("not read: {}:{}: {}", gap.file, gap.line, gap.reason);
+                remarks.extend((!remarks.contains(&remark)).then_some(remark));
+            }
+        }
+
+        remarks.extend(levels.remove_external(&mut report, &workspace));
+        (workspace, report, remarks)
+    }
+}
+
+/// Removes the findings that `others` has at a higher level.
+fn remove_lower(findings: &mut Vec<Finding>, others: &[Finding]) {
+    let levels: BTreeMap<Identity, Level> = others
+        .iter()
+        .map(|own| (identity(own), own.level))
+        .collect();
+    let lower: BTreeSet<Identity> = findings
+        .iter()
+        .filter(|own| levels.get(&identity(own)).is_some_and(|it| own.level < *it))
+        .map(identity)
+        .collect();
+    findings.retain(|own| !lower.contains(&identity(own)));
+}
+
+/// Adds the findings that `report` lacks. A suppression is unused only if it is so in every build.
+fn merge(report: &mut Report, other: Report) {
+    let is_unused = |finding: &Finding| finding.lint.id == UNUSED_SUPPRESSION;
+    let theirs: BTreeSet<Identity> = other.findings.iter().map(identity).collect();
+    report
+        .findings
+        .retain(|own| !is_unused(own) || theirs.contains(&identity(own)));
+
+    let suppressed = report.suppressed.iter().map(|(finding, _)| finding);
+    let known: BTreeSet<Identity> = suppressed.chain(&report.findings).map(identity).collect();
+    let is_new = |finding: &Finding| !is_unused(finding) && !known.contains(&identity(finding));
+    let (findings, suppressed) = (other.findings.into_iter(), other.suppressed.into_iter());
+    report.findings.extend(findings.filter(is_new));
+    report
+        .suppressed
+        .extend(suppressed.filter(|(finding, _)| is_new(finding)));
+
+    report.findings.sort_by_key(|own| own.primary.span);
+    report.suppressed.sort_by_key(|(own, _)| own.primary.span);
+}
+
+fn identity(finding: &Finding) -> Identity {
+    (finding.lint.id, finding.primary.span, finding.locks.clone())
+}
