@@ -70,7 +70,12 @@ impl Builds {
         }
 
         for (flags, sources) in self.others {
-            progress(args.quiet, format!("analysing a build {flags}").trim_end());
+            let name = if flags.is_empty() {
+                "the selected features"
+            } else {
+                &flags
+            };
+            progress(args.quiet, &format!("analysing the build with {name}"));
             let sources = sources.with_models(settings.models.clone());
             let other = Workspace::analyse(sources.ignoring(&args.without));
             let found = levels.run_by_place(&other);
