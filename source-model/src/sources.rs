@@ -4,6 +4,7 @@
 mod edited;
 mod memory;
 mod mount;
+mod repeats;
 
 use std::collections::{BTreeSet, HashMap};
 use std::path::{Path, PathBuf};

@@ -27,6 +27,12 @@ impl Sources {
             .collect();
         let outline = edited.files[file.0 as usize].outline.clone();
         for source in &mut edited.crates {
+            // Any other link could close a cycle or repeat a file too often.
+            let mut links: Vec<_> = source.module_files.iter().collect();
+            links.sort_unstable();
+            let own = links.into_iter().filter(|((from, _), _)| *from == file);
+            let mut loaded: Vec<FileId> = own.map(|(_, to)| *to).collect();
+
             source
                 .module_files
                 .retain(|(declared_in, _), _| *declared_in != file);
@@ -38,8 +44,10 @@ impl Sources {
                     .candidates
                     .iter()
                     .find_map(|path| ids.get(std::fs::canonicalize(path).ok()?.as_path()));
-                if let Some(id) = found {
-                    source.module_files.insert((file, link.range), *id);
+                if let Some(at) = loaded.iter().position(|id| Some(id) == found) {
+                    source
+                        .module_files
+                        .insert((file, link.range), loaded.remove(at));
                 }
             }
         }

@@ -1,6 +1,7 @@
 //! Follows `mod x;` items from the crate roots to find each module's file, by the compiler's rules.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::ffi::OsStr;
 use std::path::{Path, PathBuf};
 
 use rayon::prelude::*;
@@ -54,21 +55,20 @@ pub(super) struct ModuleTree {
 impl ModuleTree {
     /// Returns `true` if `from` is `to`, or includes it as a module directly or indirectly.
     fn reaches(&self, from: &Path, to: &Path) -> bool {
-        let mut reached = BTreeSet::from([from]);
+        let mut declared: HashMap<&OsStr, Vec<&Path>> = HashMap::new();
+        for (declared_in, _, file) in &self.links {
+            declared
+                .entry(declared_in.as_os_str())
+                .or_default()
+                .push(file);
+        }
+
         let mut left = vec![from];
         while let Some(file) = left.pop() {
             if file == to {
                 return true;
             }
-            let mounted = self
-                .links
-                .iter()
-                .filter(|(declared_in, ..)| declared_in == file);
-            left.extend(
-                mounted
-                    .map(|(.., mounted)| mounted.as_path())
-                    .filter(|mounted| reached.insert(mounted)),
-            );
+            left.extend(declared.remove(file.as_os_str()).unwrap_or_default());
         }
         false
     }
@@ -135,6 +135,9 @@ pub(super) fn load(roots: Vec<(PathBuf, &CfgSet)>, cache: &Cache, macros: &Macro
             .map(|(krate, from, link)| visit_link(krate, from, link))
             .collect();
     }
+
+    let repeated = crates.iter_mut().flat_map(super::repeats::limit);
+    files.unread.extend(repeated);
 
     let parsed = files
         .parsed
