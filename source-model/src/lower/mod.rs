@@ -85,13 +85,25 @@ pub(crate) fn syntax_error(text: &str) -> Option<(usize, String)> {
 
 fn lower_text(text: &str, macros: FileMacros) -> FileIr {
     let text = &*without_preamble(text);
-    if let Some(reason) = nesting::too_deep(text) {
-        return whole_gap(text, 1, reason);
+    let (shallow, removed) = nesting::without_deep_code(text).unzip();
+    match lower_shallow(shallow.as_deref().unwrap_or(text), macros) {
+        Ok(mut ir) => {
+            nesting::add_gaps(&mut ir.gaps, removed.unwrap_or_default());
+            ir
+        }
+        Err(error) => {
+            let line = u32::try_from(error.span().start().line).unwrap_or(1).max(1);
+            whole_gap(text, line, "a bracket, string or comment does not match here, or a character is no token; the whole file is left out".to_owned())
+        }
     }
+}
+
+/// Lowers a text that is within the nesting limits. Fails if it cannot be split into tokens.
+fn lower_shallow(text: &str, macros: FileMacros) -> syn::Result<FileIr> {
     if macros.is_empty()
         && let Ok(ir) = syn::parse::Parser::parse_str(item_by_item, text)
     {
-        return ir;
+        return Ok(ir);
     }
 
     let mut lowerer = Lowerer {
@@ -103,16 +115,13 @@ fn lower_text(text: &str, macros: FileMacros) -> FileIr {
             lowerer.items_of_file(&file.items),
             attrs::predicate(&file.attrs),
         ),
-        Err(error) => match retry::items(text, &mut lowerer) {
-            Some(retried) => (retried.items, retried.cfg),
-            None => {
-                let line = u32::try_from(error.span().start().line).unwrap_or(1).max(1);
-                return whole_gap(text, line, "a bracket, string or comment does not match here, or a character is no token; the whole file is left out".to_owned());
-            }
-        },
+        Err(error) => {
+            let retried = retry::items(text, &mut lowerer).ok_or(error)?;
+            (retried.items, retried.cfg)
+        }
     };
 
-    lowerer.finish(items, cfg)
+    Ok(lowerer.finish(items, cfg))
 }
 
 /// Lowers a file with only one item's syntax tree in memory at a time. This cannot expand workspace

@@ -1,54 +1,240 @@
-//! Checks the nesting depth of a text before any recursive code processes it.
+//! Finds the code that nests too deeply for recursive processing, and removes it from the text.
+//!
+//! Removed code is overwritten with spaces, except for one use of each variable and a `$`. The `$`
+//! is a syntax error, so error recovery leaves out the enclosing statement, match arm or item.
 
-use crate::tokens::{TokenKind, code_tokens};
+use std::collections::BTreeSet;
+use std::ops::Range;
+
+use crate::ir::Gap;
+use crate::span::{LineCol, TextRange};
+use crate::tokens::{Token, TokenKind, code_tokens, is_word};
 
 /// The maximum bracket nesting depth.
 const MAX_DEPTH: usize = 512;
 
-/// The maximum number of tokens between two separators. Operators and method chains nest without
-/// brackets.
+/// The maximum number of operators, keywords and brackets between two separators. Operators and
+/// method chains nest without brackets.
 const MAX_RUN: usize = 2_048;
 
 /// The maximum number of prefix operators on one operand.
 const MAX_PREFIXES: usize = 256;
 
+/// The number of operators or bracket levels that are kept of code past a limit. They show error
+/// recovery the kind of the statement.
+const N_KEPT: usize = 16;
+
+/// The keywords that can nest code without an operator or a bracket.
+const NESTING_WORDS: [&str; 14] = [
+    "as", "become", "box", "break", "dyn", "fn", "for", "if", "impl", "let", "match", "return",
+    "while", "yield",
+];
+
+/// A part of a text that exceeds a limit.
+struct Excess {
+    bytes: Range<usize>,
+    reason: String,
+}
+
+/// The state of one open bracket.
+#[derive(Default)]
+struct Level {
+    /// The offset of the bracket's contents.
+    start: usize,
+    /// `true` if the contents are removed because of the brackets inside them.
+    is_too_deep: bool,
+    run: Run,
+}
+
+/// The tokens of one bracket level since the last separator.
+#[derive(Default)]
+struct Run {
+    n_operators: usize,
+    n_prefixes: usize,
+    /// The offset of the first token that may be removed.
+    middle: Option<usize>,
+    /// The offset of the last token, which is kept because it may end the statement.
+    last: usize,
+    /// The limit that the run exceeds.
+    reason: Option<String>,
+}
+
 /// Returns the reason if the text nests too deeply to be parsed without overflowing the stack.
 pub(crate) fn too_deep(text: &str) -> Option<String> {
-    let mut runs = vec![0_usize];
+    excesses(text).into_iter().next().map(|first| first.reason)
+}
+
+/// Returns the text without the code that nests too deeply, and a gap for each removal. Lines and
+/// columns are unchanged. Returns `None` if nothing has to be removed.
+pub(crate) fn without_deep_code(text: &str) -> Option<(String, Vec<Gap>)> {
+    let excesses = excesses(text);
+    if excesses.is_empty() {
+        return None;
+    }
+
+    let mut kept = String::with_capacity(text.len());
+    let mut gaps = Vec::new();
+    let (mut offset, mut end) = (0, LineCol { line: 1, column: 1 });
+    for Excess { bytes, reason } in excesses {
+        let (before, removed) = (&text[offset..bytes.start], &text[bytes.clone()]);
+        kept.push_str(before);
+        push_blanked(&mut kept, removed);
+
+        let start = advanced(end, before);
+        (offset, end) = (bytes.end, advanced(start, removed));
+        let range = TextRange { start, end };
+        gaps.push(Gap { range, reason });
+    }
+    Some((kept + &text[offset..], gaps))
+}
+
+/// Adds the gaps of removed code. A gap of error recovery around such code takes its reason.
+pub(crate) fn add_gaps(gaps: &mut Vec<Gap>, removed: Vec<Gap>) {
+    for gap in removed {
+        match gaps
+            .iter_mut()
+            .find(|outer| outer.range.contains(gap.range))
+        {
+            Some(outer) => outer.reason = gap.reason,
+            None => gaps.push(gap),
+        }
+    }
+}
+
+/// Returns the outermost parts of the text that exceed a limit, in order.
+fn excesses(text: &str) -> Vec<Excess> {
+    let mut found = Vec::new();
+    let mut outer: Vec<Level> = Vec::new();
+    let mut level = Level::default();
     let mut closed_brace = false;
-    let mut n_prefixes = 0_usize;
 
     for token in code_tokens(text) {
         let written = &text[token.bytes()];
-        let run = runs.last_mut()?;
         // `}` ends an item or statement unless the expression continues.
-        let is_separator =
-            matches!(written, "," | ";") || closed_brace && !matches!(written, "else" | "." | "?");
-        *run = if is_separator { 0 } else { *run + 1 };
-        if *run > MAX_RUN {
-            return Some(format!("more than {MAX_RUN} tokens in one expression"));
+        if matches!(written, "," | ";") || closed_brace && !matches!(written, "else" | "." | "?") {
+            level.run.end(&mut found);
         }
 
-        n_prefixes = if matches!(written, "&" | "*" | "!" | "-") {
-            n_prefixes + 1
-        } else {
-            0
-        };
-        if n_prefixes > MAX_PREFIXES {
-            return Some(format!("more than {MAX_PREFIXES} operators in a row"));
+        if token.kind != TokenKind::Close {
+            level.run.add(text, token, closed_brace);
+        } else if let Some(parent) = outer.pop() {
+            std::mem::replace(&mut level, parent).close(token.start, &mut found);
         }
-
+        if token.kind == TokenKind::Open {
+            outer.push(std::mem::take(&mut level));
+            level.start = token.end;
+            if outer.len() > MAX_DEPTH {
+                outer[N_KEPT].is_too_deep = true;
+            }
+        }
         closed_brace = written == "}";
-        match token.kind {
-            TokenKind::Open => runs.push(0),
-            TokenKind::Close if runs.len() > 1 => drop(runs.pop()),
-            _ => {}
+    }
+
+    for level in std::iter::once(level).chain(outer.into_iter().rev()) {
+        level.close(text.len(), &mut found);
+    }
+
+    found.sort_by_key(|excess| excess.bytes.start);
+    found.dedup_by(|inner, outer| inner.bytes.start < outer.bytes.end);
+    found
+}
+
+impl Level {
+    fn close(mut self, end: usize, found: &mut Vec<Excess>) {
+        if self.is_too_deep {
+            found.push(Excess {
+                bytes: self.start..end,
+                reason: format!("brackets nested deeper than {MAX_DEPTH}"),
+            });
         }
-        if runs.len() > MAX_DEPTH {
-            return Some(format!("brackets nested deeper than {MAX_DEPTH}"));
+        self.run.end(found);
+    }
+}
+
+impl Run {
+    fn add(&mut self, text: &str, token: Token, follows_brace: bool) {
+        // After a `}`, the removed code would look like the start of the next statement.
+        if self.n_operators >= N_KEPT && !follows_brace {
+            self.middle.get_or_insert(token.start);
+        }
+        self.last = token.start;
+        self.n_operators += usize::from(can_nest(text, token));
+        self.n_prefixes = match &text[token.bytes()] {
+            "&" | "*" | "!" | "-" => self.n_prefixes + 1,
+            _ => 0,
+        };
+
+        if self.reason.is_some() {
+            return;
+        }
+        if self.n_operators > MAX_RUN {
+            self.reason = Some(format!("more than {MAX_RUN} operators in one expression"));
+        } else if self.n_prefixes > MAX_PREFIXES {
+            self.reason = Some(format!("more than {MAX_PREFIXES} operators in a row"));
         }
     }
-    None
+
+    fn end(&mut self, found: &mut Vec<Excess>) {
+        let run = std::mem::take(self);
+        if let Some((start, reason)) = run.middle.zip(run.reason) {
+            let bytes = start..run.last;
+            found.push(Excess { bytes, reason });
+        }
+    }
+}
+
+/// Returns `true` if the token can add a level to the syntax tree. `==`, `..` and `..=` count once.
+fn can_nest(text: &str, token: Token) -> bool {
+    let before = &text[..token.start];
+    match &text[token.bytes()] {
+        word if token.kind == TokenKind::Word => NESTING_WORDS.contains(&word),
+        ":" => false,
+        "." => !before.ends_with('.') || before.ends_with(".."),
+        "=" => !before.ends_with(['.', '=']),
+        _ => true,
+    }
+}
+
+/// Appends as many characters as `code` has: its line breaks, the first use of each name that may
+/// be a variable, one `$`, and otherwise spaces.
+fn push_blanked(text: &mut String, code: &str) {
+    let mut names = BTreeSet::new();
+    let mut is_marked = false;
+    let mut offset = 0;
+    let blank = |char| if char == '\n' { char } else { ' ' };
+
+    for token in code_tokens(code) {
+        let written = &code[token.bytes()];
+        let is_name = written.starts_with(|char: char| char == '_' || char.is_lowercase())
+            && written.chars().all(is_word)
+            && (written == "await" || !code[..token.start].ends_with('.'));
+        let (kept, n_bytes) = if is_name && names.insert(written) {
+            (written, written.len())
+        } else if !std::mem::replace(&mut is_marked, true) {
+            ("$", written.ceil_char_boundary(1))
+        } else {
+            continue;
+        };
+        text.extend(code[offset..token.start].chars().map(blank));
+        text.push_str(kept);
+        offset = token.start + n_bytes;
+    }
+    text.extend(code[offset..].chars().map(blank));
+}
+
+/// Returns the position after `text`, which begins at `start`.
+fn advanced(start: LineCol, text: &str) -> LineCol {
+    text.chars()
+        .fold(start, |LineCol { line, column }, char| match char {
+            '\n' => LineCol {
+                line: line.saturating_add(1),
+                column: 1,
+            },
+            _ => LineCol {
+                line,
+                column: column.saturating_add(1),
+            },
+        })
 }
 
 #[cfg(test)]
@@ -70,6 +256,8 @@ mod tests {
     fn long_flat_code_is_read() {
         check("fn a() { b(); }".repeat(20_000), false);
         check(format!("[{}]", "1, ".repeat(20_000)), false);
+        check("'a'..='z' | ".repeat(1_000), false);
+        check("Code::Unknown | ".repeat(2_000), false);
         check("/* ( */ \"(\" '(' ".repeat(1_000), false);
     }
 }
