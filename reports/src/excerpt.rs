@@ -12,7 +12,7 @@ use miette::{
     SpanContents,
 };
 
-use crate::place::byte_range;
+use crate::place::{byte_range, clipped, is_too_long};
 
 /// The maximum number of lines in a range that is drawn in full. Only the first line of a longer
 /// range is drawn.
@@ -31,6 +31,32 @@ pub(crate) struct Excerpt<'a> {
     pub(crate) listing: Listing<'a>,
     /// The labelled source ranges.
     pub(crate) labels: Vec<LabeledSpan>,
+}
+
+impl Excerpt<'_> {
+    /// Removes the labels if the excerpt would show a line that is too long to draw. Returns them
+    /// as plain lines, each with its location and the start of its code.
+    pub(crate) fn take_undrawable_labels(&mut self) -> String {
+        let listing = self.listing;
+        let is_undrawable = |label: &LabeledSpan| {
+            let start = listing.start_with_context(label.offset(), 1);
+            let end = listing.end_with_context(label.offset() + label.len(), 1);
+            listing.text[start..end].lines().any(is_too_long)
+        };
+        if !self.labels.iter().any(is_undrawable) {
+            return String::new();
+        }
+
+        let plain = |label: LabeledSpan| {
+            let (start, offset) = (listing.line_start(label.offset()), label.offset());
+            let line = listing.text[..start].matches('\n').count() + 1;
+            let column = listing.text[start..offset].chars().count() + 1;
+            let code = clipped(&listing.text[start..listing.line_end(offset)], column);
+            let (path, message) = (listing.path, label.label().unwrap_or_default());
+            format!("    {path}:{line}:{column}: {message}\n      {code}\n")
+        };
+        self.labels.drain(..).map(plain).collect()
+    }
 }
 
 impl fmt::Display for Excerpt<'_> {

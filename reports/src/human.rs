@@ -85,10 +85,10 @@ pub(crate) fn push_finding(
         _ => &[],
     };
 
-    push_excerpt(text, &first_excerpt(finding, first, files), style);
+    push_excerpt(text, first_excerpt(finding, first, files), style);
     for part in parts.iter().skip(1) {
         match part {
-            Part::Steps(steps) => push_excerpt(text, &steps_excerpt(finding, steps, files), style),
+            Part::Steps(steps) => push_excerpt(text, steps_excerpt(finding, steps, files), style),
             Part::Omitted(steps) => {
                 text.push_str(&format!(
                     "  .. steps {} to {} lead on\n",
@@ -108,7 +108,8 @@ pub(crate) fn push_finding(
     }
 }
 
-fn push_excerpt(text: &mut String, excerpt: &Excerpt<'_>, style: HumanStyle) {
+fn push_excerpt(text: &mut String, mut excerpt: Excerpt<'_>, style: HumanStyle) {
+    let plain_labels = excerpt.take_undrawable_labels();
     let theme = match style.color {
         true => GraphicalTheme::unicode(),
         false => GraphicalTheme::unicode_nocolor(),
@@ -116,8 +117,9 @@ fn push_excerpt(text: &mut String, excerpt: &Excerpt<'_>, style: HumanStyle) {
     GraphicalReportHandler::new_themed(theme)
         .with_width(style.width.max(WIDTH_MIN))
         .without_syntax_highlighting()
-        .render_report(text, excerpt)
+        .render_report(text, &excerpt)
         .expect("a listing yields every span, and writing to a string succeeds");
+    text.push_str(&plain_labels);
 }
 
 /// Builds the first excerpt: the headline and the first steps, or the finding's location if it has

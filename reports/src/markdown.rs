@@ -9,7 +9,7 @@ use crate::Heading;
 use crate::coverage_text::{counted, coverage_lines, verdict};
 use crate::explanation::{Numbered, Part, further, parts};
 use crate::markdown_text::{cell, code, listing, prose};
-use crate::place::{Files, excerpt_lines, format_location};
+use crate::place::{Files, clipped, excerpt_lines, format_location, is_too_long};
 
 /// The maximum number of lines in the excerpt of one location.
 const N_LINES_MAX: usize = 8;
@@ -158,7 +158,14 @@ fn place(place: &Place, files: &dyn Files) -> String {
 
 fn source(place: &Place, files: &dyn Files, indent: usize) -> String {
     let text = files.text(place.span.file);
-    listing(&excerpt_lines(text, place.span.range, N_LINES_MAX), indent)
+    let lines = excerpt_lines(text, place.span.range, N_LINES_MAX);
+    match lines.as_slice() {
+        [(number, first), ..] if lines.iter().any(|(_, line)| is_too_long(line)) => {
+            let column = place.span.range.start.column as usize;
+            listing(&[(*number, &clipped(first, column))], indent)
+        }
+        _ => listing(&lines, indent),
+    }
 }
 
 fn certainty(certainty: &Certainty) -> String {

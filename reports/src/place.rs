@@ -93,6 +93,26 @@ fn nth_line(text: &str, line: u32) -> Option<Range<usize>> {
     Some(start..start + content.len())
 }
 
+/// The maximum number of characters in a source line that a report quotes in full.
+const N_COLUMNS_MAX: usize = 1_000;
+
+/// The number of characters that are quoted of a longer line.
+const N_COLUMNS_CLIPPED: usize = 80;
+
+/// Returns `true` if a source line is too long to quote in full.
+pub(crate) fn is_too_long(line: &str) -> bool {
+    line.chars().nth(N_COLUMNS_MAX).is_some()
+}
+
+/// Returns a few characters of a long line from a 1-based column on, with `..` for the others.
+pub(crate) fn clipped(line: &str, column: usize) -> String {
+    let mut rest = line.chars().skip(column.saturating_sub(1));
+    let shown: String = rest.by_ref().take(N_COLUMNS_CLIPPED).collect();
+    let before = if column > 1 { ".. " } else { "" };
+    let after = if rest.next().is_some() { " .." } else { "" };
+    format!("{before}{}{after}", shown.trim())
+}
+
 /// Returns the numbered lines that a range touches, at most `n_lines_max` of them.
 pub(crate) fn excerpt_lines(text: &str, range: TextRange, n_lines_max: usize) -> Vec<(u32, &str)> {
     let first = range.start.line.max(1);

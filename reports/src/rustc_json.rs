@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 use crate::explanation::{assumption, short};
 use crate::human::{HumanStyle, push_finding};
-use crate::place::{Files, excerpt_lines};
+use crate::place::{Files, excerpt_lines, is_too_long};
 use crate::sarif::severity;
 use crate::visible::json_text;
 
@@ -77,6 +77,7 @@ fn span(span: Span, workspace: &Workspace) -> Value {
         usize::MAX,
     )
     .into_iter()
+    .take_while(|(_, text)| !is_too_long(text))
     .map(|(number, text)| {
         let from = if number == start.line {
             start.column

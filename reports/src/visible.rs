@@ -7,15 +7,23 @@
 pub fn visible(text: &str) -> String {
     let is_kept =
         |at: usize, char: char| matches!(char, '\n' | '\t') || text[at..].starts_with("\r\n");
-    text.char_indices()
-        .map(|(at, char)| {
-            if is_kept(at, char) {
-                char
-            } else {
-                visible_char(char)
-            }
-        })
-        .collect()
+
+    // Whole files pass through here for each finding, so printable ASCII is copied in runs.
+    let is_plain = |byte: u8| matches!(byte, b' '..=b'~' | b'\n');
+    let mut shown = String::with_capacity(text.len());
+    let mut at = 0;
+    while let Some(n_plain) = text[at..].bytes().position(|byte| !is_plain(byte))
+        && let Some(char) = text[at + n_plain..].chars().next()
+    {
+        shown.push_str(&text[at..at + n_plain]);
+        shown.push(if is_kept(at + n_plain, char) {
+            char
+        } else {
+            visible_char(char)
+        });
+        at += n_plain + char.len_utf8();
+    }
+    shown + &text[at..]
 }
 
 /// Replaces each control character in a name or message, including line breaks, with a visible
