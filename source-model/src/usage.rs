@@ -12,6 +12,7 @@ use crate::locks::BodyId;
 use crate::objects::Construction;
 use crate::project::{Package, TargetKind};
 use crate::sources::Sources;
+use crate::tokens::is_word;
 use crate::types::FnId;
 use crate::workspace::Workspace;
 
@@ -41,6 +42,8 @@ pub(crate) struct Usage {
 struct Unused {
     functions: HashMap<Name, InTests>,
     types: HashMap<Name, InTests>,
+    /// The names of `functions` that occur in the text besides their declaration.
+    mentioned: OnceLock<HashSet<String>>,
 }
 
 /// `true` if tests use the function or type.
@@ -160,20 +163,25 @@ impl Workspace {
     /// in a static table of functions.
     fn is_mentioned(&self, item: &str) -> bool {
         let name = item.rsplit("::").next().unwrap_or_default();
-        let is_word = |text: &str, at: usize| {
-            let is_part = |c: char| c == '_' || c.is_alphanumeric();
-            !text[..at].ends_with(is_part) && !text[at + name.len()..].starts_with(is_part)
-        };
-        let mentions = |text: &str| {
-            text.match_indices(name)
-                .filter(|(at, _)| is_word(text, *at))
-                .count()
-        };
-        self.files()
-            .iter()
-            .map(|file| mentions(file.text()))
-            .sum::<usize>()
-            > 1
+        let mentioned = &self.unused().mentioned;
+        mentioned.get_or_init(|| self.mentioned()).contains(name)
+    }
+
+    /// Returns the names of the unused functions that occur more than once, in one pass over the
+    /// workspace's text.
+    fn mentioned(&self) -> HashSet<String> {
+        let unused = self.functions().iter().map(|function| &function.path);
+        let names: HashSet<&str> = unused
+            .filter(|path| self.unused().functions.contains_key(*path))
+            .filter_map(|path| path.rsplit("::").next())
+            .collect();
+
+        let mut seen = HashSet::default();
+        let texts = self.files().iter().map(|file| file.text());
+        let words = texts.flat_map(|text| text.split(|char| !is_word(char)));
+        let repeated =
+            words.filter(|word| !word.is_empty() && names.contains(word) && !seen.insert(*word));
+        repeated.map(str::to_owned).collect()
     }
 
     /// Returns `true` if no program constructs the type at path `ty`.
@@ -316,6 +324,7 @@ impl Unused {
             types: types
                 .map(|(ty, makers)| (*ty, is_made_in_tests(ty, makers)))
                 .collect(),
+            mentioned: OnceLock::new(),
         }
     }
 }
