@@ -103,23 +103,28 @@ fn join_cycles(findings: &[Finding], causes: &mut [usize]) {
             alone.entry(scope).or_insert(at);
         }
     }
+    let reentered: BTreeSet<&str> = alone.keys().map(|(lock, ..)| *lock).collect();
 
     for (at, finding) in findings
         .iter()
         .enumerate()
         .filter(|(_, finding)| finding.locks.len() > 1)
     {
+        let only_here: Vec<&String> = finding
+            .locks
+            .iter()
+            .filter(|lock| reentered.contains(lock.as_str()))
+            .filter(|lock| !finding.steps.iter().any(|step| step.also_holds(lock)))
+            .collect();
         for (held, _) in finding
             .steps
             .iter()
             .enumerate()
             .filter(|(_, step)| step.holds())
         {
-            let only_here = finding
-                .locks
+            let scopes = only_here
                 .iter()
-                .filter(|lock| !finding.steps.iter().any(|step| step.also_holds(lock)));
-            let scopes = only_here.filter_map(|lock| scope(lock, &finding.steps[held..]));
+                .filter_map(|lock| scope(lock, &finding.steps[held..]));
             for other in scopes.filter_map(|scope| alone.get(&scope)) {
                 let (one, other) = (root(causes, at), root(causes, *other));
                 causes[one.max(other)] = one.min(other);

@@ -14,9 +14,12 @@ use crate::{Certainty, Config, Level};
 /// note.
 const MAX_CALLS: usize = 3;
 
-/// Caps the pairs of acquisitions reported per location. Every location is reported, but not paired
-/// with every other.
+/// Caps the pairs of acquisitions reported per location. A location is not paired with every other.
 const MAX_PAIRS: usize = 8;
+
+/// The maximum number of pairs reported among a body's own acquisitions of one lock, which all form
+/// one finding. Pairs that need no assumption are counted separately.
+const MAX_OWN_PAIRS: usize = 128;
 
 /// The inputs available to a lint's check.
 pub struct LintContext<'a> {
@@ -61,14 +64,35 @@ impl LintContext<'_> {
         let mut found = Vec::new();
         let mut seen = BTreeSet::new();
         let mut n_pairs: BTreeMap<(BodyId, Span, bool), usize> = BTreeMap::new();
+        let mut n_own_pairs = BTreeMap::new();
 
         for (body, point) in self.points().filter(|(_, point)| !point.held.is_empty()) {
-            let effects = self.workspace.effects(body, point);
+            let effects = self.workspace.effects_where(body, point, |again, _| {
+                let mut held = point.held.iter();
+                held.any(|held| held.acquisition.lock.class == again.lock.class)
+            });
             for effect in &effects {
                 for held in &point.held {
                     if !wanted(&held.acquisition, &effect.acquisition) || !effect.is_under(held) {
                         continue;
                     }
+
+                    let ends = [
+                        (body.id, held.acquisition.span, true),
+                        (body.id, effect.acquisition.span, false),
+                    ];
+                    let is_full = |end| n_pairs.get(end).is_some_and(|n| *n >= MAX_PAIRS);
+                    let lock = &held.acquisition.lock;
+                    let is_sure =
+                        held.must && lock.path.as_ref().is_some_and(|path| path.is_exact());
+                    let is_own = held.chain.is_empty() && effect.chain.is_empty();
+                    let n_own = n_own_pairs
+                        .entry((body.id, &lock.class, is_sure))
+                        .or_insert(0);
+                    if (is_own && *n_own >= MAX_OWN_PAIRS) || ends.iter().all(is_full) {
+                        continue;
+                    }
+
                     let places = (
                         body.id,
                         held.acquisition.span,
@@ -79,16 +103,7 @@ impl LintContext<'_> {
                         .same_lock(held, effect)
                         .filter(|_| !self.are_two_elements(body, held, effect));
                     if let Some(mut doubts) = same.filter(|_| seen.insert(places)) {
-                        let ends = [
-                            (body.id, held.acquisition.span, true),
-                            (body.id, effect.acquisition.span, false),
-                        ];
-                        if ends
-                            .iter()
-                            .all(|end| n_pairs.get(end).is_some_and(|n| *n >= MAX_PAIRS))
-                        {
-                            continue;
-                        }
+                        *n_own += usize::from(is_own);
                         ends.iter()
                             .for_each(|end| *n_pairs.entry(*end).or_default() += 1);
 

@@ -28,7 +28,7 @@ mod fit;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use interlock_lockgraph::{Witness, Witnesses};
+use interlock_lockgraph::{LockGraph, Witness, Witnesses};
 use interlock_source::{
     AccessPath, Assumption, LockClass, LockRef, Mode, Name, Overlap, PointKind, Root, Span, Wait,
     Workspace,
@@ -43,6 +43,14 @@ use crate::{Certainty, LintContext, Place};
 /// The maximum number of witness combinations tried per cycle.
 const MAX_TRIES: usize = 4096;
 
+/// The maximum number of threads before and after it that a thread of a cycle is checked to run
+/// concurrently with.
+const MAX_NEIGHBOURS: usize = 32;
+
+/// The maximum total length of the deadlocking cycles in one strongly connected component of the
+/// lock graph. Once it is reached, the component's remaining cycles are only counted.
+const MAX_LINKS: usize = 2_048;
+
 /// A cycle of threads that can wait for each other.
 pub(crate) struct DeadlockCycle {
     /// The threads in order. Each holds a lock and waits for the next thread's lock, and the last
@@ -51,6 +59,8 @@ pub(crate) struct DeadlockCycle {
     pub(crate) certainty: Certainty,
     /// `true` if the deadlock needs several coincidences that the source does not show.
     pub(crate) is_unlikely: bool,
+    /// The number of cycles in the same component that were not examined, and its first lock.
+    pub(crate) unexamined: Option<(usize, LockClass)>,
 }
 
 /// One thread of a cycle.
@@ -116,10 +126,51 @@ pub(crate) fn rings(context: &LintContext<'_>, without: &BTreeSet<Span>) -> Vec<
             .map(|pair| witnesses.get(pair).unwrap_or(&none))
             .collect()
     };
-    nodes
-        .iter()
-        .filter_map(|ring| search.ring(&links(ring)))
-        .collect()
+    shortest_first(graph, &nodes, |ring| search.ring(&links(ring)))
+}
+
+/// Examines the cycles of each component, shortest first, until `MAX_LINKS` is reached. Returns
+/// those that can deadlock, in the order of `rings`.
+fn shortest_first(
+    graph: &LockGraph,
+    rings: &[Vec<usize>],
+    examine: impl Fn(&[usize]) -> Option<DeadlockCycle>,
+) -> Vec<DeadlockCycle> {
+    let component = graph.components();
+    let mut all: Vec<(usize, &Vec<usize>)> = rings.iter().enumerate().collect();
+    all.sort_by_key(|(_, ring)| (component[ring[0]], ring.len()));
+
+    let mut found = Vec::new();
+    for members in all.chunk_by(|(_, a), (_, b)| component[a[0]] == component[b[0]]) {
+        let (first, mut n_links) = (found.len(), 0);
+        let mut left = members.iter();
+        while n_links < MAX_LINKS
+            && let Some((at, ring)) = left.next()
+        {
+            if let Some(cycle) = examine(ring) {
+                n_links += ring.len();
+                found.push((*at, cycle));
+            }
+        }
+
+        let class = &graph.nodes[members[0].1[0]].class;
+        for (_, cycle) in &mut found[first..] {
+            cycle.unexamined = (left.len() > 0).then(|| (left.len(), class.clone()));
+        }
+    }
+
+    found.sort_by_key(|(at, _)| *at);
+    found.into_iter().map(|(_, cycle)| cycle).collect()
+}
+
+impl DeadlockCycle {
+    /// Returns the coverage note about the cycles that were not examined, if there are any.
+    pub(crate) fn note(&self) -> Option<String> {
+        let (n_cycles, class) = self.unexamined.as_ref()?;
+        Some(format!(
+            "the cycles around `{class}` add up to more than {MAX_LINKS} locks; {n_cycles} of them are not examined"
+        ))
+    }
 }
 
 /// Returns `true` if one of the witness's locks is unreachable for other threads, which then
@@ -232,7 +283,7 @@ impl Search<'_> {
             _ => false,
         };
         let are_concurrent = (0..chosen.len()).all(|at| {
-            chosen[..at]
+            nearest(&chosen[..at])
                 .iter()
                 .all(|other| run_together(other, chosen[at]))
         });
@@ -242,10 +293,17 @@ impl Search<'_> {
             || !are_concurrent
             || chosen.iter().any(|witness| self.is_unlikely(witness));
 
+        let certainty = match certainty {
+            Certainty::Derived if chosen.len() > MAX_NEIGHBOURS + 1 => Certainty::Assumed(format!(
+                "places more than {MAX_NEIGHBOURS} locks apart run at the same time"
+            )),
+            _ => certainty,
+        };
         DeadlockCycle {
             links: (0..chosen.len()).map(link).collect(),
             certainty,
             is_unlikely,
+            unexamined: None,
         }
     }
 
@@ -323,7 +381,7 @@ impl Search<'_> {
                     .is_none_or(|before| is_good(self.blocks(before, witness)))
             };
             if follows()
-                && chosen
+                && nearest(&chosen)
                     .iter()
                     .all(|other| is_good(self.concurrency(other, witness)))
                 && closes()
@@ -354,7 +412,7 @@ impl Search<'_> {
         let after = chosen[(at + 1) % n];
         is_good(self.blocks(before, other))
             && is_good(self.blocks(other, after))
-            && (0..n)
+            && (at.saturating_sub(MAX_NEIGHBOURS)..n.min(at + MAX_NEIGHBOURS + 1))
                 .filter(|place| *place != at)
                 .all(|place| is_good(self.concurrency(chosen[place], other)))
     }
@@ -392,6 +450,11 @@ impl Search<'_> {
             Certainty::Assumed(doubt.to_owned())
         })
     }
+}
+
+/// Returns the last threads of a partial cycle, which the next thread is compared with.
+fn nearest<'a, 'b>(before: &'a [&'b Witness]) -> &'a [&'b Witness] {
+    &before[before.len().saturating_sub(MAX_NEIGHBOURS)..]
 }
 
 /// Returns `true` if the witnesses descend a tree of locks: each waits at the acquisition where the

@@ -8,6 +8,9 @@ use crate::{Certainty, Finding};
 /// The maximum number of functions that one lint reports for the same locks.
 const MAX_FUNCTIONS: usize = 64;
 
+/// The message prefix of a step that carries a coverage note.
+const NOTE: &str = "also note: ";
+
 /// The functions that hold one set of locks, split into reported and omitted ones.
 #[derive(Default)]
 struct Holders {
@@ -17,7 +20,9 @@ struct Holders {
 
 /// Keeps the findings of the first `MAX_FUNCTIONS` functions per lint and lock set, preferring
 /// findings that are not `assumed`. Also returns notes on what was omitted.
-pub(crate) fn cut(findings: Vec<Finding>) -> (Vec<Finding>, Vec<String>) {
+pub(crate) fn cut(mut findings: Vec<Finding>) -> (Vec<Finding>, Vec<String>) {
+    let of_lints: BTreeSet<String> = findings.iter_mut().filter_map(take_note).collect();
+
     let mut holders: BTreeMap<(&str, Vec<String>), Holders> = BTreeMap::new();
     let is_assumed = |finding: &&Finding| matches!(finding.certainty, Certainty::Assumed(_));
     let certain = findings.iter().filter(|finding| !is_assumed(finding));
@@ -43,7 +48,25 @@ pub(crate) fn cut(findings: Vec<Finding>) -> (Vec<Finding>, Vec<String>) {
             locks.join("`, `")
         )
     });
-    (kept, notes.collect())
+    (kept, notes.chain(of_lints).collect())
+}
+
+impl Finding {
+    /// Attaches a note about a limit that the lint reached. The note travels as a step until
+    /// [`cut`] moves it to the coverage.
+    pub(crate) fn with_coverage_note(self, note: Option<String>) -> Finding {
+        let place = self.primary.clone();
+        match note {
+            Some(note) => self.because(place, format!("{NOTE}{note}")),
+            None => self,
+        }
+    }
+}
+
+fn take_note(finding: &mut Finding) -> Option<String> {
+    let mut steps = finding.steps.iter();
+    let at = steps.position(|step| step.message.starts_with(NOTE))?;
+    Some(finding.steps.remove(at).message.split_off(NOTE.len()))
 }
 
 impl Holders {

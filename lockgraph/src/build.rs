@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use interlock_source::{
-    Body, Effect, Held, LockClass, LockFamily, Mode, Point, PointKind, Wait, Workspace,
+    Acquisition, Body, Effect, Held, LockClass, LockFamily, Mode, Point, PointKind, Wait, Workspace,
 };
 
 use crate::{Edge, LockGraph, Node};
@@ -53,7 +53,7 @@ fn record_edges(
     point: &Point,
     edges: &mut BTreeMap<EdgeKey, Edge>,
 ) {
-    for effect in workspace.effects(body, point).into_iter().filter(waits) {
+    for effect in workspace.effects_where(body, point, waits) {
         for held in &point.held {
             if is_edge(held, &effect) {
                 add_edge(body, held, &effect, &point.held, edges);
@@ -66,13 +66,10 @@ fn record_edges(
 /// chains, where every held lock is ordered before every lock below it.
 const MAX_CALLS: usize = 16;
 
-/// Returns `true` if the effect can block and is at most `MAX_CALLS` calls deep. A `try_`
+/// Returns `true` if the acquisition can block and is at most `MAX_CALLS` calls deep. A `try_`
 /// acquisition or a cell borrow never waits, so it cannot close a cycle.
-pub(crate) fn waits(effect: &Effect) -> bool {
-    let wanted = &effect.acquisition;
-    wanted.wait != Wait::Never
-        && wanted.family != LockFamily::Cell
-        && effect.chain.len() <= MAX_CALLS
+pub(crate) fn waits(wanted: &Acquisition, n_calls: usize) -> bool {
+    wanted.wait != Wait::Never && wanted.family != LockFamily::Cell && n_calls <= MAX_CALLS
 }
 
 pub(crate) fn is_edge(held: &Held, effect: &Effect) -> bool {

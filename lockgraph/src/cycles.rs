@@ -60,7 +60,8 @@ impl LockGraph {
     }
 
     /// Returns the index of each node's strongly connected component.
-    fn components(&self) -> Vec<usize> {
+    #[must_use]
+    pub fn components(&self) -> Vec<usize> {
         let mut graph: DiGraph<(), ()> = DiGraph::with_capacity(self.nodes.len(), self.edges.len());
         for _ in &self.nodes {
             graph.add_node(());

@@ -65,7 +65,7 @@ impl LockGraph {
                     continue;
                 }
 
-                for effect in workspace.effects(body, point).into_iter().filter(waits) {
+                for effect in workspace.effects_where(body, point, waits) {
                     let to = self
                         .nodes
                         .binary_search_by(|node| node.class.cmp(&effect.acquisition.lock.class));

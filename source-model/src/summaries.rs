@@ -540,10 +540,16 @@ impl Summaries {
     }
 
     /// Returns the acquisitions that happen at a point of a body, with their call chains.
-    pub(crate) fn effects_at(&self, body: BodyId, at: u32, point: &Point) -> Vec<Effect> {
+    pub(crate) fn effects_at(
+        &self,
+        body: BodyId,
+        at: u32,
+        point: &Point,
+        is_wanted: impl Fn(&Acquisition, usize) -> bool,
+    ) -> Vec<Effect> {
         let item = self.item(body);
         match &point.kind {
-            PointKind::Acquire(acquisition) => {
+            PointKind::Acquire(acquisition) if is_wanted(acquisition, 0) => {
                 let assumed = acquisition.assumption();
                 vec![Effect {
                     acquisition: acquisition.clone(),
@@ -562,7 +568,10 @@ impl Summaries {
                     for (seen, call_path, _) in
                         self.through(body, *target, call, args, point.span, feasible)
                     {
-                        effects.push(self.effect(body, seen.acquisition(), call_path));
+                        let acquisition = seen.acquisition();
+                        if is_wanted(&acquisition, call_path.length as usize) {
+                            effects.push(self.effect(body, acquisition, call_path));
+                        }
                     }
                 }
                 effects

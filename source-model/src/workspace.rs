@@ -182,6 +182,18 @@ impl Workspace {
     /// Returns the acquisitions that happen at a point, directly or inside its calls.
     #[must_use]
     pub fn effects(&self, body: &Body, point: &Point) -> Vec<Effect> {
+        self.effects_where(body, point, |_, _| true)
+    }
+
+    /// Returns the effects of a point that `is_wanted` accepts, given the acquisition and the
+    /// number of calls that lead to it. No call chain is built for the others.
+    #[must_use]
+    pub fn effects_where(
+        &self,
+        body: &Body,
+        point: &Point,
+        is_wanted: impl Fn(&crate::Acquisition, usize) -> bool,
+    ) -> Vec<Effect> {
         // Derive the point's index from its address within `body.points`.
         let distance = std::ptr::from_ref(point)
             .addr()
@@ -194,7 +206,8 @@ impl Workspace {
         {
             return Vec::new();
         }
-        self.summaries.effects_at(body.id, position(at), point)
+        self.summaries
+            .effects_at(body.id, position(at), point, is_wanted)
     }
 
     /// Returns every lock class that is acquired somewhere, sorted.

@@ -10,6 +10,7 @@ mod damage;
 mod formats;
 mod harness;
 mod install;
+mod limits;
 #[cfg(unix)]
 mod recipes;
 mod robustness;

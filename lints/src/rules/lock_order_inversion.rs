@@ -13,6 +13,9 @@ use crate::{Finding, Level, LintContext, Place, key_order, declare_lint, argumen
 /// The maximum number of additional locations listed per finding. The rest are only counted.
 const MAX_FURTHER: usize = 24;
 
+/// The maximum number of locks named in a message.
+const MAX_NAMED: usize = 8;
+
 declare_lint! {
     /// ## What it finds
     /// A lock-order cycle: one place acquires B while holding A, and another acquires A while
@@ -181,7 +184,8 @@ fn finding(rings: &[DeadlockCycle]) -> Finding {
     }
     let found = further(found, rings)
         .about(rings.iter().flat_map(classes))
-        .with_help("acquire them in one order everywhere, or release the first before the second");
+        .with_help("acquire them in one order everywhere, or release the first before the second")
+        .with_coverage_note(ring.note());
     match ring {
         _ if ring.is_unlikely => found.at_most(Level::Note),
         // This needs three threads to coincide, and readers do not queue behind a writer on every
@@ -280,6 +284,7 @@ fn further_steps(witness: &Witness) -> Vec<(Place, String)> {
 fn listed(names: &[String]) -> String {
     match names {
         [one, other] => format!("{one} and {other}"),
+        _ if names.len() > MAX_NAMED => format!("{} and {} more", names[..MAX_NAMED].join(", "), names.len() - MAX_NAMED),
         _ => names.join(", "),
     }
 }
