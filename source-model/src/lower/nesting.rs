@@ -88,12 +88,12 @@ pub(crate) fn without_deep_code(text: &str) -> Option<(String, Vec<Gap>)> {
     Some((kept + &text[offset..], gaps))
 }
 
-/// Adds the gaps of removed code. A gap of error recovery around such code takes its reason.
+/// Adds the gaps of removed code. A gap that error recovery left for such code takes its reason.
 pub(crate) fn add_gaps(gaps: &mut Vec<Gap>, removed: Vec<Gap>) {
     for gap in removed {
         match gaps
             .iter_mut()
-            .find(|outer| outer.range.contains(gap.range))
+            .find(|outer| outer.range.start < gap.range.end && gap.range.start < outer.range.end)
         {
             Some(outer) => outer.reason = gap.reason,
             None => gaps.push(gap),
@@ -250,6 +250,15 @@ mod tests {
         check("(".repeat(600) + &")".repeat(600), true);
         check("!".repeat(20_000), true);
         check("if a {} else ".repeat(5_000), true);
+    }
+
+    #[test]
+    fn removed_code_is_one_gap_that_names_the_limit() {
+        let text = "mod m {".repeat(600) + &"}".repeat(600) + "fn a() {}";
+        let ir = crate::sources::in_pool(|| crate::lower::parse_file(&text));
+        let reasons: Vec<_> = ir.gaps.iter().map(|gap| gap.reason.as_str()).collect();
+        assert_eq!(reasons, ["brackets nested deeper than 512"]);
+        assert_eq!(ir.items.len(), 2);
     }
 
     #[test]
