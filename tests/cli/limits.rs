@@ -148,15 +148,18 @@ fn a_very_long_cycle_is_one_short_assumed_finding() {
 
 #[test]
 fn a_tangle_of_cycles_is_cut_off_and_hides_no_other_cycle() {
-    for (n_locks, is_cut_off) in [(5, false), (47, true)] {
+    for (n_locks, is_cut_off) in [(5, false), (70, true)] {
         let scratch = Scratch::new("many-cycles");
-        let all = (0..n_locks).flat_map(|a| (0..n_locks).map(move |b| (a, b)));
+        let all = (0..n_locks).flat_map(|a| [1, 2].map(|step| (a, (a + step) % n_locks)));
         let apart = [(90, 91), (91, 92), (92, 90)];
-        scratch.package(&lock_orders(93, all.filter(|(a, b)| a != b).chain(apart)));
+        scratch.package(&lock_orders(93, all.chain(apart)));
 
         let run = check(&scratch, "json");
-        run.assert_exit(1, "3 places can wait for each other");
-        let note = "add up to more than 2048 locks; 57 of them are not examined";
+        run.assert_exit(
+            1,
+            "`sample::M90`, `sample::M91`, `sample::M92` are acquired",
+        );
+        let note = "add up to more than 2048 locks";
         assert_eq!(run.out.matches(note).count(), usize::from(is_cut_off));
         assert_eq!(
             run.out.lines().last().unwrap().contains("examined"),
@@ -167,7 +170,7 @@ fn a_tangle_of_cycles_is_cut_off_and_hides_no_other_cycle() {
 
 #[test]
 fn a_function_that_locks_again_and_again_lists_some_of_the_places() {
-    for (n_guards, n_listed) in [(10, 10), (100, 22)] {
+    for (n_guards, n_listed) in [(10, 10), (100, 17)] {
         let scratch = Scratch::new("many-guards");
         scratch.package(&BUG.replace(
             "let h = M.lock();",

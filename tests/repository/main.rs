@@ -5,5 +5,6 @@
 mod arrows;
 mod docs;
 mod house_rules;
+mod limits;
 mod locks;
 mod static_mutations;
