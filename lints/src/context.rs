@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use interlock_lockgraph::LockGraph;
 use interlock_source::{
-    Acquisition, Aliasing, Assumption, Body, BodyId, ChainStep, Effect, Held, LockClass, LockRef,
-    Mode, Point, Span, TextRange, Workspace,
+    Acquisition, Aliasing, Assumption, Body, BodyId, ChainStep, Effect, Held, LockClass, Mode,
+    Point, Span, TextRange, Workspace,
 };
 
 use crate::{Certainty, Config, Level};
@@ -17,9 +17,10 @@ const MAX_CALLS: usize = 3;
 /// Caps the pairs of acquisitions reported per location. A location is not paired with every other.
 const MAX_PAIRS: usize = 8;
 
-/// The maximum number of pairs reported among a body's own acquisitions of one lock, which all form
-/// one finding. Pairs that need no assumption are counted separately.
-const MAX_OWN_PAIRS: usize = 128;
+/// The maximum number of pairs reported among the elements of one collection that a body locks
+/// itself. They all form one finding, and each pair costs a search of the body's code. The second
+/// half is reserved for pairs that add a location.
+const MAX_ELEMENT_PAIRS: usize = 256;
 
 /// The inputs available to a lint's check.
 pub struct LintContext<'a> {
@@ -83,13 +84,11 @@ impl LintContext<'_> {
                     ];
                     let is_full = |end| n_pairs.get(end).is_some_and(|n| *n >= MAX_PAIRS);
                     let lock = &held.acquisition.lock;
-                    let is_sure =
-                        held.must && lock.path.as_ref().is_some_and(|path| path.is_exact());
-                    let is_own = held.chain.is_empty() && effect.chain.is_empty();
-                    let n_own = n_own_pairs
-                        .entry((body.id, &lock.class, is_sure))
-                        .or_insert(0);
-                    if (is_own && *n_own >= MAX_OWN_PAIRS) || ends.iter().all(is_full) {
+                    let is_own = is_own_element(held, effect);
+                    let n_own = n_own_pairs.entry((body.id, &lock.class)).or_insert(0);
+                    let is_new = !n_pairs.contains_key(&ends[1]);
+                    let n_own_max = MAX_ELEMENT_PAIRS / if is_new { 1 } else { 2 };
+                    if (is_own && *n_own >= n_own_max) || ends.iter().all(is_full) {
                         continue;
                     }
 
@@ -140,11 +139,8 @@ impl LintContext<'_> {
     /// Returns `true` if the function compares the keys of the two locked elements, which suggests
     /// that they are distinct.
     fn are_two_elements(&self, body: &Body, held: &Held, effect: &Effect) -> bool {
-        let is_element = |lock: &LockRef| lock.path.as_ref().is_some_and(|path| !path.is_exact());
         let (first, second) = (&held.acquisition, &effect.acquisition);
-        is_element(&first.lock)
-            && held.chain.is_empty()
-            && effect.chain.is_empty()
+        is_own_element(held, effect)
             && self
                 .workspace
                 .compares_keys(body.id, first.span, second.span)
@@ -204,6 +200,13 @@ impl LintContext<'_> {
         }
         Some(doubts)
     }
+}
+
+/// Returns `true` if `held` guards an element of a collection, and the body makes both acquisitions
+/// itself.
+fn is_own_element(held: &Held, effect: &Effect) -> bool {
+    let path = held.acquisition.lock.path.as_ref();
+    path.is_some_and(|path| !path.is_exact()) && held.chain.is_empty() && effect.chain.is_empty()
 }
 
 /// Returns `true` if `read` is a read acquisition of the same lock in the same function as `later`,

@@ -29,7 +29,16 @@ pub fn join_places(workspace: &Workspace, mut report: Report) -> Report {
         .findings
         .iter_mut()
         .chain(report.suppressed.iter_mut().map(|(finding, _)| finding));
-    all.for_each(|finding| finding.fingerprint = identity(workspace, finding));
+    // Many findings share a location, and finding its text takes a pass over the file.
+    let mut texts = BTreeMap::new();
+    for finding in all {
+        let span = finding.primary.span;
+        let tokens = texts
+            .entry(span)
+            .or_insert_with(|| workspace.digest_text(span));
+        finding.fingerprint = identity_with(finding, tokens);
+    }
+
     report.findings = causes::join(report.findings);
     report.suppressed = causes::join_suppressed(report.suppressed);
     sort(&mut report.findings);
@@ -194,6 +203,10 @@ pub(crate) fn fingerprint(seen: &mut BTreeMap<String, usize>, identity: &str) ->
 /// Returns the text that identifies a finding when surrounding code changes. It excludes lines,
 /// columns and the step that raised the level.
 pub(crate) fn identity(workspace: &Workspace, finding: &Finding) -> String {
+    identity_with(finding, &workspace.digest_text(finding.primary.span))
+}
+
+fn identity_with(finding: &Finding, tokens: &str) -> String {
     let own = finding
         .steps
         .iter()
@@ -202,7 +215,6 @@ pub(crate) fn identity(workspace: &Workspace, finding: &Finding) -> String {
     items.push(&finding.primary.item);
     items.sort_unstable();
     items.dedup();
-    let tokens = workspace.digest_text(finding.primary.span);
     format!(
         "{}\n{}\n{}\n{tokens}{}",
         finding.lint.id,

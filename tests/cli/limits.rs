@@ -169,12 +169,12 @@ fn a_tangle_of_cycles_is_cut_off_and_hides_no_other_cycle() {
 }
 
 #[test]
-fn a_function_that_locks_again_and_again_lists_some_of_the_places() {
-    for (n_guards, n_listed) in [(10, 10), (100, 17)] {
+fn a_function_that_locks_many_elements_lists_some_of_the_places() {
+    for (n_guards, n_listed) in [(10, 10), (150, 145)] {
         let scratch = Scratch::new("many-guards");
-        scratch.package(&BUG.replace(
-            "let h = M.lock();",
-            &"let h = M.lock();\n".repeat(n_guards - 1),
+        let guards = "let g = all[at()].lock();\n".repeat(n_guards);
+        scratch.package(&format!(
+            "pub fn f(all: &Vec<std::sync::Mutex<u8>>) {{\n{guards}}}"
         ));
 
         let found = findings(&check(&scratch, "json"));

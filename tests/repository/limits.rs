@@ -28,7 +28,7 @@ lockgraph/src/witnesses.rs MAX_WITNESSES
 lints/src/deadlock_cycles.rs MAX_TRIES
 lints/src/deadlock_cycles.rs MAX_NEIGHBOURS
 lints/src/deadlock_cycles.rs MAX_LINKS
-lints/src/context.rs MAX_OWN_PAIRS
+lints/src/context.rs MAX_ELEMENT_PAIRS
 lints/src/limits.rs MAX_FUNCTIONS
 reports/src/explanation.rs N_STEPS_MAX
 reports/src/place.rs N_COLUMNS_MAX
