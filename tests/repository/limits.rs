@@ -7,6 +7,7 @@ const CONSTANTS: &str = "\
 source-model/src/lower/nesting.rs MAX_RUN
 source-model/src/lower/nesting.rs MAX_PREFIXES
 source-model/src/lower/nesting.rs MAX_DEPTH
+source-model/src/lower/nesting.rs MAX_ELEMENTS
 source-model/src/lower/recovery.rs MAX_REMOVALS
 source-model/src/sources/repeats.rs MAX_REPEATS
 source-model/src/lower/expand/mod.rs MAX_DEPTH

@@ -1,4 +1,4 @@
-//! Finds the code that nests too deeply for recursive processing, and removes it from the text.
+//! Finds the code that is too deep or too large to parse, and removes it from the text.
 //!
 //! Removed code is overwritten with spaces, except for one use of each variable and a `$`. The `$`
 //! is a syntax error, so error recovery leaves out the enclosing statement, match arm or item.
@@ -19,6 +19,9 @@ const MAX_RUN: usize = 2_048;
 
 /// The maximum number of prefix operators on one operand.
 const MAX_PREFIXES: usize = 256;
+
+/// The maximum number of commas in one bracket. The parser needs about a kilobyte per element.
+const MAX_ELEMENTS: usize = 1_000_000;
 
 /// The number of operators or bracket levels that are kept of code past a limit. They show error
 /// recovery the kind of the statement.
@@ -43,6 +46,7 @@ struct Level {
     start: usize,
     /// `true` if the contents are removed because of the brackets inside them.
     is_too_deep: bool,
+    n_commas: usize,
     run: Run,
 }
 
@@ -115,6 +119,7 @@ fn excesses(text: &str) -> Vec<Excess> {
             level.run.end(&mut found);
         }
 
+        level.n_commas += usize::from(written == "," && !outer.is_empty());
         if token.kind != TokenKind::Close {
             level.run.add(text, token, closed_brace);
         } else if let Some(parent) = outer.pop() {
@@ -145,6 +150,11 @@ impl Level {
             found.push(Excess {
                 bytes: self.start..end,
                 reason: format!("brackets nested deeper than {MAX_DEPTH}"),
+            });
+        } else if self.n_commas > MAX_ELEMENTS {
+            found.push(Excess {
+                bytes: self.start..end,
+                reason: format!("more than {MAX_ELEMENTS} elements in one list"),
             });
         }
         self.run.end(found);
@@ -249,6 +259,7 @@ mod tests {
     fn brackets_and_operators_have_limits() {
         check("(".repeat(600) + &")".repeat(600), true);
         check("!".repeat(20_000), true);
+        check(format!("[{}]", ",".repeat(1_000_001)), true);
         check("if a {} else ".repeat(5_000), true);
     }
 
