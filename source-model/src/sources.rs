@@ -6,6 +6,7 @@ mod includes;
 mod memory;
 mod mount;
 mod optional;
+mod repeats;
 
 use std::collections::{BTreeSet, HashMap};
 use std::path::{Path, PathBuf};

@@ -6,5 +6,6 @@ mod arrows;
 mod docs;
 mod house_rules;
 mod library_models;
+mod limits;
 mod locks;
 mod static_mutations;

@@ -13,6 +13,9 @@ use crate::{Finding, Level, LintContext, Place, Subject, argument_order, declare
 /// The maximum number of additional locations listed per finding. The rest are only counted.
 const MAX_FURTHER: usize = 24;
 
+/// The maximum number of locks named in a message.
+const MAX_NAMED: usize = 8;
+
 declare_lint! {
     /// ## What it finds
     /// A lock-order cycle: one place acquires B while holding A, and another acquires A while
@@ -215,7 +218,8 @@ fn finding(cycles: &[DeadlockCycle]) -> Finding {
     }
     let found = further(found, cycles)
         .about(cycles.iter().flat_map(classes))
-        .with_help("acquire them in one order everywhere, or release the first before the second");
+        .with_help("acquire them in one order everywhere, or release the first before the second")
+        .with_coverage_note(cycle.note());
     match cycle {
         _ if cycle.is_unlikely => found.at_most(Level::Note),
         // This needs three threads to coincide, and readers do not queue behind a writer on every
@@ -363,6 +367,7 @@ fn further_steps(witness: &Witness) -> Vec<(Place, String)> {
 fn listed(names: &[String]) -> String {
     match names {
         [one, other] => format!("{one} and {other}"),
+        _ if names.len() > MAX_NAMED => format!("{} and {} more", names[..MAX_NAMED].join(", "), names.len() - MAX_NAMED),
         _ => names.join(", "),
     }
 }
