@@ -367,7 +367,11 @@ fn further_steps(witness: &Witness) -> Vec<(Place, String)> {
 fn listed(names: &[String]) -> String {
     match names {
         [one, other] => format!("{one} and {other}"),
-        _ if names.len() > MAX_NAMED => format!("{} and {} more", names[..MAX_NAMED].join(", "), names.len() - MAX_NAMED),
+        _ if names.len() > MAX_NAMED => format!(
+            "{} and {} more",
+            names[..MAX_NAMED].join(", "),
+            names.len() - MAX_NAMED
+        ),
         _ => names.join(", "),
     }
 }

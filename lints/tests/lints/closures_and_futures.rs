@@ -114,6 +114,13 @@ fn a_function_that_only_creates_a_future_does_nothing() {
 }
 
 #[test]
+fn a_future_of_a_workspace_type_may_be_stored() {
+    let text = "pub struct Until; impl Future for Until { type Output = (); } fn g() -> Until { Until }
+        pub async fn f(n: Option<u8>) { let later = g(); let other = n.map(|_| g()); outside::both(later, other).await; }";
+    assert_eq!(findings(text), [""; 0]);
+}
+
+#[test]
 fn futures_from_closures_and_wrappers_can_be_forgotten() {
     for (value, fix) in [
         ("callback(1)", "callback(1).await"),

@@ -96,7 +96,10 @@ impl Builder<'_> {
         self.traced(stmt.range, form, |builder| {
             match &stmt.kind {
                 StmtKind::Let(binding) => builder.let_statement(binding),
-                StmtKind::Expr(expr) => drop(builder.expr(expr)),
+                StmtKind::Expr(expr) => {
+                    let value = builder.expr(expr);
+                    builder.track_dropped_future(expr, &value);
+                }
             }
             Value::unit()
         });

@@ -223,6 +223,8 @@ pub(crate) struct Builder<'a> {
     pub(crate) flags: Vec<Candidate>,
     /// The name of each body that does nothing until it is polled: an async block, or the future that a closure only creates.
     pub(crate) lazy_bodies: HashMap<BodyId, Name>,
+    /// The type and resource of the last call's result, if that is a future of a workspace type.
+    pub(crate) own_future: Option<(Ty, Resource)>,
     /// The range of the method call that initialises the current `let`, and the declared type.
     pub(crate) declared_result: Option<(TextRange, Ty)>,
     /// The expression trace. Only recorded for audits.
@@ -257,6 +259,7 @@ impl<'a> Builder<'a> {
             conditions: HashMap::default(),
             flags: Vec::new(),
             lazy_bodies: HashMap::default(),
+            own_future: None,
             declared_result: None,
             trace: None,
         }

@@ -306,9 +306,7 @@ impl Builder<'_> {
         call.given
             .yielding
             .extend(self.guard_yielding_closures(data, &values, &ty));
-        let makers = self
-            .future_makers(data, &call, &values, &ty)
-            .filter(|_| !site.awaiting);
+        let makers = self.unpolled_result(site, &call, &values, &ty);
         let apart = self.split_guard_args(data, &mut values, &ty);
         let moved = self.move_guards_into_call(data, &mut values, &ty);
 

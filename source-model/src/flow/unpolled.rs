@@ -5,10 +5,11 @@
 
 use crate::facts::Dispatch;
 use crate::flow::build::{Builder, Value};
+use crate::flow::calls::CallSite;
 use crate::flow::closures::body_of_future;
 use crate::flow::graph::{BasicBlock, Op, RawCall, Resource, SlotId};
 use crate::index::FnData;
-use crate::ir::Name;
+use crate::ir::{Expr, ExprKind, Name};
 use crate::locks::BodyId;
 use crate::span::Span;
 use crate::types::Ty;
@@ -45,9 +46,38 @@ impl Builder<'_> {
         self.op(Op::Make { resource, slot });
     }
 
+    /// Returns the `made_by` bodies for a call's result, if it is a future that needs a slot. A
+    /// future of a workspace type is left in `own_future` instead.
+    pub(super) fn unpolled_result(
+        &mut self,
+        site: &CallSite<'_>,
+        call: &RawCall,
+        values: &[Value],
+        ty: &Ty,
+    ) -> Option<Vec<BodyId>> {
+        self.own_future = None;
+        let data = self.index.fn_data(site.function);
+        let made_by = self
+            .future_makers(data, call, values, ty)
+            .filter(|_| !site.awaiting)?;
+        if !self.is_own_future(ty) {
+            return Some(made_by);
+        }
+        let (callee, made) = (data.path, call.span);
+        self.own_future = Some((
+            ty.clone(),
+            Resource::Future {
+                callee,
+                made,
+                made_by,
+            },
+        ));
+        None
+    }
+
     /// Returns the bodies on which it depends whether a call's result is an unpolled future, or
     /// `None` if the result is certainly not one.
-    pub(super) fn future_makers(
+    fn future_makers(
         &self,
         data: &FnData,
         call: &RawCall,
@@ -57,7 +87,8 @@ impl Builder<'_> {
         if !data.is_model {
             // Dropping a future that has taken over other resources may be the point of the call.
             let is_plain = call.dispatch == Dispatch::Direct && !values.iter().any(Value::may_own);
-            return (is_plain && self.is_plain_future(ty)).then(|| call.targets.clone());
+            let is_future = self.is_plain_future(ty) || self.is_own_future(ty);
+            return (is_plain && is_future).then(|| call.targets.clone());
         }
         if data.model.in_place && matches!(ty, Ty::Future(_)) {
             let is_fresh = |value: &Value| value.pending.is_some() && value.owner.is_some();
@@ -105,7 +136,7 @@ impl Builder<'_> {
         })
     }
 
-    /// Returns `true` if the type is a future, possibly boxed, whose drop runs no workspace code.
+    /// Returns `true` if the type is an anonymous future, possibly boxed.
     pub(super) fn is_plain_future(&self, ty: &Ty) -> bool {
         let is_boxed = || self.index.derefs(ty).any(|at| matches!(at, Ty::Future(_)));
         match ty {
@@ -113,21 +144,41 @@ impl Builder<'_> {
             Ty::Adt(id, _) if self.index.is_model_type(*id) => {
                 self.index.type_data(*id).path == "std::pin::Pin" && is_boxed()
             }
-            Ty::Adt(..) => {
-                self.index.is_future(ty) && self.index.drops.of_type(self.index, ty).is_empty()
-            }
             _ => false,
+        }
+    }
+
+    /// Returns `true` for a workspace type that implements `Future` and has no drop glue.
+    pub(super) fn is_own_future(&self, ty: &Ty) -> bool {
+        matches!(ty, Ty::Adt(id, _) if !self.index.is_model_type(*id))
+            && self.index.is_future(ty)
+            && self.index.drops.of_type(self.index, ty).is_empty()
+    }
+
+    /// Tracks a future of a workspace type that an expression statement drops. Values of such types
+    /// have no slots, so they are not followed any further.
+    pub(super) fn track_dropped_future(&mut self, statement: &Expr, value: &Value) {
+        let is_call = matches!(
+            statement.kind,
+            ExprKind::Call { .. } | ExprKind::MethodCall { .. }
+        );
+        if let Some((ty, resource)) = self.own_future.take()
+            && is_call
+            && ty == value.ty
+        {
+            let (resource, slot) = (self.new_resource(resource), self.new_temporary());
+            self.op(Op::Make { resource, slot });
         }
     }
 
     /// Returns `true` if the current body, whose value has type `ty`, does nothing but create the
     /// future that it returns.
     pub(super) fn only_creates_future(&self, ty: &Ty) -> bool {
-        if !self.is_plain_future(ty) {
+        let is_own_type = self.is_own_future(ty);
+        if !is_own_type && !self.is_plain_future(ty) {
             return false;
         }
         let state = self.state();
-        let is_own_type = matches!(ty, Ty::Adt(id, _) if !self.index.is_model_type(*id));
         let is_lazy = |resource: &Resource| matches!(resource, Resource::Future { made_by, .. } if made_by.is_empty());
         (is_own_type || state.resources.iter().any(is_lazy)) && has_no_effect(&state.blocks)
     }
