@@ -909,7 +909,7 @@ pub mod string {
 pub mod primitive {
     // Stands for `bool` and the numbers.
     pub struct Scalar;
-    impl Scalar { #[yields] pub fn then<T, F: FnOnce() -> T>(self, f: F) -> Option<T> {} }
+    impl Scalar { pub fn then<T, F: FnOnce() -> T>(self, f: F) -> Option<T> {} }
 }
 pub mod str {
     pub struct Str;

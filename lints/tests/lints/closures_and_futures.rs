@@ -310,3 +310,44 @@ fn then_of_a_bool_runs_its_closure() {
     let text = "pub fn f(m: &M, on: bool) { let held = m.lock(); on.then(|| *m.lock()); }";
     check(text, "reentrant-lock", ("on.then", "drop(held); on.then"));
 }
+
+#[test]
+fn futures_that_are_passed_on_or_may_have_started_are_not_reported() {
+    for statement in [
+        "n.map(|n| step(n)).map(tokio::spawn);",
+        "for next in n.map(|n| step(n)) { next.await; }",
+        "let ref mut next = boxed(); next.await;",
+        "logged();",
+    ] {
+        let text = format!(
+            "fn boxed() -> Job {{ Box::pin(async {{}}) }}
+            fn logged() -> Job {{ println!(\"started\"); Box::pin(async {{}}) }}
+            pub async fn f(n: Option<u32>) {{ {statement} }}"
+        );
+        assert_eq!(findings(&text), [""; 0], "{statement}");
+    }
+}
+
+#[test]
+fn lazy_adapters_and_pools_do_not_run_their_closure_in_place() {
+    let text = "pub fn f(m: &M, x: outside::X) { let held = m.lock(); x.retry(|_| *m.lock()); }";
+    for deferring in ["map_ok", "take_while", "execute"] {
+        check(text, "reentrant-lock", ("retry", deferring));
+    }
+}
+
+#[test]
+fn a_clone_of_a_cell_is_another_cell() {
+    let text = "#[derive(Clone)] pub struct D { c: RefCell<u32> }
+        pub fn f(a: &D) { let b = a; let first = b.c.borrow_mut(); let second = a.c.borrow(); }";
+    check(text, "reentrant-lock", ("let b = a;", "let b = a.clone();"));
+}
+
+#[test]
+fn a_future_that_preconditions_exclude_holds_nothing() {
+    let text = "pub async fn f(m: &tokio::sync::Mutex<u32>, on: bool) {
+        let mut first = Box::pin(work(m));
+        tokio::select! { _ = &mut first, if on => {} _ = step(1) /**/ => work(m).await }
+    }";
+    check(text, "reentrant-lock", ("/**/", ", if !on"));
+}

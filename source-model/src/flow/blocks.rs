@@ -142,6 +142,7 @@ impl Builder<'_> {
         value.ty = merged(declared, value.ty);
         self.note_declared(&value.ty);
         if binds_by_ref && !is_place(init) {
+            self.lend(&value);
             value = self.lift(value, block);
         }
 

@@ -179,6 +179,8 @@ pub(crate) struct State {
     pub(crate) with_fields: Vec<SlotId>,
     /// `true` for a `move` closure or `async move` block.
     pub(crate) takes: bool,
+    /// `true` if the body calls a macro that was not expanded, and so may have any effect.
+    pub(crate) calls_macro: bool,
     /// `true` if the body does nothing but create the future that it returns.
     pub(crate) only_creates_future: bool,
 }
@@ -301,6 +303,7 @@ impl<'a> Builder<'a> {
             returned: None,
             made: Vec::new(),
             takes: false,
+            calls_macro: false,
             only_creates_future: false,
         });
         self.env.push(HashMap::default());

@@ -360,6 +360,7 @@ impl Builder<'_> {
         // Temporaries of the iterated expression live as long as the loop.
         let over = kept_over(iter.range, body.range, body.range.end);
         let head_value = self.operand(iter, Construct::For, over);
+        self.lend(&head_value);
         if !matches!(head_value.ty, Ty::Ref(_)) && head_value.may_own() {
             // The loop takes ownership of the iterated value.
             let head = self.new_temporary();

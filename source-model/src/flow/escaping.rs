@@ -14,12 +14,20 @@ use crate::objects::Construction;
 use crate::span::TextRange;
 use crate::types::{CallableTy, FnId, Ty, TypeId};
 
-/// Words in the name of a function that keeps even a borrowing closure for later, or runs it on a
-/// scoped thread.
-const DEFERRING_WORDS: [&str; 17] = [
-    "add", "bind", "callback", "defer", "from", "guard", "handler", "hook", "insert", "lazy",
-    "new", "on", "push", "register", "send", "set", "spawn",
-];
+/// Words in the name of a function that keeps even a borrowing closure for later, or runs it on
+/// another thread.
+const DEFERRING_WORDS: &str = "add bind callback defer enqueue execute from guard handler hook \
+    insert lazy new on post push register schedule send set spawn submit";
+
+/// Words in the name of a lazy adapter of iterators, streams or futures.
+const ADAPTER_WORDS: &str = "batching chunk filter fn format group inspect map repeat scan then \
+    unfold while";
+
+fn defers_closure(name: &str) -> bool {
+    let known = || DEFERRING_WORDS.split(' ').chain(ADAPTER_WORDS.split(' '));
+    name.split('_')
+        .any(|word| known().any(|known| known == word))
+}
 
 impl Builder<'_> {
     /// Emits an assumed call of each closure argument that cannot outlive the caller, because it
@@ -42,7 +50,7 @@ impl Builder<'_> {
                 continue;
             };
             let runs = self.bound.contains(&body) || self.index.runs_at_once(&name);
-            if !runs || name.split('_').any(|word| DEFERRING_WORDS.contains(&word)) {
+            if !runs || defers_closure(&name) {
                 continue;
             }
 

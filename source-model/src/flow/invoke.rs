@@ -295,7 +295,7 @@ impl Builder<'_> {
 
         let (pending, within) = self.deferred_polls(data, &values, &ty);
         self.note_content(data, &values);
-        if !model.same {
+        if !model.same || model.yields {
             // The callee becomes responsible for polling or joining a future or handle passed to
             // it.
             values.iter().for_each(|value| self.lend(value));

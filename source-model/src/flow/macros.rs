@@ -56,6 +56,7 @@ impl Builder<'_> {
             .filter(|_| !self.is_futures_macro_lookalike(call))
             .copied()
             .unwrap_or_default();
+        self.state_mut().calls_macro = true;
         match &call.args {
             MacroArgs::Exprs(exprs) => self.macro_exprs(expr, &name, exprs, extend_to),
             MacroArgs::Block(block) => {

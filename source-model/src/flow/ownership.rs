@@ -7,7 +7,7 @@ use crate::flow::graph::{Op, RawCall, Resource, SlotId};
 use crate::index::{ModuleId, Owner, Shape, position};
 use crate::ir::TypeRef;
 use crate::library_models::{FnModel, GuardModel};
-use crate::locks::BodyId;
+use crate::locks::{BodyId, LockFamily};
 use crate::span::{Span, TextRange};
 use crate::types::{Ty, TypeId};
 
@@ -330,6 +330,18 @@ impl Builder<'_> {
             }
             _ => false,
         }
+    }
+
+    /// Returns `true` for a `RefCell`, or a struct with one as a direct field. A clone of such a
+    /// value has a cell of its own.
+    pub(super) fn contains_cell(&self, ty: &Ty) -> bool {
+        let is_cell = |ty: &Ty| matches!(ty, Ty::Adt(id, _) if self.index.type_data(*id).model.family == Some(LockFamily::Cell));
+        let Ty::Adt(id, _) = ty else { return false };
+        is_cell(ty)
+            || self
+                .fields_of(*id, None, ty)
+                .into_iter()
+                .any(|(_, field)| is_cell(&field))
     }
 
     pub(super) fn is_box(&self, ty: &Ty) -> bool {

@@ -26,7 +26,11 @@ impl Builder<'_> {
             else {
                 continue;
             };
-            if at == running || mentions(&branches[running].body, name) {
+            // The future may never have been polled if preconditions choose between the branches.
+            let winner = &branches[running];
+            let is_excluded =
+                winner.future.is_none() || (winner.cond.is_some() && branch.cond.is_some());
+            if at == running || is_excluded || mentions(&winner.body, name) {
                 continue;
             }
 

@@ -15,14 +15,13 @@ use crate::span::Span;
 use crate::types::Ty;
 
 /// Library functions that only wrap a future or prepare its captures.
-const WRAPPERS: [&str; 10] = [
+const WRAPPERS: [&str; 9] = [
     "boxed",
     "boxed_local",
     "clone",
     "fuse",
     "in_current_span",
     "instrument",
-    "new",
     "pin",
     "to_owned",
     "to_string",
@@ -180,14 +179,20 @@ impl Builder<'_> {
         }
         let state = self.state();
         let is_lazy = |resource: &Resource| matches!(resource, Resource::Future { made_by, .. } if made_by.is_empty());
-        (is_own_type || state.resources.iter().any(is_lazy)) && has_no_effect(&state.blocks)
+        (is_own_type || state.resources.iter().any(is_lazy))
+            && !state.calls_macro
+            && has_no_effect(&state.blocks)
     }
 }
 
 fn has_no_effect(blocks: &[BasicBlock]) -> bool {
     let mut ops = blocks.iter().flat_map(|block| &block.ops);
     ops.all(|(op, _)| match op {
-        Op::Call { call, .. } => call.targets.is_empty() && WRAPPERS.contains(&call.name.as_str()),
+        Op::Call { call, .. } => {
+            let is_constructor =
+                call.name == "new" && call.path.is_some_and(|path| path.starts_with("std::"));
+            call.targets.is_empty() && (is_constructor || WRAPPERS.contains(&call.name.as_str()))
+        }
         Op::Acquire { .. } | Op::Spawn { .. } | Op::Assigned { .. } | Op::Await { .. } => false,
         _ => true,
     })

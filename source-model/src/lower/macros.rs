@@ -133,6 +133,11 @@ impl Lowerer {
     fn macro_args(&mut self, name: &str, call: &syn::Macro) -> MacroArgs {
         let tokens = &call.tokens;
         let special = match name {
+            // The included file is only read among items.
+            "include" => {
+                self.n_macros_unread += 1;
+                Some(MacroArgs::Unread)
+            }
             _ if NOT_CODE.contains(&name) => Some(MacroArgs::Exprs(Vec::new())),
             "select" | "select_biased" => self.select(tokens),
             "matches" | "assert_matches" | "debug_assert_matches" => self.matches(tokens),

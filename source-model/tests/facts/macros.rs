@@ -418,3 +418,14 @@ fn a_long_list_is_taken_apart_as_far_as_the_limit() {
         .collect();
     check_not_expanded(&calls(500), &[], 4, &gaps);
 }
+
+#[test]
+fn an_include_inside_a_function_is_counted_as_unread() {
+    let sources = interlock_source::Sources::of_text(
+        "example",
+        interlock_source::Edition::E2021,
+        "fn f() -> u8 { include!(\"value.rs\") }",
+    );
+    let workspace = interlock_source::Workspace::analyse(sources);
+    assert_eq!(workspace.coverage().n_macros_unread, 1);
+}
