@@ -22,7 +22,8 @@ pub(crate) struct Settings {
     pub(crate) file: Option<PathBuf>,
     /// `true` if the configuration sets `fail-on` explicitly.
     pub(crate) has_fail_on: bool,
-    /// The value of `lints-as-of`, with the lints that it lowers to notes.
+    /// The release that `lints-as-of` names, and the ids of the newer lints, which are lowered to
+    /// notes.
     pub(crate) as_of: Option<(String, Vec<&'static str>)>,
     /// The lint levels of individual packages, by package name.
     pub(crate) packages: BTreeMap<String, BTreeMap<String, Level>>,
@@ -70,11 +71,12 @@ struct RawSuite {
     test: Vec<String>,
     #[serde(default)]
     lib: bool,
-    /// `true` if every test is a model. Defaults to `true` if a cfg is given.
+    /// `true` if every test in the suite is treated as a model-checker test. Defaults to `true` if
+    /// a cfg is given.
     own_tests: Option<bool>,
 }
 
-/// A `[[model]]` table: the library model of a crate, inline or in files.
+/// A `[[model]]` table: declarations that describe a library's locks, given inline or in files.
 #[derive(Debug, Deserialize)]
 struct RawLibraryModel {
     #[serde(rename = "crate")]
@@ -344,7 +346,8 @@ fn suite(written: RawSuite) -> Suite {
     }
 }
 
-/// Reads the texts of a library model, each with its file and line for error messages.
+/// Reads the declarations that a `[[model]]` table gives inline or in files. Each text comes with
+/// its file and line, for error messages.
 fn read_model(model: &RawLibraryModel, text: &str, file: &Path) -> anyhow::Result<Vec<UserModel>> {
     let krate = model.krate.replace('-', "_");
     let mut models = Vec::new();

@@ -15,12 +15,12 @@ use crate::output::progress;
 /// The lint that reports a suppression without a finding.
 const UNUSED_SUPPRESSION: &str = "unused-suppression";
 
-/// The parts of a fingerprint that are the same in every build: lint, location and locks.
+/// Identifies a finding across builds by its lint, location and locks.
 type Identity = (&'static str, Span, Vec<String>);
 
 /// The builds of one run.
 pub(crate) struct Builds {
-    /// The build whose coverage is reported.
+    /// The main build. The report's counts of analysed code come from this build.
     pub(crate) first: Sources,
     /// The other builds with their flags, starting with the one that the command line selects.
     others: Vec<(String, Sources)>,
@@ -51,7 +51,8 @@ impl Builds {
         Ok(Builds { first, others })
     }
 
-    /// Analyses each build. Returns the first, the unmerged findings of all, and remarks.
+    /// Analyses each build. Returns the workspace of the first build, the findings of all builds
+    /// (not yet merged by cause), and remarks.
     pub(crate) fn run(
         self,
         settings: &Settings,
@@ -96,7 +97,7 @@ impl Builds {
     }
 }
 
-/// Removes the findings that `others` has at a higher level.
+/// Removes each finding that also appears in `others` with a higher level.
 fn remove_lower(findings: &mut Vec<Finding>, others: &[Finding]) {
     let levels: BTreeMap<Identity, Level> = others
         .iter()
@@ -110,7 +111,8 @@ fn remove_lower(findings: &mut Vec<Finding>, others: &[Finding]) {
     findings.retain(|own| !lower.contains(&identity(own)));
 }
 
-/// Adds the findings that `report` lacks. A suppression is unused only if it is so in every build.
+/// Adds the findings of `other` that `report` lacks. A suppression is reported as unused only if it
+/// is unused in every build.
 fn merge(report: &mut Report, other: Report) {
     let is_unused = |finding: &Finding| finding.lint.id == UNUSED_SUPPRESSION;
     let theirs: BTreeSet<Identity> = other.findings.iter().map(identity).collect();

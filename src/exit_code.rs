@@ -7,19 +7,18 @@ use interlock_source::LoadError;
 /// The outcome of a command.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Outcome {
-    /// No findings at or above the threshold; every claim verified; every model explored as
-    /// requested and every twin caught.
+    /// Success. No finding reaches the threshold, every claim is verified, or every model ran as
+    /// requested and caught the bugs that were put back.
     Clean,
-    /// Findings at or above the threshold; a failed model, or a twin that was not caught.
+    /// A finding reaches the threshold, a model failed, or a model missed a bug that was put back.
     Findings,
     /// Invalid arguments, configuration or audit manifest.
     Usage,
     /// A claim is refuted.
     Refuted,
-    /// A claim is stale, inconclusive or not run; or a model was not explored or sampled as
-    /// requested.
+    /// A claim is stale, inconclusive or not run, or a model did not complete its requested search.
     Undecided,
-    /// Nothing was analysed; no model was found.
+    /// No code was analysed, or no model was found.
     NothingAnalysed,
     /// A bug in this tool.
     Internal,

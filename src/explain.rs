@@ -35,7 +35,7 @@ pub(crate) fn list() -> anyhow::Result<Outcome> {
     Ok(Outcome::Clean)
 }
 
-/// Prints one line for each curated library model.
+/// Prints one line for each library whose locks are described by a built-in library model.
 pub(crate) fn list_models() -> anyhow::Result<Outcome> {
     let mut models: Vec<_> = interlock_source::curated_models().collect();
     models.sort_unstable();

@@ -61,7 +61,8 @@ impl Levels {
         })
     }
 
-    /// Enables the findings in the external packages that `--external-paths` or `--package` ask for.
+    /// Stops hiding the findings in the external packages that `--external-paths` or `--package`
+    /// selects.
     pub(crate) fn reporting(mut self, extent: &ExtentArgs, packages: &[String]) -> Levels {
         self.external
             .retain(|name| !extent.external_paths && !packages.contains(name));
@@ -105,8 +106,8 @@ impl Levels {
             .unwrap_or(&self.common)
     }
 
-    /// Runs the lints once for each distinct configuration, and keeps the findings in the packages
-    /// that use it.
+    /// Runs the lints once for each distinct configuration. Each run contributes only the findings
+    /// in the packages that use its configuration.
     pub(crate) fn run_by_place(&self, workspace: &Workspace) -> Report {
         let (graph, mut all) = (LockGraph::build(workspace), Report::default());
         let configs: BTreeMap<_, _> = self
@@ -133,8 +134,8 @@ impl Levels {
     }
 }
 
-/// Returns the levels that members set in their manifests, overridden by those that the workspace
-/// sets for them.
+/// Returns the lint levels of each package. A member can set them in its own manifest, and the
+/// workspace's `[package.NAME]` table overrides those.
 pub(crate) fn of_packages(
     sources: &Sources,
     settings: &Settings,

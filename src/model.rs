@@ -26,8 +26,8 @@ use crate::model_overlay;
 use crate::model_progress::{ModelProgress, explain_no_models};
 use crate::output::wants_color;
 
-/// The directory, under the target directory, in which the models' processes write their protocol
-/// lines.
+/// The subdirectory of the target directory in which each model's process writes its results as
+/// JSON lines.
 const LINES_FOLDER: &str = "lines";
 
 #[derive(Clone, Copy)]
@@ -65,9 +65,9 @@ pub(crate) struct Built {
     kind: ModelKind,
     /// Notes on the build, for the report.
     notes: Vec<String>,
-    /// The lock that keeps other runs from using an overlay's files.
+    /// A file lock that keeps other runs out of the workspace that `--overlay` generates.
     _lock: Option<File>,
-    /// The workspace's configuration, or `None` for an overlay.
+    /// The workspace's configuration, or `None` with `--overlay`.
     pub(crate) settings: Option<Settings>,
 }
 
@@ -258,8 +258,8 @@ fn build(args: &ModelBuildArgs) -> anyhow::Result<Built> {
 }
 
 impl Built {
-    /// Wraps a finished build, and creates the directory in which its processes write their
-    /// protocol lines.
+    /// Wraps a finished build, and creates the directory in which the models' processes write their
+    /// results.
     pub(crate) fn new(
         workspace: ModelWorkspace,
         discovery: Discovery,
@@ -281,7 +281,8 @@ impl Built {
     }
 }
 
-/// Returns the suite that the arguments describe, which is the default suite if they set nothing.
+/// Returns the test targets and build options that the command line selects. The result is the
+/// default suite if it selects nothing.
 fn explicit(args: &ModelBuildArgs) -> Suite {
     let split = |list: &[String]| {
         list.iter()
@@ -346,7 +347,8 @@ fn report(built: &Built, options: &RunOptions, command: Done) -> ModelReport {
 struct Documents {
     targets: Vec<Target<Format>>,
     color: Color,
-    /// `true` if the steps of caught twins are printed too.
+    /// `true` if the steps of expected failures are printed too. These come from twins, which rerun
+    /// a model with a known bug put back.
     with_twins: bool,
 }
 

@@ -1,5 +1,5 @@
-//! Post-processes a failed model as soon as its process exits: names its locks, and moves output
-//! that is too long to print or keep in memory to files.
+//! Post-processes a failed model as soon as its process exits. It looks up the names of the locks
+//! involved, and writes output that is too long to print to files.
 
 use std::path::{Path, PathBuf};
 
@@ -21,7 +21,8 @@ pub(crate) struct Failures {
     folder: PathBuf,
     /// The options that the models were built with.
     options: Vec<String>,
-    /// `true` if the failures of caught twins are reported too.
+    /// `true` if expected failures are reported too. These come from twins, which rerun a model
+    /// with a known bug put back.
     with_twins: bool,
     /// The error for the first file that could not be written.
     pub(crate) error: Option<anyhow::Error>,
@@ -60,10 +61,12 @@ impl Failures {
         }
     }
 
-    /// Post-processes a finished run: names its locks and writes its long output to files.
+    /// Post-processes a finished run. Looks up the names of the locks in its failure, and writes
+    /// long output to files.
     pub(crate) fn post_process(&mut self, run: &mut ModelRun) {
         run.replay_options = self.options.clone();
-        // The steps of an overlaid test do not refer to objects that the analysis knows.
+        // With `--overlay`, the recorded steps cannot be matched to the locks that the static
+        // analysis knows.
         if run.kind != ModelKind::Overlaid && (self.with_twins || !run.is_fine()) {
             self.concerns.name(run);
         }
@@ -103,8 +106,8 @@ fn keep_long_table(run: &mut ModelRun, folder: &Path) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Returns the names of the model and its bug, with characters that are unsafe in file names
-/// replaced.
+/// Returns a file name for a run: the model's name, plus the bug that was put back, if any. Unsafe
+/// characters are replaced.
 fn file_name(run: &ModelRun) -> String {
     let bug = run
         .twin

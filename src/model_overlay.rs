@@ -12,7 +12,8 @@ use crate::output::print_stderr;
 // Defines `MANIFEST` and `FILES`.
 include!(concat!(env!("OUT_DIR"), "/overlay_library.rs"));
 
-/// Creates the overlay, builds it, and discovers its tests.
+/// Generates a workspace that builds the user's unchanged crate against the model checker's
+/// libraries. Then builds it and discovers its tests.
 pub(crate) fn build(
     args: &ModelBuildArgs,
     suite: &Suite,
@@ -59,7 +60,8 @@ pub(crate) fn build(
     )
 }
 
-/// Returns the embedded sources of the packages that overlaid crates are built with.
+/// Returns the embedded sources of the model checker's replacement libraries, which `--overlay`
+/// builds the user's crate against.
 fn library() -> OverlayLibrary {
     let files = FILES
         .iter()

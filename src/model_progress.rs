@@ -1,5 +1,5 @@
-//! Progress output on stderr while models run: the bound, the executions and their rate, and the
-//! elapsed time against the budget.
+//! Progress output on stderr while models run. It shows the current search bound, the number and
+//! rate of executions, and how much of the time budget is used.
 //!
 //! There is no percentage, because the parts of a search differ too much in size for one to be
 //! accurate.

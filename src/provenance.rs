@@ -16,7 +16,8 @@ const SECONDS_MAX: u64 = 253_402_300_800;
 pub(crate) struct Checkout {
     /// The checked-out commit, or `None` if git is missing or does not track the target.
     pub(crate) commit: Option<String>,
-    /// The differences between the analysed source and that commit, or the manifest's commit.
+    /// The ways in which the analysed source differs from the checked-out commit, or from the
+    /// commit that the manifest names.
     pub(crate) differences: Vec<String>,
 }
 
@@ -59,7 +60,8 @@ const SETTINGS: [&str; 4] = [
 
 /// Describes the analysed files that differ from the commit, if there are any.
 fn uncommitted(builds: &[Workspace]) -> Option<String> {
-    // Path dependencies may lie above the workspace's root, so git is asked about the whole checkout.
+    // Path dependencies may lie above the workspace's root, so git is asked about the whole
+    // checkout.
     let root = builds[0].root();
     let top = repository_root(root).unwrap_or(root);
     let list = |args: &[&str]| -> Option<BTreeSet<PathBuf>> {

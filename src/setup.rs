@@ -21,8 +21,8 @@ const RELEASE: &str = concat!(
     env!("CARGO_PKG_VERSION_MINOR")
 );
 
-/// Writes a configuration that changes nothing now, but keeps lints from later releases from
-/// failing a run.
+/// Writes an initial `interlock.toml`. It changes no lint level now, but lints added in later
+/// releases will only be notes.
 pub(crate) fn init(args: &RootArgs) -> anyhow::Result<Outcome> {
     let (sources, settings) = read(args)?;
     if let Some(file) = settings.file {

@@ -8,10 +8,11 @@ use interlock_lints::{Config, Finding, Level, Report, lints};
 use interlock_lockgraph::LockGraph;
 use interlock_source::{Acquisition, LockClass, PointKind, Prover, Workspace};
 
-/// The analyses of one build of the target, or of the target with a control's edits applied.
+/// The analyses of one build of the audited code. The code may have been edited by a control, which
+/// puts a bug back.
 pub(crate) struct Analysis<'w> {
     pub(crate) workspace: &'w Workspace,
-    /// The unedited workspace, if `workspace` has a control's edits.
+    /// The unedited workspace, if `workspace` has been edited to put a bug back.
     pub(crate) original: Option<&'w Workspace>,
     graph: OnceCell<LockGraph>,
     report: OnceCell<Report>,

@@ -1,4 +1,5 @@
-//! Runs an audit: the checks of every claim, then the controls, then the verdicts.
+//! Runs an audit. It runs the checks of every claim, then the controls (edits that put each bug
+//! back), and then computes the verdicts.
 
 mod checked;
 
@@ -14,13 +15,15 @@ use crate::verdict::{Confidence, Grounds, Verdict};
 use crate::{Assume, Check, Claim, ControlResult, ControlVerdict, Manifest, Reading, Target};
 use checked::{Checked, NearbyBugPolicy};
 
-/// Selects whether an audit runs its controls.
+/// Selects whether an audit runs its controls: source edits that put a bug back, to show that the
+/// checks can fail.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum ControlMode {
     /// Run the controls.
     #[default]
     Run,
-    /// Skip the controls. No claim that has or needs a control can then be VERIFIED.
+    /// Skip the controls (the edits that put a bug back). No claim that has or needs one can then
+    /// be VERIFIED.
     Skip,
 }
 
@@ -73,7 +76,7 @@ pub struct Audit {
     pub manifest_file: String,
     /// SHA-256 of the manifest.
     pub config_digest: String,
-    /// Records if the controls were run or skipped.
+    /// Records if the controls, which put each bug back, were run or skipped.
     pub control_mode: ControlMode,
     /// The files, builds and library models that were read.
     pub reading: Reading,
@@ -99,24 +102,24 @@ pub struct ClaimResult {
     pub verdict: Verdict,
     /// The confidence in a VERIFIED verdict. See [`Confidence::RULE`].
     pub confidence: Option<Confidence>,
-    /// The facts from which the confidence is computed.
+    /// The kinds of evidence that support the verdict. They determine the confidence.
     pub grounds: Grounds,
     /// The checks, in the order of the manifest.
     pub checks: Vec<CheckResult>,
-    /// The controls, in the order of the manifest.
+    /// The results of putting the bug back, one per control, in the order of the manifest.
     pub controls: Vec<ControlResult>,
     /// The functions that the claim names.
     pub symbols: Vec<SymbolRecord>,
     /// Digests of every function that the claim names or its checks examined, sorted by path.
     pub rests_on: Vec<SymbolDigest>,
-    /// The manifest's assumptions that the claim needs. Without them, the checks would reach more
-    /// code that they cannot analyse.
+    /// The assumptions in the manifest that the claim needs. Each exempts code that the checks
+    /// reach but cannot analyse.
     pub assumed: Vec<Assume>,
     /// Code that the checks reached but that no build enables, with one sentence per `cfg`
     /// predicate.
     pub unread: Vec<String>,
-    /// Advice that does not affect the verdict: items with the same name, relocated controls and
-    /// unneeded assumptions.
+    /// Advice that does not affect the verdict. It covers other items with the same name as a
+    /// checked one, edits that were applied at another location, and unneeded assumptions.
     pub remarks: Vec<String>,
 }
 
@@ -152,8 +155,9 @@ fn exit_code(verdict: &Verdict, not_run: NotRunPolicy) -> u8 {
     }
 }
 
-/// Decides every claim of a manifest in one workspace, using only its checks and controls. Calls
-/// `progress` before each of them. A similar bug near a check's subject is only a remark.
+/// Decides every claim of a manifest in one workspace. Calls `progress` before each check and each
+/// control. A similar bug found near the checked code is only a remark, and does not affect the
+/// verdict.
 pub fn run(
     manifest: &Manifest,
     workspace: &Workspace,
@@ -169,8 +173,8 @@ pub fn run(
 }
 
 /// Decides every claim as the `audit` command does, with one workspace for each of
-/// [`Manifest::builds`]. A similar bug near a check's subject is a doubt. Controls run in the first
-/// build.
+/// [`Manifest::builds`]. A similar bug found near the checked code prevents a VERIFIED verdict.
+/// Bugs are put back only in the first build.
 ///
 /// # Panics
 /// Panics if `builds` is empty.

@@ -14,7 +14,8 @@ pub(crate) enum CalleeMatch {
     No,
 }
 
-/// The function that runs at a point: its name as written, and its path if resolved.
+/// The function that a call, acquisition or spawn runs: its name as written, and its path if
+/// resolved.
 #[derive(Clone, Debug)]
 pub(crate) struct Callee {
     written: String,
@@ -45,7 +46,7 @@ impl Callee {
         }
     }
 
-    /// Returns the callee of a prover step, if the step is a call.
+    /// Returns the callee, if `subject` is a call.
     pub(crate) fn of(subject: &Subject) -> Option<Callee> {
         let Subject::Call { name, path } = subject else {
             return None;

@@ -1,8 +1,8 @@
 //! Controls, which restore a bug in memory and rerun the checks. The analysed tree is never
 //! modified.
 //!
-//! A control succeeds if all checks that it names fail or, if it names none, if at least one check
-//! of the claim fails. Only checks that pass without the control count.
+//! A control succeeds if all checks that it names fail. If it names none, at least one check of the
+//! claim must fail. Only checks that pass on the unedited code count.
 
 mod batches;
 mod plan;
@@ -17,7 +17,8 @@ use crate::{CheckResult, Control, Evidence, Excerpt, Place, check};
 pub(crate) use batches::{Trial, run_all};
 pub(crate) use plan::Plan;
 
-/// The result of running a control.
+/// The result of running a control: a source edit that puts a bug back, so that the claim's checks
+/// should fail.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ControlResult {
     /// The control's description of the bug that it restores.
@@ -32,7 +33,8 @@ pub struct ControlResult {
     pub verdict: ControlVerdict,
 }
 
-/// The verdict on a control, which must make the claim's checks fail.
+/// The verdict on a control: a source edit that puts a bug back, and so must make the claim's
+/// checks fail.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ControlVerdict {
     /// The checks failed, as required.
@@ -60,7 +62,7 @@ pub struct AppliedEdit {
     pub after: Excerpt,
 }
 
-/// Creates the result of a control that was not applied.
+/// Creates the result for a control whose source edits were not applied.
 pub(crate) fn without_edits(control: &Control, verdict: ControlVerdict) -> ControlResult {
     ControlResult {
         title: control.title.clone(),
@@ -71,7 +73,7 @@ pub(crate) fn without_edits(control: &Control, verdict: ControlVerdict) -> Contr
     }
 }
 
-/// Reruns, in the edited workspace, the checks that passed without the control.
+/// Reruns the checks that passed on the original code, this time on the code with the bug put back.
 fn run(original: &Analysis<'_>, edited: &Analysis<'_>, trial: &Trial<'_>) -> ControlResult {
     let Trial {
         control,

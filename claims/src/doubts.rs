@@ -1,5 +1,5 @@
-//! Turns the prover's doubts into evidence, omitting those that the claim's assumptions or other
-//! builds settle.
+//! Turns doubts into evidence. A doubt is code that might violate a claim and that the analysis
+//! cannot follow. Doubts are omitted if an assumption covers the code or another build analyses it.
 
 use std::cell::RefCell;
 use std::collections::BTreeSet;
@@ -33,12 +33,14 @@ pub(crate) struct VisitedCode {
 }
 
 impl CheckContext<'_, '_> {
-    /// Returns `true` if a control is running. Only counterexamples count then, not doubts.
+    /// Returns `true` if the code under analysis was edited to put a bug back. Only counterexamples
+    /// count then, and code that cannot be followed is ignored.
     pub(crate) fn is_control(&self) -> bool {
         self.analysis.original.is_some()
     }
 
-    /// Returns the paths on which `functions` might reach `goal`, as doubts.
+    /// Returns evidence for each path on which `functions` might reach `goal`, including paths
+    /// through code that the analysis cannot follow.
     pub(crate) fn doubts(
         &self,
         functions: &[&Function],

@@ -110,8 +110,8 @@ pub enum TargetSource {
     },
 }
 
-/// A statement about the target, with the checks that decide it and the controls that must break
-/// it.
+/// A statement about the audited code. Its checks decide it, and its controls put the bug back to
+/// show that the checks can fail.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Claim {
     /// Stable name; unique in the manifest.
@@ -120,17 +120,17 @@ pub struct Claim {
     pub title: String,
     /// The symptom that users saw when the claim did not hold.
     pub symptom: Option<String>,
-    /// The cause of that symptom.
+    /// The cause of the bug that the claim rules out.
     pub root_cause: Option<String>,
     /// The source of the claim: an issue, pull request, release or document.
     pub origin: Option<String>,
     /// Free-form notes.
     pub notes: Option<String>,
-    /// Additional symbols for the report to show.
+    /// Additional functions for the report to show.
     pub scope: Vec<Symbol>,
     /// The checks that decide the claim. There is at least one.
     pub checks: Vec<Check>,
-    /// The controls, each of which restores the bug.
+    /// The controls: source edits that put the bug back, so that the checks must fail.
     pub controls: Vec<Control>,
     /// The assumptions that a person vouches for.
     pub assumes: Vec<Assume>,
@@ -179,8 +179,8 @@ pub enum CheckKind {
         /// The function from which the call chains start.
         from: Symbol,
     },
-    /// A callee does not run, directly or through calls, while a guard of a lock class is held in a
-    /// function.
+    /// The function `within` never runs `call` while it holds `lock`, either directly or through
+    /// other calls.
     CallAbsentUnderLock {
         /// Suffix of the callee's path.
         call: String,
@@ -240,8 +240,8 @@ impl CheckKind {
         }
     }
 
-    /// Returns `true` if the check passes by finding nothing, so that only a control can show that
-    /// it is able to fail.
+    /// Returns `true` if the check passes by finding nothing. The only way to show that such a
+    /// check can fail is to put the bug back.
     #[must_use]
     pub fn proves_absence(&self) -> bool {
         !matches!(

@@ -51,8 +51,8 @@ impl Neighbours {
         );
     }
 
-    /// Adds a doubt if the call of a `call-absent-under-lock` check may run under a guard that a
-    /// callee acquires.
+    /// For a `call-absent-under-lock` check, flags the claim as doubtful if the forbidden call may
+    /// run while a callee holds the lock.
     fn add_callees_guards(
         &mut self,
         context: &CheckContext<'_, '_>,
@@ -83,8 +83,8 @@ impl Neighbours {
         ));
     }
 
-    /// Adds a doubt if the functions may wait for a lock that a caller holds. Applies only to
-    /// checks that are not about the functions' own guards.
+    /// Flags the claim as doubtful if the functions may wait for a lock that one of their callers
+    /// holds. Applies only to `lock-not-reachable` and `call-present` checks.
     fn add_callers_guards(
         &mut self,
         context: &CheckContext<'_, '_>,
@@ -143,8 +143,8 @@ impl Neighbours {
         }
     }
 
-    /// Adds a doubt for each function or lock that the title names but no check examines. Only
-    /// words containing `::` or `_` count as names.
+    /// Flags the claim as doubtful if its title names a function or lock that no check examines.
+    /// Only words containing `::` or `_` count as names.
     pub(crate) fn add_title(&mut self, context: &CheckContext<'_, '_>, claim: &Claim) {
         let (analysis, trail) = (context.analysis, context.trail.borrow());
         let mut named: Vec<String> = trail.followed.iter().map(ToString::to_string).collect();
@@ -188,8 +188,8 @@ impl Neighbours {
         }
     }
 
-    /// Adds a doubt if the title or root cause describes a lock in words ("the raft node") and
-    /// mentions none of the checked locks.
+    /// Flags the claim as doubtful if its title or root cause describes a lock in words ("the raft
+    /// node") and mentions none of the checked locks.
     pub(crate) fn add_described_lock(&mut self, context: &CheckContext<'_, '_>, claim: &Claim) {
         let text = format!(
             "{} {}",
@@ -232,8 +232,8 @@ impl Neighbours {
         self.doubts.extend(described.map(doubt));
     }
 
-    /// Adds a doubt for a default feature that the claim assumes to be off and that no build of the
-    /// manifest enables.
+    /// Flags the claim as doubtful if it assumes that a default feature is off, and no build in the
+    /// manifest enables that feature.
     pub(crate) fn add_default_features(&mut self, context: &CheckContext<'_, '_>) {
         for off @ (package, feature) in context.builds[0].default_features_off() {
             let predicate = CfgExpr::KeyValue("feature".to_owned(), feature.to_owned());
@@ -251,8 +251,9 @@ impl Neighbours {
         }
     }
 
-    /// Adds a doubt for a lock-order cycle through the check's lock and functions, since waiting
-    /// for another lock means waiting for its holder.
+    /// Flags the claim as doubtful if the check's lock and functions are part of a lock-order
+    /// cycle. The function may then wait for another task, which in turn waits for the checked
+    /// lock.
     fn add_cycles(
         &mut self,
         context: &CheckContext<'_, '_>,
@@ -281,7 +282,8 @@ impl Neighbours {
         }));
     }
 
-    /// Runs the check on other functions and locks that have the same type name and name.
+    /// Runs the check on namesakes: functions and locks in other modules that are named like the
+    /// checked ones. Flags the claim as doubtful if the check fails for one of them.
     fn add_namesakes(
         &mut self,
         context: &CheckContext<'_, '_>,
@@ -332,8 +334,8 @@ impl Neighbours {
         }
     }
 
-    /// Adds a doubt for a `derived` self-deadlock on one of the check's locks, or on any lock
-    /// within its functions.
+    /// Flags the claim as doubtful if a lint found a certain self-deadlock, either on one of the
+    /// check's locks or inside `functions`.
     fn add_findings(
         &mut self,
         context: &CheckContext<'_, '_>,
@@ -380,8 +382,8 @@ impl Neighbours {
     }
 }
 
-/// Returns a doubt if another claim has the same checks and controls under a different title, which
-/// suggests a copy-paste mistake.
+/// Returns a message if another claim has the same checks and controls under a different title,
+/// which suggests a copy-paste mistake.
 pub(crate) fn duplicate_claim_doubt(claim: &Claim, all: &[Claim]) -> Option<String> {
     fn edits(claim: &Claim) -> impl Iterator<Item = (&String, &Change)> {
         claim

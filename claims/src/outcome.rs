@@ -1,4 +1,4 @@
-//! The outcome of a check: its status, the sites examined, and the evidence.
+//! The outcome of a check: its status, the code locations examined, and the evidence.
 
 use std::collections::BTreeSet;
 
@@ -10,7 +10,7 @@ use crate::{Place, Site};
 /// The status of a check.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Status {
-    /// The check holds at every site examined.
+    /// The check holds at every location examined.
     Pass,
     /// The check does not hold. The evidence shows where.
     Fail,
@@ -50,15 +50,16 @@ impl Status {
 pub struct Outcome {
     /// The status of the check.
     pub status: Status,
-    /// The points examined, sorted by file and start.
+    /// The code locations examined, sorted by file and start.
     pub sites: Vec<Site>,
-    /// The counterexamples of a failed check, the supporting facts of a passed one, or the doubts
-    /// of an unresolved one.
+    /// The counterexamples if the check failed, or the supporting facts if it passed. If it is
+    /// unresolved, the code that might violate the claim.
     pub evidence: Vec<Evidence>,
 }
 
 impl Outcome {
-    /// Combines two outcomes that must both pass, keeping the worse status and the sites of both.
+    /// Combines two outcomes that must both pass. Keeps the worse status, and the examined
+    /// locations of both.
     pub(crate) fn and(self, other: Outcome) -> Outcome {
         let rank = |outcome: &Outcome| {
             (
@@ -87,7 +88,7 @@ impl Outcome {
         worse
     }
 
-    /// Creates an outcome without sites, for a check that neither passed nor failed.
+    /// Creates an outcome with no examined locations, for a check that neither passed nor failed.
     pub(crate) fn without_sites(status: Status) -> Outcome {
         Outcome {
             status,
@@ -170,7 +171,8 @@ impl Evidence {
     }
 }
 
-/// The sites, counterexamples and doubts that a check has collected.
+/// The results that a check has collected: the locations examined (`sites`), the counterexamples,
+/// and code that it could not follow (`doubts`).
 #[derive(Debug, Default)]
 pub(crate) struct Search {
     pub(crate) sites: Vec<Site>,
@@ -179,8 +181,8 @@ pub(crate) struct Search {
 }
 
 impl Search {
-    /// Drops the `assumed` counterexamples that pass through a function covered by one of the
-    /// claim's assumptions.
+    /// Drops an `assumed` counterexample if it passes through a function that the manifest declares
+    /// harmless.
     pub(crate) fn without_assumed_safe(mut self, is_vouched: impl Fn(&str) -> bool) -> Search {
         self.counterexamples.retain(|found| {
             let mut callees = found
@@ -194,9 +196,9 @@ impl Search {
 
     /// Returns the outcome of a check that passes by finding nothing.
     ///
-    /// A counterexample without assumptions fails the check. An `assumed` one leaves it unresolved,
-    /// as a doubt does. `vacuous` is the reason, if any, why the check could not have found
-    /// anything.
+    /// A certain counterexample fails the check. The check is unresolved if a counterexample is
+    /// only `assumed`, or if some code could not be followed. `vacuous` is the reason, if any, why
+    /// the check could not have found anything.
     pub(crate) fn absence(self, vacuous: Option<String>) -> Outcome {
         let Search {
             mut sites,

@@ -1,5 +1,5 @@
-//! Self-contained source locations. They outlive their workspace, because an edited workspace is
-//! dropped once its control has run.
+//! Self-contained source locations. They do not borrow from the workspace, because a workspace that
+//! was edited to put a bug back is dropped before the report is written.
 
 use interlock_source::{Function, LineCol, Name, Span, TextRange, Workspace, byte_range};
 

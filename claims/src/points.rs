@@ -1,10 +1,12 @@
-//! Helpers to list and describe the points of functions.
+//! Helpers to list and describe the points of functions: their acquisitions, calls, awaits and
+//! spawns.
 
 use interlock_source::{Body, Function, Held, LockClass, Point, PointKind, Workspace};
 
 use crate::callee::Callee;
 
-/// Returns every point of the functions, including their closures and async blocks.
+/// Returns every point (acquisition, call, await or spawn) in the functions, including their
+/// closures and async blocks.
 pub(crate) fn points<'w>(
     workspace: &'w Workspace,
     functions: &[&'w Function],

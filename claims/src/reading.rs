@@ -92,8 +92,8 @@ impl Reading {
     }
 }
 
-/// Collects the unread path dependencies from every `[dependencies]` table, including those
-/// under `[workspace]` and `[target]`.
+/// Collects the unread path dependencies from every `[dependencies]` table, including those under
+/// `[workspace]` and `[target]`.
 fn add_path_dependencies(
     table: &toml::Table,
     is_member: &dyn Fn(&Path) -> bool,

@@ -54,8 +54,8 @@ pub(crate) fn no_function(workspace: &Workspace, pattern: &str) -> String {
     format!("no function is called `{pattern}`{}", did_you_mean(&near))
 }
 
-/// Returns an error message if one of the functions was only partly parsed, since it then cannot
-/// prove an absence.
+/// Returns an error message if one of the functions was only partly parsed. A check could then miss
+/// a bug in the unparsed part.
 fn unread_part(workspace: &Workspace, functions: &[&Function]) -> Option<String> {
     functions.iter().find_map(|function| {
         let file = workspace.file(function.span.file);

@@ -1,5 +1,5 @@
-//! Suggests fixes for a manifest that no longer matches its target: the new name of a function or
-//! lock, and the line to write.
+//! Suggests fixes for a manifest that no longer matches the audited code. A suggestion gives the
+//! new name of a function or lock, and the manifest line to write.
 
 use std::collections::BTreeSet;
 
@@ -21,8 +21,8 @@ pub(crate) fn for_names(analysis: &Analysis<'_>, claim: &Claim) -> BTreeSet<Stri
         .collect()
 }
 
-/// Suggests the new name of a function. It is recognised by the code that a control edits in it, or
-/// as the only method of its type that holds the lock.
+/// Suggests the new name of a function that was renamed or moved. The new function either contains
+/// the code that the claim's edits look for, or is the only method of the type that holds the lock.
 fn for_function(analysis: &Analysis<'_>, claim: &Claim, kind: &CheckKind) -> Option<String> {
     let (workspace, old) = (analysis.workspace, &kind.symbol()?.pattern);
     let lock = kind
@@ -78,8 +78,8 @@ fn for_function(analysis: &Analysis<'_>, claim: &Claim, kind: &CheckKind) -> Opt
     ))
 }
 
-/// Suggests the new name of a lock. It is recognised by the old field in its access path, or as the
-/// only lock of its type or function.
+/// Suggests the new name of a lock that was renamed or moved. The new lock is either reached
+/// through the old field, or is the only lock of the same type or function.
 fn for_lock(analysis: &Analysis<'_>, kind: &CheckKind) -> Option<String> {
     let old = kind
         .lock()
@@ -123,7 +123,7 @@ fn for_lock(analysis: &Analysis<'_>, kind: &CheckKind) -> Option<String> {
     ))
 }
 
-/// Suggests a fix for a control pattern that `function` no longer contains.
+/// Suggests a fix if `function` no longer contains the code that `change` is meant to edit.
 pub(crate) fn for_pattern(
     workspace: &Workspace,
     function: &Function,

@@ -54,7 +54,8 @@ impl fmt::Display for Verdict {
     }
 }
 
-/// The strength of a VERIFIED verdict, measured by the number of its [`Grounds`].
+/// The strength of a VERIFIED verdict, measured by how many kinds of evidence ([`Grounds`]) support
+/// it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Confidence {
     /// One kind of evidence supports the verdict.
@@ -95,15 +96,15 @@ impl fmt::Display for Confidence {
 pub struct Grounds {
     /// `true` if a static check passed.
     pub static_proof: bool,
-    /// `true` if a control made a check fail.
+    /// `true` if a check failed, as it should, when the bug was put back.
     pub failing_control: bool,
     /// `true` if a model or test ran and passed.
     pub execution: bool,
 }
 
 impl Grounds {
-    /// Computes the grounds of a claim. `execution` is always `false`, because all checks of this
-    /// version are static.
+    /// Determines the kinds of evidence that support a claim. `execution` is always `false`,
+    /// because all checks of this version are static.
     #[must_use]
     pub fn of(checks: &[CheckResult], controls: &[ControlResult]) -> Grounds {
         Grounds {
@@ -117,7 +118,7 @@ impl Grounds {
         }
     }
 
-    /// Returns the names of the grounds that apply.
+    /// Returns the names of the kinds of evidence that are present.
     #[must_use]
     pub fn names(self) -> Vec<&'static str> {
         let named = [
@@ -212,8 +213,9 @@ fn control_doubts(controls: &[ControlResult]) -> Vec<String> {
         .collect()
 }
 
-/// Returns a message for each passed absence check that no control made fail. Returns none if a
-/// control was not run, since that is reported already.
+/// Returns a message for each check that passed by finding nothing, and that still did not fail
+/// when the bug was put back. Returns no messages if a control was not run, since that is reported
+/// already.
 fn unchallenged(checks: &[CheckResult], controls: &[ControlResult]) -> Vec<String> {
     if controls
         .iter()
@@ -266,7 +268,7 @@ mod tests {
         }
     }
 
-    /// Returns the result of an absence check that examined one site.
+    /// Returns the result of a `lock-not-reachable` check that examined one location.
     fn absence(status: Status) -> CheckResult {
         let place = Place {
             file: "src/lib.rs".to_owned(),

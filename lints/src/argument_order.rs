@@ -15,7 +15,7 @@ use crate::{Certainty, Finding, Level, LintContext};
 
 const ASSUMED: &str = "two callers name the same two objects, in different orders";
 
-/// The two objects that one call passes to such a function.
+/// The two objects that one call passes to a function that locks them in argument order.
 struct PassedPair<'a> {
     callee: Name,
     class: &'a LockClass,
@@ -24,7 +24,8 @@ struct PassedPair<'a> {
     second: AccessPath,
 }
 
-/// Returns one finding per acquisition that waits for the second object's lock.
+/// Returns one finding for each acquisition that locks a second argument while the first is still
+/// locked.
 pub(crate) fn findings(context: &LintContext<'_>) -> Vec<Finding> {
     let mut seen: BTreeSet<Span> = BTreeSet::new();
     let mut given = None;
@@ -111,9 +112,9 @@ fn is_unordered(
             .is_some_and(|(first, second)| !context.workspace.compares(body.id, first, second))
 }
 
-/// Returns the level for a lock order that callers can reverse. It is a warning if two callers pass
-/// opposite orders or one looks the objects up by key, and only a note if unknown callers outside
-/// the workspace might.
+/// Returns the level of a finding whose lock order depends on the callers. It is a warning if two
+/// callers pass the objects in opposite orders, or if a caller looks them up by key. It is a note
+/// if only callers outside the workspace could reverse the order.
 fn reversible_order_level(
     context: &LintContext<'_>,
     body: &Body,
@@ -140,8 +141,8 @@ fn reversible_order_level(
         return Some(Level::Warn);
     }
 
-    // A caller that passes its own objects fixes their order. One that only forwards its parameters
-    // allows any order.
+    // A caller that passes its own objects determines their order. A caller that only forwards its
+    // parameters allows any order.
     let forwards_parameters = |by: BodyId| {
         let is_it = |given: &&PassedPair<'_>| {
             given.by == by && are_two_parameters(given.first, &given.second)

@@ -35,8 +35,8 @@ pub struct BaselineEntry {
     pub lint: String,
     /// The level of the finding.
     pub level: Level,
-    /// The functions that hold and acquire the locks. In a lock cycle, a function is listed once
-    /// per location that it contributes.
+    /// The functions that hold and acquire the locks. For a lock cycle, a function appears once for
+    /// each of its locations in the cycle.
     pub functions: Vec<String>,
     /// The locks involved or, for a finding without locks, the first name in its message.
     pub subjects: Vec<String>,
@@ -180,8 +180,8 @@ impl Baseline {
     ///
     /// Entries match by their functions and subjects, even if a file was moved or a lock renamed.
     /// The source line or the fingerprint breaks ties. Renamed functions match by the digest of
-    /// their bodies. An old entry matches only once, unless it is a lock cycle, which can split
-    /// into several when part of it is fixed.
+    /// their bodies. An old entry matches only once. The exception is a lock cycle, because a
+    /// partial fix can split it into several cycles.
     #[must_use]
     pub fn positions_of(&self, later: &Baseline) -> Vec<Option<usize>> {
         let is_removed = |old: &str| !later.declared.contains(old);
@@ -357,8 +357,8 @@ impl fmt::Display for Baseline {
     }
 }
 
-/// Returns the functions that identify a finding. Intermediate calls and the opponent are excluded,
-/// because unrelated changes can replace them.
+/// Returns the functions that identify a finding. Intermediate calls and the competing thread are
+/// excluded, because unrelated changes can replace them.
 fn functions(finding: &Finding) -> Vec<&str> {
     let mut items: Vec<&str> = holders(finding).map(Step::item).collect();
     if items.is_empty() {

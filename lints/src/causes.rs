@@ -7,8 +7,8 @@ use interlock_source::Span;
 
 use crate::finding::{Finding, Place, Step};
 
-/// The maximum number of locks compared per cycle. A longer cycle still shares one of them with its
-/// neighbours.
+/// The maximum number of locks per cycle that are compared when findings are merged. For a longer
+/// cycle, these are enough to find a lock that it shares with a related cycle.
 const MAX_LOCKS: usize = 16;
 
 /// The lints that report a thread acquiring a lock it already holds.
@@ -18,8 +18,8 @@ const RECURSIVE_READ: &str = "recursive-read";
 /// A key that findings of one lint share if a single change fixes them all.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 enum CauseKey<'a> {
-    /// The locks, their guard, and the calls that the holding function makes under it. Moving the
-    /// calls out of the guard scope fixes all such findings.
+    /// The locks, the location of their guard, and the calls made while the guard is held. Moving
+    /// the calls out of the guard scope fixes all such findings.
     Calls(&'a [String], &'a Place, Vec<Span>),
     /// A call that re-acquires several locks held around it.
     Call(&'a Place, &'a str),
@@ -28,10 +28,10 @@ enum CauseKey<'a> {
     /// The locks, the last call before their acquisition, and the acquisition. Merges call paths
     /// that lead to the same location.
     Route(&'a [String], &'a Place, &'a Place),
-    /// An acquisition in a macro definition that the rest of the same invocation waits for. The fix
-    /// belongs in the definition.
+    /// An acquisition in a macro definition. Later code in the same macro invocation waits for this
+    /// lock, so the fix belongs in the definition.
     Macro(Span),
-    /// Recursive reads of one lock, which the same writer blocks.
+    /// A lock that is read-locked recursively. One waiting writer blocks all of these reads.
     Reads(&'a [String]),
     /// A function that holds a lock in a cycle, paired with one of the cycle's locks.
     Holder(&'a str, &'a str),
@@ -86,8 +86,8 @@ fn causes(findings: &[Finding]) -> Vec<usize> {
 /// Releasing the lock before the call fixes every finding that the call causes.
 type Scope<'a> = (&'a str, Span, Span);
 
-/// Merges a lock cycle with a re-entrant acquisition if the same call under the same guard causes
-/// both, unless other locations close the cycle too.
+/// Merges the finding for a lock cycle with the finding for a re-entrant acquisition, if one call
+/// made under one guard causes both. They stay separate if other locations also cause the cycle.
 fn join_cycles(findings: &[Finding], causes: &mut [usize]) {
     let mut alone: BTreeMap<Scope<'_>, usize> = BTreeMap::new();
     for (at, finding) in findings
@@ -133,8 +133,8 @@ fn join_cycles(findings: &[Finding], causes: &mut [usize]) {
     }
 }
 
-/// Returns the scope formed by the acquisition in `steps[0]` and the first call after it, if both
-/// are in the same function.
+/// Returns the [`Scope`] for the acquisition in `steps[0]` and the first call after it, if both are
+/// in the same function.
 fn scope<'a>(lock: &'a str, steps: &[Step]) -> Option<Scope<'a>> {
     let (held, after) = steps.split_first()?;
     let call = after

@@ -12,7 +12,8 @@ pub struct Config {
 }
 
 impl Config {
-    /// Returns the level at which `derived` findings of `lint` are reported.
+    /// Returns the configured or default level of `lint`. It applies to `derived` findings, which
+    /// need no assumption.
     #[must_use]
     pub fn level(&self, lint: &Lint) -> Level {
         self.levels.get(lint.id).copied().unwrap_or(lint.level)

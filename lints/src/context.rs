@@ -10,16 +10,17 @@ use interlock_source::{
 
 use crate::{Certainty, Config, Level};
 
-/// The maximum length of a call chain that rests on an assumption. A longer chain yields only a
-/// note.
+/// The maximum length of a call chain that includes an assumed call target. A finding with a longer
+/// chain is only a note.
 const MAX_CALLS: usize = 3;
 
-/// Caps the pairs of acquisitions reported per location. A location is not paired with every other.
+/// The maximum number of re-entries reported per source location. A pair of acquisitions is skipped
+/// once both of its locations have reached this limit.
 const MAX_PAIRS: usize = 8;
 
-/// The maximum number of pairs reported among the elements of one collection that a body locks
-/// itself. They all form one finding, and each pair costs a search of the body's code. The second
-/// half is reserved for pairs that add a location.
+/// The maximum number of re-entries reported for a function that directly locks several elements of
+/// one collection. They all merge into one finding, and each costs a search of the function's code.
+/// Half of the limit is reserved for re-entries at a new location.
 const MAX_ELEMENT_PAIRS: usize = 256;
 
 /// The inputs available to a lint's check.
@@ -42,13 +43,14 @@ pub(crate) struct Reentry<'a> {
     pub(crate) certainty: Certainty,
     /// The number of assumptions needed. `certainty` names only the first.
     pub(crate) n_assumptions: usize,
-    /// `true` if the acquiring function read-locks the same lock earlier and may return before this
-    /// acquisition.
+    /// `true` if the function that makes the second acquisition first read-locks the same lock, and
+    /// may return in between.
     pub(crate) reads_first: bool,
 }
 
 impl LintContext<'_> {
-    /// Returns every point of the workspace, with its body.
+    /// Returns every point (acquisition, call, await or spawn) in the workspace, with the body that
+    /// contains it.
     pub(crate) fn points(&self) -> impl Iterator<Item = (&Body, &Point)> {
         self.workspace
             .bodies()
@@ -56,8 +58,8 @@ impl LintContext<'_> {
             .flat_map(|body| body.points.iter().map(move |point| (body, point)))
     }
 
-    /// Returns the acquisitions of an already held lock that `wanted` accepts, once per pair of
-    /// locations in a body.
+    /// Returns the acquisitions of a lock that is already held, once per pair of locations in a
+    /// body. `wanted` filters the pairs of first and second acquisition.
     pub(crate) fn reentries(
         &self,
         wanted: impl Fn(&Acquisition, &Acquisition) -> bool,
@@ -245,11 +247,11 @@ pub(crate) fn exclusive_on_either_side(first: &Acquisition, second: &Acquisition
 }
 
 impl Reentry<'_> {
-    /// Returns the highest level that this re-entry may be reported at.
+    /// Returns the highest level for a finding about this repeated acquisition.
     ///
-    /// It is a note if an assumption spans a long call chain, a callee's `Drop` acquires the lock,
-    /// or several assumptions are needed. It is also a note if two callees each pick an element of
-    /// a collection, as those usually differ.
+    /// The level is `Note` if a long call chain needs an assumption, if a `Drop` in a callee
+    /// acquires the lock, or if several assumptions are needed. It is also `Note` if two callees
+    /// each lock an element of a collection, because the elements usually differ.
     pub(crate) fn level(&self) -> Level {
         let path = self.effect.acquisition.lock.path.as_ref();
         let is_open = path.is_some_and(|path| !path.is_exact());

@@ -1,25 +1,26 @@
 //! Decides which cycles of the lock graph can deadlock, with each thread holding a lock that the
 //! previous one waits for.
 //!
-//! One witness is chosen for each lock of a cycle. Besides the rules in
-//! `docs/objects-and-threads.md`:
+//! For each lock of a cycle, one witness is chosen: code that holds this lock and acquires the
+//! next. A gate is a lock that all the threads hold, so that they cannot deadlock. These rules add
+//! to those in `docs/objects-and-threads.md`:
 //!
-//! - No party may wait inside an object that another party borrows as `&mut self`. Two objects
+//! - No thread may wait inside an object that another thread borrows as `&mut self`. Two objects
 //!   could still share the locks, so the cycle is `assumed`, or dropped if it also needs a waiting
 //!   writer.
 //! - A gate is one object if it is a static or is reached from the same root as a lock of the
 //!   cycle.
-//! - At most one party may depend on one particular implementation of a trait.
+//! - At most one thread may depend on one particular implementation of a trait.
 //!
 //! A cycle is a `note` if more than one unproven circumstance must coincide. Such circumstances
 //! are:
 //!
-//! - a party waits for the lock of an object that it just created, or in the `Drop` of a last
+//! - a thread waits for the lock of an object that it just created, or in the `Drop` of a last
 //!   owner;
 //! - one of several trait implementations must run, or a `Drop` inside a callee;
 //! - three or more threads are needed, and an assumption as well;
-//! - the access paths to a lock diverge further up, or one party locks two parts (`self.left.a` and
-//!   `self.right.b`) where the other locks one object.
+//! - the access paths to a lock diverge further up, or one thread locks two parts (`self.left.a`
+//!   and `self.right.b`) where the other locks one object.
 //!
 //! Cycles whose locks all belong to one type form one finding. It explains the most certain cycle
 //! and lists the other locations that close one, 24 of them in full.
@@ -40,11 +41,11 @@ use crate::finding::place;
 use crate::holders::ObjectOrigins;
 use crate::{Certainty, LintContext, Place};
 
-/// The maximum number of witness combinations tried per cycle.
+/// The maximum number of combinations of code locations that are tried for one lock cycle.
 const MAX_TRIES: usize = 4096;
 
-/// The maximum number of threads before and after it that a thread of a cycle is checked to run
-/// concurrently with.
+/// Limits the check that the threads of a cycle can run concurrently. Each thread is compared with
+/// at most this many threads on either side.
 const MAX_NEIGHBOURS: usize = 32;
 
 /// The maximum total length of the deadlocking cycles in one strongly connected component of the
@@ -59,15 +60,16 @@ pub(crate) struct DeadlockCycle {
     pub(crate) certainty: Certainty,
     /// `true` if the deadlock needs several coincidences that the source does not show.
     pub(crate) is_unlikely: bool,
-    /// The number of cycles in the same component that were not examined, and its first lock.
+    /// The number of unexamined cycles in the same strongly connected component of the lock graph,
+    /// and a lock that names the component.
     pub(crate) unexamined: Option<(usize, LockClass)>,
 }
 
 /// One thread of a cycle.
 pub(crate) struct Link {
     pub(crate) witness: Witness,
-    /// The waiting writer that blocks the previous thread, if both threads only read this link's
-    /// lock.
+    /// The waiting writer that blocks the previous thread, if that thread and this one both only
+    /// read-lock the contended lock.
     pub(crate) writer: Option<Writer>,
     /// Additional locations that close the same cycle.
     pub(crate) others: Vec<Witness>,
@@ -82,8 +84,8 @@ pub(crate) struct Writer {
     pub(crate) operation: Name,
 }
 
-/// Returns every cycle that can deadlock, each with its most certain witnesses. Witnesses whose
-/// acquisition is in `without` are ignored.
+/// Returns every lock cycle that can deadlock, each with the code locations that show it most
+/// certainly. Acquisitions whose span is in `without` are ignored.
 pub(crate) fn cycles(context: &LintContext<'_>, without: &BTreeSet<Span>) -> Vec<DeadlockCycle> {
     let (workspace, graph) = (context.workspace, context.graph);
     let nodes = graph.rings();
@@ -173,8 +175,8 @@ impl DeadlockCycle {
     }
 }
 
-/// Returns `true` if one of the witness's locks is unreachable for other threads, which then
-/// neither hold it nor wait for it.
+/// Returns `true` if other threads cannot reach one of the two locks of `witness`, and so can
+/// neither hold that lock nor wait for it.
 fn has_exclusive_access(workspace: &Workspace, witness: &Witness) -> bool {
     let (locks, at) = (
         [
@@ -189,7 +191,7 @@ fn has_exclusive_access(workspace: &Workspace, witness: &Witness) -> bool {
     })
 }
 
-/// Returns the first waiting write acquisition of each lock class in `classes`.
+/// Returns, for each lock class in `classes`, the first acquisition that can wait for write access.
 fn writers<'a>(
     workspace: &'a Workspace,
     classes: &BTreeSet<&LockClass>,
@@ -223,8 +225,9 @@ struct Search<'a> {
 }
 
 impl Search<'_> {
-    /// Builds the cycle from its most certain witnesses, if it can deadlock. A writer between two
-    /// readers is already an extra coincidence, so such a cycle may need no other assumption.
+    /// Builds the cycle from the most certain code location for each edge, if it can deadlock. A
+    /// cycle in which a reader blocks a reader also needs a queued writer. Such a cycle is accepted
+    /// only if it needs no other assumption.
     fn cycle(&self, links: &[&Witnesses]) -> Option<DeadlockCycle> {
         let excludes = |fit: Fit| matches!(fit, Fit::Perhaps(_) | Fit::Surely);
         if let Some(chosen) = self
@@ -332,9 +335,9 @@ impl Search<'_> {
             < Overlap::Surely
     }
 
-    /// Returns `true` if the witness is unlikely to block. That is the case if it locks a newly
-    /// created object, locks in the `Drop` of a last owner, or locks in only one of several trait
-    /// implementations.
+    /// Returns `true` if the acquisition in `witness` is unlikely to block. That is the case if the
+    /// locked object is newly created, or if the lock is taken only in a last owner's `Drop` or in
+    /// one of several trait implementations.
     fn is_unlikely(&self, witness: &Witness) -> bool {
         let is_new = |lock: &LockRef| match lock.path.as_ref().map(|path| &path.root) {
             Some(Root::Local { body, binding, .. }) => {
@@ -351,8 +354,8 @@ impl Search<'_> {
         }
     }
 
-    /// Returns the first combination of witnesses, one per link, in which every pair satisfies
-    /// `is_good`.
+    /// Picks one witness (code location) for each edge of a cycle. Returns the first combination in
+    /// which every pair satisfies `is_good`.
     fn choose<'a>(
         &self,
         links: &[&'a Witnesses],
@@ -417,8 +420,8 @@ impl Search<'_> {
                 .all(|place| is_good(self.concurrency(chosen[place], other)))
     }
 
-    /// Returns the certainty of the cycle. It is `derived` only if every edge is certain and both
-    /// of its locks have one owner.
+    /// Returns the certainty of the cycle. It is `derived` only if no edge needs an assumption and
+    /// the two locks of each edge belong to the same object.
     fn certainty(&self, chosen: &[&Witness]) -> Certainty {
         let assumed = |witness: &&Witness| {
             let of_held = witness.held.acquisition.assumption();
@@ -451,14 +454,15 @@ impl Search<'_> {
     }
 }
 
-/// Returns the last threads of a partial cycle, which the next thread is compared with.
+/// Returns the last `MAX_NEIGHBOURS` threads of a partly built cycle. The next thread is compared
+/// only with these.
 fn nearest<'a, 'b>(before: &'a [&'b Witness]) -> &'a [&'b Witness] {
     &before[before.len().saturating_sub(MAX_NEIGHBOURS)..]
 }
 
-/// Returns `true` if the witnesses descend a tree of locks: each waits at the acquisition where the
-/// next one holds, for a lock of a different owner. If such locks formed a cycle, a single thread
-/// would already deadlock on its own.
+/// Returns `true` if the threads only walk down a tree of locks, as in a recursive traversal. Each
+/// thread then waits for another object's lock, at the same line of code where the next thread
+/// acquired it. If such locks formed a cycle, a single thread would already deadlock.
 fn is_descent(chosen: &[&Witness]) -> bool {
     (0..chosen.len()).all(|at| {
         let (wants, holds) = (chosen[at], &chosen[(at + 1) % chosen.len()].held);
@@ -468,8 +472,8 @@ fn is_descent(chosen: &[&Witness]) -> bool {
     })
 }
 
-/// Returns `true` if both locks have exact access paths from one root. Two statics or two plain
-/// locals also qualify.
+/// Returns `true` if the held lock and the acquired lock are both reached from the same variable by
+/// exact access paths. Two statics or two plain locals also qualify.
 fn has_one_owner(witness: &Witness) -> bool {
     let exact = |lock: &LockRef| {
         lock.path
@@ -490,9 +494,9 @@ fn has_one_owner(witness: &Witness) -> bool {
         || (is_local(&first) && is_local(&second))
 }
 
-/// Returns `true` if two threads can be locking the same pair of objects. If one thread reaches
-/// both locks from their owner and the other from an enclosing object, the latter must use the same
-/// field for both: `self.left.a` and `self.right.b` cannot be `self.a` and `self.b`.
+/// Returns `true` if two threads can be locking the same pair of objects. A thread that starts from
+/// an enclosing object must reach both locks through the same field. For example, `self.left.a` and
+/// `self.right.b` cannot be another thread's `self.a` and `self.b`.
 fn have_one_holder(first: &Witness, second: &Witness) -> bool {
     let paths = |witness: &Witness| {
         let path = |lock: &LockRef| lock.path.clone().filter(AccessPath::is_exact);

@@ -154,7 +154,8 @@ impl Step {
 pub struct Finding {
     /// The lint that reported the finding.
     pub lint: &'static Lint,
-    /// Set by the runner from the lint's level, the certainty and the configuration.
+    /// The severity. The lint runner computes it from the lint's default level, the certainty and
+    /// the configuration.
     pub level: Level,
     /// The strength of the evidence for the finding.
     pub certainty: Certainty,
@@ -172,9 +173,9 @@ pub struct Finding {
     pub help: Option<String>,
     /// The lock classes involved, as text, sorted.
     pub locks: Vec<String>,
-    /// Identifies the finding across versions by its lint, lock classes, items and the primary
-    /// statement's tokens, never by a line number. Set by the runner, which includes any text that
-    /// the check has put here.
+    /// A hash that identifies the finding across versions. It covers the lint, the lock classes,
+    /// the items and the tokens of the primary statement, but no line numbers. The lint runner
+    /// computes it, and includes any text that the lint has stored here.
     pub fingerprint: String,
 }
 
@@ -265,8 +266,8 @@ impl Finding {
         self.steps.iter().partition(|step| !step.is_further())
     }
 
-    /// Splits the explanation by thread: one list of steps for each party of a lock cycle, and one
-    /// for the opponent.
+    /// Splits the explanation by thread. Each thread of a lock cycle gets one list of steps, and so
+    /// does a competing thread, such as a queued writer.
     #[must_use]
     pub fn threads(&self) -> Vec<Vec<&Step>> {
         let ends_party = |step: &Step| step.message.starts_with(".. and waits");
@@ -302,8 +303,8 @@ impl Finding {
         self
     }
 
-    /// Removes steps that point into a macro definition, unless the acquisition that waits is in
-    /// the same macro invocation.
+    /// Removes steps that point into a macro definition. A step stays if the blocked acquisition is
+    /// in the same macro invocation.
     pub(crate) fn without_redundant_macro_steps(mut self) -> Finding {
         let steps = std::mem::take(&mut self.steps);
         let is_redundant = |at: usize| {
@@ -318,8 +319,8 @@ impl Finding {
         self
     }
 
-    /// Extends the last step, which acquires `held`, with the construct that keeps the guard alive
-    /// and the calls that returned the guard.
+    /// Adds detail to the last step, which shows the acquisition of `held`. The detail names the
+    /// construct that keeps the guard alive, and the calls that returned the guard.
     pub(crate) fn through_held(mut self, held: &Held) -> Finding {
         if let (Some(step), Some(by)) = (self.steps.last_mut(), held.kept_by) {
             let (text, end) = step
@@ -346,9 +347,9 @@ impl Finding {
     }
 }
 
-/// Returns the location that acquires `held` and the part of `chain` that starts there. Calls
-/// common to both chains are skipped, so that they are shown once, and the guard is attributed to
-/// the callee.
+/// Returns the location that acquires `held`, and the calls of `chain` that follow it. Leading
+/// calls that `chain` shares with `held.chain` are skipped, so that they are shown only once. The
+/// guard is then attributed to the callee.
 pub(crate) fn from_guard<'a>(
     held: &Held,
     item: &str,

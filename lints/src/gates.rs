@@ -9,8 +9,9 @@ pub(crate) struct Guarded<'a> {
     pub(crate) locks: &'a [&'a LockRef],
 }
 
-/// Looks for a gate between two locations: a lock held at both, exclusively at one or more, that is
-/// the same object whenever a lock that both acquire is. Returns how certain that is.
+/// Looks for a gate: an outer lock that keeps `first` and `second` from running at the same time.
+/// Both must hold it, and at least one exclusively. It must be one object whenever the inner lock
+/// that both acquire is one object. Returns how certain the gate is.
 pub(crate) fn gate_between(
     workspace: &Workspace,
     first: &Guarded<'_>,

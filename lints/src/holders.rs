@@ -1,5 +1,5 @@
-//! Traces a lock up through callers to the fields that hold its object, to decide if two parties
-//! can share that object.
+//! Decides if two threads can be locking the same object. It follows each lock up through the
+//! callers, to the field that stores the lock's owner.
 
 use std::cell::{OnceCell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
@@ -11,7 +11,8 @@ use interlock_source::{
 
 /// The maximum number of caller levels followed.
 const MAX_LEVELS: usize = 8;
-/// The maximum number of call paths stored per acquisition. Beyond it, no conclusion is drawn.
+/// The maximum number of call paths stored per acquisition. An acquisition with more paths is
+/// assumed to share its object with other threads.
 const MAX_CALL_PATHS: usize = 48;
 
 /// Lazily computed call paths to the locks of a workspace.
@@ -20,8 +21,8 @@ pub(crate) struct ObjectOrigins<'a> {
     calls: OnceCell<Calls>,
     /// The call paths of each acquisition queried so far.
     call_paths: RefCell<BTreeMap<(BodyId, AccessPath), CallPaths>>,
-    /// For each lock class, the number of projections above the lock at which its call paths
-    /// diverge.
+    /// For each lock class, the position at which the access paths of its callers diverge. It is
+    /// counted in projections (field or index steps) back from the lock.
     forks: RefCell<BTreeMap<LockClass, Option<usize>>>,
 }
 
@@ -62,8 +63,9 @@ impl<'a> ObjectOrigins<'a> {
         }
     }
 
-    /// Decides if two parties can use the same object at the same time, for a type that is
-    /// constructed in several places. `all` yields every acquisition of the lock class.
+    /// Decides if two threads can use the same lock object at the same time. This is in question
+    /// only if the lock's owner type is constructed in several places. `all` yields every
+    /// acquisition of the lock class.
     pub(crate) fn may_share_object<'b>(
         &self,
         (body, lock): (BodyId, &LockRef),
@@ -109,7 +111,8 @@ impl<'a> ObjectOrigins<'a> {
         by_task.min(by_holder)
     }
 
-    /// Returns the field that holds the object `n_steps` projections above the lock.
+    /// Returns the field of `self` that the access path of `level` starts with, if that path has
+    /// exactly `n_steps` steps.
     fn class_of(&self, level: &Frame, n_steps: usize) -> Option<LockClass> {
         let Root::Param { body, name, .. } = &level.path.root else {
             return None;
@@ -128,8 +131,8 @@ impl<'a> ObjectOrigins<'a> {
         })
     }
 
-    /// Decides if two call paths can run concurrently, which is doubtful if one invocation of a
-    /// function runs both in sequence.
+    /// Decides if two call paths can run concurrently. That is uncertain if a single invocation of
+    /// one function runs both, one after the other.
     fn in_one_task(&self, call_path: &CallPath, other: &CallPath) -> Overlap {
         let crosses_spawn = |call_path: &CallPath, at: usize| {
             call_path.levels[..=at]
@@ -173,7 +176,8 @@ impl<'a> ObjectOrigins<'a> {
             .max(Overlap::Perhaps)
     }
 
-    /// Returns the number of projections above the lock at which the call paths to `class` diverge.
+    /// Returns the position at which the callers' access paths to `class` diverge. It is counted in
+    /// projections (field or index steps) back from the lock.
     fn fork<'b>(
         &self,
         class: &LockClass,
@@ -365,8 +369,8 @@ impl Calls {
     }
 }
 
-/// Returns the projections of `path` from the lock upwards. A static root counts as the last
-/// projection.
+/// Returns the projections (field or index steps) of `path` in reverse, starting at the lock. If
+/// the path starts at a static, the static is the last step.
 fn steps(path: &AccessPath) -> Vec<Projection> {
     let own = path
         .projections
@@ -382,8 +386,8 @@ fn steps(path: &AccessPath) -> Vec<Projection> {
 }
 
 impl CallPath {
-    /// Returns the first level whose access path reaches `n_steps` projections above the lock, with
-    /// those projections.
+    /// Returns the first frame whose access path has at least `n_steps` steps, together with the
+    /// `n_steps` steps nearest to the lock.
     fn holder(&self, n_steps: usize) -> Option<(&Frame, Vec<Projection>)> {
         self.levels.iter().find_map(|level| {
             let mut steps = steps(&level.path);

@@ -1,5 +1,5 @@
-//! Finds loops that lock several elements of a collection, and keep the guards, in a key order that
-//! the caller chooses.
+//! Finds loops that lock several elements of a collection and keep the guards, where the caller
+//! chooses the order of the keys.
 
 use std::collections::BTreeSet;
 
@@ -87,8 +87,8 @@ fn collected(context: &LintContext<'_>) -> Vec<Finding> {
     found
 }
 
-/// Returns `true` if the acquisition is exclusive, can wait, and locks an unknown one of several
-/// mutexes or reader-writer locks.
+/// Returns `true` if the acquisition is exclusive and can block, and its lock is one of several
+/// mutexes or reader-writer locks, such as a collection element.
 fn may_wait(held: &Acquisition) -> bool {
     held.mode == Mode::Exclusive
         && held.wait != Wait::Never

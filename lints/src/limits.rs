@@ -18,8 +18,8 @@ struct Holders {
     others: BTreeSet<String>,
 }
 
-/// Keeps the findings of the first `MAX_FUNCTIONS` functions per lint and lock set, preferring
-/// findings that are not `assumed`. Also returns notes on what was omitted.
+/// Limits the findings for each lint and set of locks to `MAX_FUNCTIONS` functions. Findings that
+/// are not `assumed` are kept first. Also returns notes that count the omitted functions.
 pub(crate) fn cut(mut findings: Vec<Finding>) -> (Vec<Finding>, Vec<String>) {
     let of_lints: BTreeSet<String> = findings.iter_mut().filter_map(take_note).collect();
 
@@ -52,8 +52,8 @@ pub(crate) fn cut(mut findings: Vec<Finding>) -> (Vec<Finding>, Vec<String>) {
 }
 
 impl Finding {
-    /// Attaches a note about a limit that the lint reached. The note travels as a step until
-    /// [`cut`] moves it to the coverage.
+    /// Attaches a note that says the lint reached a limit. The note is stored as a step until
+    /// [`cut`] extracts it for the report's coverage section.
     pub(crate) fn with_coverage_note(self, note: Option<String>) -> Finding {
         let place = self.primary.clone();
         match note {

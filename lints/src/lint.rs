@@ -18,22 +18,23 @@ pub struct Lint {
     pub docs: &'static [&'static str],
 }
 
-/// The kind of point that a lint examines. An audit's `lint-absent` check is vacuous in a function
-/// that has no such point.
+/// The kind of code that a lint examines. An audit uses this to detect a `lint-absent` check that
+/// cannot fail, because the function contains no such code.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Subject {
-    /// Acquisitions and held guards of these lock families, with a phrase that names them after "no".
+    /// Acquisitions and held guards of these kinds of lock. The string describes them in messages,
+    /// where it follows the word "no".
     Locks(&'static [LockFamily], &'static str),
     /// Calls, and futures that are dropped.
     Calls,
     /// Spawned tasks.
     Tasks,
-    /// Every point.
+    /// Any code.
     Anything,
 }
 
 impl Subject {
-    /// Locks of every family that makes its users wait.
+    /// Every kind of lock that can make its users wait.
     pub const ANY_LOCK: Subject = Subject::Locks(
         &[
             LockFamily::Map,
@@ -62,7 +63,7 @@ macro_rules! declare_lint {
         }
     ) => {
         $(
-            /// The kind of point that the lint examines.
+            /// The kind of code that the lint examines.
             $visibility const SUBJECT: $crate::Subject = $subject;
         )?
 

@@ -1,5 +1,5 @@
-//! Finds the opponent of a guard: other code that waits for the lock while it is held, and how
-//! certain that is.
+//! Finds the opponent of a guard: other code that waits for the lock while the guard is held. Also
+//! rates how certain it is that such code exists.
 
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -22,37 +22,40 @@ pub(crate) struct Opponents<'a> {
     holders: ObjectOrigins<'a>,
 }
 
-/// The other party of a finding.
+/// The result of searching for an opponent: another thread or task that waits for a held lock.
 pub(crate) enum Opponent {
     /// No other code can wait for the lock.
     Nobody,
     /// An opponent may exist, but it is unidentified or uncertain.
     Perhaps(Option<Party>),
-    /// The candidate's call paths suggest that it locks another object, or this one at another
-    /// time.
+    /// An acquisition of the same lock class exists, but its callers suggest that it locks another
+    /// object or runs at another time.
     OtherObject(Party),
-    /// All users borrow the object exclusively and so take turns, unless the object shares its
-    /// lock.
+    /// All code that uses the lock borrows its owner exclusively. There can be no contention unless
+    /// the owner shares the lock with another object.
     ExclusiveBorrowers,
-    /// No opponent was found, but the holder is test code, whose acquisitions are not indexed.
+    /// No competing acquisition was found, but the guard is held in test code, and the search does
+    /// not cover tests.
     InTest,
-    /// An opponent certainly exists. The party is `None` if the search for opponents is switched
+    /// A competing acquisition certainly exists. It is `None` if the search for one is switched
     /// off.
     Surely(Option<Party>),
 }
 
-/// An acquisition that blocks or is blocked.
+/// An acquisition that competes with a held guard for the same lock.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Party {
     /// The location of the acquisition.
     pub(crate) place: Place,
     /// The locking method, such as `write`.
     pub(crate) operation: Name,
-    /// The path of the function that spawns the party's task or thread, if any.
+    /// The path of the function that spawns the task or thread of this acquisition, if any.
     pub(crate) started_in: Option<Name>,
-    /// `true` if the party and the holder run in different tasks or threads.
+    /// `true` if this acquisition runs in a different task or thread than the code that holds the
+    /// guard.
     pub(crate) is_apart: bool,
-    /// `true` if the party is async code, so that it blocks a worker thread that other tasks need.
+    /// `true` if this acquisition is in async code, where waiting blocks a worker thread that other
+    /// tasks need.
     pub(crate) is_task: bool,
 }
 
@@ -103,8 +106,9 @@ impl<'a> Opponents<'a> {
         }
     }
 
-    /// Finds the opponent of `held` among the acquisitions that `blocks` accepts. `holder` is the
-    /// holding body, the location in it, and all guards held there.
+    /// Searches for another thread or task that waits for the lock of `held`. Only acquisitions
+    /// that `blocks` accepts are considered. `holder` is the body that holds the guard, the
+    /// location in that body, and all guards held there.
     pub(crate) fn of_guard(
         &self,
         holder: (&Body, Span, &[Held]),
@@ -114,7 +118,8 @@ impl<'a> Opponents<'a> {
         self.of_guard_among(holder, held, |_, wanted| blocks(wanted))
     }
 
-    /// Like [`Self::of_guard`], but `blocks` also receives the waiting body.
+    /// Searches for another thread or task that waits for the lock of `held`. Unlike in
+    /// [`Self::of_guard`], the filter `blocks` also receives the waiting body.
     pub(crate) fn of_guard_among(
         &self,
         (body, at, around): (&Body, Span, &[Held]),
@@ -174,7 +179,8 @@ impl<'a> Opponents<'a> {
             {
                 (best, is_elsewhere) = (Some((meets, waiter)), is_apart);
             }
-            // A certain waiter in another task and another function is the best possible opponent.
+            // Stop searching: no candidate is better than a certain waiter in another task and
+            // another function.
             if meets == Overlap::Surely && self.distance(body, waiter) == (true, true) {
                 break;
             }
@@ -210,8 +216,8 @@ impl<'a> Opponents<'a> {
             })
     }
 
-    /// Returns `true` if the lock's owner type has many instances, so that two parties cannot be
-    /// assumed to share one.
+    /// Returns `true` if the type that owns the lock has many instances, so that two threads cannot
+    /// be assumed to share one.
     fn is_one_of_many(&self, class: &LockClass) -> bool {
         owner(class).is_some_and(|owner| self.workspace.is_made_often(owner))
     }
@@ -310,7 +316,8 @@ impl<'a> Opponents<'a> {
         )
     }
 
-    /// Finds the opponent when no waiter has the same lock class, by trying locks of the same type.
+    /// Searches for a competing acquisition among other locks of the same type. This is the
+    /// fallback if no waiter has the same lock class as `held`.
     fn opponent_by_type(
         &self,
         waiters: &Waiters<'_>,
@@ -375,7 +382,7 @@ impl<'a> Opponents<'a> {
 }
 
 impl Opponent {
-    /// Returns `true` if a specific opponent was identified.
+    /// Returns `true` if the search identified a specific competing acquisition.
     pub(crate) fn is_named(&self) -> bool {
         matches!(
             self,
@@ -398,8 +405,9 @@ impl Party {
 }
 
 impl Finding {
-    /// Adds the opponent as a step with `message`. An uncertain opponent caps the level below
-    /// `deny`. Returns `None` if there is no opponent.
+    /// Adds a step with `message` that shows `opponent`, the code that competes for the lock. If
+    /// the opponent is uncertain, the level stays below `deny`. Returns `None` if no other code can
+    /// wait for the lock.
     pub(crate) fn against(self, opponent: Opponent, message: &str) -> Option<Finding> {
         let (party, level) = match opponent {
             Opponent::Nobody => return None,
@@ -461,8 +469,8 @@ impl<'a> Waiters<'a> {
         waiters
     }
 
-    /// Adds a waiter for each call of a body in `by_param`. Returns the callers that forward a lock
-    /// parameter of their own.
+    /// Records a waiter for each call to a function in `by_param`, the functions that lock a
+    /// parameter. Returns the callers that pass on one of their own parameters as that lock.
     fn add_callers(
         &mut self,
         workspace: &'a Workspace,

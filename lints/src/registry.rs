@@ -8,7 +8,7 @@ pub fn lints() -> impl Iterator<Item = &'static Lint> {
     RULES.iter().map(|(lint, _)| *lint)
 }
 
-/// Returns the kind of point that the lint with this id examines.
+/// Returns the kind of code that the lint with this id examines.
 #[must_use]
 pub fn subject(id: &str) -> Subject {
     let at = lints().position(|lint| lint.id == id);

@@ -13,7 +13,7 @@ macro_rules! rules {
         /// Every lint with its check, sorted by id.
         pub(crate) const RULES: &[(&Lint, Check)] = &[$((&$name::LINT, $name::check)),*];
 
-        /// The subject of every lint, in the order of `RULES`.
+        /// The kind of code that each lint examines, in the order of `RULES`.
         pub(crate) const SUBJECTS: &[crate::Subject] = &[$($name::SUBJECT),*];
     };
 }

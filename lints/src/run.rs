@@ -77,8 +77,8 @@ pub fn run_by_place(workspace: &Workspace, graph: &LockGraph, config: &Config) -
     suppressions::apply(workspace, config, findings)
 }
 
-/// Computes a finding's level: the lint's level, raised by one or capped as the check requested. A
-/// level set by the user is not raised, and an `assumed` finding is never `deny`.
+/// Computes a finding's level. It starts from the lint's level, and the finding may raise that by
+/// one or cap it. A level set by the user is not raised, and an `assumed` finding is never `deny`.
 fn level(finding: &Finding, config: &Config) -> Level {
     let level = config.level(finding.lint);
     let is_raised = finding.raised_by.is_some() && !config.levels.contains_key(finding.lint.id);
@@ -109,7 +109,7 @@ fn demote_if_unused(workspace: &Workspace, finding: Finding) -> Finding {
         .first()
         .map_or(finding.primary.item.as_str(), |step| step.item());
     let has_others = finding.steps.iter().any(Step::is_further_holder);
-    // A cycle needs all of its parties to run, unless other locations close it too.
+    // A cycle deadlocks only if all of its functions run, unless other locations also cause it.
     let parties = finding
         .steps
         .iter()
@@ -188,7 +188,8 @@ fn set_fingerprints<'a>(findings: impl Iterator<Item = &'a mut Finding>) {
     findings.for_each(|finding| finding.fingerprint = fingerprint(&mut seen, &finding.fingerprint));
 }
 
-/// Hashes an identity together with the number of times that it has occurred so far.
+/// Returns the fingerprint for the text `identity`. The hash includes the number of times that the
+/// text has occurred, so that duplicates get different fingerprints.
 pub(crate) fn fingerprint(seen: &mut BTreeMap<String, usize>, identity: &str) -> String {
     let ordinal = seen.entry(identity.to_owned()).or_default();
     *ordinal += 1;
@@ -200,8 +201,8 @@ pub(crate) fn fingerprint(seen: &mut BTreeMap<String, usize>, identity: &str) ->
         .collect()
 }
 
-/// Returns the text that identifies a finding when surrounding code changes. It excludes lines,
-/// columns and the step that raised the level.
+/// Returns the text from which a finding's fingerprint is computed. It excludes lines, columns and
+/// the step that raised the level, so that unrelated edits do not change it.
 pub(crate) fn identity(workspace: &Workspace, finding: &Finding) -> String {
     identity_with(finding, &workspace.digest_text(finding.primary.span))
 }

@@ -62,8 +62,8 @@ fn record_edges(
     }
 }
 
-/// The maximum call depth at which an acquisition yields an edge. It bounds the edges of deep
-/// chains, where every held lock is ordered before every lock below it.
+/// The maximum call depth at which an acquisition yields an edge. Without a limit, a deep call
+/// chain would add an edge from each held lock to every lock acquired further down.
 const MAX_CALLS: usize = 16;
 
 /// Returns `true` if the acquisition can block and is at most `MAX_CALLS` calls deep. A `try_`
@@ -122,8 +122,8 @@ fn add_edge(
     }
 }
 
-/// Returns the sort key of an edge's witness. The most certain is best, then the one with the
-/// fewest gates, then the shortest.
+/// Returns the key for choosing the code location that represents an edge. The most certain
+/// location wins, then the one with the fewest outer locks, then the shortest call chain.
 fn rank(edge: &Edge) -> (bool, bool, usize, usize) {
     (
         !edge.held.must,

@@ -13,18 +13,20 @@ use crate::{Cycle, Edge, LockGraph};
 const MAX_TRIES: usize = 4096;
 
 impl LockGraph {
-    /// Returns the shortest cycle through each edge that lies on one, without duplicates.
+    /// Returns the shortest cycle through each edge, if the edge is part of any cycle. Each cycle
+    /// is returned once.
     ///
-    /// Omits cycles under a common gate, and cycles in which two threads only read the same lock.
+    /// Omits a cycle if all of its threads hold a common outer lock, or if two of its threads meet
+    /// at a lock that both only read.
     #[must_use]
     pub fn cycles(&self) -> Vec<Cycle> {
         let rings = self.rings();
         rings.iter().filter_map(|ring| self.close(ring)).collect()
     }
 
-    /// Returns the shortest cycle of nodes through each edge that lies on one, without duplicates
-    /// and ignoring lock modes. Each node is held while the next is acquired, and the last while
-    /// the first is.
+    /// Returns the shortest cycle through each edge as a list of nodes, ignoring lock modes. Each
+    /// cycle is returned once. Each node's lock is held while the next is acquired, and the last
+    /// node leads back to the first.
     #[must_use]
     pub fn rings(&self) -> Vec<Vec<usize>> {
         let component = self.components();
@@ -78,7 +80,8 @@ impl LockGraph {
         component
     }
 
-    /// Chooses an edge for each step of a cycle of nodes so that the threads can block each other.
+    /// Chooses an edge between each two consecutive nodes of `ring`, so that the threads can block
+    /// each other.
     fn close(&self, ring: &[usize]) -> Option<Cycle> {
         let choices: Vec<std::ops::Range<usize>> = (0..ring.len())
             .map(|at| self.between(ring[at], ring[(at + 1) % ring.len()]))
@@ -113,7 +116,7 @@ impl LockGraph {
     }
 
     /// Returns `true` if each edge's acquisition conflicts with the guard of the next edge, and no
-    /// gate serialises the threads.
+    /// common outer lock serialises the threads.
     fn can_block(&self, edges: &[usize]) -> bool {
         let edge = |at: usize| &self.edges[edges[at % edges.len()]];
         let conflicts = (0..edges.len()).all(|at| excludes(edge(at), edge(at + 1)));

@@ -16,7 +16,8 @@ pub struct Node {
     pub n_acquisitions: usize,
 }
 
-/// A lock-order edge: `to` is acquired while `from` is held. Stores the best witness of that order.
+/// A lock-order edge: `to` is acquired while `from` is held. It stores the code location that best
+/// shows this order.
 #[derive(Clone, Debug)]
 pub struct Edge {
     /// Index of the held class in `LockGraph::nodes`.
@@ -29,7 +30,8 @@ pub struct Edge {
     pub held: Held,
     /// The acquisition, with its call chain.
     pub acquired: Effect,
-    /// The gates: other locks that are held exclusively on every path to the acquisition.
+    /// The other locks that are held exclusively on every path to the acquisition. They can
+    /// serialise the threads of a cycle.
     pub gates: Vec<LockClass>,
     /// The number of source locations that produce this edge.
     pub n_places: usize,

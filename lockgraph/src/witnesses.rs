@@ -10,7 +10,8 @@ use interlock_source::{
 use crate::LockGraph;
 use crate::build::{is_edge, waits};
 
-/// The maximum number of witnesses stored per edge and pair of modes. The rest are only counted.
+/// The maximum number of source locations stored for each edge and pair of lock modes. The rest are
+/// only counted.
 const MAX_WITNESSES: usize = 64;
 
 /// A source location that produces a lock-order edge by acquiring one lock while another is held.
@@ -28,22 +29,23 @@ pub struct Witness {
     pub gates: Vec<Held>,
 }
 
-/// The witnesses of one edge.
+/// The source locations that produce one lock-order edge.
 #[derive(Clone, Debug, Default)]
 pub struct Witnesses {
-    /// The stored witnesses, most certain and shortest first, with one per pair of locations in a
-    /// body.
+    /// The stored locations, with the most certain and the shortest call chains first. Within a
+    /// body, each pair of acquisitions appears once.
     pub kept: Vec<Witness>,
     /// The number of witnesses omitted from `kept`.
     pub n_more: usize,
 }
 
-/// Identifies a witness by its body and the spans of the held guard, the acquiring point and the
-/// acquisition.
+/// Identifies a witness by its body and three spans. They are where the held guard is obtained,
+/// where the body locks or calls next, and where the second lock is finally acquired.
 type Places = (BodyId, Span, Span, Span);
 
 impl LockGraph {
-    /// Returns the witnesses of the edges between the given `(held, acquired)` pairs of nodes.
+    /// Returns the source locations that produce the edges between the given `(held, acquired)`
+    /// pairs of nodes.
     #[must_use]
     pub fn witnesses(
         &self,
@@ -144,8 +146,8 @@ impl Witness {
         (self.held.acquisition.mode, self.acquired.acquisition.mode)
     }
 
-    /// Returns the sort key. Witnesses with an exclusive access come first, then the most certain,
-    /// least gated and shortest.
+    /// Returns the sort key. Witnesses with an exclusive access come first. Ties go to the most
+    /// certain, then to the fewest outer locks, then to the shortest call chain.
     fn rank(&self) -> (bool, bool, bool, usize, usize) {
         let is_reader = self.modes() == (Mode::Shared, Mode::Shared);
         (

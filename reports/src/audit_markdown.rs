@@ -18,8 +18,8 @@ use link::Links;
 /// The version of the document's layout. It is incremented when a field is moved or removed.
 const SCHEMA: u32 = 1;
 
-/// The circumstances of an audit run: facts that are not in the audit's data and that a renderer
-/// may not look up itself.
+/// Facts about an audit run, such as its date and command line. The caller supplies them, because a
+/// renderer may not read the environment.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Provenance<'a> {
     /// The date, already formatted.
@@ -28,7 +28,8 @@ pub struct Provenance<'a> {
     pub commit: Option<&'a str>,
     /// The command line.
     pub command: &'a str,
-    /// The prefix of links to the target's files. Defaults to the target as the manifest names it.
+    /// The prefix of links to the audited files. Defaults to the path or repository that the
+    /// manifest gives.
     pub source_base: Option<&'a str>,
 }
 

@@ -41,7 +41,8 @@ fn suppressed(report: &Report) -> String {
     }
 }
 
-/// Returns one sentence for each coverage count, then one for each gap.
+/// Returns sentences that count the analysed files and calls, followed by one for each part that
+/// was not analysed.
 pub(crate) fn coverage_lines(coverage: &Coverage) -> Vec<String> {
     let mut lines = vec![read(coverage), receivers(coverage), calls(coverage)];
     lines.extend(unread(coverage));

@@ -34,8 +34,8 @@ pub(crate) struct Excerpt<'a> {
 }
 
 impl Excerpt<'_> {
-    /// Removes the labels if the excerpt would show a line that is too long to draw. Returns them
-    /// as plain lines, each with its location and the start of its code.
+    /// Removes the labels if the excerpt would show a line that is too long to draw. Returns the
+    /// removed labels as plain text, each with its location and the start of its code.
     pub(crate) fn take_undrawable_labels(&mut self) -> String {
         let listing = self.listing;
         let is_undrawable = |label: &LabeledSpan| {

@@ -9,8 +9,8 @@ use interlock_lints::{Certainty, Finding, Step};
 use crate::place::{Files, format_location};
 use crate::visible::visible_line;
 
-/// The maximum number of consecutive calls shown. Of a longer chain, only the first and last few
-/// are shown.
+/// The maximum number of consecutive calls shown. A longer chain is cut to its first and last few
+/// calls.
 const N_CALLS_MAX: usize = 6;
 
 /// The maximum number of steps shown for one finding.

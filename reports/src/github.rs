@@ -1,4 +1,5 @@
-//! Findings and failed models as workflow commands of GitHub Actions, which become annotations.
+//! Renders findings and failed model-checker tests as GitHub Actions workflow commands, which
+//! GitHub shows as annotations.
 
 use interlock_lints::{Finding, Report};
 use interlock_model_runner::ModelReport;
@@ -52,8 +53,8 @@ pub fn github(report: &Report, files: &dyn Files) -> String {
     text + &verdict(report) + "\n"
 }
 
-/// Renders an error annotation for each model with an unexpected result, at the last step of its
-/// failure.
+/// Renders an error annotation for each model-checker test with an unexpected result. The
+/// annotation points to the last step of the failure.
 #[must_use]
 pub fn model_github(report: &ModelReport) -> String {
     let mut text = String::new();

@@ -1,4 +1,5 @@
-//! The lock graph as Graphviz DOT: shapes by family, cycles in red, uncertain edges dashed.
+//! Renders the lock graph as Graphviz DOT. A node's shape shows its kind of lock, cycles are red,
+//! and uncertain edges are dashed.
 
 use interlock_lockgraph::{Cycle, Edge, LockGraph, Node};
 use interlock_source::{LockFamily, Mode, Wait};

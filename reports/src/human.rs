@@ -1,4 +1,5 @@
-//! Renders findings for the terminal as labelled source excerpts, followed by the coverage.
+//! Renders findings for the terminal as labelled source excerpts, followed by a summary of what was
+//! and was not analysed.
 //!
 //! Excerpts follow the order of a finding's steps, with the steps of one function grouped together.
 

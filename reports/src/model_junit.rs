@@ -1,5 +1,5 @@
-//! Model results as JUnit XML: one suite per model, with one test case for the model and one for
-//! each twin.
+//! Renders model-checker results as JUnit XML. Each model is a suite, with one test case for the
+//! model itself and one for each twin (a rerun with a known bug put back).
 
 use interlock_model_runner::{ModelReport, ModelRun};
 
@@ -34,7 +34,7 @@ pub fn model_junit(report: &ModelReport) -> String {
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum CaseOutcome {
     Success,
-    /// The property is violated, or a twin's bug was missed.
+    /// The model's property is violated, or a bug that was put back on purpose went undetected.
     Failure,
     /// The result is inconclusive.
     Error,
@@ -140,8 +140,8 @@ pub(crate) fn details(run: &ModelRun) -> String {
     lines.join("\n")
 }
 
-/// Appends empty binaries and missing shards as errors, because a green run would otherwise hide
-/// them.
+/// Appends an error for each test binary that has no model, and for each missing shard of a split
+/// run. The report would otherwise look successful.
 fn push_coverage_errors(text: &mut String, report: &ModelReport) {
     let empty = report.empty.iter().map(|empty| {
         (

@@ -44,7 +44,8 @@ pub fn model_markdown(report: &ModelReport, heading: Heading<'_>) -> String {
     text
 }
 
-/// Appends the gaps in coverage. They come first, before anything that could be read as success.
+/// Appends what the run missed: test binaries without a model, and missing shards. These come
+/// first, so that the report cannot be mistaken for a success.
 fn push_gaps(text: &mut String, report: &ModelReport) {
     for empty in &report.empty {
         let (binary, package) = (code(&empty.binary), code(&empty.package));

@@ -14,7 +14,8 @@ use crate::visible::{visible, visible_line};
 pub struct ModelTextStyle {
     /// `true` if ANSI colours are used.
     pub color: bool,
-    /// `true` if the failures of caught twins are shown too.
+    /// `true` if expected failures are shown too: those of twins, which rerun a model with a known
+    /// bug put back.
     pub with_twins: bool,
 }
 
@@ -134,8 +135,8 @@ fn results(report: &ModelReport, style: ModelTextStyle) -> String {
     text
 }
 
-/// Returns the engine and search columns. A twin's engine is blank, because its model's row above
-/// shows it.
+/// Returns the table cells for the model checker and the requested search. The first cell is blank
+/// for a twin (a rerun with a bug put back), because the row above already names the checker.
 fn about(run: &ModelRun) -> [String; 2] {
     match (&run.description, &run.twin) {
         (_, Some(twin)) => [String::new(), twin_expectation(twin, &run.search())],

@@ -7,7 +7,8 @@ use interlock_model_runner::{
 
 use crate::coverage_text::{counted, counted_as};
 
-/// Describes the requested search, which the model's verdict is checked against.
+/// Describes the search that a model requests, such as the number of schedules or the preemption
+/// bound.
 pub(crate) fn asked(search: &SearchPlan) -> String {
     match search {
         SearchPlan::Portfolio { schedules } => format!("{schedules} schedules"),
@@ -18,7 +19,8 @@ pub(crate) fn asked(search: &SearchPlan) -> String {
     }
 }
 
-/// Describes what is expected of a twin: to fail within its bound.
+/// Describes the expected result of a twin, which reruns a model with a known bug put back. It must
+/// fail, within its search bound if it has one.
 pub(crate) fn twin_expectation(twin: &Twin, search: &SearchPlan) -> String {
     let within = twin
         .found_within
@@ -28,7 +30,8 @@ pub(crate) fn twin_expectation(twin: &Twin, search: &SearchPlan) -> String {
     })
 }
 
-/// Returns the result of a run as text: a model's verdict or a twin's judgement.
+/// Returns the result of a run as text. For a model, this is its verdict. For a rerun with a known
+/// bug put back, it says if the bug was caught.
 pub(crate) fn shown(run: &ModelRun) -> String {
     match run.judgement() {
         Some(judgement) => judgement.to_string(),
@@ -36,14 +39,15 @@ pub(crate) fn shown(run: &ModelRun) -> String {
     }
 }
 
-/// Returns the name for a table row. A twin is named after its bug.
+/// Returns the name for a table row: the model's name, or `+ bug` for a rerun with a known bug put
+/// back.
 pub(crate) fn row_name(run: &ModelRun) -> String {
     run.twin
         .as_ref()
         .map_or_else(|| run.name.clone(), |twin| format!("+ {}", twin.bug))
 }
 
-/// Returns the model's name, with the bug for a twin.
+/// Returns the model's name, followed by `+bug` for a rerun with a known bug put back.
 pub(crate) fn full_name(run: &ModelRun) -> String {
     run.twin.as_ref().map_or_else(
         || run.name.clone(),
@@ -56,13 +60,15 @@ pub(crate) fn seconds(elapsed_ms: u64) -> String {
     format!("{}.{:02} s", elapsed_ms / 1000, elapsed_ms % 1000 / 10)
 }
 
-/// Describes the execution, bound and scheduler with which a failure was found.
+/// Describes how a failure was found: the execution's number, its count of preemptions or delays,
+/// and the scheduler.
 pub(crate) fn found(failure: &Failure) -> Option<String> {
-    // A test of another library reports none of this.
+    // A test written with another model-checking library reports none of these details.
     if failure.execution == 0 {
         return None;
     }
-    // Prefer delays if they are counted, since every preemption is also a delay.
+    // Prefer the count of delays (skips of the next task in round-robin order), since it includes
+    // every preemption.
     let bound = failure
         .delays
         .map(Bound::Delays)
@@ -76,8 +82,8 @@ pub(crate) fn found(failure: &Failure) -> Option<String> {
     Some(format!("execution {}{taken}{by}", failure.execution))
 }
 
-/// Returns the remarks on a run: the cause of its verdict, the expected symptom of an uncaught
-/// twin, and the notes.
+/// Returns the remarks on a run: the cause of its verdict and its notes. If a bug was put back and
+/// not caught, they include the expected symptom.
 pub(crate) fn remarks(run: &ModelRun) -> Vec<String> {
     let mut remarks: Vec<String> = run.verdict.cause().map(str::to_owned).into_iter().collect();
     if run.twin.is_some() && !run.is_fine() {
@@ -100,8 +106,8 @@ pub(crate) fn remarks(run: &ModelRun) -> Vec<String> {
 /// The header of a table of steps.
 pub(crate) const STEP_HEADER: [&str; 6] = ["step", "task", "where", "what", "object", "held by"];
 
-/// The number of steps shown per failure. The steps needed to understand the failure are shown even
-/// beyond this.
+/// The usual limit on the steps shown per failure. Steps that are needed to understand the failure
+/// are shown even if they exceed it.
 const STEPS_SHOWN: usize = 60;
 
 /// The maximum number of characters shown of a failure's message.

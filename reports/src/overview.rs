@@ -14,8 +14,8 @@ use crate::place::{Files, format_location};
 /// The minimum number of characters of a truncated message that is worth showing.
 const MESSAGE_MIN: usize = 24;
 
-/// Renders one line for each finding below `in_full` and the others with their source, followed by
-/// the coverage, the counts and `remarks`.
+/// Renders the report for a terminal. A finding below the level `in_full` gets one line, and the
+/// others are shown with their source. The coverage, the counts and `remarks` follow.
 #[must_use]
 pub fn overview(
     report: &Report,

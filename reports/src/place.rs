@@ -96,7 +96,7 @@ fn nth_line(text: &str, line: u32) -> Option<Range<usize>> {
 /// The maximum number of characters in a source line that a report quotes in full.
 const N_COLUMNS_MAX: usize = 1_000;
 
-/// The number of characters that are quoted of a longer line.
+/// The number of characters quoted from a line that exceeds `N_COLUMNS_MAX`.
 const N_COLUMNS_CLIPPED: usize = 80;
 
 /// Returns `true` if a source line is too long to quote in full.
@@ -104,7 +104,8 @@ pub(crate) fn is_too_long(line: &str) -> bool {
     line.chars().nth(N_COLUMNS_MAX).is_some()
 }
 
-/// Returns a few characters of a long line from a 1-based column on, with `..` for the others.
+/// Returns a short part of a long line, starting at the 1-based `column`. Omitted text is marked
+/// with `..`.
 pub(crate) fn clipped(line: &str, column: usize) -> String {
     let mut rest = line.chars().skip(column.saturating_sub(1));
     let shown: String = rest.by_ref().take(N_COLUMNS_CLIPPED).collect();

@@ -122,7 +122,8 @@ fn held_over_io() -> Finding {
     }
 }
 
-/// Creates a cause. With three examples, its count is higher than the number of locations listed.
+/// Creates a sample reason why calls are unresolved. If there are three examples, the count is set
+/// higher than the number of examples.
 fn cause(cause: &'static str, examples: Vec<Span>) -> Cause {
     let count = if examples.len() == 3 {
         11
@@ -169,7 +170,8 @@ fn coverage() -> Coverage {
     }
 }
 
-/// Returns a report with two findings, one suppressed finding, and every kind of gap but one.
+/// Returns a report with two findings and one suppressed finding. Its coverage lists most kinds of
+/// code that cannot be analysed.
 pub(crate) fn report() -> Report {
     Report {
         findings: vec![reentrant(), held_over_io()],

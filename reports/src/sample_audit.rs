@@ -269,7 +269,7 @@ fn not_run() -> ClaimResult {
     result
 }
 
-/// Returns an audit with one claim for each verdict, and one control for each control verdict.
+/// Returns a sample audit in which every [`Verdict`] and every [`ControlVerdict`] occurs.
 pub(crate) fn audit() -> Audit {
     let target = Target {
         source: TargetSource::Path("../../mycrate".to_owned()),

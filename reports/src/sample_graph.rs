@@ -116,8 +116,8 @@ fn direct(nodes: &[Node], from: usize, to: usize) -> Edge {
     }
 }
 
-/// Returns a graph with a cycle between `raft_node` and `log`, and an edge from `log` to a map
-/// outside the cycle that has the same short name.
+/// Returns a graph with a cycle between `raft_node` and `log`. Another edge leads from `log` to a
+/// map outside the cycle, whose short name is also `Store::log`.
 pub(crate) fn graph() -> LockGraph {
     let nodes = vec![
         node(

@@ -173,8 +173,8 @@ fn own_test() -> ModelRun {
     }
 }
 
-/// Returns a report with a successful model and its caught twin, a failed model, a hung model, a
-/// test of another library, and an empty binary.
+/// Returns a sample report. It has a successful model, its rerun with a bug put back, a failed
+/// model, a hung model, a test written with another library, and a test binary without models.
 pub(crate) fn report() -> ModelReport {
     ModelReport {
         workspace: text("mycrate"),

@@ -1,5 +1,5 @@
-//! Findings as SARIF 2.1.0, with everything that GitHub's code scanning requires. Each party of a
-//! deadlock is a thread flow.
+//! Renders findings as SARIF 2.1.0, with everything that GitHub's code scanning requires. Each
+//! thread of a deadlock becomes a SARIF thread flow.
 
 use std::cmp::Reverse;
 

@@ -1,12 +1,12 @@
-//! The output of `--stats`: how many receivers and calls were resolved, and why the others were
-//! not.
+//! The output of `--stats`: how many call targets and receiver types the analysis resolved, and why
+//! it could not resolve the others.
 
 use interlock_source::{Cause, Coverage, Span};
 
 use crate::place::{Files, format_location};
 
-/// Renders the share of resolved receivers and calls, then the causes of the unresolved ones, most
-/// frequent first and with a few example locations.
+/// Renders the share of call targets and receiver types that were resolved. The causes of the
+/// failures follow, most frequent first, each with a few example locations.
 #[must_use]
 pub fn stats(coverage: &Coverage, files: &dyn Files) -> String {
     let receivers =

@@ -1,5 +1,5 @@
-//! Findings as step tables, which show each function's action, its location, and the holder of the
-//! lock that it waits for.
+//! Renders findings as tables of steps. A row shows a function's action and its location. If the
+//! function waits for a lock, the row also names the lock's holder.
 
 use interlock_lints::{Finding, Report, Step};
 
@@ -89,7 +89,8 @@ fn function(step: &Step) -> &str {
     item.rsplit("::").next().unwrap_or(item)
 }
 
-/// Returns the holder of the lock that a step waits for, and the step in which it holds the lock.
+/// If `step` waits for a lock, returns the function that holds the lock and the number of that
+/// function's step. Otherwise returns an empty string.
 fn holder(step: &Step, finding: &Finding) -> String {
     let wanted = step
         .message

@@ -9,7 +9,8 @@ use crate::args::CheckArgs;
 
 /// The result of `cargo check`.
 pub(super) struct Compiled {
-    /// Cargo's stdout without the `build-finished` line, at which a reader might stop.
+    /// Cargo's stdout without the `build-finished` line, because an editor might stop reading at
+    /// that line.
     pub(super) lines: String,
     pub(super) is_success: bool,
 }

@@ -1,5 +1,5 @@
-//! A change to a workspace, and the workspace's state before it: a temporary copy in which git has
-//! undone the change.
+//! Reconstructs a workspace as it was before a change, in a temporary copy in which git has undone
+//! the change.
 //!
 //! Filtering findings by the lines of a diff would not work: a new lock in one file can turn an old
 //! call in another into a deadlock.
@@ -145,7 +145,8 @@ impl Change {
         };
         loop {
             match Sources::load(&options) {
-                // The change introduced this feature or, in the next arm, the whole workspace.
+                // The change added this feature, so the earlier state lacks it. In the next arm,
+                // the change added the whole workspace.
                 Err(LoadError::UnknownFeature(new)) if options.features.contains(&new) => {
                     options.features.retain(|own| *own != new)
                 }
@@ -162,8 +163,8 @@ impl Change {
     }
 }
 
-/// Returns the merge base of `HEAD` and `revision`. A clean tree that is merely behind the revision
-/// is compared with the revision itself.
+/// Returns the commit to compare with: the merge base of `HEAD` and `revision`. If the tree is
+/// clean and merely behind `revision`, returns `revision` itself.
 fn base_of(top: &Path, revision: &str) -> anyhow::Result<String> {
     let is_shallow =
         output(command(top).args(["rev-parse", "--is-shallow-repository"]))?.starts_with(b"true");
@@ -236,7 +237,8 @@ impl TreeCopy {
         )
     }
 
-    /// Updates the copy of each symbolic link with the current content of its target's copy.
+    /// Refreshes the files that were symbolic links in the original tree. Each gets the content
+    /// that its link target now has in the copy.
     fn follow_links(&self) -> anyhow::Result<()> {
         let targets = self
             .files
@@ -363,8 +365,8 @@ fn add_inputs(folder: &Path, above: &mut Vec<PathBuf>, files: &mut BTreeSet<Path
     above.pop();
 }
 
-/// Returns the file name suffixes of the inputs: the usual ones, plus the names of module files
-/// that have another extension through `#[path]`.
+/// Returns the suffixes of the file names that affect the analysis. These are `INPUTS`, plus the
+/// names of any `#[path]` module files with another extension.
 fn input_suffixes(sources: &Sources) -> Vec<&str> {
     sources
         .files

@@ -144,8 +144,8 @@ impl KnownFindings {
     }
 }
 
-/// Returns the indices of the findings that the `accepted` baseline covers. `today` is the baseline
-/// of `findings`.
+/// Returns the indices of the findings that are already in the `accepted` baseline. `today` has one
+/// entry for each of `findings`.
 fn covered_by(
     accepted: &Baseline,
     today: &Baseline,
@@ -164,8 +164,8 @@ fn covered_by(
     let is_covered =
         |entry: &BaselineEntry, finding: &Finding| finding.level <= entry.level || is_set(finding);
 
-    // A baseline distinguishes identical statements in one function only by their order, so
-    // any of them may be the new one.
+    // A baseline distinguishes identical statements in one function only by their order, so any of
+    // them may be the new one.
     let statement = |at: usize| {
         let BaselineEntry {
             lint,

@@ -139,8 +139,8 @@ fn resolved(path: &Path) -> Result<PathBuf, UsageError> {
     Ok(real)
 }
 
-/// Loads the workspace that contains all the paths or, if no target includes any of them, just
-/// those files.
+/// Loads the workspace that contains all the paths. If they are Rust files that belong to no cargo
+/// target, loads just those files.
 fn read_paths(paths: &[PathBuf], options: &LoadOptions) -> anyhow::Result<(Sources, Settings)> {
     let are_files = paths
         .iter()

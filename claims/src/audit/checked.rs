@@ -17,8 +17,8 @@ use crate::{Assume, CheckResult, Claim, ClaimResult, ControlResult, check, subje
 /// The maximum number of locations listed per `cfg` predicate. The rest are only counted.
 const N_PLACES_MAX: usize = 8;
 
-/// The treatment of a similar bug found near a check's subject: a remark, or a doubt that blocks
-/// VERIFIED.
+/// The effect of finding a similar bug near the checked code: `Remark` only mentions it, and
+/// `Doubt` prevents a VERIFIED verdict.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum NearbyBugPolicy {
     Remark,
@@ -32,7 +32,7 @@ pub(super) struct Checked<'m> {
     pub(super) trail: VisitedCode,
     pub(super) controls: Vec<ControlResult>,
     pub(super) remarks: Vec<String>,
-    /// Doubts that the manifest checks the right code.
+    /// Signs that the manifest checks the wrong code. Any of them prevents a VERIFIED verdict.
     doubts: Vec<String>,
     assumed: Vec<Assume>,
 }
@@ -67,8 +67,8 @@ impl<'m> Checked<'m> {
             }
         }
 
-        // A failing or vacuous check needs no assumptions, so remark on unneeded ones only if all
-        // checks pass.
+        // A check that fails or examines nothing needs no assumptions, so report unneeded ones only
+        // if all checks pass.
         if checked
             .checks
             .iter()

@@ -1,7 +1,7 @@
 //! `call-absent-under-lock`: a callee does not run while a function holds a guard of a lock class.
 //!
-//! Calls made under the lock are followed. The sites are the points at which the guard is held. A
-//! call with the callee's name and an unknown receiver leaves the check unresolved.
+//! Calls made under the lock are followed. The report lists every operation during which the guard
+//! is held. The check is unresolved if a call has the callee's name and an unknown receiver.
 
 use interlock_lints::Certainty;
 use interlock_source::{Acquisition, Function, Goal, LockClass, Point, Subject, Workspace};
@@ -84,8 +84,8 @@ pub(crate) fn check(
         .absence(vacuous.or_else(|| unknown_callee(context, call)))
 }
 
-/// Returns `true` if a call has the callee's bare name. The match is loose because the manifest may
-/// name the trait, another path, or the wrong type.
+/// Returns `true` if `subject` is a call whose last path segment equals that of `call`. The match
+/// is loose because the manifest may name the trait, another path, or the wrong type.
 pub(crate) fn may_be_callee(subject: &Subject, call: &str) -> bool {
     let Subject::Call { name, path } = subject else {
         return false;
@@ -93,8 +93,8 @@ pub(crate) fn may_be_callee(subject: &Subject, call: &str) -> bool {
     *name == bare_name(call) || path.is_some_and(|path| bare_name(&path) == bare_name(call))
 }
 
-/// Returns the reason why the check is vacuous if nothing declares or calls `call`. A misspelt
-/// callee would otherwise always pass.
+/// Returns an error message if nothing declares or calls `call`. Without this, a check with a
+/// misspelt callee would always pass.
 fn unknown_callee(context: &CheckContext<'_, '_>, call: &str) -> Option<String> {
     let workspace = context.analysis.workspace;
     let fits = |path| {

@@ -1,8 +1,8 @@
 //! `call-present`: some path from a function's entry reaches a given call, directly or in code that
 //! the function calls or spawns.
 //!
-//! The sites are the function's live calls, which exclude dead code and closures that are never
-//! called.
+//! The report lists the calls that can run in the function. Dead code and closures that are never
+//! called are excluded.
 
 use interlock_lints::Certainty;
 use interlock_source::{Function, Goal, LiveCall, PointKind};
@@ -68,7 +68,7 @@ fn of_function(context: &CheckContext<'_, '_>, call: &str, function: &Function) 
             .borrow_mut()
             .followed
             .extend(places.map(|place| interlock_source::Name::new(&place.item)));
-        // Code behind an unread `cfg` may return before the call.
+        // Code that a `cfg` disables was not analysed, and may return before the call.
         let unread = context.doubts(&[function], None, Goal::Unread);
         return unresolved(sites.clone(), unread).unwrap_or(Outcome {
             status: Status::Pass,
@@ -116,8 +116,8 @@ fn unresolved(sites: Vec<Site>, doubts: Vec<Evidence>) -> Option<Outcome> {
     })
 }
 
-/// Returns the evidence for a live call that may match `call`. It is `assumed` if the match is
-/// doubtful.
+/// Returns the evidence that the reachable call `live` matches `call`, or `None` if it cannot
+/// match. The evidence is `assumed` if the match is uncertain.
 fn evidence_for_call(
     context: &CheckContext<'_, '_>,
     call: &str,

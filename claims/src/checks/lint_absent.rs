@@ -1,8 +1,9 @@
 //! `lint-absent`: a function is free of the bug that a lint looks for.
 //!
 //! Any finding located in the function refutes the claim, even a suppressed one, since a comment is
-//! not evidence. A silent lint proves nothing, so the prover also searches for the same bug. The
-//! sites are the points that the lint could have examined.
+//! not evidence. The absence of findings proves nothing, so the prover (a search of all code that
+//! might run) also looks for the bug. The report lists the operations that the lint could have
+//! examined.
 
 use std::collections::BTreeSet;
 
@@ -78,7 +79,8 @@ pub(crate) fn check(
         .absence(vacuous)
 }
 
-/// Asks the prover for all paths on which the lint's bug might occur, and returns them as doubts.
+/// Returns the paths on which the lint's bug cannot be ruled out, such as calls that the analysis
+/// cannot follow.
 fn doubts(context: &CheckContext<'_, '_>, lint: &str, functions: &[&Function]) -> Vec<Evidence> {
     let goal = match lint {
         "unawaited-future" => Goal::LostFuture,
@@ -102,8 +104,8 @@ fn doubts(context: &CheckContext<'_, '_>, lint: &str, functions: &[&Function]) -
     doubts
 }
 
-/// Returns a doubt if the guard's lock is on any cycle of the lock graph, because the lint omits
-/// cycles whose parties it believes never run concurrently.
+/// Returns `assumed` evidence if the guard's lock is on any cycle of the lock graph. The lint's
+/// silence is no proof here, because it omits cycles whose threads seem never to run concurrently.
 fn cycle_doubt(
     context: &CheckContext<'_, '_>,
     guard: &Acquisition,
@@ -124,7 +126,8 @@ fn cycle_doubt(
     })
 }
 
-/// Explains why the lint has nothing to examine in these functions, and suggests a lint that has.
+/// Explains why the lint has nothing to examine in these functions, and suggests a lint that does
+/// apply to them.
 fn vacuous_reason(workspace: &Workspace, lint: &str, functions: &[&Function]) -> String {
     let sees = |other: &&str| {
         points(workspace, functions).any(|(_, point)| concerns(subject(other), point))
@@ -151,8 +154,9 @@ pub(crate) fn locks_of(workspace: &Workspace, functions: &[&Function]) -> BTreeS
         .collect()
 }
 
-/// Returns `true` if the finding has no locks or involves a lock that the unedited functions use. A
-/// control that introduces its own lock proves nothing about them.
+/// Returns `true` if the finding has no locks, or involves a lock that the functions used before
+/// they were edited. An edit that introduces its own lock proves nothing about the original
+/// functions.
 fn is_about_own_lock(original: &Workspace, finding: &Finding, functions: &[&Function]) -> bool {
     let before: Vec<&Function> = functions
         .iter()

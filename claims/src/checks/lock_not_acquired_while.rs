@@ -1,8 +1,8 @@
 //! `lock-not-acquired-while`: a function never waits for a lock class while it holds a guard of it.
 //!
-//! The sites are the function's acquisitions of the class and every point at which it holds such a
-//! guard. A callee that waits for its own guard also counts. A single `try_lock` does not wait, but
-//! a loop of them or a timeout does.
+//! The report lists the function's acquisitions of the lock, and every operation during which it
+//! holds the guard. A callee that waits for its own guard also fails the check. A single `try_lock`
+//! does not count as waiting, but a loop of them or a timeout does.
 
 use interlock_lints::Certainty;
 use interlock_source::{
@@ -87,8 +87,8 @@ fn reentries(
     };
 
     let effects = workspace.effects(body, point).into_iter();
-    // The cell may already be initialised, so this is a doubt for the prover rather than a
-    // counterexample.
+    // The cell may already be initialised, so its initialiser may never run. That is not a
+    // counterexample, and the prover reports it as uncertain.
     let runs_once = |step: &ChainStep| {
         ["get_or_init", "get_or_try_init", "call_once"]
             .iter()
@@ -110,7 +110,7 @@ fn reentries(
 }
 
 /// Marks the evidence as `assumed` if the guard is held only on some paths, since those may never
-/// be taken. Under a control the evidence stays as it is.
+/// be taken. The evidence is unchanged if the code was edited to put a bug back.
 pub(crate) fn if_held(context: &CheckContext<'_, '_>, held: &Held, evidence: Evidence) -> Evidence {
     if held.must || context.is_control() {
         return evidence;
@@ -164,7 +164,7 @@ pub(crate) fn held_step(
         .because(place, message)
 }
 
-/// Returns the certainty that the effect happens.
+/// Returns how certain it is that the acquisition in `effect` happens.
 pub(crate) fn certainty(workspace: &Workspace, effect: &Effect) -> Certainty {
     match workspace.assumption_of(effect) {
         Some(assumption) => Certainty::Assumed(assumption),

@@ -1,7 +1,7 @@
 //! `lock-not-reachable`: no call chain from a function waits for a lock class.
 //!
-//! Spawned tasks and channel receivers are separate roots, so their acquisitions count only if the
-//! function waits for them. The sites are the calls and acquisitions examined.
+//! Spawned tasks and channel receivers run separately, so their acquisitions count only if the
+//! function waits for them. The report lists the calls and acquisitions examined.
 
 use interlock_source::{Acquisition, Effect, Function, Goal, Point, PointKind, Reach, Workspace};
 

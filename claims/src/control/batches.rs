@@ -1,5 +1,5 @@
-//! Batches controls into one analysis when none of them edits a function that another's checks
-//! examine.
+//! Lets several controls (edits that put a bug back) share one analysis. This is possible if no
+//! control edits a function that another control's checks examine.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,11 +9,12 @@ use super::{Plan, run, without_edits};
 use crate::analysis::Analysis;
 use crate::{CheckResult, Control, ControlResult, ControlVerdict};
 
-/// With at most this many controls, each gets its own analysis, so that no other edit shifts the
-/// line numbers of its evidence.
+/// The number of controls up to which each gets its own analysis. Batching is avoided for small
+/// audits, because other edits would shift the line numbers in the evidence.
 const MAX_UNBATCHED: usize = 16;
 
-/// A control that is ready to run.
+/// A control (a source edit that puts a bug back) that is ready to run, with the checks that should
+/// detect the bug.
 pub(crate) struct Trial<'a> {
     pub(crate) control: &'a Control,
     pub(crate) checks: &'a [CheckResult],
@@ -31,8 +32,8 @@ struct Batch {
     followed: BTreeSet<Name>,
 }
 
-/// Runs the trials and returns their results in order. Calls `announce` with the index of each
-/// trial before it runs.
+/// Applies each trial's edits and reruns its checks. Returns the results in order. Calls `announce`
+/// with the index of each trial before it runs.
 pub(crate) fn run_all(
     original: &Analysis<'_>,
     trials: &[Trial<'_>],

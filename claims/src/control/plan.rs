@@ -1,4 +1,4 @@
-//! Computes the text that each function has after a control's edits.
+//! Computes the text of each function after a control has edited it to put a bug back.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,7 +11,7 @@ use crate::subject::{counted, no_function};
 use crate::suggestions::{for_pattern, renamed_in, tokens, with_text};
 use crate::{AppliedEdit, Change, Control, ControlEdit, Excerpt, Place};
 
-/// The edits of a control, applied to source text.
+/// The new source text that results from a control, which edits functions to put a bug back.
 #[derive(Debug, Default)]
 pub(crate) struct Plan {
     /// The new text of each function.
@@ -92,9 +92,12 @@ impl Plan {
     }
 }
 
-/// Relocates an edit whose pattern a refactoring has removed, by moving the code into a callee that
-/// the checks follow or rewriting the expression on the same variable. Returns the function's text
-/// with the control's code inserted under the guard, and the line of the insertion.
+/// Finds a new location for an edit whose pattern is no longer in `function`. This handles two
+/// refactorings: the code moved into a callee that the checks follow, or the expression was
+/// rewritten but uses the same variable.
+///
+/// Returns the function's text with the edit's code inserted where the guard is held, and the line
+/// of the insertion.
 fn moved(
     analysis: &Analysis<'_>,
     function: &Function,

@@ -1,5 +1,5 @@
-//! Decides if two witnesses fit into one deadlock: one blocks the other, and both can run at the
-//! same time.
+//! Decides if two witnesses (code that holds one lock and acquires another) can be part of one
+//! deadlock. One must block the other, and both must be able to run at the same time.
 
 use interlock_lockgraph::Witness;
 use interlock_source::{
@@ -10,7 +10,7 @@ use interlock_source::{
 use super::{Search, Writer};
 use crate::gates::{Guarded, gate_between};
 
-/// The likelihood that two witnesses can be part of the same deadlock.
+/// The likelihood that two code locations can be part of the same deadlock.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Fit {
     Never,
@@ -20,7 +20,8 @@ pub(super) enum Fit {
     Surely,
 }
 
-/// The exclusive access that a function's receiver gives it to the two locks of a witness.
+/// Describes if a method's `self` gives it exclusive access to the lock that it holds and the lock
+/// that it acquires.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Receiver {
     Shared,
@@ -74,9 +75,9 @@ impl Search<'_> {
         }
     }
 
-    /// Decides if two threads can be at these witnesses at the same time: they run concurrently and
-    /// no gate separates them. Two witnesses that both depend on trait dispatch are rejected as too
-    /// uncertain.
+    /// Decides if two threads can be at `first` and `second` at the same time. They must run
+    /// concurrently, and no common outer lock may serialise them. The pair is rejected as too
+    /// uncertain if both depend on trait dispatch.
     pub(super) fn concurrency(&self, first: &Witness, second: &Witness) -> Fit {
         let concurrency = self.workspace.runs_concurrently(first.body, second.body);
         if concurrency == Overlap::Never || (is_dispatched(first) && is_dispatched(second)) {
@@ -122,7 +123,8 @@ impl Search<'_> {
         }
     }
 
-    /// Decides if a gate, including one held by callers, separates the two threads.
+    /// Decides if a common outer lock serialises the two threads. Locks held by their callers count
+    /// too.
     fn gate_around(&self, first: &Witness, second: &Witness) -> Option<Fit> {
         let locks = |of: &Witness| {
             [
@@ -163,7 +165,8 @@ impl Search<'_> {
         has_both || is_field_of(&other.acquired.acquisition.lock, of)
     }
 
-    /// Classifies the exclusive access that the witness's receiver gives it to its locks.
+    /// Determines if the method that contains `witness` has exclusive access to its two locks
+    /// through `&mut self`.
     fn receiver(&self, witness: &Witness) -> Receiver {
         let locks = [
             &witness.held.acquisition.lock,
@@ -211,8 +214,8 @@ fn already_holds(wants: &Witness, held: Mode) -> bool {
             .any(|gate| gate.lock.class == wanted.class && !is_other(&gate.lock))
 }
 
-/// Returns `true` if both witnesses lock the same local variable of one function invocation, which
-/// cannot form a cycle with itself.
+/// Returns `true` if `wants` and `holds` lock the same local variable in the same function. Each
+/// invocation has its own variable, so this cannot form a cycle.
 fn is_one_activation(wants: &Witness, holds: &Witness) -> bool {
     let (wanted, held) = (
         &wants.acquired.acquisition.lock,
@@ -234,8 +237,8 @@ fn is_dispatched(witness: &Witness) -> bool {
     witness.acquired.assumed == Some(Assumption::TraitDispatch)
 }
 
-/// Decides if `gate` and `other`, held at the two witnesses, keep the threads from running
-/// together.
+/// Decides if two outer guards serialise the threads: `gate`, held at `first`, and `other`, held at
+/// `second`.
 fn gates(first: &Witness, gate: &Held, second: &Witness, other: &Held) -> Fit {
     let (gate, other) = (&gate.acquisition, &other.acquisition);
     let excludes = gate.mode == Mode::Exclusive || other.mode == Mode::Exclusive;
@@ -248,8 +251,8 @@ fn gates(first: &Witness, gate: &Held, second: &Witness, other: &Held) -> Fit {
     {
         return Fit::Surely;
     }
-    // The cycle assumes that both witnesses lock the same objects, so other locks of the same
-    // owners are equal too.
+    // The cycle already assumes that both threads lock the same objects, so the other locks in
+    // those objects are the same too.
     let is_owned = shares_root_with_lock(first, gate) && shares_root_with_lock(second, other);
     let fit = meeting(first, &gate.lock, second, &other.lock);
     if is_owned || fit == Fit::Never {
@@ -259,15 +262,16 @@ fn gates(first: &Witness, gate: &Held, second: &Witness, other: &Held) -> Fit {
     }
 }
 
-/// Returns `true` if `gate` has the same root as one of the witness's two locks.
+/// Returns `true` if the outer lock `gate` is reached from the same variable as one of the two
+/// locks of `witness`.
 fn shares_root_with_lock(witness: &Witness, gate: &Acquisition) -> bool {
     let root = |lock: &LockRef| lock.path.as_ref().map(|path| path.root.clone());
     let own = root(&gate.lock);
     own == root(&witness.held.acquisition.lock) || own == root(&witness.acquired.acquisition.lock)
 }
 
-/// Decides if `lock` at one witness is the same object as `other` at another. They differ if both
-/// have exact access paths from one root through different fields.
+/// Decides if `lock` at `first` is the same object as `other` at `second`. They differ if exact
+/// access paths lead to them from one variable through different fields.
 fn meeting(first: &Witness, lock: &LockRef, second: &Witness, other: &LockRef) -> Fit {
     let (Some(path), Some(known)) = (&lock.path, &other.path) else {
         return Fit::Perhaps(SAME_OBJECTS);

@@ -97,7 +97,8 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
     findings.extend(context.reentries(may_deadlock).iter().map(finding));
 }
 
-/// Returns `true` if this lint covers acquiring `wanted` while `held` locks the same map.
+/// Returns `true` if this lint should report the operation `wanted` on a map that `held` already
+/// locks.
 pub(crate) fn may_deadlock(held: &Acquisition, wanted: &Acquisition) -> bool {
     held.family == LockFamily::Map
         && wanted.wait != Wait::Never

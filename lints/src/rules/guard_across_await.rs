@@ -133,7 +133,8 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
             let is_doubtful = matches!(opponent, Opponent::Perhaps(_) | Opponent::OtherObject(_))
                 || held.acquisition.reentrant;
             if !held.must && is_doubtful {
-                // With both the guard and the opponent uncertain, the finding is too speculative.
+                // It is uncertain both that the guard is held and that other code waits for it, so
+                // report nothing.
                 continue;
             }
 
@@ -223,7 +224,8 @@ enum Harm {
     Delay,
 }
 
-/// Returns the most harmful opponent of `held` at a point, with its harm.
+/// Searches for other code that waits for `held` while the holder is suspended at `point`. Returns
+/// the most harmful candidate and its consequence.
 fn waiting(
     opponents: &Opponents<'_>,
     workspace: &Workspace,
@@ -265,8 +267,8 @@ fn waiting(
         .iter()
         .any(|library| held.acquisition.lock_type.starts_with(library));
     let harm = if is_bound { Harm::Perhaps } else { Harm::Hang };
-    // A dedicated thread that blocks on its futures can be blocked only by code that it runs or
-    // spawns itself.
+    // If the holder runs its futures on a dedicated thread, only code that this thread runs or
+    // spawns can block it.
     let is_near = |other: &Body| match workspace.is_on_own_thread(body.id) {
         true => {
             let start = workspace.started_in(other.id);
@@ -333,8 +335,8 @@ fn suspends(body: &Body) -> bool {
         .any(|point| matches!(point.kind, PointKind::Await { .. }))
 }
 
-/// Finds the `block_on` that a call of `target` reaches, where a function without `await` runs a
-/// future itself.
+/// Searches `target` and its callees for a `block_on`: a call that runs a future from a function
+/// without `await`.
 fn blocked_on(
     workspace: &Workspace,
     (from, at): (&Body, Span),

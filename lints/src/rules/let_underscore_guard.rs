@@ -187,8 +187,9 @@ fn protects(acquisition: &Acquisition) -> bool {
     keeps_out && !NO_SECTION.contains(&acquisition.operation.as_str())
 }
 
-/// Returns `true` if every permit of the semaphore is dropped at once. A semaphore that gets
-/// `add_permits` calls is a signal and is exempt, because waiting is its purpose.
+/// Returns `true` if every permit of the semaphore is dropped at once. Returns `false` for a
+/// semaphore that gets `add_permits` calls, because code acquires such a semaphore only to wait for
+/// a signal.
 fn all_permits_discarded(context: &LintContext<'_>, permit: &Held) -> bool {
     let class = &permit.acquisition.lock.class;
     let (mut n_taken, mut n_discarded) = (0, 0);
@@ -210,8 +211,9 @@ fn all_permits_discarded(context: &LintContext<'_>, permit: &Held) -> bool {
     n_taken <= n_discarded
 }
 
-/// Returns `true` if the call that returns the guard also writes under that lock, and so may be
-/// made for its side effect. Mutexes are excluded, because locking one does not imply a write.
+/// Returns `true` if the call that returns the guard also writes under that lock. The caller may
+/// then want only that side effect. Mutexes are excluded, because locking one does not imply a
+/// write.
 fn writes_under_lock(workspace: &Workspace, body: &Body, guard: &Held) -> bool {
     let Some(call) = guard
         .chain

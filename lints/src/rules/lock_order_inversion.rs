@@ -95,8 +95,8 @@ declare_lint! {
 }
 
 pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
-    // A suppression covers one location, so cycles that other locations close without it are still
-    // reported.
+    // A suppression covers only one location. Search again without the suppressed locations, so
+    // that a cycle is still reported if other code also causes it.
     let mut suppressed = BTreeSet::new();
     loop {
         let found: Vec<Finding> = causes(cycles(context, &suppressed))
@@ -118,7 +118,7 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
     findings.extend(argument_order::findings(context));
 }
 
-/// Returns the witnesses of every lock-order edge that this lint reports.
+/// Returns the code locations that form the lock cycles that this lint reports.
 pub(crate) fn reported_edges(context: &LintContext<'_>) -> impl Iterator<Item = Witness> {
     let links = cycles(context, &BTreeSet::new())
         .into_iter()
@@ -126,8 +126,8 @@ pub(crate) fn reported_edges(context: &LintContext<'_>) -> impl Iterator<Item = 
     links.flat_map(|link| std::iter::once(link.witness).chain(link.others))
 }
 
-/// Groups cycles by cause. Cycles among the locks of one type that share a lock form one group,
-/// with the most certain and shortest cycle first.
+/// Groups the cycles that one change would fix. Two cycles are grouped if they share a lock and all
+/// their locks are fields of one type. Each group starts with its most certain and shortest cycle.
 fn causes(cycles: Vec<DeadlockCycle>) -> Vec<Vec<DeadlockCycle>> {
     let mut causes = Vec::new();
     let mut of_owners: Vec<(BTreeSet<LockClass>, Vec<DeadlockCycle>)> = Vec::new();
@@ -201,8 +201,8 @@ fn finding(cycles: &[DeadlockCycle]) -> Finding {
         found = with_thread_steps(found, link, &cycle.links[(at + 1) % cycle.links.len()]);
     }
     if cycles.len() > 1 {
-        // The fingerprint lists the cycles, because the same locks and functions can gain or lose
-        // one.
+        // The fingerprint lists the cycles, because the set of cycles can change while the locks
+        // and functions stay the same.
         let of_cycle = |cycle| {
             classes(cycle)
                 .map(|class| format!("{class},"))
@@ -292,7 +292,7 @@ fn with_thread_steps(found: Finding, link: &Link, next: &Link) -> Finding {
     }
 }
 
-/// Appends every other location that closes one of the cycles, without duplicates.
+/// Appends steps for the other locations that also cause one of the cycles, without duplicates.
 fn further(mut found: Finding, cycles: &[DeadlockCycle]) -> Finding {
     let links = cycles.iter().flat_map(|cycle| &cycle.links);
     let mut n_more: usize = links.clone().map(|link| link.n_more).sum();

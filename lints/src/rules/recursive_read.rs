@@ -117,7 +117,8 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
     );
 }
 
-/// Returns `true` if this lint covers acquiring `wanted` while `held` locks the same lock.
+/// Returns `true` if this lint should report the acquisition `wanted` of a lock that `held` already
+/// locks.
 pub(crate) fn may_deadlock(held: &Acquisition, wanted: &Acquisition) -> bool {
     held.family == LockFamily::RwLock
         && wanted.wait != Wait::Never
@@ -159,8 +160,9 @@ fn finding(
         opponents.of_guard(own, &reentry.held.acquisition, writes)
     };
 
-    // A writer on the reader's own call path needs a second, concurrent run of that path. This
-    // counts as one assumption, as does an uncertain writer. Two assumptions make a note.
+    // If the writer is on the reader's own call path, that path must run twice concurrently. That
+    // counts as one assumption, and so does an uncertain writer. Two assumptions lower the finding
+    // to a note.
     let needs_two_runs = !is_named && opponent.is_named();
     let n_assumptions = reentry.n_assumptions + usize::from(needs_two_runs);
     let is_doubtful =
@@ -171,7 +173,8 @@ fn finding(
         found
     };
 
-    // The caller that passes a lock in may write it, and so may the other end of a channel.
+    // Unseen code may still write the lock: a caller that passes it in, or the other end of a
+    // channel.
     let is_unwritten = matches!(opponent, Opponent::Perhaps(None))
         && !opponents.may_write(&reentry.held.acquisition)
         && !workspace.is_reader(&reentry.held.acquisition.lock_type)

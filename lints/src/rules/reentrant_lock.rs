@@ -94,7 +94,8 @@ declare_lint! {
 pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
     findings.extend(context.reentries(deadlocks).iter().map(finding));
 
-    // Cells are mostly small and many, so an assumption about their identity is usually wrong.
+    // Programs usually have many small `RefCell`s, so an assumption that two borrows use the same
+    // cell is usually wrong.
     let borrows = context.reentries(panics);
     findings.extend(
         borrows
@@ -111,7 +112,8 @@ fn panics(held: &Acquisition, wanted: &Acquisition) -> bool {
         && exclusive_on_either_side(held, wanted)
 }
 
-/// Returns `true` if this lint covers acquiring `wanted` while `held` locks the same lock.
+/// Returns `true` if this lint should report the acquisition `wanted` of a lock that `held` already
+/// locks.
 pub(crate) fn deadlocks(held: &Acquisition, wanted: &Acquisition) -> bool {
     let is_lock = matches!(held.family, LockFamily::Mutex | LockFamily::RwLock);
     let waits =
@@ -151,9 +153,9 @@ fn finding(reentry: &Reentry<'_>) -> Finding {
         })
 }
 
-/// Returns `true` if the write is in the function that returned the read guard, as in
-/// `get_or_init`. Such a function writes only a missing value, which the first call has already
-/// created. `recursive-read` reports the second call.
+/// Returns `true` if a function like `get_or_init` is called again while its returned read guard is
+/// still held. Such a function write-locks only if the value is missing, and the first call has
+/// already created the value. `recursive-read` reports the second call instead.
 fn is_second_lookup(reentry: &Reentry<'_>) -> bool {
     let gave_guard = reentry
         .held

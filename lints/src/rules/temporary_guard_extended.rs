@@ -184,7 +184,8 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
                 }
                 _ => {}
             }
-            // A lock taken in the call's own statement is visibly held for that call.
+            // If the guard is an argument or receiver of a call, the reader can see that it is held
+            // during that call.
             let is_seen = matches!(construct, Construct::Argument | Construct::Receiver);
             let effects = context.workspace.effects(body, point).into_iter();
             let long = |effect: &Effect| {
@@ -223,7 +224,7 @@ fn slow_locks<'a>(context: &'a LintContext<'_>) -> BTreeSet<&'a LockClass> {
         .collect()
 }
 
-/// The length from which a call chain to an acquisition counts as long-running work.
+/// The minimum length of a call chain that counts as long-running work.
 const LONG_CALL_CHAIN: usize = 3;
 
 /// Identifies a guard by its function and the span where that function obtains it.
@@ -313,8 +314,8 @@ enum Reason {
     Acquired(Effect),
 }
 
-/// Keeps the best reason per guard: the most certain, then the nearest. An await ranks before an
-/// acquisition.
+/// Records `extended`, unless its guard already has a better reason to be reported. A more certain
+/// reason is better, then a shorter call chain. An await ranks before an acquisition.
 fn keep_best<'a>(guards: &mut BTreeMap<GuardKey, Extended<'a>>, extended: Extended<'a>) {
     let key = guard_key(&extended.body.item, extended.held);
     if guards
@@ -351,8 +352,8 @@ impl Extended<'_> {
         }
     }
 
-    /// Returns the finding if other code waits for the guard, unless both the opponent and the
-    /// finding are uncertain.
+    /// Returns the finding if other code waits for the guard's lock. Returns `None` if both the
+    /// waiting code and the finding itself are uncertain.
     fn reported(self, workspace: &Workspace, opponents: &Opponents<'_>) -> Option<Finding> {
         let held = &self.held.acquisition;
         let at = match &self.reason {
@@ -404,7 +405,8 @@ impl Extended<'_> {
     }
 }
 
-/// Returns `true` if the opponent is a separate task, which blocks a worker thread while it waits.
+/// Returns `true` if the code that competes for the lock is a separate task, and so blocks a worker
+/// thread while it waits.
 fn blocks_worker_thread(opponent: &Opponent) -> bool {
     match opponent {
         Opponent::Surely(Some(party))

@@ -1,4 +1,5 @@
-//! Renders controls: the edit, the expected failure and the observed result.
+//! Renders controls, the source edits that put a bug back. Each is shown with its edit, the
+//! expected failure and the observed result.
 
 use interlock_claims::{
     AppliedEdit, Change, CheckKind, ClaimResult, Control, ControlEdit, ControlResult,
@@ -11,7 +12,8 @@ use super::one_line;
 use crate::coverage_text::counted;
 use crate::markdown_text::{code, fenced};
 
-/// The maximum number of failures shown per control. One is enough to show that the control works.
+/// The maximum number of check failures shown for each bug that was put back. One is enough to show
+/// that the checks detect the bug.
 const N_FAILURES_MAX: usize = 3;
 
 pub(crate) fn push_controls(text: &mut String, links: &Links, result: &ClaimResult) {

@@ -1,4 +1,5 @@
-//! Renders evidence and sites: each location by its symbol, and the reasoning as numbered steps.
+//! Renders a check's evidence and the code locations that it examined. A location is shown with its
+//! function's name, and the reasoning as numbered steps.
 
 use interlock_claims::{Evidence, Place, Site};
 use interlock_lints::Certainty;
@@ -8,10 +9,10 @@ use super::one_line;
 use crate::coverage_text::counted;
 use crate::markdown_text::code;
 
-/// The maximum length of a list of sites, symbols or digests.
+/// The maximum number of entries in a list of code locations, functions or digests.
 pub(crate) const N_LISTED_MAX: usize = 20;
 
-/// Appends the number of sites and lists the first few.
+/// Appends the number of code locations that a check examined, and lists the first few.
 pub(crate) fn push_sites(text: &mut String, links: &Links, sites: &[Site]) {
     if sites.is_empty() {
         text.push_str("\nIt examined no site.\n");

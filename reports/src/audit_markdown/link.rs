@@ -1,4 +1,4 @@
-//! Links to source code. A link shows the symbol first, followed by its lines.
+//! Links to source code. A link shows the function's name, followed by the line numbers.
 
 use interlock_claims::{Place, Target, TargetSource};
 use interlock_source::TextRange;
@@ -19,13 +19,13 @@ const NOT_IN_LINKS: &AsciiSet = &CONTROLS
 
 /// A builder of links to source locations.
 pub(crate) struct Links {
-    /// The prefix of links to the target's files, or `None` for source that only existed in memory.
+    /// The prefix of links to the audited files, or `None` for source that only existed in memory.
     base: Option<String>,
 }
 
 impl Links {
-    /// Creates links that start with `source_base`, or else with the target as its manifest names
-    /// it.
+    /// Creates a builder whose links start with `source_base`. The default is the path or
+    /// repository that the manifest gives.
     pub(crate) fn of(target: &Target, source_base: Option<&str>) -> Links {
         let base = source_base.map_or_else(|| named_base(target), str::to_owned);
         let is_open = base.is_empty() || base.ends_with('/');
@@ -40,7 +40,8 @@ impl Links {
         Links { base: None }
     }
 
-    /// Formats a location as its symbol, linked if possible, followed by its lines.
+    /// Formats a location as the name of its function, linked if possible, followed by the line
+    /// numbers.
     pub(crate) fn place(&self, place: &Place) -> String {
         let name = code(if place.item.is_empty() {
             &place.file

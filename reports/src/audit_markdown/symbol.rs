@@ -1,4 +1,4 @@
-//! Renders the symbols of a claim: their locations, digests and source lines.
+//! Renders the functions that a claim names: their locations, digests and source lines.
 
 use std::collections::BTreeSet;
 
@@ -9,11 +9,12 @@ use super::link::Links;
 use crate::coverage_text::counted;
 use crate::markdown_text::{code, listing};
 
-/// The maximum number of symbols whose source is shown.
+/// The maximum number of functions whose source is shown for one claim.
 const N_EXCERPTS_MAX: usize = 6;
-/// The maximum number of lines in the excerpt of one symbol.
+/// The maximum number of source lines shown for one function.
 const N_LINES_MAX: usize = 24;
-/// The number of lines shown on each side of a site, if the symbol is too long to show in full.
+/// The number of context lines before and after each examined location, if the function is too long
+/// to show in full.
 const N_LINES_AROUND: u32 = 2;
 
 /// Appends the functions that a claim names.
@@ -45,7 +46,7 @@ fn push_symbol(text: &mut String, links: &Links, record: &SymbolRecord) {
     text.push_str(&format!("\n{place} of {file}, SHA-256 {digest}\n"));
 }
 
-/// Returns the locations of the sites that the checks examined, and of their evidence.
+/// Returns the code locations that the checks examined, and those that their evidence refers to.
 fn examined_places(result: &ClaimResult) -> Vec<&Place> {
     let outcomes = || result.checks.iter().map(|check| &check.outcome);
     let sites = outcomes()
@@ -83,8 +84,8 @@ fn lines_of(record: &SymbolRecord, examined_places: &[&Place]) -> BTreeSet<u32> 
     in_file.map(|place| place.range.start.line).collect()
 }
 
-/// Selects the lines to show: all of a short symbol, or else its first line and as many lines
-/// around the sites as fit.
+/// Selects the source lines of a function to show. A short function is shown in full. For a long
+/// one, the result is its first line and as many lines around `sites` as fit.
 fn shown_lines<'a>(numbered: &[(u32, &'a str)], sites: &BTreeSet<u32>) -> Vec<(u32, &'a str)> {
     if numbered.len() <= N_LINES_MAX {
         return numbered.to_vec();
