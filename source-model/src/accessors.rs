@@ -17,8 +17,9 @@ use crate::types::{FnId, Ty};
 /// The maximum depth to which accessors that call other accessors are followed.
 const MAX_DEPTH: u32 = 5;
 
-/// Returns the place of a call's result: the place that the body returns, or else an opaque "result
-/// of this function". `chosen` holds the caller's type arguments.
+/// Returns the place that a call's result refers to. If the function's body does not show which
+/// place it returns, the place is named after the function. `chosen` holds the caller's type
+/// arguments.
 pub(crate) fn result_place(
     index: &Index,
     function: FnId,

@@ -74,8 +74,8 @@ fn bind(index: &Index, pat: &Pat, ty: &Ty, place: &Place, bound: &mut Vec<(Name,
     }
 }
 
-/// Returns the type and place of a field of the struct or variant that a pattern names. The place
-/// is the one that the flow analysis uses.
+/// Returns the type and place of the field `name` in the struct or variant that a pattern matches.
+/// The flow analysis computes the same place for this field.
 fn part_of(
     index: &Index,
     path: &PathRef,

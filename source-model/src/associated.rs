@@ -7,8 +7,9 @@ use crate::infer::{MAX_DEPTH, TypeScope, bound_args};
 use crate::ir::{ItemKind, Name, TypeRef};
 use crate::types::{TraitId, Ty};
 
-/// The amount of the depth limit that resolving an impl's associated type uses up. The impl's
-/// parameters have bounds that may name further associated types.
+/// The depth that is counted against the depth limit when an impl's associated type is resolved.
+/// The step is costly because the bounds of the impl's parameters may name further associated
+/// types.
 const IMPL_DEPTH: u32 = 6;
 
 impl Index {
@@ -82,8 +83,8 @@ impl Index {
     }
 }
 
-/// Returns a trait's declaration of an associated type: its bounds, its default, or its binding in
-/// a supertrait bound.
+/// Returns the type that a trait declares for the associated type `name`. It comes from the
+/// associated type's bounds or default, or from a supertrait bound such as `Node<Inner = X>`.
 fn declared_type<'a>(data: &'a TraitData, name: &Name) -> Option<&'a TypeRef> {
     let declared = data.def.items.iter().find_map(|item| match &item.kind {
         ItemKind::Alias(alias) if item.name == *name && !matches!(alias.ty, TypeRef::Infer) => {

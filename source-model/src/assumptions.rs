@@ -1,11 +1,12 @@
-//! The text that explains the assumption of an effect.
+//! Describes, for the user, what the analysis assumed when it concluded that a call acquires a
+//! lock.
 
 use crate::facts::{Assumption, Call, ChainStep, Dispatch, Effect, PointKind};
 use crate::workspace::Workspace;
 
 impl Workspace {
-    /// Returns the assumption that an effect depends on, as a lower-case fragment that names the
-    /// call at which it is made.
+    /// Returns the assumption under which the lock acquisition `effect` happens, as a lower-case
+    /// sentence fragment. If the target of a trait call was assumed, the text names that call.
     #[must_use]
     pub fn assumption_of(&self, effect: &Effect) -> Option<String> {
         let assumption = effect.assumed?;

@@ -1,5 +1,5 @@
-//! The type of the value that an await point awaits. `CONTRIBUTING.md` uses this file as the example
-//! of a fact that is derived on demand.
+//! Finds the type of the value that an `.await` waits for. `CONTRIBUTING.md` uses this file as its
+//! example of information that is computed on demand.
 
 use crate::facts::{Body, Point};
 use crate::flow::trace::Form;

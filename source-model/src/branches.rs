@@ -1,5 +1,5 @@
-//! Branch assumptions behind a finding: branches in a recursive function, and flags that admit one
-//! caller at a time.
+//! Finds the branches that a finding assumes to be taken: branches in a recursive function, and
+//! tests of flags that admit one caller at a time.
 
 use petgraph::algo::dominators::simple_fast;
 use petgraph::graph::{DiGraph, NodeIndex};
@@ -13,7 +13,7 @@ use crate::workspace::Workspace;
 const EXIT: usize = 1;
 
 impl Workspace {
-    /// Returns the assumption that an effect makes about a branch on the path to its lock, as a
+    /// Returns the branch assumption under which the lock acquisition `effect` is reached, as a
     /// lower-case sentence fragment. Either a recursive call takes the same branch again, or a
     /// test-and-set flag lets the call through.
     #[must_use]

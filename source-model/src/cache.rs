@@ -7,12 +7,13 @@
 //!
 //! Each file has two postcard entries, and each entry carries a digest of its own bytes:
 //!
-//! - The parsed file (`encoding.rs`). Its key is a blake3 digest of the content, the macro
-//!   definitions that its calls may use, and the tool's version, pack format and sources.
+//! - The parsed file (`encoding.rs`). Its key is a blake3 digest of three inputs: the file's
+//!   content, the macro definitions that the file may use, and the tool's identity (version, pack
+//!   format and sources).
 //! - The lowered functions (`built.rs`). Their key also covers packages, features, cfgs, the module
-//!   tree and every file's signature. A signature is everything except locations and bodies, plus
-//!   the bodies that callers look through: accessors, lookups that clone an element, and generic
-//!   methods that return a guard.
+//!   tree and every file's signature. A signature is everything except locations and function
+//!   bodies. It does include the bodies that are read when a caller is lowered: accessors, lookups
+//!   that clone an element, and generic methods that return a guard.
 //!
 //! Held sets, summaries, the lock graph and findings are computed on every run. A pack from another
 //! version of the tool is replaced silently. The pack is written only when there is something new,
@@ -30,14 +31,15 @@ use serde::{Deserialize, Serialize};
 /// A digest of the inputs from which an entry was derived.
 pub(crate) type Key = [u8; 32];
 
-/// The first bytes of a pack.
+/// The first bytes of a cache file (a "pack").
 const MAGIC: &[u8; 16] = b"interlock facts\n";
 /// The format version. Increment it when the layout of a pack or of an entry changes.
 const FORMAT: u32 = 1;
 /// The size of the header: magic bytes, tool identity, table length and table digest.
 const HEADER_BYTES: usize = 16 + 32 + 8 + 32;
 
-/// The entries stored by earlier runs, and the path at which this run stores its own.
+/// The on-disk cache: the entries stored by earlier runs, and the path of the file to which this
+/// run writes.
 #[derive(Debug, Default)]
 pub(crate) struct Cache {
     path: Option<PathBuf>,
@@ -47,7 +49,7 @@ pub(crate) struct Cache {
     found_damage: AtomicBool,
 }
 
-/// An open pack.
+/// An open cache file, with the location of each entry.
 #[derive(Debug)]
 struct Pack {
     file: Mutex<File>,
@@ -70,7 +72,8 @@ struct Row {
     digest: Key,
 }
 
-/// Returns the cache key for a text and all other inputs that affect the derived result.
+/// Returns the cache key for an entry of the given `kind`. `parts` must hold every input that
+/// affects the entry.
 pub(crate) fn key_of(kind: &str, parts: &[&[u8]]) -> Key {
     let mut hasher = blake3::Hasher::new_keyed(&tool());
     hasher.update(kind.as_bytes());
@@ -81,8 +84,8 @@ pub(crate) fn key_of(kind: &str, parts: &[&[u8]]) -> Key {
     hasher.finalize().into()
 }
 
-/// Returns the identity of this build of the tool. A build from other sources may derive different
-/// facts.
+/// Returns a digest that identifies this build of the tool. A build from other sources may compute
+/// different results, so it must not reuse the cache.
 fn tool() -> Key {
     let identity = format!(
         "{FORMAT} {} {}",
@@ -177,8 +180,8 @@ impl Cache {
 }
 
 impl Pack {
-    /// Opens a pack. Returns `None` if there is none for this version of the tool, and an error if
-    /// the file is not a valid pack.
+    /// Opens a cache file. Returns `None` if the file is missing or was written by another version
+    /// of the tool. Returns an error if the file is unreadable or invalid.
     fn open(path: &Path) -> Result<Option<Pack>, String> {
         let mut file = match File::open(path) {
             Ok(file) => file,

@@ -61,9 +61,10 @@ struct KeyLoop<'a> {
 }
 
 impl Workspace {
-    /// Returns the parameter that determines the order in which a call inside a loop receives its
-    /// arguments. Returns `None` if the order is the same for all callers, because the keys are
-    /// sorted, are a counter, or are stored in the object itself.
+    /// Returns the function parameter that a loop around `call` iterates over, if the loop's
+    /// element selects the object that `call` uses. Returns `None` if the iteration order is the
+    /// same for all callers: the elements are sorted, come from a counter, or are stored in the
+    /// object itself.
     #[must_use]
     pub fn keys_in_callers_order(&self, id: BodyId, call: Span) -> Option<Keys> {
         self.keys_of(id, call, |code| {
@@ -217,7 +218,8 @@ fn find_call<'a>(expr: &'a Expr, at: TextRange, loops: &mut Vec<KeyLoop<'a>>) ->
     found
 }
 
-/// Finds the call at `at` if a closure returns its result into a `collect`.
+/// Finds the call at `at` inside a closure whose results are gathered by `collect`. The closure
+/// must return the call's result.
 fn collected(expr: &Expr, at: TextRange) -> Option<(&Expr, KeyLoop<'_>)> {
     let mut link = match &expr.kind {
         ExprKind::MethodCall {
@@ -250,7 +252,7 @@ fn collected(expr: &Expr, at: TextRange) -> Option<(&Expr, KeyLoop<'_>)> {
     parts(expr).into_iter().find_map(|part| collected(part, at))
 }
 
-/// Returns the call at `at` if its guard is the value of `expr`.
+/// Returns the call at `at` if `expr` evaluates to that call's result, possibly unwrapped.
 fn yielded(expr: &Expr, at: TextRange) -> Option<&Expr> {
     match &expr.kind {
         ExprKind::MethodCall { call_range, .. } if call_range.plain() == at => Some(expr),
@@ -267,9 +269,9 @@ fn yielded(expr: &Expr, at: TextRange) -> Option<&Expr> {
 /// The variables of one loop iteration.
 #[derive(Default)]
 struct Iteration {
-    /// The variables that hold the key or are derived from it.
+    /// The variables that hold the loop's current element (the key), or a value derived from it.
     keys: FxHashSet<Name>,
-    /// The variables that hold a value looked up by the key.
+    /// The variables that hold a value that was looked up with the loop's current element.
     chosen: FxHashSet<Name>,
 }
 
@@ -333,7 +335,8 @@ impl Iteration {
             || parts(expr).into_iter().any(|part| self.uses(part))
     }
 
-    /// Returns `true` if the key determines which object `expr` refers to.
+    /// Returns `true` if the loop's current element determines which object `expr` refers to, as in
+    /// `map[key]`.
     fn chooses(&self, expr: &Expr) -> bool {
         match &expr.kind {
             ExprKind::Index { index, .. } if self.uses(index) => true,

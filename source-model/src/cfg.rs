@@ -115,8 +115,9 @@ impl CfgSet {
         set
     }
 
-    /// Returns the host's options with a package's features, the options that its build sets, and
-    /// those of the command line.
+    /// Returns the `cfg` options for a package. They combine the host's options, the package's
+    /// features, the options set by its build (`of_build`), and those from the command line
+    /// (`given`).
     pub(crate) fn of_package(
         features: &BTreeSet<String>,
         of_build: &[String],

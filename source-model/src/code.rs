@@ -1,4 +1,5 @@
-//! Decodes the code behind a fact again, on demand, for the few source locations that need it.
+//! Gives on-demand access to a function's syntax tree and expression types, for the few source
+//! locations that need them after the analysis.
 
 use std::sync::Arc;
 
@@ -58,8 +59,8 @@ impl Workspace {
             .is_some_and(|token| &rest[token.bytes()] == "?")
     }
 
-    /// Returns the definition of the function that a body belongs to, or `None` if a macro expanded
-    /// it from elsewhere.
+    /// Returns the definition of the function that contains the body `id`. Returns `None` if the
+    /// function comes from a macro that is defined elsewhere.
     pub(crate) fn function_of(&self, id: BodyId) -> Option<Arc<FnDef>> {
         self.declarations.get(id.function, || {
             let function = self.body(BodyId { part: 0, ..id }).span;
@@ -67,7 +68,9 @@ impl Workspace {
         })
     }
 
-    /// Lowers the function of a body again, recording the type and callee of every expression. The first call indexes the workspace again, so use this only where a finding is likely.
+    /// Lowers the function that contains the body `id` again, and records the type and callee of
+    /// every expression. The first call rebuilds the workspace's index, so use this only where a
+    /// finding is likely.
     pub(crate) fn trace_of(&self, id: BodyId) -> (&Index, Trace) {
         let index = self
             .index

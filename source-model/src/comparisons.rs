@@ -96,7 +96,7 @@ fn compared(expr: &Expr) -> Option<(&Expr, &Expr)> {
     }
 }
 
-/// Adds to each side the variables that are initialized from that side's variables.
+/// Extends each set in `sides` with the variables whose initializer uses a variable of that set.
 fn follow(expr: &Expr, sides: &mut [FxHashSet<Name>; 2]) {
     for stmt in blocks(expr).into_iter().flat_map(|block| &block.stmts) {
         if let StmtKind::Let(binding) = &stmt.kind

@@ -4,19 +4,21 @@
 /// A condition that a deadlock must meet. `docs/objects-and-threads.md` explains each one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Condition {
-    /// Locks are distinguished and identified by the source locations at which they are created.
+    /// The source location at which a lock is created decides whether two locks are the same
+    /// object.
     Objects,
-    /// No other task or thread can reach a lock owned by an exclusive receiver or by a local
-    /// variable of the function.
+    /// The lock is shared. No other task or thread can reach a lock that is owned by an exclusively
+    /// held `self` or by a local variable.
     Exclusive,
-    /// Both parties run at the same time.
+    /// The two tasks or threads of the deadlock can run at the same time.
     Threads,
-    /// Another task or thread exists that waits, or is waited for.
+    /// The deadlock has a second party: another task or thread that waits, or is waited for.
     Opponents,
     /// The path is feasible: the arguments passed and the branches taken along it do not contradict
     /// each other.
     Paths,
-    /// The dropped value exists, and is the last owner of the data it shares.
+    /// If the deadlock runs through a `Drop` impl, the dropped value exists and is the last owner
+    /// of its shared data.
     Owners,
 }
 
@@ -45,7 +47,8 @@ impl Condition {
     }
 }
 
-/// The set of disabled conditions. It is empty except when their effect is being measured.
+/// The deadlock conditions that `--without` has disabled. The set is empty unless the user is
+/// measuring their effect on the findings.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Ignored(u8);
 

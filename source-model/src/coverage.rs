@@ -17,8 +17,8 @@ pub struct Unparsed {
     pub reason: String,
 }
 
-/// A zero-argument call that is named like an acquisition (`lock`, `read`, `write`, ..), with the
-/// kind of its receiver.
+/// A call without arguments that is named like a lock method (`lock`, `read`, `write`, ..), and the
+/// classification of its receiver.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Receiver {
     /// The span from the method's name to the closing parenthesis.
@@ -32,7 +32,7 @@ pub struct Receiver {
 /// The classification of the receiver of a lock-like call.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum ReceiverKind {
-    /// A lock from a curated library model, with its class.
+    /// A lock type that the analyser has a description of. Holds the lock's class.
     Lock(LockClass),
     /// A type that is known not to be a lock, with its display name.
     Other(Name),
@@ -93,8 +93,8 @@ pub struct Coverage {
     pub n_receivers_other: usize,
     /// The number of lock-like calls on an unknown type.
     pub n_receivers_unknown: usize,
-    /// The number of calls with a known target: in the workspace, in a curated library model, or on
-    /// a type from a named external crate.
+    /// The number of calls with a known target. The target is a workspace function, a function of a
+    /// built-in library model, or a method on a type from a known external crate.
     pub n_calls_resolved: usize,
     /// The number of calls whose target is unknown.
     pub n_calls_unknown: usize,
@@ -106,8 +106,8 @@ pub struct Coverage {
     pub n_files_unreached: usize,
     /// The number of build scripts, which are not analysed.
     pub n_build_scripts: usize,
-    /// The number of functions whose summary was truncated because they have more acquisitions than
-    /// are tracked through calls.
+    /// The number of functions that acquire too many locks, directly or through calls, so that
+    /// their list of acquisitions was truncated.
     pub n_effects_cut_off: usize,
     /// Notes on anything unusual in how the workspace was loaded.
     pub notes: Vec<String>,

@@ -222,7 +222,8 @@ fn end_line_comment(text: &str) -> String {
     format!("{text}{}", if ends_in_comment { "\n" } else { "" })
 }
 
-/// Returns `text` terminated and followed by a space, to separate it from the code that follows.
+/// Returns `text` followed by a space, to separate it from the code that follows. A trailing line
+/// comment gets a newline first.
 fn separated(text: &str) -> String {
     format!("{} ", end_line_comment(text))
 }

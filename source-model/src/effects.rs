@@ -1,5 +1,5 @@
-//! The acquisitions that running a body performs, deduplicated, each with its most certain call
-//! path.
+//! Collects a body's effects: the lock acquisitions that it performs, directly or through calls.
+//! Duplicates are merged, and the most certain call path is stored.
 
 use std::hash::BuildHasher;
 use std::sync::Arc;
@@ -26,13 +26,14 @@ pub(crate) struct Entry {
 /// The call path by which a body reaches an acquisition.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct CallPath {
-    /// The location of the point in this body. For a call, `next` identifies the callee's own
-    /// entry.
+    /// The location of the acquisition or call in this body. For a call, `next` identifies the same
+    /// acquisition among the callee's entries.
     pub(crate) span: Span,
     pub(crate) next: Option<(BodyId, u32)>,
     pub(crate) length: u32,
     pub(crate) assumed: Option<Assumption>,
-    /// A bit set of the parameters that are guards and have been released before the acquisition.
+    /// A bit set of parameter positions. A bit is set if that parameter is a guard that is released
+    /// before the acquisition.
     pub(crate) ended: u32,
 }
 
@@ -48,8 +49,8 @@ impl CallPath {
     }
 }
 
-/// An acquisition as seen from one body. Most are duplicates, so the `Acquisition` is only
-/// allocated if it is new.
+/// A borrowed acquisition, with its lock expressed in the variables of one body. Most turn out to
+/// be duplicates, so an `Acquisition` is allocated only for a new one.
 pub(crate) struct AcquisitionView<'a> {
     of: &'a Arc<Acquisition>,
     /// The lock in terms of this body's variables, if that differs from the lock in `of`.
@@ -81,7 +82,7 @@ impl<'a> AcquisitionView<'a> {
         }
     }
 
-    /// Returns the key by which the effects of one body are deduplicated.
+    /// Returns the key that identifies duplicates among the lock acquisitions of one body.
     fn key(&self) -> (&LockRef, Mode, Extent, bool) {
         (
             self.lock.as_ref().unwrap_or(&self.of.lock),
@@ -104,7 +105,8 @@ impl<'a> AcquisitionView<'a> {
     }
 }
 
-/// The deduplicated effects of one body, in the order of their first occurrence.
+/// The lock acquisitions that one body performs, directly or through calls. They are deduplicated
+/// and stored in order of first occurrence.
 pub(crate) struct Entries {
     pub(crate) entries: Vec<Entry>,
     /// The positions of the entries, hashed by their keys.
@@ -128,7 +130,8 @@ impl Entries {
         all
     }
 
-    /// Adds an effect, or records a better call path to a known one. Returns the effect's position.
+    /// Adds a lock acquisition and returns its position. If it is already listed, its entry is
+    /// updated and keeps the better call path.
     pub(crate) fn add(
         &mut self,
         seen: AcquisitionView<'_>,
@@ -168,7 +171,7 @@ impl Entries {
         }
 
         let at = crate::index::position(entries.len());
-        // Effects in the same branch share one allocation for their preconditions.
+        // Acquisitions in the same branch have equal preconditions, so they share one allocation.
         let needs = entries
             .last()
             .filter(|last| last.needs == needs)

@@ -1,8 +1,8 @@
 //! Detects whether code that uses two elements of a collection has checked if they are the same
 //! element.
 //!
-//! Two elements count as distinct if the function compares their keys, or the values that the keys
-//! are built from, with `==`, `!=` or `cmp`.
+//! Two elements count as distinct if the function compares their keys with `==`, `!=` or `cmp`.
+//! Comparing the values from which the keys are built counts too.
 
 use std::collections::BTreeSet;
 
@@ -17,8 +17,9 @@ use crate::workspace::Workspace;
 const MAX_STEPS: usize = 3;
 
 impl Workspace {
-    /// Returns `true` if `body` compares the keys by which two calls look up their elements, or the
-    /// values that those keys are derived from.
+    /// Returns `true` if `body` compares the keys of two collection elements: the receivers of the
+    /// method calls at `first` and `second`. Comparing values from which the keys are derived
+    /// counts too.
     #[must_use]
     pub fn compares_keys(&self, body: BodyId, first: Span, second: Span) -> bool {
         let Some(code) = self.code_of(body).map(|body| body.code) else {

@@ -1,8 +1,8 @@
-//! Finds code that has exclusive access to an object although it only borrows it, because no other
-//! task or thread can reach the object yet, or any more.
+//! Finds code that only borrows an object but still has exclusive access to it. This happens before
+//! the object is shared with other tasks or threads, and after they have finished.
 //!
-//! A lock stored in an object, behind no pointer, is exclusively owned at a location if the object
-//! is not shared there and every call path starts at one of these:
+//! A lock stored inline in an object is exclusively owned wherever the object is not shared,
+//! provided that every call path gets the object from one of these:
 //!
 //! - a parameter taken by value or `&mut`: `fn close(mut self) { self.flush(); }`;
 //! - a variable initialised with a new object: `let s = Arc::new(Store::open()); s.replay();`.
@@ -16,7 +16,8 @@
 //! handles, a drained `JoinSet` or the end of `thread::scope`. In a loop it is still shared on the
 //! next iteration. Branches of one `join!` share it with each other.
 //!
-//! An exclusively owned lock has no opponent, is not an opponent, and closes no cycle.
+//! An exclusively owned lock cannot be contended, so it takes no part in a deadlock between tasks
+//! or threads.
 
 mod fresh;
 mod joins;
@@ -37,8 +38,8 @@ use crate::span::Span;
 use crate::workspace::Workspace;
 use uses::Uses;
 
-/// The maximum number of source locations examined for one query. An object that comes from further
-/// away is treated as shared.
+/// The maximum number of source locations examined when an object is traced back through callers.
+/// Beyond this limit the object is treated as shared.
 const MAX_PLACES: usize = 64;
 
 /// Memoized results of the exclusive-access analysis for the variables queried so far.
@@ -60,9 +61,9 @@ struct VariableAt {
 }
 
 impl Workspace {
-    /// Returns `true` if no other task or thread can reach `lock` at `at`. This holds if the lock
-    /// is part of an object that was created on this call path and is not shared at that location,
-    /// or that every caller owns or borrows exclusively.
+    /// Returns `true` if no other task or thread can reach `lock` at `at`. The lock must be part of
+    /// an object that is not shared at that location. On every call path, that object must be newly
+    /// created, owned or exclusively borrowed.
     #[must_use]
     pub fn has_exclusive_access(&self, lock: &LockRef, at: Span) -> bool {
         let Some(path) = lock
@@ -76,8 +77,8 @@ impl Workspace {
             return false;
         }
 
-        // Check the declarations first: most functions can have unknown callers, and that can be
-        // seen without reading their code.
+        // Check the function signatures first. They show that most functions can have unknown
+        // callers, so their bodies need not be read.
         let mut seen: HashSet<(BodyId, Name, Span)> = HashSet::default();
         let mut open = vec![VariableAt {
             path: path.clone(),

@@ -1,11 +1,11 @@
-//! Gates: locks that are held around a piece of code, and their position relative to the locks that
-//! this code acquires.
+//! Finds gates: outer locks that are held around a piece of code. Two threads that hold the same
+//! gate cannot deadlock on the locks that they acquire under it.
 //!
 //! A gate may be a sibling field (`self.big` in the callers of `self.ab()`), an enclosing lock
 //! (`ab()` is called on the guard of `self.engine.lock()`), or a permit of a single-permit
-//! semaphore. A path through an `Arc` or reference may lead from two gates to one lock, so the
-//! cycle is then `assumed`. A common gate also rules out the opponent of a guard across an await or
-//! of a recursive read.
+//! semaphore. Through an `Arc` or reference, two different gates may lead to one lock; the cycle is
+//! then reported as `assumed`. A common gate also excludes the second thread that a guard across an
+//! await, or a recursive read, needs to deadlock.
 
 use std::sync::OnceLock;
 
@@ -23,28 +23,31 @@ use crate::substitution::as_called;
 use crate::types::Ty;
 use crate::workspace::Workspace;
 
-/// The maximum number of gates stored for one body.
+/// The maximum number of gates (locks held by every caller) stored for one body.
 const MAX_GATES: usize = 8;
-/// The maximum length of the access path between a gate and the code it protects. More distant
-/// gates are not tracked.
+/// The maximum length of the access path that links a variable of the protected code to a gate (a
+/// lock held around that code). More distant gates are not tracked.
 const MAX_STEPS: usize = 8;
 
 /// A lock that is held while a piece of code runs.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Gate {
-    /// The gate's lock class.
+    /// The class of the held lock.
     pub class: LockClass,
-    /// The mode in which the gate is held.
+    /// The mode in which the lock is held.
     pub mode: Mode,
-    /// A parameter, variable or static of the protected code.
+    /// The parameter, variable or static of the protected code relative to which the held lock is
+    /// located.
     base: Root,
-    /// The projections that lead to `base` from the common ancestor of `base` and the gate.
+    /// The projections (such as field accesses) that lead to `base`, starting at the innermost
+    /// object that contains both `base` and the held lock.
     up: Vec<Projection>,
-    /// The projections that lead from that common ancestor to the gate.
+    /// The projections that lead to the held lock, starting at the same object as `up`.
     down: Vec<Projection>,
 }
 
-/// The gates of each body, and the facts about declarations needed to compute them.
+/// The locks that are held whenever each body runs (its gates), and the information needed to
+/// compute them.
 #[derive(Debug, Default)]
 pub(crate) struct Gates {
     /// The functions that code outside the workspace can call.
@@ -53,8 +56,8 @@ pub(crate) struct Gates {
     single: HashSet<LockClass>,
     /// The thread-local statics that are locks.
     thread_locals: HashSet<Name>,
-    /// The gates of each body, indexed by body position and computed lazily. `None` for a body that
-    /// never runs.
+    /// The locks that are held whenever a body runs, indexed by the body's position and computed
+    /// lazily. `None` for a body that never runs.
     around: OnceLock<Vec<Option<Vec<Gate>>>>,
 }
 
@@ -126,8 +129,8 @@ fn is_open(index: &Index, data: &FnData) -> bool {
 }
 
 impl Gate {
-    /// Translates the gate into the callee's terms, once for each argument from which it can be
-    /// reached.
+    /// Expresses this held lock relative to the callee's parameters. Yields one result for each
+    /// argument that is related to the lock.
     fn seen_by<'a>(
         &'a self,
         from: BodyId,
@@ -159,8 +162,8 @@ impl Gate {
         is_kept.then(|| self.clone()).into_iter().chain(given)
     }
 
-    /// Returns the projections from the common ancestor of `place` and the gate: first those to
-    /// `place`, then those to the gate.
+    /// Finds the innermost object that contains both `place` and this held lock. Returns the
+    /// projections from that object to `place`, and those from that object to the lock.
     fn seen_from(&self, place: &AccessPath) -> Option<(Vec<Projection>, Vec<Projection>)> {
         if !is_one_root(&self.base, &place.root) {
             return None;
@@ -174,8 +177,8 @@ impl Gate {
             .count();
         let common: Vec<Projection> = up.drain(..n_common).collect();
         down.drain(..n_common);
-        // Guarded data belongs to its own lock, no matter which element of a collection that lock
-        // is.
+        // Data behind a guard is always protected by that guard's lock, even if it is unknown which
+        // element of a collection the lock is.
         let is_within = down.is_empty() && up.first() == Some(&Projection::Guarded);
         let is_one = is_within || common.iter().all(is_exact);
         (is_one && up.len() <= MAX_STEPS).then_some((up, down))
@@ -221,7 +224,8 @@ fn is_exact(step: &Projection) -> bool {
 }
 
 impl Workspace {
-    /// Returns a held guard as a gate of the code that runs under it.
+    /// Converts a held guard to a [`Gate`]. Returns `None` unless the guard is held on every path,
+    /// its lock has an access path, and the lock is not a cell such as `RefCell`.
     #[must_use]
     pub fn gate(&self, held: &Held) -> Option<Gate> {
         let acquisition = &held.acquisition;
@@ -259,8 +263,8 @@ impl Workspace {
         found.unwrap_or_default()
     }
 
-    /// Determines whether two gates are the same object, given that the locks acquired under them
-    /// are the same object.
+    /// Determines whether the held locks `gate` and `other` are the same object. Assumes that
+    /// `lock` and `wanted`, which are acquired under them, are the same object.
     #[must_use]
     pub fn are_one_gate(
         &self,
@@ -279,7 +283,7 @@ impl Workspace {
             return None;
         }
 
-        // Two owners that point to the same lock may each have their own gate.
+        // Two objects that point to the same inner lock may each have their own outer lock.
         let is_owned = |step: &Projection| match step {
             Projection::Field(name) => !self.threads.may_point(*name),
             Projection::Guarded | Projection::Element => true,
@@ -312,8 +316,8 @@ impl Workspace {
     }
 }
 
-/// Propagates held guards from callers to callees until a fixpoint is reached. A body keeps only
-/// the gates that all its callers hold.
+/// Computes, for each body, the locks that all of its callers hold. Propagates held guards from
+/// callers to callees until a fixpoint is reached.
 fn around(workspace: &Workspace) -> Vec<Option<Vec<Gate>>> {
     let bodies = workspace.bodies();
     let mut around: Vec<Option<Vec<Gate>>> = vec![None; bodies.len()];

@@ -1,5 +1,5 @@
-//! Getters: methods that only return a part of their receiver. The part may depend on the
-//! receiver's state (an enum variant), so the place has no name. Two calls of a getter on the same
+//! Detects getters: methods that only return a part of their receiver. Which part may depend on the
+//! receiver's enum variant, so no field name identifies it. Two calls of a getter on the same
 //! object return the same object.
 
 use crate::index::{FnData, Index, Owner};
@@ -20,8 +20,9 @@ pub(crate) fn is_getter(data: &FnData) -> bool {
     tail.is_some_and(|tail| is_projection_of(&tail, &mut vec!["self".into()]))
 }
 
-/// Returns `true` if the method is a `clone` that must share its contents: the type's parameters
-/// have no `Clone` or `Copy` bound, and none of its fields is a lock.
+/// Returns `true` if the method is a `clone` whose result must share its contents with the
+/// original. That is the case if the type's parameters have no `Clone` or `Copy` bound and none of
+/// its fields is a lock.
 pub(crate) fn shares_by_clone(index: &Index, data: &FnData) -> bool {
     let Owner::Impl(id) = data.owner else {
         return false;

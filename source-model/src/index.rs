@@ -206,8 +206,8 @@ pub(crate) struct FnData {
     pub(crate) owner: Owner,
     pub(crate) def: Arc<FnDef>,
     pub(crate) model: FnModel,
-    /// `true` if a call returns a future. With `#[tokio::main]` and similar attributes, an
-    /// `async fn` runs within the call instead.
+    /// `true` if a call returns a future. It is `false` for an `async fn` under `#[tokio::main]` or
+    /// a similar attribute, which runs to completion within the call.
     pub(crate) is_async: bool,
     /// `true` if an unknown attribute macro may have turned the function into something else, such
     /// as a stream.
@@ -234,16 +234,19 @@ pub(crate) struct Index {
     pub(crate) n_cfg_skipped: usize,
     /// The number of statics declared with each path, used to number duplicates.
     n_statics: HashMap<Name, u32>,
-    /// The files that macro-expanded code was written in, by expanding file and then by origin
-    /// number minus one.
+    /// For each file, the files that define the macros expanded in it. A position in expanded code
+    /// has an origin number `n`, which selects entry `n - 1`.
     origins: HashMap<FileId, Vec<Option<FileId>>>,
-    /// The ranges of the expanded macro calls, by file and then by call number minus one.
+    /// For each file, the ranges of its expanded macro calls. A position in expanded code has a
+    /// call number `n`, which selects entry `n - 1`.
     calls: HashMap<FileId, Vec<TextRange>>,
     pub(crate) well_known: WellKnown,
     crates_by_name: HashMap<Name, Vec<u32>>,
-    /// The root module of a library model for an older version, by the root for the newest version.
+    /// The root modules of the library models for older library versions. The key is the root
+    /// module for the newest version, and the older version.
     model_versions: HashMap<(ModuleId, Version), ModuleId>,
-    /// The module that receives the names of each file of an `include!`, by the file's scope.
+    /// Maps the scope of an `include!`d file to the including module, in which the file's names are
+    /// defined.
     include_hosts: HashMap<ModuleId, ModuleId>,
     /// The types that wrap a single lock around their type parameter, with the field that holds the
     /// lock.
@@ -264,8 +267,8 @@ pub(crate) struct Index {
     /// The impls whose headers are not resolved yet, each with a flag for whether it carries an
     /// attribute macro.
     pending_impls: Vec<(ModuleId, Arc<ImplDef>, bool)>,
-    /// The methods of impls with an attribute macro that may call them, such as `#[pymethods]` or
-    /// `#[Object]`.
+    /// The methods that macro-generated code may call, because their impl has an attribute such as
+    /// `#[pymethods]` or `#[Object]`.
     pub(crate) exposed: HashSet<FnId>,
     /// The `Drop` implementations that run when a value of each type is dropped.
     pub(crate) drops: DropGlue,

@@ -1,5 +1,5 @@
-//! Forward type inference: lowering written types, associated types, fields, dereferences,
-//! iteration.
+//! Forward type inference. Resolves the types written in source code, and computes the types of
+//! associated types, fields, dereferences and iterator items.
 
 use std::iter::successors;
 use std::sync::Arc;
@@ -16,7 +16,7 @@ pub(crate) const MAX_DEPTH: u32 = 24;
 /// The maximum number of autoderef steps.
 const MAX_DEREF: usize = 10;
 
-/// The scope in which names are resolved while a written type is lowered.
+/// The scope in which the names in a type expression are resolved.
 #[derive(Clone, Debug)]
 pub(crate) struct TypeScope {
     pub(crate) module: ModuleId,
@@ -57,7 +57,7 @@ impl TypeScope {
 }
 
 impl Index {
-    /// Lowers a written type.
+    /// Resolves a type as written in the source to a [`Ty`].
     pub(crate) fn lower(&self, ty: &TypeRef, scope: &TypeScope) -> Ty {
         self.lower_at(ty, scope, 0)
     }

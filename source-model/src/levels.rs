@@ -1,5 +1,5 @@
-//! Orders bodies for solving: callees first, grouped into levels whose members can be solved in
-//! parallel.
+//! Orders function bodies for analysis, callees first. The bodies are grouped into levels, and
+//! those of one level can be analysed in parallel.
 
 use petgraph::algo::tarjan_scc;
 use petgraph::graph::{DiGraph, NodeIndex};

@@ -1,5 +1,5 @@
-//! Derives concurrency facts from Rust source text: types, lock classes, guard scopes, held sets
-//! and summaries.
+//! Analyses Rust source text for concurrency. Computes types, lock classes, the scope of each
+//! guard, the guards held at each operation, and the locks that each function acquires.
 //!
 //! This crate knows nothing about lints or output, and starts no process other than
 //! `cargo metadata`.

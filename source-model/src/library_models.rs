@@ -1,5 +1,6 @@
-//! Library models, both curated and user-written: declarations with attributes that describe a
-//! library's locks, one file per library. A library model overrides source code.
+//! Library models: files of Rust declarations whose attributes describe a library's locks, one file
+//! per library. They are built in ("curated") or user-written, and take precedence over the
+//! library's source code.
 
 use std::collections::BTreeSet;
 use std::sync::OnceLock;
@@ -97,8 +98,9 @@ pub(crate) fn parsed_model(at: usize) -> &'static EncodedFile {
     })
 }
 
-/// Returns the positions in `MODELS` of the library models that a workspace can reach: `std`, those
-/// of its dependencies and own crates, and those that these library models mention.
+/// Returns the positions in `MODELS` of the library models that a workspace needs. These cover
+/// `std`, the workspace's crates and their dependencies, and any library that a selected library
+/// model mentions.
 pub(crate) fn used_models(sources: &Sources) -> BTreeSet<usize> {
     let packages = &sources.project.packages;
     // A file that is analysed without a manifest may use any library.
@@ -164,8 +166,9 @@ pub(crate) const ALIASES: &[(&str, &str)] = &[
     ("fxhash", "rustc_hash"),
 ];
 
-/// Modelled crates that store workspace code and run it in later calls, such as a pool's manager or
-/// a cache's listener. Their library models do not show this.
+/// Crates that store callbacks from the workspace and run them during later calls, such as a pool's
+/// manager or a cache's listener. The library models of these crates do not describe this
+/// behaviour.
 pub(crate) const CALLING_BACK: &[&str] = &[
     "bb8",
     "deadpool",
@@ -381,7 +384,7 @@ pub(crate) struct FnModel {
     /// `#[bounded]`: the future argument is cancelled after a time limit, so its waits cannot
     /// deadlock.
     pub(crate) bounded: bool,
-    /// `#[same]`: the result is, or leads to, the object of the receiver or first argument.
+    /// `#[same]`: the result refers to the same object as the receiver or first argument.
     pub(crate) same: bool,
     /// `#[element]`: the result is an element of the receiver or first argument.
     pub(crate) element: bool,
@@ -411,7 +414,7 @@ pub(crate) struct FnModel {
     pub(crate) lazy: bool,
 }
 
-/// `#[acquire(..)]`
+/// The arguments of `#[acquire(..)]`, which describe how a function acquires a lock.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct AcquireModel {
     /// `exclusive` or `shared`.

@@ -13,11 +13,12 @@ use crate::walk::{in_block, parts};
 const LOOK_UPS: [&str; 8] = [
     "get", "get_mut", "entry", "first", "last", "front", "back", "find",
 ];
-/// The maximum number of steps from the returned value back to `self`. Real code has about a dozen.
+/// The maximum number of field accesses, calls and variables followed from the returned value back
+/// to `self`. Real code has about a dozen.
 const MAX_STEPS: u32 = 48;
 
-/// If `block` is a lookup body, returns its value as a single expression on `self`, with its
-/// variables inlined.
+/// Returns the value of `block` as a single expression on `self`, with its variables inlined.
+/// Returns `None` unless the block looks up an element of `self` and returns a clone of it.
 pub(crate) fn looked_up(block: &Block) -> Option<Expr> {
     let value = in_scope(block, None, 0)?;
     let is_it = has_step(&value, is_look_up) && has_step(&value, is_clone);
@@ -46,7 +47,8 @@ fn in_scope(block: &Block, outer: Option<&Variables<'_>>, n_steps: u32) -> Optio
     on_self(block.tail.as_deref()?, Some(&variables), n_steps)
 }
 
-/// Rewrites `expr` as a chain of steps that starts at `self`.
+/// Rewrites `expr` as a chain of field accesses and calls that starts at `self`, by inlining its
+/// variables.
 fn on_self(expr: &Expr, variables: Option<&Variables<'_>>, n_steps: u32) -> Option<Expr> {
     let n_steps = Some(n_steps + 1).filter(|n_steps| *n_steps < MAX_STEPS)?;
     let inner = |base: &Expr| on_self(base, variables, n_steps).map(Box::new);
@@ -215,7 +217,8 @@ fn returns_only_failures(expr: &Expr) -> bool {
     }
 }
 
-/// Returns `true` if one of the steps from `self` to `value` satisfies `is_it`.
+/// Returns `true` if any field access, index or call in the chain from `self` to `value` satisfies
+/// `is_it`.
 fn has_step(value: &Expr, is_it: fn(&ExprKind) -> bool) -> bool {
     let before = match &value.kind {
         ExprKind::Call { args, .. } => args.first(),

@@ -16,10 +16,10 @@ use rustc_hash::FxBuildHasher;
 /// The number of shards in the table, chosen so that threads lowering files in parallel rarely
 /// contend.
 const N_SHARDS: usize = 32;
-/// The number of names in the first block. Each further block is twice the size of the previous
-/// one.
+/// The number of names in the first block of the interner's number-to-text table. Each further
+/// block is twice the size of the previous one.
 const FIRST_BLOCK: u32 = 1 << 10;
-/// The number of blocks, enough for every `u32`.
+/// The number of blocks in the interner's number-to-text table, enough for every `u32`.
 const N_BLOCKS: usize = 23;
 /// The size of the arena chunks in which the strings are stored.
 const ARENA_BYTES: usize = 1 << 14;
@@ -32,7 +32,8 @@ pub struct Name(u32);
 /// The process-wide interner.
 struct Names {
     shards: [Mutex<Shard>; N_SHARDS],
-    /// The text of each number. A block never moves, so reading takes no lock.
+    /// The text of each interned name, indexed by the name's number and split into blocks. A block
+    /// never moves, so reading takes no lock.
     blocks: [OnceLock<Box<[OnceLock<&'static str>]>>; N_BLOCKS],
     next: Mutex<u32>,
 }
@@ -75,9 +76,9 @@ impl Name {
     }
 }
 
-/// Separates the name of a variable bound by a macro from the number of the expansion, which keeps
-/// it distinct from other variables of that name. The character is valid in identifiers, but does
-/// not occur in real code.
+/// The separator between a macro-bound variable's name and the number of the macro expansion. That
+/// suffix keeps the variable distinct from others of the same name. The character is valid in
+/// identifiers, but does not occur in real code.
 pub(crate) const EXPANSION_MARK: char = '\u{b7}';
 
 impl Name {

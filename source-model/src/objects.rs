@@ -1,7 +1,7 @@
 //! Object identity: where locks are created, and which fields receive clones of them.
 //!
-//! Lowering records each construction with its body. The constructions are linked again in every
-//! run.
+//! A *construction* is an operation that creates an object or stores one in a field. Constructions
+//! are recorded per body, and combined across the workspace in every run.
 //!
 //! Lowering records four kinds of construction (`flow/objects.rs`):
 //!
@@ -15,18 +15,18 @@
 //! `Arc::new_cyclic` receives the object being built, and both ends of a `watch` channel are one
 //! object.
 //!
-//! If every construction outside tests gives a field locks of one other class, the field has that
-//! class. The same holds for a parameter and its callers. If constructions differ, the classes stay
-//! separate and `Workspace::may_be_one_lock` reports the overlap.
+//! If a field always receives locks of one other lock class, outside tests, the field gets that
+//! class. The same holds for a parameter and its callers. Otherwise the classes stay separate, and
+//! `Workspace::may_be_one_lock` reports that they may share a lock.
 //!
 //! Equal classes do not imply one object. Two access paths are one object if they are equal, or if
-//! every construction of the type makes them meet. Two fields that received clones of one value
-//! give a `derived` finding; a path that leads back to its start gives an `assumed` one. A field
-//! that is assigned anywhere forms no such pair. After an assignment, `mem::swap` or
-//! `Option::take`, an earlier clone of the field keeps the old object.
+//! every construction of the type stores the same object in both. Two fields that received clones
+//! of one value give a `derived` finding; a path that leads back to its start gives an `assumed`
+//! one. A field that is assigned anywhere is never taken to alias another. After an assignment,
+//! `mem::swap` or `Option::take`, an earlier clone of the field keeps the old object.
 //!
 //! The records are cached with their file and never depend on another function's body, so an edit
-//! lowers only one file again. `--without objects` switches linking off.
+//! lowers only one file again. `--without objects` switches this analysis off.
 
 mod aliases;
 mod holdings;
@@ -61,7 +61,8 @@ pub(crate) enum Construction {
     },
     /// A value of a type with no field that is known to lead to a lock.
     Plain(Name),
-    /// A call of a workspace function that creates an object or receives shared ones.
+    /// A call of a workspace function that creates an object or receives a shared pointer, such as
+    /// an `Arc`.
     Call {
         function: u32,
         object: Option<u32>,
@@ -71,11 +72,11 @@ pub(crate) enum Construction {
     Assigned { field: LockClass, place: Place },
     /// The creation of a semaphore for a field.
     Permits { field: LockClass, is_one: bool },
-    /// The initialization of a field with a pointer to a lock, which is either created there or
-    /// comes from elsewhere.
+    /// The initialization of a field with a pointer to a lock. `is_new` is `true` if the lock is
+    /// created right there.
     Pointer { field: LockClass, is_new: bool },
-    /// The storing of a pointer to an object of type `owner` in an existing object. Both access
-    /// paths are in the body's terms.
+    /// A store of the pointer `given` into `into`, a part of an existing object. The pointer refers
+    /// to an object of type `owner`. Both access paths start at variables of this body.
     Put {
         owner: Name,
         into: AccessPath,
@@ -96,7 +97,7 @@ pub(crate) struct FieldSource {
     pub(crate) place: Place,
 }
 
-/// The objects of a workspace, linked over all constructions.
+/// The workspace-wide information on which fields and variables refer to the same object.
 #[derive(Debug, Default)]
 pub(crate) struct Objects {
     names: Names,
@@ -124,7 +125,8 @@ impl Objects {
         }
     }
 
-    /// Rewrites each lock class in `body` to the canonical class of its object.
+    /// Rewrites the lock classes in `body`, so that all fields that hold clones of one lock use the
+    /// same class.
     pub(crate) fn named(&self, mut body: RawBody) -> RawBody {
         if self.names.is_empty() {
             return body;
@@ -174,7 +176,8 @@ impl Workspace {
         first.class == second.class || self.objects.names.may_be_one(&first.class, &second.class)
     }
 
-    /// Determines whether two different access paths to locks of one class lead to the same object.
+    /// Determines whether two locks of the same class, reached by different access paths, are the
+    /// same object.
     #[must_use]
     pub fn meeting(&self, first: &LockRef, second: &LockRef) -> Option<Aliasing> {
         let (Some(path), Some(other)) = (&first.path, &second.path) else {

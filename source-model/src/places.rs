@@ -12,8 +12,9 @@ use crate::types::{Ty, TypeId};
 /// Returns the place of a field of `base`. `owner` is the type that declares the field, or `None`
 /// for a tuple.
 pub(crate) fn field_of(index: &Index, base: &Place, owner: Option<TypeId>, name: &Name) -> Place {
-    // A wrapper is the same place as its lock. The second part of a pair is the same place as the
-    // element, so that iterating with keys or indices gives the same place as a lookup.
+    // Two kinds of field are the same place as `base`. One is the lock inside a wrapper type. The
+    // other is `.1` of a collection's `(key, value)` pair, so that iteration and lookup give the
+    // same place.
     let is_lock = base.class.is_some() && owner.is_some_and(|ty| index.is_wrapped_lock(ty, *name));
     let is_paired =
         owner.is_none() && *name == "1" && matches!(base.class, Some(LockClass::Element(_)));

@@ -1,7 +1,7 @@
-//! Path feasibility across calls: the preconditions under which a callee reaches an acquisition,
-//! checked against the facts known in its caller.
+//! Rules out call paths that cannot happen. The conditions under which a callee acquires a lock are
+//! checked against what its caller knows about the arguments.
 //!
-//! Facts come from:
+//! A *fact* is something known about a value, such as its variant. Facts come from:
 //!
 //! - conditions: `is_some()`, flags, `==` with a constant, `!`, `&&` and `||`, also through a
 //!   variable such as `let wanted = !held;`;
@@ -14,9 +14,10 @@
 //!   implementations. This includes the `H` of `Vec<H>` or of `impl<H: Hook> Hook for Option<H>`.
 //!   If several types lead to one lock, the fact lists up to eight.
 //!
-//! A call compares these facts with its arguments and with everything known on all paths to the
-//! call. A contradiction removes the effect. Undecided facts are passed to the next caller. Facts
-//! are tracked only in functions that acquire a lock and branch on a parameter or variable.
+//! At a call, the callee's preconditions are compared with the arguments and with the facts that
+//! hold on all paths to the call. If they contradict, the acquisition is ruled out. Undecided
+//! preconditions are passed to the next caller. Facts are tracked only in functions that acquire a
+//! lock and branch on a parameter or variable.
 
 use std::sync::Arc;
 
@@ -28,30 +29,32 @@ use crate::flow::value_facts::{Claim, Fact};
 use crate::locks::{AccessPath, BodyId, Root};
 use crate::substitution::as_called;
 
-/// The maximum number of facts stored for one acquisition. Those of the outermost branches are
-/// kept.
+/// The maximum number of preconditions stored for one acquisition. The conditions of the outermost
+/// branches are kept.
 const MAX_PRECONDITIONS: usize = 4;
-/// The maximum number of fields in a place whose facts are propagated to a caller.
+/// The maximum number of field accesses in a precondition that is propagated to a caller.
+/// `self.a.b` has two.
 const MAX_FIELDS: usize = 4;
 
-/// The preconditions of an acquisition: facts about parameters that hold whenever the body reaches
-/// it. Most acquisitions have none.
+/// The conditions on a body's parameters that must hold for it to reach a lock acquisition, such as
+/// "`tag` is `Some`". Most acquisitions have none.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct Preconditions(Option<Arc<Vec<Fact>>>);
 
-/// The feasibility information for one acquisition or call in a body.
+/// The conditions under which a body reaches one acquisition or call and, for a call, each
+/// acquisition in the callees.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Feasible {
     /// The preconditions for the body to reach this point.
     here: Preconditions,
-    /// The preconditions of the callees' effects, by body and position. `None` marks an effect that
-    /// cannot happen here.
+    /// The preconditions of each lock acquisition in the callees, keyed by the callee and the
+    /// acquisition's position. `None` marks an acquisition that this call cannot reach.
     within: HashMap<(BodyId, u32), Option<Preconditions>>,
-    /// The preconditions for each of several implementations to run. `None` marks an implementation
-    /// that cannot run here.
+    /// For a trait call, the preconditions under which each implementation runs. `None` marks an
+    /// implementation that cannot run here.
     chosen: HashMap<BodyId, Option<Preconditions>>,
-    /// The only effect of the callee that happens at this point, if its other effects have points
-    /// of their own.
+    /// If set, the single lock acquisition of a callee that this call represents. The callee's
+    /// other acquisitions are recorded separately.
     only: Option<(BodyId, u32)>,
 }
 
@@ -69,7 +72,8 @@ impl Preconditions {
             .unwrap_or_default()
     }
 
-    /// Returns `true` if the path passes a test-and-set flag that admits one caller at a time.
+    /// Returns `true` if one of the preconditions is winning a test-and-set flag, which admits one
+    /// caller at a time.
     pub(crate) fn passes_test_and_set(&self) -> bool {
         self.facts().iter().any(|fact| fact.claim.is_taken())
     }
@@ -113,8 +117,8 @@ impl Preconditions {
 }
 
 impl Feasible {
-    /// Returns the feasibility information at a point of `body`, or `None` if the point has no
-    /// preconditions.
+    /// Returns the preconditions for reaching the operation of `body` at which `known` holds, or
+    /// `None` if there are none.
     pub(crate) fn at(body: BodyId, known: &Known<'_>) -> Option<Feasible> {
         // A closure's preconditions on captured variables can be checked where the closure is
         // called.
@@ -130,7 +134,8 @@ impl Feasible {
         })
     }
 
-    /// Restricts this point to a single effect of a callee.
+    /// Restricts this call to one lock acquisition, identified by the callee and the acquisition's
+    /// position.
     pub(crate) fn only(self, effect: (BodyId, u32)) -> Feasible {
         Feasible {
             only: Some(effect),
@@ -138,7 +143,8 @@ impl Feasible {
         }
     }
 
-    /// Adds the preconditions of a callee's effects, given with their positions.
+    /// Records the preconditions of the lock acquisitions in the callee `target`, translated for
+    /// the caller `from`. `needs` yields each acquisition's position and preconditions.
     pub(crate) fn add<'n>(
         &mut self,
         (from, target): (BodyId, BodyId),
@@ -146,7 +152,8 @@ impl Feasible {
         known: &Known<'_>,
         needs: impl Iterator<Item = (u32, &'n Preconditions)>,
     ) {
-        // Effects in the same branch are adjacent, so the previous result can often be reused.
+        // Acquisitions in the same branch are adjacent and have equal preconditions, so the
+        // previous result can often be reused.
         let mut last: Option<(&Preconditions, Option<Preconditions>)> = None;
         for (at, needs) in needs {
             last.take_if(|(before, _)| *before != needs);
@@ -161,8 +168,9 @@ impl Feasible {
         }
     }
 
-    /// Records the type that the receiver, and the type parameter that represents it, must have for
-    /// the implementation `target` to run.
+    /// Records that the trait implementation `target` only runs if the receiver has that
+    /// implementation's type. If the receiver's type is a type parameter, the same condition
+    /// applies to the parameter.
     pub(crate) fn choose(
         &mut self,
         (from, target): (BodyId, BodyId),
@@ -198,8 +206,8 @@ impl Feasible {
             .insert(target, seen_by_caller(from, callee, call, known, &needs));
     }
 
-    /// Returns the body's preconditions for an effect of a callee, or `None` if the effect cannot
-    /// happen here.
+    /// Returns the preconditions under which this call reaches the lock acquisition number `at` of
+    /// `target`, or `None` if it cannot.
     pub(crate) fn of_effect(&self, target: BodyId, at: u32) -> Option<Preconditions> {
         if self.only.is_some_and(|only| only != (target, at)) {
             return None;
@@ -216,7 +224,7 @@ impl Feasible {
         self.here.clone()
     }
 
-    /// Returns `true` if some effect of a callee cannot happen here.
+    /// Returns `true` if this call cannot reach some of its callees' lock acquisitions.
     pub(crate) fn excludes(&self) -> bool {
         self.only.is_some()
             || self
@@ -227,8 +235,8 @@ impl Feasible {
     }
 }
 
-/// Translates a callee's preconditions into facts about the caller's parameters. Returns `None` if
-/// the caller's facts contradict them.
+/// Translates a callee's preconditions into conditions on the caller's parameters. Returns `None`
+/// if they contradict what is known at the call.
 fn seen_by_caller(
     from: BodyId,
     callee: BodyId,

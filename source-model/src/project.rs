@@ -44,13 +44,15 @@ pub struct LoadOptions {
     pub locked: bool,
     /// `--offline`.
     pub offline: bool,
-    /// `true` if facts are read from and saved to a cache file under the target directory.
+    /// `true` if analysis results are read from and saved to a cache file under the target
+    /// directory.
     pub use_cache: bool,
     /// `CARGO_TARGET_DIR`, which overrides the target directory that Cargo reports.
     pub target_directory: Option<PathBuf>,
     /// The compiler's flags from the environment, which override those of cargo's configuration.
     pub rustflags: Option<Vec<String>>,
-    /// Cargo's home directory, whose configuration applies after those above the workspace.
+    /// Cargo's home directory. Its `config.toml` has lower priority than those in the workspace and
+    /// its parent directories.
     pub cargo_home: Option<PathBuf>,
 }
 
@@ -74,8 +76,8 @@ pub struct Project {
     /// The compiler's flags, from the environment or from cargo's configuration.
     pub rustflags: Vec<String>,
     pub(crate) lock_file: LockFile,
-    /// The libraries with a curated library model that the packages use, directly or through
-    /// another such library, with their versions.
+    /// The name and version of each dependency that has a built-in library model. Dependencies of
+    /// these libraries are included if they have a library model too.
     pub(crate) modelled_dependencies: BTreeSet<(String, Version)>,
     /// The manifests of the path dependencies that could not be read, each with the reason.
     pub(crate) unread: Vec<(PathBuf, String)>,
@@ -97,8 +99,8 @@ impl Project {
                 edition: Edition::E2021,
             };
             let features_on = options.features.iter().cloned().collect();
-            // The manifest path is below the file itself, so that no other file is counted as
-            // unreached.
+            // Use a manifest path below the file itself. The package's directory is then empty, so
+            // no other file is counted as belonging to no target.
             PackageDraft {
                 name,
                 manifest: file.join("Cargo.toml"),
@@ -162,7 +164,8 @@ pub struct Package {
     pub declared_features: BTreeSet<String>,
     /// The `cfg` options that the compiler's flags and the package's build script enable.
     pub cfgs: Vec<String>,
-    /// The manifest from which the package inherits, if cargo did not resolve that.
+    /// The workspace manifest from which the package inherits settings. It is only set if Cargo did
+    /// not resolve the inheritance.
     pub workspace_manifest: Option<PathBuf>,
 }
 
@@ -427,7 +430,8 @@ struct DependencyDraft {
 }
 
 impl DependencyDraft {
-    /// Returns `true` if a version meets the requirement. Without one, pre-releases do too.
+    /// Returns `true` if `version` meets the dependency's version requirement. If there is no
+    /// requirement, even a pre-release is allowed.
     fn allows(&self, version: &Version) -> bool {
         self.requirement.comparators.is_empty() || self.requirement.matches(version)
     }
@@ -511,7 +515,8 @@ fn finish(draft: Draft, options: &LoadOptions) -> Project {
     }
 }
 
-/// Returns the `cfg` options that a package's build script certainly sets, and notes the others.
+/// Returns the `cfg` options that a package's build script certainly sets. Options that it only may
+/// set are reported in `notes`.
 fn build_script_cfgs(
     package: &PackageDraft,
     flag_cfgs: &[String],

@@ -1,9 +1,9 @@
-//! The prover, which computes everything that code may run and everything that it definitely can
-//! run. `docs/doubts.md` has the rules.
+//! The prover, which answers reachability queries for audits. It computes all code that a function
+//! may run, and the calls that it definitely can reach. `docs/doubts.md` has the rules.
 //!
-//! Summaries follow only resolved calls, which suits a lint but cannot prove that something never
-//! happens. The prover lowers functions again with a trace, and also follows every call that the
-//! types allow. A path that it cannot follow becomes a doubt.
+//! The lints follow only resolved calls, which cannot prove that something never happens. The
+//! prover lowers functions again, records every expression, and follows every call that the types
+//! allow. A path that it cannot rule out is reported as a [`Doubt`].
 
 mod calls;
 mod candidates;
@@ -56,17 +56,18 @@ pub struct Prover<'w> {
     events: RefCell<HashMap<Node, Rc<[Event]>>>,
 }
 
-/// A reachability query: can any of the given functions reach a goal?
+/// A reachability query: can any of the given functions reach the event described by `goal`?
 #[derive(Clone, Copy)]
 pub struct Question<'a> {
     /// The functions from which the search starts.
     pub functions: &'a [&'a Function],
-    /// If set, only code that the functions or their callees run while holding this acquisition's
-    /// lock is searched.
+    /// If set, the search covers only the code that runs while this acquisition's lock is held, by
+    /// the functions or their callees.
     pub under: Option<&'a Acquisition>,
     /// The event that must not happen.
     pub goal: Goal<'a>,
-    /// Returns `true` for a step that the user vouches for. Such a step is not followed.
+    /// Returns `true` for a call or `cfg` that the user has declared harmless. The search does not
+    /// follow it.
     pub is_assumed: &'a dyn Fn(&Subject) -> bool,
 }
 
@@ -75,17 +76,18 @@ pub struct Question<'a> {
 pub enum Goal<'a> {
     /// A wait for the lock of this acquisition.
     Lock(&'a Acquisition),
-    /// A wait for the lock of this acquisition, unless the held guard permits it, as for a reader
-    /// of a map or a re-entrant lock.
+    /// A wait for the lock of this acquisition while it is already held. Harmless cases do not
+    /// count, such as a second read of a concurrent map, or a re-entrant lock.
     Reentry(&'a Acquisition),
-    /// A wait for any lock, on a call path that is missing from the lock graph.
+    /// A wait for any lock, on a call path that the lock-order analysis has not seen because one of
+    /// its calls is unresolved.
     HiddenOrder,
     /// A call that matches the predicate.
     Call(&'a dyn Fn(&Subject) -> bool),
-    /// A matching call under a guard that the queried functions acquire themselves, not one that a
-    /// callee acquires.
+    /// A call that matches the predicate, made while one of the queried functions holds a guard.
+    /// Guards acquired by callees do not count.
     CallUnderOwnGuard(&'a dyn Fn(&Subject) -> bool),
-    /// A matching call, including calls in the tasks that are spawned along the path.
+    /// A call that matches the predicate, also in any task that the searched code spawns.
     CallInAnyTask(&'a dyn Fn(&Subject) -> bool),
     /// An await point, or a wait for another task.
     Suspension,
@@ -97,44 +99,46 @@ pub enum Goal<'a> {
     Unread,
 }
 
-/// The result of a reachability query. If there are no doubts, the goal is unreachable.
+/// The result of a reachability query. If `doubts` is empty, the queried event cannot happen.
 #[derive(Clone, Debug, Default)]
 pub struct Answer {
-    /// The call paths on which the goal may be reached, shortest first.
+    /// The call paths that may lead to the queried event, shortest first.
     pub doubts: Vec<Doubt>,
-    /// `true` if one of the doubts ends at an acquisition of exactly the goal's lock class.
+    /// `true` if one of the paths in `doubts` ends at an acquisition of exactly the queried lock
+    /// class.
     pub reaches_lock: bool,
     /// The paths of all functions that were searched.
     pub followed: BTreeSet<Name>,
-    /// The code along the search that was skipped because its `cfg` predicate is false, whether or
-    /// not the user vouches for it.
+    /// The code that the search skipped because its `cfg` predicate is false. Includes code that
+    /// the user has declared harmless.
     pub left_out: Vec<DoubtStep>,
 }
 
-/// A call path that may lead to the goal.
+/// A call path that may lead to the event that a query searches for, and so prevents a proof.
 #[derive(Clone, Debug)]
 pub struct Doubt {
-    /// The reason, as a lower-case sentence fragment about the last step.
+    /// The reason why the path's last step may cause the event, as a lower-case sentence fragment.
     pub message: String,
     /// The steps from the queried function to where the path ends or cannot be followed. Never
     /// empty.
     pub steps: Vec<DoubtStep>,
-    /// The step that the user can vouch for to dismiss this doubt while assuming little else.
+    /// The step that the user is advised to declare harmless in order to dismiss this path.
     pub to_vouch_for: Subject,
 }
 
-/// A step of a doubt: a call, or code that was not analysed.
+/// One step of a call path that prevents a proof: a call, or code that was not analysed.
 #[derive(Clone, Debug)]
 pub struct DoubtStep {
     /// The step's source location.
     pub span: Span,
     /// The path of the enclosing function or static.
     pub item: Name,
-    /// The name by which the user can vouch for the step.
+    /// The name by which the user can declare this step harmless.
     pub subject: Subject,
 }
 
-/// The name of a step.
+/// The name by which reports and the user's assumptions refer to a call or to code disabled by
+/// `cfg`.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Subject {
     /// A callee, a macro with its `!`, a variable or field, or a keyword such as `loop`.

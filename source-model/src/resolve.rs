@@ -12,7 +12,8 @@ use crate::types::{TraitId, TypeId, segment_names};
 
 /// The maximum length of a `use` chain. Longer chains are treated as cycles.
 const MAX_DEPTH: u32 = 16;
-/// The part of `MAX_DEPTH` that looking up a name in its own module uses.
+/// The recursion depth that is needed to look up a name in its own module. It counts against
+/// `MAX_DEPTH`.
 const LOOKUP_DEPTH: u32 = 2;
 
 /// The number of shards in the memo, chosen so that threads inferring types in parallel rarely

@@ -63,13 +63,14 @@ pub struct SourceFile {
     pub absolute: PathBuf,
     /// The file's text, loaded on first use. Only the few files that findings quote need it.
     text: OnceLock<Arc<str>>,
-    /// The information about the file that is available without decoding its items.
+    /// The file's metadata, such as its modules and parse errors, which is available without
+    /// decoding its items.
     pub outline: Outline,
     /// The file's lowered items, in encoded form.
     facts: EncodedFile,
     /// The cache key of the inputs from which `facts` was derived.
     key: Key,
-    /// `true` if the file's facts were loaded from the cache.
+    /// `true` if the parsed file was loaded from the cache.
     pub is_kept: bool,
 }
 
@@ -142,7 +143,7 @@ impl SourceFile {
 impl Sources {
     /// Finds the workspace and loads every file of its crates.
     pub fn load(options: &LoadOptions) -> Result<Sources, LoadError> {
-        // Parse the library models while `cargo metadata` runs.
+        // Parse the library model of `std` while `cargo metadata` runs.
         let (project, _) = in_pool(|| rayon::join(|| discover(options), || parsed_model(0)));
         Ok(Sources::of_project(project?, options))
     }
@@ -278,8 +279,8 @@ impl Sources {
         self.cache.get(key)
     }
 
-    /// Returns a digest of everything that a file's code can see of other files, and of the crate
-    /// and module structure. Returns `None` if the cache is disabled.
+    /// Returns a digest of all cross-file inputs to lowering: the packages, the module trees and
+    /// every file's declarations. Returns `None` if the cache is disabled.
     pub(crate) fn digest(&self) -> Option<Key> {
         if !self.cache.is_on() {
             return None;

@@ -19,25 +19,27 @@ pub struct TextRange {
     pub end: LineCol,
 }
 
-/// The number of bits in a line number. The bits above them hold the origin.
+/// The number of bits in a line number. The bits above them identify the file that defines the
+/// macro, if the position is in expanded code.
 const LINE_BITS: u32 = 24;
 
-/// The highest origin number.
+/// The highest number that can identify a macro's defining file in a position.
 pub(crate) const MAX_ORIGIN: usize = 250;
 
 /// The number of bits in a column within a macro's definition. The bits above them hold the number
 /// of the macro call.
 const COLUMN_BITS: u32 = 16;
 
-/// The highest macro call number.
+/// The highest number that can identify a macro call in a position.
 pub(crate) const MAX_CALL: usize = (1 << (32 - COLUMN_BITS)) - 1;
 
-/// In the facts of one file, a position may refer to a macro's definition, in this file or another.
-/// The high bits of its line then hold the number of that text (the *origin*), and the high bits of
-/// its column hold the number of the macro call that was expanded. Positions that leave this crate
-/// have these bits removed (`Index::span`).
+/// A position in macro-expanded code refers to the macro's definition, which may be in another
+/// file. The high bits of its line then hold a number for that file (the *origin*). The high bits
+/// of its column hold the number of the expanded macro call. `Index::span` removes these bits
+/// before a position leaves this crate.
 impl LineCol {
-    /// Tags the position with an origin. A line number that does not fit is clamped.
+    /// Tags the position with `origin`, the number of the file that defines the macro. A line
+    /// number that does not fit is clamped.
     pub(crate) fn with_origin(self, origin: u32) -> LineCol {
         LineCol {
             line: self.line.min((1 << LINE_BITS) - 1) | origin << LINE_BITS,
@@ -54,7 +56,8 @@ impl LineCol {
         }
     }
 
-    /// Returns the number of the text that the position is in, or 0 for the file itself.
+    /// Returns the number of the file that defines the macro this position is in, or 0 if the
+    /// position is not in expanded code.
     pub(crate) fn origin(self) -> usize {
         (self.line >> LINE_BITS) as usize
     }
@@ -82,8 +85,8 @@ impl LineCol {
 }
 
 impl TextRange {
-    /// Creates the range from `start` to `end`, which may have different origins. If a macro has
-    /// reversed their order, the range covers only `start`.
+    /// Creates the range from `start` to `end`, which may lie in different macro definitions. If a
+    /// macro has reversed their order, the range covers only `start`.
     pub(crate) fn from_to(start: LineCol, end: LineCol) -> TextRange {
         let range = TextRange { start, end };
         if range.has_one_origin() && start > end {
@@ -104,13 +107,14 @@ impl TextRange {
         }
     }
 
-    /// Returns `true` if the range starts and ends in the same origin.
+    /// Returns `true` if both ends of the range are in ordinary code, or both are in macro
+    /// definitions of the same file.
     pub(crate) fn has_one_origin(self) -> bool {
         self.start.origin() == self.end.origin()
     }
 
-    /// Returns the range without origin and call tags. A range that ends in another origin is
-    /// reduced to its first character.
+    /// Returns the range without the bits that identify a macro expansion. If its ends come from
+    /// different source texts, it is reduced to its first character.
     pub(crate) fn plain(self) -> TextRange {
         if !self.has_one_origin() {
             return self.first().plain();

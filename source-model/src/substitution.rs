@@ -1,5 +1,5 @@
-//! Translates a callee's places into its caller's terms by substituting the arguments for the
-//! parameters.
+//! Rewrites a callee's locks and places so that they start at the caller's variables, by
+//! substituting the arguments for the parameters.
 
 use std::sync::Arc;
 
@@ -9,8 +9,8 @@ use crate::locks::{AccessPath, Acquisition, BodyId, LockClass, LockRef, Projecti
 /// The maximum length of an access path. Longer paths are discarded, leaving only the lock class.
 const MAX_PROJECTIONS: usize = 8;
 
-/// Returns the body whose parameters a call's arguments are bound to. A future returned by another
-/// function refers to that function's parameters.
+/// Returns the body that declares the parameters for a call from `from` to `target`. If `target` is
+/// a future returned by another function, that function's own body declares them.
 pub(crate) fn as_called(from: BodyId, target: BodyId) -> BodyId {
     if from.function == target.function {
         target
@@ -34,7 +34,8 @@ pub(crate) fn substitute(
     }
 }
 
-/// Translates a callee's lock into its caller's terms. Returns `None` if the lock is unchanged.
+/// Rewrites a callee's lock by substituting the caller's arguments for the parameters. Returns
+/// `None` if the lock is unchanged.
 pub(crate) fn substitute_lock(lock: &LockRef, args: &[Place], callee: BodyId) -> Option<LockRef> {
     let path = lock.path.as_ref()?;
     match &path.root {

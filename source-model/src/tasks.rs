@@ -3,9 +3,10 @@
 //! A loop is endless only if it has no exit. `for` and `while` conditions, `break`, `return`, `?`,
 //! `bail!`, a jump to an outer loop, `process::exit` and `recv().unwrap()` are exits.
 //!
-//! A dropped handle stays a `note` in these cases:
+//! Dropping a task's handle is only reported at level `note` in these cases:
 //!
-//! - The task's error is logged, passed to a closure, `()`, or only says that a channel was closed.
+//! - The task's error is harmless: it is logged, is passed to a closure, has type `()`, or only
+//!   says that a channel was closed.
 //! - The task serves one connection and ends with its peer.
 //! - A program spawns the task once, and only a stream `read` or a process `wait` can fail.
 //! - An endless task uses only statics, or panics only on a poisoned lock or closed channel.
@@ -33,11 +34,12 @@ pub(crate) use owners::bind;
 /// The problem that goes unnoticed when a task's handle is dropped.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum UnnoticedProblem {
-    /// The task can end with an error that it has not reported.
+    /// The task can return an error that it has not logged, so the error is lost.
     Error,
-    /// The task never ends, although its owner stores the handles of other tasks.
+    /// The task never ends, and the type that spawns it stores the handles of its other tasks.
     Endless,
-    /// The task is meant to run forever, uses data from its owner, and can panic.
+    /// The task is meant to run forever but can panic, and it uses data from the object or caller
+    /// that spawns it.
     Panic,
     /// The task would end when its channel closes, but holds a sender of that channel itself. Only
     /// a message can end it.
@@ -125,8 +127,8 @@ impl Workspace {
         })
     }
 
-    /// Returns the type that stores the handle of an endless task, if dropping that type leaves the
-    /// task running.
+    /// Returns the name of the type that stores the handle of a never-ending task, if dropping a
+    /// value of that type leaves the task running.
     #[must_use]
     pub fn detached_by(&self, spawner: &Body, spawn: &Spawn) -> Option<Name> {
         let owner = spawner
@@ -214,9 +216,9 @@ impl Workspace {
         })
     }
 
-    /// Returns `true` if the task uses data that belongs to an object or to the spawning function's
-    /// caller. A task that uses only statics, or data created by the program's entry function,
-    /// lives as long as the process.
+    /// Returns `true` if the task uses data that belongs to an object, or that was passed to the
+    /// spawning function. Any other task uses only statics or local data, and is taken to live as
+    /// long as the process.
     fn has_owner(&self, spawner: &Body, task: BodyId) -> bool {
         let is_of_type = spawner
             .item

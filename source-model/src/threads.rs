@@ -4,8 +4,8 @@
 //! value, including in its parts (`threads/parts.rs`). Locks behind an `Arc` or a reference remain
 //! shared. A closure passed to external code may run on another thread only if it borrows nothing.
 //!
-//! Declarations are read when files are linked. Roots, opponents and exclusive ownership are
-//! computed lazily, only for findings.
+//! Information from declarations is computed up front. Thread entry points, concurrency and
+//! exclusive ownership are computed lazily, only for findings.
 
 mod branches;
 mod clones;
@@ -57,7 +57,7 @@ pub enum Overlap {
     Surely,
 }
 
-/// An exclusive receiver through which a body reaches a lock.
+/// A `&mut self` receiver through which a body reaches a lock.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Exclusive {
     /// The receiver's type.
@@ -111,8 +111,8 @@ impl Workspace {
         }
     }
 
-    /// Returns `true` if `body` runs before the single thread that runs `other` is spawned. The two
-    /// can then only overlap if a second such thread is spawned.
+    /// Returns `true` if `other` runs on a single spawned thread, and `body` only runs before that
+    /// thread is spawned. The two can then only overlap if the spawning code runs again.
     fn finishes_before_spawn(&self, body: BodyId, other: BodyId) -> bool {
         let thread = self
             .started_in(other)
@@ -138,8 +138,8 @@ impl Workspace {
         }
     }
 
-    /// Returns `true` if `body`, or code that runs it, is passed to code outside the workspace, so
-    /// that it may run on any thread.
+    /// Returns `true` if external code may run `body` on any thread, because `body` or one of its
+    /// callers is passed to that code.
     #[must_use]
     pub fn is_passed_to_external_code(&self, body: BodyId) -> bool {
         self.roots().is_handed(self.position(body))
@@ -241,8 +241,8 @@ impl Workspace {
         self.threads.declared.is_pointed_to(class)
     }
 
-    /// Returns `true` if locks of this type can only be read, because writers use a different
-    /// handle type.
+    /// Returns `true` if `lock_type` is a read-only handle: it has no write operation, because
+    /// writers use a different type.
     #[must_use]
     pub fn is_reader(&self, lock_type: &str) -> bool {
         self.threads.declared.is_reader(lock_type)
@@ -270,7 +270,7 @@ impl Workspace {
         self.callers_of(body).next().is_some()
     }
 
-    /// Returns the non-test bodies that call `body` on their own thread.
+    /// Returns the non-test bodies that call `body` directly, as opposed to spawning it.
     pub(crate) fn callers_of(&self, body: BodyId) -> impl Iterator<Item = BodyId> {
         self.roots()
             .callers(self.position(body))

@@ -1,8 +1,8 @@
 //! Distinguishes call results by their type arguments: `map.get::<Mutex<Shelf>>()` returns a
 //! different object from `map.get::<Mutex<Till>>()`.
 //!
-//! If the chosen type is unknown, or is left to the callers in turn, the lock has no access path
-//! and no cycle passes through it.
+//! If a type argument is unknown, or is itself a type parameter of the calling function, the lock
+//! gets no access path. It is then not part of any reported cycle.
 
 use crate::index::{FnData, Index, Owner};
 use crate::infer::{TypeScope, primitive};

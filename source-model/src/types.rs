@@ -1,5 +1,5 @@
-//! Resolved types, as far as forward inference can determine them. An unknown type is a value that
-//! carries its cause.
+//! Resolved types, as far as type inference can determine them. A type that cannot be inferred is
+//! `Ty::Unknown`, with the reason.
 
 use std::sync::Arc;
 
@@ -24,7 +24,7 @@ pub(crate) struct FnId(pub(crate) u32);
 /// A resolved type. Lifetimes and constants are dropped; `*const T` is `Ref`.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) enum Ty {
-    /// An unknown type, with the reason that `--stats` counts.
+    /// A type that could not be inferred. Holds the reason, by which `--stats` groups its counts.
     Unknown(&'static str),
     /// A type of the workspace or of a curated library model.
     Adt(TypeId, Arc<[Ty]>),

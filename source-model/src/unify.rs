@@ -51,8 +51,8 @@ impl Index {
         scope: &mut TypeScope,
         generics: &Generics,
     ) {
-        // Bounds can lead to ever larger types. Run them as one query, so that they share one
-        // budget.
+        // Bounds can lead to ever larger types. Open one query around the whole unification, so
+        // that all its steps share one cost limit.
         let Some(_question) = TypeQuery::open() else {
             return;
         };
@@ -226,8 +226,8 @@ fn is_open(ty: &Ty, name: &Name) -> bool {
     match ty {
         Ty::Param(own, _) => own == name,
         Ty::Unknown(_) => true,
-        // The parameter's bound made it a generic callable or future, and the actual type is more
-        // precise.
+        // A parameter with an `Fn` or `Future` bound starts as a callable or future without a body.
+        // The argument's type is more precise.
         Ty::Callable(callable) => callable.body.is_none(),
         Ty::Future(future) => future.runs.is_none(),
         _ => false,

@@ -19,9 +19,9 @@ use crate::workspace::Workspace;
 /// The usage of functions and types in packages that nothing outside the workspace can depend on.
 #[derive(Debug, Default)]
 pub(crate) struct Usage {
-    /// The `pub` functions that cannot be called from outside the workspace, or through a trait or
-    /// a macro. Private functions are omitted: the compiler warns about unused ones, so they must
-    /// have callers that the analysis does not see.
+    /// The `pub` functions that can only be called directly, from inside the workspace. Trait
+    /// methods and functions that a macro may call are excluded. So are private functions: the
+    /// compiler warns about unused ones, so they are assumed to have callers.
     internal: HashSet<u32>,
     /// The `pub` non-trait functions of libraries that external crates can depend on.
     pub(crate) exported: HashSet<u32>,
@@ -42,7 +42,8 @@ pub(crate) struct Usage {
 struct Unused {
     functions: HashMap<Name, InTests>,
     types: HashMap<Name, InTests>,
-    /// The names of `functions` that occur in the text besides their declaration.
+    /// The names of the unused functions that also occur in the source text outside their
+    /// declaration.
     mentioned: OnceLock<HashSet<String>>,
 }
 
@@ -103,7 +104,8 @@ impl Usage {
     }
 }
 
-/// Returns the crates of the internal packages that are part of a workspace binary.
+/// Returns the names of the crates that are linked into a workspace binary and that no external
+/// crate can depend on.
 fn crates_of_programs(packages: &[Package]) -> HashSet<&str> {
     let has_program = |package: &&Package| {
         package

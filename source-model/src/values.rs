@@ -3,8 +3,8 @@
 
 use crate::ir::{Block, Expr, ExprKind, Stmt, StmtKind};
 
-/// Returns the tail expression of a block that has no statements, or whose statements only compute
-/// which part of `self` it returns.
+/// Returns the tail expression of a block without statements. Statements are allowed if they are
+/// all simple `let`s and the tail is a part of `self`.
 pub(crate) fn only_value(block: &Block) -> Option<&Expr> {
     let tail = block.tail.as_deref()?;
     let is_one = block.stmts.is_empty() || (is_part_of_self(tail) && block.stmts.iter().all(binds));

@@ -1,5 +1,6 @@
-//! An analysed workspace: its bodies with their points, and the queries that lints and claims run
-//! on them.
+//! An analysed workspace, and the queries that lints and audits run on it. It holds each function,
+//! closure and async block (a "body") with its acquisitions, calls, awaits and spawns (its
+//! "points").
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -51,8 +52,8 @@ pub struct Reach {
     pub bodies: Vec<BodyId>,
     /// The number of calls examined.
     pub n_calls: usize,
-    /// `true` if a reached function has more acquisitions than are tracked, so that a missing
-    /// effect proves nothing.
+    /// `true` if a reached function has more acquisitions than are tracked, so that `effects` may
+    /// be incomplete.
     pub cut_off: bool,
     /// The calls with an unknown target, each as (location, callee name, calling function).
     pub unknown_calls: Vec<(Span, Name, Name)>,
@@ -75,7 +76,8 @@ pub struct Workspace {
     pub(crate) gates: Gates,
     /// Memoized function definitions, by function. Each one requires decoding its file again.
     pub(crate) declarations: Memo<u32, Option<Arc<FnDef>>>,
-    /// The index, built again for the first fact that needs a trace.
+    /// The index of definitions. It is dropped after the analysis, and rebuilt when a query first
+    /// needs expression types.
     pub(crate) index: std::sync::OnceLock<Box<Index>>,
     cache_notes: Vec<String>,
     features_hint: Option<String>,
@@ -144,8 +146,8 @@ impl Workspace {
         &self.coverage
     }
 
-    /// Returns a sentence with the command that reads the rest, if features that are off hide most
-    /// of the code. It is also a note of the coverage.
+    /// Returns a hint for the user if disabled features hide most of the code. The hint gives the
+    /// command that enables them, and is also in `Coverage::notes`.
     #[must_use]
     pub fn features_hint(&self) -> Option<&str> {
         self.features_hint.as_deref()
@@ -157,7 +159,8 @@ impl Workspace {
         &self.cache_notes
     }
 
-    /// Returns all bodies, sorted by function and part.
+    /// Returns all bodies, grouped by function. A function's own body comes before its closures and
+    /// async blocks.
     #[must_use]
     pub fn bodies(&self) -> &[Body] {
         &self.bodies
@@ -188,8 +191,9 @@ impl Workspace {
         self.effects_where(body, point, |_, _| true)
     }
 
-    /// Returns the effects of a point that `is_wanted` accepts, given the acquisition and the
-    /// number of calls that lead to it. No call chain is built for the others.
+    /// Returns the acquisitions at `point`, direct or inside its calls, that `is_wanted` accepts.
+    /// The predicate receives the acquisition and the number of calls that lead to it. Rejected
+    /// ones are cheap, because no call chain is built for them.
     #[must_use]
     pub fn effects_where(
         &self,
@@ -225,8 +229,8 @@ impl Workspace {
         classes.into_iter().collect()
     }
 
-    /// Returns `true` if the class is a field of a generic type, that is, of a wrapper whose single
-    /// declaration represents many unrelated locks.
+    /// Returns `true` if the lock class is a field of a generic type. Such a type is usually a lock
+    /// wrapper, so this one field represents many unrelated locks.
     #[must_use]
     pub fn is_wrapper(&self, class: &LockClass) -> bool {
         matches!(class, LockClass::Field { owner, .. } if self.generic_types.contains(owner))
@@ -252,8 +256,8 @@ impl Workspace {
             .collect()
     }
 
-    /// Returns the code that `function` runs, in its own bodies and through calls. Spawned tasks
-    /// are separate roots and are excluded.
+    /// Returns the code that `function` runs, in its own bodies and through calls. Tasks that it
+    /// spawns are excluded.
     #[must_use]
     pub fn reach(&self, function: &Function) -> Reach {
         let mut reach = Reach::default();
@@ -327,7 +331,7 @@ impl Workspace {
     }
 
     /// Returns `true` if any function with the unqualified name `callee` acquires `class`. An
-    /// unresolved call of that name is then a doubt.
+    /// unresolved call of that name may then acquire it too.
     #[must_use]
     pub fn may_acquire_by_name(&self, callee: &str, class: &LockClass) -> bool {
         self.functions

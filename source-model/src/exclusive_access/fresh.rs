@@ -76,7 +76,7 @@ impl Workspace {
     ) -> Option<Uses> {
         let mut made = Vec::new();
         declarations(code, name, &mut made);
-        // A declaration that only rebinds or clones the variable is a use of the same object.
+        // Ignore a declaration such as `let x = x.clone()`: it refers to the same object.
         made.retain(|init| !is_clone_of(init, name));
         let [init] = made.as_slice() else { return None };
         let is_new = self.is_new(facts, code, init, depth);
@@ -192,7 +192,8 @@ impl<'a> FunctionFacts<'a> {
         FunctionFacts { workspace, bodies }
     }
 
-    /// Returns the kinds of the points at `range`.
+    /// Returns the kinds of the operations (acquisitions, calls, awaits, spawns) recorded at
+    /// `range`.
     fn at(&self, range: TextRange) -> impl Iterator<Item = &'a PointKind> {
         let range = range.plain();
         let points = self.bodies.iter().flat_map(|body| &body.points);

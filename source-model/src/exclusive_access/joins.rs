@@ -20,8 +20,8 @@ enum Handle {
 /// Methods that store a handle in their receiver.
 const INSERT_METHODS: [&str; 4] = ["push", "push_back", "insert", "extend"];
 
-/// Returns the position by which `code` has definitely joined the task whose closure or block has
-/// the range `task`.
+/// Returns the source position at which `code` has definitely joined a task, if there is one.
+/// `task` is the range of the task's closure or async block.
 pub(super) fn end_of_task(code: &Expr, task: TextRange) -> Option<LineCol> {
     match handle(code, task) {
         Some(Handle::Ended(at)) => Some(at),

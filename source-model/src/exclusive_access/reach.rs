@@ -32,8 +32,8 @@ impl Workspace {
         !is_generic && !declared.points_to_shared(ty)
     }
 
-    /// Returns `true` if the function takes a parameter by plain reference, and so cannot hand out
-    /// ownership of it.
+    /// Returns `true` if the function takes the parameter at `index` by plain reference, so that it
+    /// cannot pass ownership to other code.
     pub(super) fn is_borrowed(&self, body: BodyId, index: u32) -> bool {
         let declared = self.threads.declared();
         if index == 0 && declared.has_receiver(body.function) {

@@ -23,14 +23,16 @@ pub(crate) struct Uses {
 #[derive(Clone, Debug)]
 struct SharedRegion {
     from: LineCol,
-    /// The end of the region, or `None` if the function never waits for the other users.
+    /// The end of the region, or `None` if the function never waits for the tasks or threads that
+    /// share the object.
     to: Option<LineCol>,
     /// The source range of the task that shares the object.
     task: Option<TextRange>,
     loops: Vec<TextRange>,
 }
 
-/// The queries that the walk makes about the function's calls and tasks.
+/// The information about a function's calls and tasks that is needed to find where an object is
+/// shared.
 pub(super) trait Facts {
     /// Returns `true` if a method call only borrows its receiver. `is_awaited` means that the
     /// call's future is awaited immediately.
@@ -79,7 +81,7 @@ const RUN: [&str; 14] = [
     "unwrap_or_else",
 ];
 
-/// Functions that poll a future wherever their own result is polled.
+/// Functions that wrap a future, so that awaiting their result polls that future.
 const POLLERS: [&str; 4] = ["pin", "timeout", "timeout_at", "unconstrained"];
 
 /// Functions that only wrap their argument.
@@ -92,7 +94,7 @@ enum ArgumentUse {
     Kept,
     Run,
     Repeated,
-    /// The argument is run to completion, even if it is the future returned by a call.
+    /// The argument is a future that is run to completion, as by `block_on`.
     Polled,
 }
 
@@ -107,7 +109,7 @@ enum Hold {
     Part,
 }
 
-/// A walk over the code of a body.
+/// A visitor that records where a body shares one object with other tasks or threads.
 struct Walk<'a> {
     facts: &'a dyn Facts,
     code: &'a Expr,
@@ -185,8 +187,8 @@ impl Uses {
             })
     }
 
-    /// Returns `true` if sharing that starts in one of `loops` is still going on when the next
-    /// iteration reaches `at` with the same object.
+    /// Returns `true` if the object is still shared from an earlier iteration of one of `loops`
+    /// when the code at `at` runs. `to` is the position at which the sharing ends, if it does.
     fn overlaps_next_iteration(
         &self,
         loops: &[TextRange],

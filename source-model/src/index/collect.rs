@@ -108,7 +108,8 @@ impl Collector<'_, '_> {
         path
     }
 
-    /// Returns the module that receives the names declared in `module`.
+    /// Returns the module in which the names declared in `module` are defined. For an `include!`d
+    /// file that is the including module, otherwise `module` itself.
     fn host(&self, module: ModuleId) -> ModuleId {
         *self.index.include_hosts.get(&module).unwrap_or(&module)
     }

@@ -1,4 +1,4 @@
-//! Gives each crate the library model for its own version of a library.
+//! Selects, for each crate, the library model that matches the library version it depends on.
 //!
 //! A library model is indexed once for the newest version in use, and again for each other version
 //! in which `#[version]` selects different items.
@@ -35,7 +35,7 @@ impl Index {
             let known = added.iter().find(|(other, _)| *other == selected);
             let root = known.map(|(_, root)| *root).unwrap_or_else(|| {
                 let root = self.add_model_of(name, Some(version.clone()), file, items, sources);
-                // Only `root_for` leads to this copy.
+                // Hide this copy from lookups by name, so that only `root_for` finds it.
                 self.crates_by_name.entry(name.into()).or_default().pop();
                 root
             });
@@ -44,7 +44,8 @@ impl Index {
         }
     }
 
-    /// Returns the root module of `library` in the version that `user` calls `extern_name`.
+    /// Returns the root module of `library` for the version that the crate `user` depends on.
+    /// `extern_name` is the name under which `user` imports it.
     pub(crate) fn root_for(
         &self,
         user: &CrateData,
@@ -60,7 +61,8 @@ impl Index {
     }
 }
 
-/// Returns the newest version of a library that is in use, or else the newest that is locked.
+/// Returns the newest version of a library that the workspace uses, or else the newest version in
+/// `Cargo.lock`.
 pub(super) fn newest_version(project: &Project, name: &str) -> Option<Version> {
     let in_use = versions_in_use(project, name).pop_last();
     in_use.or_else(|| project.locked.get(name).cloned())

@@ -1,6 +1,7 @@
-//! Handles a workspace that is itself a library with a curated library model. Its definitions get
-//! the library model's attributes for the same paths, so that code inside the library sees the same
-//! locks as code outside it. Their bodies are still analysed.
+//! Handles the analysis of a library, such as tokio, for which a built-in library model exists.
+//! Each definition in the workspace gets the attributes that the library model has at the same
+//! path. Code inside the library thus sees the same locks as code outside it. The function bodies
+//! are still analysed.
 
 use super::{Def, Index, ModuleId};
 use crate::ir::Name;
@@ -71,8 +72,9 @@ impl Index {
         found
     }
 
-    /// Collects the methods of `own` that the library model's type `described` also has, as
-    /// inherent methods or in the same trait.
+    /// Collects the methods that the workspace type `own` has in common with `described`, its
+    /// counterpart in a library model. A method of `described` matches if it has the same name and
+    /// is inherent or belongs to the same trait.
     fn own_methods(&self, own: TypeId, described: TypeId, fns: &mut Vec<(FnId, FnModel)>) {
         for data in self.impls_of_type(own) {
             let is_same =

@@ -1,9 +1,9 @@
 //! Detects locks that the workspace implements itself, such as a `struct SpinLock<T>` whose `lock`
 //! returns a guard for the `T`.
 //!
-//! Such a lock is recognised by its shape. A method called `lock`, `read` or `write` returns a
-//! value that dereferences to a type parameter, and that is a library's guard or has its own `Drop`
-//! impl. Calls of these methods count as acquisitions, and their bodies are still analysed.
+//! Such a lock has a method called `lock`, `read` or `write` that returns a guard. A guard
+//! dereferences to a type parameter, and is either a library's guard or has its own `Drop` impl.
+//! Calls of these methods count as acquisitions, and their bodies are still analysed.
 
 use rustc_hash::FxHashSet as HashSet;
 
@@ -155,8 +155,8 @@ impl Index {
             .is_some_and(|receiver| !receiver.mutable)
     }
 
-    /// Counts the fields that are locks around one of the type's parameters. A lock that only
-    /// guards bookkeeping for another lock does not count.
+    /// Counts the fields that are locks protecting a value of a type parameter, such as `Mutex<T>`.
+    /// A lock that only protects bookkeeping data does not count.
     fn n_locks(&self, id: TypeId) -> usize {
         let is_of_param = |ty: &Ty| matches!(ty, Ty::Adt(_, args) if args.iter().any(|arg| matches!(arg, Ty::Param(..))));
         let is_lock = |ty: &Ty| {
@@ -169,8 +169,8 @@ impl Index {
             .count()
     }
 
-    /// Returns the guard type that a method returns, possibly inside a `Result` or `Option`, if it
-    /// guards a type parameter.
+    /// Returns the guard type that `method` returns, possibly inside a `Result` or `Option`. The
+    /// guarded value's type must be a type parameter.
     pub(super) fn returned_guard(&self, method: FnId, guards: &HashSet<TypeId>) -> Option<TypeId> {
         let data = self.fn_data(method);
         let super::Owner::Impl(owner) = data.owner else {

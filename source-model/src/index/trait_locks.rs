@@ -2,9 +2,9 @@
 //! Self::Guard; }`.
 //!
 //! A call of `lock` through the trait acquires its receiver, unless some implementation in the
-//! workspace returns something other than a guard. If the known implementations agree on whether
-//! the guard blocks a thread, that is used. If there are none, or they disagree, the acquisition is
-//! assumed from the trait's declaration.
+//! workspace returns something other than a guard. The implementations determine whether the lock
+//! blocks the thread or is asynchronous. If there are none, or they disagree, the acquisition is
+//! only assumed.
 
 use super::{ImplData, Index, position};
 use crate::infer::TypeScope;

@@ -42,8 +42,8 @@ impl Index {
         }
     }
 
-    /// Copies the declarations in a module of a user's library model into the workspace modules
-    /// with the same path.
+    /// Copies the declarations of the module `model`, from a user-written library model, into the
+    /// workspace modules that have the same path. They replace declarations of the same name.
     fn replace_source(&mut self, model: usize) {
         let path = self.modules[model].path;
         let declared: Vec<(Name, Vec<Def>)> = self.modules[model].sorted_names();

@@ -2,11 +2,11 @@
 //! around that guard.
 //!
 //! A call of such a method counts as an acquisition of the same kind as the library call in its
-//! body. These bodies are therefore part of their file's signature (`lower/guard_methods.rs`). Any
-//! other method is analysed as an ordinary call.
+//! body. Callers thus depend on the method's body, so it is part of their cache key
+//! (`lower/guard_methods.rs`). Any other method is analysed as an ordinary call.
 //!
-//! The library operation in the method's body determines the mode, whether it waits, and the lock's
-//! other properties. A body that tries on one path and waits on another counts as waiting.
+//! The library call determines the acquisition's mode, whether it waits, and the lock's other
+//! properties. A body that uses `try_lock` on one path and `lock` on another counts as waiting.
 
 use rustc_hash::FxHashSet as HashSet;
 
@@ -32,8 +32,8 @@ pub(super) struct Wrapper {
 type Operation = (AcquireModel, bool);
 
 impl Index {
-    /// Returns the methods of a wrapper that are acquisitions. `guards` holds the workspace's own
-    /// guard types.
+    /// Returns the methods of a lock wrapper that only acquire the wrapped lock and return a guard.
+    /// `guards` holds the workspace's own guard types.
     pub(super) fn wrapped_methods(
         &self,
         wrapper: &Wrapper,
@@ -53,8 +53,8 @@ impl Index {
         methods
     }
 
-    /// Returns the kind of acquisition that a method performs, if it has only one. A method that
-    /// both tries and waits counts as waiting.
+    /// Returns how `method` acquires the wrapped lock, or `None` if its acquisitions differ in mode
+    /// or are not understood. A method that uses both `try_lock` and `lock` counts as waiting.
     fn operation_of(&self, wrapper: &Wrapper, method: FnId, depth: u32) -> Option<AcquireModel> {
         let data = self.fn_data(method);
         if depth > MAX_DEPTH || self.runs_callers_code(method) {
@@ -163,8 +163,8 @@ impl Index {
         parts(expr)
             .into_iter()
             .try_for_each(|part| self.operations(of, part, depth, into))?;
-        // A function applied to the acquisition is assumed to unwrap its result. Any other
-        // workspace function may acquire a lock.
+        // A function that takes the result of an acquisition is assumed to only unwrap it. Any
+        // other workspace function may acquire another lock.
         (into.len() > n_before || !self.calls_own_function(module, expr)).then_some(())
     }
 

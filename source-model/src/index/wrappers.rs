@@ -1,9 +1,9 @@
 //! Detects wrappers: workspace types that contain a single lock around their type parameter.
 //!
-//! A type like `struct Mutex<T>(PhantomData<T>, parking_lot::Mutex<T>)` is used in as many
-//! declarations as a library's lock. Its lock class is therefore the declaration that uses the
-//! wrapper, as it is for a library's lock. This also applies to a wrapper of a wrapper, and to a
-//! wrapper with further fields that has acquiring methods (`wrapped_methods`).
+//! A type like `struct Mutex<T>(PhantomData<T>, parking_lot::Mutex<T>)` is used for many unrelated
+//! locks. So each field or static of that type is its own lock class, as with a library's lock.
+//! This also applies to a wrapper of a wrapper, and to a wrapper with further fields that has
+//! acquiring methods (`wrapped_methods`).
 
 use rustc_hash::{FxHashMap as HashMap, FxHashSet as HashSet};
 
@@ -64,8 +64,8 @@ impl Index {
         // itself.
         let inner = inner.filter(|inner| inner.family.is_some());
 
-        // If the type has a second lock, the field keeps its own name, because the type's methods
-        // order the two locks by field.
+        // A type with a second lock is not identified with this one. The two locks must be told
+        // apart by field name, to check the order in which the type's methods acquire them.
         let is_lock = |(_, ty): &&(Name, Ty)| self.derefs(ty).any(|at| self.is_lock(&at));
         let represents_lock =
             inner.is_some() && self.field_types(wrapper.id).iter().filter(is_lock).count() == 1;
@@ -97,9 +97,10 @@ impl Index {
         }
     }
 
-    /// Returns `true` if the acquisition describes everything that the method does. It does not if
-    /// the method waits by its own means and only tries the wrapped lock, or if it is async and
-    /// returns a guard with a `Drop` impl, which the analysis would not run.
+    /// Returns `true` if a call of `method` can be treated as just the acquisition `model`. There
+    /// are two exceptions. One is a method that only tries the wrapped lock and does its own
+    /// waiting. The other is an async method whose guard has a `Drop` impl, which the analysis
+    /// would then miss.
     fn describes_whole_method(
         &self,
         method: FnId,
@@ -122,8 +123,8 @@ impl Index {
         self.wrappers.contains_key(&id) || self.type_data(id).model.family.is_some()
     }
 
-    /// Returns `true` if the type is a generic struct of the workspace with a method named like an
-    /// acquisition.
+    /// Returns `true` if the type is a generic struct of the workspace that has a method with a
+    /// name like `lock`, `read` or `write`.
     fn may_wrap(&self, id: TypeId) -> bool {
         let data = self.type_data(id);
         let is_generic =
@@ -143,8 +144,8 @@ impl Index {
         self.has_drop_impl(id) || self.field_types(id).iter().any(|(_, ty)| has_guard(ty))
     }
 
-    /// Returns the type as a `Wrapper` if exactly one of its fields leads to a lock around a type
-    /// parameter.
+    /// Returns the type as a `Wrapper` if exactly one of its fields is, or points to, a lock that
+    /// protects a value of a type parameter.
     fn wrapper(&self, id: TypeId) -> Option<Wrapper> {
         let is_lock = |at: &Ty| {
             let is_wrapper = matches!(at, Ty::Adt(id, _) if self.wrappers.contains_key(id));
@@ -181,8 +182,8 @@ impl Index {
         self.wrappers.get(&owner) == Some(&field)
     }
 
-    /// Returns the type's only non-`PhantomData` field, if that field is a lock around a type
-    /// parameter.
+    /// Returns the name of the type's only field, ignoring `PhantomData`, if that field is a lock
+    /// such as `Mutex<T>` for a type parameter `T`.
     fn wrapped_field(&self, id: TypeId) -> Option<Name> {
         let data = self.type_data(id);
         let Shape::Struct(def) = &data.shape else {

@@ -1,5 +1,5 @@
-//! Finds access paths from one object that lead to the same target, such as `clerk.shelf` and
-//! `stock` in a shop whose clerk received a clone of its stock.
+//! Finds pairs of field paths that lead to the same object. For example, `shop.clerk.shelf` and
+//! `shop.stock` do if the clerk was constructed with a clone of `stock`.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -20,8 +20,8 @@ const MAX_PATHS: usize = 64;
 /// A sequence of field names.
 type Steps = Vec<Name>;
 
-/// The pairs of field paths that lead to the same object in every construction of a type, each with
-/// the types for which this holds.
+/// The pairs of field paths that always lead to the same object. Each pair lists the types whose
+/// constructors all guarantee this.
 #[derive(Debug, Default)]
 pub(super) struct PathAliases {
     same: HashMap<(Steps, Steps), Vec<Name>>,
@@ -29,7 +29,8 @@ pub(super) struct PathAliases {
     made: HashMap<ObjectId, Vec<(Name, AccessPath)>>,
 }
 
-/// The target of a field path: a place in the constructing function, independent of variable names.
+/// The value that a field path leads to, as a variable of the constructing function plus
+/// projections. The variable is identified by number, not by name.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 struct End {
     root: EndRoot,
@@ -110,8 +111,8 @@ impl PathAliases {
         }
     }
 
-    /// Rewrites a path that starts at a locally created object so that it starts at the value that
-    /// the object's field was initialized from.
+    /// Replaces a field of a locally created object by the field's initializer. After
+    /// `let a = A { f: x.clone() }`, the path `a.f.g` becomes `x.g`.
     fn resolved(&self, path: &AccessPath) -> AccessPath {
         let mut path = path.clone();
         for _ in 0..MAX_STEPS {
@@ -203,8 +204,8 @@ impl PathAliases {
     }
 }
 
-/// Returns `true` if the object that a path leads back to may be of type `owner`, judging by the
-/// lock's class.
+/// Returns `true` if the object that a cyclic field path returns to may be of type `owner`. If the
+/// lock is a direct field of that object, the lock's class tells the type.
 fn declares(owner: &Name, steps: &Steps, behind: usize, class: &LockClass) -> bool {
     match class {
         LockClass::Field { owner: own, field } if behind == 1 && steps.last() == Some(field) => {
@@ -327,8 +328,8 @@ impl Walk<'_> {
         }
     }
 
-    /// Follows the values that a callee stores in the object it returns, translated into the
-    /// caller's terms.
+    /// Follows the arguments that `callee` stores in the object it returns, and records them as
+    /// access paths of the calling `function`.
     fn through_call(
         &mut self,
         function: u32,

@@ -13,14 +13,16 @@ use crate::workspace::Workspace;
 /// The maximum number of fields followed to find the objects that one field may hold.
 const MAX_FIELDS: usize = 64;
 
-/// The contents of the fields of all types, as far as the constructions show them.
+/// The possible contents of each struct field, derived from the workspace's struct expressions and
+/// assignments.
 #[derive(Debug, Default)]
 pub(super) struct Holdings {
     /// The number of functions that construct each type.
     n_makers: HashMap<Name, usize>,
     /// The sources of each field's value.
     sources: HashMap<LockClass, Box<[Source]>>,
-    /// The fields that point to a lock which every construction creates for them.
+    /// The pointer fields that are always initialized with a newly created lock, and are never
+    /// reassigned.
     own: HashSet<LockClass>,
     /// The variables that hold a freshly created object.
     made: HashSet<ObjectId>,
@@ -109,8 +111,8 @@ impl Workspace {
         self.objects.holdings.made.contains(&(function, binding))
     }
 
-    /// Returns `true` if `field` points to a lock that every construction creates for it, and that
-    /// is not shared by cloning the owner.
+    /// Returns `true` if each object has its own lock behind the pointer `field`. The field must
+    /// always be initialized with a new lock, and its struct must not be cloneable.
     #[must_use]
     pub fn has_own_lock(&self, field: &LockClass) -> bool {
         let is_cloned =
@@ -124,7 +126,8 @@ impl Workspace {
         !self.is_pointed_to(field) || self.objects.holdings.own.contains(field)
     }
 
-    /// Returns `true` if some construction stores the same object in both fields.
+    /// Returns `true` if the two fields may hold the same object, because their values have a
+    /// common origin.
     #[must_use]
     pub fn share_object(&self, first: &LockClass, second: &LockClass) -> bool {
         let holdings = &self.objects.holdings;
@@ -134,8 +137,8 @@ impl Workspace {
                 .is_disjoint(&holdings.origins(second))
     }
 
-    /// Returns the access path, in the terms of `body`, of the argument that it passes for `param`
-    /// at a point.
+    /// Returns the access path of the argument that `body` passes for the parameter `param`.
+    /// `point` is the index of the call in `body.points`.
     #[must_use]
     pub fn handed(&self, body: &Body, point: usize, param: u32) -> Option<&AccessPath> {
         let places = self

@@ -1,4 +1,5 @@
-//! Gives each lock one canonical class: that of the field it was created for.
+//! Gives all fields that hold clones of one lock the same, canonical lock class. That is the class
+//! of the field for which the lock was created.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -14,7 +15,8 @@ use crate::objects::sources::{Constructions, ObjectId, Source};
 /// The aliasing between fields that hold clones of the same lock.
 #[derive(Debug, Default)]
 pub(super) struct Names {
-    /// Maps a class to the canonical class that all of its objects belong to.
+    /// Maps the class of a field or parameter that only receives clones of another lock to that
+    /// lock's class.
     canonical: HashMap<LockClass, LockClass>,
     /// The group number of each class. Classes that have an object in common are in the same group.
     groups: HashMap<LockClass, u32>,
@@ -137,9 +139,9 @@ fn sources_of_params(made: &Constructions<'_>, index: &Index) -> Sources {
     all
 }
 
-/// Chooses the field that a lock was created for. Prefers a field of the type whose function
-/// creates the lock, then the field that receives locks in the most functions, then the first by
-/// name.
+/// Chooses which of the fields that receive a lock gives the lock its class. The first choice is a
+/// field of the type whose function creates the lock. The second is the field for which the most
+/// functions create a lock. Ties are broken by name.
 fn made_for(
     made: &Constructions<'_>,
     object: ObjectId,
@@ -162,7 +164,7 @@ fn made_for(
 }
 
 /// Counts the functions that create a lock for a field. Returns 0 if one function creates several,
-/// because those locks are siblings.
+/// because the field then does not identify a single lock.
 fn n_makers(sources: &BTreeSet<Source>) -> usize {
     let makers = sources.iter().filter_map(|source| match source {
         Source::Object((function, _)) => Some(function),

@@ -1,5 +1,5 @@
-//! Collects every construction in the workspace, and traces the object at a place back to where it
-//! was created.
+//! Collects the workspace's operations that create or store objects, and traces an object back to
+//! where it was created.
 
 use std::collections::BTreeSet;
 
@@ -37,14 +37,14 @@ pub(super) struct Literal<'a> {
     pub(super) fields: &'a [FieldSource],
 }
 
-/// Every construction outside of tests.
+/// All operations in non-test code that create an object or store one in a field.
 #[derive(Default)]
 pub(super) struct Constructions<'a> {
     pub(super) literals: Vec<Literal<'a>>,
     /// The position in `literals` of each object, keyed by the variable that holds it.
     pub(super) objects: HashMap<ObjectId, usize>,
-    /// The functions that create an object without binding it. Unless such a function returns a
-    /// named object, it is assumed to return the unnamed one.
+    /// The functions that create an object without binding it to a variable. Such a function is
+    /// assumed to return that object, unless it is known to return a variable.
     unnamed: HashSet<u32>,
     /// The calls that create an object, each with its callee and arguments.
     pub(super) calls: HashMap<ObjectId, (u32, &'a [Place])>,
@@ -132,8 +132,8 @@ impl<'a> Constructions<'a> {
         }
     }
 
-    /// Returns the access paths that lead back to their starting object because a pointer to it was
-    /// stored there, each with that object's type.
+    /// Returns the cyclic access paths, each with the type of the object at which it starts. A path
+    /// is cyclic if a pointer to that same object was stored at its end.
     pub(super) fn back_references(&self) -> Vec<(Name, AccessPath)> {
         let mut found = Vec::new();
         for (function, owner, into, given) in &self.put {

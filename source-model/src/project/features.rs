@@ -1,5 +1,6 @@
-//! Resolves the enabled features: those requested, the defaults, those that binaries require, those
-//! that members request of each other, and all that these enable in turn.
+//! Resolves the enabled features. It starts from the command line, the defaults and the binaries'
+//! `required-features`. It then adds the features that packages request of each other, and every
+//! feature that an enabled one lists.
 
 use std::collections::BTreeSet;
 
@@ -43,8 +44,8 @@ impl<'a> Resolver<'a> {
         }
     }
 
-    /// Enables features until a fixpoint is reached, across all packages at once, as a workspace
-    /// build would. A request for an unknown feature is an error, but does not stop the others.
+    /// Enables features across all packages until nothing changes, as a workspace build would.
+    /// Returns an error if an unknown feature is requested, but still enables the known ones.
     pub(super) fn turn_on(&self, packages: &mut [PackageDraft]) -> Result<(), LoadError> {
         let mut outcome = Ok(());
         for request in requests(self.options) {

@@ -86,8 +86,9 @@ fn add_member(draft: &mut Draft, path: &Path, inherited: &Inherited) {
     }
 }
 
-/// Finds the `[workspace]` table of the package at `path`: its own, the one that it names, or the
-/// nearest above it that does not exclude it.
+/// Finds the `[workspace]` table of the package at `path`. It looks in the package's own manifest,
+/// then in the workspace named by `package.workspace`, then in the nearest parent workspace that
+/// does not exclude the package.
 fn inherited(path: &Path, table: &Table) -> Inherited {
     let of = |manifest: PathBuf, table: &Table| {
         Some(Inherited {
@@ -248,7 +249,7 @@ fn edition(header: &Table, workspace: &Table) -> Edition {
     let inherited = || workspace.get("package")?.get("edition")?.as_str();
     match header.get("edition") {
         Some(Value::String(edition)) => Edition::parse(edition),
-        // If the workspace does not give the inherited edition, a recent one is the more likely.
+        // The edition is inherited. If the workspace does not specify one, guess 2021.
         Some(_) => inherited().map_or(Edition::E2021, Edition::parse),
         None => Edition::default(),
     }

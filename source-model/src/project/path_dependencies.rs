@@ -84,7 +84,8 @@ impl Search {
             .map(|patch| patch.folder.as_path())
     }
 
-    /// Reads the part of a package that its dependents build.
+    /// Reads a path dependency's manifest, keeping only what its dependents build: the library
+    /// target and the non-dev dependencies.
     fn library_at(&self, path: &Path, known: &[PackageDraft]) -> Result<PackageDraft, String> {
         let mut package = manifest::package_at(path)?;
         package.targets.retain(|(own, _)| own.kind.is_library());

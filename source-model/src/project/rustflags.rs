@@ -75,8 +75,9 @@ fn configs(root: &Path, options: &LoadOptions, notes: &mut Vec<String>) -> Vec<T
     configs
 }
 
-/// Merges the `rustflags` of one table in several files, given nearest first. Arrays add up, and a
-/// string hides the files that are further away.
+/// Merges the `rustflags` values of one table from several configuration files, nearest file first.
+/// Array values are concatenated. A string value is the last one used, so more distant files are
+/// ignored.
 fn merged<'a>(tables: impl Iterator<Item = &'a Value>) -> Vec<String> {
     let mut flags = Vec::new();
     for value in tables.filter_map(|table| table.get("rustflags")) {

@@ -1,5 +1,5 @@
-//! Computes the leads of a call: its targets in the workspace, or the code that a library may run
-//! on its operands.
+//! Computes what a call may run: its targets in the workspace, or the code that a library may run
+//! on the call's arguments. Each possibility is a [`Lead`].
 
 use std::sync::Arc;
 
@@ -200,7 +200,7 @@ impl Cursor<'_> {
         self.by_result(leads);
     }
 
-    /// Adds the leads of a call to a function without a known declaration.
+    /// Adds to `leads` the code that may run in a call to a function without a known declaration.
     fn foreign_call(self, leads: &mut Vec<Lead>) {
         // `serde_json::to_string` is a free function, not the trait method of that name.
         let is_free = |path: Name| {
@@ -299,7 +299,8 @@ impl Cursor<'_> {
             })
     }
 
-    /// Adds the leads for dropping the previous contents of a library container.
+    /// Adds to `leads` the `Drop` code that may run when this call overwrites or removes the
+    /// contents of a library container.
     fn drop_content(self, leads: &mut Vec<Lead>) {
         let Some(first) = self.operands().next() else {
             return;
@@ -330,8 +331,9 @@ impl Cursor<'_> {
         }
     }
 
-    /// Adds the leads for applying `used` to the operands whose declared parameter types are too
-    /// opaque to show what they contain.
+    /// Adds to `leads` the code that may run when the callee applies the operation `used` to its
+    /// arguments. Only parameters whose declared type hides the concrete type, such as generic
+    /// ones, are considered.
     pub(super) fn arguments_used(self, used: Use, leads: &mut Vec<Lead>) {
         let (index, Some(data)) = (self.index(), self.declaration()) else {
             return;
@@ -376,7 +378,8 @@ impl Cursor<'_> {
     }
 }
 
-/// Returns the only use that a standard trait method called `name` makes of its operands.
+/// Returns the operation that the standard method called `name` performs on its receiver and
+/// arguments, such as `Use::Clone` for `to_owned`.
 fn use_by_name(name: &str) -> Option<Use> {
     match name {
         "clone" | "to_owned" | "clone_from" | "downgrade" => Some(Use::Clone),

@@ -45,8 +45,8 @@ pub(super) fn traits_by_result(name: &str) -> &'static [&'static str] {
 }
 
 impl Cursor<'_> {
-    /// Adds the trait impls selected by the call's result type, which forward inference often does
-    /// not know.
+    /// Adds to `leads` the trait impls that the call may select by its result type, as `into` and
+    /// `collect` do. Type inference often does not know that type.
     pub(super) fn by_result(self, leads: &mut Vec<Lead>) {
         let (index, name) = (self.index(), self.name());
         let (first, traits) = (self.operands().next(), traits_by_result(&name));
@@ -81,8 +81,9 @@ impl Cursor<'_> {
         );
     }
 
-    /// Adds the methods of the impls of `traits` whose self type may occur in `target` and whose
-    /// first parameter may accept `source`.
+    /// Adds to `leads` the methods of the impls of `traits`. If `target` is given, the impl's self
+    /// type must possibly occur in it. If `source` is given, the method's first parameter must
+    /// possibly accept it.
     pub(super) fn implementations(
         self,
         traits: &[&str],
@@ -146,8 +147,8 @@ impl Cursor<'_> {
                 .any(|param| param.name == first)
     }
 
-    /// Returns `true` if libraries build this value only from their own values. Its type must come
-    /// from those inputs, so it contains no workspace type and no workspace lock.
+    /// Returns `true` if this value is produced by library calls whose inputs all come from
+    /// libraries too. Such a value contains no workspace type and no workspace lock.
     fn is_foreign(self) -> bool {
         let index = self.index();
         let is_own =

@@ -12,7 +12,8 @@ use crate::prover::values::{contains, is_opaque};
 use crate::types::Ty;
 
 impl Cursor<'_> {
-    /// Adds a lead for each guard of the operands that may stay alive untracked.
+    /// Adds to `leads` each guard that this expression moves to where the flow analysis cannot
+    /// track its release.
     pub(super) fn escapes(self, leads: &mut Vec<Lead>) {
         if self
             .around()

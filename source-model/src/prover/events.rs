@@ -1,5 +1,6 @@
-//! Computes the events of a body: one for each expression that may run code, and one for each point
-//! of the flow analysis.
+//! Lists the operations of a body that the prover must examine (its "events"). There is one for
+//! each expression that may run code, and one for each call, acquisition and await that the flow
+//! analysis found.
 
 use std::sync::Arc;
 
@@ -82,8 +83,8 @@ impl Prover<'_> {
         events
     }
 
-    /// Returns the event for entering a function: the call itself, and the formatting of its
-    /// arguments by `#[instrument]`.
+    /// Returns the [`Event`] for entering a function. It covers the call itself and, under
+    /// `#[instrument]`, the formatting of the arguments.
     fn entry_event(&self, function: FnId) -> Event {
         let (index, data) = (&self.index, self.index.fn_data(function));
         let mut leads = vec![Lead::Callee];
@@ -136,8 +137,9 @@ impl Prover<'_> {
     }
 }
 
-/// Converts a point to an event. Points show more precisely than expressions when a future is
-/// polled, a closure is called or a value is dropped.
+/// Converts a call, acquisition or await found by the flow analysis to an [`Event`]. The flow
+/// analysis knows better than the syntax when a future is polled, a closure is called or a value is
+/// dropped.
 fn point_event(lowered: &Lowered, point: &Point) -> Option<Event> {
     let (name, path, leads) = match &point.kind {
         PointKind::Call(call) => {
@@ -191,8 +193,8 @@ impl Cursor<'_> {
                 };
                 leads.push(Lead::Unread("has code here that was not read".into()));
             }
-            // Other configurations omit this statement, and so keep holding the guards that it
-            // drops.
+            // In a build where this statement's `cfg` is false, the guards that the statement drops
+            // stay held.
             Form::Statement(Some(predicate)) => {
                 step.subject = Subject::Cfg {
                     krate,
@@ -231,8 +233,8 @@ impl Cursor<'_> {
         }
     }
 
-    /// Returns the event for the work that a concurrent map does under a shard lock: comparing
-    /// keys, dropping values and calling closures.
+    /// Returns an [`Event`] for the work that a concurrent map does while it holds a shard lock:
+    /// comparing keys, dropping values and calling closures.
     pub(super) fn event_within(self) -> Option<Event> {
         let (acquisition, _) = self
             .acquires
@@ -249,8 +251,9 @@ impl Cursor<'_> {
         })
     }
 
-    /// Returns the events for dropping earlier variables while a guard outlives them. Such a guard
-    /// is assigned, returned, or a temporary of a block's tail expression.
+    /// Returns an [`Event`] for each earlier variable that is dropped while this expression's guard
+    /// is still held. A guard outlives those variables if it is assigned, returned, or a temporary
+    /// of a block's tail expression.
     fn late_drops(self) -> Vec<Event> {
         let outer = self.around().next().map(|outer| outer.form.clone());
         let is_last = matches!(outer, None | Some(Form::Block))
@@ -371,7 +374,8 @@ impl Cursor<'_> {
         leads.extend(self.loses_guard().then_some(Lead::LosesGuard));
     }
 
-    /// Adds the leads for polling this value. The call of an `async fn` has already added its own.
+    /// Adds to `leads` the code that may run when this value is polled. A call of an `async fn` is
+    /// skipped, because it was handled as a call.
     fn polled(self, leads: &mut Vec<Lead>) {
         if self.declaration().is_some_and(|data| data.is_async) {
             return;
@@ -393,7 +397,8 @@ impl Cursor<'_> {
         );
     }
 
-    /// Adds the leads of a function used as a value, which any code that receives it may call.
+    /// Adds to `leads` the code that may run because a function is used as a value here. Any code
+    /// that receives the value may call it.
     fn item_leads(self, name: Name, leads: &mut Vec<Lead>) {
         if self.is_detached() {
             return;
@@ -458,8 +463,8 @@ impl Cursor<'_> {
             .for_each(|operand| uses.iter().for_each(|used| operand.used(*used, leads)));
     }
 
-    /// Adds the leads of implicit dereferences. The compiler may dereference any value, and the
-    /// first use of a lazy cell runs its initialiser.
+    /// Adds to `leads` the code that implicit dereferences of this value may run: `Deref` impls,
+    /// and the initialiser of a lazy cell.
     fn dereferences(self, leads: &mut Vec<Lead>) {
         let index = self.index();
         let has_field = |outer: Cursor<'_>| match (&outer.form, self.value.ty.peeled().head()) {

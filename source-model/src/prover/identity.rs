@@ -9,7 +9,7 @@ use crate::prover::lowered::first_segment;
 use crate::prover::values::contains;
 use crate::types::Ty;
 
-/// The lock that a query is about.
+/// The lock that a reachability query is about, with its type.
 pub(super) struct Lock<'a> {
     prover: &'a Prover<'a>,
     pub(super) acquisition: &'a Acquisition,

@@ -1,5 +1,6 @@
-//! The graph that the prover searches. Each node has events, and each event has leads: edges to
-//! further nodes, locks and doubts.
+//! The graph that the prover searches. A [`Node`] is a piece of code, and consists of [`Event`]s,
+//! the operations in that code. Each event has [`Lead`]s, its possible consequences: running
+//! another node, acquiring a lock, and so on.
 
 use std::sync::Arc;
 
@@ -33,51 +34,56 @@ pub(super) enum Node {
     Body(BodyId),
     /// The initialiser of a static, with a function that refers to the static.
     Static(u32, FnId),
-    /// The trait methods that may run when the operation (`Use`) is applied to a workspace type,
-    /// including the methods of its fields.
+    /// The trait methods that may run when an operation such as drop or clone is applied to a
+    /// workspace type, including those of its fields.
     Type(TypeId, Use),
-    /// The methods that may run when the operation (`Use`) is applied to a `dyn Trait`. Covers only
-    /// impls written for the trait object, such as `impl Debug for dyn Trait`.
+    /// The methods that may run when an operation such as drop or format is applied to a
+    /// `dyn Trait`. Covers only impls written for the trait object, such as
+    /// `impl Debug for dyn Trait`.
     Object(TraitId, Use),
     /// An operation on any concurrent map that is stored in a field of this name.
     MapsNamed(Name),
     /// All code that initialises a cell of this name.
     Initialisers(Name),
-    /// A use of a value of any type.
+    /// The code that may run when the operation (drop, clone, ..) is applied to a value of any
+    /// workspace type.
     AnyType(Use),
-    /// A use of any value that was stored in a variable of the function and whose type is partly
-    /// opaque.
+    /// The code that may run when the operation (drop, clone, ..) is applied to the values stored
+    /// in the function's variables. It is used when a variable's type is not fully known.
     Variables(FnId, Use),
-    /// A use of the arguments and type arguments that callers pass to the function.
+    /// The code that may run when the operation (drop, clone, ..) is applied to the arguments that
+    /// callers pass to the function.
     Arguments(FnId, Use),
-    /// Any use of the values that the function passes to the constructors of an external type.
+    /// The code that an external type may run on the values that the function passed to that type's
+    /// constructors.
     Wrapped(FnId, Name),
     /// Every closure, and every function that is used as a value.
     AnyStored,
-    /// The closures and trait objects that a crate without a library model may have stored during
-    /// earlier calls.
+    /// The closures and trait objects that the named external crate may have stored during earlier
+    /// calls, and may run now.
     KeptBy(Name),
 }
 
-/// An expression that may run code, or an outgoing edge of a node that has no source location.
+/// One operation in the prover's search graph, with its possible consequences. It is usually an
+/// expression; `step` is `None` if it has no source location.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Event {
     pub(super) step: Option<DoubtStep>,
-    /// The guards that the event's own function holds during the event.
+    /// The guards that the enclosing function holds during this operation.
     pub(super) held: Vec<Arc<Acquisition>>,
     /// The guards held at the start of the innermost enclosing loop.
     pub(super) in_loop: Option<Vec<Arc<Acquisition>>>,
     pub(super) leads: Vec<Lead>,
 }
 
-/// A possible consequence of an event.
+/// A possible consequence of evaluating an expression, which the prover must follow or report.
 #[derive(Clone, Debug)]
 pub(super) enum Lead {
     /// A resolved call of a body.
     Calls(BodyId),
     /// Code that may run, judging by types or names.
     May(Node),
-    /// The event is a call of its subject.
+    /// The expression is a call. Its name is matched against the call that the query searches for.
     Callee,
     Acquires(Arc<Acquisition>),
     /// A lock is passed to code that is not analysed.
@@ -90,7 +96,7 @@ pub(super) enum Lead {
     Escapes(Escaped),
     /// A guard is returned. The caller tracks it only if the call is resolved.
     Returns(Arc<Acquisition>),
-    /// A lead within a task that is spawned here.
+    /// A consequence that happens in a task spawned here, not in the current task.
     InTask(Box<Lead>),
     /// The task may be parked.
     Suspends,
@@ -107,7 +113,8 @@ pub(super) enum Lead {
     LosesGuard,
 }
 
-/// An escaped guard, identified by its acquisition or else by its type.
+/// A guard whose release is no longer tracked. It is identified by its acquisition if that is
+/// known, and otherwise by its type.
 #[derive(Clone, Debug)]
 pub(super) enum Escaped {
     Of(Arc<Acquisition>),

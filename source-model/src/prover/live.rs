@@ -1,5 +1,5 @@
-//! Under-approximates reachability: finds the calls that some path from a function's entry reaches
-//! through resolved calls and spawned tasks.
+//! Finds the calls that a function definitely can reach, by following only resolved calls and
+//! spawned tasks. This is an under-approximation of reachability.
 
 use std::collections::{BTreeSet, VecDeque};
 
@@ -15,25 +15,26 @@ use crate::span::Span;
 use crate::types::{FnId, Ty};
 use crate::workspace::Function;
 
-/// A call, acquisition or spawn that a path reaches.
+/// A call, acquisition or spawn that is reachable from the queried function.
 #[derive(Clone, Debug)]
 pub struct LiveCall {
-    /// The point.
+    /// The reachable operation.
     pub point: Point,
-    /// The path of the function that contains the point.
+    /// The path of the function that contains the operation.
     pub item: Name,
-    /// The call chain that leads to the point.
+    /// The calls that lead from the queried function to the operation.
     pub chain: Vec<ChainStep>,
-    /// The reason why the point may nevertheless have no effect, as a lower-case sentence fragment.
+    /// The reason why the operation may never run or have no effect, if there is one, as a
+    /// lower-case sentence fragment.
     pub doubt: Option<&'static str>,
     /// The paths of the receiver's type arguments.
     pub receiver_args: Vec<String>,
 }
 
 impl Prover<'_> {
-    /// Returns the points that running `function` can reach, those in its own bodies first.
-    /// `is_assumed` is called with `return` and `if`, because the user may vouch that a condition
-    /// can be both true and false.
+    /// Returns the calls, acquisitions and spawns that `function` can reach, starting with its own.
+    /// `is_assumed` receives `"if"` or `"return"`, and returns `true` if the user asserts that the
+    /// conditions of such branches can go either way.
     #[must_use]
     pub fn live_calls(
         &self,
@@ -114,8 +115,8 @@ impl Prover<'_> {
         calls
     }
 
-    /// Returns a doubt if a `send` may go to the wrong channel: one that the function creates
-    /// itself, or one other than the sender passed to the function.
+    /// Returns the reason why a `send` may go to the wrong channel, if there is one. Either the
+    /// function creates such a channel itself, or the sender is not the one passed to `root`.
     fn other_channel(&self, root: FnId, call: Cursor<'_>, receiver: &Ty) -> Option<&'static str> {
         let (index, data) = (&self.index, self.index.fn_data(root));
         if !receiver.head().is_some_and(|ty| {

@@ -1,5 +1,5 @@
-//! The prover's view of a function: its expression trace, and the guards held around each reachable
-//! expression.
+//! The prover's view of a function: a list of its typed expressions, and the guards held before and
+//! after each reachable one.
 
 use std::rc::Rc;
 use std::sync::Arc;
@@ -19,9 +19,10 @@ pub(super) struct Lowered {
     pub(super) function: FnId,
     pub(super) item: Name,
     pub(super) trace: Trace,
-    /// The guards of each expression, indexed like the trace.
+    /// The guards held before and after each expression, indexed like `trace.exprs`.
     pub(super) guards: Vec<Guards>,
-    /// The points of each body, indexed by `BodyId::part`.
+    /// The acquisitions, calls, awaits and spawns of each body of the function, indexed by
+    /// `BodyId::part`.
     pub(super) points: Vec<Vec<Point>>,
     /// `true` if the function has more guards and values than the analysis tracks.
     pub(super) is_cut_off: bool,
@@ -37,7 +38,8 @@ pub(super) struct Guards {
     pub(super) owned: Vec<Arc<Acquisition>>,
 }
 
-/// A reference to one traced expression, together with its context.
+/// A reference to one expression of a lowered function, from which its parent and operands can be
+/// reached.
 #[derive(Clone, Copy)]
 pub(super) struct Cursor<'a> {
     pub(super) prover: &'a Prover<'a>,

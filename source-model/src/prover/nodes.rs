@@ -1,5 +1,5 @@
-//! Computes the events of each node: of a body, or of the set of code associated with a type or a
-//! crate.
+//! Computes the operations in each node of the prover's search graph. A node is a body, or a set of
+//! code associated with a type or a crate.
 
 use std::rc::Rc;
 
@@ -49,7 +49,7 @@ pub(super) fn has_foreign_derive(data: &TypeData) -> bool {
 }
 
 impl Use {
-    /// Returns `true` if this use may call methods of the trait called `name`.
+    /// Returns `true` if this operation on a value may call methods of the trait called `name`.
     pub(super) fn calls(self, name: &str) -> bool {
         match self {
             Use::Drop => name == "Drop",
@@ -114,7 +114,8 @@ impl Prover<'_> {
             Node::Initialisers(cell) => self.initialisers(cell),
             Node::AnyStored => self.any_stored(),
             Node::KeptBy(krate) => self.kept_by(krate),
-            // These leads depend on the callers that a particular search has found.
+            // The search itself handles this node, because the result depends on the callers that
+            // it has found.
             Node::Arguments(..) => Vec::new(),
         };
 
@@ -187,8 +188,8 @@ impl Prover<'_> {
         leads
     }
 
-    /// Returns `true` if `used` may call the methods of an impl, whatever name its trait is
-    /// imported under.
+    /// Returns `true` if the operation `used` (drop, clone, ..) may call the methods of the impl
+    /// `data`. This also works if the trait is imported under another name.
     fn is_called(&self, data: &ImplData, used: Use) -> bool {
         let Some((path, written)) = data.def.of_trait.as_ref().zip(data.trait_name()) else {
             return false;
@@ -264,7 +265,8 @@ impl Prover<'_> {
         leads
     }
 
-    /// Returns a lead for each method of those `impls` whose trait other crates can name.
+    /// Returns a possible call for each method of `impls`. Impls of the workspace's own traits are
+    /// skipped, because other crates cannot call them.
     fn methods<'a>(&self, impls: impl Iterator<Item = &'a ImplData>) -> Vec<Lead> {
         let foreign = impls.filter(|data| {
             data.of_trait
@@ -350,8 +352,8 @@ impl Prover<'_> {
         leads
     }
 
-    /// Returns leads for the functions that a derive of another crate may call, as with
-    /// `#[serde(with = "module")]`.
+    /// Returns a possible call for each function that the type's attributes name, as in
+    /// `#[serde(with = "module")]`. Code derived by another crate may call these functions.
     fn named_in_attributes(&self, data: &TypeData) -> Vec<Lead> {
         if !has_foreign_derive(data) || self.index.crate_of(data.module).is_model {
             return Vec::new();
@@ -425,8 +427,8 @@ impl Prover<'_> {
             .filter(|krate| self.index.may_call_back(krate))
     }
 
-    /// Returns leads for everything that `krate` may have stored: the impls of its traits, and the
-    /// closures and locks passed to its functions anywhere.
+    /// Returns the workspace code and locks that the external crate `krate` may have stored. These
+    /// are the impls of its traits, and all closures and locks passed to its functions.
     fn kept_by(&self, krate: Name) -> Vec<Lead> {
         // `serde_json` calls the traits of `serde`.
         let is_related = |own: &str| own.split('_').next() == krate.split('_').next();

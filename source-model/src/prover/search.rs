@@ -1,5 +1,5 @@
-//! The search for a goal: first to every location where the lock is held, then from there through
-//! all code that may run.
+//! The search that answers a reachability query. It first finds every location where the queried
+//! lock is held, then follows all code that may run from there.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
@@ -17,31 +17,32 @@ use crate::span::Span;
 use crate::types::{FnId, Ty};
 use crate::workspace::Function;
 
-/// The properties of the path to a node that determine how its events are interpreted.
+/// The state that the search carries along a call path, such as whether the queried lock is held.
 #[derive(Clone, Copy, Default, PartialEq, Eq, Hash)]
 struct Context {
-    /// The strongest mode in which callers hold the lock. For a query without a lock, code that
-    /// counts is treated as guarded.
+    /// The strongest mode in which callers hold the queried lock. If the query names no lock and
+    /// covers all code that the functions run, this is `Exclusive` throughout.
     guard: Option<Mode>,
-    /// `true` if the node may run repeatedly under the guard, which turns a `try_lock` into a wait.
+    /// `true` if the code may run repeatedly while the lock is held, which turns a `try_lock` into
+    /// a wait.
     is_repeated: bool,
     /// `true` if some step of the path is not a resolved call.
     is_inferred: bool,
-    /// `true` if the node was reached without a guard through a catch-all node, such as all types
-    /// or all closures. It then counts only if it acquires exactly the queried lock class.
+    /// `true` if the code was reached through a catch-all such as "all types" or "all closures",
+    /// with no lock held. Such code is reported only if it acquires exactly the queried lock class.
     is_remote: bool,
 }
 
-/// A node, together with the path by which the search reached it.
+/// A piece of code to be searched, with the call path by which it was reached.
 #[derive(Clone, Copy)]
 struct Visit {
     node: Node,
     context: Context,
-    /// The index of the last step on the path to the node.
+    /// The index in `Search::steps` of the last step on the call path.
     way: Option<usize>,
 }
 
-/// The step of a doubt's path that the user is asked to vouch for.
+/// Selects which step of a reported call path the user is advised to declare harmless.
 #[derive(Clone, Copy)]
 enum Vouch {
     First,
@@ -60,11 +61,11 @@ struct Search<'a> {
     steps: Vec<(DoubtStep, Option<usize>)>,
     /// The callers of each function that the search has found.
     callers: HashMap<FnId, BTreeSet<FnId>>,
-    /// The functions whose arguments may be anything: the queried functions, and those that acquire
-    /// the lock on a path that does not show their arguments.
+    /// The functions that may receive any arguments. These are the queried functions, and those
+    /// that acquire the lock after being reached through an unresolved call.
     open_to_all: BTreeSet<FnId>,
-    /// The uses of arguments, each with the callers it has been propagated to. `None` represents an
-    /// arbitrary caller.
+    /// The visits of `Node::Arguments`, each with the callers whose arguments have already been
+    /// examined. `None` represents an arbitrary caller.
     arguments: Vec<(Visit, BTreeSet<Option<FnId>>)>,
     reported: HashSet<(Span, String)>,
     guards: Vec<Arc<Acquisition>>,
@@ -120,8 +121,9 @@ impl<'a> Search<'a> {
             answer: Answer::default(),
         };
 
-        // If all code that the functions run counts, the tasks that they spawn are excluded.
-        // Otherwise those tasks are searched too, since they may hold the lock.
+        // For a query about all code that the functions run, start only at their main bodies, which
+        // excludes spawned tasks. Other queries also start at closures and async blocks, since a
+        // spawned task may hold the lock.
         let counts_all = question.under.is_none()
             && matches!(
                 question.goal,
@@ -176,7 +178,8 @@ impl<'a> Search<'a> {
             .for_each(|event| self.event(visit, event));
     }
 
-    /// Applies a use to every value that an arbitrary caller may pass to `function`.
+    /// Follows the code that may run when the operation `used` (drop, clone, ..) is applied to any
+    /// value that an arbitrary caller may pass to `function`.
     fn use_any_arguments(&mut self, visit: Visit, function: FnId, used: Use) {
         let (index, data) = (&self.prover.index, self.prover.index.fn_data(function));
         let scope = index.fn_scope(data, None);
@@ -215,7 +218,8 @@ impl<'a> Search<'a> {
         }
     }
 
-    /// Propagates each use of arguments to the calls found since the last round.
+    /// For each function that drops, clones or otherwise uses its arguments, examines the arguments
+    /// of the callers found since the last round.
     fn carry_arguments(&mut self) {
         let prover = self.prover;
         for at in 0..self.arguments.len() {
@@ -261,7 +265,8 @@ impl<'a> Search<'a> {
     }
 
     fn event(&mut self, visit: Visit, event: &Event) {
-        // Vouching for `Mutex::lock` would dismiss every path to the goal.
+        // Ignore the user's assumptions at an acquisition in a callee. Declaring `Mutex::lock`
+        // harmless would otherwise dismiss every path to the lock.
         let is_goal = !self.is_root(visit)
             && event
                 .leads
@@ -356,7 +361,8 @@ impl<'a> Search<'a> {
         matches!((lead, &self.wanted), (Lead::Acquires(own), Some(lock)) if own.lock.class == lock.acquisition.lock.class)
     }
 
-    /// Returns `true` if the summary of `body` contains the goal's lock.
+    /// Returns `true` if `body` acquires the lock that the query searches for, directly or through
+    /// resolved calls.
     fn acquires_wanted(&self, body: BodyId) -> bool {
         let (workspace, Some(lock)) = (self.prover.workspace, &self.wanted) else {
             return false;
@@ -462,8 +468,8 @@ impl<'a> Search<'a> {
         matches!(visit.node, Node::Body(body) if self.callers.contains_key(&FnId(body.function)))
     }
 
-    /// Returns the reason for a doubt that `lead` raises whether or not a guard is known to be
-    /// held.
+    /// Returns the reason why `lead` prevents a proof even if no guard is known to be held, or
+    /// `None` if it does not.
     fn anywhere(&self, here: Visit, lead: &Lead) -> Option<String> {
         let lock = self.under.as_ref();
         let is_own = self.is_root(here) || (lock.is_some() && !here.context.is_inferred);
@@ -496,7 +502,8 @@ impl<'a> Search<'a> {
         }
     }
 
-    /// Returns the reason for a doubt that `lead` raises while a guard is held.
+    /// Returns the reason why `lead` prevents a proof when it happens while a guard is held, or
+    /// `None` if it does not.
     fn under_guard(&self, here: Visit, guard: Mode, event: &Event, lead: &Lead) -> Option<String> {
         let goal = self.question.goal;
         let waits = |wanted: &Acquisition| wanted.wait != Wait::Never || here.context.is_repeated;
@@ -580,7 +587,7 @@ impl<'a> Search<'a> {
     }
 }
 
-/// Returns the reason for a doubt if `lead` may acquire `lock`.
+/// Returns a message for the report if `lead` may acquire `lock`.
 fn may_acquire(lock: &Lock<'_>, lead: &Lead) -> Option<String> {
     let class = &lock.acquisition.lock.class;
     match lead {

@@ -27,22 +27,24 @@ pub(super) struct Unread {
     declared: Vec<Declared>,
     /// The locations at which a crate may contain arbitrary unknown items, each with the reason.
     holes: Vec<(DoubtStep, Name)>,
-    /// The constants whose type is a function. The initialiser of an associated constant is not
-    /// stored.
+    /// The names of the constants whose type is a function. A call of one may run anything, because
+    /// the initialiser of an associated constant is not stored.
     function_constants: BTreeSet<Name>,
 }
 
 /// A name declared by an item whose `cfg` predicate is false.
 #[derive(Clone)]
 struct Declared {
-    /// The step for the item that carries the predicate. Its `item` field holds the crate's name.
+    /// The location and `cfg` predicate of the disabled item. Its `item` field holds the crate's
+    /// name.
     step: DoubtStep,
     name: Name,
     owner: Owners,
-    /// `true` if the item with the predicate declares the name itself, not in a nested module.
+    /// `true` if the disabled item declares the name itself, and `false` if one of its members
+    /// does.
     is_direct: bool,
-    /// `true` if the name comes from `use .. as`, so that no `cfg` variant of the imported item has
-    /// this name.
+    /// `true` if the name is introduced by `use .. as`, and so differs from the name of the
+    /// imported item.
     is_alias: bool,
 }
 
@@ -288,8 +290,9 @@ impl Prover<'_> {
         self.unread().function_constants.contains(&name)
     }
 
-    /// Returns events for the unanalysed code that affects a function: its parse gaps, its variants
-    /// in other configurations, and the unknown items of its crate.
+    /// Returns an [`Event`] for each piece of unanalysed code that affects a function. This covers
+    /// its unparsed parts, its variants under other `cfg` options, and the unknown items of its
+    /// crate.
     pub(super) fn unread_of_function(&self, lowered: &Lowered) -> Vec<Event> {
         let (index, data) = (&self.index, self.index.fn_data(lowered.function));
         let own = match data.owner {
@@ -351,7 +354,8 @@ impl Prover<'_> {
         events
     }
 
-    /// Returns events for the impls that a use of `ty` would run in other configurations.
+    /// Returns an [`Event`] for each trait impl of `ty` that is disabled by `cfg`, and that the
+    /// operation `used` (drop, clone, ..) would run.
     pub(super) fn unread_of_type(&self, ty: TypeId, used: Use) -> Vec<Event> {
         let path = self.index.type_data(ty).path;
         let name = Name::new(last_segment(&path));
@@ -362,7 +366,8 @@ impl Prover<'_> {
         })
     }
 
-    /// Returns events for the variants that a static or constant has in other configurations.
+    /// Returns an [`Event`] for each definition of the static or constant `path` that is disabled
+    /// by `cfg`.
     pub(super) fn unread_of_name(&self, path: Name) -> Vec<Event> {
         self.unread().events(|other| {
             other.name == last_segment(&path) && other.step.item == first_segment(&path)

@@ -1,5 +1,6 @@
-//! Finds the code and locks that a use of a value can reach: from its type, or from its origin if
-//! the type is opaque.
+//! Finds the code that may run, and the locks that may be acquired, when a value is dropped,
+//! cloned, formatted or called. It uses the value's type, or the value's origin if the type hides
+//! the contents.
 
 use std::sync::Arc;
 
@@ -23,7 +24,8 @@ pub(super) enum Origin {
     Operands,
 }
 
-/// A walk over a value's type that collects the leads of one use.
+/// A traversal of a value's type that collects the code that one operation (drop, clone, ..) on the
+/// value may run.
 #[derive(Clone, Copy)]
 pub(super) struct Walk<'a> {
     pub(super) index: &'a Index,
@@ -103,7 +105,8 @@ impl Walk<'_> {
         );
     }
 
-    /// Adds the leads for a closure, future or iterator with unknown code and unknown captures.
+    /// Adds to `leads` what may run for a closure, future or iterator whose code and captures are
+    /// unknown.
     fn through_unknown_code(self, leads: &mut Vec<Lead>) {
         match self.origin {
             Origin::Stored if self.runs() => leads.push(Lead::Stored),
@@ -147,7 +150,7 @@ impl Walk<'_> {
             .for_each(|arg| inner.through(arg, leads));
     }
 
-    /// Adds the leads for a trait object or an `impl Trait`.
+    /// Adds to `leads` the code that the operation may run on a trait object or an `impl Trait`.
     fn through_object(self, bounds: &[Bound], leads: &mut Vec<Lead>) {
         let index = self.index;
         let named = bounds.iter().flat_map(|bound| {
@@ -185,13 +188,14 @@ impl Walk<'_> {
 }
 
 impl<'a> Cursor<'a> {
-    /// Adds the leads for a use of this expression's value.
+    /// Adds to `leads` the code that may run when the operation `used` (drop, clone, ..) is applied
+    /// to this expression's value.
     pub(super) fn used(self, used: Use, leads: &mut Vec<Lead>) {
         self.used_as(&self.value.ty, used, leads);
     }
 
-    /// Adds the leads for a use of a part of this expression's value, or of its pointee, which has
-    /// type `ty`.
+    /// Adds to `leads` the code that may run when the operation `used` (drop, clone, ..) is applied
+    /// to a value of type `ty`. That value is a part of this expression's value, or its pointee.
     pub(super) fn used_as(self, ty: &Ty, used: Use, leads: &mut Vec<Lead>) {
         if self.is_spawn() {
             // Waiting on this handle waits for this particular task.
@@ -228,7 +232,8 @@ impl<'a> Cursor<'a> {
         }
     }
 
-    /// Adds the leads for a use of every value that this value may have been built from.
+    /// Applies the operation `used` (drop, clone, ..) to every value that this value may have been
+    /// built from, and adds the code that may run to `leads`.
     fn sources(self, used: Use, leads: &mut Vec<Lead>) {
         let function = self.lowered.function;
         if let (Form::Field(name), true) = (&self.form, self.value.ty.is_unknown()) {
@@ -278,8 +283,8 @@ impl<'a> Cursor<'a> {
         }
     }
 
-    /// Adds the calls and acquisitions that lowering knows to happen when this value is polled or
-    /// iterated.
+    /// Adds to `leads` the deferred calls and acquisitions that are known to happen when this
+    /// future is polled or this iterator is consumed.
     fn deferred(self, leads: &mut Vec<Lead>) {
         let mut calls: Vec<_> = self.value.chain.iter().collect();
         for pending in self
@@ -329,8 +334,8 @@ impl<'a> Cursor<'a> {
         }
     }
 
-    /// Returns `true` for the `impl Iterator` of an adapter. A stored iterator would be behind a
-    /// pointer.
+    /// Returns `true` if the value is an `impl Iterator`, as returned by an adapter such as `map`.
+    /// Such a value was not read from a field, where it would be behind a pointer.
     fn is_plain_iterator(self) -> bool {
         matches!(&self.value.ty, Ty::Dyn(bounds) if bounds.iter().any(|bound| bound.path.ends_with("Iterator")))
     }
@@ -360,8 +365,8 @@ impl<'a> Cursor<'a> {
         }
     }
 
-    /// Returns `true` for a call that may store one operand in another without a declared type
-    /// showing that.
+    /// Returns `true` if this call may store one argument in another, and no declared type shows
+    /// that. This is possible for library functions and generic functions.
     fn may_mix_operands(self) -> bool {
         let is_plain =
             |data: &FnData| !data.is_model && self.index().all_generics(data).params.is_empty();

@@ -39,7 +39,7 @@ const POLLING: [&str; 8] = [
     "yield_now",
 ];
 
-/// The depth to which the callees of a loop are searched for a pause or a flag check.
+/// The depth of calls searched, inside a loop, for a sleep, a yield or a read of shared state.
 const N_CALLS_DEEP: u32 = 2;
 
 /// Path fragments of the senders that never wait for capacity.
@@ -68,7 +68,7 @@ pub(super) fn is_initialiser(method: &str) -> bool {
 }
 
 impl Cursor<'_> {
-    /// Returns a `Waits` lead if this is a library call that waits for another task or thread.
+    /// Returns [`Lead::Waits`] if this is a library call that waits for another task or thread.
     pub(super) fn wait(self) -> Option<Lead> {
         if self.callee.is_none() || self.declaration().is_some_and(|data| !data.is_model) {
             return None;
@@ -112,7 +112,7 @@ impl Cursor<'_> {
         waits.then_some(Lead::Waits)
     }
 
-    /// Returns a `Polls` lead if this is a loop that only ends once another task or thread has
+    /// Returns [`Lead::Polls`] if this is a loop that only ends once another task or thread has
     /// acted.
     pub(super) fn polling(self) -> Option<Lead> {
         let calls =

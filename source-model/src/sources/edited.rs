@@ -27,7 +27,8 @@ impl Sources {
             .collect();
         let outline = edited.files[file.0 as usize].outline.clone();
         for source in &mut edited.crates {
-            // Any other link could close a cycle or repeat a file too often.
+            // Relink only the modules that the file declared before. A new link could close a cycle
+            // or repeat a file too often.
             let mut links: Vec<_> = source.module_files.iter().collect();
             links.sort_unstable();
             let own = links.into_iter().filter(|((from, _), _)| *from == file);

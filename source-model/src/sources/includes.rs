@@ -1,4 +1,5 @@
-//! Finds the file of an `include!` in item position, and lists the calls that are not followed.
+//! Finds the file that an item-level `include!` names, and lists the `include!` calls whose files
+//! are not read.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -7,7 +8,7 @@ use super::{Sources, Unread};
 use crate::cfg::CfgSet;
 use crate::ir::{Item, ItemKind};
 
-/// The maximum number of calls that the note on generated files names.
+/// The maximum number of `include!` locations listed in the note about generated files.
 const N_NAMED_MAX: usize = 5;
 
 /// The reason why an `include!` is not followed.
@@ -23,12 +24,13 @@ pub(super) enum Refusal {
 pub(crate) struct Unfollowed {
     /// The file and line of each call whose path depends on the build.
     pub(crate) generated: BTreeSet<(String, u32)>,
-    /// The other calls.
+    /// The `include!` calls that name a file outside the package, or their own file.
     pub(crate) refused: BTreeSet<Unread>,
 }
 
 impl Unfollowed {
-    /// Returns the note that names the calls whose path depends on the build.
+    /// Returns a note for the user that lists the `include!` calls of generated files, or `None` if
+    /// there are none.
     pub(crate) fn note(&self) -> Option<String> {
         let named = self.generated.iter().take(N_NAMED_MAX);
         let mut places: Vec<String> = named.map(|(file, line)| format!("{file}:{line}")).collect();

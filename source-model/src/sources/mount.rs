@@ -100,7 +100,7 @@ struct Visit {
     place: ModuleLocation,
 }
 
-/// A visit, with the file's canonical path or the error from resolving it.
+/// A file to add to a module tree, with its canonical path or the error from resolving that path.
 type Found = (Visit, std::io::Result<PathBuf>);
 
 /// Loads the roots and all modules below them, on the threads of the current pool.
@@ -427,8 +427,8 @@ impl Search<'_> {
         }
     }
 
-    /// Returns the search for an inline module, in which both `#[path]` and plain names are
-    /// relative to the module's own directory.
+    /// Returns the search directories for an inline `mod name { .. }`. Inside it, both `#[path]`
+    /// and plain names are relative to the module's own directory.
     fn inline(&self, name: &str, path: Option<&str>) -> Search<'_> {
         let folder = match path {
             Some(path) => self.for_paths.join(path),

@@ -1,4 +1,5 @@
-//! Code behind features: the hint that most of it is off, and the builds that read all of it.
+//! Handles code behind Cargo features. Warns when most code is disabled, and loads enough feature
+//! combinations to cover all of it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -19,9 +20,10 @@ const N_LISTED_MAX: usize = 4;
 type Part = (String, Option<TextRange>, Vec<String>);
 
 impl Sources {
-    /// Loads builds that together read every part of the code that a feature enables or disables:
-    /// the build with all features, the one that `options` select, and those with no feature or one
-    /// feature that read something more. Each build comes with its flags.
+    /// Loads several feature combinations ("builds") that together cover all feature-gated code,
+    /// and returns each with its command-line flags. The build with all features and the one that
+    /// `options` select are always included. A build with no feature or a single feature is
+    /// included if it covers additional code.
     ///
     /// All builds have the same list of files, so a [`FileId`] means the same in each.
     pub fn load_each_feature(options: &LoadOptions) -> Result<Vec<(String, Sources)>, LoadError> {
@@ -75,8 +77,8 @@ impl Sources {
         Ok(builds)
     }
 
-    /// Returns a sentence with the command that reads the rest, if features that are off hide most
-    /// of the files or all function bodies.
+    /// Returns a hint for the user if disabled features hide most of the files or all function
+    /// bodies. The hint gives the command that enables them.
     pub(crate) fn features_hint(&self, n_bodies: usize) -> Option<String> {
         if n_bodies > 0 && self.n_unreached_files <= self.files.len() {
             return None;
@@ -116,7 +118,8 @@ impl Sources {
         ))
     }
 
-    /// Returns the files of the modules that `file` declares only under the options `wider`.
+    /// Returns the files of the modules that `file` declares but that are currently disabled, and
+    /// that the `cfg` options `wider` would enable.
     fn modules_off(
         &self,
         source: &CrateSource,
@@ -131,7 +134,7 @@ impl Sources {
             .collect()
     }
 
-    /// Returns the parts of the code that this build reads.
+    /// Returns the files and items that the current features enable.
     fn parts(&self) -> BTreeSet<Part> {
         let of_file = |(source, id): (&CrateSource, FileId)| {
             let (file, mut parts) = (self.file(id), Vec::new());
@@ -180,7 +183,8 @@ impl Sources {
     }
 }
 
-/// Collects the enabled items. A function counts once for each selection of the features in it.
+/// Collects the enabled items into `parts`. A function is recorded with the enabled features that
+/// it mentions, so that each combination of them counts as different code.
 fn add_parts(
     (file, cfg, mentions): (&SourceFile, &CfgSet, &[(u32, &str)]),
     items: &[Item],

@@ -1,5 +1,5 @@
-//! Limits the number of modules that one file becomes. Files that each name the next one twice
-//! double the modules at every step.
+//! Limits how often one file is loaded as a module. If each file in a chain declares the next one
+//! twice, the number of modules doubles at every step.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -29,7 +29,8 @@ pub(super) fn limit(tree: &mut ModuleTree) -> Vec<(PathBuf, u32, String)> {
     gaps
 }
 
-/// Returns the indices of the links past the limit. A file is visited after all that declare it.
+/// Returns the indices in `tree.links` of the `mod` items that exceed `MAX_REPEATS`. A file is
+/// visited after all files that declare it.
 fn excess(tree: &ModuleTree) -> BTreeSet<usize> {
     let mut declared: BTreeMap<&Path, Vec<(usize, &Path)>> = BTreeMap::new();
     let mut n_waiting: BTreeMap<&Path, usize> = BTreeMap::new();

@@ -1,4 +1,5 @@
-//! Analyses how code can end: which loops can be exited, and which errors go unreported.
+//! Analyses how a task's code can end: which loops can be exited, and which errors are returned
+//! without being logged.
 
 use crate::ir::{Block, Expr, ExprKind, MacroArgs, Name, StmtKind};
 use crate::walk::{blocks, in_block, parts};
@@ -82,7 +83,8 @@ fn leaves(expr: &Expr, own: Option<&Name>) -> bool {
     }
 }
 
-/// Returns `true` if a loop body can exit the loop in any way, so that a message can end it.
+/// Returns `true` if the body of a receive loop can exit the loop, so that the loop can end while
+/// its channel is still open.
 pub(super) fn ends_by_message(body: &Block) -> bool {
     leaves_loop(body, None) || in_block(body).into_iter().any(breaks)
 }
@@ -145,8 +147,7 @@ pub(super) fn receives(code: &Expr) -> bool {
     is_it || parts(code).into_iter().any(receives)
 }
 
-/// Returns `true` if `code`, which yields a `Result`, can end with an error that it has not
-/// reported.
+/// Returns `true` if `code`, which yields a `Result`, can end with an error that it has not logged.
 pub(super) fn loses_error(code: &Expr) -> bool {
     match &code.kind {
         ExprKind::Async { block, .. } => {
@@ -156,8 +157,8 @@ pub(super) fn loses_error(code: &Expr) -> bool {
     }
 }
 
-/// Returns `true` if `code`, which yields a `Result`, fails only when a peer is gone: the other end
-/// of a channel, a stream that it reads, or a process that it waits for.
+/// Returns `true` if `code`, which yields a `Result`, can only fail because its peer is gone. A
+/// peer is the other end of a channel, a stream that is read, or a child process.
 pub(super) fn fails_only_with_peer(code: &Expr) -> bool {
     yields_ok(code) && has_only_peer_errors(code)
 }
@@ -198,7 +199,8 @@ pub(super) fn yields_ok(code: &Expr) -> bool {
     }
 }
 
-/// Returns `true` if a `?`, `return` or `bail!` in `expr` can return an unreported error.
+/// Returns `true` if a `?`, `return` or `bail!` in `expr` can return an error that has not been
+/// logged.
 fn fails(expr: &Expr) -> bool {
     match &expr.kind {
         ExprKind::Async { .. } | ExprKind::Closure(_) => false,
@@ -217,7 +219,7 @@ fn fails(expr: &Expr) -> bool {
     }
 }
 
-/// Returns `true` if the value of `expr` can be an unreported error.
+/// Returns `true` if `expr` can evaluate to an `Err` that has not been logged.
 fn yields_error(expr: &Expr) -> bool {
     match &expr.kind {
         ExprKind::Call { callee, args } => match &callee.kind {
@@ -246,8 +248,8 @@ fn yields_error(expr: &Expr) -> bool {
     }
 }
 
-/// Returns `true` if the block's value can be an unreported error. `{ error!("{e}"); Err(e) }`
-/// reports its error, but `{ info!("started"); serve().await }` does not.
+/// Returns `true` if the block can evaluate to an `Err` that has not been logged.
+/// `{ error!("{e}"); Err(e) }` logs its error, but `{ info!("started"); serve().await }` does not.
 fn block_yields_error(block: &Block) -> bool {
     let Some(tail) = block.tail.as_deref() else {
         return false;
@@ -288,13 +290,14 @@ fn is_log_call(expr: &Expr) -> bool {
     matches!(&expr.kind, ExprKind::Macro(call) if is_one_of(call.path.last(), &LOG_MACROS))
 }
 
-/// Returns `true` if a closure in a method chain reports the error:
+/// Returns `true` if a closure in a method chain logs or otherwise handles the error:
 /// `.inspect_err(|error| warn!("{error}"))`.
 fn reports_error(expr: &Expr) -> bool {
     match &expr.kind {
         ExprKind::Await(base) => reports_error(base),
         ExprKind::MethodCall { receiver, args, .. } => {
-            // A closure that does more than build the error is assumed to report it.
+            // A closure with statements does more than build the error, so assume that it logs the
+            // error.
             let of_closure = |arg: &Expr| match &arg.kind {
                 ExprKind::Closure(def) => {
                     contains_log_call(&def.body)

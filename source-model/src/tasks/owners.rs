@@ -1,5 +1,5 @@
-//! Finds the data that a task uses from its owner: captured variables, and channels that the task
-//! itself keeps open.
+//! Finds the data that a task shares with the code that spawns it: captured variables, and channels
+//! whose sender the task itself holds.
 
 use rustc_hash::FxHashSet;
 
@@ -118,9 +118,8 @@ fn field_of_self(expr: &Expr) -> Option<Name> {
     }
 }
 
-/// Returns `true` if the type stores the sender of the channel whose receiver is in the field
-/// `receiver`. Both ends come from one call and go into one value, so the channel stays open as
-/// long as that value exists.
+/// Returns `true` if the struct `of_type` stores both ends of one channel, with the receiving end
+/// in the field `receiver`. The channel then stays open as long as the struct exists.
 pub(super) fn keeps_sender(items: &[Item], of_type: &str, receiver: &Name) -> bool {
     let is_receiver = |ty: &TypeRef| matches!(ty, TypeRef::Path(path) if path.segments.last().is_some_and(|last| last.name.ends_with("Receiver")));
     let declares = any_item(items, &mut |item| match &item.kind {

@@ -8,18 +8,19 @@ use crate::workspace::Workspace;
 /// The maximum number of branches recorded for one body.
 const MAX_BRANCHES: usize = 8;
 
-/// The join branches that each body runs in.
+/// The `join!` branches in which each body runs.
 #[derive(Debug, Default)]
 pub(crate) struct Branches {
     ways: HashMap<usize, Vec<JoinBranch>>,
 }
 
-/// The position of the body that contains a join, and one branch of that join.
+/// One branch of a `join!`, with the index of the body that contains the `join!`.
 type JoinBranch = (usize, Branch);
 
 impl Branches {
-    /// Propagates each branch along `callees` to all bodies that it runs. If a body has too many
-    /// branches, the joins that satisfy `comes_first` are preferred.
+    /// Finds the `join!` branches in which each body runs, following the calls in `callees`. Only
+    /// `MAX_BRANCHES` are stored per body. `comes_first` receives the index of the body that
+    /// contains a `join!`, and selects those to store first.
     pub(crate) fn of(
         workspace: &Workspace,
         callees: &[Vec<usize>],

@@ -15,23 +15,24 @@ use crate::span::Span;
 use crate::threads::roots::ThreadRoot;
 use crate::workspace::Workspace;
 
-/// The maximum number of bodies examined on the call paths up from one location.
+/// The maximum number of transitive callers examined for one source location.
 const MAX_BODIES: usize = 64;
 
-/// The bodies that construct each type and the bodies that spawn threads, by position.
+/// An index of the bodies that construct each type and of those that spawn threads. Bodies are
+/// identified by their position in the workspace's list.
 #[derive(Debug)]
 pub(super) struct ConstructionIndex {
     /// The bodies that reach each construction or spawn, memoized.
     callers: Memo<ReachTarget, Arc<HashSet<usize>>>,
-    /// `true` for a body that is only run by the constructors of a type, or by `main` before it
-    /// spawns a thread.
+    /// Memoized results per body and type: `true` if only that type's constructors run the body.
+    /// For `None`, `true` if only `main` runs it, before spawning a thread.
     only_makers: Memo<(BodyId, Option<Name>), bool>,
     starts_threads: HashSet<usize>,
     /// The bodies that spawn each thread.
     starters: HashMap<BodyId, Vec<usize>>,
 }
 
-/// An event whose transitive callers are looked up.
+/// A construction or spawn for which all transitive callers are looked up.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 enum ReachTarget {
     /// A struct expression of a type.
@@ -75,9 +76,10 @@ impl ConstructionIndex {
 }
 
 impl Workspace {
-    /// Returns `true` if `body` uses the lock at `at` only while the lock's owner is being
-    /// constructed: every call path to it starts in a function that has created such an object and
-    /// spawned no thread since. For a static, that function must be a program's `main`.
+    /// Returns `true` if `body` uses the lock at `at` only while the object that contains the lock
+    /// is being constructed. Every call path must start in a function that has created such an
+    /// object and has spawned no thread since. For a static lock, that function must be a program's
+    /// `main`.
     #[must_use]
     pub fn is_during_construction(&self, body: BodyId, at: Span, class: &LockClass) -> bool {
         let owner = match class {
@@ -103,8 +105,8 @@ impl Workspace {
         })
     }
 
-    /// Returns `true` if `body` only runs before `thread` is spawned: every call path to it starts
-    /// in a function that spawns the thread later, or in that thread itself.
+    /// Returns `true` if `body` only runs before `thread` is spawned, or on that thread. Every call
+    /// path must start in a function that spawns the thread later, or in the thread itself.
     pub(super) fn is_before(&self, body: BodyId, thread: BodyId) -> bool {
         let starts = |point: &Point| matches!(&point.kind, PointKind::Spawn(spawn) if spawn.body == Some(thread));
         if !self.is_started_once(thread) {
@@ -139,8 +141,8 @@ impl Workspace {
         points.filter(|point| calls(point)).count() <= 1
     }
 
-    /// Returns `true` if every call path up from `body` reaches a call that satisfies `begins`,
-    /// which receives the caller and the call's position in it.
+    /// Returns `true` if every call path to `body` passes through a call that satisfies `begins`.
+    /// The predicate receives the calling body and the call's index in that body's `points`.
     fn every_path_starts_at(&self, body: BodyId, begins: impl Fn(BodyId, usize) -> bool) -> bool {
         let mut seen: HashSet<BodyId> = HashSet::default();
         let mut open = vec![body];
@@ -190,8 +192,9 @@ impl Workspace {
         }
     }
 
-    /// Returns `true` if, on reaching the point `at`, the function has created its object and has
-    /// spawned no thread since.
+    /// Returns `true` if `body` has created the object before `body.points[at]`, and has spawned no
+    /// thread since. `makers` holds the bodies that create the object; it is `None` for a static,
+    /// where `body` must be `main`.
     fn constructs_before(&self, body: BodyId, at: usize, makers: Option<&HashSet<usize>>) -> bool {
         let points = &self.body(body).points;
         let made_at = match makers {

@@ -1,5 +1,5 @@
-//! Derives facts about sharing from declarations: exclusive receivers, pointer fields and read-only
-//! lock types.
+//! Determines from declarations alone what may be shared between threads: `&mut self` receivers,
+//! pointer fields and read-only lock types.
 
 use rustc_hash::{FxHashMap as HashMap, FxHashSet as HashSet};
 
@@ -11,7 +11,8 @@ use crate::threads::Exclusive;
 use crate::threads::parts::Parts;
 use crate::types::TypeId;
 
-/// The facts about sharing that follow from declarations alone.
+/// The information about sharing between threads that follows from type and function declarations
+/// alone.
 #[derive(Debug, Default)]
 pub(crate) struct Declared {
     /// The functions that take `&mut self`, each with its receiver type.
@@ -146,7 +147,7 @@ impl Declared {
         self.exclusive.get(&function).copied()
     }
 
-    /// Returns the exclusive receiver through which `body` reaches `lock`, if there is one.
+    /// Returns the `&mut self` receiver through which `body` reaches `lock`, if there is one.
     pub(crate) fn exclusive(&self, body: BodyId, lock: &LockRef) -> Option<Exclusive> {
         let path = lock.path.as_ref()?;
         let Root::Param {
@@ -158,8 +159,8 @@ impl Declared {
             return None;
         };
 
-        // The branches of a `join!` share the function's exclusive borrow, so only its own body
-        // counts.
+        // Only the function's own body counts, not its async blocks: the branches of a `join!`
+        // share the `&mut self` borrow.
         let own = BodyId {
             function: declares.function,
             part: 0,

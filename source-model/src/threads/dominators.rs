@@ -9,8 +9,8 @@ use crate::locks::BodyId;
 use crate::threads::roots::ThreadRoot;
 use crate::workspace::Workspace;
 
-/// The maximum number of calls between a dominator and the body. A more distant dominator is
-/// usually a server's dispatcher, which many threads run.
+/// The maximum number of calls between a body and a dominator (a caller that every call path passes
+/// through). A more distant one is usually a server's dispatcher, which many threads run.
 const MAX_CALLS: usize = 4;
 /// The maximum number of transitive callers examined for one body.
 const MAX_BODIES: usize = 64;
@@ -35,7 +35,8 @@ impl Workspace {
         })
     }
 
-    /// Returns the body and its nearby dominators, innermost first.
+    /// Returns `body` and the nearby callers that every call path to it passes through, innermost
+    /// first.
     fn dominators(&self, body: BodyId) -> Arc<[BodyId]> {
         self.threads.dominators.get(body, || {
             // A dominator lies on every call path, so it is enough to check the first path.

@@ -7,7 +7,7 @@ use crate::infer::TypeScope;
 use crate::ir::Name;
 use crate::types::{Ty, TypeId};
 
-/// The maximum depth to which nested parts are followed.
+/// The maximum depth to which fields of fields are followed.
 const MAX_DEPTH: usize = 4;
 
 /// Maps each type to the types and traits in its fields, and each trait to its implementing types,

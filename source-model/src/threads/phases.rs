@@ -1,5 +1,5 @@
-//! Phases: code that finishes before a signal is sent, which other tasks wait for before they
-//! continue.
+//! Detects code that runs in an earlier phase than other code: it finishes before a signal
+//! (`Notify`, `Barrier`, `watch`, ..) is sent that other tasks wait for.
 
 use std::collections::BTreeSet;
 
@@ -10,11 +10,13 @@ use crate::workspace::Workspace;
 /// The maximum number of caller levels followed up from a body.
 const MAX_DEPTH: u32 = 4;
 
-/// For each body, by position, whether it finishes before a signal is sent.
+/// One flag per body: `true` if the body always finishes before a signal, such as a `Notify` or
+/// `Barrier`, is sent.
 #[derive(Debug)]
 pub(super) struct Phases(Vec<bool>);
 
-/// For each body, by position, the kind of the first signal that it sends or checks directly.
+/// One entry per body: the library type (`Notify`, `Barrier`, ..) of the first signal that the body
+/// itself sends or checks.
 type Signals = [Option<&'static str>];
 
 impl Phases {
@@ -60,15 +62,16 @@ impl Phases {
 }
 
 impl Workspace {
-    /// Returns `true` if exactly one of the bodies at these positions finishes before a signal. A
-    /// method that only awaits that signal suggests that the other body is meant to run afterwards.
+    /// Returns `true` if the two bodies probably run one after the other. That is assumed if
+    /// exactly one of them finishes before a signal, such as a `Notify`, that other code waits for.
+    /// The arguments are indices into the list of bodies.
     pub(crate) fn are_phases(&self, first: usize, second: usize) -> bool {
         let Phases(ends_before) = self.threads.phases.get_or_init(|| Phases::of(self));
         ends_before[first] != ends_before[second]
     }
 
-    /// Returns `true` if, after calling `callee`, `caller` sends a signal for which its type has a
-    /// method that only awaits it.
+    /// Returns `true` if `caller` sends a signal, such as a `Notify`, after calling `callee`. The
+    /// caller's type must also have a method that does nothing but wait for that signal.
     fn signals_after(&self, caller: usize, callee: usize, own: &Signals) -> bool {
         let (body, callee) = (&self.bodies[caller], self.bodies[callee].id);
         let calls = |point: &Point| matches!(&point.kind, PointKind::Call(call) if call.targets.contains(&callee));
@@ -88,8 +91,8 @@ impl Workspace {
             .any(|method| self.awaits_only(method, &signals, &flags, own))
     }
 
-    /// Returns `true` if `body` is an `async fn` that waits once, and otherwise only checks the
-    /// signal or its associated flag.
+    /// Returns `true` if `body` is an `async fn` that only waits for one of `signals`. It may also
+    /// acquire the locks in `flags`, but must not call other workspace code.
     fn awaits_only(
         &self,
         body: &Body,
@@ -111,8 +114,8 @@ impl Workspace {
             && touched.iter().all(|is_about_it| *is_about_it)
     }
 
-    /// Returns the kind of signal that `point` sends or checks, directly or in the function that it
-    /// calls.
+    /// Returns the library type (`Notify`, `Barrier`, ..) of the signal that `point` sends or
+    /// checks, directly or in the function that it calls.
     fn signal(&self, point: &Point, own: &Signals) -> Option<&'static str> {
         let PointKind::Call(call) = &point.kind else {
             return signal_at(point);

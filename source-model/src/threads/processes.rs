@@ -48,9 +48,10 @@ impl ProcessSet {
 }
 
 impl Processes {
-    /// Computes the processes. Each binary, test, bench and example forms one, with the libraries
-    /// that it depends on. Two more represent external programs: one with all libraries that others
-    /// can depend on, and one with the libraries that no workspace binary uses.
+    /// Computes which crates share a process. Each binary, test, bench and example is one process,
+    /// together with the libraries that it depends on. Two more processes represent external
+    /// programs. One has all publishable libraries; the other has the libraries that no workspace
+    /// binary uses.
     pub(crate) fn of(packages: &[Package]) -> Processes {
         let by_library = packages
             .iter()

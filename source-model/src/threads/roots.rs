@@ -1,4 +1,4 @@
-//! Finds the roots at which threads of control start, and the roots from which each body is
+//! Finds the entry points of threads and tasks (the "roots"), and the roots from which each body is
 //! reached.
 
 use rustc_hash::{FxHashMap as HashMap, FxHashSet as HashSet};
@@ -12,8 +12,8 @@ use crate::threads::branches::Branches;
 use crate::threads::processes::{ProcessSet, Processes};
 use crate::workspace::Workspace;
 
-/// The maximum number of roots stored for one body. For further roots only their processes are
-/// recorded.
+/// The maximum number of thread entry points stored for one body. For further ones, only the
+/// programs in which they run are recorded.
 const MAX_ROOTS: usize = 4;
 
 /// The start of a thread of control.
@@ -28,14 +28,14 @@ pub(crate) enum ThreadRoot {
     Test(BodyId),
     /// A body that is spawned.
     Spawned(BodyId),
-    /// The externally called functions that take a type as `&mut self`. They run one at a time on
-    /// each object.
+    /// The `&mut self` methods of this type that only external code calls. They run one at a time
+    /// on each object.
     Receiver(Name),
     /// A function that is only called from outside the workspace.
     Function(BodyId),
 }
 
-/// The roots that a body is reached from.
+/// The entry points of the threads and tasks that can run a body.
 #[derive(Clone, Debug, Default)]
 struct Reached {
     roots: Vec<ThreadRoot>,
@@ -44,16 +44,19 @@ struct Reached {
     is_handed: bool,
 }
 
-/// The processes of the roots that are not stored individually.
+/// A summary of a body's thread entry points beyond the first `MAX_ROOTS`: the processes in which
+/// they run.
 #[derive(Clone, Debug, Default)]
 struct Others {
-    /// The processes of `main` and test roots, which run concurrently only with spawned bodies.
+    /// The processes in which a `main` function or a test reaches the body. These run concurrently
+    /// only with spawned bodies.
     first: ProcessSet,
-    /// The processes of all other roots.
+    /// The processes in which any other entry point reaches the body.
     concurrent: ProcessSet,
 }
 
-/// The roots of every body, by its position.
+/// The entry points of the threads and tasks that can run each body, and the call graph used to
+/// find them.
 #[derive(Debug, Default)]
 pub(crate) struct Roots {
     processes: Processes,
@@ -61,10 +64,10 @@ pub(crate) struct Roots {
     threads: HashSet<BodyId>,
     /// The bodies that are passed to external code to run.
     handed: HashSet<BodyId>,
-    /// The path of the function that contains each root body.
+    /// The path of the function that contains each thread entry point.
     items: HashMap<BodyId, Name>,
     reached: Vec<Reached>,
-    /// The non-test callers of each body that run it on their own thread.
+    /// The non-test callers of each body, not counting those that only spawn it.
     callers: Vec<Vec<u32>>,
     /// The bodies that run in a loop, directly or through their callers.
     repeated: HashSet<BodyId>,
@@ -72,8 +75,8 @@ pub(crate) struct Roots {
 }
 
 impl Roots {
-    /// Propagates each root to all bodies that it runs. A body is visited once for each root that
-    /// it stores.
+    /// Finds the thread entry points and propagates each to all bodies that it calls. A body is
+    /// revisited only when it gains an entry point.
     pub(crate) fn of(workspace: &Workspace) -> Roots {
         let bodies = workspace.bodies();
         let spawned = spawned(bodies);
@@ -148,7 +151,7 @@ impl Roots {
             .roots
             .iter()
             .flat_map(|one| second.roots.iter().map(move |other| (one, other)));
-        // A body without any known root may run anywhere.
+        // A body with no known entry point may run on any thread.
         let concurrent = pairs
             .map(|(one, other)| self.root_concurrency(*one, *other))
             .max()
@@ -160,8 +163,8 @@ impl Roots {
         }
     }
 
-    /// Returns `true` if a root of one body that is not stored individually can run concurrently
-    /// with a root of the other body.
+    /// Returns `true` if the two bodies can run concurrently, judging only by pairs of entry points
+    /// in which at least one exceeded `MAX_ROOTS`.
     fn overflow_roots_concurrent(&self, first: &Reached, second: &Reached) -> bool {
         let kept = |others: &Others, reached: &Reached| {
             reached.roots.iter().any(|root| {
@@ -180,7 +183,7 @@ impl Roots {
             || other.is_some_and(|others| kept(others, first))
     }
 
-    /// Returns the processes in which a root can run.
+    /// Returns the processes in which the thread entry point `root` can run.
     fn processes_of(&self, root: ThreadRoot) -> &ProcessSet {
         let path = match root {
             ThreadRoot::Main(path) | ThreadRoot::Receiver(path) => Some(path),
@@ -222,7 +225,7 @@ impl Roots {
         self.threads.contains(&body)
     }
 
-    /// Returns the individually stored roots of the body at position `at`.
+    /// Returns the thread entry points, at most `MAX_ROOTS`, that reach the body at position `at`.
     pub(crate) fn of_body(&self, at: usize) -> &[ThreadRoot] {
         self.reached
             .get(at)
@@ -230,7 +233,8 @@ impl Roots {
             .unwrap_or_default()
     }
 
-    /// Returns the non-test callers that run the body at position `at` on their own thread.
+    /// Returns the non-test callers of the body at position `at`, not counting those that only
+    /// spawn it.
     pub(crate) fn callers(&self, at: usize) -> &[u32] {
         self.callers.get(at).map(Vec::as_slice).unwrap_or_default()
     }
@@ -255,8 +259,8 @@ impl Roots {
         }
     }
 
-    /// Adds the roots of a caller to those of its callee. Returns `true` if the callee's roots
-    /// grew.
+    /// Adds a caller's thread entry points to those of its callee. Returns `true` if the callee
+    /// gained any.
     fn carry(&mut self, from: &Reached, callee: usize) -> bool {
         let mut to = std::mem::take(&mut self.reached[callee]);
         let mut has_more = from.is_handed && !to.is_handed;
@@ -457,7 +461,7 @@ fn callees(workspace: &Workspace, spawned: &[BodyId]) -> Vec<Vec<usize>> {
 }
 
 impl Workspace {
-    /// Classifies a function that nothing in the workspace calls as a thread root.
+    /// Returns the kind of thread entry point for a function that nothing in the workspace calls.
     fn entry(&self, body: &Body) -> ThreadRoot {
         if body.is_test {
             return ThreadRoot::Test(body.id);
