@@ -1,9 +1,9 @@
 //! The encoded control-flow graphs of each file's functions. A graph is only decoded while it is
 //! being solved.
 //!
-//! The cache stores the bytes. They depend on the file itself and on the signatures and accessor
-//! bodies of other files, but not on other bodies or source locations. An edit inside one body
-//! therefore leaves the other files' entries valid.
+//! The cache stores the encoded graphs. They depend on the file itself, and on the signatures and
+//! accessor methods of other files. Other function bodies and source locations do not matter, so an
+//! edit inside one function leaves the other files' cache entries valid.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -37,7 +37,8 @@ pub(crate) struct BuiltBody {
     pub(crate) is_to_panic: bool,
     pub(crate) has_loop: bool,
     pub(crate) runs_forever: bool,
-    /// The bodies that this body may run, in the order of its operations.
+    /// The functions, closures and async blocks that this code may run, in the order of its
+    /// operations.
     pub(crate) callees: Box<[BodyId]>,
     /// The body that runs when the returned future is polled.
     pub(crate) yields: Option<BodyId>,
@@ -46,14 +47,14 @@ pub(crate) struct BuiltBody {
     graph: Code<RawBody>,
 }
 
-/// The lowered bodies and coverage counts of one file.
+/// The control-flow graphs of one file, and statistics on how many of its calls were resolved.
 #[derive(Default, Serialize, Deserialize)]
 struct BuiltFile {
     bodies: Vec<BuiltBody>,
     tally: Tally,
 }
 
-/// The lowered bodies and coverage counts of a workspace.
+/// The control-flow graphs of a workspace, and statistics on how many of its calls were resolved.
 #[derive(Default)]
 pub(crate) struct Built {
     /// All bodies, sorted by id.
@@ -120,8 +121,8 @@ fn callees(body: &RawBody) -> Box<[BodyId]> {
     callees.into()
 }
 
-/// Lowers the functions of every file, reusing the results that an earlier run cached for the same
-/// index.
+/// Builds the control-flow graphs of every file's functions. A file's cached graphs are reused if
+/// neither the file nor the declarations of the workspace have changed.
 pub(crate) fn build(index: &Index, sources: &Sources) -> Built {
     let mut by_file: BTreeMap<FileId, Vec<FnId>> = BTreeMap::new();
     for (at, data) in index.fns.iter().enumerate() {

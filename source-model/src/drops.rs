@@ -1,18 +1,17 @@
 //! Drop glue: the workspace's `Drop` implementations that run when a value of a type is dropped.
 //!
-//! The content of an `Option`, enum, collection or `Arc` is dropped only if the body that returns
-//! it shows that it is present, or if it was taken out of something (`remove`, `take`, `upgrade`).
-//! Further rules:
+//! The content of an `Option`, enum, collection or `Arc` is only dropped if it is known to exist.
+//! Either the function that returned the value put it there, or it came out of a call such as
+//! `remove`, `take` or `upgrade`. Further rules:
 //!
 //! - Neither a clone of an `Arc` nor the cloned original is the last owner.
 //! - `insert` is assumed to return no old value.
 //! - A `Drop` that locks part of its own value never waits, because a guard would borrow the value.
-//! - `Weak<T>`, `PhantomData<T>`, `fn() -> T` and a `Sender<T>` whose receiver owns the queue drop
-//!   no `T`.
-//! - Variables of a condition are dropped in reverse: a guard before the `Arc` it was locked
-//!   through.
-//! - `clear`, `truncate`, `retain` and assignment through a guard drop values inserted elsewhere,
-//!   unless a branch or `take` showed that the slot is empty.
+//! - `Weak<T>`, `PhantomData<T>` and `fn() -> T` drop no `T`. Nor does a `Sender<T>` whose receiver
+//!   owns the queue.
+//! - A condition's variables are dropped in reverse order, so a guard goes before its lock's `Arc`.
+//! - `clear`, `truncate`, `retain` and assignment through a guard drop values that other code
+//!   stored, unless a branch or `take` showed that there are none.
 //! - Fields and tuple parts are dropped in order, after the `Drop` of the whole.
 //! - The closure of `unwrap_or_else` runs only where no guard was returned.
 
@@ -24,8 +23,8 @@ use serde::{Deserialize, Serialize};
 use crate::index::{Index, Mentions, Shape};
 use crate::types::{FnId, Ty, TypeId};
 
-/// The maximum number of `Drop` implementations tracked per type. A type with more is a catch-all
-/// container.
+/// The maximum number of `Drop` implementations tracked per type. Only types that can hold almost
+/// anything have more.
 const MAX_GLUE: usize = 8;
 /// The maximum depth to which type arguments are searched.
 const MAX_DEPTH: u32 = 4;
@@ -37,19 +36,19 @@ pub(crate) struct Glue {
     /// `true` if the value is behind an `Arc` or `Rc`, so it is only dropped with the last
     /// reference.
     pub(crate) shared: bool,
-    /// `true` if the `Drop` is known to apply: every value of the type contains it, or this value
-    /// was seen to receive it. The content of an enum, collection or `Arc` is not present until
-    /// code stores it.
+    /// `true` if this `Drop` is known to run. Either every value of the type contains the droppable
+    /// part, or the analysis saw it stored in this value. The content of an enum, collection or
+    /// `Arc` counts as absent until code stores it.
     pub(crate) present: bool,
 }
 
-/// The state of a search for drop glue in a type.
+/// The state of a search for the `Drop` implementations that a type contains.
 #[derive(Clone, Copy, Debug)]
 struct Search {
     shared: bool,
     present: bool,
-    /// If `Some`, only types behind references and `Weak`s count. The value is `true` once the
-    /// search has passed one.
+    /// If `Some`, only types behind references and `Weak`s count. The flag is `true` once the
+    /// search has gone through a reference or `Weak`.
     behind: Option<bool>,
     depth: u32,
 }
@@ -77,15 +76,16 @@ impl Search {
     }
 }
 
-/// The drop glue of every type of the workspace that has any.
+/// For each workspace type, the `Drop` implementations that run when a value of it is dropped.
+/// Types with none are omitted.
 #[derive(Debug, Default)]
 pub(crate) struct DropGlue {
     by_type: HashMap<TypeId, Arc<[Glue]>>,
 }
 
 impl DropGlue {
-    /// Computes the glue of all types, starting at those that implement `Drop` and propagating to
-    /// the types whose fields own them.
+    /// Computes the `Drop` implementations that each type runs. Starts at the types that implement
+    /// `Drop`, and propagates to the types that own them in fields.
     pub(crate) fn of(index: &Index, mentions: &Mentions) -> DropGlue {
         let mut glue = DropGlue::default();
         let mut open: Vec<TypeId> = Vec::new();
@@ -118,7 +118,8 @@ impl DropGlue {
         glue
     }
 
-    /// Adds the glue of a type's fields to the type. Returns `true` if any was new.
+    /// Adds the `Drop` implementations of the fields of `ty` to the entry for `ty`. Returns `true`
+    /// if any was new.
     fn extend(&mut self, index: &Index, ty: TypeId) -> bool {
         let mut found: Vec<Glue> = self
             .by_type
@@ -218,8 +219,8 @@ impl DropGlue {
         self.found(index, ty, Search::OWNED)
     }
 
-    /// Returns the `Drop` implementations of values that can be taken or cloned from behind the
-    /// references and `Weak`s in `ty`.
+    /// Returns the `Drop` implementations of the values that the references and `Weak`s in `ty`
+    /// point to. A callee could take or clone such a value.
     pub(crate) fn behind(&self, index: &Index, ty: &Ty) -> Vec<Glue> {
         self.found(
             index,

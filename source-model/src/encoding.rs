@@ -2,7 +2,7 @@
 //! decoded on demand.
 //!
 //! Names are indices into a per-file table and line numbers are deltas, so the same code has the
-//! same bytes anywhere in its file. The cache's pack stores the same bytes.
+//! same bytes anywhere in its file. The on-disk cache stores these bytes unchanged.
 
 use std::cell::RefCell;
 use std::fmt;
@@ -20,8 +20,8 @@ use crate::names::Name;
 use crate::span::{LineCol, TextRange};
 use crate::values::only_value;
 
-/// The data shared by all code of one file: its name table, which is complete once the file is
-/// lowered, and the bytes that it was decoded from.
+/// The data that all encoded code of one file shares: the name table and the file's encoded bytes.
+/// The name table is only set once the whole file is lowered.
 #[derive(Debug, Default)]
 struct FileCode {
     names: OnceLock<Box<[Name]>>,
@@ -33,9 +33,11 @@ struct FileCode {
 pub struct Code<T> {
     /// The range from the code's first to its last token.
     pub range: TextRange,
-    /// `true` if the code is a block that consists only of its value.
+    /// `true` if the code is simple enough for callers to look into: a getter-like block, or a
+    /// `bool` literal.
     is_value: bool,
-    /// `true` if the code is more than a value, but is still read when its callers are analysed.
+    /// `true` if the analysis of callers reads this body even though it is not a simple getter.
+    /// Examples are map lookups and methods that return a guard.
     is_shown: bool,
     file: Arc<FileCode>,
     bytes: CodeBytes,
@@ -65,8 +67,8 @@ struct Encoding {
     file: Arc<FileCode>,
     /// The line that the next range is relative to.
     line: u32,
-    /// If `true`, source locations are omitted, as are bodies that are neither `is_value` nor
-    /// `is_shown`.
+    /// `true` if only the parts that other files can depend on are encoded. Source locations are
+    /// then omitted, as are function bodies that callers never look into.
     only_signatures: bool,
 }
 
@@ -108,7 +110,7 @@ pub(crate) fn decode_part<T: DeserializeOwned>(bytes: &Arc<[u8]>) -> Option<T> {
 }
 
 /// Returns a digest of the parts of `items` that other code can depend on. It excludes source
-/// locations, and bodies that are neither `is_value` nor `is_shown`.
+/// locations, and function bodies that the analysis of callers never looks into.
 pub(crate) fn signature(items: &[Item]) -> Key {
     let bytes = in_file(|| {
         ENCODING.with_borrow_mut(|encoding| encoding.only_signatures = true);
@@ -207,10 +209,11 @@ impl FileCode {
 pub trait HasRange {
     /// Returns the range from the first to the last token.
     fn range(&self) -> TextRange;
-    /// Returns `true` if the code is a block that consists only of its value.
+    /// Returns `true` if the code is simple enough for callers to look into: a getter-like block,
+    /// or a `bool` literal.
     fn is_value(&self) -> bool;
-    /// Returns `true` if the code is more than a value, but is still read when its callers are
-    /// analysed.
+    /// Returns `true` if the analysis of callers reads this body even though it is not a simple
+    /// getter. An example is a map lookup.
     fn is_shown(&self) -> bool {
         false
     }
@@ -235,8 +238,8 @@ impl HasRange for Expr {
         self.range
     }
 
-    /// A `bool` literal counts, because callers that choose a type can depend on its `bool`
-    /// constants.
+    /// Returns `true` for a `bool` literal. A caller's analysis may depend on the `bool` associated
+    /// constants of a type that it passes.
     fn is_value(&self) -> bool {
         matches!(self.kind, ExprKind::Literal(Literal::Bool(_)))
     }
@@ -283,7 +286,8 @@ impl<T: Default + DeserializeOwned> Code<T> {
 }
 
 impl Code<Block> {
-    /// Makes the body part of its file's signature.
+    /// Marks the function body as read by the analysis of other files. Editing it then invalidates
+    /// their cached results.
     pub(crate) fn show(&mut self) {
         self.is_shown = true;
     }
@@ -292,18 +296,19 @@ impl Code<Block> {
         self.is_shown
     }
 
-    /// Returns the block if it is more than a value and other code may depend on it.
+    /// Returns the decoded function body, if it is marked as read by the analysis of its callers.
     pub(crate) fn shown(&self) -> Option<Block> {
         self.is_shown.then(|| self.decode())
     }
 
-    /// Returns the block's value if the block consists of nothing else.
+    /// Returns the tail expression of a getter-like block. Such a block has no statements, or only
+    /// ones that choose which part of `self` to return.
     pub(crate) fn only_value(&self) -> Option<Expr> {
         self.value_and_scope().map(|(value, _)| value)
     }
 
-    /// Returns the block's value, if the block consists of nothing else, and the block scope of the
-    /// items that it declares.
+    /// Returns the tail expression of a getter-like block, and the id of the scope that holds any
+    /// items declared in the block.
     pub(crate) fn value_and_scope(&self) -> Option<(Expr, Option<u32>)> {
         let block = self.is_value.then(|| self.decode())?;
         Some((*block.tail?, block.scope))
@@ -412,8 +417,8 @@ impl<'de> Deserialize<'de> for Name {
     }
 }
 
-/// An encoded range. Its line is relative to the previous range, and its end line to its start
-/// line.
+/// An encoded source range. The start line is relative to the previous range's start line. The end
+/// line is relative to the start line.
 #[derive(Serialize, Deserialize)]
 struct Relative {
     lines_down: i32,

@@ -1,5 +1,5 @@
-//! The facts that lints, the lock graph and claims query: bodies, their points and the guards held
-//! at each point.
+//! The results of the analysis, which the lints, the lock graph and audits query. For each
+//! function, closure and async block, they list its events and the guards held at each event.
 
 use std::sync::Arc;
 
@@ -10,7 +10,7 @@ use crate::ir::Name;
 use crate::locks::{Acquisition, BodyId};
 use crate::span::Span;
 
-/// The kind of a body.
+/// The kind of a body: a function, closure or async block.
 #[derive(
     Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Serialize, Deserialize,
 )]
@@ -18,7 +18,7 @@ pub enum BodyKind {
     /// A function or method.
     #[default]
     Function,
-    /// An `async fn`: its effects happen when its future is polled.
+    /// An `async fn`, whose code runs when its future is polled.
     AsyncFunction,
     /// A closure.
     Closure,
@@ -26,7 +26,7 @@ pub enum BodyKind {
     AsyncBlock,
 }
 
-/// The facts of one body.
+/// The analysis results for one function, closure or async block.
 #[derive(Clone, Debug)]
 pub struct Body {
     /// The body's id.
@@ -45,8 +45,8 @@ pub struct Body {
     /// `true` if the body is in a `#[should_panic]` test, where the expected panic may come from
     /// the very call under test.
     pub is_to_panic: bool,
-    /// Points in evaluation order: acquisitions, calls, await points, spawns, drops of futures and
-    /// handles.
+    /// The body's events in evaluation order: lock acquisitions, calls, awaits, spawns, and drops
+    /// of futures and task handles.
     pub points: Vec<Point>,
 }
 
@@ -66,24 +66,25 @@ pub struct Point {
 /// A guard that is held at a point.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Held {
-    /// The guard's acquisition, with the lock expressed in terms of this body.
+    /// The call that acquired the guard. The lock is named as this function sees it, with arguments
+    /// in place of a callee's parameters.
     pub acquisition: Arc<Acquisition>,
     /// `true` if the guard is held on every path to the point.
     pub must: bool,
     /// The variable that owns the guard; `None` for a temporary.
     pub variable: Option<Name>,
-    /// The calls through which other functions returned the guard, outermost first. Empty for a
-    /// direct acquisition.
+    /// The calls that returned the guard to this function, outermost first. Empty if this function
+    /// acquired the lock itself.
     pub chain: Vec<ChainStep>,
-    /// The construct that keeps this temporary guard alive needlessly: no value that the code can
-    /// use borrows from the guard.
+    /// The construct, such as a `match`, that keeps this temporary guard alive although no usable
+    /// value borrows from the guard.
     pub extended_by: Option<Construct>,
     /// The construct that keeps this temporary guard alive, whether or not the guard is needed.
     pub kept_by: Option<Kept>,
     /// The guard's argument position, if it is moved into the call at the point.
     pub argument: Option<u32>,
-    /// `true` if `variable` is a suspended future that holds the lock or is queued for it, and that
-    /// nothing polls at this point. It is only listed at points that acquire the same lock.
+    /// `true` if `variable` is a suspended future that nothing polls here, and that holds the lock
+    /// or is queued for it. Such an entry only appears where the same lock is acquired again.
     pub is_parked: bool,
 }
 
@@ -107,8 +108,8 @@ pub enum Construct {
     /// An `if let`, or a `let` in a match guard, keeps its scrutinee's temporaries alive through
     /// the branches.
     IfLet,
-    /// Before edition 2024, an `if let` keeps its scrutinee's temporaries alive through the `else`,
-    /// where the borrowing pattern did not match.
+    /// Before edition 2024, an `if let` keeps its scrutinee's temporaries alive through the `else`
+    /// block, although nothing is bound there.
     Else,
     /// A `while let` keeps its scrutinee's temporaries alive through the loop body.
     WhileLet,
@@ -122,7 +123,7 @@ pub enum Construct {
     Tail,
 }
 
-/// One call in the call chain from a body to an acquisition.
+/// One call on the way from a function to a lock acquisition in one of its callees.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ChainStep {
     /// The source location of the call.
@@ -138,10 +139,11 @@ pub struct ChainStep {
 pub enum PointKind {
     /// A lock is acquired here.
     Acquire(Arc<Acquisition>),
-    /// A function, closure or polled future of the workspace, or of an outside crate, runs here.
+    /// A call runs here: of a function, a closure or a polled future. The callee may be in the
+    /// workspace or in another crate.
     Call(Call),
-    /// The task may suspend here. The point spans the whole expression. An `.await` that is known
-    /// to be ready immediately has no point.
+    /// The task may suspend here. The span covers the whole awaited expression. An `.await` that is
+    /// known to be ready immediately is not recorded.
     Await {
         /// The location of the `await` keyword or the polling macro. A long method chain may start
         /// several lines earlier.
@@ -185,8 +187,8 @@ pub struct Call {
     pub is_bounded: bool,
     /// The branch of a `join!` or similar combinator that the call runs in.
     pub branch: Option<Branch>,
-    /// Workspace bodies passed to an unknown callee, which may run them at any time and on any
-    /// thread.
+    /// The workspace's closures and functions that are passed to an unknown callee. The callee may
+    /// run them at any time and on any thread.
     pub handed: Box<[BodyId]>,
 }
 
@@ -194,14 +196,14 @@ pub struct Call {
 /// wait.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Branch {
-    /// The number of the join within its body.
+    /// The number of the `join!` or similar combinator within its function, closure or async block.
     pub join: u16,
     /// The index of the branch within the join.
     pub at: u16,
 }
 
 impl Branch {
-    /// The index that represents any number of branches.
+    /// The value of `at` that stands for any number of concurrent futures, as in `join_all`.
     pub(crate) const MANY: u16 = u16::MAX;
 
     /// Returns `true` if the two branches are polled concurrently.
@@ -215,8 +217,8 @@ impl Branch {
 pub enum Dispatch {
     /// One function of the workspace.
     Direct,
-    /// One of several implementations of a trait, or a closure that a function without a library
-    /// model may call through its `Fn` trait.
+    /// One of several implementations of a trait method. Also used for a closure that an unknown
+    /// external function is assumed to call.
     Trait,
     /// The `Drop` implementation of a value that is dropped here.
     Drop,
@@ -254,33 +256,34 @@ pub enum TaskOutput {
     Unknown,
 }
 
-/// An acquisition that happens at a point: directly, or within a call.
+/// A lock acquisition that happens at one point of a function, either directly or inside a call.
 #[derive(Clone, Debug)]
 pub struct Effect {
-    /// The acquisition, with the lock expressed in terms of the point's body.
+    /// The lock acquisition. The lock is named as the outermost caller sees it, with its arguments
+    /// in place of the callees' parameters.
     pub acquisition: Arc<Acquisition>,
-    /// The calls from the point to the acquisition, outermost first; empty for a direct one.
+    /// The calls that lead to the lock acquisition, outermost first. Empty if no call is involved.
     pub chain: Vec<ChainStep>,
-    /// The assumption that the effect depends on, for example because a call in the chain has
-    /// several possible targets.
+    /// The assumption under which the lock is acquired, for example that a trait call runs this
+    /// particular implementation.
     pub assumed: Option<Assumption>,
     /// Path of the function that contains the acquisition.
     pub item: Name,
-    /// One bit for each argument of the call whose guard is released before the acquisition.
+    /// One bit for each guard argument that the callee releases before it acquires the lock.
     pub ended: u32,
 }
 
 impl Effect {
-    /// Returns `true` if a guard held at the point is still held at the acquisition. A callee may
-    /// have dropped a guard that was passed to it.
+    /// Returns `true` if the caller's guard `held` is still held when this lock is acquired. It is
+    /// not if the guard was passed to the callee and dropped there.
     #[must_use]
     pub fn is_under(&self, held: &Held) -> bool {
         held.argument
             .is_none_or(|argument| self.ended & bit(argument) == 0)
     }
 
-    /// Returns the effect's location in the point's body: the acquisition itself, or the call that
-    /// leads to it.
+    /// Returns the source location in the outermost function: the lock call itself, or the call
+    /// that leads to it.
     #[must_use]
     pub fn begins_at(&self) -> Span {
         self.chain
@@ -289,14 +292,17 @@ impl Effect {
     }
 }
 
-/// An assumption that a derived fact depends on, in addition to the resolved source.
+/// An assumption that a result depends on, because the source code alone does not prove it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Assumption {
-    /// A target of a [`Dispatch::Trait`] call runs.
+    /// A trait method call runs this particular implementation, out of several
+    /// ([`Dispatch::Trait`]).
     TraitDispatch,
-    /// A dropped value refers to the same object and, if it is shared, is the last reference.
+    /// A `Drop` implementation locks the same object that the caller uses. If the dropped value is
+    /// shared, it is also assumed to be the last reference.
     Dropped,
-    /// The implementor of a trait with a guard-returning method is a lock.
+    /// A trait has a method that returns a guard, and the type that implements the trait is assumed
+    /// to be a lock.
     TraitLock,
 }
 

@@ -1,8 +1,8 @@
 //! The intermediate representation (IR) of one file. It is small, `Send` and independent of the
 //! syntax tree.
 //!
-//! It keeps only the information needed for types, guard scopes and held sets, in evaluation order.
-//! Long because it is a flat list of node types, each a few lines.
+//! It keeps only what is needed to infer types and to find the guards held at each point, in
+//! evaluation order. Long because it is a flat list of node types, each a few lines.
 
 use std::sync::Arc;
 
@@ -29,13 +29,13 @@ pub struct FileIr {
     pub cfg: Option<CfgExpr>,
     /// `// interlock: ...` comments, in order.
     pub directives: Vec<Directive>,
-    /// Macro calls whose arguments could not be read as expressions.
+    /// The number of macro calls whose arguments could not be parsed as expressions.
     pub n_macros_unread: u32,
-    /// The files that contain the expanded macro definitions, indexed by a location's origin minus
-    /// one. `None` is this file.
+    /// The file of each expanded macro definition. A source location inside a definition refers to
+    /// an entry by its index plus one. `None` is this file.
     pub origins: Vec<Option<String>>,
-    /// The macro call sites at which locations inside macro definitions are reported, indexed by
-    /// call number minus one.
+    /// The ranges of the expanded macro calls. Code from a macro definition is reported at its
+    /// call, and refers to the entry by its index plus one.
     pub(crate) calls: Vec<TextRange>,
 }
 
@@ -50,13 +50,13 @@ pub struct Outline {
     pub cfg: Option<CfgExpr>,
     /// `// interlock: ...` comments, in order.
     pub directives: Vec<Directive>,
-    /// Macro calls whose arguments could not be read as expressions.
+    /// The number of macro calls whose arguments could not be parsed as expressions.
     pub n_macros_unread: u32,
-    /// The files that contain the expanded macro definitions, indexed by a location's origin minus
-    /// one. `None` is this file.
+    /// The file of each expanded macro definition. A source location inside a definition refers to
+    /// an entry by its index plus one. `None` is this file.
     pub origins: Vec<Option<String>>,
-    /// The macro call sites at which locations inside macro definitions are reported, indexed by
-    /// call number minus one.
+    /// The ranges of the expanded macro calls. Code from a macro definition is reported at its
+    /// call, and refers to the entry by its index plus one.
     pub(crate) calls: Vec<TextRange>,
     /// The `mod x;` items, nested in their enclosing modules and blocks.
     pub(crate) modules: Vec<Item>,
@@ -135,7 +135,7 @@ pub struct Directive {
     /// The line that the directive applies to: its own line if code precedes the comment, otherwise
     /// the next line with code.
     pub line: u32,
-    /// The item that starts on that line, if the comment is above one. The directive then applies
+    /// The range of the item directly below the comment, if there is one. The comment then applies
     /// to the whole item.
     pub item: Option<TextRange>,
 }
@@ -466,11 +466,11 @@ pub struct Block {
     pub stmts: Vec<Stmt>,
     /// The value of the block: the last expression without a semicolon.
     pub tail: Option<Box<Expr>>,
-    /// The block scope that holds the items declared in the block.
+    /// The id of the `ItemKind::BlockScope` that holds the items declared in this block.
     pub scope: Option<u32>,
 }
 
-/// A statement. Items declared in a block are stored in its block scope instead.
+/// A statement. Items declared in a block are stored separately, in an `ItemKind::BlockScope`.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Stmt {
     /// The range of the statement, including its semicolon.
@@ -875,7 +875,7 @@ pub enum MacroArgs {
     Select(Vec<SelectBranch>),
     /// `matches!(expr, pat if guard)`, `assert_matches!`.
     Matches(Box<Arm>, Box<Expr>),
-    /// The tokens match none of the other forms. The call is counted as unread.
+    /// The tokens match none of the other forms. The call counts as not analysed.
     Unread,
 }
 

@@ -1,4 +1,5 @@
-//! Types that describe a lock: its class, its access path, its family and its acquisitions.
+//! Types that describe a lock: its declaration, the expression that reaches it, its kind and the
+//! calls that acquire it.
 
 use std::fmt;
 use std::sync::Arc;
@@ -90,7 +91,8 @@ pub enum Root {
     Static(Name),
 }
 
-/// A step of an access path. Dereferences are not steps.
+/// One step of an expression that reaches a lock, such as `.field` or `[i]`. Dereferences are not
+/// steps.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Projection {
     /// `.field`
@@ -99,16 +101,17 @@ pub enum Projection {
     Element,
     /// The data that a lock protects, reached through a guard.
     Guarded,
-    /// `.method()`, where the method's body does not show which place it returns.
+    /// `.method()`, where the method's body does not show which object it returns.
     Call(Name),
     /// `.method()`, where the method returns the same part of its receiver each time.
     Getter(Name),
-    /// A struct that was built around this place. Its field with this name leads back to the place.
+    /// A struct that stores the value at the preceding path in the field with this name. Accessing
+    /// that field leads back to the value.
     Holder(Name),
 }
 
-/// The expression by which code reaches a lock: a root and projections. The lock class finds
-/// candidate matches, and the access path sets their certainty.
+/// The expression by which code reaches a lock, such as `self.shards[_].index`. Locks with the same
+/// declaration may be the same lock, and comparing their access paths shows how certain that is.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct AccessPath {
     /// The start of the path.
@@ -118,8 +121,8 @@ pub struct AccessPath {
 }
 
 impl AccessPath {
-    /// Returns the path to the field `name`. Returns `None` if the path ends in a `Holder` for
-    /// another field, whose value came from elsewhere.
+    /// Returns the path extended by the field `name`. If the path ends in a `Holder` step, only the
+    /// field named there is known. Any other field then yields `None`.
     pub(crate) fn stepped_to(mut self, name: Name) -> Option<AccessPath> {
         match self.projections.last() {
             Some(Projection::Holder(own)) if *own == name => drop(self.projections.pop()),
@@ -134,7 +137,8 @@ impl AccessPath {
         self.root == other.root && self.projections.starts_with(&other.projections)
     }
 
-    /// Returns `true` if two equal paths of this form are certain to reach the same object.
+    /// Returns `true` if this path reaches the same object each time it is evaluated. A collection
+    /// element or an arbitrary call result does not.
     #[must_use]
     pub fn is_exact(&self) -> bool {
         self.projections.iter().all(|step| {
@@ -187,7 +191,7 @@ impl BodyId {
     }
 }
 
-/// A reference to a lock from one piece of code.
+/// A lock as one piece of code refers to it: by its declaration and, if known, by an expression.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct LockRef {
     /// The lock's class.
@@ -203,7 +207,7 @@ pub enum LockFamily {
     Mutex,
     /// Readers or one writer.
     RwLock,
-    /// A concurrent map whose references hold a shard.
+    /// A concurrent map such as `DashMap`. A reference to an entry keeps the entry's shard locked.
     Map,
     /// A permit counter.
     Semaphore,
@@ -270,8 +274,8 @@ pub struct Acquisition {
     pub extent: Extent,
     /// The name of the operation, such as `lock` or `insert`.
     pub operation: Name,
-    /// `true` if the acquisition goes through a trait whose implementations are not known to be
-    /// locks, or disagree.
+    /// `true` if the call is a trait method that is only assumed to lock. The trait's
+    /// implementations are not known to be locks, or they lock in different ways.
     pub assumed: bool,
     /// `true` if the lock is released when the call returns, so there is no guard.
     pub momentary: bool,

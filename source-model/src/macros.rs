@@ -1,8 +1,8 @@
 //! The workspace's `macro_rules!` definitions as text, with their locations and the files that can
 //! use them.
 //!
-//! A file's IR depends on its own text and on the definitions that it can use from other files.
-//! Definitions are collected before any file is parsed, so that the file's cache key covers both.
+//! A file's IR depends on its own text, and on the macros that it can use from other files. Macros
+//! are collected before any file is parsed, so that each file's cache key can include them.
 
 mod definitions;
 
@@ -44,7 +44,7 @@ struct PackageInfo {
     externs: Vec<(Name, usize)>,
 }
 
-/// A definition in another file that a file can use.
+/// A macro definition that the calling file can use, although it is in another file.
 #[derive(Clone, Debug)]
 pub(crate) struct Reachable {
     pub(crate) definition: Arc<Definition>,
@@ -104,8 +104,8 @@ impl FileMacros {
 }
 
 impl Macros {
-    /// Collects the definitions of all files in and below the directories of the project's target
-    /// roots.
+    /// Collects the macro definitions of the project. Searches each directory that holds a target's
+    /// root file, including its subdirectories.
     pub(crate) fn of(project: &Project) -> Macros {
         let packages: Arc<[PackageInfo]> = project
             .packages
@@ -188,7 +188,8 @@ impl Macros {
             .map(|(position, _)| position)
     }
 
-    /// Returns the definitions that a file can use, including those that these definitions call.
+    /// Returns the macro definitions that a file can use. This includes macros that are only called
+    /// by other macros.
     pub(crate) fn of_file(&self, file: &Path, text: &str) -> FileMacros {
         let own = definitions(text, file);
         let mut macros = FileMacros {
@@ -228,8 +229,8 @@ impl Macros {
         macros
     }
 
-    /// Returns the way in which a file of `package` can refer to a definition in another file, or
-    /// `None` if it cannot.
+    /// Returns `known` with the crate name and import that `file` needs to call it. Returns `None`
+    /// if the macro is not visible from `file`, which belongs to `package`.
     fn reach(&self, package: usize, file: &Path, known: &PackageMacro) -> Option<Reachable> {
         let mentions = self.mentions.get(&package);
         let (definition, home) = (Arc::clone(&known.definition), known.home);
@@ -285,8 +286,8 @@ fn member(project: &Project, package: &Package) -> PackageInfo {
     }
 }
 
-/// Returns the `.rs` files in and below the directories of the target roots. Nested directories are
-/// only searched once.
+/// Returns the `.rs` files under each directory that holds a target's root file. Nested directories
+/// are only searched once.
 fn files_of(project: &Project) -> BTreeSet<PathBuf> {
     // A standalone file's directory may contain unrelated code, so it is not searched.
     let (packages, single): (Vec<_>, Vec<_>) = project

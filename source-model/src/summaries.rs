@@ -1,5 +1,5 @@
-//! Computes the summary of each body, bottom-up over the call graph: the acquisitions that it
-//! performs, directly or through calls.
+//! Computes a summary of each function, closure and async block: the locks that it acquires,
+//! directly or through calls. Callees are summarised before their callers.
 
 mod suspension;
 
@@ -29,7 +29,8 @@ use crate::substitution::as_called;
 use crate::threads::Declared;
 use crate::types::FnId;
 
-/// The maximum number of effects stored per body. Further effects are cut off and counted.
+/// The maximum number of lock acquisitions stored in one summary. A function with more is recorded
+/// as truncated.
 const MAX_EFFECTS: usize = 256;
 /// The number of bodies solved in one parallel batch before their results are stored.
 const BATCH_SIZE: usize = 512;
@@ -50,16 +51,17 @@ pub(crate) struct Returned {
 struct Summary {
     entries: Vec<Entry>,
     returned: Vec<Returned>,
-    /// The guard parameters that the body returns, as (parameter, returned on every path, position
-    /// in the result).
+    /// The guards that the function receives as parameters and returns again, as (parameter index,
+    /// returned on every path, tuple position in the result).
     returned_params: Vec<(u32, bool, Part)>,
     callbacks: Vec<Callback>,
-    /// Nested acquisitions whose locks are determined by the callers.
+    /// The cases where one lock is acquired while another is held, and the caller's arguments
+    /// decide which locks these are.
     orders: Vec<Order>,
     /// The `Drop` implementations of values that the body creates and returns.
     gives: Vec<FnId>,
-    /// `true` if the body never returns, like an unimplemented function. Its returned resources are
-    /// then unknown.
+    /// `true` if the body never returns, like an unimplemented function. Nothing is then known
+    /// about its return value.
     never_returns: bool,
     /// `true` for a future that completes on its first poll, because nothing in it suspends the
     /// task.
@@ -70,32 +72,35 @@ struct Summary {
     across_awaits: Vec<Arc<Acquisition>>,
 }
 
-/// The argument places of a call that acquires a lock, and which of the callee's effects are
-/// feasible there.
+/// The arguments of a call that acquires locks, and which of the callee's acquisitions can happen
+/// with these arguments.
 #[derive(Debug)]
 struct CallArgs {
     places: Box<[Place]>,
     feasible: Option<Box<Feasible>>,
 }
 
-/// The summaries of all bodies, and the points that they were computed from.
+/// The summaries of all functions, closures and async blocks: mainly the locks that each acquires.
+/// Also holds the events that the summaries were computed from.
 #[derive(Debug, Default)]
 pub(crate) struct Summaries {
     summaries: HashMap<BodyId, Box<Summary>>,
     items: HashMap<BodyId, Name>,
-    /// The points of each body, until `take_points` removes them.
+    /// The events of each body (acquisitions, calls, awaits and so on), until `take_points` removes
+    /// them.
     points: HashMap<BodyId, Vec<Point>>,
     /// The arguments of each call that acquires a lock, keyed by body and point index.
     args: HashMap<(BodyId, u32), CallArgs>,
-    /// Bodies whose effects were cut off.
+    /// The bodies whose summaries are incomplete because a size limit was reached.
     pub(crate) truncated: BTreeSet<BodyId>,
     /// For each function that returns a future, the body that polling the future runs.
     yields: HashMap<u32, BodyId>,
     /// Acquisitions in recursive functions that not every execution reaches.
     pub(crate) conditional_acquisitions: BTreeSet<Span>,
-    /// Acquisitions that are guarded by an atomic test-and-set flag.
+    /// The lock acquisitions that only run after an atomic test-and-set, such as
+    /// `flag.swap(true, ..)`.
     pub(crate) behind_flags: BTreeSet<Span>,
-    /// Conditions that are switched off.
+    /// The checks for false positives that the user switched off with `--without`.
     pub(crate) ignored: Ignored,
     declared: Arc<Declared>,
 }
@@ -103,7 +108,7 @@ pub(crate) struct Summaries {
 /// The maximum number of functions through which a returned future is followed.
 const MAX_FORWARDED_FUTURES: usize = 16;
 
-/// The result of solving one body, before it is stored in `Summaries`.
+/// The analysis result of one function, closure or async block, before it is stored in `Summaries`.
 struct SolvedBody {
     body: BodyId,
     summary: Summary,
@@ -113,8 +118,8 @@ struct SolvedBody {
 }
 
 impl Summaries {
-    /// Solves every body, callees first. Bodies on the same level of the call graph are solved in
-    /// parallel.
+    /// Summarises every function, closure and async block, callees first. Bodies on the same level
+    /// of the call graph are analysed in parallel.
     pub(crate) fn compute(
         bodies: &[BuiltBody],
         objects: &Objects,
@@ -150,15 +155,15 @@ impl Summaries {
         summaries
     }
 
-    /// Solves a body whose callees have been solved.
+    /// Analyses a body whose callees already have summaries.
     fn found(&self, body: &RawBody) -> SolvedBody {
         let solved = solve(body, self);
         let (summary, is_cut_off) = self.summarised(body.id, Summary::default(), &solved);
         self.kept(body.id, summary, is_cut_off, solved)
     }
 
-    /// Solves mutually recursive bodies until their summaries stop changing, or for at most
-    /// `MAX_ROUNDS`.
+    /// Analyses mutually recursive bodies repeatedly until their summaries stop changing, but at
+    /// most `MAX_ROUNDS` times.
     fn solve_group(&mut self, group: Vec<RawBody>) {
         let mut solved: HashMap<BodyId, Solved> = HashMap::default();
         for _ in 0..MAX_ROUNDS {
@@ -187,7 +192,8 @@ impl Summaries {
         }
     }
 
-    /// Adds the effects of a body's points to its summary. Returns `true` if the summary changed.
+    /// Adds the lock acquisitions in `solved` to the summary of `body`. Returns `true` if the
+    /// summary changed.
     fn summarise(&mut self, body: BodyId, solved: &Solved) -> bool {
         let before = *self.summaries.remove(&body).unwrap_or_default();
         let n_before = before.counts();
@@ -197,8 +203,8 @@ impl Summaries {
         changed
     }
 
-    /// Keeps the parts of a solved body that are needed later: its points, and the arguments of
-    /// calls that have effects.
+    /// Keeps the parts of an analysis result that are needed later: the body's events, and the
+    /// arguments of calls that acquire locks.
     fn kept(
         &self,
         body: BodyId,
@@ -280,8 +286,9 @@ impl Summaries {
         }
     }
 
-    /// Resolves a call target to a body. A placeholder for a returned future resolves to the
-    /// future's body, or to `None` if that is not in the workspace.
+    /// Returns the code that a call target runs. A target may be a placeholder for "the future that
+    /// this function returns". It then resolves to that future's async block or function, or to
+    /// `None` if that is outside the workspace.
     pub(crate) fn run_by(&self, target: BodyId) -> Option<BodyId> {
         let is_returned = |target: BodyId| target == BodyId::returned_by(target.function);
         let mut at = target;
@@ -300,13 +307,13 @@ impl Summaries {
         self.items.contains_key(&body)
     }
 
-    /// Removes and returns the points of a body.
+    /// Removes and returns the events of a body: its lock acquisitions, calls, awaits and so on.
     pub(crate) fn take_points(&mut self, body: BodyId) -> Vec<Point> {
         self.points.remove(&body).unwrap_or_default()
     }
 
-    /// Returns `before` extended with the effects of the body's points, and `true` if a limit cut
-    /// it off.
+    /// Returns the summary `before`, extended with the lock acquisitions in `solved`. The flag is
+    /// `true` if a size limit made the summary incomplete.
     fn summarised(&self, body: BodyId, before: Summary, solved: &Solved) -> (Summary, bool) {
         let mut entries = Entries::of(before.entries);
         let mut under_guards: Vec<(&Point, u32)> = Vec::new();
@@ -370,7 +377,8 @@ impl Summaries {
         (summary, is_cut_off)
     }
 
-    /// Returns the effects of a callee, translated to the caller.
+    /// Returns the lock acquisitions of the callee `target`, with the caller's arguments in place
+    /// of its parameters.
     fn through<'a>(
         &'a self,
         from: BodyId,
@@ -427,8 +435,8 @@ impl Summaries {
         self.tracks_owners() && receiver.is_some_and(|receiver| receiver.is_part)
     }
 
-    /// Returns the argument places of the call at point `at`, or nothing if the call acquires no
-    /// lock.
+    /// Returns the locations of the arguments of the call with index `at` in `body`. The result is
+    /// empty if the call acquires no lock.
     pub(crate) fn call_args(&self, body: BodyId, at: u32) -> &[Place] {
         self.args
             .get(&(body, at))
@@ -443,8 +451,8 @@ impl Summaries {
             .unwrap_or_default()
     }
 
-    /// If the body returns the guard of parameter `param`, returns whether it does so on every path
-    /// and the guard's position in the result.
+    /// Looks up whether `body` returns the guard that it receives as parameter `param`. If so, the
+    /// result has `true` if that happens on every path, and the guard's tuple position.
     pub(crate) fn returned_params(&self, body: BodyId, param: u32) -> Option<(bool, Part)> {
         let found = self
             .summaries
@@ -455,7 +463,8 @@ impl Summaries {
         found.map(|(_, must, part)| (*must, *part))
     }
 
-    /// Returns the body's calls and polls of its own parameters or those of an enclosing function.
+    /// Returns each call or poll that `body` makes of a closure or future received as a parameter.
+    /// For a closure, this includes parameters of the enclosing function.
     pub(crate) fn callbacks(&self, body: BodyId) -> &[Callback] {
         self.summaries
             .get(&body)
@@ -463,7 +472,8 @@ impl Summaries {
             .unwrap_or_default()
     }
 
-    /// Returns the body's nested acquisitions whose locks are determined by its callers.
+    /// Returns the cases where `body` acquires one lock while holding another, and the caller's
+    /// arguments decide which locks these are.
     pub(crate) fn orders(&self, body: BodyId) -> &[Order] {
         self.summaries
             .get(&body)
@@ -492,8 +502,8 @@ impl Summaries {
         !self.tracks_owners() || bodies.iter().any(given)
     }
 
-    /// Returns `true` if polling exactly these bodies never suspends the task. An empty list means
-    /// unknown and returns `false`.
+    /// Returns `true` if none of the `polled` async functions and blocks ever suspends. An empty
+    /// list means that the polled code is unknown, and yields `false`.
     pub(crate) fn run_through(&self, polled: &[BodyId]) -> bool {
         let never_suspends = |body: &BodyId| {
             self.summaries
@@ -510,14 +520,14 @@ impl Summaries {
             .is_some_and(|summary| summary.never_returns)
     }
 
-    /// Returns `true` if the `Owners` condition is on, so that only the last owner of a value drops
-    /// it.
+    /// Returns `true` if only the last owner of a shared value is taken to drop it. The user can
+    /// switch this off with `--without owners`.
     pub(crate) fn tracks_owners(&self) -> bool {
         !self.ignored.has(Condition::Owners)
     }
 
-    /// Returns the preconditions of those effects of a body that have any, with each effect's
-    /// index.
+    /// Returns the lock acquisitions of `body` that only happen for certain argument values. Each
+    /// entry has the acquisition's index and its preconditions.
     pub(crate) fn needs(&self, body: BodyId) -> impl Iterator<Item = (u32, &Preconditions)> {
         let entries = self
             .summaries
@@ -537,8 +547,8 @@ impl Summaries {
         body.is_some_and(|summary| !summary.entries.is_empty())
     }
 
-    /// Returns `true` if the `Paths` condition is on, so that effects are excluded if they
-    /// contradict a call's arguments or a branch condition.
+    /// Returns `true` if lock acquisitions are ruled out when they contradict a call's arguments or
+    /// a branch condition. The user can switch this off with `--without paths`.
     pub(crate) fn is_path_sensitive(&self) -> bool {
         !self.ignored.has(Condition::Paths)
     }
@@ -621,7 +631,8 @@ impl Summaries {
             else {
                 break;
             };
-            // Cut off a chain through a recursive group, which could otherwise be endless.
+            // Limit the chain's length, because it could be endless among mutually recursive
+            // functions.
             if chain.len() > 64 {
                 break;
             }

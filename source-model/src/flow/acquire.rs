@@ -1,4 +1,5 @@
-//! Lowers calls that a library model marks as a lock acquisition or a task spawn.
+//! Lowers calls that acquire a lock or spawn a task. Library models (declarations that describe a
+//! library's API) say which functions do so.
 
 use crate::facts::{BodyKind, Spawn, TaskOutput};
 use crate::flow::build::{Builder, Pending, Value};
@@ -36,7 +37,8 @@ impl Builder<'_> {
         } else {
             ty.clone()
         };
-        // A wrapper that panics instead of waiting always yields a guard when it returns.
+        // A wrapper method may panic where it cannot get the lock. If it returns no `Result`, it
+        // always yields a guard.
         let is_sure = model.wraps.is_some() && !self.is_result(&output);
         let fallible = (model.is_try && !is_sure) || self.is_optional(&output);
         self.tally.n_calls_resolved += 1;
@@ -204,7 +206,8 @@ impl Builder<'_> {
         }
     }
 
-    /// Returns the lock class of the lock at `place`, or a synthetic class if the place has none.
+    /// Returns the lock class (the declaration) of the lock at `place`. If the declaration is
+    /// unknown, returns a class named after the lock's type.
     pub(super) fn lock_class(&self, place: &Place, lock: &Ty) -> LockClass {
         place
             .class
@@ -212,9 +215,9 @@ impl Builder<'_> {
             .unwrap_or_else(|| self.synthetic_class(lock.peeled()))
     }
 
-    /// Returns a synthetic class for a lock with no known declaration, named after its type and the
-    /// current function. If callers choose the type, the lock is treated like a parameter, so it
-    /// differs per caller.
+    /// Returns a stand-in class for a lock whose declaration is unknown. The class is named after
+    /// the lock's type and the current function. If that type is generic, the lock counts as a
+    /// parameter, so each caller has a different lock.
     fn synthetic_class(&self, lock: &Ty) -> LockClass {
         let inner = lock
             .args()
@@ -230,8 +233,8 @@ impl Builder<'_> {
         LockClass::Accessor(format!("{}::{name}", self.item).into())
     }
 
-    /// Lowers an upgrade or downgrade of a guard to `mode`, and returns the new guard's slot. The
-    /// old guard is released, and an upgrade waits for the other readers.
+    /// Lowers an upgrade or downgrade of a guard to `mode`, and returns the temporary that owns the
+    /// new guard. The old guard is released. An upgrade waits for the other readers.
     pub(super) fn convert_guard(
         &mut self,
         given: &Value,
@@ -347,8 +350,8 @@ impl Builder<'_> {
             |call: &RawCall| call.through.is_none() && call.args.iter().any(is_own);
 
         let by_pending = match value.pending.as_deref() {
-            // The task's arguments are only known here, so wrap the call in a synthetic async
-            // block.
+            // Only this call site knows which locks the task receives. Wrap the call in a synthetic
+            // async block that keeps the arguments.
             Some(Pending::Call(call)) if call.targets.len() == 1 && is_given_locks(call) => {
                 let call = call.clone();
                 let id = self.enter(BodyKind::AsyncBlock, call.span);

@@ -1,5 +1,6 @@
-//! Claims about arguments and bindings that go beyond a single variant: struct fields, lists,
-//! types, constants and stored conditions.
+//! Derives statements (`Claim`s) about arguments and `let` bindings: the values of their fields,
+//! whether a list is empty, and their concrete types. Also covers generic constants, and conditions
+//! that are stored in variables.
 
 use crate::flow::build::{Builder, Value};
 use crate::flow::value_facts::{Claim, FIRST_CONST, FIRST_OF_IMPL, FIRST_TYPE, Fact, plain_place};
@@ -15,11 +16,13 @@ use crate::types::{FnId, Ty};
 /// The maximum number of fields examined in one struct expression.
 const MAX_FIELDS: usize = 8;
 
-/// A claim about an argument, or about a field of it.
+/// A statement about a call argument, such as "it is `Some`": the argument's position, the field
+/// concerned (if any) and the statement.
 type ArgumentClaim = (u32, Option<Name>, Claim);
 
 impl Builder<'_> {
-    /// Returns the claims about an expression as a whole and about its fields.
+    /// Returns what the syntax of `expr` reveals about its value, such as "it is `None`". For a
+    /// struct expression, this includes statements about the named fields.
     pub(super) fn claims_of(&self, expr: &Expr, ty: &Ty) -> Vec<(Option<Name>, Claim)> {
         let whole = self.claim_of(expr, ty).map(|claim| (None, claim));
         whole
@@ -42,8 +45,8 @@ impl Builder<'_> {
         }
     }
 
-    /// Returns claims for the `bool` constants that a call's turbofish selects. They are treated as
-    /// extra parameters after the real ones.
+    /// Returns the `bool` constants that a call's turbofish sets, as in `put::<true>()`. Each
+    /// constant is numbered like an extra parameter after the real ones.
     pub(super) fn constants(&self, data: &FnData, turbofish: &[TypeRef]) -> Vec<ArgumentClaim> {
         let Generics { params, consts, .. } = &data.def.generics;
         let turbofish = if data.is_model { &[] } else { turbofish };
@@ -80,7 +83,7 @@ impl Builder<'_> {
         of_types.chain(given.filter_map(claim)).collect()
     }
 
-    /// Returns claims for the `bool` associated constants of a type.
+    /// Returns the name and known value of each `bool` associated constant of a type.
     fn constants_of(&self, ty: &Ty) -> Vec<(Name, Claim)> {
         let Ty::Adt(id, _) = ty else {
             return Vec::new();
@@ -92,8 +95,8 @@ impl Builder<'_> {
             .collect()
     }
 
-    /// Returns the value of an associated constant of a type parameter, such as `M::SYNC`. It is
-    /// treated as a field of a pseudo parameter.
+    /// Returns the value of a path such as `M::SYNC`, where `M` is a type parameter. The analysis
+    /// treats `M` as an extra function parameter, and `SYNC` as its field.
     pub(super) fn constant_of_type(&self, path: &PathRef) -> Option<Value> {
         let [ty, name] = path.segments.as_slice() else {
             return None;
@@ -113,7 +116,7 @@ impl Builder<'_> {
         Some(Value::of(Ty::Scalar).at(place))
     }
 
-    /// Returns the concrete types of the arguments that the callee only knows by a trait.
+    /// Returns the concrete type of each argument whose parameter is generic or a trait object.
     pub(super) fn concrete_arg_types(&self, data: &FnData, values: &[Value]) -> Vec<ArgumentClaim> {
         if data.is_model {
             return Vec::new();
@@ -139,8 +142,9 @@ impl Builder<'_> {
             .collect()
     }
 
-    /// Returns the bindings of the type parameters of the callee and its impl: first those bound to
-    /// concrete types, then those bound to type parameters of the caller.
+    /// Returns the types that a call chooses for the type parameters of the callee and of its impl.
+    /// The first list has the concrete types. The second has the cases where the caller forwards
+    /// one of its own type parameters.
     pub(super) fn types_chosen(
         &self,
         data: &FnData,
@@ -165,7 +169,8 @@ impl Builder<'_> {
         (chosen, handed)
     }
 
-    /// Returns the type parameters of a function and its impl, with their pseudo parameter indices.
+    /// Returns the type parameters of a function and of its impl. Each has a made-up parameter
+    /// index, so that it can be tracked like an ordinary parameter.
     fn type_params<'d>(
         &'d self,
         data: &'d FnData,
@@ -179,8 +184,8 @@ impl Builder<'_> {
             .map(|(param, at)| (at, param))
     }
 
-    /// Returns the access path for `ty` if it is a type parameter of the current function or its
-    /// impl.
+    /// Returns the made-up parameter that represents `ty`, if `ty` is a type parameter of the
+    /// current function or its impl.
     pub(super) fn type_param(&self, ty: &Ty) -> Option<AccessPath> {
         let Ty::Param(name, _) = ty.peeled() else {
             return None;
@@ -212,7 +217,8 @@ impl Builder<'_> {
         }
     }
 
-    /// Returns the self type of each target, if the call has several targets.
+    /// Returns the function id and `Self` type of each possible callee. The result is empty unless
+    /// the call has several possible callees.
     pub(super) fn choices(&self, targets: &[BodyId]) -> Vec<(u32, Name)> {
         let of_type = |target: &BodyId| {
             let Owner::Impl(id) = self.index.fn_data(FnId(target.function)).owner else {
@@ -230,8 +236,8 @@ impl Builder<'_> {
         }
     }
 
-    /// Records the facts about an immutable `let` binding: its value or, for a condition, the facts
-    /// that each outcome implies.
+    /// Records what is known about an immutable `let` variable. If `init` is a condition, records
+    /// what follows from the variable being `true` or `false`.
     pub(super) fn note_bound(&mut self, pat: &Pat, init: &Expr) {
         let Pat::Bind {
             name,
@@ -275,8 +281,9 @@ impl Builder<'_> {
         self.learn(facts.collect());
     }
 
-    /// Returns the facts implied by `matches!`: the value is the single variant tested, or is none
-    /// of the variants.
+    /// Returns what follows from `matches!` evaluating to `holds`. If `true`, the value is the
+    /// tested variant, provided that only one is tested. If `false`, it is none of the tested
+    /// variants.
     pub(super) fn facts_from_matches(
         &mut self,
         pat: &Pat,
@@ -325,7 +332,8 @@ impl Builder<'_> {
         self.learn(fact.into_iter().collect());
     }
 
-    /// Returns the fact that `list` is, or is not, empty, if it is a tracked slice or `Vec`.
+    /// Returns the fact "`list` is empty", or its negation. Returns `None` unless `list` is a slice
+    /// or `Vec` in a variable, a parameter or one of their fields.
     pub(super) fn emptiness_fact(&mut self, list: &Expr, is_empty: bool) -> Option<Fact> {
         let value = self.read(list)?;
         let is_list = match value.ty.peeled() {
@@ -356,7 +364,8 @@ fn is_generic_or_dyn(ty: &TypeRef, generics: &Generics) -> bool {
     }
 }
 
-/// Returns the binding number if the place is a local variable without projections.
+/// Returns the number that identifies a local variable, if `place` is the whole variable and not a
+/// part of it.
 pub(super) fn own_binding(place: &AccessPath) -> Option<u32> {
     match &place.root {
         Root::Local { binding, .. } if place.projections.is_empty() => Some(*binding),

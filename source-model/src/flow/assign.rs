@@ -50,8 +50,9 @@ impl Builder<'_> {
         }
     }
 
-    /// Assigns to a field, element or dereference. The value's resources move to the slot of the
-    /// containing value, if this body tracks one. `clears` is `true` if the value is `None`, so that the place is expected to have an old value.
+    /// Assigns to a field, element or dereference. If this function tracks the containing value,
+    /// that value takes over the guards, futures and handles in `value`. `clears` is `true` if
+    /// `None` is assigned, which suggests that there is an old value to drop.
     fn assign_place(&mut self, left: &Expr, value: &Value, clears: bool) {
         let place = self.expr(left);
         self.replaced(&place, Some(&value.place));
@@ -116,15 +117,16 @@ impl Builder<'_> {
         }
     }
 
-    /// Returns the slot of an assigned variable, creating one if needed. The slot lives as long as
-    /// the variable, which may be declared in an outer scope.
+    /// Returns the slot (the owner of guards, futures and handles) of an assigned variable,
+    /// creating one if needed. The slot lives as long as the variable, which may be declared in an
+    /// outer scope.
     fn slot_for(&mut self, name: &Name, old: &Local, new: &Value) -> Option<SlotId> {
         let known = old.value.slots().first().copied();
         known.or_else(|| new.may_own().then(|| self.slot_in(old.scope, Some(*name))))
     }
 
-    /// Creates a slot for a variable that receives its first resource, such as a collection that
-    /// was empty when it was declared.
+    /// Creates the ownership slot of a variable that is about to receive its first guard, future or
+    /// handle. An example is a `Vec` that was declared empty.
     pub(super) fn slot_to_fill(&mut self, receiver: &Expr) -> Option<SlotId> {
         let ExprKind::Path(path) = &receiver.kind else {
             return None;
@@ -149,8 +151,8 @@ impl Builder<'_> {
         Some(slot)
     }
 
-    /// Moves `new` into `old` part by part where both have the part. Everything else moves to
-    /// `slot`.
+    /// Moves each field or element of `new` into the matching part of `old`. Anything without a
+    /// matching part moves to `slot`.
     fn assign_parts(&mut self, old: &Value, new: &Value, slot: SlotId) {
         if let Some(from) = new.owner {
             self.op(Op::Move { from, to: slot });

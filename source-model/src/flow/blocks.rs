@@ -67,9 +67,9 @@ impl Builder<'_> {
 
     fn tail(&mut self, tail: &Expr, block: TextRange, extendable: Option<usize>) -> Value {
         let outer = self.state().scopes.len() - 2;
-        // Since edition 2024, tail temporaries are dropped before the locals, after the value's
-        // resources have moved out. In earlier editions they belong to the enclosing temporary
-        // scope and outlive the locals.
+        // Since edition 2024, the tail's temporaries are dropped before the locals, once the
+        // block's value has been moved out. In earlier editions they belong to the enclosing
+        // temporary scope and outlive the locals.
         let redirect = (self.edition < Edition::E2024).then_some(outer);
         self.push_scope(false);
         self.state_mut()

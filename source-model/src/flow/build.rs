@@ -26,29 +26,31 @@ use crate::project::Edition;
 use crate::span::{FileId, Span, TextRange};
 use crate::types::{FnId, Ty};
 
-/// The abstract value of a lowered expression: its type, its place and the resources that it owns.
+/// The analysis's description of an expression's value: its type, its location, and the guards,
+/// futures and task handles that it owns.
 #[derive(Clone, Debug)]
 pub(crate) struct Value {
     pub(crate) ty: Ty,
     pub(crate) place: Place,
-    /// The slot that holds the value's resources. Moving the value moves them out of this slot.
+    /// The variable or temporary that owns the value's guards, futures and handles. Moving the
+    /// value takes them away from this owner.
     pub(crate) owner: Option<SlotId>,
-    /// The effect of polling the value, if it is a future.
+    /// The call or lock acquisition that happens when the value is polled, if it is a future.
     pub(crate) pending: Option<Box<Pending>>,
     /// Fields or elements that are tracked separately. Tuple, array and struct expressions have
     /// them, and so do variables bound to such expressions.
     pub(crate) parts: Vec<(Name, Value)>,
-    /// The slot that this value borrows from, if it is a reference.
+    /// The variable or temporary that this value borrows from, if it is a reference.
     pub(crate) lent: Option<SlotId>,
     /// The calls that run when this iterator is consumed: the closures passed to its adapters,
     /// innermost first.
     pub(crate) chain: Vec<RawCall>,
-    /// Futures that the value contains or was built from. They run when the value, or one derived
-    /// from it, is awaited.
+    /// The futures that this value contains or was built from. They run when this value, or a value
+    /// derived from it, is awaited.
     pub(crate) within: Vec<Pending>,
 }
 
-/// The effect of polling a future to completion.
+/// The work that a future does when it is polled to completion: a call or a lock acquisition.
 #[derive(Clone, Debug)]
 pub(crate) enum Pending {
     Call(RawCall),
@@ -93,17 +95,18 @@ pub(crate) struct Local {
     pub(crate) body: BodyId,
     /// The index of the scope that drops the variable, within the declaring body.
     pub(crate) scope: usize,
-    /// The variable's index in `Builder::flags`, if it is a flag candidate.
+    /// The variable's index in `Builder::flags`, if it may be a `bool` whose value is worth
+    /// tracking.
     pub(crate) flag: Option<u32>,
 }
 
-/// A drop scope: slots that are dropped together, in reverse order.
+/// A drop scope: variables and temporaries that are dropped together, in reverse order.
 #[derive(Debug, Default)]
 pub(crate) struct Scope {
     pub(crate) slots: Vec<SlotId>,
     pub(crate) is_block: bool,
-    /// The outer scope that owns this scope's temporaries instead. Used for the tail expression of
-    /// a block before edition 2024.
+    /// An outer scope that takes over this scope's temporaries. Used for the tail expression of a
+    /// block before edition 2024.
     pub(crate) redirect: Option<usize>,
 }
 
@@ -119,12 +122,13 @@ pub(crate) struct LoopFrame {
     pub(crate) has_break: bool,
 }
 
-/// A slot of an enclosing body that a closure or async block captures.
+/// A variable that a closure or async block captures. `body` declares the variable, and `slot`
+/// identifies it there.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Capture {
     pub(crate) body: BodyId,
     pub(crate) slot: SlotId,
-    /// The slot that represents the captured slot inside the closure.
+    /// The id of the captured variable inside the closure.
     pub(crate) own: SlotId,
     /// `true` if the closure moves the captured value out, which means that it captures by value
     /// and runs only once.
@@ -151,7 +155,7 @@ impl Capture {
     }
 }
 
-/// The state of one body while it is being lowered.
+/// The state of one function, closure or async block while its control-flow graph is built.
 #[derive(Debug)]
 pub(crate) struct State {
     pub(crate) id: BodyId,
@@ -169,13 +173,14 @@ pub(crate) struct State {
     pub(crate) has_loop: bool,
     pub(crate) runs_forever: bool,
     pub(crate) n_joins: u16,
-    /// The slots captured from enclosing bodies, each with the slot that represents it in this
+    /// The captured variables. Each entry maps a variable of an enclosing body to its id in this
     /// body.
     pub(crate) captures: Vec<((BodyId, SlotId), SlotId)>,
     /// The type of the first `return` value.
     pub(crate) returned: Option<Ty>,
     pub(crate) made: Vec<Construction>,
-    /// Slots that are shared by a value and one of its fields.
+    /// The variables and temporaries whose id also stands for one of their fields, because the
+    /// field is not tracked separately.
     pub(crate) with_fields: Vec<SlotId>,
     /// `true` for a `move` closure or `async move` block.
     pub(crate) takes: bool,
@@ -183,7 +188,7 @@ pub(crate) struct State {
     pub(crate) only_creates_future: bool,
 }
 
-/// Lowers one function.
+/// Builds the control-flow graphs of one function, including its closures and async blocks.
 pub(crate) struct Builder<'a> {
     pub(crate) index: &'a Index,
     pub(crate) function: u32,
@@ -201,10 +206,11 @@ pub(crate) struct Builder<'a> {
     pub(crate) tally: Tally,
     /// `true` if the expression being lowered is the operand of `.await`.
     pub(crate) awaiting: bool,
-    /// The block scope to which a borrow at this position would extend its operand's lifetime. Set
-    /// inside the initialiser of a `let`.
+    /// The index of the block scope in which a temporary would live on if it were borrowed here, as
+    /// in `let x = &temp();`. Only set inside a `let` initialiser.
     pub(crate) extendable: Option<usize>,
-    /// The block scope to which the current expression's temporary is extended.
+    /// The index of the block scope that keeps the current expression's temporary alive, if
+    /// temporary lifetime extension applies.
     pub(crate) extend_to: Option<usize>,
     /// Closures that move out of their captures, and are therefore consumed by the first call.
     pub(crate) once: BTreeSet<BodyId>,
@@ -212,22 +218,25 @@ pub(crate) struct Builder<'a> {
     pub(crate) bound: BTreeSet<BodyId>,
     /// Guards that were moved into closures and async blocks.
     pub(crate) moved_in: Vec<MovedIn>,
-    /// The object that the current closure both constructs and receives, as in `Arc::new_cyclic`.
+    /// The object under construction, if the current closure both builds it and receives a pointer
+    /// to it, as in `Arc::new_cyclic`.
     pub(crate) building: Option<CyclicObject>,
-    /// The place that each closure returns.
+    /// The location that each closure's return value refers to.
     pub(crate) yielded: HashMap<BodyId, Place>,
-    /// The facts implied by each variable that stores a condition, keyed by binding:
-    /// `[if false, if true]`.
+    /// For each variable that stores a condition, what follows from its value:
+    /// `[if false, if true]`. The key is the variable's binding number.
     pub(crate) conditions: HashMap<u32, [Vec<Fact>; 2]>,
-    /// The variables that are candidates for tracking as boolean flags.
+    /// The variables that may be `bool`s whose value is worth tracking across branches.
     pub(crate) flags: Vec<Candidate>,
-    /// The name of each body that does nothing until it is polled: an async block, or the future that a closure only creates.
+    /// Display names of the futures that do nothing until they are polled. These are async blocks,
+    /// and futures returned by closures that do no other work.
     pub(crate) lazy_bodies: HashMap<BodyId, Name>,
-    /// The type and resource of the last call's result, if that is a future of a workspace type.
+    /// The result of the last call, if it is a future whose type the workspace defines: that type,
+    /// and the record that tracks the future.
     pub(crate) own_future: Option<(Ty, Resource)>,
     /// The range of the method call that initialises the current `let`, and the declared type.
     pub(crate) declared_result: Option<(TextRange, Ty)>,
-    /// The expression trace. Only recorded for audits.
+    /// A record of every lowered expression. Only built for `cargo interlock audit`.
     pub(crate) trace: Option<Trace>,
 }
 
@@ -307,7 +316,8 @@ impl<'a> Builder<'a> {
         id
     }
 
-    /// Finishes the innermost body and returns its captures.
+    /// Finishes the innermost function, closure or async block, and returns the variables that it
+    /// captures.
     pub(crate) fn leave(&mut self) -> Vec<Capture> {
         self.pop_scope();
         self.pop_scope();
@@ -438,7 +448,8 @@ impl<'a> Builder<'a> {
             .any(|scope| !scope.slots.is_empty())
     }
 
-    /// Creates a slot in the innermost block scope.
+    /// Creates a slot (an owner of guards, futures and handles) that is dropped at the end of the
+    /// innermost block.
     pub(crate) fn new_slot(&mut self, name: Option<Name>) -> SlotId {
         let at = self
             .state()
@@ -449,8 +460,8 @@ impl<'a> Builder<'a> {
         self.slot_in(at, name)
     }
 
-    /// Creates a slot for a temporary. It is dropped by the innermost scope, or by the block that
-    /// extends its lifetime.
+    /// Registers a new temporary and returns its id. The innermost scope drops the temporary,
+    /// unless an enclosing block extends its lifetime.
     pub(crate) fn new_temporary(&mut self) -> SlotId {
         let scopes = &self.state().scopes;
         let mut at = self
@@ -464,8 +475,8 @@ impl<'a> Builder<'a> {
         self.slot_in(at, None)
     }
 
-    /// Runs `lower` in a new temporary scope. The resources of the resulting value move to the
-    /// enclosing scope.
+    /// Runs `lower` in a new temporary scope. The guards, futures and handles in the resulting
+    /// value move to the enclosing scope.
     pub(crate) fn in_scope(&mut self, lower: impl FnOnce(&mut Self) -> Value) -> Value {
         let extendable = self.extendable.take();
         let outer = self.state().scopes.len() - 1;
@@ -522,7 +533,8 @@ impl<'a> Builder<'a> {
         Some(Local { value, ..found })
     }
 
-    /// Looks up a variable as its declaring body sees it, without capturing it.
+    /// Looks up a variable without recording a capture, even if it is declared outside the current
+    /// closure.
     pub(crate) fn peek(&self, name: &Name) -> Option<Local> {
         self.env
             .iter()

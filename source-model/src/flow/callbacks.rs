@@ -1,9 +1,9 @@
 //! Callbacks: closures and futures that a caller passes to a callee, which calls or polls them
 //! while holding its own guards.
 //!
-//! A body's summary records each call of a parameter and the guards held there. At a call site that
-//! passes a closure or future, each such record becomes a point of the caller, with the guards of
-//! both bodies held.
+//! The callee's summary records each call or poll of a parameter, with the guards held there. Where
+//! a caller passes a closure or future, each record becomes a call in the caller. The guards of
+//! both functions are held during that call.
 
 use crate::facts::{Call, ChainStep, Dispatch, Held, Point, PointKind};
 use crate::flow::closures::run_of;
@@ -38,7 +38,8 @@ impl Runnable {
         }
     }
 
-    /// Returns the call that happens when `callback` calls or polls this value.
+    /// Returns the call that happens when a callee invokes or polls this value in the way that
+    /// `callback` describes.
     fn run(&self, callback: &Callback, call: &RawCall) -> Option<RawCall> {
         let polls = callback.through.polls;
         let mut run = match self {
@@ -59,8 +60,9 @@ impl Runnable {
     }
 }
 
-/// Records `call` as a callback if it invokes a parameter, and applies the callees' callbacks to
-/// the closures and futures that `call` passes.
+/// Handles the callbacks of one call. If `call` invokes a parameter, records that for this
+/// function's callers. If `call` passes closures or futures, adds the calls that the callee makes
+/// to them.
 pub(super) fn run(
     body: &RawBody,
     summaries: &Summaries,
@@ -92,7 +94,7 @@ pub(super) fn run(
                 add(solved, inner);
                 continue;
             }
-            // One argument may have several runnables, as an iterator chain does.
+            // One argument may run several closures, as an iterator chain does.
             for (_, runnable) in call.passed.iter().filter(|(at, _)| *at == param.index) {
                 apply_callback((body, summaries), solved, runnable, &inner, call, in_loop);
             }
@@ -100,8 +102,9 @@ pub(super) fn run(
     }
 }
 
-/// Applies a callee's callback to the argument `runnable`. A forwarded parameter becomes a callback
-/// of the caller, and anything else becomes a call point.
+/// Handles a callee's call or poll of the argument `runnable`. If the argument is a parameter of
+/// the caller, it is recorded as a callback for the next caller up. Otherwise the call is added to
+/// the caller's own calls.
 fn apply_callback(
     (body, summaries): (&RawBody, &Summaries),
     solved: &mut Solved,
@@ -160,8 +163,8 @@ fn apply_callback(
     }
 }
 
-/// Translates a callee's callback to the caller: substitutes the caller's places and adds the
-/// caller's guards.
+/// Rewrites a callee's callback record in the caller's terms. The caller's arguments replace the
+/// callee's parameters, and the caller's guards join the held ones.
 fn callback_in_caller(
     body: &RawBody,
     summaries: &Summaries,

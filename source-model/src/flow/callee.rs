@@ -103,8 +103,8 @@ impl Builder<'_> {
         }
     }
 
-    /// Resolves a method call. A method whose trait is not in scope loses to another method of the
-    /// same name.
+    /// Resolves a method call. If the first match belongs to a trait that is not in scope, another
+    /// method of the same name is preferred.
     pub(super) fn method_in_scope(
         &self,
         receiver: &Ty,
@@ -134,8 +134,8 @@ impl Builder<'_> {
         else {
             return Some(found);
         };
-        // An unanalysed trait may be in scope, so keep its method unless a visible one has the same
-        // name and self type.
+        // The trait may be in scope without the analysis seeing it. So keep its method, unless a
+        // visible method has the same name and self type.
         let is_better = |other: &MethodMatch| match doubted.of_trait {
             Some(of_trait) => !index.imports_trait(self.types.module, of_trait),
             None => other.self_ty == found.self_ty,

@@ -1,5 +1,5 @@
-//! Lowers calls: resolves the callee, and records its acquisitions, its spawns, the closures that
-//! it runs and the resources of its result.
+//! Lowers calls. Resolves the callee, and records the locks acquired, the tasks spawned, the
+//! closures run and the guards, futures or handles returned.
 
 use crate::accessors::dereferenced;
 use crate::coverage::{Receiver, ReceiverKind};
@@ -46,7 +46,7 @@ const LOCK_LIKE: &[&str] = &[
     "write_arc",
 ];
 
-/// The cause reported for an unresolved call of a closure or function pointer that was passed in.
+/// The reason shown in coverage reports for a call of a passed-in closure or function pointer.
 const CAUSE_PASSED_IN: &str = "closure or function pointer handed in";
 
 /// A call site that is being lowered.
@@ -105,8 +105,8 @@ impl Builder<'_> {
                 ..receiver.unowned()
             }
         } else {
-            // Only lend the slot if the method takes the receiver itself and not its `Deref`
-            // target: a guard is distinct from the guarded data.
+            // The method borrows the receiver's owner only if it is not called through `Deref`. A
+            // guard is distinct from the data that it guards.
             let is_own = same_head(&found.self_ty, receiver.ty.peeled());
             Value {
                 lent: receiver.owner.or(receiver.lent).filter(|_| is_own),
@@ -128,7 +128,8 @@ impl Builder<'_> {
         })
     }
 
-    /// Returns the receiver with its place adjusted for the method call's auto-deref.
+    /// Returns the receiver with its location updated to the target of the method call's
+    /// auto-deref.
     fn dereferenced(&self, receiver: Value, found: Option<&MethodMatch>) -> Value {
         let Some(found) = found.filter(|found| found.n_derefs > 0) else {
             return receiver;
@@ -177,7 +178,8 @@ impl Builder<'_> {
         self.tally.receivers.push(Receiver { span, method, kind });
     }
 
-    /// Returns the lock class behind the guard that a workspace method returns.
+    /// Returns the class of the lock that a workspace method acquires, if the method returns the
+    /// guard.
     fn wrapped_class(&self, receiver: &Value, found: &MethodMatch) -> Option<LockClass> {
         let data = self.index.fn_data(found.function);
         let returned =
@@ -207,7 +209,7 @@ impl Builder<'_> {
             .unwrap_or_else(|| receiver.clone())
     }
 
-    /// Lowers a call of a method that is declared neither in the workspace nor in a library model.
+    /// Lowers a call of a method that neither the workspace nor a library description declares.
     fn unmodelled_method(
         &mut self,
         receiver: Value,
@@ -240,7 +242,7 @@ impl Builder<'_> {
             self.lend(&receiver);
         }
 
-        // A method that only wraps a future has already preserved that future's pending effect.
+        // A method that only wraps a future has already passed that future's work on to `value`.
         let own = value.pending.is_none().then_some(&receiver);
         let within = self.combined(method, own, &values);
         self.put_into(&receiver.place, method, &values);
@@ -369,7 +371,7 @@ impl Builder<'_> {
         });
     }
 
-    /// Counts a call for the coverage. `cause` is recorded if the target is unknown.
+    /// Counts a call in the coverage statistics. `cause` is recorded if the callee is unknown.
     pub(super) fn count(&mut self, dispatch: Dispatch, span: Span, cause: &'static str) {
         match dispatch {
             Dispatch::Unknown => self.tally.unknown_calls.push((cause.into(), span)),
@@ -536,8 +538,8 @@ impl Builder<'_> {
         })
     }
 
-    /// Lowers a call of a function that is not in the index. The arguments are evaluated, but the
-    /// function's effects are unknown.
+    /// Lowers a call of a function whose declaration is unknown. The arguments are evaluated, but
+    /// the function's effects are unknown.
     fn outside_call(
         &mut self,
         range: TextRange,
@@ -569,7 +571,7 @@ impl Builder<'_> {
     }
 
     /// Lowers a constructor call such as `Some(x)` or `Wrapper(x)`. The result takes over the
-    /// arguments' resources.
+    /// guards, futures and handles in the arguments.
     fn construct(
         &mut self,
         range: TextRange,
@@ -594,8 +596,7 @@ impl Builder<'_> {
             .collect();
         let made = self.index.made_of(ty, &given);
 
-        // `Some(x)` has the same place as `x`. A struct is a distinct object whose field leads to
-        // `x`.
+        // `Some(x)` counts as the same object as `x`. A struct is a new object with `x` as a field.
         let stands_for_it = variant.is_some() || self.index.is_model_type(ty);
         let place = match values.as_slice() {
             [only] if stands_for_it || self.index.is_wrapped_lock(ty, "0".into()) => {
@@ -610,7 +611,7 @@ impl Builder<'_> {
 
         self.extend_to = extend_to;
         let owner = self.gather(&values, &made);
-        // A value with a `Drop` implementation needs a slot even if its arguments own nothing.
+        // A value with a `Drop` implementation needs an owner even if its arguments own nothing.
         let owner =
             owner.or_else(|| (!stands_for_it && self.owns(&made)).then(|| self.new_temporary()));
         self.extend_to = None;
@@ -652,14 +653,14 @@ impl Builder<'_> {
         }
 
         let place = match &peeled {
-            // An iterator's place already represents its elements.
+            // The location recorded for an iterator is already that of its elements.
             Ty::Dyn(_) | Ty::Param(..) => value.place.clone(),
             _ => element_of(&value.place),
         };
         self.item_of(Value { place, ..value }, item)
     }
 
-    /// Returns the value of the loop variable. The iterator keeps its resources.
+    /// Returns the value of the loop variable. Any guards stay with the iterator.
     fn item_of(&mut self, iterator: Value, item: Ty) -> Value {
         Value::of(item).at(iterator.place)
     }
@@ -676,8 +677,8 @@ fn universal(method: &str) -> bool {
     )
 }
 
-/// Returns the path of the first bound whose trait is not in the index. Its methods count as
-/// external.
+/// Returns the path of the first bound whose trait has no known declaration. The methods of such a
+/// trait count as external.
 fn outside_bound(bounds: &[Bound]) -> Option<&Name> {
     bounds
         .iter()

@@ -1,5 +1,5 @@
-//! Captures of closures and async blocks. A guard that moves into one is held by that body instead
-//! of the enclosing body.
+//! Tracks the variables that closures and async blocks capture. A guard that moves into a closure
+//! or async block is held there, and no longer by the enclosing code.
 
 use std::collections::BTreeSet;
 
@@ -13,14 +13,14 @@ use crate::types::Ty;
 #[derive(Debug)]
 pub(crate) struct MovedIn {
     into: BodyId,
-    /// The guard's slot inside the closure or async block.
+    /// The id of the variable that owns the guard inside the closure or async block.
     slot: SlotId,
     guard: Resource,
 }
 
 impl Builder<'_> {
-    /// Moves or lends the captured slots to the closure or async block `into`. Returns the slot
-    /// that owns the moved resources, if any.
+    /// Moves or lends the captured variables to the closure or async block `into`. Returns a new
+    /// temporary that owns the moved variables, if there are any.
     pub(super) fn capture_into(
         &mut self,
         into: BodyId,
@@ -56,8 +56,8 @@ impl Builder<'_> {
         Some(owner)
     }
 
-    /// Returns the guard in `slot`, if exactly one resource has flowed into the slot so far and it
-    /// is a guard.
+    /// Returns the guard that `slot` owns. Returns `None` unless the slot has received exactly one
+    /// tracked value so far, and that value is a guard.
     pub(super) fn only_guard_in(&self, slot: SlotId) -> Option<Resource> {
         let ops = || {
             self.state()
@@ -97,8 +97,8 @@ impl Builder<'_> {
         matches!(resource, Resource::Guard { .. }).then(|| resource.clone())
     }
 
-    /// Marks the guards that moved into the body `into` as held from its entry. Used for bodies
-    /// that are spawned or that release the guards.
+    /// Marks the guards that moved into the closure or async block `into` as held from its first
+    /// statement. Used if `into` is spawned as a task or releases the guards itself.
     pub(super) fn hold_from_start(&mut self, into: BodyId) {
         let (here, others) = std::mem::take(&mut self.moved_in)
             .into_iter()
@@ -117,8 +117,8 @@ impl Builder<'_> {
         }
     }
 
-    /// Consumes `value` at the point where it runs, if it is a closure or async block that moves
-    /// out of its captures.
+    /// Marks `value` as consumed by the current call or await, if it is a closure or async block
+    /// that moves out of its captures.
     pub(super) fn consume_if_once(&mut self, value: &Value) {
         let of_call = match value.pending.as_deref() {
             Some(Pending::Call(call)) if call.targets.len() == 1 => Some(call.targets[0]),

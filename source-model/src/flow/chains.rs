@@ -13,8 +13,9 @@ use crate::span::{Span, TextRange};
 use crate::types::{Bound, Ty};
 
 impl Builder<'_> {
-    /// Handles the closures and iterators passed to a library-model function. Runs those that the
-    /// function runs immediately, and returns the calls that its result defers.
+    /// Handles the closures and iterators passed to a library function. Emits the calls that the
+    /// function makes immediately. Returns the calls that only run when its result is consumed or
+    /// polled.
     pub(super) fn run_closure_args(
         &mut self,
         data: &FnData,
@@ -31,7 +32,7 @@ impl Builder<'_> {
 
         for (at, value) in values.iter().enumerate() {
             let chain = self.chain_of(value);
-            // An `async fn` drives the iterator only when its future is polled.
+            // An `async fn` consumes the iterator only when its future is polled.
             if !keeps && !data.is_async && self.drives_argument(data, value, at) {
                 self.drive(chain, span);
             } else if keeps || data.model.same {
@@ -82,8 +83,9 @@ impl Builder<'_> {
         }
     }
 
-    /// Returns the calls that driving the iterator runs: its adapters' closures or, for a
-    /// parameter, a callback to the caller's iterator.
+    /// Returns the calls that run when the iterator `value` is consumed. Usually these are the
+    /// closures of its adapters. If the iterator is a parameter, the result is one call that the
+    /// caller resolves.
     pub(super) fn chain_of(&self, value: &Value) -> Vec<RawCall> {
         if !value.chain.is_empty() || !self.is_iterator(&value.ty) {
             return value.chain.clone();
@@ -105,7 +107,7 @@ impl Builder<'_> {
         }
     }
 
-    /// Returns the calls of an iterator argument as runnables that the callee may drive.
+    /// Returns the code that runs if a callee consumes the iterator argument `value`.
     pub(super) fn driven(&self, value: &Value) -> Vec<Runnable> {
         let runnable = |call: RawCall| match call.through {
             Some(through) => Runnable::Param(through.param),
@@ -114,7 +116,8 @@ impl Builder<'_> {
         self.chain_of(value).into_iter().map(runnable).collect()
     }
 
-    /// Returns the calls that run when the iterator returned by a workspace function is driven.
+    /// Returns the calls that run when the result of `call` is consumed, if a workspace function
+    /// returns it as an iterator.
     pub(super) fn returned_chain(&self, call: &RawCall, ty: &Ty) -> Vec<RawCall> {
         if call.targets.is_empty() || !self.is_iterator(ty) {
             return Vec::new();
@@ -131,14 +134,15 @@ impl Builder<'_> {
         }]
     }
 
-    /// Returns the effect of polling a future that was built from a closure: a call of that
-    /// closure.
+    /// Returns the call that polling performs, if `ty` is a future that was built from the first
+    /// closure in `chain`.
     pub(super) fn polled_chain(&self, chain: &[RawCall], ty: &Ty) -> Option<Box<Pending>> {
         let call = chain.first().filter(|_| self.index.is_future(ty))?;
         Some(Box::new(Pending::Call(call.clone())))
     }
 
-    /// Returns a body that runs all calls of a returned iterator chain, creating one if needed.
+    /// Returns a closure that runs all calls in `chain`, creating a synthetic one if needed. Used
+    /// for an iterator that a function returns.
     pub(super) fn body_of_chain(&mut self, chain: Vec<RawCall>, span: Span) -> Option<BodyId> {
         match chain.as_slice() {
             [] => None,
@@ -159,8 +163,9 @@ impl Builder<'_> {
         }
     }
 
-    /// Handles an unresolved method on an iterator chain. Drives the chain if the name is that of a
-    /// consuming `Iterator` method, and otherwise returns the chain unchanged.
+    /// Handles an unresolved method call on an iterator. If the name is that of a consuming
+    /// `Iterator` method, emits the calls of the adapters' closures. Otherwise returns those calls
+    /// for later.
     pub(super) fn drive_if_consuming(
         &mut self,
         receiver: &Value,
@@ -176,8 +181,8 @@ impl Builder<'_> {
         Vec::new()
     }
 
-    /// Returns `true` if a library-model function stores its closures instead of running them: it
-    /// is marked lazy or returns an iterator.
+    /// Returns `true` if a library function stores its closures instead of running them. That is
+    /// assumed if it is declared `#[lazy]` or returns an iterator.
     fn keeps_closures(&self, data: &FnData) -> bool {
         let returned = || {
             self.index
@@ -186,8 +191,8 @@ impl Builder<'_> {
         data.model.lazy || self.is_iterator(&returned())
     }
 
-    /// Returns `true` if a library-model function drives argument `at`: the receiver of an iterator
-    /// method, or a parameter with an iterator bound.
+    /// Returns `true` if a library function consumes argument `at` as an iterator. The argument
+    /// must be the receiver of an iterator method, or its parameter must have an iterator bound.
     fn drives_argument(&self, data: &FnData, value: &Value, at: usize) -> bool {
         let Some(at) = at.checked_sub(usize::from(data.def.self_param.is_some())) else {
             return match data.owner {

@@ -14,8 +14,8 @@ use crate::types::{CallableTy, FutureTy, Ty};
 use std::sync::Arc;
 
 impl Builder<'_> {
-    /// Lowers a closure into a new body, whose effects happen wherever the closure is called.
-    /// `place` is the place that its first parameter refers to.
+    /// Lowers a closure into its own control-flow graph, which runs wherever the closure is called.
+    /// `place` is the location that the closure's first parameter refers to.
     pub(crate) fn closure(
         &mut self,
         def: &ClosureDef,
@@ -131,14 +131,15 @@ impl Builder<'_> {
         }
     }
 
-    /// Returns the effect of polling a future of type `ty`, if the type identifies the future's
-    /// body.
+    /// Returns the call that polling a future of type `ty` performs, if the type shows which async
+    /// block or function runs.
     pub(crate) fn pending_of(&self, ty: &Ty, span: Span) -> Option<Box<Pending>> {
         self.future_in(ty)
             .map(|body| Box::new(Pending::Call(run_of(body, span, Vec::new()))))
     }
 
-    /// Returns the body that a future of type `ty` runs, if the type identifies it.
+    /// Returns the async block or function that a future of type `ty` runs, if the type identifies
+    /// it.
     pub(super) fn future_in(&self, ty: &Ty) -> Option<BodyId> {
         self.index.derefs(ty).find_map(|at| match at {
             Ty::Future(future) => future.runs,
@@ -146,7 +147,7 @@ impl Builder<'_> {
         })
     }
 
-    /// Returns the effect of polling a future that is a parameter.
+    /// Returns the call that represents polling `value`, if it is a future received as a parameter.
     pub(crate) fn pending_param(&self, value: &Value, span: Span) -> Option<Box<Pending>> {
         if !matches!(value.ty.peeled(), Ty::Future(_)) {
             return None;
@@ -159,8 +160,8 @@ impl Builder<'_> {
         ))))
     }
 
-    /// Emits a call of a closure, function or callable parameter at the current point.
-    /// A function passed by name receives `argument`; a closure's parameter already refers to it.
+    /// Emits a call of a closure, function or callable parameter. `argument` is only passed to a
+    /// named function, because a closure's parameter was bound to it when the closure was lowered.
     pub(crate) fn run_here(
         &mut self,
         runnable: &Runnable,
@@ -209,7 +210,8 @@ impl Builder<'_> {
         values.iter().enumerate().flat_map(runnable).collect()
     }
 
-    /// Describes a call or poll of `value`, if the value is a parameter.
+    /// Returns a record that the parameter `value` is called or, if `polls`, polled. Returns `None`
+    /// if `value` is not a parameter.
     pub(crate) fn through(&self, value: &Value, polls: bool) -> Option<ParamCall> {
         param_of(&value.place).map(|param| ParamCall { param, polls })
     }

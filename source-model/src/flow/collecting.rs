@@ -1,5 +1,5 @@
-//! The element type of a collection that `collect` builds, and the guards that closures return into
-//! the result of a library function.
+//! Infers the element type of a collection that `collect` builds. Also finds the closures whose
+//! returned guards end up in a library function's result.
 
 use crate::flow::build::{Builder, Value};
 use crate::flow::calls::CallSite;
@@ -51,8 +51,8 @@ impl Builder<'_> {
         merged(collection, inferred)
     }
 
-    /// Returns the closures whose guards end up in the result of a library function: the closure of
-    /// `Option::map`, or those of the iterator that `collect` consumes.
+    /// Returns the closures whose returned guards end up in a library function's result. Examples
+    /// are the closure of `Option::map`, and the adapter closures before a `collect`.
     pub(super) fn guard_yielding_closures(
         &self,
         data: &FnData,

@@ -1,5 +1,5 @@
-//! Future combinators. Awaiting a value that a function built from futures and closures runs those
-//! futures and closures.
+//! Tracks future combinators such as `join_all` and `then`. Awaiting a combinator's result runs the
+//! futures and closures that were passed to the combinator.
 
 use crate::facts::{BodyKind, Branch};
 use crate::flow::build::{Builder, Pending, Value};
@@ -11,8 +11,8 @@ use crate::types::{CallableTy, FutureTy, Ty};
 
 use std::sync::Arc;
 
-/// The maximum number of futures tracked inside one value. Further futures are assumed to resemble
-/// these.
+/// The maximum number of futures tracked inside one value. Any further futures are assumed to
+/// behave like the tracked ones.
 const MAX_INNER_FUTURES: usize = 16;
 
 /// The concurrency with which a function polls the futures passed to it.
@@ -117,7 +117,8 @@ impl Builder<'_> {
         })]
     }
 
-    /// Starts a new join and returns a branch that represents any number of its branches.
+    /// Starts a new group of concurrently polled futures. Returns one `Branch` that represents any
+    /// number of futures in the group, as for `join_all`.
     pub(super) fn many(&mut self) -> Option<Branch> {
         self.new_join().next().map(|first| Branch {
             at: Branch::MANY,
@@ -125,8 +126,8 @@ impl Builder<'_> {
         })
     }
 
-    /// Returns the join branch of each argument, or nothing if the function does not poll its
-    /// arguments concurrently.
+    /// Returns one concurrent branch for each argument of a combinator such as `join`. The result
+    /// is empty if the function `name` does not poll its arguments concurrently.
     pub(super) fn branches_of(&mut self, name: &str, n_args: usize) -> Vec<Branch> {
         match concurrency_of(name) {
             Concurrency::Sequential => Vec::new(),
@@ -135,7 +136,8 @@ impl Builder<'_> {
         }
     }
 
-    /// Returns the effects of polling the futures that the value is, contains or creates.
+    /// Returns the calls and lock acquisitions that awaiting `value` performs. The value may be a
+    /// future, contain futures, or be a closure that creates one.
     pub(super) fn within(&self, value: &Value) -> Vec<Pending> {
         if !may_run(value) {
             return Vec::new();
@@ -197,7 +199,7 @@ impl Builder<'_> {
             .collect()
     }
 
-    /// Emits the effect of polling a future.
+    /// Emits the call or lock acquisition that polling a future performs.
     pub(super) fn run_pending(&mut self, pending: Pending, owner: Option<SlotId>) {
         match pending {
             Pending::Call(call) => self.op(Op::Call {
@@ -211,8 +213,8 @@ impl Builder<'_> {
         }
     }
 
-    /// Returns a body that polls the futures in `value`, creating one if needed. Used when the
-    /// value's type does not identify the body.
+    /// Returns an async block or function that polls the futures in `value`, creating a synthetic
+    /// block if needed. Used when the value's type does not show which code runs.
     pub(super) fn polling_body(&mut self, value: &Value) -> Option<BodyId> {
         let has_own = value.pending.is_some() || !value.within.is_empty();
         let within = if has_own {
@@ -303,7 +305,7 @@ fn names_future(ty: &Ty) -> bool {
     }
 }
 
-/// Returns `ty` with `body` set as the body that its future runs.
+/// Returns `ty`, changed to record that polling its future runs `body`.
 pub(super) fn polled_by(ty: Ty, body: BodyId) -> Ty {
     match ty {
         Ty::Future(future) => Ty::Future(Arc::new(FutureTy {
@@ -329,7 +331,8 @@ pub(super) fn polled_by(ty: Ty, body: BodyId) -> Ty {
     }
 }
 
-/// Returns the effect of polling a future under a timeout, where no wait lasts forever.
+/// Marks a future's call or lock acquisition as running under a timeout, so that it cannot wait
+/// forever.
 pub(super) fn bounded(mut pending: Pending) -> Pending {
     match &mut pending {
         Pending::Call(call) => call.is_bounded = true,

@@ -12,8 +12,8 @@ use crate::ir::{Arm, Block, Expr, ExprKind, Name, Pat, StmtKind};
 use crate::project::Edition;
 use crate::types::Ty;
 
-/// The merged value of several branches. The first known value is used, and the resources of all
-/// branches move to one slot.
+/// The combined value of the branches of an `if` or `match`. The first known branch value describes
+/// it. One temporary owns the guards, futures and handles of all branches.
 pub(crate) struct BranchMerge {
     value: Option<Value>,
     slot: Option<SlotId>,
@@ -108,8 +108,8 @@ impl Builder<'_> {
         self.push_scope(true);
         let first = self.state().extensions.len();
         // Before edition 2024, the temporaries of an `if let` belong to the enclosing scope and
-        // live through the `else`. Since 2024 they are dropped interleaved with the bindings, so a
-        // value outlives the later parts of the condition that borrow from it.
+        // live through the `else`. Since 2024 they share one scope with the bindings. Each value
+        // then outlives the later parts of the condition, which may borrow from it.
         self.condition(
             cond,
             failed,
@@ -143,8 +143,8 @@ impl Builder<'_> {
         Self::finish_join(joined)
     }
 
-    /// Lowers a branch in its own scope. Borrows inside it extend temporary lifetimes as they would
-    /// outside.
+    /// Lowers a branch in its own scope. Temporary lifetime extension reaches into the branch, as
+    /// in `let x = if c { &temp() } else { .. };`.
     fn branch(
         &mut self,
         extendable: Option<usize>,
@@ -156,8 +156,8 @@ impl Builder<'_> {
         })
     }
 
-    /// Pops the scope of an `if let` or `while let`. Its slots are dropped both after the body and
-    /// at the start of the `failed` block, as in edition 2024.
+    /// Pops the scope of an `if let` or `while let`. The scope's values are dropped on both paths:
+    /// after the body, and at the start of the `failed` block, as edition 2024 requires.
     fn pop_scope_of_branch(&mut self, failed: u32) {
         let slots = self
             .state()
@@ -210,8 +210,8 @@ impl Builder<'_> {
 
     // ---- match ----
 
-    /// Gives the scrutinee of `match request.clone()` the place of `request`, so that the arms
-    /// reveal facts about `request`. Locks cannot be cloned, so both values lead to the same locks.
+    /// Treats `match request.clone()` as a match on `request`, so that each arm reveals the variant
+    /// of `request`. Locks cannot be cloned, so the clone refers to the same locks.
     fn as_original(&mut self, scrutinee: &Expr, value: Value) -> Value {
         match &scrutinee.kind {
             ExprKind::MethodCall {
@@ -464,7 +464,8 @@ impl Builder<'_> {
         Value::of(Ty::Never)
     }
 
-    /// Moves `value` to the result slot of the current body and returns its type.
+    /// Makes `value` the return value of the current function or closure, and returns the value's
+    /// type.
     pub(crate) fn finish_with(&mut self, value: Value) -> Ty {
         let ty = match &value.ty {
             Ty::Never => self.state().returned.clone().unwrap_or(Ty::Never),

@@ -1,5 +1,6 @@
-//! Closures and functions passed to code that has no library model. A closure that borrows is
-//! assumed to run within the call. Others may be stored, and run on another thread.
+//! Handles closures and functions that are passed to external code whose behaviour is unknown. A
+//! closure that borrows is assumed to run within the call. Any other may be stored and run on
+//! another thread.
 
 use std::sync::Arc;
 
@@ -14,16 +15,17 @@ use crate::objects::Construction;
 use crate::span::TextRange;
 use crate::types::{CallableTy, FnId, Ty, TypeId};
 
-/// Words in the name of a function that keeps even a borrowing closure for later, or runs it on a
-/// scoped thread.
+/// Words in a function's name that suggest that it does not run its closure in place, even if the
+/// closure borrows. Such a function stores the closure or runs it on a scoped thread.
 const DEFERRING_WORDS: [&str; 17] = [
     "add", "bind", "callback", "defer", "from", "guard", "handler", "hook", "insert", "lazy",
     "new", "on", "push", "register", "send", "set", "spawn",
 ];
 
 impl Builder<'_> {
-    /// Emits an assumed call of each closure argument that cannot outlive the caller, because it
-    /// borrows, or that a function of this name usually runs at once.
+    /// Emits calls of the closure arguments that an external function probably runs before it
+    /// returns. A closure qualifies if it borrows local variables, or if `name` suggests an
+    /// immediate call, as `map` does.
     pub(super) fn run_borrowing_closures(
         &mut self,
         name: Name,
@@ -85,9 +87,9 @@ impl Builder<'_> {
         Value::of(Ty::Callable(Arc::new(CallableTy { params, ret, body })))
     }
 
-    /// Returns the arguments, by position, that an external function may store and run at any time:
-    /// closures and functions that borrow nothing. If the standard library has a method of this
-    /// name that runs its closure immediately, the function is assumed to do the same.
+    /// Returns the arguments that an external function may store and run at any time, with their
+    /// positions. These are the closures and functions that borrow nothing. The result is empty if
+    /// `name` matches a standard method that runs its closure immediately, such as `map`.
     pub(super) fn escaping_args(&self, name: &str, args: &[Value]) -> Vec<(u32, Runnable)> {
         let keeps = |(_, value): &(usize, &Value)| self.callable(&value.ty).is_some();
         let mut given = args.iter().enumerate().filter(keeps).peekable();
@@ -101,8 +103,9 @@ impl Builder<'_> {
             .collect()
     }
 
-    /// Records a use of a variable of the enclosing body `of`. Each closure in between that borrows
-    /// the variable cannot outlive that body.
+    /// Records that the current closure uses a variable declared in the enclosing function or
+    /// closure `of`. Each nested closure that borrows the variable is marked as unable to outlive
+    /// `of`.
     pub(super) fn note_borrow(&mut self, of: BodyId, ty: &Ty) {
         let between = self.states.iter().rev().take_while(|state| state.id != of);
         let borrowing: Vec<BodyId> = between
@@ -115,7 +118,7 @@ impl Builder<'_> {
 
 impl Index {
     /// Returns `true` if `Iterator`, `Option` or `Result` has a method of this name. Such a method
-    /// does not store a closure anywhere but in its result.
+    /// either runs its closure or keeps it in its own result.
     pub(crate) fn runs_at_once(&self, name: &str) -> bool {
         let known = &self.well_known;
         let has = |ty: TypeId| {

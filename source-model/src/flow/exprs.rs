@@ -18,7 +18,8 @@ use crate::types::{CallableTy, Ty, TypeId, segment_names};
 use std::sync::Arc;
 
 impl Builder<'_> {
-    /// Lowers an expression according to its kind, without recording it in the trace.
+    /// Lowers an expression according to its kind. Unlike `expr`, this does not add the expression
+    /// to the record that audits use.
     pub(super) fn untraced(&mut self, expr: &Expr) -> Value {
         let awaiting = std::mem::take(&mut self.awaiting);
         let extend_to = self.extend_to.take();
@@ -48,8 +49,8 @@ impl Builder<'_> {
                 self.extend_to = extend_to;
                 self.place_expr(expr)
             }
-            // The operand of a borrow in an extending position lives until the end of the block
-            // around the `let`.
+            // In `let x = &temp();`, the borrowed temporary lives until the end of the enclosing
+            // block.
             ExprKind::Ref(base) => self.borrow(base, extendable.or(extend_to)),
             ExprKind::Tuple(_)
             | ExprKind::Array(_)
@@ -277,8 +278,8 @@ impl Builder<'_> {
             parts.extend(rest.owner.is_some().then(|| ("..".into(), rest)));
         }
 
-        // Resources that the type cannot own count as consumed. Of those fields, only the ones that
-        // run a `Drop` stay tracked.
+        // If the struct's type cannot own guards, futures or handles, its fields count as consumed.
+        // Only fields that run a `Drop` implementation stay tracked.
         let may_own = self.owns_at(&ty, 0);
         let is_kept =
             |part: &Value| may_own || !self.index.drops.of_type(self.index, &part.ty).is_empty();
@@ -304,8 +305,8 @@ impl Builder<'_> {
         }
     }
 
-    /// Returns the tracked part for a field of a struct literal, if the field owns a resource or
-    /// may own one later.
+    /// Returns a field of a struct literal as a separately tracked value. Returns `None` if the
+    /// field can never own a guard, future, handle or value with `Drop`.
     fn literal_part(&mut self, name: &Name, value: Value, declared: Ty) -> Option<(Name, Value)> {
         let ty = merged(declared, value.ty);
         let is_empty = value.owner.is_none() && value.parts.is_empty();
@@ -506,8 +507,8 @@ impl Builder<'_> {
         self.poll(value, expr.range, keyword_at_end(expr.range), None)
     }
 
-    /// Lowers polling a future to completion: emits an await point, then the future's effects. `at`
-    /// is the location of the await within `range`.
+    /// Lowers polling a future to completion. Emits the await, followed by the future's calls and
+    /// lock acquisitions. `at` is the location of the await within `range`.
     pub(crate) fn poll(
         &mut self,
         value: Value,
@@ -549,7 +550,7 @@ impl Builder<'_> {
         for (pending, owner) in polled {
             match pending {
                 Pending::Call(mut call) => {
-                    // The future was created elsewhere, but its effects happen at this await.
+                    // The future was created elsewhere, but its code runs at this await.
                     if !range.contains(call.span.range) {
                         call.span = span;
                     }
@@ -590,7 +591,7 @@ impl Builder<'_> {
             self.edge(failed);
             self.edge(passed);
             self.switch_to(failed);
-            // On the error path, only the error is returned, so the slot owns nothing.
+            // On the error path the value is only an error, so it owns no guard.
             value
                 .owner
                 .into_iter()
@@ -640,8 +641,8 @@ pub(crate) fn merged(written: Ty, inferred: Ty) -> Ty {
                     });
             Ty::Adt(a, filled.collect())
         }
-        // The inferred type of a future or closure identifies its body, and the written bound does
-        // not.
+        // Prefer the inferred type of a future or closure: unlike the written bound, it identifies
+        // the code that runs.
         (Ty::Future(_) | Ty::Callable(_), inferred @ (Ty::Future(_) | Ty::Callable(_))) => inferred,
         (written, _) => written,
     }
@@ -657,8 +658,8 @@ fn literal_type(literal: Literal) -> Ty {
 
 const AWAIT_LEN: u32 = "await".len() as u32;
 
-/// Returns the range of the `await` keyword at the end of an await expression. If a macro awaits
-/// the expression, only its first token is known and is returned.
+/// Returns the range of the `await` keyword at the end of an await expression. If the await comes
+/// from a macro, `range` covers only one token and is returned unchanged.
 fn keyword_at_end(range: TextRange) -> TextRange {
     let is_first_token =
         range.end.line == range.start.line && range.end.column <= range.start.column + AWAIT_LEN;

@@ -23,13 +23,14 @@ pub(crate) struct Extension<P = Span> {
     pub(crate) construct: Construct,
     pub(crate) of: P,
     pub(crate) over: P,
-    /// `true` if the construct's bindings may borrow from the temporaries. Otherwise nothing in the
-    /// construct needs them.
+    /// `true` if the bindings of the `match`, `if let` or other construct may borrow from the
+    /// temporaries. Otherwise the temporaries are kept alive needlessly.
     pub(crate) is_needed: bool,
 }
 
 impl Extension {
-    /// Returns `true` if this construct keeps a guard acquired at `origin` alive at `point`.
+    /// Returns `true` if the construct keeps a temporary guard alive at the location `point`.
+    /// `origin` is where the guard was acquired.
     pub(crate) fn keeps(&self, origin: Span, point: Span) -> bool {
         let is_kept_at = match self.construct {
             // The guard lives through the later arguments, the call itself and the await of its
@@ -38,8 +39,8 @@ impl Extension {
                 let is_later = self.over.contains(point) && point.range.start >= self.of.range.end;
                 is_later || (point.contains(self.over) && !self.of.contains(point))
             }
-            // Drop points are located where the value was created, which for the block's locals is
-            // before the tail.
+            // A drop is reported at the location where the value was created. For the block's
+            // locals, that location is before the tail.
             Construct::Tail => self.over.contains(point) && point.range.end <= self.of.range.start,
             _ => self.over.contains(point),
         };
@@ -63,7 +64,7 @@ const BORROWING_METHODS: [&str; 8] = [
     "into_iter",
 ];
 
-/// Library-model types that borrow from the value that they were created from.
+/// Names of library types that borrow from the value that they were created from.
 const BORROWS: [&str; 10] = [
     "Arguments",
     "Context",
@@ -78,8 +79,8 @@ const BORROWS: [&str; 10] = [
 ];
 
 impl Builder<'_> {
-    /// Lowers an operand of `construct`, and records an extension if the construct keeps the
-    /// operand's temporaries alive over the range `over` without needing them.
+    /// Lowers an operand of `construct`, such as a call argument. If the construct keeps the
+    /// operand's temporaries alive needlessly, records that they live through the range `over`.
     pub(super) fn operand(&mut self, expr: &Expr, construct: Construct, over: TextRange) -> Value {
         let (value, has_temporaries) = self.with_temporaries(expr);
         if has_temporaries && self.is_independent_of_temporaries(expr, &value.ty, construct) {
@@ -88,8 +89,8 @@ impl Builder<'_> {
         value
     }
 
-    /// Lowers the scrutinee of a `match` that ends at `end`. Records whether its temporaries are
-    /// kept needlessly through all arms, or only through arms that bind no borrow of them.
+    /// Lowers the scrutinee of a `match` that ends at `end`. Also records the arms through which
+    /// the scrutinee's temporaries stay alive although nothing borrows from them.
     pub(super) fn match_scrutinee(&mut self, expr: &Expr, arms: &[Arm], end: LineCol) -> Value {
         let (value, has_temporaries) = self.with_temporaries(expr);
         if !has_temporaries {
@@ -158,8 +159,8 @@ impl Builder<'_> {
         });
     }
 
-    /// Completes the extensions of `let` conditions from index `first` on, by setting the range
-    /// that their construct covers.
+    /// Records how long the temporaries of a `let` condition live, now that the ranges of the
+    /// branches are known. Updates the entries of `extensions` from index `first` on.
     pub(super) fn close_extensions(
         &mut self,
         first: usize,
@@ -184,13 +185,13 @@ impl Builder<'_> {
             }
         }
 
-        // Drop the `Else` extensions if there is no `else` block.
+        // Without an `else` block, remove the entries that were made for it.
         noted.retain(|extension| !is_open(extension));
         extensions.append(&mut noted);
     }
 
-    /// Converts the ranges of extensions to spans. An extension that starts in a macro definition
-    /// and ends in its caller has no span and is omitted.
+    /// Converts the text ranges in `extensions` to spans. An entry is omitted if its range starts
+    /// in a macro definition and ends in the macro's caller.
     pub(super) fn resolve_extension_spans(
         &self,
         extensions: Vec<Extension<TextRange>>,
@@ -296,8 +297,9 @@ impl Builder<'_> {
     }
 }
 
-/// Returns the range from the end of the expression `of` to the `end` of the construct that keeps
-/// its temporaries alive. `body` is the construct's first block.
+/// Returns the range in which the temporaries of an expression stay alive. It starts after the
+/// expression `of` and stops at `end`, where the enclosing construct ends. `body` is that
+/// construct's first block.
 pub(super) fn kept_over(of: TextRange, body: TextRange, end: LineCol) -> TextRange {
     let whole = TextRange { start: of.end, end };
     // The expression may be a macro argument while the construct is in the macro's definition.

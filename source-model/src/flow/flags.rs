@@ -1,7 +1,8 @@
-//! Flags: `bool` variables that a body branches on and that only the body's own assignments change.
+//! Tracks flags: `bool` variables that a function branches on, and that only change through direct
+//! assignments in that function.
 //!
-//! For example, a guard that is only still owned when a flag is `false` is not held inside
-//! `if flag`.
+//! For example, suppose that a guard is dropped whenever `flag` is set to `true`. The guard is then
+//! not held inside `if flag`.
 
 use crate::flow::build::Builder;
 use crate::flow::graph::{BasicBlock, Op};
@@ -9,17 +10,17 @@ use crate::index::position;
 use crate::ir::{BinaryOp, Expr, ExprKind, Literal, Name, UnaryOp};
 use crate::types::Ty;
 
-/// The maximum number of flags tracked per body.
+/// The maximum number of `bool` variables tracked per function, closure or async block.
 const MAX_FLAGS: usize = 32;
 
-/// The known values of a body's flags, as bit sets with one bit per flag.
+/// The known values of the tracked `bool` variables, as bit sets with one bit per variable.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Flags {
     known: u32,
     values: u32,
 }
 
-/// A variable that may qualify as a flag.
+/// A variable whose value will be tracked if it turns out to be a `bool` that the code branches on.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Candidate {
     is_mutable: bool,
@@ -49,8 +50,7 @@ impl Flags {
 }
 
 impl Builder<'_> {
-    /// Registers the variable that was just declared as a flag candidate, if its type may be
-    /// `bool`.
+    /// Starts tracking the value of the variable that was just declared, if its type may be `bool`.
     pub(super) fn declare_flag(&mut self, name: &Name, is_mutable: bool) {
         let Some(local) = self.env.last_mut().and_then(|scope| scope.get_mut(name)) else {
             return;
@@ -67,7 +67,7 @@ impl Builder<'_> {
         }
     }
 
-    /// Records an assignment to a flag candidate. The new value is only known if `to` is a `bool`
+    /// Records an assignment to a tracked `bool` variable. The new value is only known if `to` is a
     /// literal.
     pub(super) fn set_flag(&mut self, name: &Name, to: Option<&Expr>) {
         let value = match to.map(|to| &to.kind) {
@@ -81,7 +81,8 @@ impl Builder<'_> {
         }
     }
 
-    /// Records that `expr` is borrowed, which disqualifies a mutable variable as a flag.
+    /// Records that `expr` is borrowed. If it is a mutable variable, its `bool` value can no longer
+    /// be tracked.
     pub(super) fn lend_flag(&mut self, expr: &Expr) {
         if let Some((flag, _)) = variable(expr).and_then(|name| self.flag_named(name)) {
             let candidate = &mut self.flags[flag as usize];
@@ -119,8 +120,8 @@ impl Builder<'_> {
         }
     }
 
-    /// Renumbers the flags of a finished body from zero, and removes the operations on candidates
-    /// that did not qualify.
+    /// Keeps the operations on `bool` variables that are branched on and that no borrow or closure
+    /// can change. Renumbers these variables from zero, and removes the operations on all others.
     pub(super) fn keep_flags(&self, blocks: &mut [BasicBlock]) {
         let mut kept: Vec<u32> = Vec::new();
         for block in blocks {
@@ -145,7 +146,8 @@ impl Builder<'_> {
         }
     }
 
-    /// Returns the flag candidate with this name, and `true` if it is declared in the current body.
+    /// Returns the index of the named variable in `self.flags`, and `true` if the variable is not
+    /// captured from outside the current closure.
     fn flag_named(&self, name: &Name) -> Option<(u32, bool)> {
         let local = self.env.iter().rev().find_map(|scope| scope.get(name))?;
         Some((local.flag?, local.body == self.state().id))

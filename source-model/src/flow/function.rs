@@ -8,7 +8,7 @@ use crate::flow::value_facts::FIRST_CONST;
 use crate::index::{FnData, Index, Owner, position};
 use crate::types::{FnId, Ty};
 
-/// The control-flow graphs of a function, and its counts for the coverage.
+/// The control-flow graphs of a function, and statistics on how many of its calls were resolved.
 #[derive(Debug, Default)]
 pub(crate) struct BuiltFn {
     pub(crate) bodies: Vec<RawBody>,

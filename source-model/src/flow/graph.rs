@@ -22,7 +22,7 @@ pub(crate) struct SlotId(pub(crate) u32);
 /// The slot that a body's result is moved to.
 pub(crate) const RESULT: SlotId = SlotId(0);
 
-/// The location that an expression denotes, as far as it is needed to identify locks.
+/// The location that an expression denotes, in enough detail to identify a lock.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Place {
     pub(crate) path: Option<AccessPath>,
@@ -32,27 +32,28 @@ pub(crate) struct Place {
 /// A resource: a tracked value whose drop matters.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) enum Resource {
-    /// A guard. If `fallible`, it may be absent (`Option<Guard>`) until a pattern or `unwrap` shows
-    /// that it is present.
+    /// A lock guard. If `fallible`, as for `try_lock`, the guard may be absent until a pattern or
+    /// `unwrap` shows that it is present.
     Guard {
         acquisition: Arc<Acquisition>,
         fallible: bool,
     },
-    /// A future that has not been polled. It only counts if each body in `made_by` does nothing but
-    /// create it.
+    /// A future that has not been polled. It is ignored if any function or closure in `made_by`
+    /// does more than create the future, because the work may already have started.
     Future {
         callee: Name,
         made: Span,
         made_by: Vec<BodyId>,
     },
-    /// An unpolled acquisition that keeps its place in the queue of an async lock.
+    /// A suspended `lock()` future that keeps its position in the queue of an async lock.
     Queued { acquisition: Arc<Acquisition> },
     /// A guard that the function receives as a parameter.
     Given { param: u32 },
     /// The handle of a task.
     Handle { spawn: Spawn, spawned: Span },
-    /// A value that runs `Drop` implementations, and the location where it was created. Glue that
-    /// is not marked as present only counts if one of the `out_of` bodies returns it.
+    /// A value whose drop runs the `Drop` implementations in `glue`. An implementation that is not
+    /// marked `present` only runs if a function in `out_of` returns a value that has it. `made` is
+    /// where the value was created.
     Value {
         glue: Vec<Glue>,
         out_of: Vec<BodyId>,
@@ -70,7 +71,7 @@ impl Resource {
     }
 }
 
-/// A call in the control-flow graph, with its possible targets and the places of its arguments.
+/// A call in the control-flow graph, with its possible callees and the locations of its arguments.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct RawCall {
     pub(crate) span: Span,
@@ -85,14 +86,14 @@ pub(crate) struct RawCall {
     pub(crate) is_open: bool,
     /// The branch of a `join!` or similar combinator that the call runs in.
     pub(crate) branch: Option<Branch>,
-    /// Places of the receiver and arguments, in order of the callee's parameters.
+    /// The locations of the receiver and the arguments, in the order of the callee's parameters.
     pub(crate) args: Vec<Place>,
     /// Arguments that the callee may call or poll, by position.
     pub(crate) passed: Vec<(u32, Runnable)>,
     /// Set if the callee is a parameter, in which case the caller of this function decides what
     /// runs.
     pub(crate) through: Option<ParamCall>,
-    /// The known facts about the arguments.
+    /// Statically known properties of the arguments, such as "the second is `None`".
     pub(crate) given: Given,
 }
 
@@ -106,7 +107,7 @@ pub(crate) enum Runnable {
     },
     /// A future, represented by the call that polling it performs.
     Future(Box<RawCall>),
-    /// A forwarded parameter.
+    /// A closure or future that the current function received as a parameter and passes on.
     Param(ParamRef),
 }
 
@@ -128,40 +129,43 @@ pub(crate) struct ParamCall {
 /// An operation in a basic block.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) enum Op {
-    /// A lock is acquired. Without a slot it is released when the call returns.
+    /// A lock is acquired, and `slot` owns the guard. If `slot` is `None`, the lock is released
+    /// when the call returns.
     Acquire { resource: u32, slot: Option<SlotId> },
     /// A call. Guards that it returns move to `result`.
     Call {
         call: Box<RawCall>,
         result: Option<SlotId>,
     },
-    /// An await point. If `polls` is not empty, it lists all polled bodies, and the task only
-    /// suspends if one of them does.
+    /// An await. If `polls` is not empty, it lists all the async code that is polled here. The task
+    /// then only suspends if some of that code suspends.
     Await {
         span: Span,
         at: Span,
         polls: Box<[BodyId]>,
     },
-    /// The future of `call` stays suspended. The locks that it holds or is queued for move to `slot`.
+    /// The future of `call` stays suspended. The locks that it holds or is queued for move to
+    /// `slot`.
     Park { call: Box<RawCall>, slot: SlotId },
     /// Unanalysed code, which may suspend the task.
     Unread,
-    /// The start of a traced expression or, if `owners` is set, its end with the slots that own its
-    /// value.
+    /// The start or end of expression number `expr` in the record that audits use. At the end,
+    /// `owners` lists the variables and temporaries that own the expression's value.
     Mark {
         expr: usize,
         owners: Option<Box<[SlotId]>>,
     },
     /// A task starts.
     Spawn { spawn: Box<Spawn>, span: Span },
-    /// A resource is created in a slot, without acquiring a lock.
+    /// The variable or temporary `slot` receives a tracked value, such as a future or task handle.
+    /// No lock is acquired.
     Make { resource: u32, slot: SlotId },
     /// The content of `from` moves to `to`.
     Move { from: SlotId, to: SlotId },
     /// One unknown element of the content of `from` moves to `to`.
     MoveElement { from: SlotId, to: SlotId },
-    /// `to` owns the resources of `from` at the tuple position `position`, and may own those whose
-    /// position is unknown.
+    /// A tuple element is split off. `to` receives the tracked values at `position` in `from`. It
+    /// may also own any value in `from` whose position is unknown.
     Share {
         from: SlotId,
         to: SlotId,
@@ -173,24 +177,25 @@ pub(crate) enum Op {
         slot: SlotId,
         position: Option<Position>,
     },
-    /// The slot now represents the only element of its tuple that owns a resource.
+    /// The tuple in `slot` is destructured, and only one element owns a tracked value. From now on,
+    /// `slot` stands for that element.
     Unpack { slot: SlotId },
-    /// A guard passed to a call moves to the call's result. `given` is the callee, if there is only
-    /// one, and the argument position.
+    /// A guard that was passed to a call moves to the call's result. `given` holds the callee and
+    /// the guard's argument position, if there is only one possible callee.
     HandBack {
         from: SlotId,
         to: SlotId,
         given: Option<(BodyId, u32)>,
     },
-    /// Removes values with a `Drop` from the slot. The callee kept them, because its result can
-    /// only hold guards.
+    /// Removes the values with a `Drop` implementation from `slot`, which holds a call's result.
+    /// That result can only hold guards, so the callee must have kept the other values.
     Shed { slot: SlotId },
-    /// A flag is assigned. `None` means an unknown value.
+    /// A tracked `bool` variable is assigned. `None` means an unknown value.
     SetFlag { flag: u32, value: Option<bool> },
-    /// The branch taken implies the value of a flag.
+    /// The branch taken implies the value of a tracked `bool` variable.
     LearnFlag { flag: u32, value: bool },
-    /// A pattern or condition shows that the slot is `None`. The path is infeasible if the slot
-    /// definitely owns a guard.
+    /// A pattern or condition shows that the variable or temporary `slot` is `None`. If `slot` is
+    /// certain to own a guard, this path cannot be taken.
     Absent { slot: SlotId },
     /// The slot's content was cloned, so an `Arc` in it is no longer the last reference.
     /// `is_shared` is `true` if the slot itself is an `Arc` or `Rc`.
@@ -200,8 +205,8 @@ pub(crate) enum Op {
     Empty { slot: SlotId },
     /// The slot goes out of scope.
     Drop { slot: SlotId },
-    /// The old content of an overwritten place or cleared container is dropped, unless the place is
-    /// known to be empty. The content was stored by other code.
+    /// A value that other code stored is dropped, because its location is overwritten or its
+    /// container is cleared. Nothing is dropped if `place` is known to be empty.
     DropOld {
         resource: u32,
         place: Option<Box<AccessPath>>,
@@ -216,14 +221,16 @@ pub(crate) enum Op {
     Use { slot: SlotId },
     /// The branch taken implies a fact about a value.
     Learn { fact: Box<Fact> },
-    /// A place is assigned. `becomes` describes the new value, if the right side shows it.
+    /// The location `place` is assigned. `becomes` describes the new value, such as "is `None`", if
+    /// the right side reveals it.
     Assigned {
         place: Box<AccessPath>,
         becomes: Option<Claim>,
     },
     /// The guard in the slot is present, because a pattern matched or `unwrap` returned.
     Confirm { slot: SlotId },
-    /// A fallible guard in the slot is absent, because the pattern did not match.
+    /// A pattern did not match, so an optional guard in `slot`, such as one from `try_lock`, is
+    /// absent.
     Refute { slot: SlotId },
 }
 
@@ -234,7 +241,8 @@ pub(crate) struct BasicBlock {
     pub(crate) successors: Vec<u32>,
 }
 
-/// The control-flow graph of a body, before it is solved.
+/// The control-flow graph of a function, closure or async block, before the held guards are
+/// computed.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct RawBody {
     pub(crate) id: BodyId,

@@ -1,4 +1,5 @@
-//! Computes the held set at a point, and which guard parameters have been released by then.
+//! Computes which guards are held at a program point, and which of the guards received as
+//! parameters have been released by then.
 
 use std::collections::BTreeMap;
 
@@ -12,19 +13,20 @@ use crate::span::Span;
 /// The number of parameters that fit in the bit sets. Real functions have fewer.
 const MAX_PARAMS: u32 = 32;
 
-/// The state of a function's guard parameters at one point.
+/// The state, at one program point, of the guards that a function received as parameters.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct GuardParams {
     /// One bit for each parameter whose guard has been released on every path to the point.
     pub(crate) ended: u32,
-    /// The parameters whose guard moves into the call at the point, each with its argument
-    /// position.
+    /// The guard parameters that the call at this point receives by value, as (parameter index,
+    /// argument position).
     moved: Vec<(u32, u32)>,
 }
 
 impl GuardParams {
-    /// Returns the bit set of parameters that are released at an acquisition inside the call, given
-    /// the arguments that the callee has released by then.
+    /// Returns one bit for each guard parameter that is released by the time a callee acquires a
+    /// lock. `ended_arguments` has one bit for each argument that the callee itself has released by
+    /// then.
     pub(crate) fn within(&self, ended_arguments: u32) -> u32 {
         let moved = self
             .moved
@@ -39,7 +41,8 @@ pub(crate) fn bit(at: u32) -> u32 {
     if at < MAX_PARAMS { 1 << at } else { 0 }
 }
 
-/// Returns the guards that `op` moves into a call, as argument positions and owning slots.
+/// Returns the guards that `op` moves into a call. Each entry has the argument's position and the
+/// guard's current owner.
 fn moved_in(op: &Op) -> &[(u32, SlotId)] {
     match op {
         Op::Call { call, .. } => &call.given.guards,
@@ -47,7 +50,8 @@ fn moved_in(op: &Op) -> &[(u32, SlotId)] {
     }
 }
 
-/// Returns the state of the function's guard parameters before `op`, or `None` if it has none.
+/// Returns the state, just before `op`, of the guards that the function received as parameters.
+/// Returns `None` if it received no guards.
 pub(super) fn given(tracked: &[TrackedResource], state: &Owned, op: &Op) -> Option<GuardParams> {
     let params = || {
         tracked
@@ -136,7 +140,8 @@ pub(super) fn held(
     held
 }
 
-/// Returns the locks of suspended futures that are among the `locks` that a point acquires.
+/// Returns the locks that suspended futures hold or are queued for. Only those in `locks`, which
+/// the current operation acquires, are included.
 pub(super) fn parked(
     body: &RawBody,
     tracked: &[TrackedResource],

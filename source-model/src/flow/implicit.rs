@@ -1,6 +1,5 @@
-//! Implicit calls: operators, indexing, the `next` of a `for` loop and formatting. Only workspace
-//! implementations are followed, because those of other crates acquire no lock that the workspace
-//! knows.
+//! Lowers implicit calls: operators, indexing, the `next` of a `for` loop and formatting. Only
+//! implementations in the workspace are followed, because other crates cannot name its locks.
 
 use crate::accessors::dereferenced;
 use crate::facts::Dispatch;

@@ -1,5 +1,5 @@
-//! Lowers calls of functions in the index: their arguments, closures and effects, and the resources
-//! of their results.
+//! Lowers calls of functions with a known declaration, in the workspace or in a library. Covers the
+//! arguments, the closures that run, and the guards, futures and handles returned.
 
 use crate::facts::Construct;
 use crate::flow::build::{Builder, Pending, Value};
@@ -183,7 +183,8 @@ impl Builder<'_> {
         values
     }
 
-    /// Returns the place that the first parameter of a closure argument refers to.
+    /// Returns the location that the first parameter of a closure argument refers to, such as an
+    /// element of the receiver for `for_each`.
     fn closure_place(&self, site: &CallSite<'_>, model: FnModel) -> Place {
         let Some(receiver) = &site.receiver else {
             return Place::default();
@@ -198,8 +199,9 @@ impl Builder<'_> {
         }
     }
 
-    /// Returns the place of a call's result, derived from the library model, from an accessor's
-    /// body or from the call itself.
+    /// Returns the location that a call's result refers to. For a library function, its declared
+    /// attributes decide. For a workspace function, an accessor's body decides, or else the call
+    /// itself names the location.
     fn result_place(
         &self,
         site: &CallSite<'_>,
@@ -218,7 +220,7 @@ impl Builder<'_> {
             return self.yielded_by(callback, first);
         }
         if model.take {
-            // The taken value is no longer reachable by its old access path.
+            // The taken value is no longer reachable through its old location.
             let taken = if model.element {
                 element_of(&first)
             } else {
@@ -242,12 +244,12 @@ impl Builder<'_> {
             return first;
         }
 
-        // A lock returned by value is a new lock, so the place that receives it determines its
-        // class.
+        // A lock returned by value is a new lock. The variable or field that receives it will
+        // identify it.
         if data.is_model || matches!(ty, Ty::Scalar | Ty::Str) || self.index.is_lock(ty) {
             return Place::default();
         }
-        // A guard's place is derived from its lock, even if another function acquired it.
+        // A guard refers to the data of its lock, even if another function acquired the lock.
         if self.is_bare_guard(ty) {
             let args: Vec<_> = values
                 .iter()
@@ -327,8 +329,8 @@ impl Builder<'_> {
             .returned_future(&call, &ty)
             .or_else(|| self.polled_chain(&chain, &ty));
         // Calling an `async fn` runs nothing yet, even if its trait declares a plain function that
-        // returns a future. A future that is not awaited here is still assumed to run here, because
-        // its receiver may poll it manually.
+        // returns a future. However, a future that is not awaited here may be polled manually
+        // later. It is therefore assumed to run here.
         let is_later = site.awaiting && returned.is_some();
         call.targets
             .retain(|target| !is_later || !self.is_async(*target));
@@ -393,8 +395,8 @@ impl Builder<'_> {
         Value { within, ..future }
     }
 
-    /// Drops, consumes or moves the resources of a call's arguments, and returns the slot that owns
-    /// the resources of its result.
+    /// Drops, consumes or moves the guards, futures and handles in a call's arguments. Returns the
+    /// temporary that owns those in the call's result.
     fn result_owner(
         &mut self,
         site: &CallSite<'_>,
@@ -417,7 +419,8 @@ impl Builder<'_> {
         owner.or(call_result)
     }
 
-    /// Emits the drops for values that a library-model function drops, clears or takes out.
+    /// Records the values that a library function drops, clears from a container or takes out of
+    /// one.
     fn emit_model_drops(&mut self, site: &CallSite<'_>, values: &[Value], span: Span) {
         let model = self.index.fn_data(site.function).model;
         if model.drops {
@@ -434,8 +437,8 @@ impl Builder<'_> {
         }
     }
 
-    /// Returns the slot for the resources that move from a call's arguments to its result. The
-    /// other resources are consumed.
+    /// Moves guards, futures and handles from a call's arguments into its result, where the result
+    /// can hold them. The rest are consumed. Returns the temporary that owns the result.
     fn move_args_to_result(
         &mut self,
         data: &FnData,
@@ -454,7 +457,8 @@ impl Builder<'_> {
             return owner;
         }
 
-        // The guard of a map's iterator only survives in a collection of the map's references.
+        // A concurrent map's iterator holds a guard. After `collect`, the guard only survives if
+        // the collection stores references into the map.
         if is_collect(data) && self.guard_model(ty).is_none() {
             self.consume_all(&values);
             return None;
@@ -467,8 +471,8 @@ impl Builder<'_> {
         } else {
             ty
         };
-        // A library function may convert one guard into another, but only if its result can hold a
-        // guard, unlike `get(key).map(|entry| entry.clone())`.
+        // A library function may convert one guard into another, but only if its result type can
+        // hold a guard. The result of `get(key).map(|entry| entry.clone())` cannot.
         if data.is_model && !self.holds_no_guard(result) {
             return self.gather(&values, ty);
         }
@@ -482,7 +486,8 @@ impl Builder<'_> {
         self.gather(&kept, ty)
     }
 
-    /// Returns the effect of polling the future that a call returns.
+    /// Returns the call that happens when the result of `call` is polled, if that result is a
+    /// future.
     fn returned_future(&self, call: &RawCall, ty: &Ty) -> Option<Box<Pending>> {
         let is_future =
             !call.targets.is_empty() && self.index.derefs(ty).any(|at| matches!(at, Ty::Future(_)));
@@ -513,8 +518,8 @@ impl Builder<'_> {
         self.index.fn_data(FnId(target.function)).is_async
     }
 
-    /// Returns `true` if a library-model function calls argument `at` instead of storing it, as
-    /// shown by an `Fn` bound on the parameter.
+    /// Returns `true` if a library function calls argument `at` instead of storing it. An `Fn`
+    /// bound on the parameter is taken as the sign.
     pub(super) fn calls_argument(&self, data: &FnData, at: usize) -> bool {
         let at = at.checked_sub(usize::from(data.def.self_param.is_some()));
         let param = at.and_then(|at| data.def.params.get(at));
@@ -527,8 +532,9 @@ impl Builder<'_> {
         })
     }
 
-    /// Returns the effects that a library-model function defers: the future that it polls in place,
-    /// and the other futures that awaiting its result runs.
+    /// Returns the futures that a library function such as `timeout` or `block_on` polls. The first
+    /// value is the argument that it polls directly. The second lists the other futures that run
+    /// when its result is awaited.
     fn deferred_polls(
         &mut self,
         data: &FnData,
@@ -576,7 +582,7 @@ impl Builder<'_> {
         }
     }
 
-    /// Returns the futures that run when the result of a library-model function is awaited.
+    /// Returns the futures that run when the result of a library function is awaited.
     fn futures_in_result(&mut self, data: &FnData, values: &[Value], ty: &Ty) -> Vec<Pending> {
         if !values.iter().any(may_run) {
             return Vec::new();
@@ -606,7 +612,8 @@ impl Builder<'_> {
         Value { owner, ..value }
     }
 
-    /// Returns the future for a call of an `async fn`. Its effects are deferred until it is polled.
+    /// Returns the future for a call of an `async fn`. The function's code only runs when the
+    /// future is polled.
     fn future(&mut self, site: &CallSite<'_>, call: RawCall, ty: Ty, place: Place) -> Value {
         let pending = Some(Box::new(Pending::Call(call.clone())));
         let is_future = !self.index.fn_data(site.function).is_rewritten;

@@ -1,4 +1,5 @@
-//! A dataflow analysis of the facts about values that hold on every path to each point of a body.
+//! A dataflow analysis that finds facts such as "`x` is `Some`". A fact is kept for a program point
+//! only if it holds on every path to that point.
 
 use rustc_hash::FxHashMap as HashMap;
 
@@ -7,18 +8,18 @@ use crate::flow::value_facts::{Claim, Fact};
 use crate::locks::{AccessPath, Projection};
 use crate::summaries::Summaries;
 
-/// The maximum number of facts, and of changed places, stored per point. Beyond that, nothing more
-/// is learned.
+/// The maximum number of facts stored per program point. The same limit applies to the list of
+/// changed locations. Beyond it, nothing more is learned.
 const MAX_KNOWN: usize = 24;
 
-/// The facts that hold at a point of a body.
+/// The facts about values, such as "`x` is `Some`", that hold at one program point.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct Known<'a> {
     facts: Vec<Item<'a>>,
     /// Places that may have changed since the body's entry.
     changed: Vec<&'a AccessPath>,
-    /// The first argument of the last call, if the result shares its place but may be a different
-    /// value, as with `x.filter(f)`.
+    /// The first argument of the last call. The call's result is tracked under the same location
+    /// but may be a different value, as with `x.filter(f)`.
     derived: Option<&'a AccessPath>,
     is_full: bool,
 }
@@ -32,8 +33,8 @@ struct Item<'a> {
 }
 
 impl<'a> Known<'a> {
-    /// Returns the facts at the entry of each block, or an empty map if the body has no acquisition
-    /// that could depend on them.
+    /// Returns the facts that hold at the entry of each basic block. The map is empty if the body
+    /// acquires no lock, because the facts are then not needed.
     pub(crate) fn of_body(
         body: &'a RawBody,
         summaries: &Summaries,
@@ -206,7 +207,8 @@ impl<'a> Known<'a> {
         self.is_full || self.changed.iter().any(|changed| overlap(changed, place))
     }
 
-    /// Returns the claims that hold for a place.
+    /// Returns the statements, such as "is `Some`", that are known to hold for the value at
+    /// `place`.
     pub(crate) fn claims<'k>(
         &'k self,
         place: &'k AccessPath,
@@ -217,9 +219,11 @@ impl<'a> Known<'a> {
             .map(|item| &item.claim)
     }
 
-    /// Returns the facts about the body's entry state that hold on every path to this point.
+    /// Returns the facts that already held when the function was entered, given that execution has
+    /// reached this point.
     pub(crate) fn at_start(&self) -> impl Iterator<Item = Fact> + '_ {
-        // Data behind a lock may differ from what the caller saw, so only plain places count.
+        // Data behind a lock may differ from what the caller saw, so only variables and their
+        // fields count.
         let items = self
             .facts
             .iter()
@@ -231,8 +235,8 @@ impl<'a> Known<'a> {
     }
 }
 
-/// Returns `true` if the path has only field projections, so that it cannot change without the
-/// analysis seeing it.
+/// Returns `true` if the path is a variable followed only by field accesses. The analysis sees
+/// every change to such a location.
 pub(crate) fn is_plain(path: &AccessPath) -> bool {
     path.projections
         .iter()

@@ -139,16 +139,16 @@ impl Builder<'_> {
         let mut values = Vec::new();
         for arg in exprs {
             let value = self.expr(arg);
-            // `format!` and similar macros borrow their arguments. Others may move them, and are
-            // then responsible for a future or handle.
+            // `format!` and similar macros borrow their arguments. Other macros may move them.
+            // Either way, a future or task handle counts as used.
             self.lend(&value);
             values.push(value);
         }
         values
     }
 
-    /// Lowers arguments in their own temporary scope, which also drops the argument values.
-    /// Variables keep their resources.
+    /// Lowers macro arguments in their own temporary scope, which also drops the argument values.
+    /// An argument that is a variable keeps its guards.
     fn args_in_own_scope(&mut self, exprs: &[Expr]) -> Vec<Value> {
         self.push_scope(false);
         let values = self.args_in_current_scope(exprs);
@@ -256,7 +256,8 @@ impl Builder<'_> {
         futures
     }
 
-    /// Starts a new join in this body and returns its branches.
+    /// Starts a new group of concurrently polled futures, as for `join!`. Returns an id for each
+    /// branch of the group.
     pub(super) fn new_join(&mut self) -> impl Iterator<Item = Branch> + use<> {
         let state = self.state_mut();
         state.n_joins = state.n_joins.saturating_add(1);

@@ -1,4 +1,4 @@
-//! The guards that are held before and after each expression of a trace.
+//! Records the guards that are held before and after each expression of a function, for audits.
 
 use std::sync::Arc;
 
@@ -7,10 +7,10 @@ use crate::flow::owned::Owned;
 use crate::flow::solve::TrackedResource;
 use crate::locks::Acquisition;
 
-/// The held set at a reachable `Op::Mark`.
+/// The guards that are held at the start or end of a reachable expression (an `Op::Mark`).
 #[derive(Clone, Debug)]
 pub(crate) struct Mark {
-    /// The index of the expression in its trace.
+    /// The index of the expression in `Trace::exprs`.
     pub(crate) expr: usize,
     /// The guards that are held on some path.
     pub(crate) held: Vec<Arc<Acquisition>>,

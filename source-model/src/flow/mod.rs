@@ -4,11 +4,11 @@
 //! left to right, and the right side of `=` first. For `a += b` the right side comes first only if
 //! both are numbers, because an overloaded operator is a call on `a`.
 //!
-//! Futures and task handles are resources like guards. One that is never used and is dropped where
-//! it certainly exists is reported by `unawaited-future` or `dropped-task-handle`. Awaiting,
-//! joining, aborting, borrowing, storing or returning a handle is a use. `select!` creates all
-//! futures, polls one to completion, drops all of them and runs the handler, with one branch of the
-//! graph per arm.
+//! Futures and task handles are tracked like guards. If one certainly exists and is dropped unused,
+//! `unawaited-future` or `dropped-task-handle` reports it. A handle counts as used if it is
+//! awaited, joined, aborted, borrowed, stored or returned. `select!` creates all futures, polls one
+//! to completion, drops all of them and runs the handler. Each of its arms is one branch of the
+//! graph.
 
 mod acquire;
 mod argument_facts;

@@ -6,8 +6,9 @@ use crate::index::{FnData, position};
 use crate::types::Ty;
 
 impl Builder<'_> {
-    /// Returns `true` if a function tracks the release of a parameter of this declared type: a
-    /// guard, a tuple with one guard, or a type parameter that a guard can satisfy.
+    /// Returns `true` if a parameter of this type is treated as a guard that the function may
+    /// release. The type must be a guard, a tuple with one guard, or a generic type with no bounds
+    /// other than `Deref` and `DerefMut`.
     pub(super) fn tracks_as_guard(&self, ty: &Ty) -> bool {
         match ty {
             Ty::Param(_, bounds) | Ty::Dyn(bounds) => bounds.iter().all(|bound| {
@@ -26,8 +27,9 @@ impl Builder<'_> {
         owners.next().is_some_and(|only| self.is_bare_guard(only)) && owners.next().is_none()
     }
 
-    /// Moves each guard that a workspace function takes, and cannot return, into a slot for the
-    /// duration of the call. Returns the argument positions with these slots.
+    /// Moves each guard argument into a temporary that holds it during the call. This applies to
+    /// workspace functions whose result cannot hold a guard. Returns the position and the temporary
+    /// of each such argument.
     pub(super) fn move_guards_into_call(
         &mut self,
         data: &FnData,
@@ -67,7 +69,7 @@ impl Builder<'_> {
         guards.iter().for_each(|guard| self.move_to(guard, slot));
     }
 
-    /// Ends the slots of `move_guards_into_call` after the call has returned.
+    /// Releases the guards that `move_guards_into_call` set aside, once the call has returned.
     pub(super) fn release_moved_guards(&mut self, moved: &[(u32, SlotId)]) {
         for (_, slot) in moved {
             self.op(Op::Consume { slot: *slot });

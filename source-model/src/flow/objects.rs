@@ -1,5 +1,5 @@
-//! Creates the places of variables, and records which places the fields of each new object are
-//! initialised from.
+//! Tracks the identity of objects. Gives each variable a location (`Place`), and records where the
+//! field values of each new object come from.
 
 use crate::flow::build::{Builder, Value};
 use crate::flow::exprs::position_name;
@@ -59,14 +59,14 @@ impl Builder<'_> {
         }
     }
 
-    /// Creates a place for a new object that is not yet bound to a variable. `label` must not be a
-    /// valid variable name.
+    /// Creates the location of a new object that is not yet bound to a variable. `label` names it
+    /// in reports, and must not be a valid variable name.
     pub(super) fn new_object(&mut self, label: &str) -> Place {
         self.new_local_place(&label.into())
     }
 
-    /// Creates the place of the object that an `Arc::new_cyclic` closure both constructs and
-    /// receives.
+    /// Creates the location of the object that an `Arc::new_cyclic` closure builds. The closure's
+    /// parameter points to the same location.
     pub(super) fn object_to_build(&mut self, closure: Option<&Expr>) -> Place {
         let Some(ExprKind::Closure(def)) = closure.map(|closure| &closure.kind) else {
             return Place::default();
@@ -82,7 +82,8 @@ impl Builder<'_> {
         place
     }
 
-    /// Records the construction of a struct or variant from `fields`, and returns its place.
+    /// Records the construction of a struct or variant from `fields`, and returns the new value's
+    /// location.
     pub(super) fn construct_of(
         &mut self,
         (ty, variant): (TypeId, Option<u32>),
@@ -113,7 +114,8 @@ impl Builder<'_> {
             owner = format!("{}::{}", data.path, def.variants[variant as usize].name).into();
         }
 
-        // If several fields have places, none can represent the struct, so it becomes a new object.
+        // If several fields have known locations, none of them can stand for the struct. The struct
+        // then gets a location of its own.
         let is_known = given.iter().any(|given| given.place.path.is_some());
         let place = if place.path.is_none() && is_known && variant.is_none() {
             self.new_object(&format!(
@@ -140,8 +142,8 @@ impl Builder<'_> {
         place
     }
 
-    /// Records, for a struct expression, which semaphore fields start with one permit and which
-    /// `Arc` or `Rc` fields point to a new lock.
+    /// Records two properties of a struct expression's fields: whether a semaphore starts with one
+    /// permit, and whether an `Arc` or `Rc` points to a newly created lock.
     pub(super) fn note_locks(
         &mut self,
         shape: Option<(TypeId, Option<u32>)>,
@@ -189,12 +191,14 @@ impl Builder<'_> {
         }
     }
 
-    /// Returns the source of a field's initial value, if the value may lead to a lock.
+    /// Returns the origin of a field's initial value, if a lock may be reachable through that
+    /// value.
     fn field_source(&self, name: Name, value: &Value) -> Option<FieldSource> {
         let is_lock = self.leads_to_lock(&value.ty);
         let is_open = value.ty.peeled().is_unknown() && value.place.path.is_some();
         let matters = is_lock || is_open || self.may_point_to_object(&value.ty);
-        // A place without an access path cannot identify an object, so leave it out.
+        // A location that no expression is known to reach cannot identify an object, so leave it
+        // out.
         let place = if value.place.path.is_some() {
             value.place.clone()
         } else {
@@ -245,8 +249,8 @@ impl Builder<'_> {
         }
     }
 
-    /// Records a call that creates an object or receives shared pointers, and returns the place of
-    /// its result.
+    /// Records a call that creates an object or receives shared pointers. Returns the location of
+    /// the call's result.
     pub(super) fn construct_by(
         &mut self,
         function: FnId,
@@ -294,8 +298,9 @@ impl Builder<'_> {
         known.shares(id) || known.lends(id) || self.index.type_data(id).model.family.is_some()
     }
 
-    /// Records that a place is overwritten. Variables that share ownership of the old value get a
-    /// fresh place, because they still refer to the old object.
+    /// Records that the value `at` is overwritten. A variable that shares ownership of the old
+    /// value, such as an `Arc` clone, still refers to the old object. It therefore gets a location
+    /// of its own.
     pub(super) fn replaced(&mut self, at: &Value, by: Option<&Place>) {
         let Some(path) = &at.place.path else { return };
         if let (Some(class @ LockClass::Field { .. }), false) = (&at.place.class, self.is_test)
@@ -370,8 +375,8 @@ impl Builder<'_> {
         }
     }
 
-    /// Returns the place that a closure, or a function passed by name, returns when it is called
-    /// with `first`.
+    /// Returns the location that the result of `callback(first)` refers to. `callback` is a closure
+    /// or a named function.
     pub(super) fn yielded_by(&self, callback: &Value, first: &Value) -> Place {
         let Some(body) = self
             .callable(&callback.ty)
@@ -401,7 +406,8 @@ impl Builder<'_> {
         }
     }
 
-    /// Stores the place that a closure returns, as seen from the enclosing body.
+    /// Stores the location that a closure's return value refers to. A path that starts at one of
+    /// the closure's own variables is omitted, because it means nothing outside.
     pub(super) fn keep_yielded(&mut self, closure: BodyId, place: &Place) {
         let is_own = place.path.as_ref().is_some_and(|path| match &path.root {
             Root::Param { body, .. } | Root::Local { body, .. } => *body == closure,
@@ -419,7 +425,8 @@ impl Builder<'_> {
         self.yielded.insert(closure, place);
     }
 
-    /// Gives both ends of a new channel the same place, because they are one object with two types.
+    /// Gives the sender and receiver of a new channel the same location, because both refer to one
+    /// object.
     pub(super) fn ends(&mut self, value: Value) -> Value {
         let Ty::Tuple(types) = &value.ty else {
             return value;
@@ -432,8 +439,7 @@ impl Builder<'_> {
         Value { parts, ..value }
     }
 
-    /// Names the shared place of a channel's two ends after the first variable that binds one of
-    /// them.
+    /// Names a new channel after `variable`, the first variable that binds its sender or receiver.
     pub(super) fn name_channel_ends(&self, value: &mut Value, variable: Option<Name>) {
         let Some(variable) = variable else { return };
         let (first, second) = (value.parts.first(), value.parts.get(1));
@@ -462,7 +468,8 @@ impl Builder<'_> {
         }
     }
 
-    /// Names the place of a still unnamed object after the variable that it is bound to.
+    /// Names a new object after the variable that it is bound to. An object that already has a name
+    /// keeps it.
     pub(super) fn named_place(&self, variable: &Name, mut place: Place) -> Place {
         if let Some(AccessPath {
             root: Root::Local { name, .. },

@@ -1,9 +1,9 @@
 //! Lock orders that depend on the caller: a body acquires one lock while holding another, and its
 //! arguments determine which locks these are.
 //!
-//! The body's summary records these acquisitions. At each call site they become points of the
-//! caller, with the guards of both bodies held and the caller's places substituted for the
-//! parameters.
+//! The body's summary records each such nested acquisition. Every call site repeats it in the
+//! caller, with the caller's arguments in place of the parameters. The guards of both functions are
+//! held there.
 
 use crate::effects::Entry;
 use crate::facts::{Call, ChainStep, Held, Point, PointKind};
@@ -14,21 +14,23 @@ use crate::locks::{BodyId, LockClass, LockRef, Root};
 use crate::substitution::{as_called, substitute, substitute_lock};
 use crate::summaries::Summaries;
 
-/// The maximum number of orders stored per body. Only generated code has more.
+/// The maximum number of nested acquisitions stored per function. Only generated code has more.
 const MAX_ORDERS: usize = 16;
-/// The maximum number of calls through which an order is propagated.
+/// The maximum number of calls through which a nested acquisition is passed up to callers.
 const MAX_CHAIN: usize = 8;
 
-/// An acquisition and the guards held during it, as exposed to the body's callers.
+/// A lock acquisition and the guards held during it. Recorded for callers, whose arguments decide
+/// which locks these are.
 #[derive(Clone, Debug)]
 pub(crate) struct Order {
     held: Vec<Held>,
-    /// The index of the acquisition among the body's effects.
+    /// The index of the acquisition in the function's summary, which lists all locks that it
+    /// acquires.
     wanted: u32,
 }
 
-/// Records the order between the guards held at `point` and the effect `wanted`, if callers
-/// determine which locks are involved.
+/// Records that the lock at `entries[wanted]` is acquired under the guards held at `point`. Does
+/// nothing unless the caller's arguments decide which locks are involved.
 pub(crate) fn note(
     orders: &mut Vec<Order>,
     body: BodyId,
@@ -37,13 +39,14 @@ pub(crate) fn note(
     entries: &[Entry],
 ) {
     let entry = &entries[wanted as usize];
-    // The effect's recorded call path may start at another point, where these guards are not held.
+    // The summary may attribute this acquisition to another call, at which these guards are not
+    // held.
     let is_shown = entry.call_path.span == point.span;
     let is_open =
         |held: &Held| is_decided_by_callers(body, &held.acquisition.lock, &entry.acquisition.lock);
     let is_known = |order: &Order| order.wanted == wanted && order.held == point.held;
 
-    // The callee may release a guard that moves into it before the acquisition.
+    // A guard that is moved into the callee may be released before the callee acquires the lock.
     let stays_held = |held: &Held| !held.is_parked && held.argument.is_none();
 
     if is_shown
@@ -62,8 +65,8 @@ pub(crate) fn note(
     }
 }
 
-/// Returns `true` if the caller determines the class of either lock, or whether the two are the
-/// same lock.
+/// Returns `true` if the caller's arguments decide which lock `held` or `wanted` is, or whether
+/// both are the same lock.
 fn is_decided_by_callers(body: BodyId, held: &LockRef, wanted: &LockRef) -> bool {
     let param = |lock: &LockRef| match lock.path.as_ref().map(|path| &path.root) {
         Some(Root::Param {
@@ -82,7 +85,8 @@ fn is_decided_by_callers(body: BodyId, held: &LockRef, wanted: &LockRef) -> bool
         || (own != other && held.class == wanted.class)
 }
 
-/// Adds a point to the caller for each order of the callees of `call`.
+/// Repeats the callees' nested lock acquisitions in the caller, with the arguments of `call` in
+/// place of the parameters.
 pub(super) fn run(
     body: &RawBody,
     summaries: &Summaries,
@@ -145,7 +149,8 @@ pub(super) fn run(
     }
 }
 
-/// Restricts each point that was created for a callee's order to that order's single effect.
+/// Limits each call entry that `run` added to the one acquisition that it was added for. Without
+/// this, each entry would repeat all acquisitions of the callee.
 pub(super) fn restrict_to_effect(call_at: usize, solved: &mut Solved) {
     let of_call = solved
         .feasible

@@ -1,5 +1,5 @@
-//! Filters out guards that are only held on other paths, because the branch conditions at the
-//! current point contradict those at the acquisition.
+//! Filters out guards that cannot be held on the current path. For example, a guard acquired under
+//! `if a` is not held under `if !a`.
 
 use std::borrow::Cow;
 
@@ -11,7 +11,7 @@ use crate::flow::owned::Owned;
 use crate::flow::value_facts::Fact;
 use crate::locks::Root;
 
-/// The facts that held at each guard's acquisition, keyed by resource.
+/// The branch conditions that held when each guard was acquired, keyed by the guard's id.
 #[derive(Debug, Default)]
 pub(crate) struct AcquisitionFacts(HashMap<u32, Vec<Fact>>);
 
@@ -34,8 +34,8 @@ impl AcquisitionFacts {
         }
     }
 
-    /// Returns `owned` without the guards whose acquisition facts contradict the facts at the
-    /// current point.
+    /// Returns `owned` without the guards that cannot be held here. Such a guard was acquired under
+    /// a branch condition that contradicts `known`.
     pub(crate) fn without<'a>(&self, owned: &'a Owned, known: &Known<'_>) -> Cow<'a, Owned> {
         if self.0.is_empty() {
             return Cow::Borrowed(owned);

@@ -1,4 +1,5 @@
-//! The dataflow state: the resources that each slot owns at a point, on some path or on every path.
+//! The dataflow state: the guards, futures and task handles that each variable or temporary owns at
+//! a program point, on some path or on every path.
 
 use std::collections::BTreeMap;
 
@@ -6,34 +7,36 @@ use crate::flow::flags::Flags;
 use crate::flow::graph::SlotId;
 use crate::flow::tuples::Part;
 
-/// The maximum number of resources tracked at one point. Only generated code has more.
+/// The maximum number of guards, futures and other values tracked at one program point. Only
+/// generated code has more.
 const MAX_OWNED: usize = 128;
 
-/// The resources that each slot owns.
+/// The resources (guards, futures, task handles and values with `Drop`) that each variable or
+/// temporary owns.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Owned {
     holds: BTreeMap<(SlotId, u32), Ownership>,
-    /// The flag values that hold on all paths.
+    /// The values of tracked `bool` variables on which all paths agree.
     flags: Flags,
 }
 
-/// The details of one slot's ownership of one resource.
+/// The way in which one variable or temporary owns one tracked value, such as a guard.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Ownership {
     /// `true` if the slot owns the resource on every path.
     pub(crate) must: bool,
     pub(crate) part: Part,
-    /// The flag values on the paths where the slot owns the resource.
+    /// The values that tracked `bool` variables have on the paths where this ownership exists.
     flags: Flags,
 }
 
 impl Ownership {
-    /// Returns this ownership with its position in the value set to `part`.
+    /// Returns a copy in which the owned value is at the tuple position `part`.
     pub(crate) fn at(self, part: Part) -> Ownership {
         Ownership { part, ..self }
     }
 
-    /// Returns this ownership weakened from *must* to *may*.
+    /// Returns a copy that only holds on some paths, instead of on every path.
     pub(crate) fn unsure(self) -> Ownership {
         Ownership {
             must: false,
@@ -92,8 +95,8 @@ impl Owned {
         );
     }
 
-    /// Makes the slot an owner of the resource, merging with any earlier entry. An earlier *must*
-    /// is preserved.
+    /// Records that `slot` owns `resource`, merging with any earlier entry. If either entry holds
+    /// on every path, so does the merged one.
     pub(crate) fn add(&mut self, slot: SlotId, resource: u32, hold: Ownership) {
         let known = self.holds.get(&(slot, resource));
         self.insert(
@@ -140,7 +143,7 @@ impl Owned {
             .for_each(|resource| self.remove(slot, resource));
     }
 
-    /// Assigns a flag. `None` means an unknown value.
+    /// Records an assignment to a tracked `bool` variable. `None` means an unknown value.
     pub(crate) fn set_flag(&mut self, flag: u32, value: Option<bool>) {
         self.flags.set(flag, value);
         self.holds
@@ -148,8 +151,8 @@ impl Owned {
             .for_each(|hold| hold.flags.set(flag, value));
     }
 
-    /// Applies a branch on a flag: removes the resources that are only owned when the flag has the
-    /// opposite value.
+    /// Enters a branch in which the `bool` variable `flag` equals `value`. Removes the guards and
+    /// other values that are only owned when it has the opposite value.
     pub(crate) fn learn_flag(&mut self, flag: u32, value: bool) {
         // Resources owned on every path are kept, even in a branch that is never taken.
         self.holds
@@ -157,8 +160,8 @@ impl Owned {
         self.set_flag(flag, Some(value));
     }
 
-    /// Joins the state of another path, and returns `true` if anything changed. A resource that is
-    /// missing on one side becomes *may*.
+    /// Merges the state of another path, and returns `true` if anything changed. A value that only
+    /// one side owns is no longer owned on every path.
     pub(crate) fn join(&mut self, other: &Owned) -> bool {
         let flags = self.flags.common(other.flags);
         let mut changed = std::mem::replace(&mut self.flags, flags) != flags;

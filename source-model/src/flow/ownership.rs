@@ -12,8 +12,8 @@ use crate::span::{Span, TextRange};
 use crate::types::{Ty, TypeId};
 
 impl Builder<'_> {
-    /// Moves the resources of `values` into a new slot for a result of type `ty`. Resources that
-    /// the type cannot own are consumed.
+    /// Moves the guards, futures and handles in `values` into a new temporary of type `ty`. Those
+    /// that the type cannot own are consumed.
     pub(super) fn gather(&mut self, values: &[Value], ty: &Ty) -> Option<SlotId> {
         let any = values.iter().any(Value::may_own);
         if !any || !self.owns(ty) {
@@ -31,21 +31,21 @@ impl Builder<'_> {
         Some(slot)
     }
 
-    /// Returns `true` if a result of this type can hold the value's resources. A guard needs a type
-    /// that may contain one. A future stored in a struct is not tracked further and counts as
-    /// consumed.
+    /// Returns `true` if a value of type `result` can take over what `value` owns. A guard needs a
+    /// type that may contain guards. A future stored in a struct is not tracked further, and counts
+    /// as consumed.
     pub(super) fn can_keep(&self, result: &Ty, value: &Value) -> bool {
         let is_known = !self.owns_at(&value.ty, 0) || self.owns_at(result, 0);
         is_known && (self.guard_model(&value.ty).is_none() || self.index.may_hold_guard(result))
     }
 
     /// Returns `true` if a value of the type can own a guard, a future, a task handle or a value
-    /// with drop glue.
+    /// with a `Drop` implementation.
     pub(crate) fn owns(&self, ty: &Ty) -> bool {
         self.owns_at(ty, 0) || !self.index.drops.of_type(self.index, ty).is_empty()
     }
 
-    /// Tracks a newly constructed value as a resource, if dropping it runs `Drop` implementations.
+    /// Starts tracking a newly constructed value, if dropping it runs `Drop` implementations.
     pub(crate) fn made(&mut self, value: Value, range: TextRange) -> Value {
         let mut glue = self.index.drops.of_type(self.index, &value.ty);
         if glue.is_empty() {
@@ -55,8 +55,8 @@ impl Builder<'_> {
         let mut value = value;
         let slot = value.owner.unwrap_or_else(|| self.new_temporary());
         if value.owner.is_none() {
-            // The fields are tracked separately. The value's own `Drop` runs before theirs, so it
-            // comes first.
+            // The fields are tracked separately. The value's own `Drop` runs before those of its
+            // fields, so its entry comes first.
             let whole = Value {
                 owner: Some(slot),
                 ..Value::of(value.ty.clone())
@@ -85,8 +85,8 @@ impl Builder<'_> {
         matches!(owner, Owner::Impl(at) if self.index.impls[at as usize].self_type == Some(*id))
     }
 
-    /// Tracks a value that was created elsewhere, assuming that all drop glue of its type is
-    /// present.
+    /// Starts tracking a value that was created elsewhere. Dropping it is assumed to run every
+    /// `Drop` implementation that its type can contain.
     pub(crate) fn make_value(&mut self, ty: &Ty, slot: SlotId, made: Span) {
         let mut glue = self.index.drops.of_type(self.index, ty);
         glue.iter_mut().for_each(|glue| glue.present = true);
@@ -107,12 +107,12 @@ impl Builder<'_> {
         }
     }
 
-    /// Returns the resource for the drop glue of a call's result, apart from the resources moved in
-    /// through the arguments.
+    /// Returns the `Drop` implementations that may run when a call's result is dropped. Values that
+    /// move in through the arguments are tracked separately.
     ///
-    /// For a workspace function, the callee's body determines the glue. A library function returns
-    /// the glue of its closures' results and of the referents of its reference arguments. A clone
-    /// of an `Arc` is not the last reference.
+    /// For a workspace function, the callee's body decides. A library function is assumed to return
+    /// what its closures return, or what its reference arguments point to. A clone of an `Arc` is
+    /// not the last reference, so it drops nothing.
     pub(super) fn result_glue(
         &self,
         site: &CallSite<'_>,
@@ -179,7 +179,7 @@ impl Builder<'_> {
         }
     }
 
-    /// Emits the drop of a place's previous value, which other code stored.
+    /// Emits the drop of an overwritten or cleared value that other code stored.
     pub(super) fn drop_old(&mut self, old: &Value, made: Span) {
         let mut glue = self.index.drops.of_type(self.index, old.ty.peeled());
         if !glue.is_empty() {
@@ -196,8 +196,9 @@ impl Builder<'_> {
         }
     }
 
-    /// Returns `true` if the call yields an untracked value: one stored by other code, as in
-    /// `self.step.take()`, or a possibly last reference, as in `weak.upgrade()`.
+    /// Returns `true` if the call yields a value that this function has not tracked so far.
+    /// Examples are `self.step.take()`, whose value other code stored, and `weak.upgrade()`, whose
+    /// result may become the last reference.
     pub(super) fn yields_untracked(&self, model: FnModel, values: &[Value]) -> bool {
         let Some(first) = values.first() else {
             return false;
@@ -207,8 +208,8 @@ impl Builder<'_> {
         is_weak || (model.take && first.lent.is_none() && !first.may_own())
     }
 
-    /// Records that the receiver or first argument of a `clone` now shares its resources with the
-    /// clone.
+    /// Records that the original of a `clone` call is no longer the only owner of its shared
+    /// contents.
     pub(super) fn note_clone(&mut self, site: &CallSite<'_>, values: &[Value]) {
         let Some(first) = values.first().filter(|_| is_clone(&site.name)) else {
             return;
@@ -363,8 +364,9 @@ impl Builder<'_> {
         matches!(ty, Ty::Adt(id, args) if *id == self.index.well_known.result && args.get(1).is_some_and(is_error))
     }
 
-    /// Returns `true` if an argument's resources may end up in the result, judging by the guard
-    /// types that each can own. A value with drop glue always may.
+    /// Returns `true` if what the argument `value` owns may end up in the call's result. For
+    /// guards, both types must be able to hold the same guard type. Other values with a `Drop`
+    /// implementation always qualify.
     pub(super) fn may_flow_to_result(&self, value: &Value, result: &Ty) -> bool {
         let (mut given, mut returned) = (Vec::new(), Vec::new());
         // A workspace type that stores a guard may store it in any field.
@@ -375,9 +377,9 @@ impl Builder<'_> {
         !is_known || is_value || given.iter().any(|guard| returned.contains(guard))
     }
 
-    /// Returns `true` if a guard, future or handle owned by `whole` may be inside `part`.
-    /// `has_part` tests whether a type contains the part directly. A part reached through `Deref`
-    /// rarely holds the resource, because a guard is distinct from the guarded data.
+    /// Returns `true` if a guard, future or handle owned by `whole` may be inside its field or
+    /// element `part`. `has_part` tests whether a type contains the part directly, without `Deref`.
+    /// The data behind a guard does not contain the guard itself.
     pub(super) fn may_be_in_part(
         &self,
         part: &Ty,
@@ -406,13 +408,13 @@ impl Builder<'_> {
         self.guard_types(ty, &mut guards) && guards.is_empty()
     }
 
-    /// Returns `true` if the type is fully known and owns no resources other than guards.
+    /// Returns `true` if the type is fully known, and contains no future, closure or workspace
+    /// `Drop` implementation. It can then own nothing but guards.
     pub(super) fn is_only_guards(&self, ty: &Ty) -> bool {
         self.guard_types(ty, &mut Vec::new()) && self.index.drops.of_type(self.index, ty).is_empty()
     }
 
-    /// Collects the guard types contained in `ty`. Returns `false` if it may own other guards as
-    /// well.
+    /// Collects the guard types contained in `ty`. Returns `false` if the list may be incomplete.
     fn guard_types(&self, ty: &Ty, into: &mut Vec<TypeId>) -> bool {
         match ty {
             Ty::Adt(id, _) if self.is_bare_guard(ty) => {

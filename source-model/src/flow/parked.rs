@@ -12,9 +12,9 @@ use crate::substitution::{as_called, substitute};
 use crate::walk::parts;
 
 impl Builder<'_> {
-    /// Holds the locks of the borrowed futures of all branches except `running`, until the current
-    /// scope ends. A future that the handler mentions may be polled or dropped there, and is
-    /// skipped.
+    /// Records that the futures borrowed by the other `select!` branches keep their locks while the
+    /// handler of branch `running` runs. A future that the handler mentions is skipped, because the
+    /// handler may poll or drop it.
     pub(super) fn park_futures(
         &mut self,
         branches: &[SelectBranch],
@@ -51,7 +51,7 @@ impl Builder<'_> {
 
 impl Flow<'_> {
     /// Registers the locks that the suspended future of `call` may hold or be queued for, and
-    /// returns their resources.
+    /// returns their ids.
     pub(super) fn parked_by(&mut self, call: &RawCall, at: (u32, usize)) -> Vec<u32> {
         if let Some(known) = self.from_calls.get(&at) {
             return known.iter().map(|(resource, ..)| *resource).collect();

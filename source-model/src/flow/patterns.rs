@@ -1,4 +1,4 @@
-//! Lowers patterns: declares their bindings and moves resources into them.
+//! Lowers patterns: declares their bindings, and moves guards, futures and task handles into them.
 
 use crate::flow::build::{Builder, Value};
 use crate::flow::exprs::position_name;
@@ -24,7 +24,8 @@ pub(crate) fn first_name(pat: &Pat) -> Option<Name> {
 }
 
 impl Builder<'_> {
-    /// Declares the bindings of a pattern that matched, and moves the value's resources into them.
+    /// Declares the bindings of a pattern that matched. The bindings take over the guards, futures
+    /// and handles in `value`.
     pub(crate) fn bind(&mut self, pat: &Pat, value: Value) {
         match pat {
             Pat::Bind {
@@ -180,7 +181,7 @@ impl Builder<'_> {
                 .unwrap_or_else(|| unknown_part(&value.ty));
             let place = self.field_place(&value.place, None, &name);
             let bound = match whole {
-                // A part without its own place is reached through the variable.
+                // An element with no location of its own is located as a field of the tuple.
                 Some(whole)
                     if whole.place == Place::default() && value.place != Place::default() =>
                 {
@@ -196,8 +197,8 @@ impl Builder<'_> {
         }
     }
 
-    /// Binds the fields of a struct or variant pattern. The payload of `Some` and `Ok` has the same
-    /// place as the whole value.
+    /// Binds the fields of a struct or variant pattern. The payload of `Some` or `Ok` counts as the
+    /// same object as the whole value.
     fn bind_fields(&mut self, path: &PathRef, fields: Vec<(Name, &Pat)>, value: &Value) {
         let shape = self.shape_of(path, &value.ty);
         let named = shape

@@ -1,5 +1,5 @@
-//! Recognises code that may suspend a task, and tells macros that poll futures from others of the
-//! same name by their path.
+//! Recognises code that may suspend a task. Also uses a macro's path to decide whether a `select!`
+//! or `join!` polls futures, or only shares the name.
 
 use rustc_hash::FxHashMap as HashMap;
 
@@ -40,8 +40,8 @@ const FUTURES_CRATES: [&str; 8] = [
 /// Crates whose `select!` blocks the thread on channels.
 const CHANNEL_CRATES: [&str; 3] = ["crossbeam", "crossbeam_channel", "chan"];
 
-/// Returns all bodies that polling the value runs, or nothing if that is uncertain. It is only
-/// certain for a future created inside `range`.
+/// Returns all async functions and blocks that polling `value` runs. The result is empty unless the
+/// list is certain, which requires the future to be created inside `range`.
 pub(super) fn exact_poll_targets(value: &Value, range: TextRange) -> Box<[BodyId]> {
     match value.pending.as_deref() {
         Some(Pending::Call(call))
@@ -116,7 +116,9 @@ fn is_stub(body: &Block) -> bool {
 }
 
 impl Builder<'_> {
-    /// Marks the function as possibly suspending if it may do more than its body shows.
+    /// Marks the function as possibly suspending if its body may be misleading. That is the case
+    /// for a stub, a free function with one statement, and a function that an attribute macro may
+    /// rewrite.
     pub(super) fn note_if_may_suspend(&mut self, data: &FnData, body: &Block) {
         // A free function with one statement is probably `async` for future use, or to match
         // another platform's version.
@@ -137,8 +139,8 @@ impl Builder<'_> {
         }
     }
 
-    /// Returns `true` if a macro named like a futures macro really is one. If its crate is unknown,
-    /// it is assumed to be one only in async code.
+    /// Returns `true` if a macro with a name such as `select!` or `join!` really operates on
+    /// futures. If the macro's crate is unknown, this is assumed in async code only.
     pub(super) fn is_futures_macro(&self, call: &MacroCall) -> bool {
         let is_in_async = matches!(
             self.state().kind,
@@ -167,7 +169,8 @@ impl Builder<'_> {
         }
     }
 
-    /// Returns `true` if the macro is named like a futures macro but is not one.
+    /// Returns `true` if the macro has a name such as `select!` or `join!` but does not operate on
+    /// futures.
     pub(super) fn is_futures_macro_lookalike(&self, call: &MacroCall) -> bool {
         let has_name = call
             .path

@@ -52,15 +52,15 @@ impl Builder<'_> {
         }
     }
 
-    /// Records that a fallible guard is absent, on a path where the value has no payload.
+    /// Records that an optional guard, such as one from `try_lock`, is absent on the current path.
     fn refute(&mut self, value: &Value) {
         if let Some(slot) = value.owner {
             self.op(Op::Refute { slot });
         }
     }
 
-    /// Returns `true` if the type owns nothing when it is `None` or `Err`. This is `false` if the
-    /// error can hold a guard, as that of a poisoned lock does.
+    /// Returns `true` if a value of the type owns nothing when it is `None` or `Err`. An error that
+    /// can hold a guard, such as `PoisonError`, makes this `false`.
     fn is_empty_without_payload(&self, ty: &Ty) -> bool {
         self.is_optional(ty) || (self.is_result(ty) && !self.may_hold_guard(&ty.arg(1)))
     }
@@ -84,8 +84,8 @@ impl Builder<'_> {
     }
 
     fn empty_slot(&mut self, slot: SlotId, ty: &Ty) {
-        // An `Option` that definitely holds a guard is never `None`, but no library model declares
-        // a `Result` infallible.
+        // An `Option` that is certain to hold a guard cannot be `None`, so that path is impossible.
+        // A `Result` is never assumed to be infallible.
         self.op(if self.is_optional(ty) {
             Op::Absent { slot }
         } else {
@@ -113,8 +113,8 @@ impl Builder<'_> {
         self.present(pat, value);
     }
 
-    /// Records the facts about the scrutinee on entry to an arm, from its pattern and the earlier
-    /// arms.
+    /// Records what is known about the scrutinee when `arm` is entered: its pattern matched, and
+    /// the `earlier` arms did not.
     pub(super) fn arm_reached(&mut self, arm: &Arm, earlier: &[Arm], value: &Value) {
         let is_rest = match &arm.pat {
             Pat::Wild => true,
@@ -203,7 +203,8 @@ impl Builder<'_> {
         true
     }
 
-    /// Returns `true` if the value is an `Option` or `Result` that owns a resource.
+    /// Returns `true` if the value is an `Option` or `Result` that may own a guard, future or task
+    /// handle.
     fn owns_optional_resource(&self, value: &Value) -> bool {
         let known = self.index.well_known;
         let asked = matches!(value.ty.peeled(), Ty::Adt(id, _) if *id == known.option || *id == known.result);
@@ -309,8 +310,8 @@ impl Builder<'_> {
         }
     }
 
-    /// Returns the slot whose presence a condition tests, whether it is present if the condition is
-    /// true, and its type.
+    /// Analyses a condition such as `x.is_some()` or `x.is_err()`. Returns the owner of `x`,
+    /// whether `x` has a payload when the condition is true, and the type of `x`.
     fn tested_slot(&mut self, cond: &Expr) -> Option<(SlotId, bool, Ty)> {
         match &cond.kind {
             ExprKind::Unary {

@@ -12,8 +12,8 @@ use crate::project::Edition;
 use crate::types::{Ty, TypeId};
 
 impl Builder<'_> {
-    /// Lowers a field access, dereference or index. Extending the lifetime of a projection also
-    /// extends its base.
+    /// Lowers a field access, dereference or index. If temporary lifetime extension applies to
+    /// `a.b`, it also applies to `a`.
     pub(super) fn place_expr(&mut self, expr: &Expr) -> Value {
         match &expr.kind {
             ExprKind::Field { base, name } => {
@@ -42,7 +42,8 @@ impl Builder<'_> {
                 let owner = value
                     .owner
                     .filter(|_| self.is_box(&value.ty) && self.owns(&ty));
-                // Dereferencing a guard borrows the guarded data, not the guard's slot.
+                // Dereferencing a guard borrows the guarded data, not the variable that owns the
+                // guard.
                 let lent = value
                     .owner
                     .or(value.lent)
@@ -72,7 +73,8 @@ impl Builder<'_> {
         }
     }
 
-    /// Lowers `&base`. If the borrow is extended, the operand lives in the scope `extend_to`.
+    /// Lowers `&base`. If temporary lifetime extension applies, `base` lives until the scope
+    /// `extend_to` ends.
     pub(super) fn borrow(&mut self, base: &Expr, extend_to: Option<usize>) -> Value {
         self.extend_to = extend_to;
         self.extendable = extend_to;
@@ -142,8 +144,8 @@ impl Builder<'_> {
         field_of(self.index, base, owner, name)
     }
 
-    /// Returns a field of a variable of an enclosing body. Since edition 2021, a closure captures
-    /// only that field.
+    /// Returns the field `base.name`, if `base` is declared outside the current closure. Since
+    /// edition 2021, a closure captures only that field.
     fn captured_field(&mut self, base: &Expr, name: &Name) -> Option<Value> {
         if self.edition < Edition::E2021 {
             return None;
@@ -186,8 +188,8 @@ impl Builder<'_> {
     }
 }
 
-/// Returns `true` if the expression builds its value itself, so that the value can be moved to an
-/// extended scope.
+/// Returns `true` for a block, branch, loop, tuple, array or struct expression. Temporary lifetime
+/// extension has to move the finished value of such an expression to the outer scope.
 fn is_made_here(expr: &Expr) -> bool {
     use ExprKind as E;
     matches!(

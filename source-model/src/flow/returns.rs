@@ -1,5 +1,5 @@
-//! Guards that a call returns: those acquired by the callee, those passed to it, and those returned
-//! by its closure arguments.
+//! Tracks the guards that a call returns. The callee may have acquired such a guard, received it as
+//! an argument, or got it from a closure argument.
 
 use std::collections::BTreeSet;
 
@@ -16,13 +16,14 @@ use crate::substitution::{as_called, substitute};
 use crate::summaries::Returned;
 use crate::types::Ty;
 
-/// A guard returned by a call: its resource, `true` if it is returned on every path, and its
+/// A guard returned by a call: its id, `true` if it is returned on every path, and its tuple
 /// position in the result.
 pub(super) type ReturnedGuard = (u32, bool, Part);
 
 impl Builder<'_> {
-    /// Moves each guard argument to its own slot for the duration of a call, if several arguments
-    /// own resources. The callee may release one guard and return another.
+    /// Moves each guard argument into its own temporary during a call, if several arguments own
+    /// tracked values. This keeps the guards apart, because the callee may release one and return
+    /// another.
     pub(super) fn split_guard_args(
         &mut self,
         data: &FnData,
@@ -55,7 +56,8 @@ impl Builder<'_> {
         apart
     }
 
-    /// Emits a call, then moves the guards in the `apart` slots to its result, and releases those in the `moved` slots.
+    /// Emits a call. Afterwards, the guard arguments in `moved` are released, and those in `apart`
+    /// move to the call's result.
     pub(super) fn call_with(
         &mut self,
         call: RawCall,
@@ -85,8 +87,8 @@ impl Builder<'_> {
         }
     }
 
-    /// Records the closure arguments whose guards a workspace function returns, because its return
-    /// type is derived from theirs.
+    /// Records the closure arguments whose returned guard a workspace function passes on, as in
+    /// `fn with<R>(f: impl FnOnce() -> R) -> R`.
     pub(super) fn note_yielding(
         &self,
         data: &FnData,
@@ -126,8 +128,8 @@ impl Builder<'_> {
         parts.iter().any(|part| self.wraps(part, inner))
     }
 
-    /// Updates the resources that moved from a call's arguments to its result: forgets their tuple
-    /// positions, and removes values that the result cannot hold.
+    /// Updates the values that moved from a call's arguments into `slot`, the call's result. Their
+    /// tuple positions become unknown, and values that the result cannot hold are removed.
     pub(super) fn rearrange(&mut self, data: &FnData, slot: SlotId, result: &Ty) {
         if self.guard_model(result).is_none() {
             return;
@@ -145,7 +147,7 @@ impl Builder<'_> {
 }
 
 impl Flow<'_> {
-    /// Returns the guards that a call returns, registered as resources of this body.
+    /// Returns the guards that a call returns, and starts tracking them in the caller.
     pub(super) fn returned_by(&mut self, call: &RawCall, at: (u32, usize)) -> Vec<ReturnedGuard> {
         if let Some(resources) = self.from_calls.get(&at) {
             return resources.clone();
@@ -192,8 +194,8 @@ impl Flow<'_> {
         for returned in self.summaries.returned(target) {
             let acquisition =
                 substitute(&returned.acquisition, args, as_called(self.body.id, target));
-            // The call chain of a closure's guard names the function that the closure was passed
-            // to.
+            // For a guard that a closure returns, reports name the function that the closure was
+            // passed to.
             let given_to = call.path.filter(|_| call.given.yielding.contains(&target));
             let callee = given_to.unwrap_or_else(|| self.summaries.item(target));
             let step = ChainStep {

@@ -1,5 +1,5 @@
-//! Computes the held sets of one body, with a single forward dataflow pass for both *may* and
-//! *must*.
+//! Computes the guards held at each point of one function, closure or async block. A single forward
+//! dataflow analysis finds the guards held on some path and on every path.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -29,7 +29,8 @@ use crate::span::Span;
 use crate::summaries::{Returned, Summaries};
 use crate::types::FnId;
 
-/// A resource as the solver tracks it: one of the body's own, or a guard returned by a call.
+/// A guard, future, task handle or droppable value that the dataflow analysis tracks. It is either
+/// created in the analysed body or returned by a call.
 #[derive(Clone, Debug)]
 pub(super) enum TrackedResource {
     Guard {
@@ -58,7 +59,8 @@ pub(super) enum TrackedResource {
     Given {
         param: u32,
     },
-    /// A value with drop glue. `is_new` is `true` if it was created in this body and not passed in.
+    /// A value whose drop runs the `Drop` implementations in `glue`. `is_new` is `true` if it was
+    /// created in this function and not passed in.
     Value {
         glue: Vec<Glue>,
         made: Span,
@@ -66,42 +68,43 @@ pub(super) enum TrackedResource {
     },
 }
 
-/// The result of solving a body.
+/// The result of the dataflow analysis of one function, closure or async block.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Solved {
     pub(crate) points: Vec<Point>,
-    /// The argument places of each call point, keyed by index in `points`.
+    /// The locations of each call's arguments, keyed by the call's index in `points`.
     pub(crate) args: HashMap<u32, Vec<Place>>,
     /// Guards that the body returns.
     pub(crate) returned: Vec<Returned>,
-    /// The guard parameters that the body returns, as (parameter, returned on every path, position
-    /// in the result).
+    /// The guards that the function receives as parameters and returns again, as (parameter index,
+    /// returned on every path, tuple position in the result).
     pub(crate) returned_params: Vec<(u32, bool, Part)>,
     /// Calls and polls of parameters.
     pub(crate) callbacks: Vec<Callback>,
-    /// `true` if a limit was reached, so that some resources were not tracked.
+    /// `true` if a size limit was reached, so that some guards or other values were not tracked.
     pub(crate) is_cut_off: bool,
     /// The conditions that must hold for each acquisition or call to be reached, such as "this
     /// parameter is `Some`". Keyed by index in `points`.
     pub(crate) feasible: HashMap<u32, Feasible>,
-    /// The state of the body's guard parameters, keyed by index in `points`.
+    /// The guard parameters that have been released at each point, keyed by index in `points`.
     pub(crate) given: HashMap<u32, GuardParams>,
     /// The `Drop` implementations of values that the body creates and returns.
     pub(crate) gives: Vec<FnId>,
-    /// Points that represent a single effect of a callee, queued until `orders::restrict_to_effect`
-    /// restricts them to it.
+    /// Entries of `points` that stand for only one lock acquisition of a callee, as (point index,
+    /// (callee, acquisition index)). `orders::restrict_to_effect` drains this list.
     pub(crate) alone: Vec<(u32, (BodyId, u32))>,
-    /// `true` if any path returns. Otherwise the body's returned resources are unknown.
+    /// `true` if any path returns. Otherwise nothing is known about the return value.
     pub(crate) returns: bool,
     /// `true` if the body is a future that completes on its first poll.
     pub(crate) never_suspends: bool,
     /// `true` if the body does nothing but create the future that it returns.
     pub(crate) only_creates_future: bool,
-    /// The held sets at trace marks. Empty unless the graph was built with a trace.
+    /// The guards held before and after each expression. Empty unless the graph was built for an
+    /// audit.
     pub(crate) marks: Vec<Mark>,
 }
 
-/// Solves a body, given the summaries of its callees.
+/// Computes the guards held at each point of `body`, given the summaries of its callees.
 pub(crate) fn solve(body: &RawBody, summaries: &Summaries) -> Solved {
     let order = reverse_postorder(body);
     let mut flow = Flow {
@@ -302,8 +305,9 @@ impl Flow<'_> {
         true
     }
 
-    /// Applies a branch that shows the slot is not empty. Its only resource, or a fallible guard,
-    /// becomes *must*, unless it depends on which callee ran.
+    /// Handles a branch in which `slot` is known not to be empty. An optional guard in the slot, or
+    /// its only value, is then owned on every path. This does not apply to a guard that depends on
+    /// which of several callees ran.
     fn confirm(&self, state: &mut Owned, slot: SlotId) {
         let is_only = state.by(slot).count() == 1;
         state.change(slot, |resource, hold| {
@@ -392,7 +396,9 @@ impl Flow<'_> {
         solved
     }
 
-    /// Records the feasibility facts for the points that `op` added, starting at index `first`.
+    /// Records the conditions under which each point from index `first` on is reached, such as
+    /// "this parameter is `Some`". For a call, also rules out the callee's acquisitions that
+    /// contradict the arguments.
     fn note_facts(&self, known: &Known<'_>, op: &Op, first: usize, solved: &mut Solved) {
         for at in first..solved.points.len() {
             let mut feasible = Feasible::at(self.body.id, known);
@@ -492,8 +498,8 @@ impl Flow<'_> {
         held::held(self.body, &self.tracked, state, at, None)
     }
 
-    /// Adds a point for each guard that an expression acquires only to bind it to `_`. A guard
-    /// acquired earlier is skipped, because its critical section has already run.
+    /// Records each guard that an expression acquires only to bind it to `_`. A guard acquired
+    /// earlier is skipped, because its critical section has already run.
     fn note_discard(&self, state: &Owned, op: &Op, in_loop: bool, solved: &mut Solved) {
         let Op::Discard { slot, calls } = op else {
             return;
@@ -642,7 +648,7 @@ impl Flow<'_> {
 fn move_element(state: &mut Owned, from: SlotId, to: SlotId) {
     let moved = state.take(from);
     for (resource, hold) in &moved {
-        // The other elements stay behind, so the source keeps each resource as *may*.
+        // The other elements stay behind, so the source may still own any of the values.
         if moved.len() > 1 {
             state.add(from, *resource, hold.unsure());
         }

@@ -1,10 +1,10 @@
-//! The coverage counts that are collected while functions are lowered.
+//! Statistics on how much of the code the analysis could resolve, collected during lowering.
 
 use crate::coverage::Receiver;
 use crate::ir::Name;
 use crate::span::Span;
 
-/// Counts for the coverage.
+/// Coverage statistics: the receivers of lock-like methods, and the resolved and unresolved calls.
 #[derive(Clone, Debug, Default, serde::Serialize, serde::Deserialize)]
 pub(crate) struct Tally {
     pub(crate) receivers: Vec<Receiver>,

@@ -6,9 +6,9 @@ use crate::flow::calls::CallSite;
 use crate::locks::BodyId;
 use crate::types::{FnId, Ty};
 
-/// The maximum number of implementations that a trait call is resolved to. A call with more gets no
-/// edges and is counted as unknown. In large public workspaces, this covers nine in ten of the
-/// calls with more than eight implementations.
+/// The maximum number of implementations that a trait call is resolved to. A call with more is
+/// counted as unknown and is not followed. In large public workspaces, this limit suffices for 90%
+/// of the calls that have more than eight implementations.
 const MAX_TARGETS: usize = 48;
 
 impl Builder<'_> {

@@ -1,7 +1,7 @@
 //! Traces: a record of every expression of a function with its value and callee, in lowering order.
 //!
-//! Only audits request a trace. A traced graph has a mark before and after each expression, and
-//! omits branches that a constant condition never takes.
+//! Only `cargo interlock audit` requests a trace. The control-flow graph then has a marker before
+//! and after each expression. It omits branches that a constant condition never takes.
 
 use rustc_hash::FxHashMap as HashMap;
 
@@ -124,7 +124,8 @@ pub(crate) fn trace_function(index: &Index, id: FnId) -> (Trace, Vec<RawBody>) {
     (builder.trace.unwrap_or_default(), builder.done)
 }
 
-/// Returns the trace of a static's initialiser, which the function `user` may be the first to run.
+/// Lowers a static's initialiser and returns the record of its expressions. The initialiser counts
+/// as part of the function `user`, which may be the first to access the static.
 pub(crate) fn trace_static(index: &Index, id: u32, user: FnId) -> Trace {
     let data = &index.statics[id as usize];
     let Some(init) = &data.def.init else {
@@ -243,8 +244,8 @@ impl Builder<'_> {
         trace.exprs[*trace.exprs[*trace.open.last()?].children.last()?].constant
     }
 
-    /// Fills in the unknown parts of the last lowered expression's type from its variable's
-    /// declared type.
+    /// Fills in the unknown parts of the last lowered expression's type. `declared` is the type of
+    /// the variable that the expression initialises.
     pub(super) fn note_declared(&mut self, declared: &Ty) {
         if let Some(trace) = &mut self.trace
             && let Some(&at) = trace

@@ -1,5 +1,5 @@
-//! Tuples that are owned by a single slot. Each guard remembers its position, so that destructuring
-//! finds it again.
+//! Tracks guards inside a tuple that one variable or temporary owns as a whole. Each guard's
+//! position is recorded, so that destructuring finds the guard again.
 
 use serde::{Deserialize, Serialize};
 
@@ -17,19 +17,20 @@ pub(crate) struct Position {
     len: u8,
 }
 
-/// The position of a resource in nested tuples, outermost first, as far as it is known.
+/// The position of a guard or other tracked value in nested tuples, outermost tuple first. An
+/// unknown level is `None`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Part([Option<Position>; 2]);
 
 impl Part {
     pub(crate) const UNKNOWN: Part = Part([None; 2]);
 
-    /// Returns the position relative to an enclosing tuple that holds the value at `position`.
+    /// Returns the position after the value is placed at `position` of an enclosing tuple.
     pub(super) fn within(self, position: Option<Position>) -> Part {
         Part([position, position.and(self.0[0])])
     }
 
-    /// Returns the position relative to the outermost element that contains the resource.
+    /// Returns the position after the outermost tuple is destructured.
     pub(super) fn inner(self) -> Part {
         Part([self.0[1], None])
     }
@@ -45,8 +46,8 @@ impl Position {
     }
 }
 
-/// Gives `to` the resources of `from` at `position`. Resources at an unknown position are added as
-/// *may*.
+/// Makes `to` an owner of the values at `position` of the tuple in `from`. A value whose position
+/// is unknown is added as only possibly owned.
 pub(super) fn share(state: &mut Owned, from: SlotId, to: SlotId, position: Option<Position>) {
     for (resource, hold) in state.holds(from).collect::<Vec<_>>() {
         match hold.part.0[0]
@@ -76,8 +77,8 @@ impl Builder<'_> {
         }
     }
 
-    /// Splits a value that is owned by one slot into separately owned parts. Any part may own a
-    /// resource whose position is unknown.
+    /// Splits a tuple or struct with a single owner into separately owned fields. A guard whose
+    /// position is unknown may be owned by any field.
     pub(super) fn split_into_parts(&mut self, value: &Value, parts: Vec<(Name, Ty)>) -> Value {
         let is_open = |builder: &Self, (name, ty): &(Name, Ty)| {
             value.part(name).is_none() && builder.owns(ty)

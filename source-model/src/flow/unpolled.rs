@@ -1,7 +1,8 @@
-//! Futures that do nothing unless they are polled, beyond those of `async fn` and async blocks.
+//! Finds futures that do nothing unless they are polled, in addition to the results of `async fn`
+//! calls and async blocks.
 //!
-//! A plain function or closure that returns a future may have started the work already, so dropping
-//! its result is only reported if the function does nothing but create that future.
+//! A plain function or closure that returns a future may have started the work already. Dropping
+//! its result is therefore only reported if the function does nothing but create that future.
 
 use crate::facts::Dispatch;
 use crate::flow::build::{Builder, Value};
@@ -29,8 +30,8 @@ const WRAPPERS: [&str; 10] = [
 ];
 
 impl Builder<'_> {
-    /// Tracks an unpolled future in `slot`. It only counts if each body in `made_by` does nothing
-    /// but create it.
+    /// Starts tracking an unpolled future in `slot`. The future is ignored later if any function or
+    /// closure in `made_by` does more than create it.
     pub(super) fn track_future(
         &mut self,
         slot: SlotId,
@@ -46,8 +47,9 @@ impl Builder<'_> {
         self.op(Op::Make { resource, slot });
     }
 
-    /// Returns the `made_by` bodies for a call's result, if it is a future that needs a slot. A
-    /// future of a workspace type is left in `own_future` instead.
+    /// Returns the functions or closures that create a call's result, if that is an unpolled future
+    /// to track. If the workspace defines the future's type, stores it in `self.own_future` and
+    /// returns `None`.
     pub(super) fn unpolled_result(
         &mut self,
         site: &CallSite<'_>,
@@ -75,8 +77,9 @@ impl Builder<'_> {
         None
     }
 
-    /// Returns the bodies on which it depends whether a call's result is an unpolled future, or
-    /// `None` if the result is certainly not one.
+    /// Returns the functions or closures that create the future that a call returns. The future
+    /// only counts as unpolled if they do no other work. Returns `None` if the result is certainly
+    /// not an unpolled future.
     fn future_makers(
         &self,
         data: &FnData,
@@ -85,7 +88,8 @@ impl Builder<'_> {
         ty: &Ty,
     ) -> Option<Vec<BodyId>> {
         if !data.is_model {
-            // Dropping a future that has taken over other resources may be the point of the call.
+            // A future may be created and dropped on purpose, to drop the guards or handles passed
+            // to it.
             let is_plain = call.dispatch == Dispatch::Direct && !values.iter().any(Value::may_own);
             let is_future = self.is_plain_future(ty) || self.is_own_future(ty);
             return (is_plain && is_future).then(|| call.targets.clone());
@@ -100,7 +104,8 @@ impl Builder<'_> {
         (is_returned && self.is_plain_future(&closure.ret)).then_some(vec![closure.body?])
     }
 
-    /// Tracks the future that a closure returns to `slot`, which is the result of a spawn.
+    /// Tracks the future that a spawned closure returns, as in `thread::spawn(|| async { .. })`.
+    /// The task handle in `slot` owns that unpolled future.
     pub(super) fn track_spawned_future(&mut self, task: &Value, slot: SlotId, span: Span) {
         let future = self
             .callable(&task.ty)
@@ -126,7 +131,8 @@ impl Builder<'_> {
         self.track_future(slot, callee, span, Vec::new());
     }
 
-    /// Returns the name of the future that the current body creates, if it does nothing else.
+    /// Returns the name of the future that the current closure creates, if the closure does nothing
+    /// else.
     pub(super) fn created_future(&self) -> Option<Name> {
         let state = self.state();
         let mut resources = state.resources.iter().filter(|_| state.only_creates_future);
@@ -148,15 +154,16 @@ impl Builder<'_> {
         }
     }
 
-    /// Returns `true` for a workspace type that implements `Future` and has no drop glue.
+    /// Returns `true` for a workspace type that implements `Future`, and whose drop runs no `Drop`
+    /// implementation of the workspace.
     pub(super) fn is_own_future(&self, ty: &Ty) -> bool {
         matches!(ty, Ty::Adt(id, _) if !self.index.is_model_type(*id))
             && self.index.is_future(ty)
             && self.index.drops.of_type(self.index, ty).is_empty()
     }
 
-    /// Tracks a future of a workspace type that an expression statement drops. Values of such types
-    /// have no slots, so they are not followed any further.
+    /// Records that a statement such as `make_future();` drops a future whose type the workspace
+    /// defines. Such futures are not tracked through variables, so only this case is found.
     pub(super) fn track_dropped_future(&mut self, statement: &Expr, value: &Value) {
         let is_call = matches!(
             statement.kind,

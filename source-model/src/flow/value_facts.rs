@@ -17,22 +17,25 @@ use crate::locks::{AccessPath, BodyId, Projection, Root};
 use crate::resolve::Namespace;
 use crate::types::{Ty, TypeId, segment_names};
 
-/// The maximum number of field projections in a place that facts are tracked for.
+/// The maximum number of field accesses in a path such as `a.b.c` whose value is tracked.
 const MAX_FIELDS: usize = 3;
 /// The maximum number of arms before a `_` arm that are used to rule out values.
 const MAX_EXCLUDED: usize = 4;
-/// The maximum number of alternative types in a claim. With more, the claim is dropped.
+/// The maximum number of alternatives in a statement "the value has type A or B". A statement with
+/// more is discarded.
 const MAX_TYPES: usize = 8;
-/// The pseudo parameter index of a function's first const generic.
+/// The made-up parameter index of a function's first const generic. It lets const generics be
+/// tracked like ordinary parameters.
 pub(super) const FIRST_CONST: u32 = 1 << 16;
-/// The pseudo parameter index of a function's first type parameter. Its associated constants are
-/// treated as fields.
+/// The made-up parameter index of a function's first type parameter. A type parameter is tracked
+/// like an ordinary parameter, with its associated constants as fields.
 pub(super) const FIRST_TYPE: u32 = 1 << 17;
-/// The pseudo parameter index of the first type parameter of the function's impl.
+/// The made-up parameter index of the first type parameter of the enclosing impl. It lets these
+/// type parameters be tracked like ordinary parameters.
 pub(super) const FIRST_OF_IMPL: u32 = 1 << 18;
 
-/// The category of a claim. Different values of one kind exclude each other, except that
-/// differently named constants may be equal.
+/// The subject of a statement about a value. Two different values of one kind, such as `Some` and
+/// `None`, exclude each other. Constants are the exception: two names may have one value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 enum Kind {
     Option,
@@ -44,7 +47,7 @@ enum Kind {
     Empty,
     /// The concrete type behind a trait object or generic parameter.
     Type,
-    /// The result of an atomic test-and-set such as `swap`. Repeating the test gives a different
+    /// The result of an atomic test-and-set such as `swap`. Repeating the test may give a different
     /// result.
     Taken,
 }
@@ -58,7 +61,7 @@ pub(crate) struct Claim {
     holds: bool,
 }
 
-/// A claim about a place: a parameter or variable, or a field of one.
+/// A statement, such as "is `Some`", about a parameter, a variable or one of their fields.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub(crate) struct Fact {
     pub(crate) place: AccessPath,
@@ -68,40 +71,42 @@ pub(crate) struct Fact {
 /// The facts that a call site provides about its arguments.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Given {
-    /// Claims about arguments or their fields, keyed by argument position and field name.
+    /// Statements such as "is `Some`" about the arguments, as (argument position, optional field
+    /// name, statement).
     pub(crate) claims: Vec<(u32, Option<Name>, Claim)>,
     /// The candidate implementations of a trait call, each as its function and self type.
     pub(crate) choices: Vec<(u32, Name)>,
     /// The caller's type parameter that selects among the candidate implementations.
     pub(crate) chooser: Option<AccessPath>,
-    /// The callee's type parameters, by position, that are bound to type parameters of the caller.
+    /// The caller's type parameters that are forwarded to the callee, each with the index of the
+    /// callee's type parameter.
     pub(crate) types: Vec<(u32, AccessPath)>,
     /// One bit for each argument that the callee cannot change.
     pub(crate) kept: u32,
-    /// The guards moved into the callee, each as its argument position and the slot that owns it
-    /// until the call.
+    /// The guards that are moved into the callee, as (argument position, the guard's owner at the
+    /// call).
     pub(crate) guards: Vec<(u32, SlotId)>,
-    /// The closure arguments whose returned guards the call passes on in its result.
+    /// The closure arguments that return a guard which the callee then returns too.
     pub(crate) yielding: Vec<BodyId>,
     /// `true` if the call's result has exactly the return type of the `yielding` closures.
     pub(crate) yields_as_is: bool,
 }
 
 impl Claim {
-    /// Returns `true` if the claim comes from an atomic test-and-set.
+    /// Returns `true` if this describes the result of an atomic test-and-set, such as `swap`.
     pub(crate) fn is_taken(&self) -> bool {
         self.kind == Kind::Taken
     }
 
-    /// Returns `true` if the value may have nothing to drop: it is `None`, or a known enum variant,
-    /// which may have no payload.
+    /// Returns `true` if the value may have nothing to drop. That is the case for `None`, and for
+    /// any known variant of another enum, because the variant may have no payload.
     pub(crate) fn may_be_empty(&self) -> bool {
         self.holds
             && (self.kind == Kind::Variant || (self.kind == Kind::Option && self.value == "None"))
     }
 
     fn of(kind: Kind, value: &str, holds: bool) -> Claim {
-        // For two-valued kinds, normalise "not X" to the opposite value.
+        // If there are only two possible values, store "not `Some`" as "`None`", and so on.
         let other = match value {
             _ if holds => None,
             "Some" => Some("None"),
@@ -183,7 +188,7 @@ impl Claim {
             || (self.is_of_type() && other.is_of_type() && is_among())
     }
 
-    /// Returns the alternative types of a type claim.
+    /// Returns the paths of the types that the value may have, for a statement about its type.
     fn types(&self) -> impl Iterator<Item = &str> {
         self.value.as_str().split('|')
     }
@@ -223,8 +228,9 @@ impl Given {
 }
 
 impl RawCall {
-    /// Sets the slots of the guards moved into the call. A single guard that may be returned has
-    /// already moved to `result`, and several guards are in their `apart` slots.
+    /// Records which variable or temporary owns each guard argument during the call. A single guard
+    /// has already moved to `result`, because the callee may return it. Several guards each have
+    /// their own temporary in `apart`.
     pub(super) fn yielding(mut self, result: Option<SlotId>, apart: &[(u32, SlotId)]) -> RawCall {
         self.given.guards = match (self.given.guards.as_slice(), result) {
             ([(argument, _)], Some(slot)) => vec![(*argument, slot)],
@@ -280,8 +286,7 @@ impl Builder<'_> {
             .filter(|_| !choices.is_empty())
             .and_then(|ty| self.type_param(ty));
 
-        // If several arguments own resources, their guards get separate slots in `split_guard_args`
-        // instead.
+        // If several arguments own tracked values, `split_guard_args` handles their guards instead.
         let is_only = values
             .iter()
             .filter(|value| !value.slots().is_empty())
@@ -326,7 +331,8 @@ impl Builder<'_> {
         });
     }
 
-    /// Records that `slot.take()` leaves `None` behind, so that the next assignment drops nothing.
+    /// Records that `Option::take` leaves `None` in `from`, so that the next assignment drops
+    /// nothing.
     pub(super) fn note_taken(&mut self, from: &Value) {
         let place = self.tracked_place(from).filter(|place| !is_plain(place));
         if let Some(place) = place {
@@ -509,9 +515,9 @@ impl Builder<'_> {
         args.len() == n_args
     }
 
-    /// Returns the value of a variable or field without emitting any operation. Returns `None` for
-    /// a variable initialised from a field, which is only a snapshot, unless it is a reference or
-    /// guard.
+    /// Returns the value of a variable or field without emitting any operation. A variable that was
+    /// initialised from a field yields `None`, because it is only a snapshot of the field.
+    /// References and guards are exempt from that rule.
     pub(super) fn read(&mut self, expr: &Expr) -> Option<Value> {
         match &expr.kind {
             ExprKind::Path(path) if path.qself.is_none() && path.segments.len() == 1 => {
@@ -534,8 +540,9 @@ impl Builder<'_> {
         }
     }
 
-    /// Returns the value's place if branch facts are tracked for it. That is a plain place, or a
-    /// place behind a guard whose old value runs `Drop` implementations when overwritten.
+    /// Returns the value's location, if the analysis tracks what branches reveal about it. That
+    /// applies to variables and their fields. It also applies to data behind a guard, if
+    /// overwriting the data runs a `Drop` implementation.
     pub(super) fn tracked_place(&self, value: &Value) -> Option<AccessPath> {
         let behind_guard = || {
             let path = value.place.path.as_ref()?;
@@ -554,8 +561,8 @@ impl Builder<'_> {
 
     // ---- values of expressions and patterns ----
 
-    /// Returns the claim for an argument or assigned expression that is a literal, variant,
-    /// constant or empty list.
+    /// Returns what the syntax of `expr` reveals about its value, if it is a `bool` literal,
+    /// variant, constant or empty list.
     pub(super) fn claim_of(&self, expr: &Expr, ty: &Ty) -> Option<Claim> {
         match &expr.kind {
             ExprKind::Ref(base) => self.claim_of(base, ty),
@@ -641,8 +648,8 @@ impl Builder<'_> {
     }
 }
 
-/// Returns the value's place if it is a parameter or variable with at most a few field projections.
-/// Such a place cannot change without the analysis seeing it.
+/// Returns the value's location if it is a parameter or variable, followed by at most a few field
+/// accesses. The analysis sees every change to such a location.
 pub(super) fn plain_place(value: &Value) -> Option<AccessPath> {
     let path = value.place.path.as_ref()?;
     let is_field = |step: &Projection| matches!(step, Projection::Field(_));

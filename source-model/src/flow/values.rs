@@ -1,4 +1,5 @@
-//! Moves the resources of values: into a slot, into variables part by part, or out of the body.
+//! Moves guards, futures and task handles between slots, which are the variables and temporaries
+//! that own them.
 //!
 //! Guards move between slots as follows:
 //!
@@ -6,21 +7,22 @@
 //! - Each part of a tuple, array or struct literal has its own slot, so `drop(holder.guard)`
 //!   releases only that guard. Assigning to a field drops its old guard.
 //! - `push` and `insert` move a guard into a collection, and `clear` drops it. `take`,
-//!   `mem::replace` and `pop` move one out; a collection that may hold several guards may keep one.
+//!   `mem::replace` and `pop` move a guard out. If a collection had several, others may remain.
 //! - A call's result receives the guards that the callee returns, and possibly guards passed to it.
 //!   A passed guard is held until the callee drops it.
-//! - A returned guard keeps its tuple position, two tuples deep, also through `Result`, `Option`
-//!   and futures. If the position is unknown, or in a struct, any part may own the guard.
+//! - A returned guard keeps its position in up to two nested tuples, even inside a `Result`,
+//!   `Option` or future. In a struct, or at an unknown position, any part may own the guard.
 //! - A generic workspace function that returns its closure's result returns the closure's guard.
-//! - `ticket.into_permit()` may yield the guards of `ticket`; its `Drop` belongs to the callee.
-//! - A variant with no room for a guard (`Poll::Ready(None)`, a final `_`) holds none in its arm.
+//! - `ticket.into_permit()` may return the guards of `ticket`. The callee is responsible for
+//!   running the `Drop` of `ticket`.
+//! - A match arm holds no guard if its variants cannot contain one, as with `Poll::Ready(None)`.
 //! - A `move` closure or async block takes the variable, or from edition 2021 only the named field.
 //!   Passing the closure on, or awaiting the block, releases the guard.
 //! - An optional guard exists in the branch that matched it (`if let Ok(g)`, `is_some()`), and
 //!   after `unwrap`, `expect` or `?`.
 //!
-//! A type can own a guard if it is a guard of a library model, or has one in a field or type
-//! argument. A reference owns nothing.
+//! A type can own a guard if it is a known guard type, or has one in a field or type argument. A
+//! reference owns nothing.
 
 use crate::flow::build::{Builder, Value};
 use crate::flow::graph::{Op, Place, SlotId};
@@ -31,7 +33,8 @@ use crate::locks::BodyId;
 use crate::places::holder_of;
 use crate::types::{Ty, TypeId};
 
-/// The resources of a variable: the slot of the whole value, and its separately tracked parts.
+/// The owners that a variable consists of: one for the whole value, and one for each separately
+/// tracked field or element.
 type Owned = (Option<SlotId>, Vec<(Name, Value)>);
 
 impl Value {
@@ -43,7 +46,8 @@ impl Value {
             .map(|(_, part)| part)
     }
 
-    /// Returns the value without its resources, for use as a reference or only for its type.
+    /// Returns the value without ownership of its guards, futures and handles. Used for a
+    /// reference, or where only the type matters.
     pub(crate) fn unowned(self) -> Value {
         Value {
             owner: None,
@@ -56,7 +60,7 @@ impl Value {
         self.owner.is_some() || !self.parts.is_empty()
     }
 
-    /// Returns every slot that holds a resource of the value.
+    /// Returns every variable or temporary that owns the value or one of its parts.
     pub(crate) fn slots(&self) -> Vec<SlotId> {
         let parts = self.parts.iter().flat_map(|(_, part)| part.slots());
         self.owner.into_iter().chain(parts).collect()
@@ -64,7 +68,8 @@ impl Value {
 }
 
 impl Builder<'_> {
-    /// Returns the place of a new struct, derived from the one field that may lead to a lock.
+    /// Returns the location of a new struct, derived from its only field through which a lock may
+    /// be reachable. With several such fields, the location is unknown.
     pub(super) fn held_in<'v>(&self, fields: impl Iterator<Item = (Name, &'v Value)>) -> Place {
         let leads = |value: &Value| {
             let mut behind = self.index.derefs(&value.ty);
@@ -81,7 +86,7 @@ impl Builder<'_> {
         self.index.type_data(id).model.family.is_some()
     }
 
-    /// Moves a value's resources into a slot.
+    /// Moves the guards, futures and handles in `value` to the variable or temporary `to`.
     pub(crate) fn move_to(&mut self, value: &Value, to: SlotId) {
         self.pack(value);
         for from in value.slots() {
@@ -91,7 +96,7 @@ impl Builder<'_> {
         }
     }
 
-    /// Passes ownership of a value's resources to code that is not tracked.
+    /// Passes ownership of the guards, futures and handles in `value` to code that is not tracked.
     pub(crate) fn consume(&mut self, value: &Value) {
         for slot in value.slots() {
             self.op(Op::Consume { slot });
@@ -105,15 +110,15 @@ impl Builder<'_> {
         }
     }
 
-    /// Stores a value in a container's slot. Its guards stay held, and its futures and handles
-    /// count as used.
+    /// Stores a value in the container `to`. The value's guards stay held, and its futures and
+    /// handles count as used.
     pub(crate) fn store(&mut self, value: &Value, to: SlotId) {
         self.lend(value);
         self.move_to(value, to);
     }
 
-    /// Moves a value's resources to new slots in an outer scope, so that they outlive the inner
-    /// scopes.
+    /// Moves the guards, futures and handles in `value` to new temporaries in the outer scope
+    /// `scope`, so that they outlive the inner scopes.
     pub(crate) fn lift(&mut self, value: Value, scope: usize) -> Value {
         let mut scope = scope;
         while let Some(outer) = self.state().scopes[scope].redirect {
@@ -136,8 +141,8 @@ impl Builder<'_> {
         }
     }
 
-    /// Moves a value's resources into the slots of a variable. Separately tracked parts keep
-    /// separate slots, so that each can be moved out alone.
+    /// Moves the guards, futures and handles in `value` into the variable `name`. Each separately
+    /// tracked field gets its own owner, so that it can be moved out alone.
     pub(crate) fn move_into_variable(
         &mut self,
         name: &Name,
@@ -186,9 +191,9 @@ impl Builder<'_> {
         (Some(slot), parts)
     }
 
-    /// Returns a variable's value as the current body sees it. A variable of an enclosing body is
-    /// captured, and its slots are replaced with slots of this body so that moves out of them are
-    /// detected.
+    /// Returns the value of a variable declared in `body`, for use in the current closure or
+    /// function. A variable from outside is captured. It then gets new ids in the closure, so that
+    /// moves out of it are detected.
     pub(crate) fn view(&mut self, body: BodyId, value: Value) -> Value {
         if body == self.state().id {
             return value;
@@ -207,8 +212,8 @@ impl Builder<'_> {
         }
     }
 
-    /// Returns the current body's slot for a slot of an enclosing body. All bodies in between
-    /// capture it too.
+    /// Captures the variable `slot` of the enclosing function or closure `body`, and returns its id
+    /// in the current closure. All closures in between capture it too.
     pub(crate) fn captured(&mut self, body: BodyId, slot: SlotId) -> SlotId {
         if body == self.state().id {
             return slot;
@@ -224,7 +229,7 @@ impl Builder<'_> {
                 .iter()
                 .any(|(known, _)| *known == (body, slot))
             {
-                // The slot belongs to no scope, because the closure value owns its captures.
+                // No scope drops this entry, because the closure value owns its captures.
                 state.slot_names.push(None);
                 state
                     .captures
@@ -240,7 +245,8 @@ impl Builder<'_> {
     }
 
     /// Lowers a library function that takes, stores or drops the content behind a reference
-    /// argument. Returns the slot of the result, or `None` if the function does none of these.
+    /// argument, such as `Option::take` or `Vec::push`. Returns `None` for any other function. The
+    /// inner `Option` is the owner of the result.
     pub(super) fn through_reference(
         &mut self,
         model: FnModel,
@@ -254,7 +260,8 @@ impl Builder<'_> {
             return None;
         };
         if model.put && model.replaces && !first.may_own() && first.lent.is_none() {
-            // The place is not tracked here, so its owner takes over the stored value.
+            // The destination is not tracked in this function, so the stored value counts as given
+            // away.
             for value in rest {
                 self.lend(value);
                 self.consume(value);

@@ -10,20 +10,20 @@ use crate::resolve::Namespace;
 use crate::types::{Ty, TypeId};
 
 impl Builder<'_> {
-    /// Marks the value as empty on the path where `pat` matched, if the matched variants cannot own
-    /// a resource.
+    /// Records that `value` owns nothing on the path where `pat` matched. Only applies if the
+    /// matched variants cannot own a guard or other tracked value.
     pub(super) fn empty_if_matched(&mut self, pat: &Pat, value: &Value) {
         self.empty_if(value, |builder, ty| builder.matches_only_empty(pat, ty));
     }
 
-    /// Marks the value as empty on the path where none of `pats` matched, if the remaining variants
-    /// cannot own a resource.
+    /// Records that `value` owns nothing on the path where none of `pats` matched. Only applies if
+    /// the remaining variants cannot own a guard or other tracked value.
     pub(super) fn empty_if_unmatched(&mut self, pats: &[&Pat], value: &Value) {
         self.empty_if(value, |builder, ty| builder.cover_all_owning(pats, ty));
     }
 
     fn empty_if(&mut self, value: &Value, is_empty: impl Fn(&Self, &Ty) -> bool) {
-        // An empty field says nothing about other fields that share its slot.
+        // An empty field says nothing about the other fields that are tracked under the same owner.
         let is_whole = |slot: &SlotId| !self.state().with_fields.contains(slot);
         let Some(slot) = value.owner.or(value.lent).filter(is_whole) else {
             return;
@@ -34,7 +34,7 @@ impl Builder<'_> {
         }
     }
 
-    /// Returns `true` if no value that matches the pattern owns a resource.
+    /// Returns `true` if no value that matches the pattern can own a guard or other tracked value.
     fn matches_only_empty(&self, pat: &Pat, ty: &Ty) -> bool {
         match pat {
             Pat::Or(cases) => cases.iter().all(|case| self.matches_only_empty(case, ty)),
@@ -56,7 +56,8 @@ impl Builder<'_> {
         }
     }
 
-    /// Returns `true` if the patterns cover every variant that can own a resource.
+    /// Returns `true` if the patterns cover every variant that can own a guard or other tracked
+    /// value.
     fn cover_all_owning(&self, pats: &[&Pat], ty: &Ty) -> bool {
         let Some((id, n_variants)) = self.plain_enum(ty) else {
             return false;

@@ -15,8 +15,8 @@ impl Lowerer {
         self.statements(&block.stmts, range)
     }
 
-    /// Lowers the statements of a block. Its items and nested block scopes are collected in a new
-    /// block scope.
+    /// Lowers the statements of a block. Items declared in the block, or in blocks nested in it,
+    /// are collected in an `ItemKind::BlockScope`.
     pub(crate) fn statements(&mut self, stmts: &[syn::Stmt], range: TextRange) -> Block {
         match self.spliced(stmts) {
             Some(Spliced { stmts, within }) => self.statements_within(&stmts, &within, range),
@@ -24,8 +24,8 @@ impl Lowerer {
         }
     }
 
-    /// Lowers statements after macro splicing. `within` holds the expansion that each statement
-    /// came from, and is empty if there were no expansions.
+    /// Lowers statements in which macro calls have been replaced by their expansions. `within`
+    /// holds the expansion that each statement came from, and is empty if there were none.
     fn statements_within(
         &mut self,
         stmts: &[syn::Stmt],

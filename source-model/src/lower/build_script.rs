@@ -1,7 +1,7 @@
 //! Finds the `cfg` options that a build script sets, by reading it. The script is never run.
 //!
-//! The walk follows `main` and the functions of the same file. It decides conditions on `cfg!` and
-//! on the variables in which cargo describes the platform and the features.
+//! The reader follows `main` and the functions of the same file. It evaluates conditions that use
+//! `cfg!`, or cargo's environment variables for the platform and the features.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -22,13 +22,14 @@ const N_CALLS_MAX: usize = 200;
 pub(crate) struct ScriptCfgs {
     /// The options that the script certainly sets.
     pub(crate) on: Vec<String>,
-    /// The options that only a run could decide.
+    /// The options that the script may set, depending on conditions that cannot be evaluated
+    /// without running it.
     pub(crate) undecided: Vec<String>,
     /// `true` if the script may set options whose names are not in its text.
     pub(crate) has_unnamed: bool,
 }
 
-/// A truth value, or `None` if only a run could tell.
+/// A truth value, or `None` if it cannot be known without running the build script.
 type Truth = Option<bool>;
 
 /// The value of an expression. `Option` and `Result` are not distinguished from their contents.
@@ -325,7 +326,8 @@ fn literal_value(literal: &Lit) -> Option<Value> {
     }
 }
 
-/// Returns the options that the strings and the `cfg_aliases!` calls among the tokens name.
+/// Returns the `cfg` options that the tokens mention, either in `cargo:rustc-cfg=` strings or in
+/// `cfg_aliases!` calls.
 fn mentioned(tokens: TokenStream) -> Vec<String> {
     let (mut options, mut is_in_aliases) = (Vec::new(), false);
     for token in tokens {
@@ -368,7 +370,8 @@ fn aliases(tokens: TokenStream) -> Vec<(String, CfgExpr)> {
     aliases
 }
 
-/// Returns the aliases that hold. They may refer to each other, so each round settles one level.
+/// Returns the `cfg_aliases!` names whose predicates are true. An alias may refer to another, so
+/// evaluation repeats until nothing changes.
 fn aliases_on(aliases: &[(String, CfgExpr)], cfg: &CfgSet) -> BTreeSet<String> {
     let mut on = BTreeSet::new();
     for _ in aliases {

@@ -74,7 +74,8 @@ fn begins_arrow(token: &TokenTree) -> bool {
     matches!(token, TokenTree::Punct(punct) if punct.as_char() == '=' && punct.spacing() == Spacing::Joint)
 }
 
-/// A list of branches under construction, of which the first enabled one is taken.
+/// Collects the branches of a `cfg_if!` or `cfg_select!`. Each branch's predicate excludes all
+/// earlier branches.
 #[derive(Default)]
 struct Branches {
     all: Vec<Branch>,

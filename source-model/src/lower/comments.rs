@@ -4,10 +4,10 @@ use crate::ir::{Directive, Item, ItemKind};
 use crate::span::{LineCol, TextRange};
 use crate::tokens::{Token, TokenKind, position_of, tokens};
 
-/// The prefix that marks a comment as a directive.
+/// The word that marks a comment as an instruction to this tool, as in `// interlock: allow(..)`.
 const NAME: &str = "interlock";
 
-/// Returns the directives of a file.
+/// Returns the `// interlock:` comments of a file.
 pub(crate) fn directives(text: &str, items: &[Item]) -> Vec<Directive> {
     let is_marked = |(colon, _): (usize, &str)| ends_with_name(text[..colon].trim_end_matches(' '));
     if !text.match_indices(':').any(is_marked) {
@@ -31,8 +31,8 @@ fn ends_with_name(text: &str) -> bool {
         .is_some_and(|start| text.as_bytes()[start..].eq_ignore_ascii_case(NAME.as_bytes()))
 }
 
-/// Returns the directive text of a comment. Forms other than `// interlock:` may be prose, so they
-/// only count if they continue with `allow(`.
+/// Returns the text after `interlock:` in a comment. Doc comments, block comments and other
+/// spellings may be prose, so they only count if the text starts with `allow(`.
 fn directive_text(comment: &str) -> Option<&str> {
     let inner = comment.get(2..)?;
     let inner = if comment.starts_with("/*") {
@@ -149,7 +149,8 @@ fn begins(text: &str, item: &Item, place: LineCol) -> bool {
 mod tests {
     use crate::lower::parse_file;
 
-    /// Checks the target line and the item's line range of the only directive in `text`.
+    /// Checks which line, and which item's lines, the only `// interlock:` comment in `text`
+    /// applies to.
     fn check(text: &str, line: u32, item: Option<(u32, u32)>) {
         let ir = parse_file(text);
         assert!(ir.gaps.is_empty(), "{:?}", ir.gaps);

@@ -1,5 +1,5 @@
-//! Lowers expressions. Ranges are built bottom-up, so each takes constant time regardless of
-//! nesting depth.
+//! Lowers expressions. An expression's source range is built from those of its children, so
+//! computing it takes constant time at any nesting depth.
 
 use std::sync::Arc;
 

@@ -41,8 +41,8 @@ const FORMATS: &[&str] = &[
     "writeln",
 ];
 
-/// Marks the arguments that the format string formats, and appends the variables that it captures
-/// inline.
+/// Wraps each argument that the format string formats in a `Display` or `Debug` node. Also appends
+/// the variables that the string captures inline, as in `{name}`.
 pub(super) fn mark_formatted<'a>(
     name: &str,
     args: impl Iterator<Item = &'a syn::Expr> + Clone,
@@ -100,7 +100,8 @@ pub(super) fn mark_formatted_in_pieces(
     }
 }
 
-/// Marks an argument as formatted if it follows a `%` or `?` sigil.
+/// Wraps an argument in a `Display` node if it follows `%`, or in a `Debug` node if it follows `?`,
+/// as in tracing's `key = %value`.
 pub(super) fn formatted_by_sigil(before: &[TokenTree], expr: Expr) -> Expr {
     match before.last() {
         Some(TokenTree::Punct(sigil)) if sigil.as_char() == '%' => {
@@ -183,8 +184,8 @@ fn placeholders(text: &str) -> Vec<(&str, UnaryOp)> {
     found
 }
 
-/// Marks an expression as formatted, because that may run a workspace `fmt` implementation.
-/// Literals and already marked expressions are left unchanged.
+/// Wraps an expression in a `Display` or `Debug` node, because formatting it may run a `fmt`
+/// implementation of the workspace. Literals and already wrapped expressions are left unchanged.
 fn formatted(expr: Expr, op: UnaryOp) -> Expr {
     let is_marked = matches!(
         expr.kind,

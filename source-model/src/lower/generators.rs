@@ -15,8 +15,8 @@ impl Generators {
     /// Enters the arguments of a macro call, and returns the previous depth.
     pub(super) fn enter(&mut self, name: &str) -> u32 {
         let outer = self.depth;
-        // Only known names count: in `json!({ "id": tri!(id) })`, a yield may belong to the
-        // enclosing function.
+        // Only known generator macros count. In `json!({ "id": tri!(id) })`, a `yield` from the
+        // inner macro may belong to the enclosing function.
         self.depth += u32::from(matches!(
             name,
             "gen" | "generate" | "generator" | "stream" | "try_stream"

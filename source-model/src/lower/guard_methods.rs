@@ -1,5 +1,6 @@
-//! Finds methods whose signature suggests that they return a guard of their type's parameter. The
-//! index reads their bodies, so the bodies are part of the file's signature.
+//! Finds methods that appear to return a lock guard, such as `fn lock(&self) -> Guard<T>`. The
+//! analysis of other files reads the bodies of these methods. The bodies are therefore included in
+//! the file's signature, the digest that invalidates the cache for other files.
 
 use std::sync::Arc;
 
@@ -8,7 +9,8 @@ use crate::ir::{Generics, Item, ItemKind, Name, Segment, TypeRef};
 /// Substrings of the names of methods that acquire a lock.
 const ACQUIRING: [&str; 3] = ["lock", "read", "write"];
 
-/// Adds the bodies of an inherent impl's guard-returning methods to the file's signature.
+/// Marks the bodies of an inherent impl's guard-returning methods as visible to other files.
+/// Editing such a body then invalidates the cached results of those files.
 pub(super) fn expose_guard_methods(generics: &Generics, members: &mut [Item]) {
     for member in members {
         if let ItemKind::Fn(def) = &mut member.kind

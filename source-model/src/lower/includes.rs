@@ -19,7 +19,7 @@ fn joined_arguments(call: &syn::Macro) -> Option<String> {
     arguments.ok()?.iter().map(text_of).collect()
 }
 
-/// Evaluates a string, `concat!` or `env!`. The variable `X` becomes `${X}`.
+/// Evaluates a string literal, `concat!` or `env!`. `env!("X")` becomes the text `${X}`.
 fn text_of(expr: &Expr) -> Option<String> {
     match expr {
         Expr::Lit(literal) => match &literal.lit {

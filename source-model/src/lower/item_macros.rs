@@ -122,8 +122,8 @@ impl Lowerer {
         }
     }
 
-    /// Counts a call in item position as unread, unless its arguments at least parse as
-    /// expressions, such as names.
+    /// Counts an item macro call as not analysed, unless its arguments at least parse as
+    /// expressions, such as a list of names.
     fn count_unread(&mut self, call: &syn::Macro) {
         let scopes = std::mem::take(&mut self.scopes);
         self.macro_expr(call, macro_range(call));
@@ -202,7 +202,8 @@ fn outer_predicate(call: &syn::Macro, written: &[syn::Attribute]) -> Option<CfgE
     )
 }
 
-/// Options that are off unless explicitly enabled. Items in macros named after them are disabled.
+/// `cfg` options that are off by default. The items inside a macro named after one, such as
+/// `cfg_loom!`, are disabled.
 const OFF_OPTIONS: &[&str] = &["loom", "miri", "fuzzing", "unstable"];
 
 /// Returns the predicate for the `x` in `cfg_x!`, if it is a known platform or an option that is
@@ -222,8 +223,8 @@ fn named_option(name: &str) -> Option<CfgExpr> {
     }
 }
 
-/// Returns the predicate implied by a macro's name. `cfg_x!` is enabled and `cfg_not_x!` disabled,
-/// unless `x` is a known option.
+/// Returns the `cfg` predicate that a macro name such as `cfg_unix!` or `cfg_not_unix!` implies.
+/// For an unknown option `x`, `cfg_x!` is assumed to be enabled and `cfg_not_x!` disabled.
 fn named_predicate(name: &str) -> Option<CfgExpr> {
     let option = name.strip_prefix("cfg_")?;
     let (option, negated) = option

@@ -29,8 +29,9 @@ pub(crate) struct Head {
 }
 
 impl Head {
-    /// Creates the head of an item that ends at `last`. Its range starts at the first attribute,
-    /// else at the first modifier in `words`, else at `keyword`.
+    /// Creates the common fields of an item that ends at `last`. The item's range starts at its
+    /// first attribute. Without attributes, it starts at the first modifier in `words`, or else at
+    /// `keyword`.
     pub(crate) fn new(
         name: Name,
         written: &[syn::Attribute],
@@ -131,8 +132,8 @@ impl Lowerer {
         }
     }
 
-    /// Records a gap for an item that `syn` accepts but has no syntax tree for. `macro`
-    /// declarations are ignored, like `macro_rules!`.
+    /// Reports an item as not analysed, because `syn` accepts it but has no syntax tree for it.
+    /// `macro` declarations are ignored, like `macro_rules!`.
     fn verbatim(&mut self, tokens: &proc_macro2::TokenStream) {
         let is_macro =
             |token| matches!(&token, proc_macro2::TokenTree::Ident(ident) if ident == "macro");
@@ -163,8 +164,8 @@ impl Lowerer {
             last,
         );
 
-        // A module's file is looked up by the location of its `mod`. Within one macro, only the
-        // names have distinct locations.
+        // A module's file is looked up by the source location of its declaration. The `mod` items
+        // that one macro generates only differ in the locations of their names.
         if items.is_none() && self.expander.within.is_some() {
             head.range = range_of(module.ident.span());
         }

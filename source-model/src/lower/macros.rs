@@ -231,7 +231,8 @@ impl Lowerer {
     /// Lowers arguments with custom syntax piece by piece, as in tracing's `key = %value`, slog's
     /// `"key" => value; ..` and `json!({..})`.
     ///
-    /// Pieces that are not expressions are skipped, and the call is then counted as unread.
+    /// Pieces that are not expressions are skipped. The call then counts as not analysed in the
+    /// coverage statistics.
     fn pieces(&mut self, name: &str, tokens: &TokenStream) -> MacroArgs {
         let mut exprs = Vec::new();
         let is_whole = self.pieces_in(tokens.clone(), 0, &mut exprs);

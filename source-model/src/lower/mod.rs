@@ -41,8 +41,8 @@ pub(crate) use build_script::script_cfgs;
 #[derive(Default)]
 pub(crate) struct Lowerer {
     n_scopes: u32,
-    /// The block scopes of the functions lowered so far, to be added as siblings of those
-    /// functions.
+    /// The items declared inside the function bodies lowered so far, grouped by block. Each group
+    /// is later added next to its function.
     scopes: Vec<Item>,
     n_macros_unread: u32,
     gaps: Vec<Gap>,
@@ -50,7 +50,8 @@ pub(crate) struct Lowerer {
     generators: generators::Generators,
 }
 
-/// Parses and lowers a file. This never fails: code that cannot be parsed becomes a gap.
+/// Parses and lowers a file. This never fails: code that cannot be parsed is listed in
+/// `FileIr::gaps`.
 #[must_use]
 pub(crate) fn parse_file(text: &str) -> FileIr {
     in_file(|| parse(text, FileMacros::of_text(text)))
@@ -136,8 +137,8 @@ fn lower_shallow(text: &str, macros: FileMacros) -> syn::Result<FileIr> {
     Ok(lowerer.finish(items, cfg))
 }
 
-/// Lowers a file with only one item's syntax tree in memory at a time. This cannot expand workspace
-/// macros, which need all imports first.
+/// Lowers a file with only one item's syntax tree in memory at a time. This mode cannot expand
+/// workspace macros, because resolving a macro needs all of the file's imports.
 fn item_by_item(input: syn::parse::ParseStream<'_>) -> syn::Result<FileIr> {
     let cfg = attrs::predicate(&input.call(syn::Attribute::parse_inner)?);
     let mut lowerer = Lowerer {
@@ -170,7 +171,8 @@ fn n_lines(text: &str) -> u32 {
     u32::try_from(text.lines().count()).unwrap_or(u32::MAX)
 }
 
-/// Returns the IR of a file that was skipped entirely, with one gap starting at `line`.
+/// Returns the IR of a file that was skipped entirely. It has no items, and reports the text from
+/// `line` on as not analysed.
 fn whole_gap(text: &str, line: u32, reason: String) -> FileIr {
     let end = LineCol {
         line: n_lines(text).saturating_add(1),
@@ -212,7 +214,8 @@ impl Lowerer {
         self.items(all)
     }
 
-    /// Lowers items, and appends the block scopes of their functions.
+    /// Lowers items. The result also has one `BlockScope` entry for each function block that
+    /// declares items.
     pub(crate) fn items(&mut self, items: &[syn::Item]) -> Vec<Item> {
         let outer = std::mem::take(&mut self.scopes);
         let mut lowered = Vec::with_capacity(items.len());

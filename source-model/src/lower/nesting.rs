@@ -1,7 +1,8 @@
 //! Finds the code that is too deep or too large to parse, and removes it from the text.
 //!
-//! Removed code is overwritten with spaces, except for one use of each variable and a `$`. The `$`
-//! is a syntax error, so error recovery leaves out the enclosing statement, match arm or item.
+//! Such code is overwritten with spaces, keeping the first mention of each variable and adding a
+//! `$`. The `$` is a syntax error, so error recovery leaves out the enclosing statement, match arm
+//! or item.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -23,8 +24,8 @@ const MAX_PREFIXES: usize = 256;
 /// The maximum number of commas in one bracket. The parser needs about a kilobyte per element.
 const MAX_ELEMENTS: usize = 1_000_000;
 
-/// The number of operators or bracket levels that are kept of code past a limit. They show error
-/// recovery the kind of the statement.
+/// The number of leading operators or bracket levels that stay when over-long code is blanked out.
+/// Error recovery needs them to recognise the kind of statement.
 const N_KEPT: usize = 16;
 
 /// The keywords that can nest code without an operator or a bracket.
@@ -44,7 +45,8 @@ struct Excess {
 struct Level {
     /// The offset of the bracket's contents.
     start: usize,
-    /// `true` if the contents are removed because of the brackets inside them.
+    /// `true` if the contents must be blanked out, because the brackets inside them nest too
+    /// deeply.
     is_too_deep: bool,
     n_commas: usize,
     run: Run,
@@ -55,11 +57,11 @@ struct Level {
 struct Run {
     n_operators: usize,
     n_prefixes: usize,
-    /// The offset of the first token that may be removed.
+    /// The offset from which the tokens are blanked out if they exceed a limit.
     middle: Option<usize>,
     /// The offset of the last token, which is kept because it may end the statement.
     last: usize,
-    /// The limit that the run exceeds.
+    /// A description of the limit that these tokens exceed, if any.
     reason: Option<String>,
 }
 
@@ -68,8 +70,8 @@ pub(crate) fn too_deep(text: &str) -> Option<String> {
     excesses(text).into_iter().next().map(|first| first.reason)
 }
 
-/// Returns the text without the code that nests too deeply, and a gap for each removal. Lines and
-/// columns are unchanged. Returns `None` if nothing has to be removed.
+/// Blanks out the code that nests too deeply, without changing lines and columns. Returns the new
+/// text and the range of each blanked part, or `None` if no code nests too deeply.
 pub(crate) fn without_deep_code(text: &str) -> Option<(String, Vec<Gap>)> {
     let excesses = excesses(text);
     if excesses.is_empty() {
@@ -92,7 +94,9 @@ pub(crate) fn without_deep_code(text: &str) -> Option<(String, Vec<Gap>)> {
     Some((kept + &text[offset..], gaps))
 }
 
-/// Adds the gaps of removed code. A gap that error recovery left for such code takes its reason.
+/// Adds `removed`, the parts that were blanked out for nesting too deeply, to the unanalysed parts
+/// in `gaps`. If error recovery already reported an overlapping part, only that part's reason is
+/// replaced.
 pub(crate) fn add_gaps(gaps: &mut Vec<Gap>, removed: Vec<Gap>) {
     for gap in removed {
         match gaps
@@ -163,7 +167,7 @@ impl Level {
 
 impl Run {
     fn add(&mut self, text: &str, token: Token, follows_brace: bool) {
-        // After a `}`, the removed code would look like the start of the next statement.
+        // Do not start blanking right after a `}`, because that would look like a new statement.
         if self.n_operators >= N_KEPT && !follows_brace {
             self.middle.get_or_insert(token.start);
         }
@@ -205,8 +209,9 @@ fn can_nest(text: &str, token: Token) -> bool {
     }
 }
 
-/// Appends as many characters as `code` has: its line breaks, the first use of each name that may
-/// be a variable, one `$`, and otherwise spaces.
+/// Appends a blanked-out copy of `code` with the same number of characters. The copy keeps the line
+/// breaks and the first mention of each possible variable. It also has one `$`, which forces a
+/// syntax error.
 fn push_blanked(text: &mut String, code: &str) {
     let mut names = BTreeSet::new();
     let mut is_marked = false;

@@ -8,18 +8,21 @@ use syn::{AttrStyle, Attribute, PathArguments, Visibility};
 use crate::span::{LineCol, TextRange};
 
 thread_local! {
-    /// The span of each macro definition expanded in the current file, indexed by origin minus one.
+    /// The span of each macro definition expanded in the current file. A source location refers to
+    /// an entry by its index plus one.
     static ORIGINS: RefCell<Vec<Span>> = const { RefCell::new(Vec::new()) };
     /// The number of the macro call whose expansion is being lowered, or 0 outside an expansion.
     static CALL: Cell<u32> = const { Cell::new(0) };
 }
 
-/// Sets the macro call that source locations inside definitions are attributed to from now on.
+/// Sets the number of the macro call that is being expanded. From now on, source locations inside
+/// macro definitions are attributed to this call.
 pub(crate) fn set_call(call: u32) {
     CALL.set(call);
 }
 
-/// Assigns the next origin number to the macro definition that `whole` spans.
+/// Registers the macro definition that `whole` spans, so that source locations inside it can be
+/// recognised. Definitions are numbered from 1.
 pub(crate) fn add_origin(whole: Span) {
     ORIGINS.with_borrow_mut(|origins| origins.push(whole));
 }
@@ -29,7 +32,8 @@ pub(crate) fn forget_origins() {
     CALL.set(0);
 }
 
-/// Returns the origin number of a span, which is 0 for the current file.
+/// Returns the number of the macro definition that contains `span`, counted from 1. Returns 0 for
+/// the file's own text.
 fn origin_of(span: Span) -> u32 {
     let position =
         ORIGINS.with_borrow(|origins| origins.iter().position(|whole| whole.join(span).is_some()));

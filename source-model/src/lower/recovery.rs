@@ -1,9 +1,9 @@
 //! Error recovery for a function body that does not parse. Broken statements and match arms are
 //! removed, and the rest is kept.
 //!
-//! Removed code is replaced by a use of the variables that it names, so a guard that it may have
-//! dropped or moved is not assumed to stay alive. A gap can therefore hide findings but never cause
-//! one.
+//! Each removed statement or arm is replaced by code that moves the variables that it mentions. A
+//! guard that it may have dropped is thus not assumed to stay alive. Removing code can therefore
+//! hide findings, but never cause one.
 
 use std::collections::BTreeMap;
 
@@ -19,11 +19,11 @@ use crate::lower::ranges::between;
 /// skipped.
 const MAX_REMOVALS: usize = 16;
 
-/// The maximum number of variable names kept from removed code.
+/// The maximum number of variables that the placeholder for an unparsable statement mentions.
 const MAX_NAMES: usize = 32;
 
-/// Parses an item after removing its broken statements and arms, and returns it with a gap for each
-/// removal. Returns `None` if recovery fails.
+/// Parses an item after removing the statements and match arms that have syntax errors. Returns the
+/// item and the range of each removal, or `None` if recovery fails.
 pub(crate) fn parse_with_recovery<T: Parse>(
     piece: &[TokenTree],
     attempts_left: &mut u32,
@@ -81,7 +81,8 @@ struct Cut {
     end: LineColumn,
 }
 
-/// Returns the candidate removals for an error at `place`, smallest first.
+/// Returns the possible ways to remove the syntax error at `place`. Each removes one enclosing
+/// statement or match arm, the innermost first.
 fn candidates(stream: &TokenStream, place: LineColumn) -> Vec<Cut> {
     let tokens: Vec<TokenTree> = stream.clone().into_iter().collect();
     let mut cuts = Vec::new();
@@ -209,8 +210,8 @@ fn arm_ends(tokens: &[TokenTree]) -> Vec<usize> {
     ends
 }
 
-/// Returns the replacement for a removed statement: its `return`, `break` or `continue`, if any,
-/// and a use of its variables.
+/// Returns the placeholder for a statement that does not parse. It keeps a leading `return`,
+/// `break` or `continue`, and moves the statement's variables into a tuple.
 fn statement_replacement(piece: &[TokenTree]) -> Vec<TokenTree> {
     let place = piece[0].span();
     if is_word(
@@ -252,8 +253,8 @@ fn punct(character: char, spacing: Spacing, place: Span) -> TokenTree {
     TokenTree::Punct(punct)
 }
 
-/// Builds a tuple of the variables that the tokens may name. The tuple takes over their resources
-/// and drops them.
+/// Builds a tuple expression of the variables that the tokens may name. The tuple takes over any
+/// guards in these variables and drops them.
 fn uses(piece: &[TokenTree], place: Span) -> TokenTree {
     let mut names = BTreeMap::new();
     variables(piece.iter().cloned().collect(), &mut names);
@@ -278,8 +279,8 @@ fn names_await(piece: &[TokenTree]) -> bool {
     })
 }
 
-/// Builds `unread!(),`, a call of an unknown macro. It records that the removed code may have
-/// suspended the task.
+/// Builds `unread!(),`, a call of an unknown macro. It stands for an `.await` in unparsable code,
+/// because an unknown macro may suspend the task.
 fn unread(place: Span) -> [TokenTree; 4] {
     let mut arguments = Group::new(Delimiter::Parenthesis, TokenStream::new());
     arguments.set_span(place);

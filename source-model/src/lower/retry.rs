@@ -22,8 +22,8 @@ pub(crate) struct Retried {
     pub(crate) cfg: Option<CfgExpr>,
 }
 
-/// Lowers the items that parse, and records the others as gaps. Returns `None` if the file cannot
-/// even be tokenised.
+/// Lowers the items that parse, and records the others as not analysed. Returns `None` if the file
+/// cannot even be tokenised.
 pub(crate) fn items(text: &str, lowerer: &mut Lowerer) -> Option<Retried> {
     let tokens: TokenStream = text.parse().ok()?;
     let mut retry = Retry {
@@ -87,8 +87,8 @@ impl Piece for syn::TraitItem {
 }
 
 impl Retry<'_> {
-    /// Parses a piece: first unchanged, then with unsupported syntax rewritten, and finally without
-    /// its broken members or statements.
+    /// Parses the tokens of one item. If that fails, retries with unsupported syntax rewritten, and
+    /// then without the broken members or statements.
     fn item<T: Piece>(&mut self, piece: Vec<TokenTree>) -> Option<T> {
         let error = match parse(&piece) {
             Ok(item) => return Some(item),
@@ -185,8 +185,8 @@ fn is_inner_attribute(piece: &[TokenTree]) -> bool {
     matches!(piece, [TokenTree::Punct(hash), TokenTree::Punct(bang)] if hash.as_char() == '#' && bang.as_char() == '!')
 }
 
-/// Returns `true` if the item continues after a `{..}`, as `use a::{..};` and
-/// `static A: T = B {..};` do but `const fn` does not.
+/// Returns `true` if the item that starts with `piece` continues after a `{..}` up to a semicolon.
+/// `use a::{..};` and `static A: T = B {..};` do, but `const fn` does not.
 pub(crate) fn ends_at_semicolon(piece: &[TokenTree]) -> bool {
     let words: Vec<String> = piece
         .iter()

@@ -2,15 +2,15 @@
 //! accepts.
 //!
 //! Only used for code that does not parse as written. A rewrite preserves which code runs and in
-//! which order. Types may lose a `Box` or `const`, which no fact depends on. Tokens keep their
-//! source locations.
+//! which order. Types may lose a `Box` or `const`, but the analysis does not depend on these.
+//! Tokens keep their source locations.
 
 use proc_macro2::{Delimiter, Group, Ident, Punct, Spacing, Span, TokenStream, TokenTree};
 
 /// The maximum bracket depth at which tokens are rewritten.
 const MAX_DEPTH: usize = 512;
 
-/// Returns the tokens with every known form rewritten.
+/// Returns the tokens with old-edition and nightly syntax replaced by syntax that `syn` accepts.
 pub(crate) fn rewritten(tokens: TokenStream) -> TokenStream {
     level(tokens.into_iter().collect(), 0).into_iter().collect()
 }
@@ -99,7 +99,8 @@ fn word(ident: &Ident, rest: &[TokenTree], out: &mut Vec<TokenTree>) -> usize {
 /// of them.
 const FN_TRAITS: [&str; 4] = ["Fn", "FnMut", "FnOnce", "FnBox"];
 
-/// Emits a name that later became a keyword as a raw identifier.
+/// Emits `ident` as a raw identifier. Used for names such as `async` that became keywords in a
+/// later edition.
 fn raw(ident: &Ident, out: &mut Vec<TokenTree>) -> usize {
     out.push(TokenTree::Ident(Ident::new_raw(
         &ident.to_string(),

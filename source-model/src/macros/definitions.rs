@@ -84,8 +84,8 @@ fn is_in_use(text: &str, tokens: &[Token], name: &str) -> bool {
 struct Scan<'a> {
     text: &'a str,
     file: &'a Path,
-    /// For each open bracket, the definitions found inside it so far, and `true` if the bracket
-    /// ends their scope.
+    /// One entry per open bracket: the indices of the definitions found inside it so far, and
+    /// `true` if closing the bracket ends their scope.
     open: Vec<(Vec<usize>, bool)>,
     /// The consecutive attributes before the next item.
     attributes: Vec<&'a str>,
@@ -222,7 +222,8 @@ fn closing(tokens: &[Token], open: usize) -> usize {
     tokens.len() - 1
 }
 
-/// Returns the names that directly precede a `!`, which include those of all macro calls.
+/// Returns each identifier that directly precedes a `!`. The result includes the name of every
+/// called macro.
 pub(crate) fn called_names(text: &str) -> impl Iterator<Item = &str> {
     text.match_indices('!').filter_map(|(at, _)| {
         let before = &text[..at];

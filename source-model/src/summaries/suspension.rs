@@ -37,7 +37,8 @@ impl Summaries {
             .collect()
     }
 
-    /// Returns the locks that the point of `op` acquires, directly or through its call.
+    /// Returns the locks that the operation `op` acquires, either directly or inside the function
+    /// that it calls.
     pub(crate) fn locks_at(&self, body: BodyId, kind: &PointKind, op: &Op) -> Vec<LockRef> {
         match (kind, op) {
             (PointKind::Acquire(acquisition), _) => vec![acquisition.lock.clone()],

@@ -90,8 +90,9 @@ impl Expander {
         self.has_macros() && (is_own() || self.macros.others.contains_key(&name_of(&last.ident)))
     }
 
-    /// Returns the definition of the called macro, if it is unambiguous. `site` is the location in
-    /// the file of the call, or of the outer call that expanded to it.
+    /// Returns the definition of the called macro, if it is unambiguous. `site` is the call's
+    /// location in the file. For a call inside an expansion, it is the location of the outermost
+    /// call.
     pub(super) fn find(&self, call: &syn::Macro, site: TextRange) -> Option<Found> {
         let mut path: Vec<Name> = call
             .path
@@ -159,7 +160,8 @@ impl Expander {
             .or_else(|| self.find_glob_imported(name))
     }
 
-    /// Returns the crate's definition with this name, if it is unique.
+    /// Returns the macro called `name` in the crate `krate`, if it is unique. `None` means the
+    /// calling crate.
     fn find_in(&self, name: Name, krate: Option<Name>) -> Option<Found> {
         let own = self
             .macros

@@ -1,8 +1,9 @@
-//! Macro hygiene: a name that a template binds is distinct from the same name at the call site.
+//! Macro hygiene: a variable that a macro's body binds is distinct from a variable of the same name
+//! at the call site.
 //!
-//! Only names bound by `let`, `for`, closures and match arms are renamed, and only in code. Items
-//! that a macro declares keep their names. A use that is not recognised becomes unresolved instead
-//! of resolving to something else.
+//! Only names bound by `let`, `for`, closures and match arms are renamed, and only in statement or
+//! expression macros. Items that a macro declares keep their names. If an occurrence of a renamed
+//! variable is missed, it stays unresolved and does not resolve to another item.
 
 use crate::names::EXPANSION_MARK;
 use proc_macro2::{Delimiter, Ident, Spacing, TokenStream, TokenTree};
@@ -11,7 +12,7 @@ pub(crate) fn marked(name: &Ident, expansion: u32) -> Ident {
     Ident::new(&format!("{name}{EXPANSION_MARK}{expansion}"), name.span())
 }
 
-/// Returns the lower-case names that a template binds.
+/// Returns the lower-case variable names that the body of a macro rule binds.
 pub(crate) fn locals(template: TokenStream) -> Vec<String> {
     let mut found = Vec::new();
     bound_in(&template.into_iter().collect::<Vec<_>>(), &mut found);
@@ -118,7 +119,7 @@ fn names(pattern: &[TokenTree], found: &mut Vec<String>) {
     }
 }
 
-/// The role of a name in a template, judged by the surrounding tokens.
+/// The role of an identifier in the body of a macro rule, judged by the surrounding tokens.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Use {
     /// Not a variable: a field, a method, a path segment or a named argument.

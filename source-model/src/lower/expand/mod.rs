@@ -41,7 +41,7 @@ use transcribe::{Failure, Transcription, transcribe};
 const MAX_DEPTH: usize = 128;
 /// The maximum number of tokens that the expansions of one file may produce.
 const MAX_TOKENS: usize = 1 << 19;
-/// The minimum number of tokens that each expansion is charged.
+/// The minimum number of tokens that each expansion deducts from the file's `MAX_TOKENS` budget.
 const COST: usize = 32;
 /// The maximum bracket nesting, summed over all enclosing expansions.
 const MAX_NESTING: usize = 512;
@@ -55,15 +55,17 @@ pub(crate) struct Expander {
     /// Parsed rules, keyed by the address of their definition. `None` if the rules have an
     /// unsupported form.
     rules: FxHashMap<usize, Option<Rc<Rules>>>,
-    /// The files of the definitions expanded so far, in origin order. `None` is the current file.
+    /// The file of each macro definition expanded so far. A source location refers to an entry by
+    /// its index plus one. `None` is the current file.
     pub(crate) origins: Vec<Option<String>>,
-    /// The expanded calls in code position, indexed by call number minus one.
+    /// The ranges of the expanded statement and expression macro calls. A source location refers to
+    /// an entry by its index plus one.
     pub(crate) calls: Vec<TextRange>,
     /// The expansion that is being lowered.
     pub(crate) within: Within,
     tokens_left: usize,
     n_expansions: u32,
-    /// The call that the last gap was reported for.
+    /// The last macro call that was reported as not expandable. Prevents duplicate reports.
     given_up: Option<TextRange>,
 }
 
@@ -71,8 +73,8 @@ pub(crate) struct Expander {
 pub(crate) struct Expansion {
     /// The call in the file's own text that led to this expansion.
     site: TextRange,
-    /// The number of the outermost call in code position. It is 0 in item position, or once the
-    /// numbers have run out.
+    /// The number of the outermost statement or expression macro call, counted from 1. It is 0 for
+    /// an item macro, and once the file has used up all numbers.
     call: u32,
     depth: usize,
     nesting: usize,
@@ -86,7 +88,7 @@ pub(crate) type Within = Option<Rc<Expansion>>;
 /// The syntactic position of a macro call.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Position {
-    /// Item position, where names are not renamed.
+    /// Item position, where hygiene does not rename the names that the macro binds.
     Items,
     /// Statement or expression position, where the names that the macro binds are hygienic.
     Code,
@@ -126,7 +128,8 @@ impl Expander {
         std::mem::replace(&mut self.within, within)
     }
 
-    /// Assigns the next call number to a call in code position.
+    /// Registers a statement or expression macro call, and returns its number, counted from 1.
+    /// Returns 0 once all numbers are used up.
     fn number(&mut self, call: TextRange) -> u32 {
         if self.calls.len() >= MAX_CALL {
             return 0;
@@ -260,7 +263,8 @@ impl Lowerer {
         result
     }
 
-    /// Returns the location in the file of a call, or of the outer call that expanded to it.
+    /// Returns the location of a macro call in the file. For a call inside an expansion, returns
+    /// the location of the outermost call.
     fn site_of(&self, call: &syn::Macro) -> TextRange {
         self.expander
             .within
@@ -268,7 +272,8 @@ impl Lowerer {
             .map_or_else(|| macro_range(call), |outer| outer.site)
     }
 
-    /// Records a gap for a failed expansion, at most once per call in the file's text.
+    /// Reports that the macro call at `site` could not be fully expanded. Each call in the file's
+    /// text is reported at most once.
     fn give_up(&mut self, call: &syn::Macro, site: TextRange, reason: String) {
         if self.expander.given_up.replace(site) != Some(site) {
             let reason = format!(
@@ -295,8 +300,8 @@ fn nesting_of(tokens: &TokenStream, limit: usize) -> usize {
     tokens.clone().into_iter().map(depth).max().unwrap_or(0)
 }
 
-/// Returns the reason why an expansion with shallow brackets would still exceed the parser's
-/// recursion limits, if it would.
+/// Returns the reason if an expansion would exceed the parser's recursion limits, for example
+/// through a very long operator chain.
 fn too_long(tokens: &TokenStream) -> Option<String> {
     let mut n_left = SMALL;
     if is_small(tokens, &mut n_left) {

@@ -181,7 +181,8 @@ fn matcher_names(matchers: &[Matcher], names: &mut Vec<String>) {
     }
 }
 
-/// The names that a template may use.
+/// The names that the body of a macro rule may use: the metavariables, and the variables that the
+/// body binds itself.
 struct Scope {
     variables: Vec<String>,
     locals: Vec<String>,
@@ -270,7 +271,7 @@ fn repeat<T>(inner: Vec<T>, names: Vec<String>, tokens: &mut Tokens<'_>) -> Opti
             TokenTree::Punct(punct) => Some(punct.as_char()),
             _ => None,
         };
-        // In `$(..)+*`, an operator that is followed by another is the separator.
+        // In `$(..)+*`, the `+` is the separator, because another repetition operator follows.
         let another = matches!(tokens.peek(), Some(TokenTree::Punct(next)) if matches!(next.as_char(), '*' | '+'));
 
         match operator {

@@ -18,11 +18,12 @@ pub(crate) enum Failure {
     TooLarge,
 }
 
-/// The state of one transcription.
+/// The state needed to build one macro expansion from a rule's template.
 pub(crate) struct Transcription<'a> {
     /// The crate that `$crate` refers to, or `None` for the calling crate.
     pub(crate) krate: Option<Name>,
-    /// The hygiene mark for names that the template binds, or `None` in item position.
+    /// The number that is appended to the variables that the macro binds, for hygiene. `None` for
+    /// an item macro, whose names are not renamed.
     pub(crate) mark: Option<u32>,
     pub(crate) tokens_left: &'a mut usize,
 }
@@ -158,8 +159,8 @@ fn punct(written: char, spacing: Spacing, span: Span) -> TokenTree {
     TokenTree::Punct(punct)
 }
 
-/// Appends a metavariable's tokens, in an invisible group if `needs_group`, so that `$a * 2` with
-/// `1 + 1` does not become `1 + 1 * 2`.
+/// Appends a metavariable's tokens. If `needs_group`, they are wrapped in an invisible group, so
+/// that `$a * 2` with `1 + 1` does not become `1 + 1 * 2`.
 fn push_bound(tokens: &[TokenTree], needs_group: bool, into: &mut Vec<TokenTree>) {
     if !needs_group {
         into.extend(tokens.iter().cloned());
