@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use interlock_lockgraph::LockGraph;
 use interlock_source::{
     Acquisition, Aliasing, Assumption, Body, BodyId, ChainStep, Effect, Held, LockClass, Mode,
-    Point, Span, TextRange, Workspace,
+    Point, Projection, Span, TextRange, Workspace,
 };
 
 use crate::{Certainty, Config, Level};
@@ -255,11 +255,15 @@ impl Reentry<'_> {
     pub(crate) fn level(&self) -> Level {
         let path = self.effect.acquisition.lock.path.as_ref();
         let is_open = path.is_some_and(|path| !path.is_exact());
+        let last = path.and_then(|path| path.projections.last());
+        // Two calls of a lookup such as `cache.get(id)` have one path, but mostly different keys.
+        let is_looked_up = matches!(last, Some(Projection::Call(_)));
         let are_calls = !self.held.chain.is_empty() && !self.effect.chain.is_empty();
         let is_far = self.effect.assumed.is_some() && self.effect.chain.len() > MAX_CALLS;
         if is_far
             || is_dropped_by_callee(&self.effect)
             || self.n_assumptions > 1
+            || is_looked_up
             || (is_open && are_calls)
         {
             Level::Note

@@ -221,7 +221,7 @@ fn the_configuration_is_found_in_any_letter_case() {
 
 #[test]
 fn every_library_model_is_listed_with_its_versions() {
-    let run = crate::harness::interlock_in(&crate::harness::root(), &["models"]);
+    let run = crate::harness::interlock_in(crate::harness::root(), &["models"]);
     let files = std::fs::read_dir(crate::harness::root().join("source-model/models")).unwrap();
     let n_files = files
         .filter(|file| file.as_ref().unwrap().path().extension().unwrap() == "rs")

@@ -82,3 +82,21 @@ fn elements_in_variables_are_two_where_their_keys_are_compared() {
     assert!(moves("if guest.room == *to { return; }").is_empty());
     assert_eq!(moves("if guest.room == 0 { return; }"), ["reentrant-lock"]);
 }
+
+#[test]
+fn two_results_of_an_opaque_lookup_are_only_a_note() {
+    let text = format!("{HOTEL} pub trait Cache {{ fn get(&self, id: u32) -> Room; }}
+        pub fn f(cache: &dyn Cache) {{ let (a, b) = (cache.get(1), cache.get(2)); let held = a.lock(); b.lock(); }}");
+    let workspace = Workspace::analyse(Sources::of_text("example", Edition::E2021, &text));
+    let report = run(
+        &workspace,
+        &LockGraph::build(&workspace),
+        &Config::default(),
+    );
+    let levels: Vec<_> = report
+        .findings
+        .iter()
+        .map(|finding| finding.level)
+        .collect();
+    assert_eq!(levels, [interlock_lints::Level::Note]);
+}

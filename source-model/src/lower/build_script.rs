@@ -310,10 +310,7 @@ fn fits(pat: &Pat, value: Option<&Value>) -> Truth {
     match pat {
         Pat::Wild(_) => Some(true),
         Pat::Lit(literal) => Some(literal_value(&literal.lit)? == *value?),
-        Pat::Or(any) => any
-            .cases
-            .iter()
-            .fold(Some(false), |so_far, case| or(so_far, fits(case, value))),
+        Pat::Or(any) => any.cases.iter().map(|case| fits(case, value)).reduce(or)?,
         _ => None,
     }
 }
