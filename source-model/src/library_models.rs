@@ -103,14 +103,6 @@ pub(crate) fn parsed_model(at: usize) -> &'static EncodedFile {
 /// model mentions.
 pub(crate) fn used_models(sources: &Sources) -> BTreeSet<usize> {
     let packages = &sources.project.packages;
-    // A file that is analysed without a manifest may use any library.
-    if packages
-        .iter()
-        .any(|package| package.dependencies.is_empty() && !package.manifest.is_file())
-    {
-        return (0..MODELS.len()).collect();
-    }
-
     let dependencies = packages.iter().flat_map(|package| &package.dependencies);
     let mut names: BTreeSet<&str> = dependencies
         .flat_map(|used| [used.crate_name.as_str(), used.extern_name.as_str()])
@@ -128,13 +120,28 @@ pub(crate) fn used_models(sources: &Sources) -> BTreeSet<usize> {
         .collect();
     let mut unread: Vec<&str> = used.iter().map(|at| MODELS[*at].1).collect();
     unread.extend(sources.models.iter().map(|model| model.text.as_str()));
+    // A manifest without any dependency may be incomplete, or missing altogether.
+    let crates = sources.crates.iter();
+    let undeclared = crates.filter(|source| packages[source.package].dependencies.is_empty());
+    unread.extend(
+        undeclared
+            .flat_map(|source| source.files())
+            .map(|id| sources.file(id).text()),
+    );
+
     while let Some(text) = unread.pop() {
         let qualifiers = text.split("::").filter_map(|before| {
             before
                 .rsplit(|c: char| !c.is_alphanumeric() && c != '_')
                 .next()
         });
-        let mentioned: BTreeSet<&str> = qualifiers.collect();
+        let unaliased = |name| {
+            ALIASES
+                .iter()
+                .find(|(alias, _)| *alias == name)
+                .map_or(name, |(_, own)| *own)
+        };
+        let mentioned: BTreeSet<&str> = qualifiers.map(unaliased).collect();
         for (at, (name, own)) in all() {
             if mentioned.contains(name) && used.insert(at) {
                 unread.push(own);

@@ -19,7 +19,7 @@ use crate::cfg::CfgSet;
 use crate::conditions::{Condition, Ignored};
 use crate::encoding::EncodedFile;
 use crate::ir::{Item, Name, Outline};
-use crate::library_models::{UserModel, parsed_model};
+use crate::library_models::{UserModel, parsed_model, used_models};
 use crate::macros::Macros;
 use crate::project::{Edition, LoadError, LoadOptions, Package, Project, TargetKind, discover};
 use crate::span::{FileId, TextRange};
@@ -109,7 +109,7 @@ pub struct Unread {
 
 impl CrateSource {
     /// Returns the files of the crate's module tree, sorted.
-    fn files(&self) -> Vec<FileId> {
+    pub(crate) fn files(&self) -> Vec<FileId> {
         let mut files: Vec<FileId> = self.places.keys().copied().collect();
         files.sort_unstable();
         files
@@ -291,7 +291,8 @@ impl Sources {
             (
                 &self.project.packages,
                 &self.project.lock_file,
-                &self.models
+                &self.models,
+                used_models(self)
             )
         );
         for source in &self.crates {

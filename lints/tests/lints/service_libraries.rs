@@ -8,7 +8,9 @@ use interlock_source::{Edition, Sources, Workspace};
 const PROGRAM: &str = "
     use std::sync::Arc;
     use futures::{FutureExt, StreamExt};
+    use rayon::prelude::*;
     use tokio::sync::Mutex;
+    use tokio_util::future::FutureExt as _;
     pub type Item = Arc<Mutex<u8>>;
     pub struct Manager;
     impl r2d2::ManageConnection for Manager { type Connection = Item; }
