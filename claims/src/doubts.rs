@@ -1,5 +1,6 @@
 //! Turns doubts into evidence. A doubt is code that might violate a claim and that the analysis
-//! cannot follow. Doubts are omitted if an assumption covers the code or another build analyses it.
+//! cannot follow. A doubt is omitted if the manifest declares the code safe, or lists a further set
+//! of features and cfgs under which the code is analysed.
 
 use std::cell::RefCell;
 use std::collections::BTreeSet;

@@ -545,8 +545,8 @@ scenario!(s_39_the_meta_leader_changes_meanwhile, "S-39", [], async {
             world.until(Duration::from_secs(70), is_gone).await,
             "never deleted",
         )?;
-        // A repeated removal has no effect. Nor has a late removal that arrives when a new consumer
-        // has the same name.
+        // A repeated removal has no effect, even if it arrives after a new consumer has taken the
+        // same name.
         for id in world.ids() {
             world
                 .engine(*id)
