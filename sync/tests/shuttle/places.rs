@@ -92,5 +92,6 @@ fn what_std_takes_is_taken_by_the_line_that_asked_std_for_it() {
         taken.place.file().ends_with("tests/shuttle/places.rs"),
         "{taken:?}"
     );
-    assert_eq!(taken.place.line() - record.objects[0].made.line(), 1);
+    // The call of `sum` drives the iterator, five lines below the lock.
+    assert_eq!(taken.place.line() - record.objects[0].made.line(), 5);
 }
