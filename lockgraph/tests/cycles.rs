@@ -89,6 +89,26 @@ fn an_edge_through_a_call_keeps_its_chain() {
 }
 
 #[test]
+fn a_long_certain_chain_does_not_hide_a_short_assumed_one() {
+    let links: String = (0..20)
+        .map(|n| format!("fn f{n}(&self) {{ self.f{}(); }}", n + 1))
+        .collect();
+    let methods = |shortcut: &str| {
+        format!(
+            "fn outer(&self, t: &dyn T) {{ let a = self.a.write(); self.both(t); }}
+            fn both(&self, t: &dyn T) {{ self.f0(); {shortcut} }}
+            {links} fn f20(&self) {{ self.b.write(); }} }}
+            pub trait T {{ fn run(&self, s: &S); }}
+            pub struct Idle; impl T for Idle {{ fn run(&self, s: &S) {{}} }}
+            pub struct Busy; impl T for Busy {{ fn run(&self, s: &S) {{ s.b.write(); }}"
+        )
+    };
+
+    check_edges(&methods("t.run(self);"), &["a>b"]);
+    check_edges(&methods(""), &[]);
+}
+
+#[test]
 fn a_try_acquisition_waits_for_nothing() {
     check_edges(
         "fn f(&self) { let a = self.a.write(); let b = self.b.try_write(); }",

@@ -31,6 +31,8 @@ pub(crate) struct CallPath {
     pub(crate) span: Span,
     pub(crate) next: Option<(BodyId, u32)>,
     pub(crate) length: u32,
+    /// The length of the shortest path, which may have more assumptions than this one.
+    pub(crate) depth: u32,
     pub(crate) assumed: Option<Assumption>,
     /// A bit set of parameter positions. A bit is set if that parameter is a guard that is released
     /// before the acquisition.
@@ -43,6 +45,7 @@ impl CallPath {
             span,
             next: None,
             length: 0,
+            depth: 0,
             assumed: None,
             ended,
         }
@@ -149,7 +152,12 @@ impl Entries {
             let old = &mut entries[at as usize];
             // A guard counts as released only if it is released on both paths.
             let ended = call_path.ended & old.call_path.ended;
-            let call_path = CallPath { ended, ..call_path };
+            let depth = call_path.depth.min(old.call_path.depth);
+            let call_path = CallPath {
+                depth,
+                ended,
+                ..call_path
+            };
             let cost = |path: &CallPath| (path.assumed.is_some(), path.length);
             let better = cost(&call_path) < cost(&old.call_path);
             // The displayed call path must not have more preconditions than the entry records.
@@ -164,6 +172,7 @@ impl Entries {
                     needs,
                 };
             } else {
+                old.call_path.depth = depth;
                 old.call_path.ended = ended;
                 old.needs = old.needs.common(&needs);
             }

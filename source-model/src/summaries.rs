@@ -410,6 +410,7 @@ impl Summaries {
                 span,
                 next: Some((target, at)),
                 length: entry.call_path.length + 1,
+                depth: entry.call_path.depth + 1,
                 assumed: assumed.or(entry.call_path.assumed),
                 ended: entry.call_path.ended,
             };
@@ -587,7 +588,7 @@ impl Summaries {
                         self.through(body, *target, call, args, point.span, feasible)
                     {
                         let acquisition = seen.acquisition();
-                        if is_wanted(&acquisition, call_path.length as usize) {
+                        if is_wanted(&acquisition, call_path.depth as usize) {
                             effects.push(self.effect(body, acquisition, call_path));
                         }
                     }

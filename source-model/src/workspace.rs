@@ -192,7 +192,7 @@ impl Workspace {
     }
 
     /// Returns the acquisitions at `point`, direct or inside its calls, that `is_wanted` accepts.
-    /// The predicate receives the acquisition and the number of calls that lead to it. Rejected
+    /// The predicate receives the acquisition and the fewest calls that lead to it. Rejected
     /// ones are cheap, because no call chain is built for them.
     #[must_use]
     pub fn effects_where(
