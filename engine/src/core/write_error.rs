@@ -55,11 +55,47 @@ impl fmt::Display for ErrorClass {
     }
 }
 
+/// The class of a failed write as clients hear it. Unlike [`ErrorClass`], it tells a read-only file
+/// system from a denied permission: the engine treats both alike, but their remedies differ.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ClientClass {
+    /// The volume or the quota is full.
+    Full,
+    /// The file system is read-only.
+    ReadOnly,
+    /// Permission was denied.
+    Permission,
+    /// Any other failure.
+    Other,
+}
+
+impl fmt::Display for ClientClass {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::Full => "full",
+            Self::ReadOnly => "read-only",
+            Self::Permission => "permission",
+            Self::Other => "other",
+        })
+    }
+}
+
+/// The origin of a write error.
+#[derive(Clone, Copy, Debug)]
+enum Cause {
+    /// An I/O call failed, with this error number if the OS gave one.
+    Io(io::ErrorKind, Option<i32>),
+    /// Data on disk is corrupt or missing.
+    Damage,
+    Other,
+}
+
 /// A write error: what failed, where, and its class. Cheap to clone, because several layers store
 /// it.
 #[derive(Clone, Debug)]
 pub struct WriteError {
     class: ErrorClass,
+    cause: Cause,
     text: Arc<str>,
 }
 
@@ -69,6 +105,7 @@ impl WriteError {
         let text = format!("{operation} {}: {error}", path.display());
         Self {
             class: ErrorClass::of_write(error),
+            cause: Cause::Io(error.kind(), error.raw_os_error()),
             text: text.into(),
         }
     }
@@ -78,8 +115,22 @@ impl WriteError {
     pub fn other(text: impl AsRef<str>) -> Self {
         Self {
             class: ErrorClass::Other,
+            cause: Cause::Other,
             text: text.as_ref().into(),
         }
+    }
+
+    /// Creates an error of class `Other` for data on disk that is corrupt or missing.
+    pub fn damage(text: impl AsRef<str>) -> Self {
+        Self {
+            cause: Cause::Damage,
+            ..Self::other(text)
+        }
+    }
+
+    /// Returns `true` if the error was created by [`Self::damage`].
+    pub fn is_damage(&self) -> bool {
+        matches!(self.cause, Cause::Damage)
     }
 
     /// Returns the error with a different class. For example, a missing file means data loss in an
@@ -92,6 +143,26 @@ impl WriteError {
     /// Returns the error's class.
     pub fn class(&self) -> ErrorClass {
         self.class
+    }
+
+    /// Returns the class that clients hear.
+    pub fn client_class(&self) -> ClientClass {
+        match (self.class, self.cause) {
+            (ErrorClass::Space, _) => ClientClass::Full,
+            (ErrorClass::Permission, Cause::Io(io::ErrorKind::ReadOnlyFilesystem, _)) => {
+                ClientClass::ReadOnly
+            }
+            (ErrorClass::Permission, _) => ClientClass::Permission,
+            _ => ClientClass::Other,
+        }
+    }
+
+    /// Returns the operating system's message, if there is one. It never contains a path.
+    pub fn os_message(&self) -> Option<String> {
+        match self.cause {
+            Cause::Io(_, Some(errno)) => Some(io::Error::from_raw_os_error(errno).to_string()),
+            _ => None,
+        }
     }
 
     /// Formats the error with its class, for operators.
@@ -131,6 +202,14 @@ mod tests {
         (5, ErrorClass::Other, true),
         (27, ErrorClass::Other, true),
     ];
+
+    #[test]
+    fn damage_is_told_from_other_errors() {
+        let damage = WriteError::damage("1.blk is cut off");
+        assert!(damage.is_damage());
+        assert_eq!(damage.class(), ErrorClass::Other);
+        assert!(!WriteError::other("1.blk is cut off").is_damage());
+    }
 
     #[test]
     fn classes_follow_the_error_and_not_its_text() {
