@@ -3,7 +3,7 @@
 //! messages consecutively.
 //!
 //! The decisions are made in `core::batch`. Staged data is not part of the stream, so a failure
-//! here abandons the batch and leaves the stream healthy. Each batch ends exactly once, and the
+//! here abandons the batch and leaves the stream intact. Each batch ends exactly once, and the
 //! task that ends it cleans up.
 
 use std::collections::{BTreeMap, VecDeque};
@@ -16,7 +16,7 @@ use interlock_sync::select;
 use interlock_sync::time::{Instant, sleep_until};
 use interlock_sync::token::CancellationToken;
 
-use crate::core::api_error::ApiError;
+use crate::core::api_error::{ApiError, Effect};
 use crate::core::batch::{AbandonReason, Staged, Staging, TIMEOUT, refuse_new};
 use crate::core::entry::{BatchPart, Encoded, Publish, StreamEntry};
 use crate::core::write_error::WriteError;
@@ -68,6 +68,10 @@ pub struct Abandoned {
 /// A callback that is invoked for each abandoned batch.
 pub type OnAbandoned = Box<dyn Fn(Abandoned) + Send + Sync>;
 
+/// A callback that is invoked with each write error, and with `Ok` for each batch that was written,
+/// synced and removed without one.
+pub(crate) type OnWritten = Box<dyn Fn(Result<(), &WriteError>) + Send + Sync>;
+
 struct Batch {
     id: String,
     path: PathBuf,
@@ -95,6 +99,7 @@ pub struct Batches {
     disk: Disk,
     places: StagedBatchCount,
     tell: OnAbandoned,
+    on_written: OnWritten,
     /// A leaf lock, held for a single read or update.
     state: Mutex<State>,
     has_timer: Notify,
@@ -122,10 +127,16 @@ impl Batches {
             disk,
             places,
             tell,
+            on_written: Box::new(|_| {}),
             state,
             has_timer,
             error,
         })
+    }
+
+    /// Sets the callback that learns whether staging works.
+    pub(crate) fn observed_by(self, on_written: OnWritten) -> Self {
+        Self { on_written, ..self }
     }
 
     /// Returns the first write error, if any.
@@ -148,6 +159,9 @@ impl Batches {
         let Some(part) = publish.batch.clone() else {
             return Outcome::Refused(ApiError::BATCH_SEQUENCE_MISSING);
         };
+        if part.seq == 1 {
+            self.give_up_failed(&part.id).await;
+        }
         let batch = match self.find_or_open(&part) {
             Ok(batch) => batch,
             Err(error) => return Outcome::Refused(error),
@@ -160,20 +174,27 @@ impl Batches {
             .lock()
             .message(part.seq, publish.stored_bytes(), part.commit);
         match step {
-            Staged::Wait => {
-                self.append(&batch, &mut bytes, publish).await;
-                Outcome::Staged
-            }
+            // A batch stays open after a failed write, so that its messages that are already on
+            // their way get the same error.
+            Staged::Wait => match self.append(&batch, &mut bytes, publish).await {
+                Ok(()) => Outcome::Staged,
+                Err(error) => {
+                    drop(bytes);
+                    self.record(&error);
+                    Outcome::Refused(not_staged(&error))
+                }
+            },
             Staged::Flush => {
-                self.append(&batch, &mut bytes, publish).await;
-                let flushed = self.flush(&batch).await;
+                let flushed = match self.append(&batch, &mut bytes, publish).await {
+                    Ok(()) => self.flush(&batch).await,
+                    Err(error) => Err(error),
+                };
                 drop(bytes);
                 self.commit(&batch, flushed).await
             }
             Staged::Abandon(reason) => {
                 drop(bytes);
-                self.abandon(&batch, reason, None).await;
-                Outcome::Refused(reason.error())
+                Outcome::Refused(self.abandon(&batch, reason, None).await)
             }
             Staged::Commit | Staged::Ended => Outcome::Refused(ApiError::BATCH_INCOMPLETE),
         }
@@ -196,6 +217,15 @@ impl Batches {
     pub async fn give_up(&self) {
         let open: Vec<Arc<Batch>> = self.state.lock().open.values().cloned().collect();
         for batch in open {
+            let step = batch.staging.lock().give_up();
+            self.end(&batch, step).await;
+        }
+    }
+
+    /// Abandons the open batch with this id if its write has failed, so that it can be sent again.
+    async fn give_up_failed(&self, id: &str) {
+        let open = self.state.lock().open.get(id).cloned();
+        if let Some(batch) = open.filter(|batch| batch.error.is_set()) {
             let step = batch.staging.lock().give_up();
             self.end(&batch, step).await;
         }
@@ -266,8 +296,17 @@ impl Batches {
 
     // ---- staging file ----
 
-    /// Appends a message to the batch's file. A write error is reported when the batch is flushed.
-    async fn append(&self, batch: &Batch, bytes: &mut u64, publish: Publish) {
+    /// Appends a message to the batch's file, unless an earlier write to that file has failed.
+    async fn append(
+        &self,
+        batch: &Batch,
+        bytes: &mut u64,
+        publish: Publish,
+    ) -> Result<(), WriteError> {
+        if let Some(error) = batch.error.get() {
+            return Err(error);
+        }
+
         let entry = StreamEntry::Publish(publish).encode();
         let mut frame = (entry.len() as u64).to_le_bytes().to_vec();
         frame.extend_from_slice(&entry);
@@ -278,21 +317,24 @@ impl Batches {
                 .and_then(|file| file.write_all_at(&frame, position));
             written.map_err(|error| WriteError::io("write", &path, &error))
         };
-        match self.disk.run(&batch.path, write).await {
-            Ok(()) => *bytes += n_bytes,
-            Err(error) => _ = batch.error.set(error),
-        }
+        let written = self.disk.run(&batch.path, write).await;
+        written.map_err(|error| batch.error.set(error).0)?;
+        *bytes += n_bytes;
+        Ok(())
     }
 
     /// Syncs the batch's file and reads its messages back.
     async fn flush(&self, batch: &Batch) -> Result<Vec<Publish>, WriteError> {
-        if let Some(error) = batch.error.get() {
-            return Err(error);
-        }
         let path = batch.path.clone();
         self.disk
             .run(&batch.path, move |vfs| sync_and_read(vfs, &path))
             .await
+    }
+
+    /// Keeps the first write error, and reports each one.
+    fn record(&self, error: &WriteError) {
+        self.error.set(error.clone());
+        (self.on_written)(Err(error));
     }
 
     // ---- commit and cleanup ----
@@ -305,12 +347,17 @@ impl Batches {
         let step = batch.staging.lock().flushed(flushed.as_ref().map(|_| ()));
         match (step, flushed) {
             (Staged::Commit, Ok(parts)) => {
-                self.clean(batch).await;
+                if self.clean(batch).await {
+                    (self.on_written)(Ok(()));
+                }
                 Outcome::Complete(parts)
             }
             (Staged::Abandon(reason), flushed) => {
-                self.abandon(batch, reason, flushed.err()).await;
-                Outcome::Refused(reason.error())
+                Outcome::Refused(self.abandon(batch, reason, flushed.err()).await)
+            }
+            (_, Err(error)) => {
+                self.record(&error);
+                Outcome::Refused(not_staged(&error))
             }
             _ => Outcome::Refused(ApiError::BATCH_INCOMPLETE),
         }
@@ -322,21 +369,41 @@ impl Batches {
         }
     }
 
-    async fn abandon(&self, batch: &Arc<Batch>, reason: AbandonReason, cause: Option<WriteError>) {
+    /// Ends a batch without storing it, and returns the error for its client.
+    async fn abandon(
+        &self,
+        batch: &Arc<Batch>,
+        reason: AbandonReason,
+        cause: Option<WriteError>,
+    ) -> ApiError {
         if let Some(error) = &cause {
-            tracing::error!(batch = batch.id, %reason, %error, "batch abandoned");
-            self.error.set(error.clone());
+            self.record(error);
         }
+        // An earlier failed write is the reason, even if the timer is what ends the batch.
+        let (reason, cause) = match batch.error.get() {
+            Some(error) => (AbandonReason::FlushError, Some(error)),
+            None => (reason, cause),
+        };
+
+        let refusal = match &cause {
+            Some(error) => {
+                tracing::error!(batch = batch.id, %reason, %error, "batch abandoned");
+                not_staged(error)
+            }
+            None => reason.error(),
+        };
         (self.tell)(Abandoned {
             id: batch.id.clone(),
             reason,
             cause,
         });
         self.clean(batch).await;
+        refusal
     }
 
-    /// Removes the batch's staged data, after waiting for any write in progress.
-    async fn clean(&self, batch: &Arc<Batch>) {
+    /// Removes the batch's staged data, after waiting for any write in progress. Returns `false` if
+    /// the file stays.
+    async fn clean(&self, batch: &Arc<Batch>) -> bool {
         let writing = batch.bytes.lock().await;
         let path = batch.path.clone();
         let removed = self
@@ -344,9 +411,9 @@ impl Batches {
             .run(&batch.path, move |vfs| remove(vfs, &path))
             .await;
         drop(writing);
-        if let Err(error) = removed {
+        if let Err(error) = &removed {
             tracing::error!(batch = batch.id, %error, "staged messages stay until the next leadership");
-            self.error.set(error);
+            self.record(error);
         }
         self.places.give_back();
         let mut state = self.state.lock();
@@ -359,7 +426,15 @@ impl Batches {
         {
             state.open.remove(&batch.id);
         }
+        removed.is_ok()
     }
+}
+
+/// Returns the error for a client whose batch could not be staged.
+pub(crate) fn not_staged(cause: &WriteError) -> ApiError {
+    ApiError::BATCH_NOT_STAGED
+        .caused_by(cause)
+        .with_effect(Effect::None)
 }
 
 fn make_empty(vfs: &dyn Vfs, folder: &Path) -> Result<(), WriteError> {

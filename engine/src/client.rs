@@ -88,6 +88,32 @@ pub enum ClientError {
     Unexpected,
 }
 
+impl ClientError {
+    /// Returns `true` if the same request will fail again until an operator acts. A stream at its
+    /// limit does not count, because consumers or expiry may make room.
+    pub fn is_permanent(&self) -> bool {
+        match self {
+            Self::Refused(error) => {
+                let permanent = [
+                    ApiError::STREAM_NOT_FOUND,
+                    ApiError::STREAM_NOT_MATCH,
+                    ApiError::MESSAGE_TOO_LARGE,
+                    ApiError::invalid_config(""),
+                ];
+                // The next batch is staged in a new file, which may succeed.
+                let is_sticky = error.write_class().is_some()
+                    && error.err_code != ApiError::BATCH_NOT_STAGED.err_code;
+                is_sticky
+                    || permanent
+                        .iter()
+                        .any(|known| known.err_code == error.err_code)
+            }
+            Self::TooLarge { .. } | Self::Closed | Self::Unexpected => true,
+            Self::Lost(_) | Self::Timeout { .. } => false,
+        }
+    }
+}
+
 type ResponseResult = Result<Response, ClientError>;
 
 struct PendingRequest {
@@ -333,7 +359,7 @@ async fn read(mut source: FrameSource, state: Arc<State>, n_servers: usize) -> C
                     continue;
                 };
                 begun.n_refusals += 1;
-                if response == Response::Error(ApiError::NOT_ENABLED)
+                if matches!(&response, Response::Error(error) if error.err_code == ApiError::NOT_ENABLED.err_code)
                     && begun.n_refusals < n_servers
                 {
                     *state.refused.lock() = Some(begun);

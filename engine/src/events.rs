@@ -126,6 +126,17 @@ pub enum Event {
         /// The stream or consumer concerned.
         asset: String,
     },
+    /// An inactive consumer's removal could not be sent to a meta leader. The attempt is retried.
+    RemovalNotSent {
+        /// The inactive consumer.
+        consumer: ConsumerKey,
+    },
+    /// An inactive consumer is still open although its assignment was replaced or removed. Its timer
+    /// ends, and it is cleaned up when the new assignments are carried out.
+    ConsumerSuperseded {
+        /// The consumer.
+        consumer: ConsumerKey,
+    },
 }
 
 impl fmt::Display for Event {
@@ -219,6 +230,14 @@ impl fmt::Display for Event {
             Self::DriverTurnedAway { asset } => {
                 write!(f, "{asset} is driven already: the second driver leaves")
             }
+            Self::RemovalNotSent { consumer } => write!(
+                f,
+                "inactive consumer {consumer} stays: nothing could be sent to a meta leader, will retry"
+            ),
+            Self::ConsumerSuperseded { consumer } => write!(
+                f,
+                "consumer {consumer} is forcibly cleaned up due to an assignment change"
+            ),
         }
     }
 }

@@ -21,8 +21,9 @@ use interlock_sync::time::{Duration, Instant, WallClock, sleep_until, timeout};
 use crate::api::{Request, Response};
 pub use crate::context::Context;
 use crate::context::FatalError;
-use crate::core::api_error::ApiError;
+use crate::core::api_error::{ApiError, Effect};
 use crate::core::health::{self, EngineFacts, Options, Report, ServerFacts};
+use crate::core::meta::Assignments;
 use crate::core::names::ServerId;
 use crate::core::write_error::{ErrorClass, WriteError};
 use crate::disk::Disk;
@@ -30,6 +31,7 @@ use crate::engine::Engine;
 use crate::events::Event;
 use crate::liveness::Liveness;
 use crate::peer::{CatchupAnswer, PeerFrame, PeerNetwork};
+use crate::requests::is_served_only_by;
 pub use crate::settings::Settings;
 use crate::sticky::Sticky;
 
@@ -39,13 +41,22 @@ const SHUTDOWN_LIMIT: Duration = Duration::from_secs(30);
 /// The interval of the server's own health check, for operators who only watch the log.
 const SELF_CHECK: Duration = Duration::from_secs(3600);
 
+/// The record of a write error that shut the engine down.
+struct Stop {
+    /// The component whose write failed.
+    source: String,
+    error: WriteError,
+    /// The assignments at the time of the error.
+    assignments: Assignments,
+}
+
 /// A server, which owns the engine and dispatches client requests and peer frames to it.
 pub struct Server {
     context: Arc<Context>,
     /// A leaf lock, held only briefly.
     engine: RwLock<Option<Arc<Engine>>>,
-    /// The source and description of the write error that shut the engine down.
-    stopped_by: Sticky<String>,
+    /// The write error that shut the engine down.
+    stopped_by: Sticky<Arc<Stop>>,
     /// The liveness of the other servers, or `None` on a standalone server.
     liveness: Option<Liveness>,
 }
@@ -169,8 +180,15 @@ impl Server {
                     applied,
                 },
             ) => engine.record_caught_up(from, &stream, &group, applied),
-            (None, PeerFrame::Request { id, .. }) => {
-                let response = Box::new(Response::Error(ApiError::NOT_ENABLED));
+            (None, PeerFrame::Request { id, request }) => {
+                // The peer's own engine runs, so it must not pass `NOT_ENABLED` on to its client.
+                let error = match self.final_error(&request) {
+                    Some(cause) => ApiError::STORE_FAILED
+                        .caused_by(&cause)
+                        .with_effect(Effect::None),
+                    None => ApiError::NOT_ENABLED,
+                };
+                let response = Box::new(Response::Error(error));
                 self.context
                     .network
                     .send(from, PeerFrame::Response { id, response });
@@ -181,15 +199,35 @@ impl Server {
 
     /// Returns the write error that shut the engine down, if any.
     pub fn stopped_by(&self) -> Option<String> {
-        self.stopped_by.get()
+        let stop = self.stopped_by.get()?;
+        Some(format!("{}: {}", stop.source, stop.error.report()))
     }
 
     /// Handles a client request.
     pub async fn handle(&self, request: Request) -> Response {
-        match self.engine() {
-            Some(engine) => engine.handle(request).await,
+        let response = match self.engine() {
+            Some(engine) => engine.handle_borrowed(&request).await,
             None => Response::Error(ApiError::NOT_ENABLED),
+        };
+
+        // An engine that is still shutting down answers `UNAVAILABLE`.
+        if let Response::Error(error) = &response
+            && (*error == ApiError::NOT_ENABLED || *error == ApiError::UNAVAILABLE)
+            && let Some(cause) = self.final_error(&request)
+        {
+            return Response::Error(ApiError::NOT_ENABLED.caused_by(&cause));
         }
+        response
+    }
+
+    /// Returns the write error that shut the engine down, if no other server can serve `request`.
+    /// Other requests get the bare `NOT_ENABLED`, which clients and peers of earlier releases
+    /// compare as a whole before they try another server.
+    fn final_error(&self, request: &Request) -> Option<WriteError> {
+        let (stop, settings) = (self.stopped_by.get()?, &self.context.settings);
+        let is_final =
+            !settings.is_clustered() || is_served_only_by(&stop.assignments, settings.id, request);
+        (is_final && settings.answers_failed_writes).then(|| stop.error.clone())
     }
 
     /// Evaluates the server's health.
@@ -301,9 +339,12 @@ async fn handle_fatal_errors(
             continue;
         }
 
-        server
-            .stopped_by
-            .set(format!("{source}: {}", error.report()));
+        let assignments = server.engine().map(|engine| engine.assignments());
+        server.stopped_by.set(Arc::new(Stop {
+            source: source.clone(),
+            error,
+            assignments: assignments.unwrap_or_default(),
+        }));
         context.events.emit(match class {
             ErrorClass::Space => Event::OutOfSpace { source },
             _ => Event::PermissionDenied { source },

@@ -34,8 +34,8 @@ pub struct Settings {
     pub sync_every: Option<Duration>,
     /// `true` to sync the store of an unreplicated stream in every call that changes it.
     pub sync_always: bool,
-    /// `true` to send an error to a publisher when an unreplicated stream's write fails. Otherwise
-    /// there is no response.
+    /// `true` to tell a client the class of the error when the write of an unreplicated stream or
+    /// consumer fails. Otherwise there is no response.
     pub answers_failed_writes: bool,
 }
 
@@ -54,7 +54,7 @@ impl Settings {
             snapshot_every: None,
             sync_every: None,
             sync_always: false,
-            answers_failed_writes: false,
+            answers_failed_writes: true,
         }
     }
 

@@ -34,7 +34,7 @@ impl Consumer {
     /// Proposes an entry to the raft group, or applies it directly if the consumer is unreplicated.
     pub(super) async fn propose(self: &Arc<Self>, entry: ConsumerEntry) -> Result<(), NoAnswer> {
         if self.member.write_error.get().is_some() {
-            return Err(NoAnswer::NotWritten);
+            return Err(NoAnswer::after_write_error(&self.member));
         }
         match self.member.node() {
             Some(node) => {

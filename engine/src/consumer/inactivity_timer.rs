@@ -14,7 +14,7 @@ use crate::core::inactivity::{
     self, Captured, Decision, Event as LoopEvent, Fired, LeaveReason, MetaFacts, RETRY_START,
     RearmReason, Retry, RetryFacts, Step,
 };
-use crate::core::meta::Identity;
+use crate::core::meta::{Identity, MetaChange};
 use crate::engine::Engine;
 use crate::events::Event;
 
@@ -88,7 +88,10 @@ impl Consumer {
         });
 
         match inactivity::decide(&captured, meta) {
-            Decision::Done => Timer::End,
+            Decision::Done => {
+                self.report_superseded();
+                Timer::End
+            }
             Decision::DeleteLocally => {
                 engine.delete_inactive(self).await;
                 Timer::End
@@ -101,6 +104,17 @@ impl Consumer {
                 self.propose_until_removed(engine, captured, identity, leadership)
                     .await
             }
+        }
+    }
+
+    /// Warns if the consumer is still open although its assignment was replaced or removed. The task
+    /// that carries out assignments cleans it up.
+    fn report_superseded(&self) {
+        if !self.member.slot.is_closed() {
+            let consumer = self.key.clone();
+            self.context
+                .events
+                .emit(Event::ConsumerSuperseded { consumer });
         }
     }
 
@@ -140,14 +154,13 @@ impl Consumer {
                     identity: proposed,
                     wait,
                 } => {
-                    let consumer = self.key.clone();
-                    self.context.events.emit(Event::RemovalProposed {
-                        consumer,
-                        n_earlier: n_proposals,
-                    });
-                    n_proposals += 1;
-                    engine.propose_removal(proposed).await;
+                    let is_sent = self.propose_removal(engine, proposed, n_proposals).await;
+                    n_proposals += u64::from(is_sent);
                     wait
+                }
+                Step::Leave(LeaveReason::Removed) => {
+                    self.report_superseded();
+                    return Timer::End;
                 }
                 Step::Leave(leave_reason) => {
                     if leave_reason == LeaveReason::ClosedButAssigned {
@@ -172,6 +185,32 @@ impl Consumer {
             let event = self.wait_for_event(engine, leadership, wait).await;
             step = self.recheck(engine, &mut retry, event);
         }
+    }
+
+    /// Proposes the consumer's deletion once. Warns and returns `false` if nothing was sent.
+    async fn propose_removal(
+        &self,
+        engine: &Arc<Engine>,
+        identity: Identity,
+        n_earlier: u64,
+    ) -> bool {
+        let events = &self.context.events;
+        let announce = || {
+            let consumer = self.key.clone();
+            events.emit(Event::RemovalProposed {
+                consumer,
+                n_earlier,
+            });
+        };
+
+        let is_sent = engine
+            .try_propose(MetaChange::RemoveConsumer(identity), announce)
+            .await;
+        if !is_sent {
+            let consumer = self.key.clone();
+            events.emit(Event::RemovalNotSent { consumer });
+        }
+        is_sent
     }
 
     async fn wait_for_event(

@@ -94,8 +94,9 @@ impl Consumer {
         match self.persist().await {
             Ok(()) => true,
             Err(error) => {
-                self.saved.send_modify(|saved| saved.has_failed = true);
+                // Record the error first, because the waiters tell its class to their clients.
                 self.fail(&error).await;
+                self.saved.send_modify(|saved| saved.has_failed = true);
                 self.context
                     .report_fatal_error(&format!("consumer {}", self.key), &error);
                 false
@@ -144,7 +145,7 @@ impl Consumer {
             .map(|seen| *seen);
         match reached {
             Some(seen) if seen.index >= index => Ok(()),
-            Some(_) => Err(NoAnswer::NotWritten),
+            Some(_) => Err(NoAnswer::NotDurable),
             None => Err(NoAnswer::Unknown),
         }
     }

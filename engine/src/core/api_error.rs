@@ -5,10 +5,26 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
+use super::write_error::{ClientClass, WriteError};
+
+/// The end of the description of a request that was refused before anything was written.
+const NO_EFFECT: &str = "; the request had no effect";
+/// The end of the description of a request whose own write or sync failed.
+const UNKNOWN_EFFECT: &str = "; the request may have taken effect";
+
+/// The effect of a request that met a write error.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Effect {
+    /// Nothing of the request is stored, now or after a restart.
+    None,
+    /// The data may have reached the disk, and may be there after a restart.
+    Unknown,
+}
+
 /// An error returned to a client: an HTTP-like status, a specific error code and a description.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ApiError {
-    /// 400, 404, 500 or 503.
+    /// The status. For a write error it gives the class: see [`Self::write_class`].
     pub code: u16,
     /// The specific error code that clients match on.
     pub err_code: u16,
@@ -76,8 +92,8 @@ fixed! {
     MAX_MESSAGES = 503 10077 "maximum messages exceeded";
     /// The stream's size limit is reached.
     MAX_BYTES = 503 10077 "maximum bytes exceeded";
-    /// Writing to the store failed. Only returned if the server setting `answers_failed_writes` is
-    /// on.
+    /// Writing to the store failed. Clients get this error with the class added by
+    /// [`Self::caused_by`], so match it by `err_code` and [`Self::write_class`].
     STORE_FAILED = 503 10077 "store failed";
     /// A work-queue consumer must acknowledge each message explicitly.
     WORK_QUEUE_NEEDS_EXPLICIT_ACK = 400 10098 "workqueue stream requires explicit ack";
@@ -112,8 +128,11 @@ fixed! {
     BATCH_DISABLED = 400 10174 "atomic publish is disabled";
     /// A batch message has no sequence number.
     BATCH_SEQUENCE_MISSING = 400 10175 "atomic publish sequence is missing";
-    /// Parts of the batch are missing, late or could not be staged.
+    /// Parts of the batch are missing or late.
     BATCH_INCOMPLETE = 400 10176 "atomic publish batch is incomplete";
+    /// The batch could not be written or synced while it was staged, and none of it is stored. This
+    /// code is specific to the engine.
+    BATCH_NOT_STAGED = 500 19004 "atomic publish batch could not be staged";
     /// The batch id is empty or too long.
     BATCH_ID_INVALID = 400 10179 "atomic publish batch ID is invalid";
     /// The batch exceeds the maximum size.
@@ -125,6 +144,51 @@ fixed! {
 }
 
 impl ApiError {
+    /// Adds the class and the OS message of a write error, but not its path. The class also sets
+    /// the status.
+    pub fn caused_by(self, error: &WriteError) -> Self {
+        let class = error.client_class();
+        let os_message = error.os_message().map(|message| format!(": {message}"));
+        let (text, os_message) = (self.description, os_message.unwrap_or_default());
+        Self {
+            code: status_of(class),
+            err_code: self.err_code,
+            description: format!("{text}{os_message}{}", label_of(class)).into(),
+        }
+    }
+
+    /// Adds to the description whether the request may have taken effect.
+    pub fn with_effect(mut self, effect: Effect) -> Self {
+        self.description.to_mut().push_str(match effect {
+            Effect::None => NO_EFFECT,
+            Effect::Unknown => UNKNOWN_EFFECT,
+        });
+        self
+    }
+
+    /// Returns the class of the write error that caused this error, if one did.
+    pub fn write_class(&self) -> Option<ClientClass> {
+        use ClientClass::{Full, Other, Permission, ReadOnly};
+
+        // Other errors have the status 500 too, so the status alone is not enough.
+        [Full, ReadOnly, Permission, Other]
+            .into_iter()
+            .find(|class| {
+                self.code == status_of(*class) && self.description.contains(&label_of(*class))
+            })
+    }
+
+    /// Returns the effect that [`Self::with_effect`] added, if any.
+    pub fn effect(&self) -> Option<Effect> {
+        if self.description.ends_with(NO_EFFECT) {
+            Some(Effect::None)
+        } else {
+            self.description
+                .ends_with(UNKNOWN_EFFECT)
+                .then_some(Effect::Unknown)
+        }
+    }
+
     /// Returns the error for a publish that expected a different last sequence.
     pub fn wrong_last_sequence(last_seq: u64) -> Self {
         Self {
@@ -188,4 +252,17 @@ impl ApiError {
             description: reason.to_string().into(),
         }
     }
+}
+
+fn status_of(class: ClientClass) -> u16 {
+    match class {
+        ClientClass::Full => 507,
+        ClientClass::ReadOnly => 423,
+        ClientClass::Permission => 403,
+        ClientClass::Other => 500,
+    }
+}
+
+fn label_of(class: ClientClass) -> String {
+    format!(" (class: {class})")
 }

@@ -114,7 +114,7 @@ pub enum AbandonReason {
     Incomplete,
     /// The batch exceeds the message or size limit.
     Large,
-    /// The buffered messages could not be flushed to disk (G-4). The stream itself is healthy.
+    /// The buffered messages could not be written or synced (G-4). The stream itself is intact.
     FlushError,
 }
 
@@ -133,7 +133,8 @@ impl AbandonReason {
     pub fn error(self) -> ApiError {
         match self {
             Self::Large => ApiError::BATCH_TOO_LARGE,
-            Self::Timeout | Self::Incomplete | Self::FlushError => ApiError::BATCH_INCOMPLETE,
+            Self::Timeout | Self::Incomplete => ApiError::BATCH_INCOMPLETE,
+            Self::FlushError => ApiError::BATCH_NOT_STAGED,
         }
     }
 }
@@ -324,7 +325,7 @@ mod tests {
         );
         assert_eq!(
             AbandonReason::FlushError.error(),
-            ApiError::BATCH_INCOMPLETE
+            ApiError::BATCH_NOT_STAGED
         );
 
         let mut misreported = staged();

@@ -83,27 +83,47 @@ impl Engine {
 
     /// Proposes a change, locally or through the leader, without waiting for the result.
     pub(crate) async fn propose_change(self: &Arc<Self>, change: MetaChange) {
+        let _is_sent = self.try_propose(change, || {}).await;
+    }
+
+    /// Like [`Self::propose_change`], but returns `false` if nothing was sent. Calls `announce` once
+    /// there is a leader to take the proposal, and before forwarding it.
+    pub(crate) async fn try_propose(
+        self: &Arc<Self>,
+        change: MetaChange,
+        announce: impl FnOnce(),
+    ) -> bool {
         let entry = MetaEntry {
             origin: self.me(),
             proposal: 0,
             change,
         };
-        let Some(node) = self.meta() else { return };
+        let Some(node) = self.meta().filter(|node| !node.is_closed()) else {
+            return false;
+        };
         let data = match encode_readable(&entry) {
             Ok(data) => data,
-            Err(error) => return tracing::error!(%error, "a change is not proposed"),
+            Err(error) => {
+                tracing::error!(%error, "a change is not proposed");
+                return false;
+            }
         };
-        if let Err(ProposeError::NotLeader {
-            leader: Some(leader),
-        }) = node.propose(None, data.clone()).await
-        {
-            self.context.network.send(
-                leader,
-                PeerFrame::Proposal {
-                    group: GroupName::new(meta::GROUP),
-                    data,
-                },
-            );
+
+        let network = &self.context.network;
+        match node.propose(None, data.clone()).await {
+            // The node may have accepted the proposal before it closed.
+            Ok(_) | Err(ProposeError::Closed(_)) => {
+                announce();
+                true
+            }
+            Err(ProposeError::NotLeader {
+                leader: Some(leader),
+            }) if network.is_reachable(leader) => {
+                announce();
+                let group = GroupName::new(meta::GROUP);
+                network.try_send(leader, PeerFrame::Proposal { group, data })
+            }
+            Err(_) => false,
         }
     }
 

@@ -8,6 +8,7 @@ use crate::core::assignment::RaftGroup;
 use crate::core::health::{AssetFacts, EngineFacts, EntityFacts, MetaFacts, NodeFacts};
 use crate::member::Member;
 use crate::raft::Node;
+use crate::stream::Stream;
 
 /// A stream or consumer that is assigned to this server, copied out of the assignments.
 struct Assigned {
@@ -94,10 +95,7 @@ impl Engine {
                 if stream.is_none() && crate::mutant!(HealthLeaksEngineLock) {
                     std::mem::forget(self.state.read());
                 }
-                stream.map(|stream| EntityFacts {
-                    is_catching_up: stream.is_catching_up(),
-                    ..entity_facts(stream.member())
-                })
+                stream.map(|stream| stream_facts(&stream))
             }
             #[cfg(feature = "mutation")]
             AssetKey::Consumer(key) if crate::mutant!(HealthHoldsConsumerMapGuard) => {
@@ -129,6 +127,21 @@ impl Engine {
                 .map(|node| node_facts(&node)),
             entity,
         }
+    }
+}
+
+fn stream_facts(stream: &Stream) -> EntityFacts {
+    let facts = entity_facts(stream.member());
+    let of_staging = || {
+        Some(format!(
+            "staged batches: {}",
+            stream.staging_error()?.report()
+        ))
+    };
+    EntityFacts {
+        is_catching_up: stream.is_catching_up(),
+        write_error: facts.write_error.or_else(of_staging),
+        ..facts
     }
 }
 

@@ -111,8 +111,8 @@ pub struct Store {
     pub block_bytes: u64,
     /// `true` to sync a single-replica stream in every call that changes it.
     pub sync_always: bool,
-    /// `true` to report a failed write to the publisher of a single-replica stream. Otherwise the
-    /// publisher gets no response.
+    /// `true` to report a failed write to the client of a single-replica stream or consumer.
+    /// Otherwise the client gets no response.
     pub answer_failed_writes: bool,
 }
 
@@ -164,7 +164,7 @@ impl Default for Store {
         Self {
             block_bytes: 8 << 20,
             sync_always: false,
-            answer_failed_writes: false,
+            answer_failed_writes: true,
         }
     }
 }

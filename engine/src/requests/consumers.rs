@@ -6,7 +6,6 @@ use std::sync::Arc;
 use interlock_sync::time::{Duration, Instant, sleep};
 
 use super::placing::{n_replicas_in, servers_of_consumer};
-use super::streams::refusal;
 use crate::api::{Request, Response};
 use crate::core::admission::{refuse_change, refuse_config, refuse_consumer};
 use crate::core::api_error::ApiError;
@@ -65,7 +64,7 @@ impl Engine {
 
         match self.change(MetaChange::AssignConsumer(assignment)).await {
             Ok(()) => self.consumer_info_once_it_runs(&key).await,
-            Err(error) => refusal(error),
+            Err(error) => self.refusal(error),
         }
     }
 
@@ -160,8 +159,8 @@ impl Engine {
                 consumer: key.name.clone(),
             };
             let response = Box::pin(self.handle(request)).await;
-            let is_early =
-                matches!(response, Response::Error(_)) && self.consumer_assignment(key).is_some();
+            let is_early = matches!(&response, Response::Error(error) if error.write_class().is_none())
+                && self.consumer_assignment(key).is_some();
             if !is_early || Instant::now() >= deadline || self.is_stopping() {
                 return response;
             }
@@ -181,7 +180,7 @@ impl Engine {
             .await
         {
             Ok(()) => Response::Done,
-            Err(error) => refusal(error),
+            Err(error) => self.refusal(error),
         }
     }
 
@@ -202,7 +201,7 @@ impl Engine {
             .await
         {
             Ok(()) => self.consumer_info_once_it_runs(&key).await,
-            Err(error) => refusal(error),
+            Err(error) => self.refusal(error),
         }
     }
 

@@ -10,9 +10,12 @@ use std::sync::Arc;
 use interlock_sync::time::{Duration, Instant, sleep};
 
 use crate::api::{AckKind, MessageAt, Request, Response};
+use crate::consumer::Consumer;
 use crate::core::api_error::ApiError;
+use crate::core::meta::Assignments;
 use crate::core::names::{ConsumerKey, ServerId};
 use crate::engine::Engine;
+use crate::member::Member;
 use crate::peer::PeerFrame;
 use crate::stream::{NoAnswer, Stream};
 
@@ -45,9 +48,14 @@ enum Route {
 impl Engine {
     /// Handles a client request, locally or by forwarding it to the responsible server.
     pub async fn handle(self: &Arc<Self>, request: Request) -> Response {
+        self.handle_borrowed(&request).await
+    }
+
+    /// Like [`Self::handle`], for a caller that still needs the request afterwards.
+    pub(crate) async fn handle_borrowed(self: &Arc<Self>, request: &Request) -> Response {
         let deadline = Instant::now() + LEADER_LIMIT;
         loop {
-            let response = self.try_once(&request).await;
+            let response = self.try_once(request).await;
             let has_no_leader = match &response {
                 Response::Error(error) => *error == ApiError::NOT_LEADER,
                 _ => false,
@@ -328,7 +336,7 @@ impl Engine {
             Request::MessageDelete { seq, .. } => stream.remove_message(seq).await,
             _ => Err(NoAnswer::NotLeader),
         };
-        answered.unwrap_or_else(|no_answer| self.response_for_failure(&no_answer))
+        answered.unwrap_or_else(|no_answer| self.response_for_failure(stream.member(), &no_answer))
     }
 
     async fn handle_for_consumer(self: &Arc<Self>, request: Request) -> Response {
@@ -346,12 +354,12 @@ impl Engine {
             },
             _ => return Response::Error(ApiError::NOT_LEADER),
         };
-        let Some(consumer) = self
-            .consumer(&key)
-            .filter(|consumer| consumer.member().leads())
-        else {
+        let Some(consumer) = self.consumer(&key) else {
             return Response::Error(ApiError::NOT_LEADER);
         };
+        if !consumer.member().leads() {
+            return self.response_without_leadership(&consumer);
+        }
 
         let answered = match request {
             Request::ConsumerInfo { .. } => match consumer.begin().await {
@@ -374,21 +382,75 @@ impl Engine {
             Request::Ack { seq, kind, .. } => consumer.acknowledge(seq, kind).await,
             _ => Err(NoAnswer::NotLeader),
         };
-        answered.unwrap_or_else(|no_answer| self.response_for_failure(&no_answer))
-    }
-
-    fn response_for_failure(&self, no_answer: &NoAnswer) -> Response {
-        match no_answer {
-            NoAnswer::NotLeader => Response::Error(ApiError::NOT_LEADER),
-            NoAnswer::Unknown => Response::Error(ApiError::OUTCOME_UNKNOWN),
-            NoAnswer::NotWritten if self.context().settings.answers_failed_writes => {
-                Response::Error(ApiError::STORE_FAILED)
-            }
-            // Send no response. A rejection would be a decision that all replicas must share, and
-            // this failure is local (W9).
-            NoAnswer::NotWritten => Response::Silence,
+        match answered {
+            Ok(response) => response,
+            Err(NoAnswer::NotLeader) => self.response_without_leadership(&consumer),
+            Err(no_answer) => self.response_for_failure(consumer.member(), &no_answer),
         }
     }
+
+    /// Returns the response to a request that `member` could not carry out.
+    fn response_for_failure(&self, member: &Member, no_answer: &NoAnswer) -> Response {
+        Response::Error(match no_answer {
+            NoAnswer::NotLeader => ApiError::NOT_LEADER,
+            NoAnswer::Unknown => ApiError::OUTCOME_UNKNOWN,
+            _ if !self.context().settings.answers_failed_writes => return Response::Silence,
+            NoAnswer::NotWritten | NoAnswer::NotDurable => match member.write_error.get() {
+                Some(error) => ApiError::STORE_FAILED
+                    .caused_by(&error)
+                    .with_effect(no_answer.effect()),
+                // The write has not failed, but did not finish in time.
+                None => ApiError::OUTCOME_UNKNOWN,
+            },
+        })
+    }
+
+    /// Returns the response of a consumer that does not lead. The only replica stops leading when
+    /// its write fails, and no other server will take over.
+    fn response_without_leadership(&self, consumer: &Consumer) -> Response {
+        let member = consumer.member();
+        let has_failed_for_good = self.context().settings.answers_failed_writes
+            && member.write_error.is_set()
+            && self
+                .consumer_assignment(consumer.key())
+                .is_some_and(|assigned| assigned.group.peers == [self.me()]);
+        if has_failed_for_good {
+            self.response_for_failure(member, &NoAnswer::NotWritten)
+        } else {
+            Response::Error(ApiError::NOT_LEADER)
+        }
+    }
+}
+
+/// Returns `true` if `server` has the only replica of the stream or consumer that a request reads
+/// or writes.
+pub(crate) fn is_served_only_by(
+    assignments: &Assignments,
+    server: ServerId,
+    request: &Request,
+) -> bool {
+    let of_stream = |name: &str| Some(&assignments.stream(name)?.assignment.group);
+    let group = match request {
+        Request::Publish(publish) => assignments.stream_of(&publish.subject).and_then(of_stream),
+        Request::StreamInfo(stream)
+        | Request::StreamFill { stream, .. }
+        | Request::StreamPurge { stream, .. }
+        | Request::MessageGet { stream, .. }
+        | Request::MessageGetDirect { stream, .. }
+        | Request::MessageDelete { stream, .. } => of_stream(stream),
+        Request::ConsumerInfo { stream, consumer }
+        | Request::Fetch {
+            stream, consumer, ..
+        }
+        | Request::Ack {
+            stream, consumer, ..
+        } => assignments
+            .stream(stream)
+            .and_then(|stream| stream.consumers.get(consumer))
+            .map(|consumer| &consumer.group),
+        _ => None,
+    };
+    group.is_some_and(|group| group.peers == [server])
 }
 
 /// Returns `true` if a request is idempotent, so that it can be retried when its outcome is

@@ -7,7 +7,7 @@ use interlock_sync::time::{Duration, Instant, sleep};
 
 use crate::api::{Request, Response};
 use crate::core::admission::streams_overlap;
-use crate::core::api_error::ApiError;
+use crate::core::api_error::{ApiError, Effect};
 use crate::core::assignment::{RaftGroup, RequestOrigin, StreamAssignment};
 use crate::core::config::StreamConfig;
 use crate::core::meta::{MetaChange, Refused};
@@ -19,9 +19,9 @@ use crate::engine::{ChangeError, Engine};
 const START_LIMIT: Duration = Duration::from_secs(10);
 const START_PAUSE: Duration = Duration::from_millis(20);
 
-/// Converts a failed assignment change into an error response.
-pub(super) fn refusal(error: ChangeError) -> Response {
-    Response::Error(match error {
+/// Converts a failed assignment change into an error for the client.
+fn error_of(error: ChangeError) -> ApiError {
+    match error {
         ChangeError::Refused(Refused::StreamExists) => ApiError::STREAM_NAME_EXISTS,
         ChangeError::Refused(Refused::StreamsOverlap) => ApiError::SUBJECT_OVERLAP,
         ChangeError::Refused(Refused::ConsumersOverlap) => ApiError::WORK_QUEUE_FILTERS_OVERLAP,
@@ -31,10 +31,25 @@ pub(super) fn refusal(error: ChangeError) -> Response {
         ChangeError::NotLeader(_) | ChangeError::Refused(Refused::Outdated) => ApiError::NOT_LEADER,
         ChangeError::Unknown => ApiError::OUTCOME_UNKNOWN,
         ChangeError::Unavailable(_) => ApiError::UNAVAILABLE,
-    })
+    }
 }
 
 impl Engine {
+    /// Returns the response to a failed assignment change. On a standalone server, a change is only
+    /// unavailable if its file could not be replaced.
+    pub(super) fn refusal(&self, error: ChangeError) -> Response {
+        let settings = &self.context().settings;
+        let is_failed_write = matches!(error, ChangeError::Unavailable(_))
+            && !settings.is_clustered()
+            && settings.answers_failed_writes;
+        Response::Error(match is_failed_write.then(|| self.meta_error()).flatten() {
+            Some(cause) => ApiError::STORE_FAILED
+                .caused_by(&cause)
+                .with_effect(Effect::Unknown),
+            None => error_of(error),
+        })
+    }
+
     /// Returns `true` if this server leads the cluster's metadata group or is standalone.
     pub(super) fn leads_meta(&self) -> bool {
         !self.context().settings.is_clustered()
@@ -78,7 +93,7 @@ impl Engine {
 
         match self.change(MetaChange::AssignStream(assignment)).await {
             Ok(()) => self.info_once_it_runs(&name).await,
-            Err(error) => refusal(error),
+            Err(error) => self.refusal(error),
         }
     }
 
@@ -110,8 +125,8 @@ impl Engine {
         let deadline = Instant::now() + START_LIMIT;
         loop {
             let response = Box::pin(self.handle(Request::StreamInfo(name.to_owned()))).await;
-            let is_early =
-                matches!(response, Response::Error(_)) && self.stream_assignment(name).is_some();
+            let is_early = matches!(&response, Response::Error(error) if error.write_class().is_none())
+                && self.stream_assignment(name).is_some();
             if !is_early || Instant::now() >= deadline || self.is_stopping() {
                 return response;
             }
@@ -172,7 +187,7 @@ impl Engine {
             }))
             .await;
         if let Err(error) = changed {
-            return refusal(error);
+            return self.refusal(error);
         }
 
         if is_moved {
@@ -222,7 +237,7 @@ impl Engine {
                 self.move_consumers(name).await;
                 self.info_once_it_runs(name).await
             }
-            Err(error) => refusal(error),
+            Err(error) => self.refusal(error),
         }
     }
 
@@ -239,7 +254,7 @@ impl Engine {
         };
         match self.change(removal).await {
             Ok(()) => Response::Done,
-            Err(error) => refusal(error),
+            Err(error) => self.refusal(error),
         }
     }
 

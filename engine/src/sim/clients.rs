@@ -13,7 +13,7 @@ use super::history::{Attempt, Batch, History, LastSeqRead, Purge, Removal};
 use super::swarm::{Swarm, TestStream};
 use super::world::Servers;
 use crate::api::{Expectations, Publish, Request, Response};
-use crate::core::api_error::ApiError;
+use crate::core::api_error::{ApiError, Effect};
 use crate::core::entry::BatchPart;
 
 /// The time that a client waits for a response.
@@ -249,10 +249,18 @@ async fn publish(clients: &Arc<Clients>, random: &mut Random, sending: Sending) 
             }
             break;
         }
-        attempt.is_refused = expected.is_some_and(|_| is_wrong_sequence(&response));
+        // After several tries, the last response says nothing about the earlier ones.
+        attempt.is_refused = (expected.is_some() && is_wrong_sequence(&response))
+            || (tries == 1 && had_no_effect(&response));
     }
 
     clients.history.lock().attempts.push(attempt);
+}
+
+/// Returns `true` for a write error that promises that the message is not stored. After any other
+/// write error the message may or may not be stored.
+fn had_no_effect(response: &Response) -> bool {
+    matches!(response, Response::Error(error) if error.effect() == Some(Effect::None))
 }
 
 fn is_wrong_sequence(response: &Response) -> bool {

@@ -10,10 +10,10 @@ use interlock_sync::token::CancellationToken;
 use super::Stream;
 use super::publish::{NoAnswer, entry_of};
 use crate::api::{Publish, Response};
-use crate::batches::{Abandoned, Batches, Outcome};
+use crate::batches::{Abandoned, Batches, Outcome, not_staged};
 use crate::core::api_error::ApiError;
 use crate::core::entry::{self, Origin, StreamEntry};
-use crate::core::write_error::WriteError;
+use crate::core::write_error::{ErrorClass, WriteError};
 use crate::events::Event;
 
 /// The unfinished atomic batches that this server buffers as leader. The buffer is created on first
@@ -23,13 +23,23 @@ pub(super) struct Stage {
     /// Lets only one task at a time create the batch buffer. Held across disk I/O.
     making: AsyncMutex<()>,
     /// A leaf lock: nothing is called while it is held.
-    made: Mutex<Option<(CancellationToken, Arc<Batches>)>>,
+    made: Mutex<Made>,
+}
+
+#[derive(Default)]
+struct Made {
+    /// The batch buffer, and the period of leadership that it belongs to.
+    buffer: Option<(CancellationToken, Arc<Batches>)>,
+    /// The first write error since staging last worked. Each batch has a new file, so a batch that
+    /// succeeds shows that the error is over. A change of leader shows nothing.
+    error: Option<WriteError>,
 }
 
 impl Stage {
     fn batches(&self) -> Option<Arc<Batches>> {
         let made = self.made.lock();
-        made.as_ref()
+        made.buffer
+            .as_ref()
             .filter(|(leadership, _)| !leadership.is_cancelled())
             .map(|(_, batches)| batches.clone())
     }
@@ -42,9 +52,34 @@ impl Stream {
             .stage
             .made
             .lock()
+            .buffer
             .as_ref()
             .map(|(_, batches)| batches.clone());
         batches.map_or(0, |batches| batches.n_open())
+    }
+
+    /// Returns the write error of staged batches, until a later batch succeeds on this server.
+    pub fn staging_error(&self) -> Option<WriteError> {
+        self.stage.made.lock().error.clone()
+    }
+
+    /// Records whether staging works. An error reaches the handler for its class under the same
+    /// rule as an error of the store: a full disk does not stop the engine for a single replica.
+    fn record_staging(&self, written: Result<(), &WriteError>) {
+        let Err(error) = written else {
+            self.stage.made.lock().error = None;
+            return;
+        };
+        self.stage
+            .made
+            .lock()
+            .error
+            .get_or_insert_with(|| error.clone());
+
+        if error.class() == ErrorClass::Permission || self.member.group().is_replicated() {
+            let source = format!("staged batches of stream {}", self.name);
+            self.context.report_fatal_error(&source, error);
+        }
     }
 
     /// Stages one message of a batch. On the last message, proposes the whole batch and waits for
@@ -62,7 +97,8 @@ impl Stream {
             Ok(batches) => batches,
             Err(error) => {
                 tracing::error!("stream {}: no batch can be staged: {error}", self.name);
-                return Ok(Response::Error(ApiError::BATCH_INCOMPLETE));
+                self.record_staging(Err(&error));
+                return Ok(Response::Error(not_staged(&error)));
             }
         };
 
@@ -107,11 +143,17 @@ impl Stream {
             tell,
         )
         .await;
+        let stream = Arc::downgrade(self);
+        let on_written = Box::new(move |written: Result<(), &WriteError>| {
+            if let Some(stream) = stream.upgrade() {
+                stream.record_staging(written);
+            }
+        });
         let batches = match opened {
-            Ok(batches) => Arc::new(batches),
+            Ok(batches) => Arc::new(batches.observed_by(on_written)),
             Err(error) => return Ok(Err(error)),
         };
-        *self.stage.made.lock() = Some((leadership.clone(), batches.clone()));
+        self.stage.made.lock().buffer = Some((leadership.clone(), batches.clone()));
 
         let watched = batches.clone();
         let watching = async move {

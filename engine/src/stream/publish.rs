@@ -8,12 +8,13 @@ use interlock_sync::time::Duration;
 use super::Stream;
 use super::apply::Failure;
 use crate::api::{MESSAGE_BYTES_MAX, MSG_ID_BYTES_MAX, PubAck, Publish, Response};
-use crate::core::api_error::ApiError;
+use crate::core::api_error::{ApiError, Effect};
 use crate::core::config::StreamConfig;
 use crate::core::entry::{self, Origin, StreamEntry};
 use crate::core::stream::Answer;
 use crate::core::subject::refuse_subject;
 use crate::failpoint;
+use crate::member::Member;
 use crate::raft::ProposeError;
 
 /// The maximum time a client waits for its entry to be applied.
@@ -51,8 +52,30 @@ pub(crate) enum NoAnswer {
     NotLeader,
     /// The outcome of the request is unknown.
     Unknown,
-    /// The write failed. The client gets no response, or an error if the settings ask for one.
+    /// An earlier write has failed, so nothing of this request was written.
     NotWritten,
+    /// The request's own write or sync failed or did not finish. Its data may be on the disk.
+    NotDurable,
+}
+
+impl NoAnswer {
+    /// Returns the reason for refusing a request to a member that has a write error. A replica
+    /// hands its leadership over, so the request is retried with the next leader.
+    pub(crate) fn after_write_error(member: &Member) -> Self {
+        if member.node().is_some() {
+            Self::NotLeader
+        } else {
+            Self::NotWritten
+        }
+    }
+
+    /// Returns the effect of the request.
+    pub(crate) fn effect(&self) -> Effect {
+        match self {
+            Self::NotLeader | Self::NotWritten => Effect::None,
+            Self::Unknown | Self::NotDurable => Effect::Unknown,
+        }
+    }
 }
 
 impl Stream {
@@ -86,7 +109,10 @@ impl Stream {
             match self.publish(publish).await {
                 Ok(Response::Published(_)) => {}
                 Ok(refused) => return refused,
-                Err(_) => return failed("a message was not stored"),
+                Err(_) => {
+                    let error = ApiError::restore_failed("a message was not stored");
+                    return Response::Error(self.with_write_error(error));
+                }
             }
         }
         failpoint!("restore_ends");
@@ -133,9 +159,10 @@ impl Stream {
         };
         match self.change(entry).await {
             Ok(answer) => Ok(self.response(answer)),
-            Err(NoAnswer::NotWritten) => Ok(Response::Error(ApiError::purge_failed(
-                self.write_error_text(),
-            ))),
+            Err(failed @ (NoAnswer::NotWritten | NoAnswer::NotDurable)) => {
+                let error = self.with_write_error(ApiError::purge_failed("purge failed"));
+                Ok(Response::Error(error.with_effect(failed.effect())))
+            }
             Err(no_answer) => Err(no_answer),
         }
     }
@@ -146,10 +173,9 @@ impl Stream {
             .change(|origin| StreamEntry::Remove { origin, seq })
             .await
         {
-            Err(NoAnswer::NotWritten) => {
-                return Ok(Response::Error(ApiError::delete_failed(
-                    self.write_error_text(),
-                )));
+            Err(failed @ (NoAnswer::NotWritten | NoAnswer::NotDurable)) => {
+                let error = self.with_write_error(ApiError::delete_failed("delete failed"));
+                return Ok(Response::Error(error.with_effect(failed.effect())));
             }
             answer => answer?,
         };
@@ -160,12 +186,12 @@ impl Stream {
         })
     }
 
-    fn write_error_text(&self) -> String {
-        self.member
-            .write_error
-            .get()
-            .map(|error| error.to_string())
-            .unwrap_or_default()
+    /// Adds the class of the stream's write error, if it has one.
+    fn with_write_error(&self, error: ApiError) -> ApiError {
+        match self.member.write_error.get() {
+            Some(cause) => error.caused_by(&cause),
+            None => error,
+        }
     }
 
     /// Proposes a configuration without waiting for the result.
@@ -251,7 +277,7 @@ impl Stream {
         if !self.member.leads() {
             Err(NoAnswer::NotLeader)
         } else if self.member.write_error.is_set() && !crate::mutant!(AckFailedWrite) {
-            Err(NoAnswer::NotWritten)
+            Err(NoAnswer::after_write_error(&self.member))
         } else {
             Ok(())
         }
@@ -269,12 +295,12 @@ impl Stream {
                 return Err(if failure == Failure::Closed {
                     NoAnswer::NotLeader
                 } else {
-                    NoAnswer::NotWritten
+                    NoAnswer::NotDurable
                 });
             }
         };
         if !self.until_durable(index).await {
-            return Err(NoAnswer::NotWritten);
+            return Err(NoAnswer::NotDurable);
         }
         self.settle(settled);
         Ok(())

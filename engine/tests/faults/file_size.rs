@@ -3,6 +3,7 @@
 
 use interlock_engine::client::ClientError;
 use interlock_engine::core::api_error::ApiError;
+use interlock_engine::core::write_error::ClientClass;
 
 use crate::publishers::check;
 use crate::servers::{Servers, Wrapper, directly};
@@ -26,7 +27,8 @@ async fn a_stream_of_one_replica_latches() {
 
     let refused = publisher.publish_until_refused().await;
     assert!(
-        matches!(&refused, ClientError::Refused(error) if *error == ApiError::STORE_FAILED),
+        matches!(&refused, ClientError::Refused(error) if error.err_code == ApiError::STORE_FAILED.err_code
+            && error.write_class() == Some(ClientClass::Other)),
         "{refused}"
     );
     assert!(

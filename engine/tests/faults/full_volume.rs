@@ -5,6 +5,7 @@ use std::os::unix::fs::symlink;
 
 use interlock_engine::client::ClientError;
 use interlock_engine::core::api_error::ApiError;
+use interlock_engine::core::write_error::ClientClass;
 
 use crate::private_volume::PrivateVolume;
 use crate::publishers::{check, compare, read};
@@ -38,7 +39,8 @@ async fn a_stream_of_one_replica_latches_and_the_server_goes_on() {
     let mut publisher = servers.stream("T", 1, None, 4096).await;
     let refused = publisher.publish_until_refused().await;
     assert!(
-        matches!(&refused, ClientError::Refused(error) if *error == ApiError::STORE_FAILED),
+        matches!(&refused, ClientError::Refused(error) if error.err_code == ApiError::STORE_FAILED.err_code
+            && error.write_class() == Some(ClientClass::Full)),
         "{refused}"
     );
     assert!(
@@ -129,7 +131,8 @@ async fn a_block_that_takes_no_byte() {
     symlink("/dev/full", &block).unwrap();
     let refused = publisher.publish_until_refused().await;
     assert!(
-        matches!(&refused, ClientError::Refused(error) if *error == ApiError::STORE_FAILED),
+        matches!(&refused, ClientError::Refused(error) if error.err_code == ApiError::STORE_FAILED.err_code
+            && error.write_class() == Some(ClientClass::Full)),
         "{refused}"
     );
     expect_failed_store(&servers, &["2.blk", NO_SPACE, CLASS]).await;

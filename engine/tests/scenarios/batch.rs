@@ -103,7 +103,7 @@ scenario!(s_81_a_failed_flush_is_a_reason_of_its_own, "S-81", [ReportFlushErrorA
     // 5 is EIO.
     stage.disk.fail(Fault::always(Operation::Sync, ".batch", 5));
     let outcome = handed_out(stage.message("a", 2, true).await);
-    expect(outcome == Err(ApiError::BATCH_INCOMPLETE), format!("the client learns {outcome:?}"))?;
+    expect(outcome.as_ref().is_err_and(|error| error.err_code == ApiError::BATCH_NOT_STAGED.err_code), format!("the client learns {outcome:?}"))?;
     expect(stage.reasons() != [AbandonReason::Timeout], "the batch is said to have timed out")?;
     expect(stage.reasons() == [AbandonReason::FlushError], format!("told were {:?}", stage.reported()))?;
     let cause = stage.reported()[0].cause.clone();

@@ -189,10 +189,16 @@ pub(crate) async fn answers(world: &World, via: ServerId) -> bool {
     matches!(world.request(via, request).await, Response::Consumer(_))
 }
 
-/// Waits until the consumer's leader has proposed the removal `n` times.
+/// Returns how many times a server has tried to propose the removal, with or without a meta leader.
+fn n_attempts(world: &World, id: ServerId) -> usize {
+    let is_unsent = |event: &Event| matches!(event, Event::RemovalNotSent { .. });
+    proposals(world, id).len() + crate::write_errors::reported(world, id, is_unsent).len()
+}
+
+/// Waits until the consumer's leader has tried to propose the removal `n` times.
 pub(crate) async fn until_proposed(world: &World, here: ServerId, n: usize) -> Outcome {
     let proposed = world
-        .until(INTERVAL_MAX, |world| proposals(world, here).len() >= n)
+        .until(INTERVAL_MAX, |world| n_attempts(world, here) >= n)
         .await;
     expect(
         proposed,
@@ -311,7 +317,7 @@ scenario!(s_30_without_quorum_it_stays, "S-30", [
     }
     sleep(Duration::from_secs(600)).await;
     expect(is_here(&world, here) && answers(&world, here).await, "deleted without the meta layer")?;
-    let n_repeated = proposals(&world, here).len();
+    let n_repeated = n_attempts(&world, here);
     // Serving a fetch counts as activity: the retry loop ends and the inactivity timer continues.
     let (seqs, _) = world.fetch(here, "T", "C", NO_WAIT).await?;
     expect(seqs == [1], format!("delivered {seqs:?}"))?;
@@ -353,7 +359,7 @@ scenario!(s_31_a_raised_threshold_is_respected, "S-31", [DeleteOnAssignmentMisma
     sleep(Duration::from_secs(240)).await;
     expect(is_here(&world, here) || !meta_has(&world, here), "deleted by its own server")?;
     expect(created_ns(&world, here) == created && created.is_some(), "deleted although its threshold was raised")?;
-    expect(proposals(&world, here).len() == 2, "proposed although its threshold was raised")?;
+    expect(n_attempts(&world, here) == 2, "proposed although its threshold was raised")?;
     expect(world.until(Duration::from_secs(620), is_gone).await, "the timer was not armed again")
 });
 

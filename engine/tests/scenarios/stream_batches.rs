@@ -248,10 +248,10 @@ scenario!(s_81_a_failing_flush_at_the_commit, "S-81", [ReportFlushErrorAsTimeout
         let [(reason, cause)] = reported.as_slice() else { return Err(format!("told {reported:?}, answered {response:?}")) };
         expect(*reason == "flush_error", format!("the reason is {reason}"))?;
         expect(cause.contains("flush") && cause.contains("os error 5"), format!("the cause is {cause}"))?;
-        expect(response == Response::Error(ApiError::BATCH_INCOMPLETE), format!("{response:?}"))?;
+        expect(matches!(&response, Response::Error(error) if error.err_code == ApiError::BATCH_NOT_STAGED.err_code), format!("{response:?}"))?;
         is_cleaned(&world, leader)?;
         expect(error_on(&world, leader).is_none(), "the stream has an error")?;
-        expect(health(&world, leader)?.http_status == 200, format!("{:?}", health(&world, leader)?))?;
+        expect(health(&world, leader)?.http_status == 503, format!("{:?}", health(&world, leader)?))?;
         world.publish(leader, "T.a", b"after").await?;
         expect(world.payloads(leader, "T").len() == 2, "half of a batch was stored")?;
         // Once the disk works again, the next batch with the same id succeeds.

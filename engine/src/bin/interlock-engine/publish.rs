@@ -90,6 +90,13 @@ impl Numbered<'_> {
             let Err(error) = self.publish_until_error().await else {
                 continue;
             };
+            // Do not ask the stream how far it got: it also counts messages whose sync failed.
+            if error.is_permanent() {
+                let (acked, count) = (self.acked, self.count);
+                return Err(error)
+                    .with_context(|| format!("stopped with {acked} of {count} acknowledged"));
+            }
+
             self.n_interruptions += 1;
             tracing::info!("at message {}: {error}", self.acked);
             if self.acked > progress.0 {
@@ -124,14 +131,19 @@ impl Numbered<'_> {
     async fn publish_until_error(&mut self) -> Result<(), ClientError> {
         let mut waiting: VecDeque<Answer> = VecDeque::new();
         let mut next = self.acked + 1;
-        let mut first_error = None;
+        let mut first_error: Option<ClientError> = None;
+        let mut unsent = None;
 
         loop {
             while first_error.is_none()
+                && unsent.is_none()
                 && next <= self.count
                 && waiting.len() < self.args.in_flight as usize
             {
-                waiting.push_back(self.client.begin(self.request(next)).await?);
+                match self.client.begin(self.request(next)).await {
+                    Ok(answer) => waiting.push_back(answer),
+                    Err(error) => unsent = Some(error),
+                }
                 next += 1;
             }
 
@@ -145,11 +157,18 @@ impl Numbered<'_> {
                 Ok(_) => {}
                 // Wait for the other requests in flight first. Only then is it clear which messages
                 // were stored.
-                Err(error) => drop(first_error.get_or_insert(error)),
+                Err(error) => {
+                    let matters_more = first_error
+                        .as_ref()
+                        .is_none_or(|first| error.is_permanent() && !first.is_permanent());
+                    if matters_more {
+                        first_error = Some(error);
+                    }
+                }
             }
         }
 
-        first_error.map_or(Ok(()), Err)
+        first_error.or(unsent).map_or(Ok(()), Err)
     }
 
     fn request(&self, number: u64) -> Request {

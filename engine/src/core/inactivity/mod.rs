@@ -19,7 +19,7 @@
 //! | no own assignment otherwise | warn, and check again after 30 s |
 //! | the meta layer has the same identity | propose the removal and start the retry loop |
 //! | the meta layer has the consumer in another group | check again after the threshold |
-//! | the meta layer has a different consumer, or none | do nothing |
+//! | the meta layer has a different consumer, or none | warn if the consumer is still open, and end the timer |
 //!
 //! A consumer's identity is its stream, name, creation time and raft group.
 
@@ -245,7 +245,7 @@ pub enum Decision {
     Propose(Identity),
     /// Arm the timer again.
     Rearm(Duration, RearmReason),
-    /// Do nothing: the assignment was removed or now belongs to a different consumer.
+    /// End the timer: the assignment was removed or now belongs to a different consumer.
     Done,
 }
 
