@@ -487,7 +487,7 @@ scenario!(s_69_changes_of_a_broken_stream, "S-69", [], async {
             format!("{request:?}: {error:?}"),
         )?;
         expect(
-            error.description.contains("streams/T"),
+            error.description.contains("os error 5") && !error.description.contains("streams/T"),
             format!("the cause is not told: {error:?}"),
         )?;
     }
