@@ -11,6 +11,7 @@ use interlock_sync::time::{Duration, Instant};
 
 use super::entries::{Entries, MessageLocation};
 use super::error::StoreError;
+use super::mark::{Claim, Marker};
 use super::message::StoredMessage;
 use super::record::{
     HEADER_BYTES, Header, Kind, Position, Record, Records, end_of_complete_batches,
@@ -25,6 +26,8 @@ use crate::sticky::Sticky;
 pub(super) struct Block {
     pub(super) number: u64,
     pub(super) path: PathBuf,
+    /// The position of the block's claim in the mark.
+    pub(super) claim_idx: usize,
     /// The block's first write error. It is set while `inner` is locked, so a reader that sees the
     /// error also sees `Inner::lost`.
     pub(super) write_error: Sticky<WriteError>,
@@ -42,6 +45,7 @@ pub(super) struct Inner {
     /// The open file and the mode in which it was opened.
     file: Option<(Arc<dyn VfsFile>, Open)>,
     used: Instant,
+    pub(super) marker: Marker,
     /// The number of bytes of complete records in the file, including the header.
     pub(super) written: u64,
     /// The number of bytes that have been synced.
@@ -86,11 +90,10 @@ fn sync_file(file: &dyn VfsFile) -> io::Result<()> {
     }
 }
 
-/// A file sync that is still to be done. Holds the file and the number of bytes that the sync will
-/// make durable.
+/// A file sync that is still to be done. Holds the file and the claim that the sync will make true.
 pub(super) struct PendingSync {
     file: Arc<dyn VfsFile>,
-    written: u64,
+    claim: Claim,
 }
 
 impl PendingSync {
@@ -101,12 +104,13 @@ impl PendingSync {
 }
 
 impl Block {
-    pub(super) fn new(path: PathBuf, header: Header) -> Self {
+    pub(super) fn new(path: PathBuf, header: Header, claim_idx: usize) -> Self {
         let inner = Inner {
             header,
             is_removed: false,
             file: None,
             used: Instant::now(),
+            marker: Marker::new(&path, &header, claim_idx),
             written: HEADER_BYTES as u64,
             synced: HEADER_BYTES as u64,
             need_sync: false,
@@ -121,6 +125,7 @@ impl Block {
         Self {
             number: header.block,
             path,
+            claim_idx,
             write_error: Sticky::default(),
             inner: Mutex::new(inner),
         }
@@ -180,7 +185,7 @@ impl Block {
 
     /// Reads the file to find out which records of a failed write survived (W6).
     fn rebuild(&self, inner: &mut Inner, vfs: &dyn Vfs, n_pending: usize) {
-        inner.file = None;
+        inner.set_file(None);
         match self.read_whole(vfs) {
             Ok(bytes) => {
                 let begin = usize::try_from(inner.written).unwrap_or(usize::MAX);
@@ -229,7 +234,7 @@ impl Block {
             return Ok(());
         };
         let result = owed.perform();
-        self.record_sync_result(inner, &owed, result)
+        self.record_sync_result(inner, vfs, &owed, result)
     }
 
     /// Returns the sync that the block needs, if any, for the caller to perform. That sync does not
@@ -251,22 +256,24 @@ impl Block {
         inner.need_sync = mutant!(ClearSyncFlagTooLate);
         Ok(Some(PendingSync {
             file,
-            written: inner.written,
+            claim: inner.marker.claim(inner.written),
         }))
     }
 
     /// Records the result of a sync that was performed without the lock.
     pub(super) fn finish_unlocked_sync(
         &self,
+        vfs: &dyn Vfs,
         owed: &PendingSync,
         result: io::Result<()>,
     ) -> Result<(), WriteError> {
-        self.record_sync_result(&mut self.lock(), owed, result)
+        self.record_sync_result(&mut self.lock(), vfs, owed, result)
     }
 
     fn record_sync_result(
         &self,
         inner: &mut Inner,
+        vfs: &dyn Vfs,
         owed: &PendingSync,
         result: io::Result<()>,
     ) -> Result<(), WriteError> {
@@ -280,11 +287,12 @@ impl Block {
         inner.synced = inner.synced.max(if mutant!(ClearSyncFlagTooLate) {
             inner.written
         } else {
-            owed.written
+            owed.claim.bytes
         });
         if mutant!(ClearSyncFlagTooLate) {
             inner.need_sync = false;
         }
+        inner.marker.raise(vfs, owed.claim);
         Ok(())
     }
 
@@ -400,7 +408,7 @@ impl Block {
         let is_idle =
             inner.used.elapsed() >= idle_after && inner.pending.is_empty() && !inner.need_sync;
         if is_idle {
-            inner.file = None;
+            inner.set_file(None);
             inner.pending = Vec::new();
         }
         is_idle
@@ -425,8 +433,10 @@ impl Inner {
     }
 
     /// Replaces the block's open file handle, for example after a rewrite. `None` closes the file.
+    /// The mark's file is closed in either case.
     pub(super) fn set_file(&mut self, file: Option<Arc<dyn VfsFile>>) {
         self.file = file.map(|file| (file, Open::Write));
+        self.marker.close();
     }
 
     /// Returns `true` if the block's file is open.
@@ -451,6 +461,7 @@ impl Inner {
             is_after_durable,
             &mut self.pending,
         );
+        self.marker.note(record);
         u32::try_from(offset).expect("blocks end long before offsets do")
     }
 

@@ -61,24 +61,27 @@ struct RewrittenBlock {
 }
 
 /// The new contents of a block and the locations of its messages.
-struct Image {
+pub(super) struct Image {
     header: Header,
-    bytes: Vec<u8>,
+    pub(super) bytes: Vec<u8>,
+    /// The sequence above which records were left out.
+    last_seq_max: u64,
     places: Vec<(MessageLocation, Needed)>,
     n_removals: u64,
 }
 
 impl Image {
-    fn new(header: Header) -> Self {
+    pub(super) fn new(header: Header) -> Self {
         Self {
             header,
             bytes: header.encode().to_vec(),
+            last_seq_max: u64::MAX,
             places: Vec::new(),
             n_removals: 0,
         }
     }
 
-    fn push(&mut self, record: &Record<'_>, length: u32, needed: Option<Needed>) {
+    pub(super) fn push(&mut self, record: &Record<'_>, length: u32, needed: Option<Needed>) {
         let offset = self.bytes.len() as u64;
         // Every record of a rewritten block was already durable, and every batch was complete.
         let whole = Record {
@@ -281,7 +284,7 @@ impl Store {
         if image.bytes.len() as u64 == inner.written {
             return Ok(CompactionAction::Unchanged);
         }
-        let fresh = self.replace_block_file(block, image, occasion)?;
+        let fresh = self.replace_block_file(block, &mut inner, image, occasion)?;
         adopt(&mut inner, fresh);
         Ok(CompactionAction::Rewrite)
     }
@@ -337,6 +340,9 @@ impl Store {
         }
 
         let mut image = Image::new(header);
+        if let Keep::UpTo(last_seq) = keep {
+            image.last_seq_max = *last_seq;
+        }
         let mut records = Records {
             block: block.number,
             bytes: &bytes,
@@ -373,14 +379,19 @@ impl Store {
         Ok(image)
     }
 
-    /// Writes the block to a temporary file, syncs it and renames it over the old file. The caller
-    /// must sync the directory.
+    /// Lowers the mark, writes the block to a temporary file, syncs it and renames it over the old
+    /// file, which must be durable. The caller must sync the directory.
     fn replace_block_file(
         &self,
         block: &Block,
+        inner: &mut Inner,
         image: Image,
         occasion: RewriteContext,
     ) -> Result<RewrittenBlock, StoreError> {
+        let in_both = inner.written.min(image.bytes.len() as u64);
+        let lowered = inner.marker.lower(self.vfs(), in_both, image.last_seq_max);
+        lowered.map_err(|error| block.keep(error))?;
+
         let temp_path = temp_block_path(self.folder(), block.number);
         let is_synced = match occasion {
             RewriteContext::Inline => !mutant!(SkipInlineCompactionSync),
@@ -413,6 +424,8 @@ impl Store {
 
     fn remove_block(&self, state: &mut State, block: &Block) -> Result<(), StoreError> {
         let mut inner = block.lock();
+        let withdrawn = inner.marker.withdraw(self.vfs());
+        withdrawn.map_err(|error| block.keep(error))?;
         let removed = self.vfs().remove_file(&block.path);
         removed.map_err(|error| block.keep(sticky_write_error("remove", &block.path, &error)))?;
         inner.is_removed = true;
@@ -436,18 +449,22 @@ impl Store {
         self.sync_last(state)?;
 
         if let Some(block) = state.last_block().cloned() {
-            let mut image = self.image(&block, &block.lock(), &Keep::UpTo(last_seq))?;
+            let mut inner = block.lock();
+            let mut image = self.image(&block, &inner, &Keep::UpTo(last_seq))?;
             // Record the last sequence number explicitly. The message with that number may have
             // been removed, and is then missing from the new file.
             let skip = Record::mark(Kind::Skip, last_seq, state.last_index);
             image.push(&skip, RECORD_BYTES as u32, None);
-            let fresh = self.replace_block_file(&block, image, RewriteContext::Inline)?;
+            let fresh =
+                self.replace_block_file(&block, &mut inner, image, RewriteContext::Inline)?;
+            drop(inner);
             state.forget_after(last_seq);
             adopt(&mut block.lock(), fresh);
             // The truncation must be durable before earlier blocks are rewritten. Otherwise, after
             // a crash, those blocks could lack messages that the stream still claims to have.
             state.note_reclaimed();
             self.sync_folder_locked(state)?;
+            self.start_claim(&mut block.lock());
         }
 
         for slot in state.slots.clone().iter().rev() {
@@ -463,7 +480,7 @@ impl Store {
     fn truncate_block(&self, block: &Block, last_seq: u64) -> Result<(), StoreError> {
         let mut inner = block.lock();
         let image = self.image(block, &inner, &Keep::UpTo(last_seq))?;
-        let fresh = self.replace_block_file(block, image, RewriteContext::Inline)?;
+        let fresh = self.replace_block_file(block, &mut inner, image, RewriteContext::Inline)?;
         adopt(&mut inner, fresh);
         Ok(())
     }
@@ -482,7 +499,7 @@ impl Store {
         }
         // A later block's header marks the truncated records as invalid. That block must be durable
         // before the earlier blocks drop those records.
-        self.sync_folder_locked(&mut state)?;
+        self.sync_recovered_state(&mut state)?;
         for block in &cut {
             // The in-memory index already omits the truncated messages, so pass a limit that cuts
             // off nothing more.

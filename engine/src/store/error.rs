@@ -29,7 +29,7 @@ pub enum StoreError {
         /// The record's length in bytes.
         bytes: u64,
     },
-    /// Data could not be read or is corrupt. The store is unchanged.
+    /// Data could not be read, or an open store found it corrupt. The store is unchanged.
     #[error("cannot read {}: {what}", path.display())]
     Read {
         /// The affected file.
@@ -41,6 +41,14 @@ pub enum StoreError {
     /// error.
     #[error(transparent)]
     Write(#[from] WriteError),
+    /// The store does not open because durable data is corrupt or missing. Its files are unchanged.
+    #[error("cannot read {}: {what}", path.display())]
+    Damaged {
+        /// The affected file.
+        path: PathBuf,
+        /// A description of the damage.
+        what: String,
+    },
 }
 
 impl StoreError {
@@ -51,13 +59,29 @@ impl StoreError {
         }
     }
 
+    pub(super) fn damaged(path: &Path, what: impl ToString) -> Self {
+        Self::Damaged {
+            path: path.to_owned(),
+            what: what.to_string(),
+        }
+    }
+
+    /// Returns `true` if a store did not open because of what its files contain or lack. Unlike
+    /// after a failed read, another attempt cannot succeed.
+    pub fn is_damage(&self) -> bool {
+        matches!(self, Self::Damaged { .. })
+    }
+
     /// Returns the error's class. The class is never that of an exceeded stream limit, because the
     /// store does not enforce limits.
     pub fn class(&self) -> ErrorClass {
         match self {
             Self::Closed => ErrorClass::Ignored,
             Self::NotFound(_) => ErrorClass::NotFound,
-            Self::Sequence { .. } | Self::TooLarge { .. } | Self::Read { .. } => ErrorClass::Read,
+            Self::Sequence { .. }
+            | Self::TooLarge { .. }
+            | Self::Read { .. }
+            | Self::Damaged { .. } => ErrorClass::Read,
             Self::Write(error) => error.class(),
         }
     }

@@ -17,10 +17,12 @@ mod compaction;
 mod entries;
 mod error;
 mod flusher;
+mod mark;
 mod message;
 mod read;
 mod record;
 mod recovery;
+mod repair;
 mod state;
 mod subjects;
 mod sync;
@@ -37,6 +39,7 @@ pub use error::StoreError;
 pub use flusher::flusher;
 pub use message::{NewMessage, StoreOptions, StoredMessage, SubjectTotals, SyncPolicy, Totals};
 pub use read::{MessageMetadata, Usage};
+pub use repair::{Inspection, Repair, inspect, repair};
 
 use crate::core::write_error::WriteError;
 use crate::disk::Vfs;
@@ -78,8 +81,8 @@ impl Store {
     /// group's log will replay them.
     ///
     /// # Errors
-    /// Returns a write error if the repair fails. Returns a read error, and changes nothing, if
-    /// durable data is corrupt.
+    /// Returns a write error if the recovery cannot be written. Changes nothing if a read fails, or
+    /// if durable data is corrupt or missing ([`StoreError::is_damage`]).
     pub fn open(options: StoreOptions, replay_from: Option<u64>) -> Result<Arc<Self>, StoreError> {
         let state = recovery::recover(&options, replay_from)?;
         let store = Self {
@@ -187,6 +190,10 @@ impl Store {
             let mut inner = slot.block.lock();
             inner.is_removed = true;
             inner.set_file(None);
+        }
+        // The mark goes first, so that a crash in between does not look like damage.
+        if let Err(error) = mark::remove_mark(self.vfs(), self.folder()) {
+            tracing::warn!(%error, folder = %self.folder().display(), "the mark cannot be removed");
         }
         match self.vfs().remove_folder(&self.options.folder) {
             Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(()),

@@ -1,12 +1,14 @@
 //! The state that the store's lock protects: the ordered blocks and the totals, and the effect of
 //! each record on them.
 
+use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::sync::Arc;
 
 use super::block::{Block, Inner};
 use super::entries::MessageLocation;
 use super::error::StoreError;
+use super::mark::Mark;
 use super::message::{SubjectTotals, SyncPolicy, Totals};
 use super::record::{HEADER_BYTES, Header, Kind, Record};
 use super::subjects::{Filter, SubjectId, Subjects};
@@ -48,6 +50,8 @@ pub(super) struct State {
     /// last changes only in the page cache: the last block, that block's directory entry, a
     /// truncation or a removal. Nothing may be written until they are synced.
     pub(super) is_recovery_synced: bool,
+    /// The mark that will be true once the files found at startup have been synced.
+    pub(super) recovered_mark: Mark,
     /// The number of blocks rewritten or removed so far.
     pub(super) n_reclaimed: u64,
 }
@@ -69,6 +73,7 @@ impl State {
             folder_changes: 0,
             folder_synced: 0,
             is_recovery_synced: true,
+            recovered_mark: Mark::default(),
             n_reclaimed: 0,
         }
     }
@@ -111,9 +116,22 @@ impl State {
         }
     }
 
+    /// Returns the first position in the mark that no block uses.
+    pub(super) fn free_claim_idx(&self) -> usize {
+        let used: BTreeSet<usize> = self.slots.iter().map(|slot| slot.block.claim_idx).collect();
+        (0..used.len())
+            .find(|claim_idx| !used.contains(claim_idx))
+            .unwrap_or(used.len())
+    }
+
     /// Appends a block to the list.
-    pub(super) fn add_block(&mut self, path: PathBuf, header: Header) -> Arc<Block> {
-        let block = Arc::new(Block::new(path, header));
+    pub(super) fn add_block(
+        &mut self,
+        path: PathBuf,
+        header: Header,
+        claim_idx: usize,
+    ) -> Arc<Block> {
+        let block = Arc::new(Block::new(path, header, claim_idx));
         self.slots.push(Slot {
             first_seq: self.last_seq + 1,
             block: block.clone(),

@@ -67,6 +67,11 @@ impl Subjects {
         self.get(id).map_or("", |subject| &subject.name)
     }
 
+    /// Returns the names of all subjects.
+    pub(super) fn names(&self) -> impl Iterator<Item = &str> {
+        self.list.iter().flatten().map(|subject| &*subject.name)
+    }
+
     /// Returns the number of subjects.
     pub(super) fn count(&self) -> usize {
         self.ids.len()

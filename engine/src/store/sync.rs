@@ -138,7 +138,7 @@ impl Store {
         crate::reach!(self, "store_owes_a_sync");
         let result = owed.perform();
         crate::reach!(self, "store_synced_a_block");
-        Ok(block.finish_unlocked_sync(owed, result)?)
+        Ok(block.finish_unlocked_sync(self.vfs(), owed, result)?)
     }
 
     fn flush_block(&self, block: &Block) -> Result<(), StoreError> {

@@ -4,8 +4,9 @@
 use interlock_sync::task;
 
 use super::Store;
-use super::block::sticky_write_error;
+use super::block::{Inner, sticky_write_error};
 use super::error::StoreError;
+use super::mark::Mark;
 use super::message::{NewMessage, SyncPolicy};
 use super::record::{HEADER_BYTES, Kind, RECORD_BYTES, Record};
 use super::state::State;
@@ -265,10 +266,24 @@ impl Store {
             if let Some(block) = state.last_block() {
                 block.write_again(&mut block.lock(), self.vfs())?;
             }
-            self.sync_folder_locked(state)
+            self.sync_folder_locked(state)?;
+
+            state
+                .recovered_mark
+                .write_or_remove(self.vfs(), self.folder())?;
+            if let Some(block) = state.last_block() {
+                self.start_claim(&mut block.lock());
+            }
+            Ok::<(), StoreError>(())
         })?;
+        state.recovered_mark = Mark::default();
         state.is_recovery_synced = true;
         Ok(())
+    }
+
+    /// Claims all of the last block in the mark. The block and its directory entry must be durable.
+    pub(super) fn start_claim(&self, inner: &mut Inner) {
+        inner.marker.start(self.vfs(), inner.written);
     }
 
     /// Starts a new block if a batch does not fit into the last block. `n_bytes` is the batch's
@@ -301,6 +316,7 @@ impl Store {
             let mut inner = block.lock();
             block.write(&mut inner, self.vfs())?;
             block.sync(&mut inner, self.vfs())?;
+            inner.marker.stop();
             inner.pending = Vec::new();
             inner.entries.shrink();
         }
@@ -313,8 +329,12 @@ impl Store {
             Ok(file)
         });
         let file = file.map_err(|error| sticky_write_error("create", &path, &error))?;
-        state.add_block(path, header).lock().set_file(Some(file));
         state.folder_synced = state.folder_changes;
+
+        let block = state.add_block(path, header, state.free_claim_idx());
+        let mut inner = block.lock();
+        inner.set_file(Some(file));
+        self.start_claim(&mut inner);
         Ok(())
     }
 }

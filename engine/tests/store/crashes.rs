@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use interlock_engine::disk::{Disk, Fault, Operation as DiskOperation, SimulatedDisk};
-use interlock_engine::store::{Store, StoreError, StoreOptions, SyncPolicy};
+use interlock_engine::store::{Store, StoreError, StoreOptions, SyncPolicy, inspect};
 use interlock_sync::random::Random;
 
 use crate::model::{Model, Operation};
@@ -178,6 +178,30 @@ impl Run {
             .any(|state| state.without(lost).holds_same(held))
     }
 
+    fn damage(&self) -> Option<String> {
+        let inspection = inspect(&self.options.disk, &self.options.folder);
+        inspection.expect("no read fails").damage
+    }
+
+    /// Checks that the mark of a flushed store covers every block: none can be missed unnoticed.
+    fn check_mark(&self) {
+        let files = self.disk.files();
+        let blocks = files.iter().filter(|(path, _)| path.extension().is_some());
+        for (path, whole) in blocks {
+            self.disk
+                .corrupt(path, |bytes| bytes.truncate(whole.len() - 1));
+            let damage = self.damage();
+            assert!(
+                damage.as_ref().is_some_and(
+                    |damage| damage.contains("synced up to") || damage.contains("header")
+                ),
+                "{}: {path:?}: {damage:?}",
+                self.context()
+            );
+            self.disk.corrupt(path, |bytes| bytes.clone_from(whole));
+        }
+    }
+
     fn lose_power(&mut self) {
         self.disk.power_off(&mut self.random);
         self.disk.power_on();
@@ -185,6 +209,8 @@ impl Run {
 
     fn reopen(&mut self, lost_power: bool) {
         let context = self.context();
+        // An inspection replays no log, so it accepts no missing tail in a replica either.
+        assert_eq!(self.damage(), None, "{context}");
         let opened = Store::open(self.options.clone(), self.snapshot);
         self.store = opened.unwrap_or_else(|error| panic!("{context}: {error}"));
 
@@ -257,6 +283,12 @@ fn run(seeds: std::ops::Range<u64>, sync: SyncPolicy, snapshot: Option<u64>) {
         for _ in 0..6 {
             run.round();
         }
+
+        for _ in 0..40 {
+            run.step().expect("the disk is healed");
+        }
+        run.flush().expect("the disk is healed");
+        run.check_mark();
     }
 }
 

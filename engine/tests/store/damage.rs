@@ -7,11 +7,11 @@ use std::sync::Arc;
 use interlock_engine::disk::{Disk, Fault, Operation, SimulatedDisk, Vfs};
 use interlock_engine::store::{NewMessage, Store, StoreError, StoreOptions};
 
-const HEADER_BYTES: usize = 64;
+pub(crate) const HEADER_BYTES: usize = 64;
 /// Size of every record in these tests.
-const RECORD_BYTES: usize = 40 + 1 + 59;
+pub(crate) const RECORD_BYTES: usize = 40 + 1 + 59;
 
-fn options(disk: &SimulatedDisk) -> StoreOptions {
+pub(crate) fn options(disk: &SimulatedDisk) -> StoreOptions {
     let of_store = Disk::in_place(Arc::new(disk.clone()));
     StoreOptions {
         block_bytes: (HEADER_BYTES + 4 * RECORD_BYTES) as u64,
@@ -19,11 +19,11 @@ fn options(disk: &SimulatedDisk) -> StoreOptions {
     }
 }
 
-fn append(store: &Store, seq: u64, payload: &[u8]) {
+pub(crate) fn append(store: &Store, seq: u64, payload: &[u8]) {
     store
         .append(&NewMessage {
             seq,
-            index: 0,
+            index: seq,
             time_ns: seq,
             subject: "s",
             headers: b"",
@@ -34,22 +34,38 @@ fn append(store: &Store, seq: u64, payload: &[u8]) {
 
 /// Returns a disk with messages 1 to 6, each flushed separately: four in the first block and two in
 /// the second.
-fn filled() -> SimulatedDisk {
+pub(crate) fn filled() -> SimulatedDisk {
+    filled_to(6)
+}
+
+/// Returns a disk with messages 1 to `last_seq`, four to a block.
+pub(crate) fn filled_to(last_seq: u64) -> SimulatedDisk {
     let disk = SimulatedDisk::default();
     let store = Store::open(options(&disk), None).unwrap();
-    for seq in 1..=6 {
+    for seq in 1..=last_seq {
         append(&store, seq, &[seq as u8; 59]);
         store.flush().unwrap();
     }
     disk
 }
 
-fn block(number: u64) -> PathBuf {
+/// Returns [`filled`] without its mark, as an earlier release wrote it.
+fn unmarked() -> SimulatedDisk {
+    let disk = filled();
+    disk.remove_file(&mark()).unwrap();
+    disk
+}
+
+pub(crate) fn mark() -> PathBuf {
+    PathBuf::from("/stream/synced")
+}
+
+pub(crate) fn block(number: u64) -> PathBuf {
     PathBuf::from(format!("/stream/{number}.blk"))
 }
 
 /// Returns the number of stored messages, after checking that each one is intact.
-fn n_whole(store: &Store) -> u64 {
+pub(crate) fn n_whole(store: &Store) -> u64 {
     let totals = store.totals();
     for seq in 1..=totals.messages {
         assert_eq!(store.load(seq).unwrap().payload[..], [seq as u8; 59]);
@@ -58,17 +74,18 @@ fn n_whole(store: &Store) -> u64 {
 }
 
 #[test]
-fn each_changed_byte_is_reported_but_in_the_last_flush_where_it_may_be_a_torn_write() {
-    for (number, n_records) in [(1, 4), (2, 2)] {
+fn each_changed_byte_is_reported_but_in_an_unmarked_last_flush_where_it_may_be_a_torn_write() {
+    for (number, n_records, is_marked) in [(1, 4, true), (2, 2, true), (1, 4, false), (2, 2, false)]
+    {
         for at in 0..HEADER_BYTES + n_records * RECORD_BYTES {
-            let disk = filled();
+            let disk = if is_marked { filled() } else { unmarked() };
             let before = disk.files();
             disk.corrupt(&block(number), |bytes| bytes[at] ^= 0x10);
-            let in_last_record = number == 2 && at >= HEADER_BYTES + RECORD_BYTES;
+            let in_last_record = !is_marked && number == 2 && at >= HEADER_BYTES + RECORD_BYTES;
 
             match Store::open(options(&disk), None) {
                 Ok(store) if in_last_record => assert_eq!(n_whole(&store), 5, "byte {at}"),
-                Err(StoreError::Read { path, .. }) if !in_last_record => {
+                Err(StoreError::Damaged { path, .. }) if !in_last_record => {
                     assert_eq!(path, block(number));
                     disk.corrupt(&block(number), |bytes| bytes[at] ^= 0x10);
                     assert_eq!(
@@ -87,9 +104,9 @@ fn each_changed_byte_is_reported_but_in_the_last_flush_where_it_may_be_a_torn_wr
 }
 
 #[test]
-fn a_cut_file_loses_what_is_behind_the_cut_in_the_last_block_and_is_reported_elsewhere() {
+fn without_a_mark_a_cut_loses_the_end_of_the_last_block_and_is_reported_elsewhere() {
     for n_bytes in HEADER_BYTES..HEADER_BYTES + 2 * RECORD_BYTES {
-        let disk = filled();
+        let disk = unmarked();
         disk.corrupt(&block(2), |bytes| bytes.truncate(n_bytes));
         let store = Store::open(options(&disk), None).unwrap();
         assert_eq!(
@@ -102,13 +119,13 @@ fn a_cut_file_loses_what_is_behind_the_cut_in_the_last_block_and_is_reported_els
         store.close().unwrap();
         assert_eq!(n_whole(&Store::open(options(&disk), None).unwrap()), next);
     }
-    let disk = filled();
+    let disk = unmarked();
     disk.corrupt(&block(1), |bytes| {
         bytes.truncate(HEADER_BYTES + RECORD_BYTES + 10)
     });
     assert!(matches!(
         Store::open(options(&disk), None),
-        Err(StoreError::Read { .. })
+        Err(StoreError::Damaged { .. })
     ));
 }
 
@@ -122,6 +139,7 @@ fn a_record_inside_a_payload_proves_nothing() {
     append(&store, 1, &[1; 59]);
     append(&store, 2, &inside);
     store.flush().unwrap();
+    disk.remove_file(&mark()).unwrap();
     disk.corrupt(&block(2), |bytes| bytes[HEADER_BYTES + 41] ^= 1);
     let opened = Store::open(options(&disk), None).unwrap();
     assert_eq!(opened.totals().last_seq, 1, "it is a torn write");
@@ -135,7 +153,7 @@ fn a_store_that_cannot_be_repaired_does_not_open_and_is_not_harmed() {
         Operation::Sync,
         Operation::SyncFolder,
     ] {
-        let disk = filled();
+        let disk = unmarked();
         disk.corrupt(&block(2), |bytes| {
             bytes.truncate(HEADER_BYTES + RECORD_BYTES + 50)
         });

@@ -4,7 +4,9 @@
 mod crashes;
 mod damage;
 mod faults;
+mod marks;
 mod model;
+mod repairs;
 mod retained;
 #[path = "../scenarios/scale.rs"]
 mod scale;
