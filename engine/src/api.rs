@@ -225,6 +225,24 @@ pub enum Request {
         /// The message to read.
         at: MessageAt,
     },
+    /// Adds a server to the cluster. It gets a vote once it has caught up.
+    ServerAdd {
+        /// The new server.
+        server: ServerId,
+        /// The new server's address for other servers.
+        address: String,
+    },
+    /// Moves all replicas off a server, and then removes it from the cluster.
+    ServerRemove {
+        /// The leaving server.
+        server: ServerId,
+        /// The server that should take the replicas.
+        heir: Option<ServerId>,
+    },
+    /// Lists the cluster's servers.
+    ServerList,
+    /// Brings back an orphaned stream that the receiving server has set aside.
+    StreamRecover(String),
 }
 
 /// The acknowledgement of a publish.
@@ -353,6 +371,30 @@ pub enum FetchEnd {
     MaxBytes,
 }
 
+/// The membership of a server.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum ServerState {
+    /// The server was added and has no vote yet.
+    Joining,
+    /// The server votes and takes replicas.
+    Member,
+    /// The server's replicas are moving to other servers.
+    Leaving,
+}
+
+/// A server of the cluster, as the leader of the meta layer sees it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ServerInfo {
+    /// The server's id.
+    pub server: ServerId,
+    /// The server's membership.
+    pub state: ServerState,
+    /// `true` if the leader has heard from the server recently.
+    pub is_responsive: bool,
+    /// The streams and consumers that have a replica on the server.
+    pub replicas: Vec<String>,
+}
+
 /// The response to a request.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Response {
@@ -376,4 +418,6 @@ pub enum Response {
     Message(Message),
     /// The fetched messages, and the reason why the fetch ended.
     Fetched(Vec<Delivery>, FetchEnd),
+    /// The cluster's servers, sorted by id.
+    Servers(Vec<ServerInfo>),
 }

@@ -225,13 +225,17 @@ impl Reactions for Context {
 
 impl Network for Context {
     fn send(&self, to: ServerId, group: &GroupName, message: raft::eraftpb::Message) {
-        self.network.send(
+        let _is_sent = self.try_send(to, group, message);
+    }
+
+    fn try_send(&self, to: ServerId, group: &GroupName, message: raft::eraftpb::Message) -> bool {
+        self.network.try_send(
             to,
             PeerFrame::Raft {
                 group: group.clone(),
                 message: Box::new(message),
             },
-        );
+        )
     }
 }
 

@@ -2,6 +2,7 @@
 
 use std::collections::VecDeque;
 use std::fmt;
+use std::path::{Path, PathBuf};
 
 use interlock_sync::lock::Mutex;
 
@@ -137,6 +138,22 @@ pub enum Event {
         /// The consumer.
         consumer: ConsumerKey,
     },
+    /// A replica whose files are lost or damaged is rebuilt from the other servers.
+    Rebuilding {
+        /// The stream, consumer or metadata concerned.
+        asset: String,
+        /// The damage.
+        reason: String,
+        /// The directory that keeps the old files, if there were any.
+        kept: Option<PathBuf>,
+    },
+    /// Directories that no assignment names were set aside.
+    OrphansSetAside {
+        /// The names of the directories.
+        names: Vec<String>,
+        /// The directory that keeps them.
+        folder: PathBuf,
+    },
 }
 
 impl fmt::Display for Event {
@@ -153,22 +170,8 @@ impl fmt::Display for Event {
             Self::ConsumerDeleted { consumer } => write!(f, "consumer {consumer} was deleted"),
             Self::RemovalProposed {
                 consumer,
-                n_earlier: 0,
-            } => {
-                write!(
-                    f,
-                    "consumer {consumer} is inactive: its removal is proposed"
-                )
-            }
-            Self::RemovalProposed {
-                consumer,
                 n_earlier,
-            } => {
-                write!(
-                    f,
-                    "consumer {consumer} is not cleaned up after {n_earlier} proposals: proposed again"
-                )
-            }
+            } => write_proposal(f, consumer, *n_earlier),
             Self::RemovalWaits { consumer, reason } => {
                 write!(f, "inactive consumer {consumer} stays: {reason}")
             }
@@ -227,6 +230,12 @@ impl fmt::Display for Event {
                     "the group of {asset} is not founded after {n_earlier} attempts before: {error}"
                 )
             }
+            Self::Rebuilding {
+                asset,
+                reason,
+                kept,
+            } => write_rebuilding(f, asset, reason, kept.as_deref()),
+            Self::OrphansSetAside { names, folder } => write_orphans(f, names, folder),
             Self::DriverTurnedAway { asset } => {
                 write!(f, "{asset} is driven already: the second driver leaves")
             }
@@ -240,6 +249,45 @@ impl fmt::Display for Event {
             ),
         }
     }
+}
+
+fn write_proposal(
+    f: &mut fmt::Formatter<'_>,
+    consumer: &ConsumerKey,
+    n_earlier: u64,
+) -> fmt::Result {
+    match n_earlier {
+        0 => write!(
+            f,
+            "consumer {consumer} is inactive: its removal is proposed"
+        ),
+        _ => write!(
+            f,
+            "consumer {consumer} is not cleaned up after {n_earlier} proposals: proposed again"
+        ),
+    }
+}
+
+fn write_rebuilding(
+    f: &mut fmt::Formatter<'_>,
+    asset: &str,
+    reason: &str,
+    kept: Option<&Path>,
+) -> fmt::Result {
+    write!(f, "{asset} is rebuilt from the other servers: {reason}")?;
+    kept.map_or(Ok(()), |folder| {
+        write!(f, "; the old files are in {}", folder.display())
+    })
+}
+
+fn write_orphans(f: &mut fmt::Formatter<'_>, names: &[String], folder: &Path) -> fmt::Result {
+    write!(
+        f,
+        "no assignment names {}: these orphans were moved to {}; \
+         `interlock-engine stream recover NAME` brings a stream back",
+        names.join(", "),
+        folder.display()
+    )
 }
 
 /// The recent events of a server.

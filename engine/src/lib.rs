@@ -22,6 +22,7 @@ pub mod disk;
 pub mod engine;
 pub mod events;
 pub mod failpoint;
+pub mod folder;
 mod generation;
 pub mod heartbeat;
 pub mod liveness;

@@ -16,7 +16,7 @@ use std::future::Future;
 use std::pin::Pin;
 use std::sync::{Arc, Weak};
 
-use interlock_sync::lock::Mutex;
+use interlock_sync::lock::{Mutex, RwLock};
 use interlock_sync::select;
 use interlock_sync::time::{Duration, Instant, MissedTickBehavior, interval};
 
@@ -56,9 +56,9 @@ struct Peer {
 pub struct Liveness {
     timing: Timing,
     receiver: Receiver,
-    /// One lock per peer, held while one frame is handled. Only the heartbeat table is accessed
-    /// under it.
-    peers: BTreeMap<ServerId, Mutex<Peer>>,
+    /// The outer lock is a leaf. A peer's lock is held while one frame is handled, and only the
+    /// heartbeat table is accessed under it.
+    peers: RwLock<BTreeMap<ServerId, Arc<Mutex<Peer>>>>,
 }
 
 impl Liveness {
@@ -73,33 +73,39 @@ impl Liveness {
             &context.quit,
         );
 
-        let others = settings.servers.iter().filter(|id| **id != settings.id);
-        let peer = |id: &ServerId| {
-            (
-                *id,
-                Mutex::new(Peer {
-                    connection: receiver.connect(),
-                    heard: None,
-                    n_led: 0,
-                }),
-            )
-        };
-        let peers = others.map(peer).collect();
-
         // The spawn is refused during shutdown, when no heartbeats are needed.
         let _started = context
             .tasks
             .spawn(send_heartbeats(server, context.clone()));
-        Self {
+        let liveness = Self {
             timing,
             receiver,
-            peers,
-        }
+            peers: RwLock::default(),
+        };
+        liveness.watch(settings.id, &settings.servers);
+        liveness
+    }
+
+    /// Watches exactly the `servers` other than `me` from now on.
+    fn watch(&self, me: ServerId, servers: &[ServerId]) {
+        let known = self.peers.read().clone();
+        let fresh = || {
+            Arc::new(Mutex::new(Peer {
+                connection: self.receiver.connect(),
+                heard: None,
+                n_led: 0,
+            }))
+        };
+        let others = servers.iter().filter(|id| **id != me);
+        let peers = others
+            .map(|id| (*id, known.get(id).cloned().unwrap_or_else(fresh)))
+            .collect();
+        *self.peers.write() = peers;
     }
 
     /// Records a frame from another server.
     pub(crate) fn record_frame(&self, from: ServerId, frame: &PeerFrame) {
-        let Some(peer) = self.peers.get(&from) else {
+        let Some(peer) = self.peers.read().get(&from).cloned() else {
             return;
         };
 
@@ -131,7 +137,7 @@ impl Liveness {
     /// Returns the liveness of the other servers, sorted by id.
     pub fn peers(&self) -> Vec<PeerLiveness> {
         let now = Instant::now();
-        let seen = |(server, peer): (&ServerId, &Mutex<Peer>)| {
+        let seen = |(server, peer): (&ServerId, &Arc<Mutex<Peer>>)| {
             let peer = peer.lock();
             let silent_for = peer.heard.map(|heard| now.saturating_duration_since(heard));
             let is_alive = silent_for.is_some_and(|silence| silence < self.timing.silence);
@@ -142,7 +148,8 @@ impl Liveness {
                 n_led: peer.n_led,
             }
         };
-        self.peers.iter().map(seen).collect()
+        let peers = self.peers.read().clone();
+        peers.iter().map(seen).collect()
     }
 
     /// Returns the counters of the heartbeat receiver.
@@ -180,6 +187,9 @@ async fn send_heartbeats(server: Weak<Server>, context: Arc<Context>) {
         let Some(server) = server.upgrade() else {
             return;
         };
+        if let (Some(liveness), Some(engine)) = (server.liveness(), server.engine()) {
+            liveness.watch(engine.me(), &engine.servers());
+        }
         for (to, groups) in locally_led_groups(&context, server.engine().as_deref()) {
             let partitions = groups
                 .iter()
@@ -202,7 +212,8 @@ fn locally_led_groups(
     engine: Option<&Engine>,
 ) -> BTreeMap<ServerId, Vec<GroupName>> {
     let settings = &context.settings;
-    let others = settings.servers.iter().filter(|id| **id != settings.id);
+    let servers = engine.map_or_else(|| settings.servers.clone(), Engine::servers);
+    let others = servers.iter().filter(|id| **id != settings.id);
     let mut led: BTreeMap<ServerId, Vec<GroupName>> = others.map(|id| (*id, Vec::new())).collect();
     let Some(engine) = engine else { return led };
     if engine.meta().is_some_and(|meta| meta.status().is_leader()) {

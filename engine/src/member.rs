@@ -104,6 +104,12 @@ impl Member {
         self.link.lock().node.clone()
     }
 
+    /// Returns `true` if the replica has lost its log and has not caught up yet.
+    pub fn is_rejoining(&self) -> bool {
+        self.node()
+            .is_some_and(|node| node.status().rejoining.is_some())
+    }
+
     /// Removes and returns the raft node.
     pub fn take_node(&self) -> Option<Node> {
         self.link.lock().node.take()

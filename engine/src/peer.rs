@@ -2,6 +2,7 @@
 
 use crate::api::{Request, Response};
 use crate::core::names::{GroupName, ServerId};
+use crate::core::roster::Roster;
 
 /// A frame between two servers. A network may lose, delay, repeat and reorder frames.
 #[derive(Clone, Debug, PartialEq)]
@@ -116,4 +117,14 @@ pub trait PeerNetwork: Send + Sync + 'static {
 
     /// Like [`Self::send`], but returns `false` if the frame was dropped and so will never arrive.
     fn try_send(&self, to: ServerId, frame: PeerFrame) -> bool;
+
+    /// Passes on the cluster's record of its servers. The network then connects to the added
+    /// servers, and refuses the removed ones and those of other clusters.
+    fn set_roster(&self, _roster: Roster) {}
+
+    /// Returns `true` if `server` has shown that its release knows rosters, or `None` if this
+    /// network cannot tell.
+    fn knows_rosters(&self, _server: ServerId) -> Option<bool> {
+        None
+    }
 }

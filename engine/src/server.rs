@@ -232,17 +232,20 @@ impl Server {
 
     /// Evaluates the server's health.
     pub fn health(&self, options: &Options) -> Report {
-        let engine = match self.engine() {
+        let running = self.engine();
+        let engine = match &running {
             Some(engine) => engine.health_facts(),
             None => EngineFacts::Disabled(self.stopped_by()),
         };
-        health::evaluate(
-            &ServerFacts {
-                is_ready: !self.context.quit.is_cancelled(),
-                engine,
-            },
-            options,
-        )
+        let is_ready = !self.context.quit.is_cancelled();
+        let mut report = health::evaluate(&ServerFacts { is_ready, engine }, options);
+
+        if *options == Options::default() {
+            for kept in running.iter().flat_map(|found| found.set_aside()) {
+                report.warn(kept.to_string());
+            }
+        }
+        report
     }
 
     /// Checks the server's health and emits an event if there are problems.

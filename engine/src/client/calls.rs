@@ -5,7 +5,7 @@ use interlock_sync::time::Duration;
 use super::{Answer, Client, ClientError, ResponseResult};
 use crate::api::{
     AckKind, ConsumerInfo, Delivery, Fetch, FetchEnd, Message, MessageAt, PubAck, Publish, Request,
-    Response, StreamInfo,
+    Response, ServerInfo, StreamInfo,
 };
 use crate::core::config::{ConsumerConfig, StreamConfig};
 use crate::core::names::ServerId;
@@ -70,6 +70,52 @@ impl Client {
     /// Fails if the server rejects the request or no response arrives.
     pub async fn stream_names(&self) -> Result<Vec<String>, ClientError> {
         expect!(self.request(Request::StreamNames).await, Response::Names(names) => names)
+    }
+
+    /// Brings back an orphaned stream that the connected server has set aside.
+    ///
+    /// # Errors
+    /// Fails if the server rejects the request or no response arrives.
+    pub async fn recover_stream(&self, name: &str) -> Result<StreamInfo, ClientError> {
+        stream(self.request(Request::StreamRecover(name.to_owned())).await)
+    }
+
+    /// Adds a server to the cluster, and returns all servers.
+    ///
+    /// # Errors
+    /// Fails if the server rejects the request or no response arrives.
+    pub async fn add_server(
+        &self,
+        server: ServerId,
+        address: &str,
+    ) -> Result<Vec<ServerInfo>, ClientError> {
+        let request = Request::ServerAdd {
+            server,
+            address: address.to_owned(),
+        };
+        expect!(self.request(request).await, Response::Servers(all) => all)
+    }
+
+    /// Begins to move a server's replicas to `heir` or other servers and to remove it. Returns all
+    /// servers.
+    ///
+    /// # Errors
+    /// Fails if the server rejects the request or no response arrives.
+    pub async fn remove_server(
+        &self,
+        server: ServerId,
+        heir: Option<ServerId>,
+    ) -> Result<Vec<ServerInfo>, ClientError> {
+        let request = Request::ServerRemove { server, heir };
+        expect!(self.request(request).await, Response::Servers(all) => all)
+    }
+
+    /// Returns the cluster's servers.
+    ///
+    /// # Errors
+    /// Fails if the server rejects the request or no response arrives.
+    pub async fn servers(&self) -> Result<Vec<ServerInfo>, ClientError> {
+        expect!(self.request(Request::ServerList).await, Response::Servers(all) => all)
     }
 
     /// Deletes a stream.

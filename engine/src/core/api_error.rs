@@ -235,6 +235,16 @@ impl ApiError {
         }
     }
 
+    /// Returns the error for a refused change of the cluster's servers. This code is specific to the
+    /// engine.
+    pub fn membership(reason: impl fmt::Display) -> Self {
+        Self {
+            code: 400,
+            err_code: 19020,
+            description: reason.to_string().into(),
+        }
+    }
+
     /// Returns the error for a failed purge.
     pub fn purge_failed(reason: impl fmt::Display) -> Self {
         Self {

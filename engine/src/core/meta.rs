@@ -9,8 +9,9 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use super::admission::{refuse_consumer, streams_overlap};
-use super::assignment::{ConsumerAssignment, StreamAssignment};
+use super::assignment::{ConsumerAssignment, RaftGroup, StreamAssignment};
 use super::names::{ConsumerKey, GroupName};
+use super::roster::{Roster, RosterChange, Standing};
 use super::subjects::Subjects;
 
 /// The version byte at the start of meta entries and snapshots.
@@ -66,6 +67,8 @@ pub enum MetaChange {
     /// The consumer with this identity is removed. The identity's group name is ignored, because
     /// renaming the raft group does not change the consumer.
     RemoveConsumer(Identity),
+    /// A server is added or removed, or the cluster gets its id.
+    Roster(RosterChange),
 }
 
 /// A report that a raft group has finished moving its replicas to the target servers. The report is
@@ -88,12 +91,7 @@ pub struct Settled {
 }
 
 impl Settled {
-    fn settle(
-        &self,
-        created_ns: u64,
-        group: &mut super::assignment::RaftGroup,
-        revision: &mut u64,
-    ) -> bool {
+    fn settle(&self, created_ns: u64, group: &mut RaftGroup, revision: &mut u64) -> bool {
         let is_meant = created_ns == self.created_ns && group.name == self.group;
         let is_target = group.target.as_ref() == Some(&self.peers) && *revision == self.revision;
         if is_meant && is_target {
@@ -143,10 +141,18 @@ pub fn decode<'a, T: Deserialize<'a>>(
     what: &'static str,
     bytes: &'a [u8],
 ) -> Result<T, DecodeError> {
+    decode_first(what, bytes).map(|(value, _rest)| value)
+}
+
+/// Decodes the value at the start of `bytes`, and also returns the bytes after it.
+fn decode_first<'a, T: Deserialize<'a>>(
+    what: &'static str,
+    bytes: &'a [u8],
+) -> Result<(T, &'a [u8]), DecodeError> {
     let error = |reason: String| DecodeError { what, reason };
     match bytes.split_first() {
         Some((&FORMAT, body)) => {
-            postcard::from_bytes(body).map_err(|cause| error(cause.to_string()))
+            postcard::take_from_bytes(body).map_err(|cause| error(cause.to_string()))
         }
         Some((version, _)) => Err(error(format!("version {version} is not {FORMAT}"))),
         None => Err(error("it is empty".to_owned())),
@@ -182,6 +188,9 @@ pub struct Assignments {
     streams: BTreeMap<String, AssignedStream>,
     #[serde(skip)]
     subjects: Subjects,
+    /// A snapshot carries the roster after the streams, where earlier releases ignore it.
+    #[serde(skip)]
+    roster: Roster,
 }
 
 /// The serialized form of the assignments.
@@ -196,7 +205,11 @@ impl From<Streams> for Assignments {
         streams
             .values()
             .for_each(|stream| subjects.insert(&stream.assignment.config));
-        Self { streams, subjects }
+        Self {
+            streams,
+            subjects,
+            roster: Roster::default(),
+        }
     }
 }
 
@@ -217,6 +230,16 @@ pub enum Changed {
         /// The new assignment, or `None` if the consumer was removed.
         new: Option<ConsumerAssignment>,
     },
+}
+
+impl Changed {
+    /// Returns the group of the new assignment, if there is one.
+    pub fn new_group(&self) -> Option<&RaftGroup> {
+        match self {
+            Self::Stream { new, .. } => new.as_ref().map(|new| &new.group),
+            Self::Consumer { new, .. } => new.as_ref().map(|new| &new.group),
+        }
+    }
 }
 
 /// The reason why an entry was rejected. A rejected entry still counts as applied on every server.
@@ -242,6 +265,40 @@ impl Assignments {
         self.streams.values()
     }
 
+    /// Iterates over the raft groups of all streams and consumers.
+    pub fn groups(&self) -> impl Iterator<Item = &RaftGroup> {
+        self.streams().flat_map(|stream| {
+            let of_consumers = stream.consumers.values().map(|consumer| &consumer.group);
+            std::iter::once(&stream.assignment.group).chain(of_consumers)
+        })
+    }
+
+    /// Returns the record of the cluster's servers.
+    pub fn roster(&self) -> &Roster {
+        &self.roster
+    }
+
+    /// Encodes the state as a snapshot of the meta layer.
+    pub fn to_snapshot(&self) -> Vec<u8> {
+        let mut bytes = encode(self);
+        if self.roster != Roster::default() {
+            bytes.extend(encode(&self.roster));
+        }
+        bytes
+    }
+
+    /// Decodes a snapshot of the meta layer.
+    ///
+    /// # Errors
+    /// Fails on a different version or malformed bytes.
+    pub fn from_snapshot(bytes: &[u8]) -> Result<Self, DecodeError> {
+        let (mut assignments, rest) = decode_first::<Self>("meta snapshot", bytes)?;
+        if !rest.is_empty() {
+            assignments.roster = decode("roster", rest)?;
+        }
+        Ok(assignments)
+    }
+
     /// Looks up a stream by name.
     pub fn stream(&self, name: &str) -> Option<&AssignedStream> {
         self.streams.get(name)
@@ -263,7 +320,22 @@ impl Assignments {
     /// # Errors
     /// Returns the reason if the entry is rejected. The state is then unchanged.
     pub fn apply(&mut self, change: MetaChange) -> Result<Vec<Changed>, Refused> {
+        let is_removed = |server: &_| self.roster.standing(*server) == Standing::Removed;
         match change {
+            MetaChange::AssignStream(new) | MetaChange::UpdateStream(new)
+                if new.group.peers.iter().any(is_removed) =>
+            {
+                Err(Refused::Outdated)
+            }
+            MetaChange::Roster(RosterChange::Remove(server))
+                if self.groups().any(|group| group.has(server)) =>
+            {
+                Err(Refused::Outdated)
+            }
+            MetaChange::Roster(of_roster) => {
+                self.roster.apply(of_roster);
+                Ok(Vec::new())
+            }
             MetaChange::AssignStream(new) => self.assign_stream(new),
             MetaChange::UpdateStream(new) => self.update_stream(new),
             MetaChange::RemoveStream { name, created_ns } => self.remove_stream(&name, created_ns),

@@ -15,6 +15,7 @@ pub mod inactivity;
 pub mod meta;
 pub mod names;
 pub mod ranges;
+pub mod roster;
 pub mod snapshot;
 pub mod stream;
 pub mod subject;

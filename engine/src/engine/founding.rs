@@ -82,6 +82,14 @@ impl Engine {
                 .await
                 .inspect_err(|_| self.record_founding_failure(&group.name))?;
         }
+        if self.has_lost_log(group).await? {
+            let reason = "its raft log is missing".to_owned();
+            match running {
+                None => self.start_over(entity, group, reason).await?,
+                Some(_) => return Err(WriteError::damage(reason)),
+            }
+        }
+
         let founds =
             running.is_some() && group.is_founded_by(self.me()) && !self.has_log(group).await?;
         if let (true, Some(Running::Stream(stream))) = (founds, running) {
@@ -99,13 +107,21 @@ impl Engine {
                 Some(running) => Some(running.foundation().await?),
                 None => None,
             };
-            self.found(group, foundation).await
+            match self.found(group, foundation).await {
+                Err(error) if error.is_damage() && running.is_none() => {
+                    self.start_over(entity, group, error.to_string()).await?;
+                    self.found(group, None).await
+                }
+                started => started,
+            }
         };
         let (node, queue) = starting.await.inspect_err(|_| {
             if founds {
                 self.record_founding_failure(&group.name);
             }
         })?;
+
+        self.record_started(&group.name).await;
 
         let entry = TableEntry {
             node,
@@ -170,6 +186,7 @@ impl Engine {
             seed: settings.seed,
             applied,
             snapshot,
+            rejoin: self.rejoin_options(&group.peers),
             ..GroupOptions::new(group.name.clone(), settings.id, voters, folder)
         };
         let node_context = NodeContext {

@@ -6,6 +6,7 @@ use std::time::Duration;
 use super::{AssetKey, Engine};
 use crate::core::assignment::RaftGroup;
 use crate::core::health::{AssetFacts, EngineFacts, EntityFacts, MetaFacts, NodeFacts};
+use crate::core::roster::Standing;
 use crate::member::Member;
 use crate::raft::Node;
 use crate::stream::Stream;
@@ -49,6 +50,10 @@ impl Engine {
             is_recovering: self.is_recovering(),
             has_leader: status.leader.is_some(),
             is_current: status.current,
+            excluded: match self.roster().standing(self.me()) {
+                Standing::Removed => Some("it was removed from the cluster".to_owned()),
+                _ => status.rejoining.map(|stage| stage.to_string()),
+            },
         }
     }
 
@@ -165,5 +170,6 @@ fn node_facts(node: &Node) -> NodeFacts {
         incarnation: node.incarnation(),
         write_error: node.write_error().map(|error| error.report()),
         is_healthy: !node.is_closed() && status.leader.is_some(),
+        rejoining: status.rejoining.map(|stage| stage.to_string()),
     }
 }

@@ -22,7 +22,7 @@ use crate::raft::eraftpb::{ConfChangeSingle, ConfChangeType, ConfChangeV2};
 use crate::raft::{Node, Status};
 
 /// The maximum number of entries that a learner may lag behind when it becomes a voter.
-const MAX_LEARNER_LAG: u64 = 256;
+pub(super) const MAX_LEARNER_LAG: u64 = 256;
 
 /// The next membership action for the leader.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -84,7 +84,7 @@ fn next_membership_step(
     }
 }
 
-fn change(kind: ConfChangeType, server: ServerId) -> ConfChangeSingle {
+pub(super) fn change(kind: ConfChangeType, server: ServerId) -> ConfChangeSingle {
     let mut change = ConfChangeSingle::default();
     change.set_change_type(kind);
     change.node_id = server.0;

@@ -10,12 +10,15 @@ use bytes::Bytes;
 use interlock_sync::time::{Duration, sleep, sleep_until, timeout};
 
 use super::{AssetKey, Engine};
-use crate::core::meta::{Assignments, MetaEntry, decode, encode};
+use crate::core::meta::{Assignments, MetaEntry, decode};
 use crate::core::names::GroupName;
 use crate::core::snapshot::{Kind, SnapshotTrigger, Verdict};
 use crate::core::write_error::WriteError;
 use crate::events::Event;
-use crate::raft::{Apply, ApplyQueue, GroupOptions, Node, NodeContext};
+use crate::raft::{
+    Apply, ApplyQueue, GroupOptions, Node, NodeContext, RejoinOptions, has_log_or_snapshot,
+    is_rejoining, mark_rejoining,
+};
 use crate::slot::Registration;
 use crate::snapshots::{Covered, Schedule};
 
@@ -37,6 +40,10 @@ pub async fn start(engine: &Arc<Engine>) -> Result<(), WriteError> {
         host: settings.host,
         timing: settings.timing.clone(),
         seed: settings.seed,
+        rejoin: RejoinOptions {
+            may_found: true,
+            ..engine.rejoin_options(&settings.servers)
+        },
         ..GroupOptions::new(
             GroupName::new(GROUP),
             settings.id,
@@ -50,7 +57,16 @@ pub async fn start(engine: &Arc<Engine>) -> Result<(), WriteError> {
         reactions: context.clone(),
     };
 
-    let (node, queue) = Node::start(options, node_context).await?;
+    let (node, queue) = match open(engine, options.clone(), node_context.clone()).await {
+        Err(error) if error.is_damage() => {
+            let (asset, log) = ("the cluster's metadata".to_owned(), options.folder.clone());
+            engine
+                .set_aside_damaged(asset, error.to_string(), vec![log])
+                .await?;
+            open(engine, options, node_context).await?
+        }
+        opened => opened?,
+    };
     engine.state.write().meta = Some(node.clone());
 
     let registration = engine.meta_slot.register().await;
@@ -59,6 +75,28 @@ pub async fn start(engine: &Arc<Engine>) -> Result<(), WriteError> {
         .tasks
         .spawn(run(engine.clone(), node, queue, registration));
     Ok(())
+}
+
+/// Starts the raft node. An empty directory may be a new cluster or a replaced disk, so the node
+/// then asks its peers first.
+async fn open(
+    engine: &Engine,
+    options: GroupOptions,
+    context: NodeContext,
+) -> Result<(Node, ApplyQueue), WriteError> {
+    let looking = engine.on_disk("list", options.folder.clone(), |vfs, log| {
+        Ok((!has_log_or_snapshot(vfs, log)?, is_rejoining(vfs, log)))
+    });
+    let (is_empty, is_marked) = looking.await?;
+    engine.state.write().began_empty = is_empty;
+
+    if is_marked || is_empty && !crate::mutant!(NewFolderVotesAtOnce) {
+        engine.mark_uncertain().await?;
+        engine
+            .on_disk("mark", options.folder.clone(), mark_rejoining)
+            .await?;
+    }
+    Node::start(options, context).await
 }
 
 async fn run(
@@ -72,6 +110,7 @@ async fn run(
     }
     let mut schedule = Schedule::new(&engine.context, Kind::Meta, GROUP);
     let node_quit = node.quit();
+    let mut n_rejoins = node.status().n_rejoins;
 
     loop {
         let due = schedule.due();
@@ -91,6 +130,11 @@ async fn run(
         };
 
         let Some(items) = items else { return };
+        let n_begun = node.status().n_rejoins;
+        if std::mem::replace(&mut n_rejoins, n_begun) < n_begun && !engine.resume_recovery().await {
+            return;
+        }
+
         for item in items {
             if let Apply::Entry { data, .. } = &item {
                 schedule.count(data.len());
@@ -122,10 +166,14 @@ async fn apply(engine: &Arc<Engine>, node: &Node, item: Apply) -> bool {
     }
 
     match item {
-        Apply::RecoveryDone => {
-            engine.finish_recovery().await;
-            true
-        }
+        Apply::RecoveryDone if !engine.is_recovering() || node.status().rejoining.is_some() => true,
+        Apply::RecoveryDone => match engine.resolve_uncertain(&engine.assignments()).await {
+            Ok(()) => {
+                engine.finish_recovery().await;
+                true
+            }
+            Err(error) => engine.fail_meta(error),
+        },
         Apply::Members { index, .. } => {
             node.applied(index);
             true
@@ -144,16 +192,14 @@ async fn apply(engine: &Arc<Engine>, node: &Node, item: Apply) -> bool {
             }
             Err(error) => engine.freeze(&error),
         },
-        Apply::Snapshot { index, data, .. } => {
-            match decode::<Assignments>("meta snapshot", &data) {
-                Ok(assignments) => {
-                    engine.replace_assignments(assignments).await;
-                    node.applied(index);
-                    true
-                }
-                Err(error) => engine.freeze(&error),
+        Apply::Snapshot { index, data, .. } => match Assignments::from_snapshot(&data) {
+            Ok(assignments) => {
+                engine.replace_assignments(assignments).await;
+                node.applied(index);
+                true
             }
-        }
+            Err(error) => engine.freeze(&error),
+        },
     }
 }
 
@@ -162,7 +208,12 @@ impl Engine {
     /// returns `false`.
     fn freeze(&self, error: &crate::core::meta::DecodeError) -> bool {
         assert!(!crate::mutant!(PanicOnUndecodableEntry), "{error}");
-        let error = WriteError::other(error.to_string());
+        self.fail_meta(WriteError::other(error.to_string()))
+    }
+
+    /// Like [`Self::freeze`], for any error.
+    fn fail_meta(&self, error: WriteError) -> bool {
+        self.context.report_fatal_error(GROUP, &error);
         self.context.events.emit(Event::WriteError {
             source: GROUP.to_owned(),
             error: error.to_string(),
@@ -200,6 +251,7 @@ impl Engine {
 
     pub(super) async fn apply_entry(self: &Arc<Self>, entry: MetaEntry) {
         let applied = self.state.write().assignments.apply(entry.change);
+        self.note_released(applied.as_deref().unwrap_or_default());
         let outcome = applied.as_ref().map(|_| ()).map_err(|refused| *refused);
         // During recovery only the final assignments matter, so no replicas are started or stopped
         // yet.
@@ -217,6 +269,7 @@ impl Engine {
 
     async fn replace_assignments(self: &Arc<Self>, assignments: Assignments) {
         let all_changed = self.state.write().assignments.replace(assignments);
+        self.note_released(&all_changed);
         if !self.is_recovering() {
             for changed in all_changed {
                 self.carry_out(changed).await;
@@ -224,12 +277,25 @@ impl Engine {
         }
     }
 
+    /// Returns to recovery, because the log has turned out to be an old copy. This server may have
+    /// run the replicas that the missing entries assign to it. Returns `false` on a disk error.
+    async fn resume_recovery(&self) -> bool {
+        if !self.recovering.send_replace(true) {
+            let mut state = self.state.write();
+            state.carried_out = state.assignments.clone();
+        }
+        self.mark_uncertain()
+            .await
+            .map_or_else(|error| self.fail_meta(error), |()| true)
+    }
+
     /// Ends recovery, and starts the streams and consumers that the replayed log assigns to this
     /// server.
     pub(super) async fn finish_recovery(self: &Arc<Self>) {
-        let assignments = self.state.read().assignments.clone();
+        let assignments = self.assignments();
+        let mut carried_out = std::mem::take(&mut self.state.write().carried_out);
         self.recovering.send_replace(false);
-        for changed in Assignments::default().replace(assignments) {
+        for changed in carried_out.replace(assignments) {
             self.carry_out(changed).await;
         }
         let engine = self.clone();
@@ -270,7 +336,7 @@ async fn take_snapshot(
                 index: node.status().applied,
                 clfs: 0,
             };
-            let data = Bytes::from(encode(&engine.assignments()));
+            let data = Bytes::from(engine.assignments().to_snapshot());
             schedule
                 .install(&engine.context, checkpoint, data, covered)
                 .await;
@@ -285,7 +351,7 @@ async fn take_last_snapshot(engine: &Arc<Engine>, node: &Node, schedule: &mut Sc
         Verdict::Take { .. }
     );
     if is_wanted && engine.meta_error().is_none() {
-        let data = Bytes::from(encode(&engine.assignments()));
+        let data = Bytes::from(engine.assignments().to_snapshot());
         // Errors are ignored: without the snapshot, the next start replays the log.
         let _installed = node.install_forced(data).await;
     }

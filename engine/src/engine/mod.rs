@@ -4,20 +4,25 @@
 mod changes;
 mod direct;
 mod founding;
+mod healing;
 pub(crate) mod health;
 mod members;
 pub mod meta;
+mod orphan_recovery;
 mod orphans;
 mod placement;
 mod removal;
 mod resets;
 mod retry;
+mod roster;
 mod running;
 mod serving;
 #[cfg(feature = "mutation")]
 mod unstarted;
+mod upkeep;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -33,6 +38,7 @@ use crate::core::assignment::{ConsumerAssignment, StreamAssignment};
 use crate::core::meta::{AssignedStream, Assignments, MetaEntry, Refused, decode};
 use crate::core::names::{ConsumerKey, GroupName, ServerId};
 use crate::core::write_error::WriteError;
+use crate::folder::SetAside;
 use crate::peer::PeerFrame;
 use crate::raft::{ApplyQueue, Node};
 use crate::sticky::Sticky;
@@ -92,6 +98,19 @@ struct State {
     founding_failures: BTreeMap<GroupName, u32>,
     /// The time at which each stream was last reopened.
     last_reopened: BTreeMap<String, Instant>,
+    /// The assignments that the local replicas match while the meta layer is recovering.
+    carried_out: Assignments,
+    /// The paths of changed assignments, until unused directories have been cleared away.
+    released: Option<BTreeSet<PathBuf>>,
+    /// The replicas to start again once the metadata is up to date, each with its group.
+    retries: BTreeMap<AssetKey, GroupName>,
+    set_aside: Vec<SetAside>,
+    /// The cluster's id in the data directory.
+    stored_cluster_id: Option<u64>,
+    /// `true` if the server started without cluster metadata.
+    began_empty: bool,
+    /// `true` if the operator has allowed this start to give up lost data.
+    accepts_loss: bool,
 }
 
 /// The stream engine of one server.
@@ -108,12 +127,13 @@ pub struct Engine {
     cluster_quit: CancellationToken,
     /// Pending assignment changes that this server proposed.
     changes: Calls<Result<(), Refused>>,
-    /// Serializes assignment changes on a standalone server. Acquired before every other lock of
-    /// the engine.
+    /// Serializes assignment changes on a standalone server. Acquired before `placing`.
     standalone: interlock_sync::lock::AsyncMutex<()>,
     /// Serializes the starting, changing and removing of local replicas. Held while an assignment
     /// change or a stream reset is executed. Acquired before every lock of a stream or consumer.
     placing: interlock_sync::lock::AsyncMutex<()>,
+    /// Held while orphans are set aside or brought back. Acquired before `standalone`.
+    orphans: interlock_sync::lock::AsyncMutex<()>,
     /// The backoff state of streams that were recently wiped and recreated. A leaf lock.
     resets: interlock_sync::lock::Mutex<resets::Resets>,
     /// Tracks the task that applies cluster metadata, so that shutdown can wait for it.
@@ -127,11 +147,17 @@ impl Engine {
     /// Fails on a disk error.
     pub async fn start(context: Arc<Context>) -> Result<Arc<Self>, WriteError> {
         let engine = Self::new(context);
+        engine.take_consent_to_loss().await?;
+        engine.list_set_aside().await;
         if engine.context.settings.is_clustered() {
+            engine.load_cluster_id().await?;
             meta::start(&engine).await?;
         } else {
             engine.recover_standalone().await?;
         }
+
+        // The spawn is refused during shutdown.
+        let _started = engine.context.tasks.spawn(engine.clone().upkeep());
         Ok(engine)
     }
 
@@ -139,7 +165,11 @@ impl Engine {
         let changes = Calls::numbered_from(context.clock.now_ns());
         Arc::new(Self {
             context,
-            state: RwLock::default(),
+            state: RwLock::new(State {
+                released: Some(BTreeSet::new()),
+                ..State::default()
+            }),
+            orphans: interlock_sync::lock::AsyncMutex::new(()),
             meta_error: Sticky::default(),
             recovering: watch::Sender::new(true),
             stopping: CancellationToken::new(),

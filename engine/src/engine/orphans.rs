@@ -1,5 +1,7 @@
-//! Removes orphans: directories of streams and groups that were deleted while this server was
-//! offline.
+//! Clears away the directories that no assignment refers to.
+//!
+//! A directory is deleted only if this server has seen the decision that released it. Any other is
+//! an *orphan*. It may hold the only copy of acknowledged messages, so it is set aside.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -9,7 +11,12 @@ use interlock_sync::time::{Duration, sleep};
 
 use super::Engine;
 use crate::core::assignment::RaftGroup;
+use crate::core::meta::Changed;
+use crate::core::names::GroupName;
+use crate::core::write_error::WriteError;
 use crate::disk::Vfs;
+use crate::events::Event;
+use crate::folder::{Reason, SetAside, list, list_set_aside, name_of, set_aside};
 
 /// The delay between the end of recovery and the search for unused directories.
 const GRACE: Duration = Duration::from_secs(30);
@@ -17,7 +24,7 @@ const GRACE: Duration = Duration::from_secs(30);
 const PAUSE: Duration = Duration::from_secs(1);
 
 impl Engine {
-    /// Waits for the grace period, then removes the directories that no assignment refers to.
+    /// Waits for the grace period, then clears away the directories that no assignment refers to.
     pub(super) async fn remove_orphans(self: Arc<Self>) {
         let current = async {
             sleep(GRACE).await;
@@ -33,51 +40,104 @@ impl Engine {
             () = current => {}
         }
 
-        let parents = ["groups", "streams", "consumers", "ended"]
-            .map(|name| self.context.settings.folder.join(name));
-        for parent in parents {
-            match self.remove_orphans_of(&parent).await {
-                Ok(0) => {}
-                Ok(n_removed) => {
-                    tracing::info!("removed {n_removed} orphans of {}", parent.display())
-                }
-                Err(error) => tracing::warn!("orphans of {} stay: {error}", parent.display()),
-            }
+        let _no_recovery_meanwhile = self.orphans.lock().await;
+        if let Err(error) = self.sweep().await {
+            tracing::warn!("unused directories stay: {error}");
         }
+        self.state.write().released = None;
     }
 
-    async fn remove_orphans_of(&self, parent: &Path) -> std::io::Result<usize> {
-        let listed = parent.to_owned();
-        let list = move |vfs: &dyn Vfs| {
-            if vfs.exists(&listed) {
-                vfs.list(&listed)
-            } else {
-                Ok(Vec::new())
-            }
-        };
-        let folders = self.context.disk.run(parent, list).await?;
+    async fn sweep(&self) -> Result<(), WriteError> {
+        let root = self.context.settings.folder.clone();
+        let (mut data, mut markers) = (Vec::new(), Vec::new());
+        for parent in ["streams", "groups", "consumers"] {
+            data.extend(self.on_disk("list", root.join(parent), list).await?);
+        }
+        for parent in ["held", "ended"] {
+            markers.extend(self.on_disk("list", root.join(parent), list).await?);
+        }
 
         // Read the assignments after listing: a directory in use was assigned before it was
         // created, so it is never missed.
         let kept = self.referenced_paths();
-        let orphans: Vec<PathBuf> = folders
-            .into_iter()
-            .filter(|folder| !kept.contains(folder))
-            .collect();
-
-        let n_orphans = orphans.len();
-        let remove = move |vfs: &dyn Vfs| {
-            orphans
-                .iter()
-                .try_for_each(|folder| vfs.remove_folder(folder))
+        let released = self.state.read().released.clone().unwrap_or_default();
+        let is_released = |path: &PathBuf| {
+            let name = name_of(path);
+            released.contains(path)
+                || markers.contains(&self.context.group_tombstone(&GroupName::new(&name)))
+                // A direct consumer ends with its server.
+                || name.contains("-direct.")
+                || crate::mutant!(DeleteOrphans)
         };
-        self.context.disk.run(parent, remove).await?;
-        Ok(n_orphans)
+        data.retain(|path| !kept.contains(path));
+        let (mut unused, orphans): (Vec<_>, Vec<_>) = data.into_iter().partition(is_released);
+        unused.extend(markers.into_iter().filter(|path| !kept.contains(path)));
+
+        let (names, now_ns) = (
+            orphans.iter().map(|path| name_of(path)).collect(),
+            self.context.clock.now_ns(),
+        );
+        let moving = move |vfs: &dyn Vfs, folder: &Path| {
+            set_aside(vfs, folder, Reason::Orphaned, now_ns, &orphans)
+        };
+        if let Some(folder) = self.on_disk("set aside in", root, moving).await? {
+            self.context
+                .events
+                .emit(Event::OrphansSetAside { names, folder });
+            self.list_set_aside().await;
+        }
+
+        for path in unused {
+            tracing::debug!("{} is no longer needed", path.display());
+            let removing = self.on_disk("remove", path, |vfs, folder| vfs.remove_folder(folder));
+            if let Err(error) = removing.await {
+                tracing::warn!("an unused directory stays: {error}");
+            }
+        }
+        Ok(())
+    }
+
+    /// Remembers the directories of assignments that the cluster has changed. They are deleted if
+    /// no later assignment refers to them.
+    pub(super) fn note_released(&self, all_changed: &[Changed]) {
+        let mut paths = Vec::new();
+        for changed in all_changed {
+            let (group, folder) = match changed {
+                Changed::Stream { old: Some(old), .. } => {
+                    (&old.group, crate::stream::folder(&self.context, old))
+                }
+                Changed::Consumer { old: Some(old), .. } => {
+                    (&old.group, crate::consumer::folder(&self.context, old))
+                }
+                _ => continue,
+            };
+            if group.has(self.me()) {
+                paths.push(folder);
+                paths.extend(self.paths_of_group(group));
+            }
+        }
+        if let Some(released) = &mut self.state.write().released {
+            released.extend(paths);
+        }
+    }
+
+    /// Returns the data that was set aside, as of the last listing.
+    pub fn set_aside(&self) -> Vec<SetAside> {
+        self.state.read().set_aside.clone()
+    }
+
+    /// Lists the data that was set aside again, because the operator may have deleted some.
+    pub(crate) async fn list_set_aside(&self) {
+        let folder = self.context.settings.folder.clone();
+        match self.on_disk("list", folder, list_set_aside).await {
+            Ok(found) => self.state.write().set_aside = found,
+            Err(error) => tracing::warn!("the data that was set aside is not known: {error}"),
+        }
     }
 
     /// Returns the paths that this server must keep for a raft group. A member keeps the group's
-    /// log, under any of the group's names. Every server keeps the tombstones (markers of ended
-    /// groups), because it may restart with outdated cluster metadata.
+    /// log, under any of the group's names. Every server keeps the markers of held and ended
+    /// groups, because it may restart with outdated cluster metadata.
     fn paths_of_group(&self, group: &RaftGroup) -> Vec<PathBuf> {
         let names = || group.predecessors.iter().chain([&group.name]);
         let logs = names()
@@ -88,7 +148,10 @@ impl Engine {
             .grown_from
             .iter()
             .map(|name| self.context.unreplicated_tombstone(name));
-        logs.chain(tombstones).chain(alone).collect()
+        let held = names()
+            .chain(&group.grown_from)
+            .map(|name| self.held_marker(name));
+        logs.chain(tombstones).chain(alone).chain(held).collect()
     }
 
     fn referenced_paths(&self) -> BTreeSet<PathBuf> {

@@ -32,7 +32,7 @@ pub(super) enum Entity {
 }
 
 impl Entity {
-    fn asset(&self) -> AssetKey {
+    pub(super) fn asset(&self) -> AssetKey {
         match self {
             Self::Stream { name, .. } => AssetKey::Stream(name.clone()),
             Self::Consumer { key, .. } => AssetKey::Consumer(key.clone()),
@@ -279,7 +279,10 @@ impl Engine {
                 running.fail(error).await;
                 self.note_failure(entity, error);
             }
-            None => self.give_up(entity, error).await,
+            None => {
+                self.give_up(entity, error).await;
+                self.retry_if_curable(entity, error).await;
+            }
         }
         if let Some(unfounded) = group.filter(|_| !self.is_stopping()) {
             self.schedule_founding_retry(entity.asset(), unfounded.name.clone(), error);
@@ -430,7 +433,7 @@ impl Engine {
                 // The failed attempt did not leave a valid log. The group will start from the files
                 // of the stream or consumer instead.
                 self.remove_partial_log(&group.name).await?;
-            } else if self.has_log(group).await? {
+            } else if self.has_log(group).await? || self.has_lost_log(group).await? {
                 // The group has run before, so its log holds the current state. The files of the
                 // stream or consumer may be outdated.
                 self.create_group(entity, None).await?;
@@ -442,7 +445,7 @@ impl Engine {
                 name,
                 new: Some(new),
             } => {
-                let stream = Stream::open(self, new).await?;
+                let stream = self.open_stream(new).await?;
                 self.state.write().streams.insert(name.clone(), stream);
             }
             Entity::Consumer {

@@ -129,7 +129,7 @@ impl Engine {
 
     /// Returns a change that creates the stream or consumer from its current assignment. Returns
     /// `None` if it is no longer assigned to `group`.
-    fn assigned_to(&self, asset: &AssetKey, group: &GroupName) -> Option<Changed> {
+    pub(super) fn assigned_to(&self, asset: &AssetKey, group: &GroupName) -> Option<Changed> {
         match asset {
             AssetKey::Stream(name) => {
                 let new = self

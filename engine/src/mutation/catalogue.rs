@@ -158,6 +158,16 @@ catalogue! {
     HoldNodeLockDuringIo "M-115" "S-104" "the node's lock is held across the disk"
     AwaitProposalInApplyTask "M-116" "S-105" "a proposal is awaited inside the apply task"
     AwaitLeaderBeforeListening "M-117" "S-106" "the server waits for a leader before it listens"
+    IgnoreFolderIdentity "M-120" "S-120" "a server uses a data directory that belongs to another"
+    NewFolderVotesAtOnce "M-121" "S-121" "a server with a new directory founds the meta log anew and votes at once"
+    NewFolderFoundsStreamLogs "M-122" "S-121" "a server with a new directory founds the logs of old streams anew"
+    IgnoreLogMark "M-123" "S-122" "a raft log that ends before its mark counts as torn by a crash"
+    IgnoreStoreMark "M-124" "S-123" "a store that ends before its mark counts as torn by a crash"
+    DeleteOrphans "M-125" "S-124" "a directory is deleted although no decision has released it"
+    StepDownBeforeAdvance "M-126" "S-125" "a removed leader steps down between `ready` and `advance`"
+    SnapshotCarriesLatestMembers "M-127" "S-126" "a snapshot carries the latest members, not those at its index"
+    SendBeforeTermIsDurable "M-128" "S-127" "a sole voter sends entries before its new term is durable"
+    TransportReportsNothing "M-129" "S-128" "raft hears of no dropped message and of no snapshot that has arrived"
 }
 
 impl fmt::Display for Mutation {
@@ -192,8 +202,8 @@ mod tests {
     use super::Mutation;
 
     #[test]
-    fn there_are_98_and_each_is_found_by_its_id() {
-        assert_eq!(Mutation::ALL.len(), 98);
+    fn there_are_108_and_each_is_found_by_its_id() {
+        assert_eq!(Mutation::ALL.len(), 108);
         for mutation in Mutation::ALL {
             assert_eq!(mutation.id().parse(), Ok(*mutation));
             assert!(

@@ -105,11 +105,15 @@ fn health_options(options: &Options) -> Result<(health::Options, bool), String> 
 }
 
 /// Builds the `/healthz` response. It lists all problems if `has_details` is `true`, and otherwise
-/// only the first. A healthy server returns exactly `{"status":"ok"}`.
+/// only the first. A healthy server returns `{"status":"ok"}`, with `warnings` if it has any.
 fn health_document(report: &health::Report, has_details: bool) -> Value {
     let status = report.word();
     match report.problems.first() {
         None => json!({ "status": status }),
+        Some(_) if report.http_status == 200 => {
+            let warnings: Vec<String> = report.problems.iter().map(sentence).collect();
+            json!({ "status": status, "warnings": warnings })
+        }
         Some(first) if !has_details => json!({ "status": status, "error": sentence(first) }),
         Some(_) => {
             let errors: Vec<Value> = report.problems.iter().map(problem_document).collect();

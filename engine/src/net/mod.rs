@@ -9,6 +9,7 @@ pub mod config;
 mod connection;
 mod counters;
 pub mod http;
+mod introduction;
 pub mod peers;
 pub mod serve;
 pub mod server;

@@ -5,11 +5,12 @@
 //! be useless.
 
 use std::collections::BTreeMap;
+use std::convert::Infallible;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
 use interlock_sync::channel::{Notify, mpsc};
-use interlock_sync::lock::{Mutex, Semaphore};
+use interlock_sync::lock::{Mutex, RwLock, Semaphore};
 use interlock_sync::net::{OwnedWriteHalf, TcpListener, TcpStream};
 use interlock_sync::select;
 use interlock_sync::task::Tracker;
@@ -17,8 +18,11 @@ use interlock_sync::time::{Duration, Instant, interval, sleep};
 use interlock_sync::token::CancellationToken;
 
 use super::connection::{self, ConnectionError, FrameSource};
+use super::introduction::{Introduction, not_a_member};
+use super::serve::until;
 use super::{Counters, Host};
 use crate::core::names::ServerId;
+use crate::core::roster::{Roster, Standing};
 use crate::peer::{PeerFrame, PeerNetwork};
 use crate::wire::{
     Greeting, Hello, Limit, Role, WireError, estimated_frame_bytes, greeting_of, peer_frame_of,
@@ -79,13 +83,24 @@ pub struct PeerOptions {
 /// The transport of one server.
 pub struct Peers {
     options: PeerOptions,
-    links: BTreeMap<ServerId, Arc<Link>>,
+    /// A leaf lock, held to look up, add or remove a link.
+    links: RwLock<BTreeMap<ServerId, Arc<Link>>>,
+    /// Notified when a link is added, so that its sending task is started.
+    link_added: Notify,
+    /// The cluster's record of its servers. A leaf lock.
+    roster: Mutex<Roster>,
     counters: Counters,
     tasks: Tracker,
 }
 
 /// The send queue and connection state for one peer.
 struct Link {
+    /// The peer's address. A leaf lock.
+    address: Mutex<String>,
+    /// Cancelled when the peer is removed from the cluster.
+    removed: CancellationToken,
+    /// `true` if the peer has sent an [`Introduction`] on its latest connection.
+    is_introduced: AtomicBool,
     /// `true` while an outgoing connection is draining the queue.
     is_up: AtomicBool,
     /// The number of connections from the peer to this server. The peer's frames arrive on them.
@@ -103,9 +118,12 @@ struct Link {
 }
 
 impl Link {
-    fn new(limits: PeerLimits) -> Arc<Self> {
+    fn new(address: &str, limits: PeerLimits) -> Arc<Self> {
         let (sender, receiver) = mpsc::channel(limits.queue_frames);
         Arc::new(Self {
+            address: Mutex::new(address.to_owned()),
+            removed: CancellationToken::new(),
+            is_introduced: AtomicBool::new(false),
             is_up: AtomicBool::new(false),
             n_incoming: AtomicUsize::new(0),
             peer_connected: Notify::new(),
@@ -136,12 +154,12 @@ impl Link {
 struct Incoming(Option<Arc<Link>>);
 
 impl Incoming {
-    fn new(link: Option<&Arc<Link>>) -> Self {
-        if let Some(link) = link {
+    fn new(link: Option<Arc<Link>>) -> Self {
+        if let Some(link) = &link {
             link.n_incoming.fetch_add(1, Ordering::AcqRel);
             link.peer_connected.notify_one();
         }
-        Self(link.cloned())
+        Self(link)
     }
 }
 
@@ -164,8 +182,7 @@ impl PeerNetwork for Peers {
         let queue_bytes = self.options.limits.queue_bytes;
         let is_queued = is_readable
             && self
-                .links
-                .get(&to)
+                .link(to)
                 .is_some_and(|link| link.offer(frame, queue_bytes));
         if !is_queued {
             self.counters.peer_frames_dropped.inc();
@@ -175,10 +192,36 @@ impl PeerNetwork for Peers {
 
     fn is_reachable(&self, to: ServerId) -> bool {
         // Both directions must be up, because responses arrive on the peer's own connection.
-        let is_up = |link: &Arc<Link>| {
+        let is_up = |link: Arc<Link>| {
             link.is_up.load(Ordering::Acquire) && link.n_incoming.load(Ordering::Acquire) > 0
         };
-        self.links.get(&to).is_some_and(is_up)
+        self.link(to).is_some_and(is_up)
+    }
+
+    fn set_roster(&self, roster: Roster) {
+        for (peer, listed) in &roster.servers {
+            let address = self.options.addresses.get(peer).or(listed.address.as_ref());
+            match (listed.standing, address) {
+                (Standing::Removed, _) => {
+                    let removed = self.links.write().remove(peer);
+                    if let Some(link) = removed {
+                        link.removed.cancel();
+                    }
+                }
+                (_, Some(address)) if *peer != self.options.me => {
+                    drop(self.add_link(*peer, address))
+                }
+                _ => {}
+            }
+        }
+        *self.roster.lock() = roster;
+    }
+
+    fn knows_rosters(&self, server: ServerId) -> Option<bool> {
+        Some(
+            self.link(server)
+                .is_some_and(|link| link.is_introduced.load(Ordering::Acquire)),
+        )
     }
 }
 
@@ -186,13 +229,18 @@ impl Peers {
     /// Creates the transport, which does nothing until [`Self::start`]. The two steps are separate
     /// because the [`Host`] that `start` needs is itself built from the transport.
     pub fn new(options: PeerOptions, counters: Counters) -> Arc<Self> {
-        let links = options.addresses.keys().filter(|peer| **peer != options.me);
-        let links = links
-            .map(|peer| (*peer, Link::new(options.limits)))
+        let others = options
+            .addresses
+            .iter()
+            .filter(|(peer, _)| **peer != options.me);
+        let links = others
+            .map(|(peer, address)| (*peer, Link::new(address, options.limits)))
             .collect();
         Arc::new(Self {
             options,
-            links,
+            links: RwLock::new(links),
+            link_added: Notify::new(),
+            roster: Mutex::default(),
             counters,
             tasks: Tracker::default(),
         })
@@ -205,23 +253,70 @@ impl Peers {
         host: &Arc<H>,
         quit: &CancellationToken,
     ) {
-        for (peer, link) in &self.links {
-            let Some(receiver) = link.receiver.lock().take() else {
-                continue;
-            };
-            let sender = Sender {
-                peers: self.clone(),
-                host: host.clone(),
-                peer: *peer,
-                link: link.clone(),
-                receiver,
-            };
-            self.spawn(quit, sender.run());
-        }
+        self.spawn(quit, self.clone().start_senders(host.clone(), quit.clone()));
         self.spawn(
             quit,
             self.clone().accept(listener, host.clone(), quit.clone()),
         );
+    }
+
+    /// Starts a sending task for each link, including those that are added later.
+    async fn start_senders<H: Host>(self: Arc<Self>, host: Arc<H>, quit: CancellationToken) {
+        loop {
+            let links = self.links.read().clone();
+            for (peer, link) in links {
+                let Some(receiver) = link.receiver.lock().take() else {
+                    continue;
+                };
+                let removed = link.removed.clone();
+                let sender = Sender {
+                    peers: self.clone(),
+                    host: host.clone(),
+                    peer,
+                    link,
+                    receiver,
+                };
+                self.spawn(&quit, async move { until(&removed, sender.run()).await });
+            }
+            // `Notify` stores a permit, so a link that was added meanwhile is not missed.
+            self.link_added.notified().await;
+        }
+    }
+
+    fn link(&self, peer: ServerId) -> Option<Arc<Link>> {
+        self.links.read().get(&peer).cloned()
+    }
+
+    /// Returns the link to `peer`, which is created or given a new address as needed.
+    fn add_link(&self, peer: ServerId, address: &str) -> Arc<Link> {
+        let create = || Link::new(address, self.options.limits);
+        let link = self
+            .links
+            .write()
+            .entry(peer)
+            .or_insert_with(create)
+            .clone();
+        address.clone_into(&mut link.address.lock());
+        self.link_added.notify_one();
+        link
+    }
+
+    /// Checks a peer's introduction, and returns the link for replies or the reason for a refusal.
+    fn admit(&self, from: ServerId, introduction: &Introduction) -> Result<Arc<Link>, String> {
+        let refusal = introduction.refusal(from, &self.roster.lock());
+        refusal.map_or(Ok(()), Err)?;
+
+        let added = || Some(self.add_link(from, introduction.address.as_ref()?));
+        let link = self
+            .link(from)
+            .or_else(added)
+            .ok_or_else(|| not_a_member(from))?;
+        link.is_introduced.store(true, Ordering::Release);
+        Ok(link)
+    }
+
+    fn introduction(&self) -> PeerFrame {
+        Introduction::new(self.options.me, &self.roster.lock()).frame()
     }
 
     /// Waits until all tasks have exited. The cancellation token passed to [`Self::start`] must
@@ -235,13 +330,7 @@ impl Peers {
     /// await.
     fn spawn(&self, quit: &CancellationToken, future: impl Future<Output = ()> + Send + 'static) {
         let quit = quit.clone();
-        let is_spawned = self.tasks.spawn(async move {
-            select! {
-                biased;
-                () = quit.cancelled() => {}
-                () = future => {}
-            }
-        });
+        let is_spawned = self.tasks.spawn(async move { until(&quit, future).await });
         if !is_spawned {
             tracing::debug!("a connection came while the transport ends");
         }
@@ -285,8 +374,8 @@ impl Peers {
         match self.welcome(stream).await {
             Ok((from, source, write_half)) => {
                 tracing::debug!("server {from} at {address} is connected");
-                let _counted = Incoming::new(self.links.get(&from));
-                let ended = self.deliver_all(from, source, write_half, host).await;
+
+                let Err(ended) = self.deliver_all(from, source, write_half, host).await;
                 tracing::debug!("the connection of server {from} ends: {ended}");
                 // The peer's responses arrived on this connection, so some may be lost.
                 host.lose(from);
@@ -336,26 +425,42 @@ impl Peers {
         mut source: FrameSource,
         mut write_half: OwnedWriteHalf,
         host: &H,
-    ) -> ConnectionError {
+    ) -> Result<Infallible, ConnectionError> {
         let limits = self.options.limits;
+        let mut counted = Incoming::new(self.link(from));
+        if let Some(link) = &counted.0 {
+            link.is_introduced.store(false, Ordering::Release);
+        }
+
         loop {
-            let received = source.next_within(limits.idle).await;
-            let delivered = received.and_then(|frame| match greeting_of(&frame)? {
-                Some(Greeting::Ping) => Ok(true),
-                Some(_) => Err(WireError::Kind(frame.kind).into()),
-                None => {
-                    self.counters.peer_frames_received.inc();
-                    host.deliver(from, peer_frame_of(&frame)?);
-                    Ok(false)
+            let frame = source.next_within(limits.idle).await?;
+            match greeting_of(&frame)? {
+                Some(Greeting::Ping) => {
+                    connection::greet(&mut write_half, &Greeting::Pong, limits.idle).await?;
+                    continue;
                 }
-            });
-            let answered = match delivered {
-                Ok(true) => connection::greet(&mut write_half, &Greeting::Pong, limits.idle).await,
-                Ok(false) => Ok(()),
-                Err(error) => Err(error),
+                Some(_) => return Err(WireError::Kind(frame.kind).into()),
+                None => {}
+            }
+
+            let frame = peer_frame_of(&frame)?;
+            let Some(introduction) = Introduction::of(&frame) else {
+                self.counters.peer_frames_received.inc();
+                host.deliver(from, frame);
+                continue;
             };
-            if let Err(error) = answered {
-                return error;
+            match self.admit(from, &introduction) {
+                Ok(link)
+                    if counted
+                        .0
+                        .as_ref()
+                        .is_some_and(|old| Arc::ptr_eq(old, &link)) => {}
+                Ok(link) => counted = Incoming::new(Some(link)),
+                Err(reason) => {
+                    self.counters.peer_refusals.inc();
+                    tracing::warn!("a server is refused: {reason}");
+                    return refuse(&mut write_half, reason, limits.greeting).await;
+                }
             }
         }
     }
@@ -383,10 +488,12 @@ struct Sender<H> {
 impl<H: Host> Sender<H> {
     async fn run(mut self) {
         let mut wait = RECONNECT_START;
-        let mut last_reason = String::new();
+        let (mut last_reason, mut was_refused) = (String::new(), false);
         loop {
             let begun = Instant::now();
-            let reason = self.connect_and_send().await.to_string();
+            let ended = self.connect_and_send(!was_refused).await;
+            was_refused = matches!(ended, ConnectionError::Refused(_));
+            let reason = ended.to_string();
             let was_up = self.link.is_up.swap(false, Ordering::AcqRel);
             self.forget_queued();
             if was_up {
@@ -396,10 +503,12 @@ impl<H: Host> Sender<H> {
             }
 
             // Log a reason once instead of on every attempt.
-            if reason != last_reason {
+            if reason != last_reason && was_refused {
+                tracing::warn!("no connection to server {}: {reason}", self.peer);
+            } else if reason != last_reason {
                 tracing::info!("no connection to server {}: {reason}", self.peer);
-                last_reason = reason;
             }
+            last_reason = reason;
 
             let limits = self.peers.options.limits;
             wait = if begun.elapsed() > limits.reconnect_max {
@@ -427,11 +536,9 @@ impl<H: Host> Sender<H> {
         }
     }
 
-    async fn connect_and_send(&mut self) -> ConnectionError {
+    async fn connect_and_send(&mut self, logs_success: bool) -> ConnectionError {
         let options = &self.peers.options;
-        let Some(address) = options.addresses.get(&self.peer) else {
-            return ConnectionError::Closed;
-        };
+        let address = self.link.address.lock().clone();
         let hello = Hello::new(
             options.cluster.clone(),
             Role::Server {
@@ -439,9 +546,11 @@ impl<H: Host> Sender<H> {
                 you: self.peer,
             },
         );
-        match connection::open(address, &hello, options.limits.greeting).await {
+        match connection::open(&address, &hello, options.limits.greeting).await {
             Ok((_, source, write_half)) => {
-                tracing::info!("connected to server {} at {address}", self.peer);
+                if logs_success {
+                    tracing::info!("connected to server {} at {address}", self.peer);
+                }
                 self.peers.counters.peer_connects.inc();
                 self.link.is_up.store(true, Ordering::Release);
                 self.send_all(source, write_half).await
@@ -460,6 +569,8 @@ impl<H: Host> Sender<H> {
         let mut heard = Instant::now();
         let mut frames = Vec::with_capacity(BATCH_FRAMES);
         let mut bytes = Vec::new();
+        // The peer must see the introduction before any other frame.
+        put_peer_frame(&mut bytes, &self.peers.introduction());
 
         loop {
             select! {
@@ -473,6 +584,7 @@ impl<H: Host> Sender<H> {
                         return ConnectionError::Silent(limits.idle);
                     }
                     put_greeting(&mut bytes, &Greeting::Ping);
+                    put_peer_frame(&mut bytes, &self.peers.introduction());
                 }
                 n_frames = self.receiver.recv_many(&mut frames, BATCH_FRAMES) => {
                     if n_frames == 0 {
@@ -522,12 +634,13 @@ impl<H: Host> Sender<H> {
     }
 }
 
-/// Checks that a frame is a pong. A peer may send nothing else on a connection that this server
-/// opened.
+/// Checks that a frame is a pong. On a connection that this server opened, a peer may send
+/// nothing else but a refusal.
 fn only_pong(frame: Option<crate::wire::Frame>) -> Result<(), ConnectionError> {
     let frame = frame.ok_or(ConnectionError::Closed)?;
     match greeting_of(&frame)? {
         Some(Greeting::Pong) => Ok(()),
+        Some(Greeting::Refused(reason)) => Err(ConnectionError::Refused(reason)),
         _ => Err(WireError::Kind(frame.kind).into()),
     }
 }

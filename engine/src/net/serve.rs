@@ -165,7 +165,7 @@ async fn start<H: Host>(
 }
 
 /// Waits until `future` completes or `quit` is cancelled.
-async fn until(quit: &CancellationToken, future: impl Future<Output = ()>) {
+pub(super) async fn until(quit: &CancellationToken, future: impl Future<Output = ()>) {
     select! {
         biased;
         () = quit.cancelled() => {}

@@ -19,7 +19,8 @@ use super::serve::{self, ServeError};
 use crate::api::{Request, Response};
 use crate::core::health;
 use crate::core::names::ServerId;
-use crate::disk::Disk;
+use crate::disk::{Disk, StandardVfs};
+use crate::folder::{self, FolderError, FolderLock, Identity};
 use crate::heartbeat;
 use crate::peer::PeerFrame;
 use crate::raft;
@@ -41,8 +42,10 @@ struct Served {
 /// Runs a server with this configuration until `quit` is cancelled.
 ///
 /// # Errors
-/// Fails if an address cannot be bound or the data on disk cannot be recovered.
+/// Fails if the data directory is in use or belongs to another server, if an address cannot be
+/// bound, or if the data on disk cannot be recovered.
 pub async fn serve(config: &Config, quit: CancellationToken) -> Result<(), ServeError> {
+    let _lock = claim(config).map_err(|error| ServeError::Host(error.to_string()))?;
     let settings = settings(config);
     let make = |peers: Arc<Peers>| async move {
         let vfs = CountedVfs::standard();
@@ -52,6 +55,15 @@ pub async fn serve(config: &Config, quit: CancellationToken) -> Result<(), Serve
         Ok(Arc::new(Served { server, disk }))
     };
     serve::serve(config, make, quit).await
+}
+
+/// Locks the data directory and checks that it belongs to this server.
+fn claim(config: &Config) -> Result<FolderLock, FolderError> {
+    let identity = Identity::new(&config.cluster, config.id(), config.servers().len());
+    let lock = FolderLock::create(&config.data)?;
+    folder::claim(&StandardVfs, &config.data, &identity)?;
+    lock.distrust_if_copied()?;
+    Ok(lock)
 }
 
 fn settings(config: &Config) -> Settings {

@@ -43,7 +43,7 @@ pub enum Apply {
         data: Bytes,
     },
     /// Marks the end of recovery. The queue has now delivered every entry that was known to be
-    /// committed at startup.
+    /// committed at startup. It is delivered again whenever the node has rejoined its group.
     RecoveryDone,
 }
 

@@ -8,7 +8,7 @@ use std::sync::atomic::Ordering;
 use bytes::Bytes;
 use thiserror::Error;
 
-use super::log::{Position, StoredSnapshot, adopted_path, remove_older, write_temp_file};
+use super::log::{Members, Position, StoredSnapshot, adopted_path, remove_older, write_temp_file};
 use super::node::Node;
 use super::status::Role;
 use crate::core::write_error::{ErrorClass, WriteError};
@@ -32,6 +32,10 @@ pub enum CheckpointRefused {
     /// The node has a write error.
     #[error("the node has a write error: {0}")]
     WriteError(WriteError),
+    /// The state machine has not reached the latest membership change, so the members at its
+    /// index are not known.
+    #[error("a change of members is not applied yet")]
+    MembersAhead,
 }
 
 /// The reason why a snapshot was not installed. The previous snapshot remains in effect.
@@ -85,6 +89,8 @@ pub struct Checkpoint {
     node: Node,
     id: u64,
     position: Position,
+    /// The membership at `position`.
+    members: Members,
 }
 
 impl Checkpoint {
@@ -124,10 +130,16 @@ impl Checkpoint {
             .filter(|_| applied > snapshot.index)
             .ok_or(CheckpointRefused::NothingApplied)?;
 
+        let members = node.shared.view.with(|state| state.members.clone());
+        if members.index > applied && !crate::mutant!(SnapshotCarriesLatestMembers) {
+            return Err(CheckpointRefused::MembersAhead);
+        }
+
         let id = node.shared.checkpoint.lock().begin();
         Ok(Self {
             node: node.clone(),
             id,
+            members,
             position: Position {
                 index: applied,
                 term,
@@ -153,10 +165,9 @@ impl Checkpoint {
     pub async fn install(self, data: Bytes) -> Result<(), InstallError> {
         let shared = &self.node.shared;
         let folder = shared.options.folder.clone();
-        let members = shared.view.with(|state| state.members.clone());
         let snapshot = StoredSnapshot {
             position: self.position,
-            members,
+            members: self.members.clone(),
             data,
         };
         let temp_path = folder.join(format!("{}.new", self.id));

@@ -28,7 +28,7 @@ use interlock_sync::channel::{mpsc, oneshot};
 use interlock_sync::select;
 use interlock_sync::time::{Instant, sleep_until};
 use raft::ReadState;
-use raft::eraftpb::{ConfChangeV2, Message};
+use raft::eraftpb::{ConfChangeV2, Message, MessageType};
 
 use super::error::{ChangeError, ProposeError};
 use super::host::{Host, NodeGuard};
@@ -139,6 +139,8 @@ pub(super) struct Driver {
     /// `true` if it is time to write the commit index to disk, should it have changed. Set once per
     /// heartbeat interval.
     pub(super) commit_write_due: bool,
+    /// The receiver and type of each message that the transport dropped in this loop iteration.
+    dropped: Vec<(u64, MessageType)>,
 }
 
 /// A guard that closes the node when the driver's task exits for any reason.
@@ -176,6 +178,7 @@ impl Driver {
             replies: Vec::new(),
             compactions: Vec::new(),
             commit_write_due: false,
+            dropped: Vec::new(),
         }
     }
 
@@ -299,13 +302,18 @@ impl Driver {
         Ok(outcome)
     }
 
-    fn send(&self, messages: Vec<Message>) {
+    fn send(&mut self, messages: Vec<Message>) {
         for message in messages {
-            let to = ServerId(message.to);
-            self.shared
-                .context
+            let (to, kind) = (message.to, message.get_msg_type());
+            let Shared {
+                context, options, ..
+            } = &*self.shared;
+            if !context
                 .network
-                .send(to, &self.shared.options.name, message);
+                .try_send(ServerId(to), &options.name, message)
+            {
+                self.dropped.push((to, kind));
+            }
         }
     }
 
@@ -415,6 +423,10 @@ impl Driver {
     /// retries reads if they have become possible, and records the slowest peer's index for log
     /// compaction.
     fn conclude(&mut self, machine: &mut Machine) {
+        for (peer, kind) in self.dropped.drain(..) {
+            machine.report_dropped(peer, kind);
+        }
+
         let now = machine.n_ticks();
         if machine.is_leader()
             && self

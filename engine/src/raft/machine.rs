@@ -13,9 +13,13 @@ use super::error::{ChangeError, ProposeError};
 use super::log::LogView;
 use super::logger::logger;
 use super::options::{GroupOptions, Limits, Timing};
+use super::rejoin::Rejoin;
 use super::status::{Peer, Role, Status};
 use crate::core::names::ServerId;
 use crate::core::write_error::WriteError;
+
+/// The maximum number of unacknowledged append messages to one peer.
+pub(super) const MAX_INFLIGHT: usize = 256;
 
 /// The log position of a proposal. The proposal has succeeded if the entry that is later applied at
 /// `index` has this `term`. A different term means that another entry replaced the proposal.
@@ -57,6 +61,9 @@ pub(super) struct Machine {
     learners: Vec<ServerId>,
     /// Recovery is complete once the entries up to this index have been delivered.
     pub(super) recovers_until: Option<u64>,
+    pub(super) rejoin: Rejoin,
+    /// `true` from taking a `Ready` until it is handed back to raft.
+    pub(super) has_ready_out: bool,
 }
 
 impl Machine {
@@ -76,7 +83,7 @@ impl Machine {
             max_election_tick: timing.election_ticks.start + 1,
             applied,
             max_size_per_msg: 1 << 20,
-            max_inflight_msgs: 256,
+            max_inflight_msgs: MAX_INFLIGHT,
             check_quorum: true,
             pre_vote: true,
             batch_append: true,
@@ -111,6 +118,8 @@ impl Machine {
             voters: Vec::new(),
             learners: Vec::new(),
             recovers_until: Some(commit),
+            rejoin: Rejoin::new(options),
+            has_ready_out: false,
         };
         machine.refresh_members();
         machine.randomize_timeout();
@@ -161,15 +170,26 @@ impl Machine {
             self.step_down_if_demoted();
         } else {
             self.withdraw_request();
+            if self
+                .n_ticks
+                .is_multiple_of(self.timing.heartbeat_ticks as u64)
+            {
+                self.ask_peers();
+            }
             self.node.raft.election_elapsed += 1;
             let is_due = self.node.raft.election_elapsed >= self.timeout_ticks;
-            if is_due && !self.observer && self.node.raft.promotable() {
+            if is_due && self.may_campaign() {
                 self.node.raft.election_elapsed = 0;
                 self.randomize_timeout();
                 self.ask_for_votes();
             }
         }
         self.refresh_timeout();
+    }
+
+    /// Returns `true` if the node may start an election. Raft fails if a non-voter wins one.
+    fn may_campaign(&self) -> bool {
+        !self.observer && self.node.raft.promotable() && self.is_intact()
     }
 
     fn ask_for_votes(&mut self) {
@@ -203,7 +223,7 @@ impl Machine {
     }
 
     /// Marks a snapshot transfer as failed after one election timeout, so that raft sends the
-    /// snapshot again. The network does not report lost messages.
+    /// snapshot again. The network reports only some lost messages.
     fn resend_snapshots(&mut self) {
         let waiting: Vec<u64> = self.peers_in_snapshot().collect();
         self.snapshot_since.retain(|peer, _| waiting.contains(peer));
@@ -239,7 +259,11 @@ impl Machine {
 
     /// Processes a message from another server.
     pub(super) fn step(&mut self, message: Message) {
+        if self.intercept(&message) {
+            return;
+        }
         self.heard.insert(message.from, self.n_ticks);
+        self.report_arrived_snapshot(&message);
         let is_refused = match message.get_msg_type() {
             // Refuse appends while the state machine is too far behind.
             MessageType::MsgAppend => {
@@ -335,9 +359,7 @@ impl Machine {
         // Raft asserts that a candidate's log is durable. If the node is shared through a lock,
         // another task may call this method while the log is being written.
         let is_durable = self.node.raft.raft_log.persisted == self.node.raft.raft_log.last_index();
-        // Raft fails if a non-voter wins an election. Also, a node that has not joined yet knows no
-        // voters that could elect it.
-        if !self.observer && is_durable && self.node.raft.promotable() {
+        if is_durable && self.may_campaign() {
             self.ask_for_votes();
             self.refresh_timeout();
         }
@@ -398,6 +420,11 @@ impl Machine {
         if !self.is_leader() || self.node.raft.prs().get(self.node.raft.id).is_some() {
             return Vec::new();
         }
+        assert!(
+            !self.has_ready_out,
+            "the role changes between `ready` and `advance`"
+        );
+
         if let Some(heir) = self
             .best_peer(None)
             .filter(|peer| self.matched(*peer) == self.node.raft.raft_log.last_index())
@@ -511,6 +538,8 @@ impl Machine {
         status.peers.extend(self.peers());
         status.peers.sort_unstable_by_key(|peer| peer.server);
         status.observer = self.observer;
+        status.rejoining = self.rejoin_status();
+        status.n_rejoins = self.rejoin.n_begun();
         status.current =
             self.is_leader() || (hears_leader && self.processed >= raft.raft_log.committed);
     }

@@ -11,6 +11,7 @@ mod apply;
 mod checkpoint;
 pub mod codec;
 mod conf_change;
+mod delivery;
 mod driver;
 mod error;
 mod fields;
@@ -21,6 +22,7 @@ mod machine;
 mod node;
 mod options;
 mod persist;
+mod rejoin;
 mod requested;
 mod salvage;
 #[cfg(feature = "shared-lock")]
@@ -37,8 +39,10 @@ pub use error::{ChangeError, Closed, ProposeError, ReadIndexError};
 pub use machine::Proposed;
 pub use node::Node;
 pub use options::{GroupOptions, Limits, Network, NodeContext, NodeHost, Reactions, Timing};
+pub use rejoin::RejoinOptions;
+pub(crate) use rejoin::{is_rejoining, mark_rejoining};
 pub use salvage::{Salvage, salvage};
 #[cfg(feature = "shared-lock")]
 pub use shared::{SharedGuard, SharedNode};
 pub(crate) use start::has_log_or_snapshot;
-pub use status::{Peer, Role, Status};
+pub use status::{Peer, Rejoining, Role, Status};

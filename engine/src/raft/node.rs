@@ -401,14 +401,14 @@ impl Node {
 
     /// Stores `data` as the snapshot at the applied index, and aborts any other snapshot in
     /// progress. Used at shutdown. Returns `false` if an existing snapshot already covers that
-    /// index.
+    /// index, or if a membership change is not applied yet.
     ///
     /// # Errors
     /// See [`InstallError`].
     pub async fn install_forced(&self, data: Bytes) -> Result<bool, InstallError> {
         match Checkpoint::begin_forced(self) {
             Ok(checkpoint) => checkpoint.install(data).await.map(|()| true),
-            Err(CheckpointRefused::NothingApplied) => Ok(false),
+            Err(CheckpointRefused::NothingApplied | CheckpointRefused::MembersAhead) => Ok(false),
             Err(_closed) => Err(InstallError::Closed),
         }
     }

@@ -8,6 +8,7 @@ use bytes::Bytes;
 use interlock_sync::time::Duration;
 use raft::eraftpb::Message;
 
+use super::rejoin::RejoinOptions;
 use crate::core::names::{GroupName, ServerId};
 use crate::core::write_error::WriteError;
 use crate::disk::Disk;
@@ -123,6 +124,8 @@ pub struct GroupOptions {
     /// The snapshot that a new group starts from: an applied index and the encoded state. All
     /// initial voters must have this state. Ignored if the directory already has a log.
     pub snapshot: Option<(u64, Bytes)>,
+    /// The options that apply if the member has lost its log.
+    pub rejoin: RejoinOptions,
 }
 
 impl GroupOptions {
@@ -141,6 +144,7 @@ impl GroupOptions {
             seed: 0,
             applied: 0,
             snapshot: None,
+            rejoin: RejoinOptions::default(),
         }
     }
 }
@@ -149,6 +153,12 @@ impl GroupOptions {
 pub trait Network: Send + Sync + 'static {
     /// Sends a message. Never blocks, and the message may be lost.
     fn send(&self, to: ServerId, group: &GroupName, message: Message);
+
+    /// Like [`Self::send`], but returns `false` if the message is known to have been dropped.
+    fn try_send(&self, to: ServerId, group: &GroupName, message: Message) -> bool {
+        self.send(to, group, message);
+        true
+    }
 }
 
 /// The callbacks through which the rest of the engine handles a node's errors.

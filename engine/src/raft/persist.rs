@@ -11,6 +11,7 @@ use super::driver::{Driver, ExitReason, answer};
 use super::log::{
     Batch, LogWriter, Position, StoredSnapshot, adopted_path, remove_older, write_temp_file,
 };
+use super::rejoin::{mark_rejoined, mark_rejoining};
 use super::turn::{Outcome, Turn};
 use crate::core::write_error::WriteError;
 use crate::disk::{Vfs, sync_folder};
@@ -55,6 +56,9 @@ impl Driver {
     /// Writes a `Ready`'s changes to disk: first any received snapshot, then the log batch (O-32).
     /// A failure is never ignored: it stops the node (G-10, G-12).
     pub(super) async fn persist(&mut self, turn: &mut Turn) -> Result<(), ExitReason> {
+        if turn.begins_rejoin {
+            self.write_marker(mark_rejoining).await?;
+        }
         if turn.batch.is_empty() {
             return Ok(());
         }
@@ -95,6 +99,11 @@ impl Driver {
             self.on_disk(move |vfs, writer| writer.append(vfs, &batch))
                 .await??;
         }
+        if outcome.has_rejoined {
+            // The next start must find the fetched entries committed.
+            self.persist_commit().await?;
+            self.write_marker(mark_rejoined).await?;
+        }
         if !outcome.applies.is_empty() {
             self.shared.applies.push(outcome.applies);
         }
@@ -102,6 +111,17 @@ impl Driver {
             self.persist_commit().await?;
         }
         Ok(())
+    }
+
+    async fn write_marker(
+        &mut self,
+        mark: fn(&dyn Vfs, &Path) -> std::io::Result<()>,
+    ) -> Result<(), ExitReason> {
+        let marking = self.on_disk(move |vfs, writer| {
+            mark(vfs, &writer.folder)
+                .map_err(|error| WriteError::io("mark", &writer.folder, &error))
+        });
+        Ok(marking.await??)
     }
 
     /// Writes the commit index if the value on disk is out of date. The commit index is normally

@@ -2,7 +2,7 @@
 //!
 //! All founding members start with the same log: one membership change per member, in term 1. A
 //! server that joins later starts with no members and an empty log, and learns the membership from
-//! the log or a snapshot.
+//! the log or a snapshot. A member that is marked as rejoining starts as `rejoin.rs` describes.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -23,6 +23,7 @@ use super::log::{
 use super::machine::Machine;
 use super::node::Shared;
 use super::options::{GroupOptions, NodeContext, NodeHost};
+use super::rejoin::is_rejoining;
 use super::turn::installed;
 use crate::core::names::ServerId;
 use crate::core::write_error::WriteError;
@@ -41,7 +42,7 @@ pub(super) async fn start(
     mut options: GroupOptions,
     context: NodeContext,
 ) -> Result<Started, WriteError> {
-    let Recovered { view, writer, .. } = open(&options, &context).await?;
+    let (Recovered { view, writer, .. }, rejoins) = open(&options, &context).await?;
     let (snapshot, last_index) = view.with(|state| {
         // Applied entries were committed, even if the log's commit index does not record that.
         state.hard_state.commit = state
@@ -52,7 +53,7 @@ pub(super) async fn start(
     });
     if options.applied > last_index {
         let (folder, applied) = (options.folder.display(), options.applied);
-        return Err(WriteError::other(format!(
+        return Err(WriteError::damage(format!(
             "open {folder}: {applied} is applied, the log ends at {last_index}"
         )));
     }
@@ -64,7 +65,10 @@ pub(super) async fn start(
         options.applied = snapshot.position.index;
     }
 
-    let machine = Machine::new(&options, view.clone(), options.applied)?;
+    let mut machine = Machine::new(&options, view.clone(), options.applied)?;
+    if rejoins {
+        machine.begin_rejoin();
+    }
     let (inputs, receiver) = mpsc::unbounded_channel();
     let host = options.host;
     let shared = Arc::new(Shared::new(options, context, view));
@@ -100,7 +104,11 @@ pub(super) async fn start(
     })
 }
 
-async fn open(options: &GroupOptions, context: &NodeContext) -> Result<Recovered, WriteError> {
+/// Opens or creates the log. Also returns `true` if the member has to rejoin its group.
+async fn open(
+    options: &GroupOptions,
+    context: &NodeContext,
+) -> Result<(Recovered, bool), WriteError> {
     let limits = LogSizeLimits {
         segment: options.limits.segment_bytes,
         recent: options.limits.recent_bytes,
@@ -116,10 +124,11 @@ async fn open(options: &GroupOptions, context: &NodeContext) -> Result<Recovered
             bootstrap_from_snapshot(vfs, &folder, &voters, index, data)?;
         }
         let mut recovered = recover(&shared_vfs, &folder, limits)?;
-        if recovered.is_new && !voters.is_empty() {
+        let rejoins = is_rejoining(vfs, &folder);
+        if recovered.is_new && !voters.is_empty() && !rejoins {
             bootstrap(vfs, &mut recovered, voters, learners)?;
         }
-        Ok(recovered)
+        Ok((recovered, rejoins))
     });
     opening.await
 }
@@ -171,14 +180,7 @@ fn bootstrap(
     voters.sort_unstable();
     learners.sort_unstable();
 
-    let changes = voters
-        .iter()
-        .map(|voter| (0, voter.0))
-        .chain(learners.iter().map(|learner| (2, learner.0)));
-    let entries: Vec<Entry> = (1..)
-        .zip(changes)
-        .map(|(index, (kind, server))| change(index, kind, server))
-        .collect();
+    let entries = founding_entries(&voters, &learners);
     let commit = entries.len() as u64;
     let ids = |servers: &[ServerId]| servers.iter().map(|server| server.0).collect::<Vec<_>>();
 
@@ -204,6 +206,18 @@ fn bootstrap(
         state.members = batch.members.unwrap_or_default();
     });
     Ok(())
+}
+
+/// Returns the first entries of a new group's log, for sorted lists of members.
+pub(super) fn founding_entries(voters: &[ServerId], learners: &[ServerId]) -> Vec<Entry> {
+    let changes = voters
+        .iter()
+        .map(|voter| (0, voter.0))
+        .chain(learners.iter().map(|learner| (2, learner.0)));
+    (1..)
+        .zip(changes)
+        .map(|(index, (kind, server))| change(index, kind, server))
+        .collect()
 }
 
 /// Builds an entry that adds one member, in raft's protobuf encoding.

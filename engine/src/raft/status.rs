@@ -1,5 +1,7 @@
 //! The status of a node. The node's task publishes a copy, so readers never wait for that task.
 
+use std::fmt;
+
 use crate::core::names::ServerId;
 
 /// The role of a node in its group.
@@ -27,6 +29,48 @@ pub struct Peer {
     pub heard: bool,
     /// `true` if a snapshot is being sent to the peer.
     pub needs_snapshot: bool,
+}
+
+/// The progress of a member that has lost its log, or has only an old copy.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Rejoining {
+    /// The member takes no part in the group until enough intact peers have answered.
+    Asking {
+        /// The peers that have not answered.
+        silent: Vec<ServerId>,
+        /// The peers that have no log either.
+        empty: Vec<ServerId>,
+    },
+    /// The member is fetching the entries that it lacks.
+    CatchingUp,
+}
+
+impl fmt::Display for Rejoining {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let list = |ids: &[ServerId]| {
+            ids.iter()
+                .map(ServerId::to_string)
+                .collect::<Vec<_>>()
+                .join(", ")
+        };
+        match self {
+            Self::CatchingUp => f.write_str("its log is catching up"),
+            Self::Asking { silent, empty } if silent.is_empty() && !empty.is_empty() => write!(
+                f,
+                "its log is lost here and on {}; bring a disk back, or accept the loss with \
+                 `interlock-engine folder repair DIR --accept-loss`",
+                list(empty)
+            ),
+            Self::Asking { silent, .. } if silent.is_empty() => {
+                f.write_str("its log is new or old, and no peer has a better one yet")
+            }
+            Self::Asking { silent, .. } => write!(
+                f,
+                "its log is new or old, and has no vote until it hears from {}",
+                list(silent)
+            ),
+        }
+    }
 }
 
 /// A node's state.
@@ -63,6 +107,10 @@ pub struct Status {
     /// `true` if the node is up to date. A leader always is. A follower must be in contact with the
     /// leader and have processed every entry that it knows to be committed.
     pub current: bool,
+    /// The progress of rejoining the group, if the node has lost its log.
+    pub rejoining: Option<Rejoining>,
+    /// The number of times that the node has begun to rejoin since it started.
+    pub n_rejoins: u64,
 }
 
 impl Status {

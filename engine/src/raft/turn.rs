@@ -27,6 +27,8 @@ pub(super) struct Turn {
     pub(super) persisted_messages: Vec<Message>,
     committed: Vec<Entry>,
     pub(super) reads: Vec<ReadState>,
+    /// `true` if the member must be marked as rejoining before anything else is written.
+    pub(super) begins_rejoin: bool,
 }
 
 /// The work that remains after a `Ready` has been handled: messages to send and committed entries
@@ -39,6 +41,8 @@ pub(super) struct Outcome {
     pub(super) members: Option<Members>,
     /// `true` if the driver must wait for an input or a tick before it handles another `Ready`.
     pub(super) waits: bool,
+    /// `true` if the member has finished rejoining, so that its marker must be removed.
+    pub(super) has_rejoined: bool,
 }
 
 /// Builds the apply queue item for a snapshot that was received or loaded from disk.
@@ -60,6 +64,7 @@ impl Machine {
     /// until [`Self::finish`] (O-30).
     pub(super) fn begin(&mut self) -> Result<Turn, WriteError> {
         let mut ready = self.node.ready();
+        self.has_ready_out = true;
         let mut batch = Batch::default();
         let mut snapshot = None;
 
@@ -83,13 +88,22 @@ impl Machine {
             return Err(error);
         }
 
+        let mut persisted_messages = ready.take_persisted_messages();
+        // A sole voter leads as soon as it campaigns. If it sent entries before its term is durable,
+        // it could crash and send other entries in the same term.
+        let durable_term = self.view.with(|state| state.hard_state.term);
+        if self.node.raft.term != durable_term && !crate::mutant!(SendBeforeTermIsDurable) {
+            persisted_messages.append(&mut messages);
+        }
+
         Ok(Turn {
             number: ready.number(),
             batch,
             snapshot,
             places: Vec::new(),
             messages,
-            persisted_messages: ready.take_persisted_messages(),
+            persisted_messages,
+            begins_rejoin: std::mem::take(&mut self.rejoin.needs_marker),
             committed: ready.take_committed_entries(),
             reads: ready.take_read_states(),
             ready: Some(ready),
@@ -144,6 +158,7 @@ impl Machine {
         self.store(turn);
         if let Some(ready) = turn.ready.take() {
             self.node.advance_append_async(ready);
+            self.has_ready_out = false;
         }
     }
 
@@ -156,19 +171,25 @@ impl Machine {
             self.delivered = snapshot.position.index;
             outcome.applies.push(installed(&snapshot));
         }
-        self.apply(turn.committed, &mut outcome)?;
 
+        // Entries are applied after advancing, because a membership change can end the leadership.
+        let mut committed = turn.committed;
+        if crate::mutant!(StepDownBeforeAdvance) {
+            self.apply(std::mem::take(&mut committed), &mut outcome)?;
+        }
         match turn.ready {
             Some(ready) => {
                 let mut light = self.node.advance_append(ready);
+                self.has_ready_out = false;
                 if !crate::mutant!(DropLightReady) {
                     outcome.messages.append(&mut light.take_messages());
                     self.repair_appends(&mut outcome.messages);
-                    self.apply(light.take_committed_entries(), &mut outcome)?;
+                    committed.append(&mut light.take_committed_entries());
                 }
             }
             None => self.node.on_persist_ready(turn.number),
         }
+        self.apply(committed, &mut outcome)?;
 
         let commit = self.node.raft.raft_log.committed;
         self.view.with(|state| state.hard_state.commit = commit);
@@ -181,6 +202,11 @@ impl Machine {
             self.recovers_until = None;
             outcome.applies.push(Apply::RecoveryDone);
         }
+        if self.finish_rejoin() {
+            outcome.has_rejoined = true;
+            outcome.applies.push(Apply::RecoveryDone);
+        }
+
         match self.view.read_error() {
             Some(error) => Err(error),
             None => Ok(outcome),

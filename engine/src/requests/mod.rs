@@ -3,6 +3,7 @@
 mod consumers;
 mod placing;
 mod restore;
+mod servers;
 mod streams;
 
 use std::sync::Arc;
@@ -41,6 +42,8 @@ enum Route {
     Replica(String),
     /// The leader of a consumer.
     Consumer(ConsumerKey),
+    /// The server that received the request.
+    Here,
     /// No server: the request fails with this error.
     Unroutable(ApiError),
 }
@@ -166,7 +169,11 @@ impl Engine {
             | Request::ConsumerDelete { .. }
             | Request::ConsumerRemap { .. }
             | Request::ConsumerNames(_)
+            | Request::ServerAdd { .. }
+            | Request::ServerRemove { .. }
+            | Request::ServerList
             | Request::MetaStepDown => Route::MetaLeader,
+            Request::StreamRecover(_) => Route::Here,
             Request::Publish(publish) => match self.stream_of(&publish.subject) {
                 Some(stream) => Route::Stream(stream),
                 None => Route::Unroutable(ApiError::STREAM_NOT_FOUND),
@@ -249,6 +256,7 @@ impl Engine {
                     .map(|assignment| assignment.group.peers);
                 (leader, peers.unwrap_or_default())
             }
+            Route::Here => (Some(self.me()), vec![]),
             Route::Replica(_) | Route::Unroutable(_) => (None, vec![]),
         };
 
@@ -292,6 +300,10 @@ impl Engine {
             }
             Request::ConsumerNames(stream) => self.consumer_names(&stream),
             Request::MetaStepDown => self.meta_step_down().await,
+            Request::ServerAdd { server, address } => self.add_server(server, address).await,
+            Request::ServerRemove { server, heir } => self.remove_server(server, heir).await,
+            Request::ServerList => self.list_servers(),
+            Request::StreamRecover(name) => Box::pin(self.recover_orphan(&name)).await,
             of_stream @ (Request::Publish(_)
             | Request::StreamFill { .. }
             | Request::StreamInfo(_)
@@ -332,7 +344,11 @@ impl Engine {
             Request::MessageGet { at, .. } => {
                 stream.until_current().await.map(|()| read(&stream, &at))
             }
-            Request::MessageGetDirect { at, .. } if stream.is_caught_up() => Ok(read(&stream, &at)),
+            Request::MessageGetDirect { at, .. }
+                if stream.is_caught_up() && !stream.member().is_rejoining() =>
+            {
+                Ok(read(&stream, &at))
+            }
             Request::MessageDelete { seq, .. } => stream.remove_message(seq).await,
             _ => Err(NoAnswer::NotLeader),
         };
@@ -462,6 +478,9 @@ fn is_idempotent(request: &Request) -> bool {
         | Request::MessageGet { .. }
         | Request::MessageGetDirect { .. }
         | Request::ConsumerInfo { .. }
+        | Request::ServerAdd { .. }
+        | Request::ServerRemove { .. }
+        | Request::ServerList
         | Request::ConsumerNames(_) => true,
         Request::Ack { kind, .. } => matches!(kind, AckKind::Ack | AckKind::Term),
         _ => false,

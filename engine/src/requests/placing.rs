@@ -18,15 +18,13 @@ impl Engine {
         keep: &[ServerId],
     ) -> Option<Vec<ServerId>> {
         let mut n_assets: BTreeMap<ServerId, usize> = self
-            .context()
-            .settings
-            .servers
+            .open_servers()
             .iter()
             .map(|server| (*server, 0))
             .collect();
         for stream in self.assignments().streams() {
             for server in &stream.assignment.group.peers {
-                *n_assets.entry(*server).or_default() += 1;
+                n_assets.entry(*server).and_modify(|n| *n += 1);
             }
         }
 
@@ -57,7 +55,7 @@ impl Engine {
     }
 
     /// Returns a group name that has never been used.
-    pub(super) fn new_group_name(&self, kind: &str, asset: &str) -> GroupName {
+    pub(crate) fn new_group_name(&self, kind: &str, asset: &str) -> GroupName {
         GroupName::new(format!(
             "{kind}-{asset}-{:x}",
             self.context().clock.now_ns()
@@ -92,11 +90,20 @@ impl Engine {
             }
             (false, true) => old.clone(),
             // The leader changes the membership step by step, then reports to the meta layer.
-            (true, false) => RaftGroup {
-                peers,
-                target: Some(wanted),
-                ..old.clone()
-            },
+            (true, false) => {
+                // Once a founder has left, the group has run. If that founder returns, it must join like
+                // any other server.
+                let mut founders = old.founders.clone();
+                if !founders.iter().all(|founder| old.has(*founder)) {
+                    founders.clear();
+                }
+                RaftGroup {
+                    peers,
+                    founders,
+                    target: Some(wanted),
+                    ..old.clone()
+                }
+            }
             (false, false) => {
                 let target = (peers.len() != wanted.len()).then(|| wanted.clone());
                 let founders = old.peers.clone();

@@ -97,7 +97,7 @@ impl Engine {
         }
     }
 
-    fn refuse_stream(&self, config: &StreamConfig) -> Option<ApiError> {
+    pub(crate) fn refuse_stream(&self, config: &StreamConfig) -> Option<ApiError> {
         if let Some(reason) = refuse_name(&config.name) {
             return Some(ApiError::invalid_config(reason));
         }
@@ -222,7 +222,7 @@ impl Engine {
             return Response::Error(ApiError::STREAM_NOT_FOUND);
         };
 
-        let known = &self.context().settings.servers;
+        let known = self.open_servers();
         let are_known = peers.iter().all(|peer| known.contains(peer));
         if peers.len() != usize::from(old.config.replicas) || !are_known {
             return Response::Error(ApiError::NO_SUITABLE_PEERS);

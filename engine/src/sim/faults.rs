@@ -9,6 +9,7 @@ use interlock_sync::time::{Duration, sleep};
 use super::clients::Clients;
 use super::consumer_clients::{DURABLE, KEPT_ALIVE, WAITED_FOR};
 use super::history::Violation;
+use super::operator::Operator;
 use super::swarm::{Action, Swarm, TestStream};
 use super::world::World;
 use super::{Link, invariants};
@@ -40,6 +41,7 @@ pub(super) struct FaultInjector<'a> {
     pub log: &'a mut Vec<String>,
     pub clients: &'a Arc<Clients>,
     pub swarm: &'a Swarm,
+    pub operator: &'a mut Operator,
 }
 
 impl FaultInjector<'_> {
@@ -76,7 +78,7 @@ impl FaultInjector<'_> {
         let id = self.some_server();
         Ok(match action {
             Action::Crash | Action::Restart | Action::BreakDisk | Action::BreakAndCrash
-                if self.world.running().len() < 3 =>
+                if self.world.running().len() < self.world.ids().len() =>
             {
                 self.restart_all().await
             }
@@ -132,6 +134,11 @@ impl FaultInjector<'_> {
                 failpoint::linger(is_slow.then_some((linger, Duration::from_millis(LINGER_MS))));
                 format!("tasks linger: {is_slow}")
             }
+            Action::LoseDisk | Action::Exchange | Action::Damage | Action::Replace => {
+                self.operator
+                    .perform(self.world, action, id, &mut self.random)
+                    .await?
+            }
             operation => {
                 let request = self.operation(operation, id);
                 self.ask(request)
@@ -163,7 +170,12 @@ impl FaultInjector<'_> {
                 preferred: None,
             },
             Action::Remap => {
-                let peers = self.world.ids().to_vec();
+                let mut peers = self.world.ids().to_vec();
+                // With a fourth server, the stream moves instead.
+                while peers.len() > 3 {
+                    let left_out = *self.pick(&peers);
+                    peers.retain(|peer| *peer != left_out);
+                }
                 Request::StreamMove {
                     stream: replicated.name().to_owned(),
                     peers,
@@ -193,7 +205,8 @@ impl FaultInjector<'_> {
                 if self.random.chance(40) {
                     return Request::StreamDelete(name);
                 }
-                let replicas = if self.random.chance(50) { 1 } else { 3 };
+                let is_single = self.random.chance(50) && !self.swarm.has_operator;
+                let replicas = if is_single { 1 } else { 3 };
                 let subjects = vec![format!("{name}.>")];
                 Request::StreamCreate(StreamConfig {
                     name,

@@ -12,6 +12,7 @@ use crate::core::names::{ConsumerKey, GroupName, ServerId};
 use crate::core::write_error::{ErrorClass, WriteError};
 use crate::engine::{AssetKey, Engine};
 use crate::events::Event;
+use crate::folder::Reason;
 use crate::member::Member;
 use crate::raft::{Node, Status};
 use crate::stream::Stream;
@@ -26,7 +27,8 @@ pub(super) fn unhealthy(world: &World) -> Vec<String> {
         let report = world
             .server(id)
             .map(|server| server.health(&Options::default()));
-        let problems = report.map(|report| report.problems).unwrap_or_default();
+        let failed = report.filter(|report| report.http_status != 200);
+        let problems = failed.map(|report| report.problems).unwrap_or_default();
         problems.into_iter().map(move |problem| {
             format!(
                 "{id}: {} {} {}",
@@ -359,9 +361,13 @@ pub(super) fn streams_with_quorum(world: &World) -> Vec<String> {
         for stream in engine.streams() {
             let member = stream.member();
             let is_moving = member.group().target.is_some();
-            if let (Some(node), None, false) =
-                (member.node(), MemberState::of(member).error, is_moving)
-            {
+            if let (Some(node), None, false) = (
+                member
+                    .node()
+                    .filter(|node| node.status().rejoining.is_none()),
+                MemberState::of(member).error,
+                is_moving,
+            ) {
                 able.entry((stream.name().to_owned(), node.group().clone()))
                     .or_default()
                     .push((id, node.status()));
@@ -392,6 +398,20 @@ pub(super) fn check_at_rest(world: &World) -> Result<(), Violation> {
     check_monitors(world)?;
     check_voters(world)?;
     check_folders(world)
+}
+
+/// Checks that no server has found its files damaged. Crashes and failed writes never cause that.
+pub(super) fn check_nothing_rebuilt(world: &World) -> Result<(), Violation> {
+    for id in world.running() {
+        let kept = world
+            .engine(id)
+            .map(|engine| engine.set_aside())
+            .unwrap_or_default();
+        if kept.iter().any(|kept| kept.reason == Reason::Damaged) {
+            return broken(format!("{id} has rebuilt a replica that nobody damaged"));
+        }
+    }
+    Ok(())
 }
 
 /// Checks that each group has at most one leader per term (I-S15).

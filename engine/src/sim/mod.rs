@@ -7,6 +7,7 @@ mod faults;
 pub mod history;
 mod invariants;
 mod network;
+mod operator;
 pub mod plan;
 mod rest;
 mod swarm;

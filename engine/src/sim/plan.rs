@@ -9,6 +9,7 @@ use super::clients::Clients;
 use super::consumer_clients::{DURABLE, WORKER, durable};
 use super::faults::FaultInjector;
 use super::history::{History, Violation};
+use super::operator::Operator;
 use super::swarm::{KEPT, KEPT_OF_SUBJECT, Swarm, TestStream};
 use super::world::World;
 use super::{invariants, rest};
@@ -68,7 +69,9 @@ async fn run_logged(seed: u64, log: &mut Vec<String>) -> Result<RunStats, Violat
     let tasks = clients.begin(seed, &swarm);
 
     let random = Random::split(seed, "storm");
+    let mut operator = Operator::default();
     let storm = FaultInjector {
+        operator: &mut operator,
         world: &mut world,
         random,
         log,
@@ -86,7 +89,7 @@ async fn run_logged(seed: u64, log: &mut Vec<String>) -> Result<RunStats, Violat
     log.push("the faults end".to_owned());
     rest::settle(&world).await?;
     log.push("all are started again".to_owned());
-    rest::restart(&mut world).await?;
+    rest::restart(&mut world, &operator, &swarm).await?;
 
     let history = std::mem::take(&mut *clients.history.lock());
     check(&mut world, &swarm, history, n_faults).await

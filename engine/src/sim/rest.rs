@@ -7,6 +7,7 @@ use interlock_sync::time::{Duration, Instant, sleep};
 use super::consumer_clients::{DURABLE, WORKER, ack, fetch};
 use super::history::{History, Violation};
 use super::invariants;
+use super::operator::Operator;
 use super::swarm::{Swarm, TestStream};
 use super::world::World;
 use crate::api::{ConsumerInfo, Request, Response};
@@ -58,7 +59,11 @@ pub(super) async fn settle(world: &World) -> Result<(), Violation> {
 }
 
 /// Restarts all servers and waits until they are healthy.
-pub(super) async fn restart(world: &mut World) -> Result<(), Violation> {
+pub(super) async fn restart(
+    world: &mut World,
+    operator: &Operator,
+    swarm: &Swarm,
+) -> Result<(), Violation> {
     for id in world.ids().to_vec() {
         invariants::stop_gracefully(world, id).await?;
         if !world.try_boot(id).await {
@@ -67,6 +72,8 @@ pub(super) async fn restart(world: &mut World) -> Result<(), Violation> {
             )));
         }
     }
+
+    operator.finish(world).await?;
 
     let deadline = Instant::now() + HEALTHY_WITHIN;
     loop {
@@ -84,7 +91,11 @@ pub(super) async fn restart(world: &mut World) -> Result<(), Violation> {
     }
 
     sleep(QUIET).await;
-    Ok(())
+    if swarm.has_operator {
+        Ok(())
+    } else {
+        invariants::check_nothing_rebuilt(world)
+    }
 }
 
 /// Checks that a recovered cluster is usable: every server responds, and every stored message is

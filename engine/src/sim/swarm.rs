@@ -102,6 +102,10 @@ pub(super) enum Action {
     ConsumerRemap,
     ConsumerStepDown,
     Lifecycle,
+    LoseDisk,
+    Exchange,
+    Damage,
+    Replace,
 }
 
 impl Action {
@@ -146,6 +150,14 @@ const ACTIONS: [(Action, u64, u64); 18] = [
     (Action::Lifecycle, 3, 50),
 ];
 
+/// The actions that only runs with an operator have, listed as in `ACTIONS`.
+const OPERATOR_ACTIONS: [(Action, u64, u64); 4] = [
+    (Action::LoseDisk, 10, 80),
+    (Action::Exchange, 2, 50),
+    (Action::Damage, 8, 60),
+    (Action::Replace, 3, 50),
+];
+
 /// The features that are enabled in a run.
 pub(super) struct Swarm {
     /// The choice between raft nodes that one task owns and nodes that are shared through a lock.
@@ -162,6 +174,8 @@ pub(super) struct Swarm {
     pub sync_every: Option<Duration>,
     /// `true` if the disks support directory syncs.
     pub has_folder_syncs: bool,
+    /// `true` if the run loses disks and replaces servers. All its streams have three replicas.
+    pub has_operator: bool,
     actions: Vec<(Action, u64)>,
 }
 
@@ -187,7 +201,8 @@ impl Swarm {
             .map(|(action, weight, _)| (action, weight * pressed(action)))
             .collect();
 
-        Self {
+        let swarm = Self {
+            has_operator: false,
             host: host(&mut random),
             parts,
             has_ephemerals: random.chance(50),
@@ -200,7 +215,30 @@ impl Swarm {
                 .then(|| Duration::from_millis(500 + random.below(4_000))),
             has_folder_syncs: !random.chance(10),
             actions,
+        };
+
+        let mut of_operator = Random::split(seed, "operator");
+        if of_operator.chance(30) {
+            swarm.with_operator(&mut of_operator)
+        } else {
+            swarm
         }
+    }
+
+    fn with_operator(mut self, random: &mut Random) -> Self {
+        self.has_operator = true;
+        self.parts.retain(|part| part.config().replicas > 1);
+        // A consumer that expires may have one replica too.
+        self.has_ephemerals = false;
+        self.actions
+            .retain(|(action, _)| !matches!(action, Action::Move | Action::Scale));
+
+        let drawn = OPERATOR_ACTIONS
+            .into_iter()
+            .filter(|(_, _, percent)| random.chance(*percent));
+        self.actions
+            .extend(drawn.map(|(action, weight, _)| (action, weight)));
+        self
     }
 
     /// Picks the next action at random, by weight.

@@ -14,9 +14,10 @@ use crate::api::{Fetch, FetchEnd, PubAck, Publish, Request, Response};
 use crate::consumer::Consumer;
 use crate::core::config::{ConsumerConfig, StreamConfig};
 use crate::core::names::{ConsumerKey, ServerId};
-use crate::disk::{Disk, SimulatedDisk};
+use crate::disk::{Disk, SimulatedDisk, Vfs};
 use crate::engine::Engine;
 use crate::events::Event;
+use crate::folder::{self, Identity};
 use crate::raft::NodeHost;
 use crate::server::Server;
 use crate::settings::Settings;
@@ -36,6 +37,7 @@ thread_local! {
 /// A callback that adjusts a server's settings before it starts.
 pub type Adjust = Arc<dyn Fn(&mut Settings) + Send + Sync>;
 
+#[derive(Default)]
 struct Machine {
     disk: SimulatedDisk,
     /// The number of write faults on the disk when the server was started.
@@ -154,18 +156,7 @@ impl World {
         HOST.set((host, n_made + 1));
 
         let ids: Vec<ServerId> = (1..=n_servers).map(ServerId).collect();
-        let machine = |id: &ServerId| {
-            (
-                *id,
-                Machine {
-                    disk: SimulatedDisk::default(),
-                    n_write_faults: 0,
-                    incarnation: 0,
-                    server: None,
-                },
-            )
-        };
-
+        let machine = |id: &ServerId| (*id, Machine::default());
         Self {
             network: SimulatedNetwork::new(seed),
             random: Random::split(seed, "world"),
@@ -207,6 +198,52 @@ impl World {
             .saturating_sub(machine.n_write_faults)
     }
 
+    /// Adds a machine with an empty disk, and returns its id. Every server that starts from now on
+    /// lists it as a peer.
+    pub fn add_machine(&mut self) -> ServerId {
+        let id = ServerId(self.machines.keys().last().map_or(1, |last| last.0 + 1));
+        self.machines.insert(id, Machine::default());
+        self.ids.push(id);
+        id
+    }
+
+    /// Takes a stopped server out of the list of servers.
+    pub fn remove_machine(&mut self, id: ServerId) {
+        self.ids.retain(|other| *other != id);
+    }
+
+    /// Gives a stopped server an empty disk, and returns the old one.
+    pub fn replace_disk(&mut self, id: ServerId) -> SimulatedDisk {
+        self.mount(id, SimulatedDisk::default())
+    }
+
+    /// Gives a stopped server `disk`, and returns the old one.
+    ///
+    /// # Panics
+    /// Panics if the world has no such server.
+    pub fn mount(&mut self, id: ServerId, disk: SimulatedDisk) -> SimulatedDisk {
+        let machine = self
+            .machines
+            .get_mut(&id)
+            .expect("the world has this server");
+        std::mem::replace(&mut machine.disk, disk)
+    }
+
+    /// Exchanges the data directories of two stopped servers.
+    ///
+    /// # Panics
+    /// Panics if a disk has an injected fault.
+    pub fn exchange_folders(&mut self, one: ServerId, other: ServerId) {
+        for (from, to) in [(one, other), (other, one)] {
+            let renamed = self
+                .disk(from)
+                .rename(&Self::folder(from), &Self::folder(to));
+            renamed.expect("the disk has no fault");
+        }
+        let of_one = self.mount(one, self.disk(other));
+        self.mount(other, of_one);
+    }
+
     /// Returns a server's data directory.
     pub fn folder(id: ServerId) -> PathBuf {
         PathBuf::from(format!("/{id}"))
@@ -237,6 +274,12 @@ impl World {
         settings.seed = self.seed.wrapping_mul(31).wrapping_add(incarnation);
         settings.host = self.host;
         (self.adjust)(&mut settings);
+
+        let identity = Identity::new("simulated", id, settings.servers.len());
+        if let Err(error) = folder::claim(disk.vfs().as_ref(), &settings.folder, &identity) {
+            tracing::warn!("{id}: {error}");
+            return false;
+        }
 
         let endpoint = self.network.endpoint(id, incarnation);
         match Server::start_at(settings, disk, endpoint, self.clock).await {

@@ -219,7 +219,11 @@ impl Files {
         }
         numbers.sort_unstable();
 
-        let mark = Mark::read(vfs, folder)?;
+        let mark = if crate::mutant!(IgnoreStoreMark) {
+            Mark::default()
+        } else {
+            Mark::read(vfs, folder)?
+        };
         Ok(Self {
             folder: folder.to_owned(),
             numbers,

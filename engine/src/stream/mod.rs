@@ -496,6 +496,7 @@ fn msg_id_of(store: &Store, seq: u64) -> Result<Option<String>, StoreError> {
 fn write_error(stream: &str, error: &StoreError) -> WriteError {
     match error {
         StoreError::Write(error) => error.clone(),
+        damage if damage.is_damage() => WriteError::damage(format!("stream {stream}: {damage}")),
         other => WriteError::other(format!("stream {stream}: {other}")),
     }
 }

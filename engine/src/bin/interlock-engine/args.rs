@@ -33,6 +33,98 @@ pub(crate) enum Command {
     Consume(ConsumeArgs),
     /// Read messages by sequence
     Get(GetArgs),
+    /// Add, replace, remove and list the servers of a cluster
+    Server(ServerArgs),
+    /// Inspect, convert and repair the data directory of a stopped server
+    #[command(subcommand)]
+    Folder(FolderCommand),
+}
+
+#[derive(Args, Debug)]
+pub(crate) struct ServerArgs {
+    #[command(subcommand)]
+    pub(crate) command: ServerCommand,
+    #[command(flatten)]
+    pub(crate) client: ClientArgs,
+}
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum ServerCommand {
+    /// Add a server; it gets a vote once it has caught up
+    Add {
+        /// The new server's id
+        id: u64,
+        /// The new server's `listen.peers` address
+        #[arg(value_name = "HOST:PORT")]
+        address: String,
+    },
+    /// Add a server, move another's replicas to it, and remove that other
+    Replace {
+        /// The id of the server that leaves
+        old: u64,
+        /// The new server's id
+        new: u64,
+        /// The new server's `listen.peers` address
+        #[arg(value_name = "HOST:PORT")]
+        address: String,
+    },
+    /// Move a server's replicas to the others, and then remove it
+    #[command(alias = "rm")]
+    Remove {
+        /// The id of the server that leaves
+        id: u64,
+    },
+    /// List the servers, and the replicas that keep one from leaving
+    #[command(alias = "list")]
+    Ls,
+}
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum FolderCommand {
+    /// Show the owner and the contents, and check them; exits with 1 if any are damaged
+    Inspect {
+        /// The data directory
+        dir: PathBuf,
+    },
+    /// Give the directory another owner; a new id or form sets its streams aside as orphans
+    Adopt(AdoptArgs),
+    /// Prepare a damaged or restored directory for the next start
+    Repair(RepairArgs),
+}
+
+#[derive(Args, Debug)]
+pub(crate) struct AdoptArgs {
+    /// The data directory
+    pub(crate) dir: PathBuf,
+    /// The way the server will run
+    #[arg(long = "as", value_name = "FORM")]
+    pub(crate) form: Option<Form>,
+    /// The server's id
+    #[arg(long, value_name = "ID", value_parser = clap::value_parser!(u64).range(1..))]
+    pub(crate) server: Option<u64>,
+    /// The cluster's name
+    #[arg(long, value_name = "NAME")]
+    pub(crate) cluster: Option<String>,
+}
+
+#[derive(Clone, Copy, Debug, ValueEnum)]
+pub(crate) enum Form {
+    /// A standalone server
+    Alone,
+    /// A member of a cluster
+    Member,
+}
+
+#[derive(Args, Debug)]
+pub(crate) struct RepairArgs {
+    /// The data directory
+    pub(crate) dir: PathBuf,
+    /// Give up the data that no server has any more, and keep what is intact
+    #[arg(long)]
+    pub(crate) accept_loss: bool,
+    /// Treat the directory as an old state, such as a disk snapshot that was rolled back
+    #[arg(long)]
+    pub(crate) restored: bool,
 }
 
 #[derive(Args, Debug)]
@@ -147,6 +239,11 @@ pub(crate) enum StreamCommand {
         /// Number of most recent messages to keep
         #[arg(long, default_value_t = 0)]
         keep: u64,
+    },
+    /// Bring back an orphaned stream, with one replica; name its server in `--servers`
+    Recover {
+        /// The stream
+        name: String,
     },
     /// Move the replicas to other servers
     Move {

@@ -12,11 +12,13 @@ mod args;
 mod bench;
 mod cluster;
 mod consume;
+mod folder;
 mod get;
 mod numbered;
 mod pages;
 mod publish;
 mod serve;
+mod server;
 mod stream;
 
 use std::process::ExitCode;
@@ -58,5 +60,7 @@ async fn perform(command: Command, log: &str) -> anyhow::Result<()> {
         Command::Publish(args) => publish::run(&args).await,
         Command::Consume(args) => consume::run(&args).await,
         Command::Get(args) => get::run(&args).await,
+        Command::Server(args) => server::run(args).await,
+        Command::Folder(of_folder) => folder::run(of_folder).await,
     }
 }

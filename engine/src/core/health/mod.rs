@@ -44,6 +44,8 @@ pub struct NodeFacts {
     pub write_error: Option<String>,
     /// `true` if the node is open and knows a leader.
     pub is_healthy: bool,
+    /// The progress of a node that has lost its log, until it has caught up.
+    pub rejoining: Option<String>,
 }
 
 /// The state of a stream or consumer that runs on this server.
@@ -94,6 +96,8 @@ pub struct MetaFacts {
     pub has_leader: bool,
     /// `true` if this server has applied the leader's recent commits.
     pub is_current: bool,
+    /// The reason why this server has no vote in the cluster, if it has none.
+    pub excluded: Option<String>,
 }
 
 /// The engine on this server.
@@ -164,7 +168,7 @@ pub struct Problem {
 pub struct Report {
     /// The HTTP status.
     pub http_status: u16,
-    /// The problems found, in order of evaluation.
+    /// The problems found, in order of evaluation. With status 200, they are only warnings.
     pub problems: Vec<Problem>,
 }
 
@@ -187,6 +191,16 @@ impl Report {
             http_status,
             problems: vec![problem],
         }
+    }
+
+    /// Adds a warning, which does not change the status.
+    pub fn warn(&mut self, warning: String) {
+        self.problems.push(Problem {
+            subject: Subject::Engine,
+            stream: None,
+            consumer: None,
+            error: warning,
+        });
     }
 
     /// Returns the status as text: `ok`, `unavailable` or `error`.
@@ -255,6 +269,8 @@ fn problem_of_meta(meta: &MetaFacts) -> Option<String> {
         Some(format!("meta layer apply error: {error}"))
     } else if meta.is_closed {
         Some("the meta layer is closed".to_owned())
+    } else if let Some(reason) = &meta.excluded {
+        Some(format!("this server is not in the meta layer: {reason}"))
     } else if meta.is_recovering {
         Some("the meta layer is still recovering".to_owned())
     } else if !meta.has_leader {
@@ -349,6 +365,7 @@ fn error_of_asset(asset: &AssetFacts) -> Option<String> {
     error_of_node
         .or_else(|| error_of_write(entity))
         .or_else(not_running)
+        .or_else(|| node.rejoining.clone())
         .or_else(catching_up)
         .or_else(unhealthy)
 }

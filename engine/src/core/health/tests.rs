@@ -10,6 +10,7 @@ fn node() -> NodeFacts {
         incarnation: 1,
         write_error: None,
         is_healthy: true,
+        rejoining: None,
     }
 }
 

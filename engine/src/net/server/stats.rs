@@ -106,7 +106,7 @@ fn of_meta(server: &Arc<Server>, engine: &Engine) -> Value {
         "name": crate::engine::meta::GROUP,
         "leader": status.as_ref().and_then(|status| status.leader).map(|leader| leader.to_string()),
         "peer": server.context().settings.id.to_string(),
-        "cluster_size": server.context().settings.servers.len(),
+        "cluster_size": engine.servers().len(),
         "pending": status.map_or(0, |status| status.commit.saturating_sub(status.applied)),
         "write_error": engine.meta_error().map(|error| error.report()),
     })

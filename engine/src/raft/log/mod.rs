@@ -2,6 +2,7 @@
 //! them.
 
 mod format;
+mod mark;
 mod recovery;
 mod snapshot;
 #[cfg(test)]

@@ -12,6 +12,7 @@ use raft::eraftpb::Entry;
 use super::format::{
     Frame, Item, Position, SEGMENT_HEADER_BYTES, SegmentHeader, has_later_frame, read_frame,
 };
+use super::mark::{self, Mark};
 use super::segment_path;
 use super::snapshot::{is_temp_file, latest};
 use super::view::{EntryLocation, LogState, LogView};
@@ -59,6 +60,7 @@ pub(in crate::raft) fn recover(
         .map_err(failed)?;
 
     let mut reading = LogRecovery::new(vfs.as_ref(), folder, limits);
+    reading.synced = mark::read(vfs.as_ref(), folder).map_err(failed)?;
     reading.segments(&paths)?;
     reading.state.snapshot = latest(vfs.as_ref(), folder).map_err(failed)?;
     reading.adopt_snapshot()?;
@@ -82,6 +84,8 @@ struct LogRecovery<'a> {
     /// The index of the last entry that is missing because its segment was removed. The gap is an
     /// error unless a later record moves the start of the log past it.
     hole: Option<u64>,
+    /// The number of the last frame that the mark records as synced.
+    synced: u64,
 }
 
 impl<'a> LogRecovery<'a> {
@@ -92,6 +96,7 @@ impl<'a> LogRecovery<'a> {
             segments: BTreeMap::new(),
             tail: None,
             next_frame: 1,
+            mark: Mark::default(),
             base: Position::default(),
             hard_state: raft::eraftpb::HardState::default(),
             members: super::Members::default(),
@@ -102,6 +107,7 @@ impl<'a> LogRecovery<'a> {
             state: LogState::new(limits.recent),
             writer,
             hole: None,
+            synced: 0,
         }
     }
 
@@ -129,8 +135,9 @@ impl<'a> LogRecovery<'a> {
         for number in numbers {
             self.segment(number, last == Some(number))?;
         }
+        self.ensure_nothing_lost()?;
         if let Some(hole) = self.hole {
-            return Err(WriteError::other(format!(
+            return Err(WriteError::damage(format!(
                 "open {}: entries up to {hole} are missing",
                 self.folder.display()
             )));
@@ -174,6 +181,7 @@ impl<'a> LogRecovery<'a> {
                     },
                 );
             return if is_torn {
+                self.ensure_nothing_lost()?;
                 self.vfs.remove_file(&path).map_err(failed)
             } else {
                 Err(damaged(&path, 0))
@@ -195,11 +203,25 @@ impl<'a> LogRecovery<'a> {
         if !is_last {
             return Ok(());
         }
+        self.ensure_nothing_lost()?;
         if position == SEGMENT_HEADER_BYTES {
             self.writer.segments.remove(&number);
             return self.vfs.remove_file(&path).map_err(failed);
         }
         self.reopen(number, file, &bytes, position, last_frame, is_clean)
+    }
+
+    /// Fails if the frames read so far end before the last one that was synced.
+    fn ensure_nothing_lost(&self) -> Result<(), WriteError> {
+        if self.writer.next_frame > self.synced {
+            return Ok(());
+        }
+        Err(WriteError::damage(format!(
+            "open {}: synced up to frame {}, readable up to frame {}",
+            self.folder.display(),
+            self.synced,
+            self.writer.next_frame - 1
+        )))
     }
 
     /// Applies the frames of a segment. Returns two offsets: where the last valid frame ends, and
@@ -320,7 +342,7 @@ impl<'a> LogRecovery<'a> {
         let (position, members) = (state.snapshot.position, state.snapshot.members.clone());
 
         if position.index < state.base.index {
-            return Err(WriteError::other(format!(
+            return Err(WriteError::damage(format!(
                 "open {}: the log begins behind {}, and the snapshot ends at {}",
                 self.folder.display(),
                 state.base.index,
@@ -362,7 +384,7 @@ impl<'a> LogRecovery<'a> {
 }
 
 fn damaged(path: &Path, position: usize) -> WriteError {
-    WriteError::other(format!(
+    WriteError::damage(format!(
         "open {}: damaged at byte {position}, and not torn by a crash",
         path.display()
     ))

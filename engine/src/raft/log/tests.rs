@@ -306,12 +306,17 @@ fn run(seed: u64) {
         } else {
             fault
         });
+        let n_struck = disk.n_faults_struck();
         let (before, after) = loop {
             let before = model.clone();
             let act = any_act(&model, &mut random);
             act_on_model(&mut model, &act);
             if act_on_disk(&disk, &mut writer, &act).is_err() {
                 break (before, model);
+            }
+            if disk.n_faults_struck() > n_struck {
+                // The fault hit the mark, which fails no write.
+                break (model.clone(), model);
             }
         };
 

@@ -38,8 +38,8 @@ struct Slot {
 pub(in crate::raft) struct StoredSnapshot {
     /// The last entry that the snapshot covers. Index 0 means that there is no snapshot.
     pub(in crate::raft) position: Position,
-    /// The group's membership when the snapshot was taken. It may include changes from entries
-    /// after `position`.
+    /// The group's membership at `position`. In a snapshot of an earlier release, it may include
+    /// later changes.
     pub(in crate::raft) members: Members,
     /// The encoded state of the state machine.
     pub(in crate::raft) data: Bytes,
@@ -310,19 +310,35 @@ impl Storage for LogView {
         Ok(self.with(|state| state.last_index()))
     }
 
-    fn snapshot(&self, request_index: u64, _to: u64) -> raft::Result<Snapshot> {
-        let (stored, members) = self.with(|state| (state.snapshot.clone(), state.members.clone()));
+    fn snapshot(&self, request_index: u64, to: u64) -> raft::Result<Snapshot> {
+        let mut stored = self.with(|state| state.snapshot.clone());
+        if crate::mutant!(SnapshotCarriesLatestMembers) {
+            stored.members = self.with(|state| state.members.clone());
+        }
         if stored.position.index == 0 || stored.position.index < request_index {
             return Err(StorageError::SnapshotTemporarilyUnavailable.into());
         }
-        Ok(to_wire_snapshot(&stored, &members))
+        Ok(to_wire_snapshot(&stored, to))
     }
 }
 
-/// Builds the snapshot that is sent to a peer. It carries the current membership, because a server
-/// that joined later would reject a snapshot that does not list it. The data starts with the log
-/// index of the latest membership change.
-fn to_wire_snapshot(stored: &StoredSnapshot, members: &Members) -> Snapshot {
+/// Builds the snapshot that is sent to the peer `to`. The data starts with the log index of the
+/// snapshot's last membership change.
+///
+/// Raft rejects a snapshot that does not list its receiver. A peer that joined after the snapshot
+/// is therefore added as a learner, which changes no majority.
+fn to_wire_snapshot(stored: &StoredSnapshot, to: u64) -> Snapshot {
+    let members = &stored.members;
+    let mut conf_state = members.conf_state.clone();
+    let lists = [
+        &conf_state.voters,
+        &conf_state.voters_outgoing,
+        &conf_state.learners,
+    ];
+    if !lists.iter().any(|list| list.contains(&to)) {
+        conf_state.learners.push(to);
+    }
+
     let mut data = BytesMut::with_capacity(8 + stored.data.len());
     data.put_u64_le(members.index);
     data.extend_from_slice(&stored.data);
@@ -333,7 +349,7 @@ fn to_wire_snapshot(stored: &StoredSnapshot, members: &Members) -> Snapshot {
     let metadata = snapshot.mut_metadata();
     metadata.index = stored.position.index;
     metadata.term = stored.position.term;
-    metadata.set_conf_state(members.conf_state.clone());
+    metadata.set_conf_state(conf_state);
     snapshot
 }
 

@@ -8,6 +8,7 @@ use std::sync::Arc;
 use raft::eraftpb::{Entry, HardState};
 
 use super::format::{FrameWriter, Members, Position, SEGMENT_HEADER_BYTES, SegmentHeader};
+use super::mark::Mark;
 use super::segment_path;
 use super::view::EntryLocation;
 use crate::core::write_error::WriteError;
@@ -54,6 +55,7 @@ pub(in crate::raft) struct LogWriter {
     pub(super) segments: BTreeMap<u64, u64>,
     pub(super) tail: Option<Tail>,
     pub(super) next_frame: u64,
+    pub(super) mark: Mark,
     /// The position just before the log's first entry. Each new segment repeats this position, the
     /// hard state and the membership, so that older segments can be removed.
     pub(super) base: Position,
@@ -174,6 +176,7 @@ impl LogWriter {
             .sync()
             .map_err(|error| WriteError::io("sync", &path, &error))?;
         tail.position = end;
+        self.mark.advance(vfs, &self.folder, self.next_frame);
         self.next_frame += 1;
 
         let number = tail.number;

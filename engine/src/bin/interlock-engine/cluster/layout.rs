@@ -4,6 +4,12 @@ use std::fmt::Write;
 use std::path::{Path, PathBuf};
 
 use anyhow::Context;
+use interlock_engine::core::names::ServerId;
+use interlock_engine::disk::StandardVfs;
+use interlock_engine::folder::{self, FolderLock, Identity};
+
+/// The name of a local cluster.
+const CLUSTER: &str = "local";
 
 /// The offsets of the peer and HTTP ports from the client port.
 const PEERS_ABOVE: u16 = 100;
@@ -28,7 +34,8 @@ pub(crate) struct Node {
 }
 
 /// Creates the directories and writes the configuration files. The files are always overwritten,
-/// because they hold this run's addresses.
+/// because they hold this run's addresses. Nothing is written if a data directory is in use or
+/// belongs to another form of cluster.
 pub(crate) fn lay_out(
     n_nodes: u16,
     folder: &Path,
@@ -38,6 +45,16 @@ pub(crate) fn lay_out(
     let nodes: Vec<Node> = (1..=n_nodes)
         .map(|number| node(number, folder, port))
         .collect();
+    for node in &nodes {
+        let identity = Identity::new(CLUSTER, ServerId(node.number.into()), nodes.len());
+        let data = node.config.with_file_name("data");
+        let _lock = data
+            .exists()
+            .then(|| FolderLock::acquire(&data))
+            .transpose()?;
+        folder::check(&StandardVfs, &data, &identity)?;
+    }
+
     for node in &nodes {
         let parent = node.config.parent().unwrap_or(folder);
         std::fs::create_dir_all(parent)
@@ -62,7 +79,7 @@ fn node(number: u16, folder: &Path, port: u16) -> Node {
 
 fn configuration(node: &Node, nodes: &[Node], is_quick: bool) -> String {
     let mut text = format!(
-        "server = {}\ncluster = \"local\"\ndata = \"data\"\n\n[listen]\n",
+        "server = {}\ncluster = \"{CLUSTER}\"\ndata = \"data\"\n\n[listen]\n",
         node.number
     );
     for (key, address) in [

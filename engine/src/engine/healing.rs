@@ -1,0 +1,245 @@
+//! Notices replicas whose files are lost or damaged, and rebuilds them from the other servers.
+//!
+//! A marker in `held/` records that this server has run a replica of a group. Missing files then
+//! mean a loss, not a new replica. A replicated stream or consumer rejoins its group without a
+//! vote. A stream with one replica is refused until the operator accepts the loss.
+
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use super::Engine;
+use super::placement::Entity;
+use crate::context::create_dir_durably;
+use crate::core::assignment::{RaftGroup, StreamAssignment};
+use crate::core::meta::Assignments;
+use crate::core::names::{GroupName, ServerId};
+use crate::core::write_error::WriteError;
+use crate::disk::{Vfs, sync_folder};
+use crate::events::Event;
+use crate::folder::{ACCEPT_LOSS, Reason, set_aside};
+use crate::raft::{RejoinOptions, mark_rejoining};
+use crate::stream::Stream;
+
+/// The marker of a server whose metadata was new or old, and has not yet shown which replicas the
+/// server may have run.
+const UNCERTAIN: &str = "rejoining";
+
+impl Engine {
+    /// Runs `work` on the disk. An error names `operation` and `path`.
+    pub(super) async fn on_disk<T: Send + 'static>(
+        &self,
+        operation: &str,
+        path: PathBuf,
+        work: impl FnOnce(&dyn Vfs, &Path) -> std::io::Result<T> + Send + 'static,
+    ) -> Result<T, WriteError> {
+        let moved = path.clone();
+        let done = self.context.disk.run(&path, move |vfs| work(vfs, &moved));
+        done.await
+            .map_err(|error| WriteError::io(operation, &path, &error))
+    }
+
+    pub(super) async fn exists(&self, path: PathBuf) -> bool {
+        let moved = path.clone();
+        self.context
+            .disk
+            .run(&path, move |vfs| vfs.exists(&moved))
+            .await
+    }
+
+    /// Durably removes a marker. Returns `true` if it existed.
+    pub(super) async fn take_marker(&self, marker: PathBuf) -> Result<bool, WriteError> {
+        self.on_disk("remove", marker, |vfs, path| {
+            let Some(parent) = path.parent().filter(|_| vfs.exists(path)) else {
+                return Ok(false);
+            };
+            vfs.remove_folder(path)?;
+            sync_folder(vfs, parent).map(|()| true)
+        })
+        .await
+    }
+
+    /// Reads the operator's consent to give up lost data. It is valid for one start.
+    pub(super) async fn take_consent_to_loss(&self) -> Result<(), WriteError> {
+        let marker = self.context.settings.folder.join(ACCEPT_LOSS);
+        let accepts_loss = self.take_marker(marker).await?;
+        if accepts_loss {
+            tracing::warn!("this start gives up the data that no server has any more");
+        }
+        self.state.write().accepts_loss = accepts_loss;
+        Ok(())
+    }
+
+    /// Returns the options with which a local raft node rejoins a group of `peers`.
+    pub(super) fn rejoin_options(&self, peers: &[ServerId]) -> RejoinOptions {
+        RejoinOptions {
+            peers: peers.to_vec(),
+            nonce: self.context.clock.now_ns(),
+            may_found: false,
+            accepts_loss: self.state.read().accepts_loss,
+        }
+    }
+
+    pub(super) fn held_marker(&self, group: &GroupName) -> PathBuf {
+        self.context
+            .settings
+            .folder
+            .join("held")
+            .join(group.as_str())
+    }
+
+    pub(super) async fn record_held(&self, group: &GroupName) -> Result<(), WriteError> {
+        let marker = self.held_marker(group);
+        if self.exists(marker.clone()).await {
+            return Ok(());
+        }
+        self.on_disk("create", marker, create_dir_durably).await
+    }
+
+    /// Records a replica that has just started. It runs even if that fails, as on a full disk.
+    pub(super) async fn record_started(&self, group: &GroupName) {
+        if let Err(error) = self.record_held(group).await {
+            tracing::warn!("a loss of the files of {group} would go unnoticed: {error}");
+        }
+    }
+
+    /// Records that the cluster's metadata may assign replicas that this server has forgotten.
+    pub(super) async fn mark_uncertain(&self) -> Result<(), WriteError> {
+        let marker = self.context.settings.folder.join(UNCERTAIN);
+        self.on_disk("create", marker, create_dir_durably).await
+    }
+
+    /// Counts every assigned replica as held, if the server has rejoined the cluster. It may have
+    /// run each of them before.
+    pub(super) async fn resolve_uncertain(
+        &self,
+        assignments: &Assignments,
+    ) -> Result<(), WriteError> {
+        let marker = self.context.settings.folder.join(UNCERTAIN);
+        if !self.exists(marker.clone()).await {
+            return Ok(());
+        }
+
+        let groups: Vec<&RaftGroup> = assignments.groups().collect();
+        for group in groups {
+            if group.has(self.me()) && !crate::mutant!(NewFolderFoundsStreamLogs) {
+                self.record_held(&group.name).await?;
+            }
+        }
+        self.take_marker(marker).await.map(|_existed| ())
+    }
+
+    /// Returns `true` if this server has run a member of `group` and no longer has its log.
+    pub(super) async fn has_lost_log(&self, group: &RaftGroup) -> Result<bool, WriteError> {
+        let mut was_held = false;
+        for name in group.predecessors.iter().chain([&group.name]) {
+            was_held |= self.exists(self.held_marker(name)).await;
+        }
+        Ok(was_held
+            && !self.exists(self.context.group_tombstone(&group.name)).await
+            && !self.has_log(group).await?)
+    }
+
+    /// Opens a stream. A damaged store is replaced by an empty one if a raft group can refill it.
+    pub(super) async fn open_stream(
+        self: &Arc<Self>,
+        assignment: &StreamAssignment,
+    ) -> Result<Arc<Stream>, WriteError> {
+        self.ensure_store_exists(assignment).await?;
+        let group = &assignment.group;
+        let stream = match Stream::open(self, assignment).await {
+            Err(error) if error.is_damage() && self.node(&group.name).is_some() => {
+                let asset = format!("stream {}", assignment.config.name);
+                let store = crate::stream::folder(&self.context, assignment);
+                self.set_aside_damaged(asset, error.to_string(), vec![store])
+                    .await?;
+                Stream::open(self, assignment).await?
+            }
+            Err(error) if error.is_damage() => {
+                return Err(WriteError::damage(format!(
+                    "{error}; restore the directory, or keep what is intact with \
+                     `interlock-engine folder repair DIR --accept-loss`"
+                )));
+            }
+            opened => opened?,
+        };
+
+        if !group.is_replicated() {
+            self.record_started(&group.name).await;
+        }
+        Ok(stream)
+    }
+
+    /// Fails if this server has held the only copy of a stream, and that copy is gone.
+    async fn ensure_store_exists(&self, stream: &StreamAssignment) -> Result<(), WriteError> {
+        let (context, group) = (&self.context, &stream.group);
+        let Some(sole) = group.lone_log(self.me()) else {
+            return Ok(());
+        };
+        let store = crate::stream::folder(context, stream);
+        let has_ended =
+            group.is_replicated() && self.exists(context.group_tombstone(&group.name)).await;
+        let is_lost = !has_ended
+            && self.node(&group.name).is_none()
+            && self.exists(self.held_marker(sole)).await
+            && !self.exists(store.clone()).await
+            && !self.exists(context.group_folder(sole)).await;
+        if !is_lost || self.state.read().accepts_loss {
+            return Ok(());
+        }
+
+        Err(WriteError::damage(format!(
+            "{} is missing, and no other server has the stream; restore it, delete the stream, or \
+             accept the loss with `interlock-engine folder repair DIR --accept-loss`",
+            store.display()
+        )))
+    }
+
+    /// Sets aside what is left of a replica, so that it rejoins its group with an empty log. The
+    /// replica must not be running.
+    pub(super) async fn start_over(
+        &self,
+        entity: &Entity,
+        group: &RaftGroup,
+        reason: String,
+    ) -> Result<(), WriteError> {
+        // A crash between the next steps must not make the group look new.
+        self.record_held(&group.name).await?;
+
+        // An empty log would truncate the store, which may have the last copy of a message.
+        let mut paths: Vec<PathBuf> = match entity {
+            Entity::Stream { new: Some(new), .. } => {
+                vec![crate::stream::folder(&self.context, new)]
+            }
+            _ => Vec::new(),
+        };
+        let log = self.context.group_folder(&group.name);
+        paths.push(log.clone());
+        self.set_aside_damaged(entity.asset().to_string(), reason, paths)
+            .await?;
+        self.on_disk("mark", log, mark_rejoining).await
+    }
+
+    /// Moves the files of a replica that is about to be rebuilt out of the way, and reports it.
+    pub(super) async fn set_aside_damaged(
+        &self,
+        asset: String,
+        reason: String,
+        paths: Vec<PathBuf>,
+    ) -> Result<(), WriteError> {
+        let (folder, now_ns) = (
+            self.context.settings.folder.clone(),
+            self.context.clock.now_ns(),
+        );
+        let moving =
+            move |vfs: &dyn Vfs, root: &Path| set_aside(vfs, root, Reason::Damaged, now_ns, &paths);
+        let kept = self.on_disk("set aside in", folder, moving).await?;
+
+        self.context.events.emit(Event::Rebuilding {
+            asset,
+            reason,
+            kept,
+        });
+        self.list_set_aside().await;
+        Ok(())
+    }
+}

@@ -1,0 +1,236 @@
+//! Brings back a stream that was set aside as an orphan, as a stream with one replica on this
+//! server.
+
+use std::path::Path;
+use std::sync::Arc;
+
+use interlock_sync::time::{Duration, Instant, sleep};
+
+use super::{ChangeError, Engine};
+use crate::api::{Request, Response};
+use crate::core::api_error::ApiError;
+use crate::core::assignment::{ConsumerAssignment, RaftGroup, RequestOrigin, StreamAssignment};
+use crate::core::config::StreamConfig;
+use crate::core::meta::{AssignedStream, Assignments, MetaChange, decode};
+use crate::core::names::{GroupName, ServerId};
+use crate::core::write_error::WriteError;
+use crate::disk::{Open, Vfs};
+use crate::folder::{ASSIGNMENTS, Reason, SetAside, bring_back, list, log_of, name_of};
+
+/// The maximum time to wait for the cluster to accept an assignment.
+const ASSIGN_LIMIT: Duration = Duration::from_secs(8);
+/// The pause between two proposals of an assignment.
+const ASSIGN_PAUSE: Duration = Duration::from_millis(200);
+/// The maximum number of subjects that are taken from an orphan's messages.
+const SUBJECTS_MAX: usize = 64;
+
+impl Engine {
+    /// Brings back the latest orphan with this name, and returns the stream's state.
+    pub(crate) async fn recover_orphan(self: &Arc<Self>, name: &str) -> Response {
+        match self.try_recover_orphan(name).await {
+            Ok(()) => Box::pin(self.handle(Request::StreamInfo(name.to_owned()))).await,
+            Err(error) => Response::Error(error),
+        }
+    }
+
+    async fn try_recover_orphan(self: &Arc<Self>, name: &str) -> Result<(), ApiError> {
+        if !self.sync_assignments().await {
+            return Err(ApiError::UNAVAILABLE);
+        }
+        let _no_sweep_meanwhile = self.orphans.lock().await;
+        let (kept, created_ns) = self.find_orphan(name).await?;
+        if self.stream_assignment(name).is_some() {
+            return Err(ApiError::restore_failed(format!(
+                "a stream {name} exists; delete it first"
+            )));
+        }
+
+        let stream = self.describe_orphan(&kept, name, created_ns).await;
+        let stream = stream.map_err(ApiError::restore_failed)?;
+        if let Some(error) = self.refuse_stream(&stream.assignment.config) {
+            return Err(error);
+        }
+        self.move_back(kept, &stream)
+            .await
+            .map_err(ApiError::restore_failed)?;
+        self.list_set_aside().await;
+
+        let is_assigned = || {
+            self.stream_assignment(name)
+                .is_some_and(|found| found.created_ns == created_ns)
+        };
+        self.assign(MetaChange::AssignStream(stream.assignment), is_assigned)
+            .await?;
+        for consumer in stream.consumers.into_values() {
+            let key = consumer.key();
+            self.assign(MetaChange::AssignConsumer(consumer), || {
+                self.consumer_assignment(&key).is_some()
+            })
+            .await?;
+        }
+        Ok(())
+    }
+
+    async fn find_orphan(&self, name: &str) -> Result<(SetAside, u64), ApiError> {
+        self.list_set_aside().await;
+        let orphaned = self
+            .set_aside()
+            .into_iter()
+            .filter(|kept| kept.reason == Reason::Orphaned);
+        let with_name = orphaned.filter_map(|kept| {
+            let named = kept.streams.iter().filter(|(stream, _)| stream == name);
+            let created_ns = named.map(|(_, created_ns)| *created_ns).max()?;
+            Some((kept, created_ns))
+        });
+        with_name
+            .max_by_key(|(_, created_ns)| *created_ns)
+            .ok_or_else(|| {
+                let me = self.me();
+                ApiError::restore_failed(format!(
+                    "{me} has no orphan {name}; ask the server whose /healthz names it"
+                ))
+            })
+    }
+
+    /// Builds the assignments of an orphan. Its configuration and consumers are known only if a
+    /// standalone server's list of streams was set aside with it.
+    async fn describe_orphan(
+        &self,
+        kept: &SetAside,
+        name: &str,
+        created_ns: u64,
+    ) -> Result<AssignedStream, WriteError> {
+        let reading = self.on_disk("read", kept.folder.clone(), |vfs, folder| {
+            Ok((
+                read_assignments(vfs, folder),
+                list(vfs, &folder.join("groups"))?,
+            ))
+        });
+        let (listed, logs) = reading.await?;
+
+        let known = listed
+            .stream(name)
+            .filter(|known| known.assignment.created_ns == created_ns);
+        if let Some(known) = known {
+            return Ok(hosted_by(self.me(), known.clone()));
+        }
+
+        // With the name of its old group, the stream applies that group's log when it opens.
+        let log = log_of(name, &logs).map(|log| GroupName::new(name_of(log)));
+        let group = log.unwrap_or_else(|| self.new_group_name("S", name));
+        let store = kept
+            .folder
+            .join("streams")
+            .join(format!("{name}-{created_ns}"));
+        let config = StreamConfig {
+            name: name.to_owned(),
+            subjects: self.stored_subjects(&store, name).await?,
+            replicas: 1,
+            ..StreamConfig::default()
+        };
+        let assignment = StreamAssignment {
+            config,
+            created_ns,
+            group: RaftGroup::fresh(group, vec![self.me()]),
+            asker: RequestOrigin::default(),
+            revision: 0,
+        };
+        Ok(AssignedStream {
+            assignment,
+            consumers: [].into(),
+        })
+    }
+
+    /// Returns the subjects of the messages in a store, or else just `fallback`.
+    async fn stored_subjects(
+        &self,
+        store: &Path,
+        fallback: &str,
+    ) -> Result<Vec<String>, WriteError> {
+        let (disk, folder) = (self.context.disk.clone(), store.to_owned());
+        let inspecting = self
+            .context
+            .disk
+            .run(store, move |_vfs| crate::store::inspect(&disk, &folder));
+        let found = inspecting
+            .await
+            .map_err(|error| WriteError::other(error.to_string()))?;
+        Ok(if (1..=SUBJECTS_MAX).contains(&found.subjects.len()) {
+            found.subjects
+        } else {
+            vec![fallback.to_owned()]
+        })
+    }
+
+    async fn move_back(&self, kept: SetAside, stream: &AssignedStream) -> Result<(), WriteError> {
+        let (context, root) = (&self.context, self.context.settings.folder.clone());
+        let mut places = vec![context.group_folder(&stream.assignment.group.name)];
+        places.extend(
+            stream
+                .consumers
+                .values()
+                .map(|consumer| crate::consumer::folder(context, consumer)),
+        );
+        // The store moves last, so that an interrupted recovery can be repeated.
+        places.push(crate::stream::folder(context, &stream.assignment));
+
+        let moving = move |vfs: &dyn Vfs, home: &Path| {
+            for place in places
+                .iter()
+                .filter_map(|place| place.strip_prefix(home).ok())
+            {
+                let path = kept.folder.join(place);
+                if vfs.exists(&path) {
+                    bring_back(vfs, home, &kept, &path)?;
+                }
+            }
+            Ok(())
+        };
+        self.on_disk("move back into", root, moving).await
+    }
+
+    /// Proposes a change, through the leader if necessary, until `is_applied` holds.
+    async fn assign(
+        self: &Arc<Self>,
+        change: MetaChange,
+        is_applied: impl Fn() -> bool,
+    ) -> Result<(), ApiError> {
+        let deadline = Instant::now() + ASSIGN_LIMIT;
+        while !is_applied() {
+            if Instant::now() >= deadline || self.is_stopping() {
+                return Err(ApiError::OUTCOME_UNKNOWN);
+            }
+            match self.change(change.clone()).await {
+                Ok(()) => break,
+                Err(ChangeError::NotLeader(_)) => {
+                    self.propose_change(change.clone()).await;
+                }
+                Err(error) => tracing::debug!("an orphan is not assigned yet: {error}"),
+            }
+            sleep(ASSIGN_PAUSE).await;
+        }
+        Ok(())
+    }
+}
+
+/// Reads the list of streams in `folder`. A missing or damaged list is empty.
+fn read_assignments(vfs: &dyn Vfs, folder: &Path) -> Assignments {
+    let file = vfs.open(&folder.join(ASSIGNMENTS), Open::Read);
+    let bytes = file.and_then(|opened| opened.read_from(0));
+    decode(ASSIGNMENTS, &bytes.unwrap_or_default()).unwrap_or_default()
+}
+
+/// Returns the assignments of a standalone server's stream as new ones for `server`.
+fn hosted_by(server: ServerId, mut stream: AssignedStream) -> AssignedStream {
+    let rehost =
+        |group: &mut RaftGroup| *group = RaftGroup::fresh(group.name.clone(), vec![server]);
+    rehost(&mut stream.assignment.group);
+    for ConsumerAssignment {
+        group, revision, ..
+    } in stream.consumers.values_mut()
+    {
+        rehost(group);
+        *revision = 0;
+    }
+    stream
+}

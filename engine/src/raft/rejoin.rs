@@ -1,0 +1,465 @@
+//! Brings back a member that has lost its log, or has only an old copy of it.
+//!
+//! Raft relies on each member remembering its votes and acknowledgements. A member that may have
+//! forgotten them *rejoins* in two stages, much like the recovery of Viewstamped Replication:
+//!
+//! 1. It ignores raft's messages and asks its peers for their terms and logs. It waits for so many
+//!    intact members that every earlier majority includes one of them. A leader that is asked
+//!    discards the member's acknowledgements.
+//! 2. It adopts the highest term and follows the leader. Until it has the best of the reported
+//!    logs, it does not campaign, and votes only for a candidate that has that log.
+//!
+//! A marker in the group's directory keeps the member in these stages across restarts.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io;
+use std::path::{Path, PathBuf};
+
+use raft::eraftpb::{EntryType, Message, MessageType};
+use raft::{GetEntriesContext, Progress};
+use serde::{Deserialize, Serialize};
+
+use super::machine::{MAX_INFLIGHT, Machine};
+use super::options::GroupOptions;
+use super::start::founding_entries;
+use super::status::Rejoining;
+use crate::core::names::ServerId;
+use crate::disk::{Vfs, sync_folder};
+
+/// The message type that carries a [`Note`]. Raft never sends this type, and earlier releases
+/// ignore it.
+const CARRIER: MessageType = MessageType::MsgCheckQuorum;
+
+/// The options of a member that has to rejoin its group.
+#[derive(Clone, Debug, Default)]
+pub struct RejoinOptions {
+    /// The servers to ask, in addition to the voters that their answers name.
+    pub peers: Vec<ServerId>,
+    /// A number that differs between the starts of a member, so that old answers are ignored.
+    pub nonce: u64,
+    /// `true` to found the group if no peer has ever had a leader.
+    pub may_found: bool,
+    /// `true` to continue from the best surviving log although a majority of the logs is lost.
+    pub accepts_loss: bool,
+}
+
+/// Durably marks the member in `folder` as one that has to rejoin its group.
+pub(crate) fn mark_rejoining(vfs: &dyn Vfs, folder: &Path) -> io::Result<()> {
+    vfs.create_folders(&marker(folder))?;
+    sync_folder(vfs, folder)?;
+    folder
+        .parent()
+        .map_or(Ok(()), |parent| sync_folder(vfs, parent))
+}
+
+/// Returns `true` if the member in `folder` has to rejoin its group.
+pub(crate) fn is_rejoining(vfs: &dyn Vfs, folder: &Path) -> bool {
+    vfs.exists(&marker(folder))
+}
+
+/// Durably removes the marker of [`mark_rejoining`].
+pub(super) fn mark_rejoined(vfs: &dyn Vfs, folder: &Path) -> io::Result<()> {
+    vfs.remove_folder(&marker(folder))?;
+    sync_folder(vfs, folder)
+}
+
+fn marker(folder: &Path) -> PathBuf {
+    folder.join("rejoining")
+}
+
+/// The term and index of a log's last entry. Raft ranks logs in this order.
+type LogEnd = (u64, u64);
+
+#[derive(Debug, Serialize, Deserialize)]
+enum Note {
+    Ask { nonce: u64 },
+    Answer { nonce: u64, state: PeerState },
+}
+
+/// The extent to which a member remembers its votes and acknowledgements.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+enum Memory {
+    Intact,
+    /// The member has a log that may be out of date.
+    Partial,
+    Empty,
+}
+
+/// A member's answer to a rejoining peer.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+struct PeerState {
+    memory: Memory,
+    term: u64,
+    leader: u64,
+    end: LogEnd,
+    /// The voters. An empty member lists those that it would found the group with.
+    voters: BTreeSet<u64>,
+    /// The former voters during a joint membership change.
+    outgoing: BTreeSet<u64>,
+    /// `true` if the log has a membership change that is not applied.
+    is_changing: bool,
+}
+
+#[derive(Debug)]
+enum Stage {
+    Asking(Survey),
+    /// The member lacks, or has not committed, the log that ends at this position.
+    CatchingUp(LogEnd),
+    Done,
+}
+
+/// The answers that a rejoining member has received.
+#[derive(Debug, Default)]
+struct Survey {
+    answers: BTreeMap<u64, PeerState>,
+    /// The peers that have answered as empty at some time. They may have founded the group since.
+    were_empty: BTreeSet<u64>,
+    /// The tick since which a majority of the founders has been empty.
+    empty_since: Option<u64>,
+}
+
+/// The rejoin state of a member.
+pub(super) struct Rejoin {
+    options: RejoinOptions,
+    founders: BTreeSet<u64>,
+    stage: Stage,
+    n_begun: u64,
+    /// `true` if the driver has yet to write the marker.
+    pub(super) needs_marker: bool,
+    /// The nonce of each peer's latest question.
+    askers: BTreeMap<u64, u64>,
+}
+
+impl Rejoin {
+    pub(super) fn new(options: &GroupOptions) -> Self {
+        Self {
+            options: options.rejoin.clone(),
+            founders: options.voters.iter().map(|voter| voter.0).collect(),
+            stage: Stage::Done,
+            n_begun: 0,
+            needs_marker: false,
+            askers: BTreeMap::new(),
+        }
+    }
+
+    /// Returns the number of times that this node has begun to rejoin.
+    pub(super) fn n_begun(&self) -> u64 {
+        self.n_begun
+    }
+
+    fn nonce(&self) -> u64 {
+        self.options.nonce.wrapping_add(self.n_begun)
+    }
+}
+
+impl Survey {
+    /// Returns the end of the log that contains every committed entry, once the answers prove it.
+    fn best_log(&self, me: u64, own: &PeerState, options: &RejoinOptions) -> Option<LogEnd> {
+        let all = self.answers.iter().chain([(&me, own)]);
+        let (holder, best) = all
+            .filter(|(_, state)| state.memory != Memory::Empty && !state.voters.is_empty())
+            .max_by_key(|(id, state)| (state.end, state.leader == **id))?;
+        let has_answered = |id: &u64| *id == me || self.answers.contains_key(id);
+
+        // A leader that has not been asked may still count this member's lost acknowledgements.
+        let mut leaders = self
+            .answers
+            .values()
+            .filter(|state| state.term >= best.term);
+        if leaders.any(|state| state.leader != 0 && !has_answered(&state.leader)) {
+            return None;
+        }
+        // The group may have moved on to voters that `best` does not list yet.
+        let is_outdated = best.is_changing && best.leader != *holder;
+        if is_outdated && !options.peers.iter().all(|peer| has_answered(&peer.0)) {
+            return None;
+        }
+
+        let is_intact = |id: &u64| {
+            let answer = self.answers.get(id);
+            answer.is_some_and(|state| state.memory == Memory::Intact)
+        };
+        let meets_every_majority = |voters: &BTreeSet<u64>| {
+            2 * voters.iter().filter(|id| !is_intact(id)).count() <= voters.len()
+        };
+        let is_proven = meets_every_majority(&best.voters) && meets_every_majority(&best.outgoing);
+
+        // Nothing more can be learnt once every voter has answered. An empty directory may be a
+        // disk that is not mounted, though, so only the operator can give up its entries.
+        let is_complete = best.voters.iter().chain(&best.outgoing).all(has_answered);
+        let mut states = self.answers.values().chain([own]);
+        let all_have_logs = states.all(|state| state.memory != Memory::Empty);
+        (is_proven || is_complete && (all_have_logs || options.accepts_loss)).then_some(best.end)
+    }
+
+    /// Returns `true` if the group has never had a leader. Unless every founder has said so, a
+    /// majority must have been empty for `patience` ticks.
+    fn is_unused(&mut self, founders: &BTreeSet<u64>, now: u64, patience: u64) -> bool {
+        let is_unused = |state: &PeerState| state.term <= 1 && state.voters == *founders;
+        if !self.answers.values().all(is_unused) {
+            return false;
+        }
+
+        let n_empty = 1 + self.were_empty.intersection(founders).count();
+        if 2 * n_empty > founders.len() {
+            self.empty_since.get_or_insert(now);
+        }
+        let n_answered = founders.iter().filter(|id| self.answers.contains_key(id));
+        1 + n_answered.count() == founders.len()
+            || self
+                .empty_since
+                .is_some_and(|since| now - since >= patience)
+    }
+}
+
+impl Machine {
+    /// Enters the first stage: the node stops taking part in raft and asks its peers.
+    pub(super) fn begin_rejoin(&mut self) {
+        self.rejoin.n_begun += 1;
+        self.rejoin.stage = Stage::Asking(Survey::default());
+        self.recovers_until = None;
+        self.follow();
+        self.ask_peers();
+    }
+
+    /// Handles the part of a message that concerns rejoining. Returns `true` if raft must not see
+    /// the message.
+    pub(super) fn intercept(&mut self, message: &Message) -> bool {
+        let kind = message.get_msg_type();
+        if kind == CARRIER {
+            match postcard::from_bytes(&message.context) {
+                Ok(Note::Ask { nonce }) => self.answer_peer(message.from, nonce),
+                Ok(Note::Answer { nonce, state }) => self.take_answer(message.from, nonce, state),
+                Err(error) => tracing::debug!(%error, "a note of a peer is not understood"),
+            }
+            return true;
+        }
+
+        let raft = &self.node.raft;
+        // A heartbeat commits only entries that this member has acknowledged.
+        let has_forgotten = kind == MessageType::MsgHeartbeat
+            && message.term >= raft.term
+            && message.commit > raft.raft_log.last_index();
+        match self.rejoin.stage {
+            Stage::Asking(_) => true,
+            _ if has_forgotten => {
+                tracing::warn!(
+                    "a raft log ends at {}, but had entry {}: it is an old copy, and rejoins",
+                    raft.raft_log.last_index(),
+                    message.commit
+                );
+                self.rejoin.needs_marker = true;
+                self.begin_rejoin();
+                true
+            }
+            Stage::CatchingUp(wanted) => match kind {
+                MessageType::MsgRequestVote | MessageType::MsgRequestPreVote => {
+                    (message.log_term, message.index) < wanted
+                }
+                MessageType::MsgTimeoutNow => !self.is_intact(),
+                _ => false,
+            },
+            Stage::Done => false,
+        }
+    }
+
+    /// Returns `true` if the log has everything that this member ever acknowledged.
+    pub(super) fn is_intact(&self) -> bool {
+        match self.rejoin.stage {
+            Stage::Asking(_) => false,
+            Stage::CatchingUp(wanted) => self.log_end() >= wanted,
+            Stage::Done => true,
+        }
+    }
+
+    /// Repeats the questions of the first stage, and ends that stage when it can.
+    pub(super) fn ask_peers(&mut self) {
+        for peer in self.peers_to_ask() {
+            let nonce = self.rejoin.nonce();
+            self.send_note(peer, &Note::Ask { nonce });
+        }
+        self.evaluate_answers();
+    }
+
+    /// Ends the second stage if the missing entries have been delivered. Returns `true` if it did.
+    pub(super) fn finish_rejoin(&mut self) -> bool {
+        let Stage::CatchingUp(wanted) = self.rejoin.stage else {
+            return false;
+        };
+        let is_done = self.end_at(self.delivered) >= wanted;
+        if is_done {
+            self.rejoin.stage = Stage::Done;
+        }
+        is_done
+    }
+
+    pub(super) fn rejoin_status(&self) -> Option<Rejoining> {
+        match &self.rejoin.stage {
+            Stage::Asking(survey) => {
+                let having = |wanted: fn(Option<Memory>) -> bool| {
+                    let memory = |id: &u64| survey.answers.get(id).map(|state| state.memory);
+                    let peers = self.peers_to_ask().into_iter();
+                    peers
+                        .filter(|id| wanted(memory(id)))
+                        .map(ServerId)
+                        .collect()
+                };
+                Some(Rejoining::Asking {
+                    silent: having(|memory| memory.is_none()),
+                    empty: having(|memory| memory == Some(Memory::Empty)),
+                })
+            }
+            Stage::CatchingUp(_) => Some(Rejoining::CatchingUp),
+            Stage::Done => None,
+        }
+    }
+
+    fn peers_to_ask(&self) -> BTreeSet<u64> {
+        let Stage::Asking(survey) = &self.rejoin.stage else {
+            return BTreeSet::new();
+        };
+        let named = survey.answers.values().flat_map(|state| {
+            let voters = state.voters.iter().chain(&state.outgoing).copied();
+            voters.chain([state.leader])
+        });
+        let own = self.voters();
+        let known = self.rejoin.options.peers.iter().chain(&own).map(|id| id.0);
+        named
+            .chain(known)
+            .filter(|id| *id != 0 && *id != self.node.raft.id)
+            .collect()
+    }
+
+    fn answer_peer(&mut self, peer: u64, nonce: u64) {
+        let is_new = self.rejoin.askers.insert(peer, nonce) != Some(nonce);
+        let next = self.node.raft.raft_log.last_index() + 1;
+        if is_new && let Some(progress) = self.node.raft.mut_prs().get_mut(peer) {
+            *progress = Progress::new(next, MAX_INFLIGHT);
+        }
+
+        let state = self.own_state();
+        self.send_note(peer, &Note::Answer { nonce, state });
+        if is_new {
+            // The peer has just started, so it missed this member's own question.
+            self.ask_peers();
+        }
+    }
+
+    fn take_answer(&mut self, peer: u64, nonce: u64, state: PeerState) {
+        let is_current = nonce == self.rejoin.nonce();
+        let Stage::Asking(survey) = &mut self.rejoin.stage else {
+            return;
+        };
+        if !is_current {
+            return;
+        }
+
+        if state.memory == Memory::Empty {
+            let is_first = survey.were_empty.insert(peer);
+            if is_first && self.rejoin.options.may_found && state.voters != self.rejoin.founders {
+                tracing::warn!(
+                    "s{peer} lists the servers {:?} in `[peers]`, and this server lists {:?}",
+                    state.voters,
+                    self.rejoin.founders
+                );
+            }
+        }
+        survey.answers.insert(peer, state);
+        self.evaluate_answers();
+    }
+
+    fn evaluate_answers(&mut self) {
+        if !matches!(self.rejoin.stage, Stage::Asking(_)) {
+            return;
+        }
+        let (me, own) = (self.node.raft.id, self.own_state());
+        let (now, patience) = (self.n_ticks(), self.request_timeout_ticks());
+        let Rejoin {
+            options,
+            founders,
+            stage: Stage::Asking(survey),
+            ..
+        } = &mut self.rejoin
+        else {
+            return;
+        };
+
+        let may_found = options.may_found && own.memory == Memory::Empty && own.term <= 1;
+        if may_found && survey.is_unused(founders, now, patience) {
+            self.found();
+        } else if let Some(wanted) = survey.best_log(me, &own, options) {
+            let terms = survey.answers.values().map(|state| state.term);
+            let term = terms.fold(own.term, u64::max);
+            self.rejoin.stage = Stage::CatchingUp(wanted);
+            self.node.raft.become_follower(term, 0);
+            // The member may have voted in this term, so it casts no further vote in it.
+            if self.node.raft.vote == 0 {
+                self.node.raft.vote = me;
+            }
+        }
+    }
+
+    /// Appends the entries with which every founder begins its log.
+    fn found(&mut self) {
+        let voters: Vec<ServerId> = self.rejoin.founders.iter().copied().map(ServerId).collect();
+        let raft = &mut self.node.raft;
+        raft.become_follower(1, 0);
+        let last_index = raft.raft_log.append(&founding_entries(&voters, &[]));
+        raft.raft_log.commit_to(last_index);
+        self.rejoin.stage = Stage::CatchingUp((1, last_index));
+    }
+
+    fn own_state(&self) -> PeerState {
+        let raft = &self.node.raft;
+        let memory = match raft.raft_log.last_index() {
+            _ if self.is_intact() => Memory::Intact,
+            0 => Memory::Empty,
+            _ => Memory::Partial,
+        };
+        let members = raft.prs().conf().to_conf_state();
+        let has_no_members = members.voters.is_empty();
+        let is_founder = memory == Memory::Empty || self.rejoin.options.may_found && raft.term == 1;
+        let unapplied =
+            raft.raft_log
+                .entries(self.delivered + 1, None, GetEntriesContext::empty(false));
+
+        PeerState {
+            memory,
+            term: raft.term,
+            leader: raft.leader_id,
+            end: self.log_end(),
+            voters: if has_no_members && is_founder {
+                self.rejoin.founders.clone()
+            } else {
+                members.voters.into_iter().collect()
+            },
+            outgoing: members.voters_outgoing.into_iter().collect(),
+            is_changing: unapplied.map_or(true, |entries| {
+                let mut kinds = entries.iter().map(|entry| entry.get_entry_type());
+                kinds.any(|kind| kind != EntryType::EntryNormal)
+            }),
+        }
+    }
+
+    /// Returns the end of the entries that are durable here or committed.
+    fn log_end(&self) -> LogEnd {
+        let log = &self.node.raft.raft_log;
+        self.end_at(log.persisted.max(log.committed))
+    }
+
+    fn end_at(&self, index: u64) -> LogEnd {
+        (self.node.raft.raft_log.term(index).unwrap_or(0), index)
+    }
+
+    fn send_note(&mut self, to: u64, note: &Note) {
+        let encoded = postcard::to_extend(note, Vec::new());
+        let mut message = Message {
+            to,
+            from: self.node.raft.id,
+            context: encoded.expect("numbers and sets can be encoded").into(),
+            ..Message::default()
+        };
+        message.set_msg_type(CARRIER);
+        self.node.raft.msgs.push(message);
+    }
+}
