@@ -4,7 +4,7 @@
 //! Two elements count as distinct if the function compares their keys with `==`, `!=` or `cmp`.
 //! Comparing the values from which the keys are built counts too.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::ir::{BinaryOp, Expr, ExprKind, MacroArgs, Name, Pat, StmtKind};
 use crate::locks::BodyId;
@@ -16,22 +16,58 @@ use crate::workspace::Workspace;
 /// from.
 const MAX_STEPS: usize = 3;
 
+/// The comparisons in one body, prepared for many queries about its collection elements.
+#[derive(Debug)]
+pub struct KeyComparisons {
+    /// The body's code, if it compares any variables.
+    code: Option<Expr>,
+    /// The pairs of variables that are tested for equality.
+    pairs: BTreeSet<(Name, Name)>,
+    /// The variables that each queried call's key is derived from.
+    keys: BTreeMap<Span, BTreeSet<Name>>,
+}
+
 impl Workspace {
     /// Returns `true` if `body` compares the keys of two collection elements: the receivers of the
     /// method calls at `first` and `second`. Comparing values from which the keys are derived
     /// counts too.
     #[must_use]
     pub fn compares_keys(&self, body: BodyId, first: Span, second: Span) -> bool {
-        let Some(code) = self.code_of(body).map(|body| body.code) else {
+        self.key_comparisons(body).compares(first, second)
+    }
+
+    /// Reads `body` once for repeated queries like [`Workspace::compares_keys`].
+    #[must_use]
+    pub fn key_comparisons(&self, body: BodyId) -> KeyComparisons {
+        let code = self.code_of(body).map(|body| body.code);
+        let mut pairs = BTreeSet::new();
+        code.iter().for_each(|code| compared(code, &mut pairs));
+        KeyComparisons {
+            code: code.filter(|_| !pairs.is_empty()),
+            pairs,
+            keys: BTreeMap::new(),
+        }
+    }
+}
+
+impl KeyComparisons {
+    /// Returns `true` if the body compares the keys of the receivers at `first` and `second`.
+    pub fn compares(&mut self, first: Span, second: Span) -> bool {
+        let Some(code) = &self.code else {
             return false;
         };
-        let keys = |call: Span| {
-            key_of(&code, receiver_at(&code, call.range)?, 0).map(|key| sources(&code, key))
-        };
-        match (keys(first), keys(second)) {
-            (Some(one), Some(other)) => compares(&code, &one, &other),
-            _ => false,
+        for call in [first, second] {
+            self.keys.entry(call).or_insert_with(|| {
+                let key = receiver_at(code, call.range).and_then(|own| key_of(code, own, 0));
+                key.map(|key| sources(code, key)).unwrap_or_default()
+            });
         }
+
+        let (one, other) = (&self.keys[&first], &self.keys[&second]);
+        self.pairs.iter().any(|(left, right)| {
+            (one.contains(left) && other.contains(right))
+                || (one.contains(right) && other.contains(left))
+        })
     }
 }
 
@@ -153,47 +189,34 @@ fn binds(pat: &Pat, names: &BTreeSet<Name>) -> bool {
     }
 }
 
-/// Returns `true` if `code` tests a variable in `one` for equality with a variable in `other`.
-fn compares(code: &Expr, one: &BTreeSet<Name>, other: &BTreeSet<Name>) -> bool {
-    let is_asked = |left: &Expr, right: &Expr| {
-        let (Some(left), Some(right)) = (variable(left), variable(right)) else {
-            return false;
-        };
-        left != right
-            && ((one.contains(&left) && other.contains(&right))
-                || (one.contains(&right) && other.contains(&left)))
-    };
-
-    let is_here = match &code.kind {
+/// Collects the pairs of different variables that `code` tests for equality.
+fn compared(code: &Expr, pairs: &mut BTreeSet<(Name, Name)>) {
+    let operands = match &code.kind {
         ExprKind::Binary {
             op: BinaryOp::Eq | BinaryOp::Ne,
             left,
             right,
-        } => is_asked(left, right),
+        } => Some((&**left, &**right)),
         ExprKind::MethodCall {
             receiver,
             method,
             args,
             ..
-        } if method == "cmp" => args.first().is_some_and(|arg| is_asked(receiver, arg)),
-        ExprKind::Macro(call) => match &call.args {
-            MacroArgs::Exprs(args) => {
-                let is_assertion = call
-                    .path
-                    .last()
-                    .is_some_and(|name| name.ends_with("assert_ne"));
-                is_assertion
-                    && matches!(args.as_slice(), [left, right, ..] if is_asked(left, right))
+        } if method == "cmp" => args.first().map(|arg| (&**receiver, arg)),
+        ExprKind::Macro(call) => match (&call.args, call.path.last()) {
+            (MacroArgs::Exprs(args), Some(name)) if name.ends_with("assert_ne") => {
+                args.first().zip(args.get(1))
             }
-            _ => false,
+            _ => None,
         },
-        _ => false,
+        _ => None,
     };
 
-    is_here
-        || parts(code)
-            .into_iter()
-            .any(|part| compares(part, one, other))
+    let names = operands.and_then(|(left, right)| variable(left).zip(variable(right)));
+    pairs.extend(names.filter(|(left, right)| left != right));
+    parts(code)
+        .into_iter()
+        .for_each(|part| compared(part, pairs));
 }
 
 /// Returns the name of a variable, or of a variable's field such as `request.id`.

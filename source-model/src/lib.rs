@@ -76,6 +76,7 @@ pub use conditions::Condition;
 pub use coverage::{Cause, Coverage, Receiver, ReceiverKind, Unparsed};
 pub use deprecated::*;
 pub use edit::{Edit, EditError};
+pub use elements::KeyComparisons;
 pub use facts::{
     Assumption, Body, BodyKind, Branch, Call, ChainStep, Construct, Dispatch, Effect, Held, Kept,
     Point, PointKind, Spawn, TaskOutput,
