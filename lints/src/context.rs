@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use interlock_lockgraph::LockGraph;
 use interlock_source::{
-    Acquisition, Aliasing, Assumption, Body, BodyId, ChainStep, Effect, Held, LockClass, Mode,
-    Point, Projection, Span, TextRange, Workspace,
+    Acquisition, Aliasing, Assumption, Body, BodyId, ChainStep, Effect, Held, KeyComparisons,
+    LockClass, Mode, Point, Projection, Span, TextRange, Workspace,
 };
 
 use crate::{Certainty, Config, Level};
@@ -68,6 +68,7 @@ impl LintContext<'_> {
         let mut seen = BTreeSet::new();
         let mut n_pairs: BTreeMap<(BodyId, Span, bool), usize> = BTreeMap::new();
         let mut n_own_pairs = BTreeMap::new();
+        let mut comparisons = BTreeMap::new();
 
         for (body, point) in self.points().filter(|(_, point)| !point.held.is_empty()) {
             let effects = self.workspace.effects_where(body, point, |again, _| {
@@ -102,7 +103,7 @@ impl LintContext<'_> {
                     );
                     let same = self
                         .same_lock(held, effect)
-                        .filter(|_| !self.are_two_elements(body, held, effect));
+                        .filter(|_| !self.are_two_elements(&mut comparisons, body, held, effect));
                     if let Some(mut doubts) = same.filter(|_| seen.insert(places)) {
                         *n_own += usize::from(is_own);
                         ends.iter()
@@ -140,12 +141,19 @@ impl LintContext<'_> {
 
     /// Returns `true` if the function compares the keys of the two locked elements, which suggests
     /// that they are distinct.
-    fn are_two_elements(&self, body: &Body, held: &Held, effect: &Effect) -> bool {
+    fn are_two_elements(
+        &self,
+        comparisons: &mut BTreeMap<BodyId, KeyComparisons>,
+        body: &Body,
+        held: &Held,
+        effect: &Effect,
+    ) -> bool {
         let (first, second) = (&held.acquisition, &effect.acquisition);
         is_own_element(held, effect)
-            && self
-                .workspace
-                .compares_keys(body.id, first.span, second.span)
+            && comparisons
+                .entry(body.id)
+                .or_insert_with(|| self.workspace.key_comparisons(body.id))
+                .compares(first.span, second.span)
     }
 
     /// Returns the assumptions under which two acquisitions lock the same object, or `None` if they
@@ -191,7 +199,7 @@ impl LintContext<'_> {
         }
         if let (true, Some(future)) = (held.is_parked, held.variable) {
             doubts.push(format!(
-                "`{future}` holds this lock or is queued for it when the other branch wins"
+                "`{future}` holds this lock or is queued for it when its polling stops"
             ));
         } else if !held.must {
             doubts.push("the guard is held on some of the paths to here".to_owned());
@@ -276,12 +284,13 @@ impl Reentry<'_> {
     pub(crate) fn held_message(&self) -> String {
         let held = &self.held.acquisition;
         let how = match held.mode {
+            Mode::Exclusive if held.upgradable => "which keeps new readers out",
             Mode::Exclusive => "exclusively",
             Mode::Shared => "shared",
         };
         match &held.lock.path {
             Some(path) if self.held.is_parked => {
-                format!("`{path}` is locked here, by a future that `select!` has stopped polling")
+                format!("`{path}` is locked here, by a future that is no longer polled")
             }
             Some(path) => format!("`{path}` is locked here, {how}"),
             None => format!("`{}` is locked here, {how}", held.lock.class),
@@ -291,9 +300,9 @@ impl Reentry<'_> {
     /// Returns the help text that suggests a fix.
     pub(crate) fn help(&self) -> String {
         match &self.held.variable {
-            Some(future) if self.held.is_parked => format!(
-                "spawn `{future}`, or drop it before the handler runs: nothing polls it meanwhile"
-            ),
+            Some(future) if self.held.is_parked => {
+                format!("spawn `{future}`, or drop it first: nothing polls it meanwhile")
+            }
             Some(variable) => format!("use the guard already held, `{variable}`, or drop it first"),
             None => {
                 "the first guard is a temporary: bind what it yields, so that it is dropped earlier"

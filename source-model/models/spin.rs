@@ -70,11 +70,11 @@ pub mod rwlock {
         #[same] pub fn new(value: T) -> RwLock<T> {}
         #[acquire(shared)] pub fn read(&self) -> RwLockReadGuard<T> {}
         #[acquire(exclusive)] pub fn write(&self) -> RwLockWriteGuard<T> {}
-        #[acquire(shared, upgradable)] pub fn upgradeable_read(&self) -> RwLockUpgradableGuard<T> {}
+        #[acquire(shared, upgradable, bars_readers)] pub fn upgradeable_read(&self) -> RwLockUpgradableGuard<T> {}
         #[acquire(shared, try)] pub fn try_read(&self) -> Option<RwLockReadGuard<T>> {}
         #[acquire(exclusive, try)] pub fn try_write(&self) -> Option<RwLockWriteGuard<T>> {}
         #[acquire(exclusive, try)] pub fn try_write_weak(&self) -> Option<RwLockWriteGuard<T>> {}
-        #[acquire(shared, upgradable, try)] pub fn try_upgradeable_read(&self) -> Option<RwLockUpgradableGuard<T>> {}
+        #[acquire(shared, upgradable, bars_readers, try)] pub fn try_upgradeable_read(&self) -> Option<RwLockUpgradableGuard<T>> {}
         #[same] pub fn get_mut(&mut self) -> &mut T {}
         #[same] pub fn into_inner(self) -> T {}
     }

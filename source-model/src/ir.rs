@@ -160,6 +160,9 @@ pub struct Item {
 /// The name of the item for an `include!`, which is lowered like a module with `#[path]`.
 pub(crate) const INCLUDE: &str = "include!";
 
+/// The name of the item for a `compile_error!`, which is lowered like an empty `use`.
+pub(crate) const COMPILE_ERROR: &str = "compile_error!";
+
 impl Item {
     /// Returns `true` for an `include!`, whose file adds its items to the enclosing module.
     pub(crate) fn is_include(&self) -> bool {
@@ -890,4 +893,6 @@ pub struct SelectBranch {
     pub cond: Option<Expr>,
     /// The handler.
     pub body: Expr,
+    /// `true` if the branches are polled in their written order.
+    pub is_biased: bool,
 }

@@ -285,6 +285,7 @@ const ACQUIRE_WORDS: &[&str] = &[
     "try",
     "recursive",
     "upgradable",
+    "bars_readers",
     "shard",
     "iterate",
 ];
@@ -432,6 +433,8 @@ pub(crate) struct AcquireModel {
     pub(crate) recursive: bool,
     /// `upgradable`: a read that excludes writers and other upgradable reads.
     pub(crate) upgradable: bool,
+    /// `bars_readers`: a read that joins earlier readers, but keeps new ones out.
+    pub(crate) bars_readers: bool,
     /// The extent of the acquisition: `shard`, `iterate`, or by default the whole lock.
     pub(crate) extent: Extent,
     /// The lock trait, if the acquisition was inferred from a trait's declaration and not from a
@@ -540,6 +543,7 @@ fn acquire(args: &[Name]) -> AcquireModel {
         is_try: has(args, "try"),
         recursive: has(args, "recursive"),
         upgradable: has(args, "upgradable"),
+        bars_readers: has(args, "bars_readers"),
         extent: if has(args, "shard") {
             Extent::Shard
         } else if has(args, "iterate") {

@@ -10,8 +10,8 @@ declare_lint! {
     /// ## What it finds
     /// A thread or task acquires a mutex or reader-writer lock that it already holds, directly or
     /// through calls, and either access is exclusive or both are upgradable reads. The holder may
-    /// also be a future that `select!` borrows and has stopped polling. A second, conflicting
-    /// `RefCell` borrow panics, and is reported if it needs no assumption.
+    /// also be a future that `select!` or `timeout` borrows and has stopped polling. A second,
+    /// conflicting `RefCell` borrow panics, and is reported if it needs no assumption.
     ///
     /// ## Why it matters
     /// The thread waits forever for its own guard, blocking everyone who needs the lock.
@@ -81,8 +81,8 @@ declare_lint! {
     ///
     /// ## Limits
     /// Locks are compared by the expression that reaches them, so a lock reached through two
-    /// different owners is missed. So is a future that a timeout has borrowed. For two reads, see
-    /// `recursive-read`.
+    /// different owners is missed. A borrowed future counts only in the handler of the other branch
+    /// or of the time-out, until that uses it. For two reads, see `recursive-read`.
     pub(crate) static LINT = {
         id: "reentrant-lock",
         level: Level::Deny,

@@ -351,3 +351,145 @@ fn a_future_that_preconditions_exclude_holds_nothing() {
     }";
     check(text, "reentrant-lock", ("/**/", ", if !on"));
 }
+
+/// Returns a function that runs `code` with a future `first` that locks `m`.
+fn with_first(code: &str) -> String {
+    format!(
+        "async fn at_once(n: u8) {{ let a = n; let b = a; }}
+        pub async fn f(m: &tokio::sync::Mutex<u32>, d: std::time::Duration, mut done: bool) {{
+            use tokio::time::{{sleep, timeout}};
+            let mut first = Box::pin(work(m));
+            {code}
+        }}"
+    )
+}
+
+#[test]
+fn a_future_behind_a_ready_branch_of_a_biased_select_is_never_polled() {
+    for ready in ["async {}", "std::future::ready(())", "at_once(1)"] {
+        let text = with_first(&format!(
+            "tokio::select! {{ /**/ _ = {ready} => work(m).await, _ = &mut first => {{}} }}"
+        ));
+        check(&text, "reentrant-lock", ("/**/", "biased;"));
+        let waiting = text.replace("/**/", "biased;").replace(ready, "sleep(d)");
+        check(&waiting, "reentrant-lock", ("sleep(d)", ready));
+    }
+}
+
+#[test]
+fn a_finished_future_holds_nothing() {
+    let text = with_first(
+        "/**/ loop { tokio::select! {
+            biased;
+            _ = &mut first, if !done => done = true,
+            _ = sleep(d) => if d.is_zero() { work(m).await },
+        } }",
+    );
+    check(&text, "reentrant-lock", ("d.is_zero()", "done"));
+    check(&text, "reentrant-lock", ("!done", "false"));
+    check(&text, "reentrant-lock", ("/**/", "first.as_mut().await;"));
+}
+
+#[test]
+fn a_borrowed_future_is_parked_until_the_handler_uses_it() {
+    let bug = "work(m).await; first.await;";
+    let text = with_first(&format!(
+        "tokio::select! {{ _ = &mut first => {{}} _ = sleep(d) => {{ {bug} }} }}"
+    ));
+    for fix in [
+        "first.await; work(m).await;",
+        "tokio::join!(work(m), first);",
+        "tokio::join!(work(m), async { first.await });",
+        "first = Box::pin(work(m)); work(m).await;",
+    ] {
+        check(&text, "reentrant-lock", (bug, fix));
+    }
+}
+
+#[test]
+fn a_future_that_a_timeout_borrows_is_parked_after_the_time_out() {
+    for (code, fix) in [
+        ("if T.is_err() { W }", ("is_err", "is_ok")),
+        ("if T.is_ok() {} else { W }", ("is_ok", "is_err")),
+        ("if !T.is_ok() { W }", ("&mut first", "first")),
+        ("while T.is_err() { W }", ("is_err", "is_ok")),
+        ("if let Err(_) = T { W }", ("Err", "Ok")),
+        ("match T { Err(_) => { W } _ => {} }", ("Err", "Ok")),
+        ("let Ok(_) = T else { W; return };", ("Ok(_)", "Ok(1)")),
+    ] {
+        let code = code.replace('T', "timeout(d, &mut first).await");
+        let text = with_first(&code.replace('W', "work(m).await"));
+        check(&text, "reentrant-lock: `first` holds this lock", fix);
+    }
+}
+
+#[test]
+fn an_adapter_that_is_kept_does_not_run_its_closure_in_place() {
+    for (receiver, method) in [
+        ("list.iter()", "update"),
+        ("list.iter()", "pad_using"),
+        ("x", "update"),
+    ] {
+        let text = format!(
+            "pub fn f(m: &M, list: Vec<u8>, x: outside::X) {{
+                let held = m.lock(); /**/ {receiver}.{method}(|_| *m.lock()).rest();
+            }}"
+        );
+        check(&text, "reentrant-lock", ("/**/", "let later ="));
+    }
+    let text = "pub fn f(m: &M, list: Vec<u8>) { let held = m.lock(); let all = list.iter().sorted_by_key(|_| *m.lock()); }";
+    check(text, "reentrant-lock", ("sorted_by_key", "unique_by"));
+}
+
+#[test]
+fn a_callee_holds_an_optional_guard_until_it_uses_it() {
+    let text = "fn g(held: Option<MutexGuard<u32>>, m: &M) { *m.lock() += 1; } pub fn f(m: &M) { g(Some(m.lock()), m) }";
+    check(text, "reentrant-lock", ("Some(m.lock())", "None"));
+    for fix in [
+        "drop(held); *m.lock() += 1;",
+        "let own = held.unwrap_or_else(|| m.lock());",
+        "let is_free = held.is_none(); if is_free { *m.lock() += 1; }",
+    ] {
+        check(text, "reentrant-lock", ("*m.lock() += 1;", fix));
+    }
+}
+
+#[test]
+fn an_upgradeable_read_of_spin_joins_readers_but_keeps_new_ones_out() {
+    let bug = "let a = l.upgradeable_read(); let b = l.read();";
+    let text = format!("pub fn f(l: &spin::RwLock<u8>) {{ {bug} }}");
+    for fix in [
+        "let b = l.read(); let a = l.upgradeable_read();",
+        "let a = l.upgradeable_read().downgrade(); let b = l.read();",
+        "let a = l.upgradeable_read(); let b = a.upgrade();",
+    ] {
+        check(&text, "reentrant-lock", (bug, fix));
+    }
+}
+
+#[test]
+fn a_future_that_a_joined_thread_returns_can_be_forgotten() {
+    for rest in [".unwrap();", ".map(|_| ()).unwrap();"] {
+        let text = format!("pub async fn f() {{ std::thread::spawn(|| async {{}}).join(){rest} }}");
+        check(&text, "unawaited-future", (rest, ".unwrap().await;"));
+        check(
+            &text,
+            "unawaited-future",
+            (rest, ".map(|job| outside::run(job));"),
+        );
+    }
+}
+
+#[test]
+fn a_possible_task_handle_or_a_reference_is_not_parked() {
+    let text = with_first(
+        "let mut second = first; if timeout(d, &mut second).await.is_err() { work(m).await }",
+    );
+    for fix in [
+        "= outside::spawn(first);",
+        "= &mut first;",
+        "= first.as_mut();",
+    ] {
+        check(&text, "reentrant-lock", ("= first;", fix));
+    }
+}

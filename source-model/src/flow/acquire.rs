@@ -73,7 +73,10 @@ impl Builder<'_> {
             .filter_map(|value| self.runnable(value))
             .collect();
         let keeps = owner.filter(|_| !acquisition.momentary);
-        self.acquire_around(acquisition, fallible, keeps, &closures, site.range);
+        match keeps.filter(|_| model.bars_readers) {
+            Some(slot) => self.acquire_barring(acquisition, fallible, slot),
+            None => self.acquire_around(acquisition, fallible, keeps, &closures, site.range),
+        }
 
         // The type that a wrapper puts around the guard may have its own `Drop`.
         let is_around = model.wraps.is_some() && self.guard_model(&ty).is_none();
@@ -86,6 +89,21 @@ impl Builder<'_> {
         } else {
             value
         }
+    }
+
+    /// Emits a read that waits like any other, but whose guard blocks others as an exclusive one
+    /// does.
+    fn acquire_barring(&mut self, acquisition: Acquisition, fallible: bool, slot: SlotId) {
+        let held = Acquisition {
+            mode: Mode::Exclusive,
+            ..acquisition.clone()
+        };
+        self.acquire(acquisition, fallible, None);
+        let resource = self.new_resource(Resource::Guard {
+            acquisition: held.into(),
+            fallible,
+        });
+        self.op(Op::Make { resource, slot });
     }
 
     /// Emits an acquisition, and runs the closures that the operation calls while it holds the

@@ -82,6 +82,7 @@ impl Builder<'_> {
 
     fn assign_local(&mut self, name: &Name, old: Local, new: Value) {
         self.set_flag(name, None);
+        self.note_use(*name);
         if old.body != self.state().id {
             self.view(old.body, old.value);
             self.consume(&new);

@@ -97,7 +97,7 @@ impl Builder<'_> {
             match &stmt.kind {
                 StmtKind::Let(binding) => builder.let_statement(binding),
                 StmtKind::Expr(expr) => {
-                    let value = builder.expr(expr);
+                    let value = builder.expr_statement(expr);
                     builder.track_dropped_future(expr, &value);
                 }
             }
@@ -171,6 +171,7 @@ impl Builder<'_> {
         for slot in extended.into_iter().rev() {
             self.op(Op::Drop { slot });
         }
+        self.park_if_error(pat, init, false);
         self.block(otherwise);
 
         self.switch_to(passed);

@@ -98,6 +98,8 @@ pub(crate) struct Local {
     /// The variable's index in `Builder::flags`, if it may be a `bool` whose value is worth
     /// tracking.
     pub(crate) flag: Option<u32>,
+    /// `true` if earlier code awaits the variable's future through a reference.
+    pub(crate) is_finished: bool,
 }
 
 /// A drop scope: variables and temporaries that are dropped together, in reverse order.
@@ -188,6 +190,10 @@ pub(crate) struct State {
     pub(crate) calls_macro: bool,
     /// `true` if the body does nothing but create the future that it returns.
     pub(crate) only_creates_future: bool,
+    /// The slots that are emptied by any use of the named variable.
+    pub(crate) until_used: Vec<(Name, SlotId)>,
+    /// The timeouts that borrow their future: the range of the call, and the borrowed variable.
+    pub(crate) timeouts: Vec<(TextRange, Name)>,
 }
 
 /// Builds the control-flow graphs of one function, including its closures and async blocks.
@@ -238,6 +244,8 @@ pub(crate) struct Builder<'a> {
     pub(crate) own_future: Option<(Ty, Resource)>,
     /// The range of the method call that initialises the current `let`, and the declared type.
     pub(crate) declared_result: Option<(TextRange, Ty)>,
+    /// The ranges of the method calls whose results do not outlive the statements being lowered.
+    pub(crate) short_lived: Vec<TextRange>,
     /// A record of every lowered expression. Only built for `cargo interlock audit`.
     pub(crate) trace: Option<Trace>,
 }
@@ -272,6 +280,7 @@ impl<'a> Builder<'a> {
             lazy_bodies: HashMap::default(),
             own_future: None,
             declared_result: None,
+            short_lived: Vec::new(),
             trace: None,
         }
     }
@@ -314,6 +323,8 @@ impl<'a> Builder<'a> {
             takes: false,
             calls_macro: false,
             only_creates_future: false,
+            until_used: Vec::new(),
+            timeouts: Vec::new(),
         });
         self.env.push(HashMap::default());
         id
@@ -523,17 +534,43 @@ impl<'a> Builder<'a> {
                 body,
                 scope,
                 flag: None,
+                is_finished: false,
             },
         );
     }
 
     pub(crate) fn local(&mut self, name: &Name) -> Option<Local> {
         let found = self.peek(name)?;
+        self.note_use(*name);
         if found.body != self.state().id {
             self.note_borrow(found.body, &found.value.ty);
         }
         let value = self.view(found.body, found.value);
         Some(Local { value, ..found })
+    }
+
+    /// Returns a slot that is dropped with `scope`, or emptied earlier by any use of
+    /// the variable `name`. It holds what is only known of a variable that nothing has touched.
+    pub(crate) fn slot_until_used(&mut self, name: Name, scope: usize) -> SlotId {
+        let state = self.state_mut();
+        if let Some(&(_, slot)) = state.until_used.iter().find(|(own, _)| *own == name) {
+            state.scopes[scope].slots.push(slot);
+            return slot;
+        }
+        let slot = self.slot_in(scope, Some(name));
+        self.state_mut().until_used.push((name, slot));
+        slot
+    }
+
+    /// Empties the slots from `slot_until_used`. A use in a closure or async block counts where
+    /// that is created.
+    pub(crate) fn note_use(&mut self, name: Name) {
+        for state in &mut self.states {
+            if let Some(&(_, slot)) = state.until_used.iter().find(|(own, _)| *own == name) {
+                let op = (Op::Empty { slot }, state.loop_depth > 0);
+                state.blocks[state.current as usize].ops.push(op);
+            }
+        }
     }
 
     /// Looks up a variable without recording a capture, even if it is declared outside the current

@@ -230,7 +230,9 @@ impl Builder<'_> {
         let path = self.outside_path(&receiver.ty, method);
         let escaping_args = self.escaping_args(method, &values);
         self.note_call(range, *method, path, places, escaping_args);
-        self.run_borrowing_closures(*method, path.ok(), &values, range);
+        if !values.is_empty() && !self.is_kept_adapter(&receiver, method, range) {
+            self.run_borrowing_closures(*method, path.ok(), &values, range);
+        }
         if method == "to_string" {
             self.show(DISPLAY, &receiver, range);
         }

@@ -32,7 +32,7 @@ impl Builder<'_> {
                 let value = self.match_scrutinee(scrutinee, arms, expr.range.end);
                 self.extendable = extendable;
                 let value = self.as_original(scrutinee, value);
-                self.match_value(&value, arms)
+                self.match_value(scrutinee, &value, arms)
             }
             ExprKind::While { label, cond, body } => self.while_expr(label.as_ref(), cond, body),
             ExprKind::Loop { label, body } => self.loop_expr(label.as_ref(), body),
@@ -122,7 +122,10 @@ impl Builder<'_> {
             otherwise.map(|otherwise| otherwise.range),
         );
 
-        let value = self.branch(extendable, |builder| builder.block(then));
+        let value = self.branch(extendable, |builder| {
+            builder.park_if_timed_out(cond, true);
+            builder.block(then)
+        });
         let value = self.lift(value, outer);
         self.pop_scope_of_branch(failed);
         self.env.pop();
@@ -132,7 +135,10 @@ impl Builder<'_> {
         self.switch_to(failed);
         match otherwise {
             Some(otherwise) => {
-                let value = self.branch(extendable, |builder| builder.expr(otherwise));
+                let value = self.branch(extendable, |builder| {
+                    builder.park_if_timed_out(cond, false);
+                    builder.expr(otherwise)
+                });
                 self.join(&mut joined, value);
             }
             None => self.join(&mut joined, Value::unit()),
@@ -229,7 +235,7 @@ impl Builder<'_> {
         }
     }
 
-    pub(crate) fn match_value(&mut self, value: &Value, arms: &[Arm]) -> Value {
+    pub(crate) fn match_value(&mut self, scrutinee: &Expr, value: &Value, arms: &[Arm]) -> Value {
         let extendable = self.extendable.take();
         let mut joined = self.start_join();
         let outer = self.state().scopes.len() - 1;
@@ -244,7 +250,7 @@ impl Builder<'_> {
             }
             self.continue_in_new();
             self.arm_reached(arm, &arms[..at], value);
-            let bound = self.arm(value, arm, extendable);
+            let bound = self.arm(scrutinee, value, arm, extendable);
             let bound = self.lift(bound, outer);
             self.join(&mut joined, bound);
             self.edge(after);
@@ -253,10 +259,17 @@ impl Builder<'_> {
         Self::finish_join(joined)
     }
 
-    fn arm(&mut self, value: &Value, arm: &Arm, extendable: Option<usize>) -> Value {
+    fn arm(
+        &mut self,
+        scrutinee: &Expr,
+        value: &Value,
+        arm: &Arm,
+        extendable: Option<usize>,
+    ) -> Value {
         self.env.push(HashMap::default());
         let outer = self.state().scopes.len() - 1;
         self.push_scope(true);
+        self.park_if_error(&arm.pat, scrutinee, true);
         self.bind(&arm.pat, value.clone());
         if let Some(guard) = &arm.guard {
             let first = self.state().extensions.len();
@@ -344,7 +357,10 @@ impl Builder<'_> {
         let first = self.state().extensions.len();
         self.condition(cond, failed, temporaries);
         self.close_extensions(first, Construct::WhileLet, body.range, None);
-        self.in_scope(|builder| builder.block(body));
+        self.in_scope(|builder| {
+            builder.park_if_timed_out(cond, true);
+            builder.block(body)
+        });
         self.env.pop();
         self.pop_scope_of_branch(failed);
         self.edge(head);

@@ -9,7 +9,7 @@ use crate::flow::build::{Builder, Value};
 use crate::flow::closures::{body_of_future, run_of};
 use crate::flow::graph::{Op, RawCall, Runnable};
 use crate::index::{Index, position};
-use crate::ir::Name;
+use crate::ir::{Expr, ExprKind, Name};
 use crate::locks::BodyId;
 use crate::objects::Construction;
 use crate::span::TextRange;
@@ -21,16 +21,62 @@ const DEFERRING_WORDS: &str = "add bind callback defer enqueue execute from guar
     insert lazy new on post push register schedule send set spawn submit";
 
 /// Words in the name of a lazy adapter of iterators, streams or futures.
-const ADAPTER_WORDS: &str = "batching chunk filter fn format group inspect map repeat scan then \
-    unfold while";
+const ADAPTER_WORDS: &str = "batching chunk coalesce filter fn format group inspect map repeat scan \
+    then unfold while";
+
+/// Words in the name of a method that is a lazy adapter in some libraries, and runs its closure at
+/// once in others.
+const AMBIGUOUS_WORDS: &str = "dedup duplicates merge kmerge positions unique update";
+
+/// Words in the name of an iterator method that consumes the iterator.
+const CONSUMING_WORDS: &str =
+    "counts each find fold max min minmax partition position reduce sorted";
+
+fn has_word(name: &str, words: &str) -> bool {
+    name.split('_')
+        .any(|word| words.split(' ').any(|known| known == word))
+}
 
 fn defers_closure(name: &str) -> bool {
-    let known = || DEFERRING_WORDS.split(' ').chain(ADAPTER_WORDS.split(' '));
-    name.split('_')
-        .any(|word| known().any(|known| known == word))
+    has_word(name, DEFERRING_WORDS) || has_word(name, ADAPTER_WORDS)
 }
 
 impl Builder<'_> {
+    /// Returns `true` if the external method called at `range` is probably an adapter, and its
+    /// result may carry the closure out of the statement.
+    pub(super) fn is_kept_adapter(&self, receiver: &Value, name: &str, range: TextRange) -> bool {
+        let is_adapter = if self.is_iterator(&receiver.ty) || !receiver.chain.is_empty() {
+            !has_word(name, CONSUMING_WORDS) && !self.index.runs_at_once(name)
+        } else {
+            has_word(name, AMBIGUOUS_WORDS)
+        };
+        is_adapter && !self.short_lived.contains(&range)
+    }
+
+    /// Lowers an expression statement, in which the results of the chained method calls end.
+    pub(super) fn expr_statement(&mut self, statement: &Expr) -> Value {
+        let n_outer = self.short_lived.len();
+        let mut link = statement;
+        loop {
+            link = match &link.kind {
+                ExprKind::MethodCall {
+                    receiver,
+                    call_range,
+                    ..
+                } => {
+                    self.short_lived.push(*call_range);
+                    receiver
+                }
+                ExprKind::Try(base) | ExprKind::Await(base) => base,
+                _ => break,
+            };
+        }
+
+        let value = self.expr(statement);
+        self.short_lived.truncate(n_outer);
+        value
+    }
+
     /// Emits calls of the closure arguments that an external function probably runs before it
     /// returns. A closure qualifies if it borrows local variables, or if `name` suggests an
     /// immediate call, as `for_each` does.

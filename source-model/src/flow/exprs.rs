@@ -503,6 +503,7 @@ impl Builder<'_> {
         self.awaiting = true;
         let value = self.expr(base);
         self.awaiting = false;
+        self.note_finished(base);
         self.extend_to = extend_to;
         self.poll(value, expr.range, keyword_at_end(expr.range), None)
     }

@@ -90,6 +90,7 @@ impl Builder<'_> {
                     self.op(Op::Make { resource, slot });
                 }
             }
+            self.track_optional_guard(data, index, name, &ty);
             let value = Value {
                 owner: slot,
                 ..Value::of(ty).at(place)

@@ -232,6 +232,9 @@ pub(crate) enum Op {
     /// A pattern did not match, so an optional guard in `slot`, such as one from `try_lock`, is
     /// absent.
     Refute { slot: SlotId },
+    /// The future parked in `slot` was never polled, and so holds nothing, if the async code in
+    /// `ahead` completes without suspending.
+    Overtaken { slot: SlotId, ahead: Box<[BodyId]> },
 }
 
 /// A straight-line sequence of operations.

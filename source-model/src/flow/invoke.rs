@@ -87,7 +87,12 @@ impl Builder<'_> {
             return self.run_acquire(&site, acquire, &values, ty, guarded(place));
         }
         let place = self.construct_by(site.function, &values, &ty, place);
+        if model.bounded {
+            self.note_timeout(&site);
+        }
+        self.drop_ignored_future(&site, &values);
         let value = self.run_plain(&site, &scope, values, ty, place);
+        self.track_joined_future(&site, &value);
         if model.ends { self.ends(value) } else { value }
     }
 

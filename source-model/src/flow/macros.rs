@@ -84,7 +84,7 @@ impl Builder<'_> {
                     body,
                     cfg: None,
                 };
-                self.match_value(&value, &[(**arm).clone(), rest]);
+                self.match_value(scrutinee, &value, &[(**arm).clone(), rest]);
                 Value::of(Ty::Scalar)
             }
             MacroArgs::Unread => {

@@ -1,8 +1,9 @@
 //! Guards that are passed by value. The callee holds such a guard until it drops it.
 
 use crate::flow::build::{Builder, Value};
-use crate::flow::graph::{Op, SlotId};
+use crate::flow::graph::{Op, Resource, SlotId};
 use crate::index::{FnData, position};
+use crate::ir::Name;
 use crate::types::Ty;
 
 impl Builder<'_> {
@@ -17,6 +18,20 @@ impl Builder<'_> {
             }),
             _ => self.is_one_guard(ty),
         }
+    }
+
+    /// Tracks the guard in a parameter of type `Option<Guard>`, up to the parameter's first use.
+    /// Later code may know that the `Option` is empty, as in `held.unwrap_or_else(|| m.lock())`.
+    pub(super) fn track_optional_guard(&mut self, data: &FnData, param: u32, name: Name, ty: &Ty) {
+        if self.is_optional_guard(ty) && !data.is_async {
+            let slot = self.slot_until_used(name, 0);
+            let resource = self.new_resource(Resource::Given { param });
+            self.op(Op::Make { resource, slot });
+        }
+    }
+
+    fn is_optional_guard(&self, ty: &Ty) -> bool {
+        self.is_optional(ty) && self.is_bare_guard(&ty.arg(0))
     }
 
     fn is_one_guard(&self, ty: &Ty) -> bool {
@@ -43,14 +58,14 @@ impl Builder<'_> {
         let mut moved = Vec::new();
         let first = usize::from(data.def.self_param.is_some());
         for (at, value) in values.iter_mut().enumerate().skip(first) {
-            if !value.may_own() || !self.is_one_guard(&value.ty) {
+            let is_guard = self.is_one_guard(&value.ty) || self.is_optional_guard(&value.ty);
+            if !value.may_own() || !is_guard {
                 continue;
             }
             let scope = self.index.fn_scope(data, None);
             let declared = data.def.params.get(at - first);
-            if declared
-                .is_some_and(|param| self.tracks_as_guard(&self.index.lower(&param.ty, &scope)))
-            {
+            let declared = declared.map(|param| self.index.lower(&param.ty, &scope));
+            if declared.is_some_and(|ty| self.tracks_as_guard(&ty) || self.is_optional_guard(&ty)) {
                 let slot = self.new_temporary();
                 self.move_to(value, slot);
                 *value = value.clone().unowned();

@@ -250,6 +250,9 @@ impl Flow<'_> {
                     state.put(*slot, resource, false, Part::UNKNOWN);
                 }
             }
+            Op::Overtaken { slot, ahead } => {
+                state.keep(*slot, |_| !self.summaries.run_through(ahead))
+            }
             Op::Move { from, to } => state
                 .take(*from)
                 .into_iter()

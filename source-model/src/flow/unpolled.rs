@@ -10,7 +10,7 @@ use crate::flow::calls::CallSite;
 use crate::flow::closures::body_of_future;
 use crate::flow::graph::{BasicBlock, Op, RawCall, Resource, SlotId};
 use crate::index::FnData;
-use crate::ir::{Expr, ExprKind, Name};
+use crate::ir::{Expr, ExprKind, Name, Pat};
 use crate::locks::BodyId;
 use crate::span::Span;
 use crate::types::Ty;
@@ -128,6 +128,31 @@ impl Builder<'_> {
             },
         };
         self.track_future(slot, callee, span, Vec::new());
+    }
+
+    /// Tracks the future that a thread has returned, if `result` comes from joining the thread.
+    pub(super) fn track_joined_future(&mut self, site: &CallSite<'_>, result: &Value) {
+        let is_join = site.name == "join"
+            && self.is_result(&result.ty)
+            && site.self_ty.as_ref().is_some_and(|ty| self.is_handle(ty));
+        if let (true, Some(slot)) = (is_join, result.owner) {
+            self.track_awaited_future(&result.ty.arg(0), slot, self.span(site.range));
+        }
+    }
+
+    /// Drops the future in an `Option` or `Result` whose `map(|_| ..)` ignores it.
+    pub(super) fn drop_ignored_future(&mut self, site: &CallSite<'_>, values: &[Value]) {
+        let ([receiver, _], [closure], "map") = (values, site.args, site.name.as_str()) else {
+            return;
+        };
+        let ignores = matches!(&closure.kind, ExprKind::Closure(def)
+            if def.params.iter().all(|param| matches!(param.pat, Pat::Wild)));
+        let is_wrapper = self.is_optional(&receiver.ty) || self.is_result(&receiver.ty);
+        if ignores && is_wrapper && self.is_plain_future(&receiver.ty.arg(0)) {
+            for slot in receiver.slots() {
+                self.op(Op::Drop { slot });
+            }
+        }
     }
 
     /// Returns the name of the future that the current closure creates, if the closure does nothing

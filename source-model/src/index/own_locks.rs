@@ -216,6 +216,7 @@ pub(super) fn acquires(name: &str) -> Option<AcquireModel> {
         is_try,
         recursive: false,
         upgradable: false,
+        bars_readers: false,
         extent: Extent::Whole,
         through: None,
         wraps: None,

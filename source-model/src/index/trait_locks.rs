@@ -91,6 +91,7 @@ impl Index {
                     is_try,
                     recursive: false,
                     upgradable: false,
+                    bars_readers: false,
                     extent: Extent::Whole,
                     through,
                     wraps: None,

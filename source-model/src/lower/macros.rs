@@ -139,7 +139,7 @@ impl Lowerer {
                 Some(MacroArgs::Unread)
             }
             _ if NOT_CODE.contains(&name) => Some(MacroArgs::Exprs(Vec::new())),
-            "select" | "select_biased" => self.select(tokens),
+            "select" | "select_biased" => self.select(name, tokens),
             "matches" | "assert_matches" | "debug_assert_matches" => self.matches(tokens),
             _ => None,
         };
@@ -219,15 +219,17 @@ impl Lowerer {
         Some(MacroArgs::Matches(Box::new(arm), scrutinee))
     }
 
-    fn select(&mut self, tokens: &TokenStream) -> Option<MacroArgs> {
-        let branches = syn::parse2::<Branches>(tokens.clone()).ok()?.0;
-        let lowered = branches
+    fn select(&mut self, name: &str, tokens: &TokenStream) -> Option<MacroArgs> {
+        let parsed = syn::parse2::<Branches>(tokens.clone()).ok()?;
+        let lowered = parsed
+            .branches
             .iter()
             .map(|branch| SelectBranch {
                 pat: branch.pat.as_ref().map(|pat| self.pat(pat)),
                 future: branch.future.as_ref().map(|future| self.expr(future)),
                 cond: branch.cond.as_ref().map(|cond| self.expr(cond)),
                 body: self.expr(&branch.body),
+                is_biased: parsed.is_biased || name == "select_biased",
             })
             .collect();
         Some(MacroArgs::Select(lowered))

@@ -13,11 +13,16 @@ pub(crate) struct Branch {
 }
 
 /// All branches of a `select!` call.
-pub(crate) struct Branches(pub(crate) Vec<Branch>);
+pub(crate) struct Branches {
+    pub(crate) branches: Vec<Branch>,
+    /// `true` if the call starts with `biased;`.
+    pub(crate) is_biased: bool,
+}
 
 impl Parse for Branches {
     fn parse(input: ParseStream<'_>) -> syn::Result<Branches> {
-        if input.peek(syn::Ident) && input.peek2(syn::Token![;]) {
+        let is_biased = input.peek(syn::Ident) && input.peek2(syn::Token![;]);
+        if is_biased {
             let _biased: syn::Ident = input.parse()?;
             let _: syn::Token![;] = input.parse()?;
         }
@@ -26,7 +31,10 @@ impl Parse for Branches {
             branches.push(branch(input)?);
             let _: Option<syn::Token![,]> = input.parse()?;
         }
-        Ok(Branches(branches))
+        Ok(Branches {
+            branches,
+            is_biased,
+        })
     }
 }
 
