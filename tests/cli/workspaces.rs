@@ -390,3 +390,25 @@ fn each_feature_reads_every_optional_part_and_reports_it_once() {
     check(&scratch, "app", &["--each-feature"], &[]);
     check(&scratch, "app", &[], &[]);
 }
+
+#[test]
+fn each_feature_skips_and_names_a_build_that_does_not_compile() {
+    let scratch = Scratch::new("each-feature-compile-error");
+    let both = "all(feature = \"a\", feature = \"b\")";
+    let neither = "not(any(feature = \"a\", feature = \"b\"))";
+    let text = format!(
+        "#[cfg({both})] compile_error!(\"only one\");\n#[cfg({neither})] compile_error!(\"one\");\n"
+    ) + &bug_if(both, "both")
+        + &bug_if(neither, "neither")
+        + &bug_if("feature = \"b\"", "with_b")
+        + &bug_if("feature = \"extra\"", "extra");
+    let features = "[features]\ndefault = ['a']\na = []\nb = []\nextra = []";
+    package(&scratch, "app", features, &text);
+
+    check(&scratch, "app", &["--each-feature"], &["extra", "with_b"])
+        .assert_exit(
+            1,
+            "`--all-features` is skipped: it reaches the `compile_error!` at src/lib.rs:1",
+        )
+        .assert_exit(1, "`--no-default-features` is skipped");
+}

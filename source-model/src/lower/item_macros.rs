@@ -7,7 +7,7 @@ use syn::parse::{Parse, ParseStream, Parser};
 use syn::spanned::Spanned;
 
 use crate::cfg::CfgExpr;
-use crate::ir::{Code, Item, ItemKind, PathRef, Segment, StaticDef, TypeRef};
+use crate::ir::{COMPILE_ERROR, Code, Item, ItemKind, PathRef, Segment, StaticDef, TypeRef};
 use crate::lower::blocks::macro_name;
 use crate::lower::expand::Position;
 use crate::lower::items::Head;
@@ -31,6 +31,10 @@ impl Lowerer {
                 self.items_under_cfg(cfg_if::selected(call.tokens.clone()), written, into)
             }
             "include" => into.push(includes::include_item(call, written)),
+            "compile_error" => {
+                let head = Head::at(COMPILE_ERROR.into(), written, macro_range(call));
+                into.push(head.item(ItemKind::Use(Vec::new())));
+            }
             "lazy_static" => self.statics(call, &["lazy_static", "LazyStatic"], into),
             // Also matches the project's own wrappers of `thread_local!`.
             name if name.ends_with("thread_local") => {

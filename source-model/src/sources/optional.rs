@@ -9,21 +9,87 @@ use rayon::prelude::*;
 
 use super::{CrateSource, SourceFile, Sources, collect_rust_files, file_id, in_pool, mount};
 use crate::cfg::CfgSet;
-use crate::ir::{Item, ItemKind};
+use crate::ir::{COMPILE_ERROR, Item, ItemKind};
 use crate::project::{LoadError, LoadOptions, Membership};
 use crate::span::{FileId, TextRange};
 
 /// The maximum number of features that the hint lists.
 const N_LISTED_MAX: usize = 4;
 
+const ALL_FEATURES: &str = "--all-features";
+
 /// An enabled item, or a whole file, with the enabled features that its code mentions.
 type Part = (String, Option<TextRange>, Vec<String>);
 
+/// The builds that `Sources::load_each_feature` has chosen so far.
+#[derive(Default)]
+struct Builds {
+    kept: Vec<(String, Sources)>,
+    /// The code that the kept builds cover.
+    seen: BTreeSet<Part>,
+    /// The locations of the `compile_error!` calls that even the selected build reaches.
+    tolerated: BTreeSet<String>,
+    /// The position in `kept` of the build with the most code, and its number of parts.
+    largest: (usize, usize),
+    /// One sentence for each skipped build.
+    notes: Vec<String>,
+}
+
+impl Builds {
+    fn starting_with(all: Sources, selected: Sources) -> Builds {
+        let mut builds = Builds {
+            tolerated: selected.compile_errors(),
+            ..Builds::default()
+        };
+        builds.offer(ALL_FEATURES.to_owned(), all);
+        builds.offer(String::new(), selected);
+        builds
+    }
+
+    /// Keeps a build if it is needed. Returns `false` if it does not compile.
+    fn offer(&mut self, flags: String, sources: Sources) -> bool {
+        if let Some(place) = sources.compile_errors().difference(&self.tolerated).next() {
+            self.notes.push(format!(
+                "the build with `{flags}` is skipped: it reaches the `compile_error!` at {place}"
+            ));
+            return false;
+        }
+
+        let (parts, n_before) = (sources.parts(), self.seen.len());
+        let n_parts = parts.len();
+        self.seen.extend(parts);
+        if self.kept.is_empty() || flags.is_empty() || self.seen.len() > n_before {
+            if n_parts > self.largest.1 {
+                self.largest = (self.kept.len(), n_parts);
+            }
+            self.kept.push((flags, sources));
+        }
+        true
+    }
+
+    /// Returns the kept builds. The first is the one with all features, or else the largest.
+    fn finish(mut self) -> Vec<(String, Sources)> {
+        if self.kept[0].0 != ALL_FEATURES {
+            self.kept[..=self.largest.0].rotate_right(1);
+        }
+        let project = Arc::make_mut(&mut self.kept[0].1.project);
+        project.notes.extend(self.notes);
+        for (_, sources) in &mut self.kept[1..] {
+            sources.cache = Arc::default();
+        }
+        self.kept
+    }
+}
+
 impl Sources {
     /// Loads several feature combinations ("builds") that together cover all feature-gated code,
-    /// and returns each with its command-line flags. The build with all features and the one that
-    /// `options` select are always included. A build with no feature or a single feature is
-    /// included if it covers additional code.
+    /// and returns each with its command-line flags. The build with all features comes first, and
+    /// the one that `options` select is always included. A build with no feature or a single
+    /// feature is included if it covers additional code.
+    ///
+    /// A build that reaches a `compile_error!` which the selected one does not is skipped, and
+    /// named in the notes of the first build. A feature that cannot be built alone is then tried
+    /// together with the selected ones.
     ///
     /// All builds have the same list of files, so a [`FileId`] means the same in each.
     pub fn load_each_feature(options: &LoadOptions) -> Result<Vec<(String, Sources)>, LoadError> {
@@ -36,37 +102,33 @@ impl Sources {
             all.keep(&[]);
         }
 
-        let members = all.project.packages.iter();
-        let names: BTreeSet<&String> = members
+        let project = Arc::clone(&all.project);
+        let names: BTreeSet<&String> = project
+            .packages
+            .iter()
             .filter(|package| package.membership == Membership::Member)
             .flat_map(|package| &package.declared_features)
             .filter(|name| *name != "default")
             .collect();
-        let only = |feature: Option<&String>| {
+        let mut builds = Builds::starting_with(all, Sources::load(options)?);
+        for feature in std::iter::once(None).chain(names.into_iter().map(Some)) {
             let flag = feature.map(|name| format!(" --features {name}"));
-            let features = options.features.iter().chain(feature).cloned().collect();
-            let options = LoadOptions {
-                features,
-                no_default_features: true,
+            let flag = flag.unwrap_or_default();
+            let added = LoadOptions {
+                features: options.features.iter().chain(feature).cloned().collect(),
                 ..options.clone()
             };
-            let flags = format!("--no-default-features{}", flag.unwrap_or_default());
-            (flags, options)
-        };
-        let mut candidates = vec![(String::new(), options.clone()), only(None)];
-        candidates.extend(names.into_iter().map(Some).map(only));
-
-        let mut seen = all.parts();
-        let mut builds = vec![("--all-features".to_owned(), all)];
-        for (flags, options) in candidates {
-            let (mut sources, n_before) = (Sources::load(&options)?, seen.len());
-            seen.extend(sources.parts());
-            if flags.is_empty() || seen.len() > n_before {
-                sources.cache = Arc::default();
-                builds.push((flags, sources));
+            let alone = Sources::load(&LoadOptions {
+                no_default_features: true,
+                ..added.clone()
+            })?;
+            let compiles = builds.offer(format!("--no-default-features{flag}"), alone);
+            if !compiles && feature.is_some() && !options.no_default_features {
+                builds.offer(flag.trim_start().to_owned(), Sources::load(&added)?);
             }
         }
 
+        let mut builds = builds.finish();
         let files = builds.iter().flat_map(|(_, sources)| &sources.files);
         let files: BTreeMap<String, SourceFile> = files
             .map(|file| (file.path.clone(), file.clone()))
@@ -109,7 +171,7 @@ impl Sources {
         }
         let features: Vec<&str> = features.into_iter().map(String::as_str).collect();
         let flags = if features.len() > N_LISTED_MAX {
-            "--all-features".to_owned()
+            ALL_FEATURES.to_owned()
         } else {
             format!("--features {}", features.join(","))
         };
@@ -156,6 +218,23 @@ impl Sources {
         in_pool(|| files.into_par_iter().flat_map_iter(of_file).collect())
     }
 
+    /// Returns the locations of the `compile_error!` items that the current features enable.
+    fn compile_errors(&self) -> BTreeSet<String> {
+        let mut places = BTreeSet::new();
+        for source in &self.crates {
+            let files = source.files().into_iter().map(|id| self.file(id));
+            for file in files.filter(|file| file.text().contains("compile_error")) {
+                let is_on = |predicate| source.cfg.matches(predicate);
+                let mut lines = Vec::new();
+                if file.outline.cfg.as_ref().is_none_or(is_on) {
+                    add_compile_errors(&source.cfg, &file.items(), &mut lines);
+                }
+                places.extend(lines.iter().map(|line| format!("{}:{line}", file.path)));
+            }
+        }
+        places
+    }
+
     /// Extends the list of files to `all`, which is keyed by path, and renumbers the crates' files.
     fn add_files(&mut self, all: &BTreeMap<String, SourceFile>) {
         let files = all.values().map(|file| match self.file_id(&file.path) {
@@ -200,6 +279,15 @@ fn add_parts(
             .map(|(_, name)| (*name).to_owned());
         parts.push((file.path.clone(), Some(item.range), features.collect()));
         add_parts((file, cfg, mentions), item.members(), parts);
+    }
+}
+
+/// Collects the lines of the enabled `compile_error!` items.
+fn add_compile_errors(cfg: &CfgSet, items: &[Item], lines: &mut Vec<u32>) {
+    let is_on = |item: &&Item| item.cfg.as_ref().is_none_or(|own| cfg.matches(own));
+    for item in items.iter().filter(is_on) {
+        lines.extend((item.name == COMPILE_ERROR).then(|| item.range.plain().start.line));
+        add_compile_errors(cfg, item.members(), lines);
     }
 }
 
