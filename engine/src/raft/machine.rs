@@ -248,6 +248,11 @@ impl Machine {
         self.timing.election_ticks.start as u64
     }
 
+    /// Returns the number of ticks after which a campaign has ended, with a heartbeat as a margin.
+    pub(super) fn campaign_ticks(&self) -> u64 {
+        (self.timing.election_ticks.end + self.timing.heartbeat_ticks) as u64
+    }
+
     fn was_heard(&self, peer: u64) -> bool {
         let within = 3 * self.timing.heartbeat_ticks as u64;
         self.heard

@@ -5,7 +5,8 @@
 //!
 //! 1. It ignores raft's messages and asks its peers for their terms and logs. It waits for so many
 //!    intact members that every earlier majority includes one of them. A leader that is asked
-//!    discards the member's acknowledgements.
+//!    discards the member's acknowledgements. In a large group, a peer that stays silent may still
+//!    count on them or on a vote, so the member also waits until that peer cannot use them.
 //! 2. It adopts the highest term and follows the leader. Until it has the best of the reported
 //!    logs, it does not campaign, and votes only for a candidate that has that log.
 //!
@@ -29,6 +30,10 @@ use crate::disk::{Vfs, sync_folder};
 /// The message type that carries a [`Note`]. Raft never sends this type, and earlier releases
 /// ignore it.
 const CARRIER: MessageType = MessageType::MsgCheckQuorum;
+
+/// The largest group in which a silent peer can do no harm. With three voters, a rejoining member
+/// hears from all. With four, two majorities share a member that has forgotten nothing.
+const SMALL_GROUP: usize = 4;
 
 /// The options of a member that has to rejoin its group.
 #[derive(Clone, Debug, Default)]
@@ -116,6 +121,10 @@ struct Survey {
     were_empty: BTreeSet<u64>,
     /// The tick since which a majority of the founders has been empty.
     empty_since: Option<u64>,
+    /// The tick after which no campaign that this member has voted in is still open.
+    votes_expire: u64,
+    /// The peers that have answered after `votes_expire`.
+    answered_late: BTreeSet<u64>,
 }
 
 /// The rejoin state of a member.
@@ -182,7 +191,10 @@ impl Survey {
         let meets_every_majority = |voters: &BTreeSet<u64>| {
             2 * voters.iter().filter(|id| !is_intact(id)).count() <= voters.len()
         };
-        let is_proven = meets_every_majority(&best.voters) && meets_every_majority(&best.outgoing);
+        let is_proven = [&best.voters, &best.outgoing].into_iter().all(|voters| {
+            let is_harmless = voters.len() <= SMALL_GROUP || voters.iter().all(has_answered);
+            meets_every_majority(voters) && (is_harmless || self.outvotes_silent_peers(voters))
+        });
 
         // Nothing more can be learnt once every voter has answered. An empty directory may be a
         // disk that is not mounted, though, so only the operator can give up its entries.
@@ -190,6 +202,21 @@ impl Survey {
         let mut states = self.answers.values().chain([own]);
         let all_have_logs = states.all(|state| state.memory != Memory::Empty);
         (is_proven || is_complete && (all_have_logs || options.accepts_loss)).then_some(best.end)
+    }
+
+    /// Returns `true` if no silent peer can complete a majority of `voters` with a vote or an
+    /// acknowledgement that this member has forgotten. Such a campaign has ended by now, and every
+    /// majority includes a member that refuses all leaders before one that has been asked.
+    fn outvotes_silent_peers(&self, voters: &BTreeSet<u64>) -> bool {
+        let term = self.answers.values().map(|state| state.term).max();
+        let latest = || {
+            let answers = self.answers.iter();
+            answers
+                .filter(|(id, state)| Some(state.term) == term && self.answered_late.contains(id))
+        };
+        let witnesses =
+            latest().filter(|(id, state)| state.memory == Memory::Intact && voters.contains(id));
+        latest().any(|(id, state)| state.leader == *id) && 2 * witnesses.count() >= voters.len()
     }
 
     /// Returns `true` if the group has never had a leader. Unless every founder has said so, a
@@ -216,7 +243,10 @@ impl Machine {
     /// Enters the first stage: the node stops taking part in raft and asks its peers.
     pub(super) fn begin_rejoin(&mut self) {
         self.rejoin.n_begun += 1;
-        self.rejoin.stage = Stage::Asking(Survey::default());
+        self.rejoin.stage = Stage::Asking(Survey {
+            votes_expire: self.n_ticks() + self.campaign_ticks(),
+            ..Survey::default()
+        });
         self.recovers_until = None;
         self.follow();
         self.ask_peers();
@@ -236,15 +266,13 @@ impl Machine {
         }
 
         let raft = &self.node.raft;
-        // A heartbeat commits only entries that this member has acknowledged.
-        let has_forgotten = kind == MessageType::MsgHeartbeat
-            && message.term >= raft.term
-            && message.commit > raft.raft_log.last_index();
+        let has_forgotten = self.has_forgotten(message);
         match self.rejoin.stage {
             Stage::Asking(_) => true,
             _ if has_forgotten => {
                 tracing::warn!(
-                    "a raft log ends at {}, but had entry {}: it is an old copy, and rejoins",
+                    "a raft log ends at {}, and lacks the entry {} that it had: it is an old copy, \
+                     and rejoins",
                     raft.raft_log.last_index(),
                     message.commit
                 );
@@ -261,6 +289,28 @@ impl Machine {
             },
             Stage::Done => false,
         }
+    }
+
+    /// Adds the term of the entry that it commits to each heartbeat, for [`Self::has_forgotten`].
+    /// Raft leaves that field of a heartbeat empty, and ignores it.
+    pub(super) fn describe_commits(&self, messages: &mut [Message]) {
+        for message in messages {
+            if message.get_msg_type() == MessageType::MsgHeartbeat {
+                (message.log_term, _) = self.end_at(message.commit);
+            }
+        }
+    }
+
+    /// Returns `true` for a heartbeat that commits an entry which this log lacks or has in another
+    /// term. A heartbeat commits only entries that this member has acknowledged.
+    fn has_forgotten(&self, message: &Message) -> bool {
+        let (raft, log) = (&self.node.raft, &self.node.raft.raft_log);
+        let is_replaced =
+            || message.log_term != 0 && !log.match_term(message.commit, message.log_term);
+        message.get_msg_type() == MessageType::MsgHeartbeat
+            && message.term >= raft.term
+            && message.commit > log.committed
+            && (message.commit > log.last_index() || is_replaced())
     }
 
     /// Returns `true` if the log has everything that this member ever acknowledged.
@@ -346,7 +396,7 @@ impl Machine {
     }
 
     fn take_answer(&mut self, peer: u64, nonce: u64, state: PeerState) {
-        let is_current = nonce == self.rejoin.nonce();
+        let (is_current, now) = (nonce == self.rejoin.nonce(), self.n_ticks());
         let Stage::Asking(survey) = &mut self.rejoin.stage else {
             return;
         };
@@ -363,6 +413,9 @@ impl Machine {
                     self.rejoin.founders
                 );
             }
+        }
+        if now > survey.votes_expire {
+            survey.answered_late.insert(peer);
         }
         survey.answers.insert(peer, state);
         self.evaluate_answers();

@@ -84,6 +84,7 @@ impl Machine {
 
         let mut messages = ready.take_messages();
         self.repair_appends(&mut messages);
+        self.describe_commits(&mut messages);
         if let Some(error) = self.view.read_error() {
             return Err(error);
         }
@@ -184,6 +185,7 @@ impl Machine {
                 if !crate::mutant!(DropLightReady) {
                     outcome.messages.append(&mut light.take_messages());
                     self.repair_appends(&mut outcome.messages);
+                    self.describe_commits(&mut outcome.messages);
                     committed.append(&mut light.take_committed_entries());
                 }
             }
