@@ -10,7 +10,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use interlock_engine::core::names::{GroupName, ServerId};
 use interlock_engine::core::write_error::WriteError;
-use interlock_engine::disk::{Disk, SimulatedDisk};
+use interlock_engine::disk::{Disk, SimulatedDisk, Vfs};
 use interlock_engine::raft::eraftpb::{Message, MessageType};
 use interlock_engine::raft::{
     Apply, ApplyQueue, CheckpointRefused, GroupOptions, Limits, Network, Node, NodeContext,
@@ -39,6 +39,10 @@ struct Wires {
     random: Random,
     weather: LinkQuality,
     cut: BTreeSet<(u64, u64)>,
+    /// The sender, receiver and type of the messages that are dropped on links that are not cut.
+    blocked: Vec<(u64, u64, MessageType)>,
+    /// `true` if a sender learns that its message was dropped at a cut or blocked link.
+    reports_drops: bool,
     nodes: BTreeMap<u64, Node>,
     sent: Vec<Message>,
 }
@@ -49,14 +53,25 @@ struct Wires {
 pub(crate) struct Wire(Arc<Mutex<Wires>>);
 
 impl Network for Wire {
-    fn send(&self, to: ServerId, _group: &GroupName, message: Message) {
+    fn send(&self, to: ServerId, group: &GroupName, message: Message) {
+        self.try_send(to, group, message);
+    }
+
+    fn try_send(&self, to: ServerId, _group: &GroupName, message: Message) -> bool {
         let bytes = Bytes::from(codec::encode(&message));
         let mut wires = self.0.lock().unwrap();
         let link = (message.from, to.0);
+        let is_blocked = wires
+            .blocked
+            .contains(&(link.0, link.1, message.get_msg_type()));
         wires.sent.push(message);
+        if is_blocked || wires.cut.contains(&link) {
+            return !wires.reports_drops;
+        }
+
         let weather = wires.weather;
-        if wires.cut.contains(&link) || wires.random.chance(weather.lost) {
-            return;
+        if wires.random.chance(weather.lost) {
+            return true;
         }
         let n_copies = 1 + u64::from(wires.random.chance(weather.doubled));
         for _ in 0..n_copies {
@@ -68,6 +83,7 @@ impl Network for Wire {
                 wire.arrive(link, &bytes);
             });
         }
+        true
     }
 }
 
@@ -110,8 +126,30 @@ impl Wire {
         self.0.lock().unwrap().cut.insert((from, to));
     }
 
+    /// Cuts the links between two sets of servers, in both directions.
+    pub(crate) fn split(&self, these: &[u64], those: &[u64]) {
+        for one in these {
+            for other in those {
+                self.cut(*one, *other);
+                self.cut(*other, *one);
+            }
+        }
+    }
+
+    /// Drops the messages of one type on a link.
+    pub(crate) fn block(&self, from: u64, to: u64, kind: MessageType) {
+        self.0.lock().unwrap().blocked.push((from, to, kind));
+    }
+
+    /// Tells senders from now on about the messages that a cut or blocked link drops.
+    pub(crate) fn report_drops(&self) {
+        self.0.lock().unwrap().reports_drops = true;
+    }
+
     pub(crate) fn heal(&self) {
-        self.0.lock().unwrap().cut.clear();
+        let mut wires = self.0.lock().unwrap();
+        wires.cut.clear();
+        wires.blocked.clear();
     }
 
     pub(crate) fn set_link_quality(&self, weather: LinkQuality) {
@@ -224,6 +262,7 @@ pub(crate) struct World {
     pub(crate) seed: u64,
     disks: BTreeMap<u64, SimulatedDisk>,
     voters: Vec<ServerId>,
+    n_starts: u64,
 }
 
 pub(crate) fn timing() -> Timing {
@@ -255,6 +294,8 @@ impl World {
             random: Random::from_seed(seed),
             weather: GOOD_LINK,
             cut: BTreeSet::new(),
+            blocked: Vec::new(),
+            reports_drops: false,
             nodes: BTreeMap::new(),
             sent: Vec::new(),
         };
@@ -266,6 +307,7 @@ impl World {
             seed,
             disks: BTreeMap::new(),
             voters: (1..=n_voters).map(ServerId).collect(),
+            n_starts: 0,
         }
     }
 
@@ -282,6 +324,30 @@ impl World {
         self.disks.entry(server).or_default().clone()
     }
 
+    /// Gives a stopped server another disk.
+    pub(crate) fn mount(&mut self, server: u64, disk: SimulatedDisk) {
+        self.disks.insert(server, disk);
+    }
+
+    /// Restarts a server on an empty disk, marked as the engine marks a member that lost its log.
+    pub(crate) async fn lose_disk(&mut self, server: u64) {
+        self.stop(server).await;
+        let disk = SimulatedDisk::default();
+        let marker = folder().join("rejoining");
+        disk.create_folders(&marker).unwrap();
+        for parent in marker.ancestors().skip(1) {
+            disk.sync_folder(parent).unwrap();
+        }
+        self.mount(server, disk);
+        self.start(server).await.unwrap();
+    }
+
+    /// Stops a server gracefully and starts it again.
+    pub(crate) async fn restart(&mut self, server: u64) {
+        self.stop(server).await;
+        self.start(server).await.unwrap();
+    }
+
     fn options(&self, server: u64) -> GroupOptions {
         let voters = if self.voters.contains(&ServerId(server)) {
             self.voters.clone()
@@ -294,11 +360,14 @@ impl World {
         options.timing = timing();
         options.limits = self.limits.clone();
         options.seed = self.seed;
+        options.rejoin.peers = self.voters.clone();
+        options.rejoin.nonce = self.n_starts << 32;
         options
     }
 
     /// Starts or restarts a server with an empty state machine.
     pub(crate) async fn start(&mut self, server: u64) -> Result<(), WriteError> {
+        self.n_starts += 1;
         let disk = self.disk(server);
         let reported = WriteErrorRecorder::default();
         let context = NodeContext {
