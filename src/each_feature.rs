@@ -22,6 +22,8 @@ type Identity = (&'static str, Span, Vec<String>);
 pub(crate) struct Builds {
     /// The main build. The report's counts of analysed code come from this build.
     pub(crate) first: Sources,
+    /// The flags of the first build, which is the largest.
+    first_flags: String,
     /// The other builds with their flags, starting with the one that the command line selects.
     others: Vec<(String, Sources)>,
 }
@@ -47,8 +49,12 @@ impl Builds {
         };
         let mut others =
             Sources::load_each_feature(&options).context("failed to load the workspace")?;
-        let (_, first) = others.remove(0);
-        Ok(Builds { first, others })
+        let (first_flags, first) = others.remove(0);
+        Ok(Builds {
+            first,
+            first_flags,
+            others,
+        })
     }
 
     /// Analyses each build. Returns the workspace of the first build, the findings of all builds
@@ -64,8 +70,12 @@ impl Builds {
         let mut report = levels.run_by_place(&workspace);
         let mut remarks = Vec::new();
         if !self.others.is_empty() {
+            let counted = match self.first_flags.as_str() {
+                "" => "the selected features".to_owned(),
+                flags => format!("`{flags}`"),
+            };
             remarks.push(format!(
-                "findings of {} builds are merged; the counts of code are those of `--all-features`",
+                "findings of {} builds are merged; the counts of code are those of {counted}",
                 self.others.len() + 1
             ));
         }

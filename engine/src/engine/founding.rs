@@ -121,7 +121,7 @@ impl Engine {
             }
         })?;
 
-        self.record_started(&group.name).await;
+        self.record_member(group).await;
 
         let entry = TableEntry {
             node,

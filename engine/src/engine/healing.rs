@@ -24,6 +24,13 @@ use crate::stream::Stream;
 /// server may have run.
 const UNCERTAIN: &str = "rejoining";
 
+/// The marker of a member that has started with an empty log.
+const JOINED: &str = "joined";
+
+fn warn_unrecorded(group: &GroupName, error: &WriteError) {
+    tracing::warn!("a loss of the files of {group} would go unnoticed: {error}");
+}
+
 impl Engine {
     /// Runs `work` on the disk. An error names `operation` and `path`.
     pub(super) async fn on_disk<T: Send + 'static>(
@@ -96,9 +103,23 @@ impl Engine {
     }
 
     /// Records a replica that has just started. It runs even if that fails, as on a full disk.
-    pub(super) async fn record_started(&self, group: &GroupName) {
+    async fn record_started(&self, group: &GroupName) {
         if let Err(error) = self.record_held(group).await {
-            tracing::warn!("a loss of the files of {group} would go unnoticed: {error}");
+            warn_unrecorded(group, &error);
+        }
+    }
+
+    /// Records a member of `group` that has just started. A joining member has no log yet, so it
+    /// gets a marker in the log's directory, which must not look emptied.
+    pub(super) async fn record_member(&self, group: &RaftGroup) {
+        let marker = self.context.group_folder(&group.name).join(JOINED);
+        let marked = match self.has_log(group).await {
+            Ok(false) => self.on_disk("create", marker, create_dir_durably).await,
+            looked => looked.map(|_has_log| ()),
+        };
+        match marked {
+            Ok(()) => self.record_started(&group.name).await,
+            Err(error) => warn_unrecorded(&group.name, &error),
         }
     }
 

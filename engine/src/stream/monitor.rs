@@ -192,6 +192,7 @@ impl Stream {
                 Apply::Members { .. } | Apply::Entry { .. } if work.awaited.is_some() => {}
                 Apply::Members { index, .. } => {
                     self.apply_entry(index, &[])?;
+                    generation.schedule.count(0);
                     generation.node.processed(index);
                 }
                 Apply::Entry { index, data, .. } => {

@@ -244,6 +244,12 @@ scenario!(s_78_an_undecodable_consumer_entry, "S-78", [], async {
     )?;
     // The stream and its other consumer keep working.
     world.publish(one, "T.a", b"after").await?;
+    // The consumer's leader may be a follower of the stream.
+    let is_everywhere = |world: &World| {
+        let has_all = |id: &ServerId| world.payloads(*id, "T").len() == 11;
+        world.ids().iter().all(has_all)
+    };
+    expect(world.until(SOON, is_everywhere).await, "a replica lags")?;
     let fetch = Fetch {
         batch: 11,
         expires: SOON,

@@ -352,6 +352,8 @@ scenario!(s_07_remap_of_a_consumer, "S-07", [ConsumerSkipsMonitorWait => "the co
     };
     let via = world.meta_leader().ok_or("no meta leader")?;
     let (_response, ()) = tokio::join!(world.request(via, request), released);
+    // The released monitors exit first.
+    tokio::time::sleep(Duration::from_secs(1)).await;
     let all_run = |world: &World| {
         world.running().into_iter().all(|id| {
             let consumer = world.consumer(id, "T", "C");
@@ -498,7 +500,8 @@ scenario!(s_15_stopped_before_it_looks, "S-15", [GetterCreatesCancellationToken 
         let _response = tokio::time::timeout(SOON, remap(&world, "T")).await;
     };
     let frozen = async {
-        failpoint::arrival_after("monitor_before_token_read", seen).await;
+        // Each of the three servers starts a monitor.
+        failpoint::arrival_after("monitor_before_token_read", seen + 2).await;
         let stream = world.stream(ServerId(1), "T").ok_or("no stream")?;
         let stopping = stream.member().slot.stop();
         let thawing = async {

@@ -70,7 +70,7 @@ fn no_seed_breaks_a_promise() {
     assert!(total.n_faults as u64 > 5 * seeds.len() as u64, "{total:?}");
 }
 
-/// A row of the table in `docs/engine/simulation.md`: a mutation, the first seed that detects it,
+/// A row of the table in `seeds.md`: a mutation, the first seed that detects it,
 /// and the violation that is reported.
 struct Row {
     bug: Mutation,
@@ -79,7 +79,7 @@ struct Row {
 }
 
 fn rows() -> Vec<Row> {
-    let table = include_str!("../../../docs/engine/simulation.md");
+    let table = include_str!("seeds.md");
     let row = |line: &'static str| {
         let mut cells = line
             .strip_prefix("| ")?
