@@ -1,8 +1,8 @@
 //! The mistakes and repairs of an operator: lost disks, exchanged directories, damaged files and
 //! replaced servers.
 //!
-//! The engine survives the loss of a minority. The operator therefore harms a server only while
-//! all servers are healthy, and the runs have no streams with one replica.
+//! The engine survives the loss of a minority. The operator therefore turns to a further server only
+//! once all are healthy again, and the runs have no streams with one replica.
 
 use std::path::PathBuf;
 
@@ -24,25 +24,26 @@ const REPLACED_WITHIN: Duration = Duration::from_secs(180);
 pub(super) struct Operator {
     /// The server that is leaving, and the one that takes its place. A run replaces at most one.
     replacement: Option<(ServerId, ServerId)>,
+    /// The server whose files were harmed last.
+    harmed: Option<ServerId>,
 }
 
 impl Operator {
-    /// Performs one of the operator's actions on the server `id`, and describes it.
+    /// Performs one of the operator's actions, if possible on the server `drawn`, and describes it.
     pub(super) async fn perform(
         &mut self,
         world: &mut World,
         action: Action,
-        id: ServerId,
+        drawn: ServerId,
         random: &mut Random,
     ) -> Result<String, Violation> {
         if action == Action::Replace {
-            return Ok(self.replace(world, id).await);
+            return Ok(self.replace(world, drawn).await);
         }
-        if world.running().len() < world.ids().len() || !invariants::unhealthy(world).is_empty() {
-            return Ok(format!(
-                "{action:?} is left out: the cluster is not healthy"
-            ));
-        }
+        let is_healthy =
+            world.running().len() == world.ids().len() && invariants::unhealthy(world).is_empty();
+        let id = self.harmed.filter(|_| !is_healthy).unwrap_or(drawn);
+        self.harmed = Some(id);
 
         world.crash(id);
         let what = match action {
