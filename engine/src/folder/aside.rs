@@ -7,7 +7,7 @@ use std::fmt;
 use std::io;
 use std::path::{Path, PathBuf};
 
-use super::{list, name_of, stream_in};
+use super::{list_folders, name_of, stream_in};
 use crate::disk::{Vfs, sync_folder};
 
 const FOLDER: &str = "aside";
@@ -125,14 +125,14 @@ fn relocate(vfs: &dyn Vfs, path: &Path, from: &Path, to: &Path) -> io::Result<()
 /// Fails on a disk error.
 pub fn list_set_aside(vfs: &dyn Vfs, root: &Path) -> io::Result<Vec<SetAside>> {
     let mut all = Vec::new();
-    for folder in list(vfs, &root.join(FOLDER))? {
+    for folder in list_folders(vfs, &root.join(FOLDER))? {
         let name = name_of(&folder);
         let mut reasons = [Reason::Orphaned, Reason::Damaged].into_iter();
         let Some(reason) = reasons.find(|reason| name.ends_with(reason.word())) else {
             continue;
         };
 
-        let stores = list(vfs, &folder.join("streams"))?;
+        let stores = list_folders(vfs, &folder.join("streams"))?;
         let streams = stores.iter().filter_map(|store| stream_in(store)).collect();
         all.push(SetAside {
             folder,

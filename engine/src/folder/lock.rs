@@ -11,7 +11,8 @@ use super::FolderError;
 use super::repair::mark_restored;
 use crate::disk::StandardVfs;
 
-/// The file that holds its own inode number and creation time. Both differ in a copy.
+/// The file that holds its own inode number and creation time. Both differ in a copy. Each
+/// start makes a new file, so that an earlier backup also differs when it is copied over this one.
 const STAMP: &str = "stamp";
 
 /// An exclusive lock on a data directory. The system releases it when the process ends.
@@ -56,11 +57,7 @@ impl FolderLock {
     pub fn distrust_if_copied(&self) -> Result<(), FolderError> {
         let path = self.folder.join(STAMP);
         let (written, actual) = read_stamp(&path).unwrap_or_default();
-        if !written.is_empty() && written == actual {
-            return Ok(());
-        }
-
-        if !written.is_empty() {
+        if !written.is_empty() && written != actual {
             tracing::warn!(
                 "{} is a copy: it lacks whatever the original stored later. Replicas catch up \
                  with their peers before they vote",
@@ -68,6 +65,7 @@ impl FolderLock {
             );
             mark_restored(&StandardVfs, &self.folder)?;
         }
+
         if let Err(error) = write_stamp(&path) {
             tracing::warn!("{} is not written: {error}", path.display());
         }
@@ -84,10 +82,13 @@ fn read_stamp(path: &Path) -> io::Result<(String, String)> {
 }
 
 fn write_stamp(path: &Path) -> io::Result<()> {
-    let mut file = File::create(path)?;
+    let new = path.with_extension("new");
+    let mut file = File::create(&new)?;
     let stamp = stamp_of(&file)?;
     file.write_all(stamp.as_bytes())?;
-    file.sync_all()
+    file.sync_all()?;
+    // If a crash undoes the rename, the old stamp is still valid.
+    std::fs::rename(new, path)
 }
 
 fn stamp_of(file: &File) -> io::Result<String> {

@@ -88,6 +88,17 @@ pub(crate) fn list(vfs: &dyn Vfs, folder: &Path) -> io::Result<Vec<PathBuf>> {
     }
 }
 
+/// Like [`list`], but leaves out plain files, which the operator or a tool may have put there.
+fn list_folders(vfs: &dyn Vfs, folder: &Path) -> io::Result<Vec<PathBuf>> {
+    let is_file = |path: &Path| {
+        vfs.list(path)
+            .is_err_and(|error| error.kind() == io::ErrorKind::NotADirectory)
+    };
+    let mut paths = list(vfs, folder)?;
+    paths.retain(|path| !is_file(path));
+    Ok(paths)
+}
+
 /// Returns the last component of a path.
 pub(crate) fn name_of(path: &Path) -> String {
     let name = path.file_name().unwrap_or_default();

@@ -5,7 +5,9 @@ use std::sync::Arc;
 
 use super::aside::{Reason, SetAside, list_set_aside, set_aside};
 use super::dry_run::DryRun;
-use super::{ACCEPT_LOSS, ASSIGNMENTS, FolderError, Identity, list, log_of, name_of, stream_in};
+use super::{
+    ACCEPT_LOSS, ASSIGNMENTS, FolderError, Identity, list_folders, log_of, name_of, stream_in,
+};
 use crate::context::create_dir_durably;
 use crate::core::meta::{Assignments, decode};
 use crate::disk::{Disk, Open, Vfs};
@@ -84,15 +86,23 @@ pub async fn inspect(vfs: Arc<dyn Vfs>, folder: &Path) -> Result<Inspection, Fol
         is_replicated: stream_in(&path).is_some_and(|(name, _)| log_of(&name, &groups).is_some()),
         path,
     };
-    let stores = list(vfs, &folder.join("streams")).map_err(&failed)?;
+    let mut stores = list_folders(vfs, &folder.join("streams")).map_err(&failed)?;
+    stores.retain(|path| stream_in(path).is_some());
+    let mut stores: Vec<Finding> = stores.into_iter().map(of_store).collect();
+
+    let path = folder.join(ASSIGNMENTS);
+    let listed = vfs.exists(&path).then(|| read_assignments(vfs, &path));
+    if let Some(Ok(assignments)) = &listed {
+        stores.extend(missing_stores(vfs, folder, assignments));
+    }
     Ok(Inspection {
         identity: Identity::read(vfs, folder)?,
-        assignments: inspect_assignments(vfs, folder.join(ASSIGNMENTS)),
-        stores: stores
-            .into_iter()
-            .filter(|path| stream_in(path).is_some())
-            .map(of_store)
-            .collect(),
+        assignments: listed.map(|listed| Finding {
+            path,
+            state: listed.map(|found| format!("{} streams", found.streams().count())),
+            is_replicated: false,
+        }),
+        stores,
         logs,
         set_aside: list_set_aside(vfs, folder).map_err(failed)?,
     })
@@ -107,28 +117,33 @@ fn state_of_store(disk: &Disk, path: &Path) -> Result<String, String> {
     ))
 }
 
-fn inspect_assignments(vfs: &dyn Vfs, path: PathBuf) -> Option<Finding> {
-    let read = || {
-        let bytes = vfs
-            .open(&path, Open::Read)
-            .and_then(|file| file.read_from(0));
-        let bytes = bytes.map_err(|error| error.to_string())?;
-        let found =
-            decode::<Assignments>(ASSIGNMENTS, &bytes).map_err(|error| error.to_string())?;
-        Ok(format!("{} streams", found.streams().count()))
-    };
-    let state = vfs.exists(&path).then(read)?;
-    Some(Finding {
-        path,
-        state,
-        is_replicated: false,
-    })
+fn read_assignments(vfs: &dyn Vfs, path: &Path) -> Result<Assignments, String> {
+    let file = vfs.open(path, Open::Read);
+    let bytes = file.and_then(|opened| opened.read_from(0));
+    let bytes = bytes.map_err(|error| error.to_string())?;
+    decode(ASSIGNMENTS, &bytes).map_err(|error| error.to_string())
+}
+
+/// Returns a finding for each stream that a standalone server has run and no longer has.
+fn missing_stores(vfs: &dyn Vfs, folder: &Path, assignments: &Assignments) -> Vec<Finding> {
+    let streams = assignments.streams().map(|stream| &stream.assignment);
+    let missing = streams.filter_map(|stream| {
+        let name = format!("{}-{}", stream.config.name, stream.created_ns);
+        let path = folder.join("streams").join(name);
+        let was_held = vfs.exists(&folder.join("held").join(stream.group.name.as_str()));
+        (was_held && !vfs.exists(&path)).then(|| Finding {
+            path,
+            state: Err("the directory is missing".to_owned()),
+            is_replicated: false,
+        })
+    });
+    missing.collect()
 }
 
 /// Returns the directories of all raft logs, that of the cluster's metadata first.
 fn raft_logs(vfs: &dyn Vfs, folder: &Path) -> std::io::Result<Vec<PathBuf>> {
     let of_meta = Some(folder.join(meta::GROUP)).filter(|path| vfs.exists(path));
-    let mut of_assets = list(vfs, &folder.join("groups"))?;
+    let mut of_assets = list_folders(vfs, &folder.join("groups"))?;
     of_assets.retain(|path| {
         ["S-", "C-"]
             .iter()

@@ -140,6 +140,8 @@ async fn repair(args: &RepairArgs) -> anyhow::Result<()> {
         } else if !args.accept_loss {
             println!("{path}: no other server has a copy: {damage}");
             n_left += 1;
+        } else if !found.path.exists() {
+            println!("{path}: the stream starts empty");
         } else if inspection.stores.contains(found) {
             repair_store(dir, &found.path)?;
         } else {
