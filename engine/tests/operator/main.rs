@@ -1,4 +1,14 @@
 //! Tests of the engine as its operator meets it: ordinary mistakes and failing disks.
+//!
+//! `INTERLOCK_ENGINE` names another binary for the tests that start processes, such as an earlier
+//! release.
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 mod clients;
+mod cluster_mistakes;
+mod folder_mistakes;
+mod losses;
+mod manual;
+mod simulated_mistakes;
+mod site;
+mod upgrades;
