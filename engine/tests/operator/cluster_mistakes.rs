@@ -69,6 +69,9 @@ fn a_backup_that_is_copied_over_a_member_loses_nothing() {
 
 #[test]
 fn a_whole_cluster_can_be_moved_by_copying() {
+    if !is_full_scale() {
+        return;
+    }
     let mut site = Site::with_messages(3);
     for id in 1..=3 {
         site.kill(id);
@@ -116,6 +119,9 @@ fn a_deleted_store_is_rebuilt() {
 
 #[test]
 fn a_deleted_raft_log_is_rebuilt() {
+    if !is_full_scale() {
+        return;
+    }
     is_rebuilt_after("rm -r data/groups/S-*");
 }
 
