@@ -39,6 +39,7 @@ impl Builds {
         if !extent.each_feature || packages.all(|own| own.declared_features.is_empty()) {
             return Ok(Builds {
                 first: sources,
+                first_flags: String::new(),
                 others: Vec::new(),
             });
         }

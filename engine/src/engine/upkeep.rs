@@ -8,7 +8,9 @@ use interlock_sync::time::{Duration, sleep};
 
 use super::Engine;
 use super::placement::Entity;
+use crate::core::names::GroupName;
 use crate::core::write_error::WriteError;
+use crate::raft::mark_rejoining;
 
 /// The pause between two rounds.
 const PAUSE: Duration = Duration::from_millis(500);
@@ -76,15 +78,22 @@ impl Engine {
                 continue;
             }
 
-            // The member has forgotten its earlier log, so it has to rejoin.
-            let reviving = async {
-                self.record_held(&group).await?;
-                self.take_marker(self.context.group_tombstone(&group)).await
-            };
-            match reviving.await {
-                Ok(_had_ended) => self.place_boxed(changed).await,
+            match self.lift_tombstone(&group).await {
+                Ok(()) => self.place_boxed(changed).await,
                 Err(error) => tracing::warn!("{asset} is not started again: {error}"),
             }
         }
+    }
+
+    /// Lets a group that has ended on this server run here again. The member has forgotten its
+    /// earlier log, so it has to rejoin.
+    async fn lift_tombstone(&self, group: &GroupName) -> Result<(), WriteError> {
+        let tombstone = self.context.group_tombstone(group);
+        if self.exists(tombstone.clone()).await {
+            self.on_disk("mark", self.context.group_folder(group), mark_rejoining)
+                .await?;
+            self.take_marker(tombstone).await?;
+        }
+        Ok(())
     }
 }

@@ -137,11 +137,17 @@ pub(super) fn scan(
         }
         let claim = expected.next_if(|claim| claim.block == number);
         let is_last = at + 1 == files.numbers.len();
-        let (bytes, end) = recovery.read_block(number, &files.read(vfs, number)?, is_last)?;
+        let contents = files.read(vfs, number)?;
+        let (bytes, end) = recovery.read_block(number, &contents, is_last)?;
 
         let unmet = claim.filter(|claim| bytes < claim.bytes && end != End::Replayed);
+        // A replica can refill an end that is gone. Cutting a corrupt end would destroy the intact
+        // records in it.
+        let is_refillable = |of_block: &Claim| {
+            is_last && replay_from.is_some() && (contents.len() as u64) < of_block.bytes
+        };
         match unmet {
-            Some(claim) if !is_last || replay_from.is_none() || end == End::Damaged => {
+            Some(claim) if !is_refillable(claim) || end == End::Damaged => {
                 return Err(recovery.shortfall(claim, Some(bytes)));
             }
             None if end == End::Damaged => {
@@ -384,7 +390,7 @@ fn warn_of_missing_tail(vfs: &dyn Vfs, files: &Files, scan: &Scan) {
             path = %path.display(),
             synced_seq = claim.last_seq,
             kept_seq = scan.state.last_seq,
-            "the synced end of the store is missing; the raft log restores what follows its snapshot"
+            "the synced end of the store is missing; it is refilled from the raft log and the peers"
         );
     }
 }

@@ -124,15 +124,18 @@ fn a_raft_log_that_was_cut_is_named_and_rebuilt() {
 #[test]
 fn a_replica_with_a_flipped_byte_is_rebuilt() {
     let mut site = Site::with_messages(3);
-    let in_header = (20, "is rebuilt from the other servers");
-    let in_record = (300, "the synced end of the store is missing");
-    for (at, line) in [in_header, in_record] {
+    let (in_header, in_record) = (20, 300);
+    for (n_earlier, at) in [in_header, in_record].into_iter().enumerate() {
         site.stop(3);
         site.damage(3, "data/streams/*/*.blk", |bytes| bytes[at] ^= 1);
 
         site.start_all([3]);
         site.verify("S");
-        assert_has(&site.log(3), line);
+        let log = site.log(3);
+        assert!(
+            log.matches("is rebuilt from the other servers").count() > n_earlier,
+            "{log}"
+        );
     }
 }
 
