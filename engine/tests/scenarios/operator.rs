@@ -26,6 +26,7 @@ const ELECTION: Duration = Duration::from_secs(20);
 
 /// Returns a copy of a stopped server's disk.
 pub(crate) fn copy_of(disk: &SimulatedDisk) -> SimulatedDisk {
+    sync_all(disk);
     let copy = disk.after_power_loss(&mut Random::from_seed(0));
     disk.power_on();
     copy
@@ -56,13 +57,16 @@ fn flip_byte(disk: &SimulatedDisk, part: &str, extension: &str) -> Outcome {
     Ok(())
 }
 
-/// Kills a server's process. Unlike a power loss, that keeps everything that was written.
-fn kill(world: &mut World, id: ServerId) {
-    let disk = world.disk(id);
+fn sync_all(disk: &SimulatedDisk) {
     for path in disk.files().into_keys() {
         disk.open(&path, Open::Read).unwrap().sync().unwrap();
         disk.sync_folder(path.parent().unwrap()).unwrap();
     }
+}
+
+/// Kills a server's process. Unlike a power loss, that keeps everything that was written.
+fn kill(world: &mut World, id: ServerId) {
+    sync_all(&world.disk(id));
     world.crash(id);
 }
 
@@ -269,7 +273,6 @@ scenario!(
         let mut world = filled(World::start(1, 123).await, 1).await?;
         world.stop(S1).await;
         let backup = copy_of(&world.disk(S1));
-        eprintln!("DBG {:?}", world.disk(S1).files().iter().map(|(p, b)| (p.clone(), b.len(), b[..b.len().min(32)].to_vec())).collect::<Vec<_>>());
         cut_short(&world.disk(S1), "streams/T", "blk")?;
 
         world.boot(S1).await;
