@@ -237,6 +237,21 @@ impl SimulatedDisk {
         }
     }
 
+    /// Makes every file with this name durable, as the system's periodic write-back would.
+    pub fn write_back(&self, name: &str) {
+        let mut state = self.state.lock();
+        let State {
+            inodes,
+            live,
+            durable,
+            ..
+        } = &mut *state;
+        for (path, inode) in live.iter().filter(|(path, _)| path.ends_with(name)) {
+            inodes[*inode].sync();
+            durable.insert(path.clone(), *inode);
+        }
+    }
+
     /// Restores power after [`Self::power_off`].
     pub fn power_on(&self) {
         self.state.lock().is_off = false;

@@ -15,7 +15,9 @@ use crate::core::meta::{AssignedStream, Assignments, MetaChange, decode};
 use crate::core::names::{GroupName, ServerId};
 use crate::core::write_error::WriteError;
 use crate::disk::{Open, Vfs};
-use crate::folder::{ASSIGNMENTS, Reason, SetAside, bring_back, list, log_of, name_of};
+use crate::folder::{
+    ASSIGNMENTS, Reason, SetAside, bring_back, list, log_of, name_of, remove_if_empty,
+};
 
 /// The maximum time to wait for the cluster to accept an assignment.
 const ASSIGN_LIMIT: Duration = Duration::from_secs(8);
@@ -184,7 +186,7 @@ impl Engine {
                     bring_back(vfs, home, &kept, &path)?;
                 }
             }
-            Ok(())
+            remove_if_empty(vfs, &kept)
         };
         self.on_disk("move back into", root, moving).await
     }

@@ -97,6 +97,15 @@ pub(crate) fn bring_back(
     relocate(vfs, path, &kept.folder, root)
 }
 
+/// Removes the directory of `kept` if everything in it was brought back.
+pub(crate) fn remove_if_empty(vfs: &dyn Vfs, kept: &SetAside) -> io::Result<()> {
+    let is_empty = |part: &PathBuf| vfs.list(part).is_ok_and(|inside| inside.is_empty());
+    if vfs.list(&kept.folder)?.iter().all(is_empty) {
+        vfs.remove_folder(&kept.folder)?;
+    }
+    Ok(())
+}
+
 /// Moves `path` to the same place under `to` that it has under `from`.
 fn relocate(vfs: &dyn Vfs, path: &Path, from: &Path, to: &Path) -> io::Result<()> {
     let target = to.join(path.strip_prefix(from).map_err(io::Error::other)?);

@@ -12,7 +12,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 pub use aside::{Reason, SetAside, list_set_aside};
-pub(crate) use aside::{bring_back, set_aside};
+pub(crate) use aside::{bring_back, remove_if_empty, set_aside};
 pub use identity::{Form, Identity, adopt, check, claim};
 pub use lock::FolderLock;
 pub use repair::{

@@ -99,6 +99,7 @@ async fn run_logged(seed: u64, log: &mut Vec<String>) -> Result<RunStats, Violat
 async fn begin(seed: u64, swarm: &Swarm) -> Result<World, Violation> {
     let mut world = World::machines(N_SERVERS, seed);
     world.host = swarm.host;
+    world.keeps_marks = swarm.has_operator;
     let (snapshot_every, sync_every) = (swarm.snapshot_every, swarm.sync_every);
     world.adjust = Arc::new(move |settings| {
         settings.block_bytes = BLOCK_BYTES;

@@ -117,6 +117,9 @@ pub struct World {
     pub host: NodeHost,
     /// The callback that adjusts each server's settings before it starts.
     pub adjust: Adjust,
+    /// `true` if the marks of synced data survive a power loss. Damage to data that a mark does not
+    /// cover yet cannot be told from a torn write.
+    pub(super) keeps_marks: bool,
 }
 
 impl World {
@@ -167,6 +170,7 @@ impl World {
             servers: Servers::default(),
             host,
             adjust: Arc::new(|_| {}),
+            keeps_marks: false,
         }
     }
 
@@ -321,6 +325,9 @@ impl World {
             .machines
             .get_mut(&id)
             .expect("the world has this server");
+        if self.keeps_marks {
+            machine.disk.write_back("synced");
+        }
         machine.disk = machine.disk.after_power_loss(&mut self.random);
 
         let Some(server) = machine.server.take() else {

@@ -321,6 +321,10 @@ impl<'a> LogRecovery<'a> {
             .map_err(failed)?;
         file.sync().map_err(failed)?;
 
+        self.writer
+            .mark
+            .advance(self.vfs, self.folder, self.writer.next_frame - 1);
+
         let reserved = if is_clean {
             bytes.len() as u64
         } else {
