@@ -243,6 +243,13 @@ pub enum Request {
     ServerList,
     /// Brings back an orphaned stream that the receiving server has set aside.
     StreamRecover(String),
+    /// Brings back an orphaned stream under another name.
+    StreamRecoverAs {
+        /// The orphan's name.
+        stream: String,
+        /// The name of the recovered stream.
+        new_name: String,
+    },
 }
 
 /// The acknowledgement of a publish.

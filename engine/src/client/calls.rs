@@ -72,12 +72,24 @@ impl Client {
         expect!(self.request(Request::StreamNames).await, Response::Names(names) => names)
     }
 
-    /// Brings back an orphaned stream that the connected server has set aside.
+    /// Brings back an orphaned stream that the connected server has set aside, under
+    /// `new_name` if that is given.
     ///
     /// # Errors
     /// Fails if the server rejects the request or no response arrives.
-    pub async fn recover_stream(&self, name: &str) -> Result<StreamInfo, ClientError> {
-        stream(self.request(Request::StreamRecover(name.to_owned())).await)
+    pub async fn recover_stream(
+        &self,
+        name: &str,
+        new_name: Option<String>,
+    ) -> Result<StreamInfo, ClientError> {
+        let request = match new_name {
+            None => Request::StreamRecover(name.to_owned()),
+            Some(new_name) => Request::StreamRecoverAs {
+                stream: name.to_owned(),
+                new_name,
+            },
+        };
+        stream(self.request(request).await)
     }
 
     /// Adds a server to the cluster, and returns all servers.

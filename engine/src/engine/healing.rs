@@ -4,6 +4,7 @@
 //! mean a loss, not a new replica. A replicated stream or consumer rejoins its group without a
 //! vote. A stream with one replica is refused until the operator accepts the loss.
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -16,17 +17,14 @@ use crate::core::names::{GroupName, ServerId};
 use crate::core::write_error::WriteError;
 use crate::disk::{Vfs, sync_folder};
 use crate::events::Event;
-use crate::folder::{ACCEPT_LOSS, Reason, set_aside};
+use crate::folder::{ACCEPT_LOSS, Reason, UNCERTAIN, list, set_aside};
 use crate::raft::{RejoinOptions, mark_rejoining};
 use crate::stream::Stream;
 
-/// The marker of a server whose metadata was new or old, and has not yet shown which replicas the
-/// server may have run.
-const UNCERTAIN: &str = "rejoining";
+/// The marker that keeps the directory of a started replica from being empty.
+const STARTED: &str = "started";
 
-/// The marker of a member that has started with an empty log.
-const JOINED: &str = "joined";
-
+/// Logs that a replica runs without its markers, as on a full disk.
 fn warn_unrecorded(group: &GroupName, error: &WriteError) {
     tracing::warn!("a loss of the files of {group} would go unnoticed: {error}");
 }
@@ -102,24 +100,20 @@ impl Engine {
         self.on_disk("create", marker, create_dir_durably).await
     }
 
-    /// Records a replica that has just started. It runs even if that fails, as on a full disk.
-    async fn record_started(&self, group: &GroupName) {
-        if let Err(error) = self.record_held(group).await {
-            warn_unrecorded(group, &error);
-        }
-    }
-
     /// Records a member of `group` that has just started. A joining member has no log yet, so it
     /// gets a marker in the log's directory, which must not look emptied.
     pub(super) async fn record_member(&self, group: &RaftGroup) {
-        let marker = self.context.group_folder(&group.name).join(JOINED);
+        let marker = self.context.group_folder(&group.name).join(STARTED);
         let marked = match self.has_log(group).await {
             Ok(false) => self.on_disk("create", marker, create_dir_durably).await,
             looked => looked.map(|_has_log| ()),
         };
-        match marked {
-            Ok(()) => self.record_started(&group.name).await,
-            Err(error) => warn_unrecorded(&group.name, &error),
+        let recorded = match marked {
+            Ok(()) => self.record_held(&group.name).await,
+            failed => failed,
+        };
+        if let Err(error) = recorded {
+            warn_unrecorded(&group.name, &error);
         }
     }
 
@@ -139,6 +133,9 @@ impl Engine {
         if !self.exists(marker.clone()).await {
             return Ok(());
         }
+
+        // The decisions that released this copy's files were about newer ones, so none is deleted.
+        self.state.write().released = Some(BTreeSet::new());
 
         let groups: Vec<&RaftGroup> = assignments.groups().collect();
         for group in groups {
@@ -184,10 +181,35 @@ impl Engine {
             opened => opened?,
         };
 
-        if !group.is_replicated() {
-            self.record_started(&group.name).await;
+        if !group.is_replicated()
+            && let Err(error) = self
+                .record_store(stream.store().folder(), &group.name)
+                .await
+        {
+            warn_unrecorded(&group.name, &error);
         }
         Ok(stream)
+    }
+
+    /// Records the store of a stream with one replica. A store without messages has no files, so it
+    /// gets a marker, and so does the record. An emptied directory is then told from a new one.
+    async fn record_store(&self, store: &Path, group: &GroupName) -> Result<(), WriteError> {
+        self.record_held(group).await?;
+        for marker in [store.join(STARTED), self.held_marker(group).join(STARTED)] {
+            if !self.exists(marker.clone()).await {
+                self.on_disk("create", marker, create_dir_durably).await?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns `true` if a store's directory is missing, or has been emptied.
+    async fn is_gone(&self, store: &Path, group: &GroupName) -> Result<bool, WriteError> {
+        if self.exists(self.held_marker(group).join(STARTED)).await {
+            let contents = self.on_disk("list", store.to_owned(), list).await?;
+            return Ok(contents.is_empty());
+        }
+        Ok(!self.exists(store.to_owned()).await)
     }
 
     /// Fails if this server has held the only copy of a stream, and that copy is gone.
@@ -202,10 +224,13 @@ impl Engine {
         let is_lost = !has_ended
             && self.node(&group.name).is_none()
             && self.exists(self.held_marker(sole)).await
-            && !self.exists(store.clone()).await
+            && self.is_gone(&store, sole).await?
             && !self.exists(context.group_folder(sole)).await;
-        if !is_lost || self.state.read().accepts_loss {
+        if !is_lost {
             return Ok(());
+        }
+        if self.state.read().accepts_loss {
+            return self.reset_consumers(stream).await;
         }
 
         Err(WriteError::damage(format!(
@@ -213,6 +238,20 @@ impl Engine {
              accept the loss with `interlock-engine folder repair DIR --accept-loss`",
             store.display()
         )))
+    }
+
+    /// Sets aside the positions of a lost stream's consumers. The stream starts again at sequence 1,
+    /// and the consumers would skip its new messages.
+    async fn reset_consumers(&self, stream: &StreamAssignment) -> Result<(), WriteError> {
+        let name = &stream.config.name;
+        let consumers = self
+            .assigned_stream(name)
+            .into_iter()
+            .flat_map(|assigned| assigned.consumers.into_values());
+        let paths = consumers.map(|consumer| crate::consumer::folder(&self.context, &consumer));
+
+        tracing::warn!("stream {name} is lost: it and its consumers start again at sequence 1");
+        self.move_aside(paths.collect()).await.map(|_kept| ())
     }
 
     /// Sets aside what is left of a replica, so that it rejoins its group with an empty log. The
@@ -247,6 +286,16 @@ impl Engine {
         reason: String,
         paths: Vec<PathBuf>,
     ) -> Result<(), WriteError> {
+        let kept = self.move_aside(paths).await?;
+        self.context.events.emit(Event::Rebuilding {
+            asset,
+            reason,
+            kept,
+        });
+        Ok(())
+    }
+
+    async fn move_aside(&self, paths: Vec<PathBuf>) -> Result<Option<PathBuf>, WriteError> {
         let (folder, now_ns) = (
             self.context.settings.folder.clone(),
             self.context.clock.now_ns(),
@@ -254,13 +303,7 @@ impl Engine {
         let moving =
             move |vfs: &dyn Vfs, root: &Path| set_aside(vfs, root, Reason::Damaged, now_ns, &paths);
         let kept = self.on_disk("set aside in", folder, moving).await?;
-
-        self.context.events.emit(Event::Rebuilding {
-            asset,
-            reason,
-            kept,
-        });
         self.list_set_aside().await;
-        Ok(())
+        Ok(kept)
     }
 }

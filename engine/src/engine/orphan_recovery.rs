@@ -12,7 +12,7 @@ use crate::core::api_error::ApiError;
 use crate::core::assignment::{ConsumerAssignment, RaftGroup, RequestOrigin, StreamAssignment};
 use crate::core::config::StreamConfig;
 use crate::core::meta::{AssignedStream, Assignments, MetaChange, decode};
-use crate::core::names::{GroupName, ServerId};
+use crate::core::names::{GroupName, ServerId, refuse_name};
 use crate::core::write_error::WriteError;
 use crate::disk::{Open, Vfs};
 use crate::folder::{
@@ -35,17 +35,58 @@ impl Engine {
         }
     }
 
+    /// Like [`Self::recover_orphan`], but the stream gets the name `new_name`.
+    pub(crate) async fn recover_orphan_as(
+        self: &Arc<Self>,
+        name: &str,
+        new_name: &str,
+    ) -> Response {
+        match self.rename_orphan(name, new_name).await {
+            Ok(()) => self.recover_orphan(new_name).await,
+            Err(error) => Response::Error(error),
+        }
+    }
+
+    async fn rename_orphan(&self, name: &str, new_name: &str) -> Result<(), ApiError> {
+        if let Some(reason) = refuse_name(new_name) {
+            return Err(ApiError::invalid_config(reason));
+        }
+        let _no_sweep_meanwhile = self.orphans.lock().await;
+        let (kept, created_ns) = self.find_orphan(name).await?;
+        self.ensure_name_is_free(new_name)?;
+
+        let (old, new) = (name.to_owned(), new_name.to_owned());
+        let renaming = self.on_disk("rename in", kept.folder, move |vfs, folder| {
+            let logs = list(vfs, &folder.join("groups"))?;
+            if let Some(log) = log_of(&old, &logs) {
+                vfs.rename(log, &log.with_file_name(format!("S-{new}-{created_ns:x}")))?;
+            }
+            let store = |stream: &str| {
+                folder
+                    .join("streams")
+                    .join(format!("{stream}-{created_ns}"))
+            };
+            vfs.rename(&store(&old), &store(&new))
+        });
+        renaming.await.map_err(ApiError::restore_failed)
+    }
+
+    fn ensure_name_is_free(&self, name: &str) -> Result<(), ApiError> {
+        match self.stream_assignment(name) {
+            None => Ok(()),
+            Some(_) => Err(ApiError::restore_failed(format!(
+                "a stream {name} exists; give the orphan another name with `--as`"
+            ))),
+        }
+    }
+
     async fn try_recover_orphan(self: &Arc<Self>, name: &str) -> Result<(), ApiError> {
         if !self.sync_assignments().await {
             return Err(ApiError::UNAVAILABLE);
         }
         let _no_sweep_meanwhile = self.orphans.lock().await;
         let (kept, created_ns) = self.find_orphan(name).await?;
-        if self.stream_assignment(name).is_some() {
-            return Err(ApiError::restore_failed(format!(
-                "a stream {name} exists; delete it first"
-            )));
-        }
+        self.ensure_name_is_free(name)?;
 
         let stream = self.describe_orphan(&kept, name, created_ns).await;
         let stream = stream.map_err(ApiError::restore_failed)?;
@@ -73,19 +114,16 @@ impl Engine {
         Ok(())
     }
 
+    /// Finds the latest orphan with this name. The store of a replica whose log was lost counts too.
     async fn find_orphan(&self, name: &str) -> Result<(SetAside, u64), ApiError> {
         self.list_set_aside().await;
-        let orphaned = self
-            .set_aside()
-            .into_iter()
-            .filter(|kept| kept.reason == Reason::Orphaned);
-        let with_name = orphaned.filter_map(|kept| {
+        let with_name = self.set_aside().into_iter().filter_map(|kept| {
             let named = kept.streams.iter().filter(|(stream, _)| stream == name);
             let created_ns = named.map(|(_, created_ns)| *created_ns).max()?;
             Some((kept, created_ns))
         });
         with_name
-            .max_by_key(|(_, created_ns)| *created_ns)
+            .max_by_key(|(kept, created_ns)| (*created_ns, kept.reason == Reason::Orphaned))
             .ok_or_else(|| {
                 let me = self.me();
                 ApiError::restore_failed(format!(
@@ -118,7 +156,9 @@ impl Engine {
         }
 
         // With the name of its old group, the stream applies that group's log when it opens.
-        let log = log_of(name, &logs).map(|log| GroupName::new(name_of(log)));
+        let log = log_of(name, &logs)
+            .filter(|_| kept.reason == Reason::Orphaned)
+            .map(|log| GroupName::new(name_of(log)));
         let group = log.unwrap_or_else(|| self.new_group_name("S", name));
         let store = kept
             .folder
@@ -143,7 +183,8 @@ impl Engine {
         })
     }
 
-    /// Returns the subjects of the messages in a store, or else just `fallback`.
+    /// Returns the subjects of the messages in an intact store, or just `fallback` if they are too
+    /// many or another stream has one.
     async fn stored_subjects(
         &self,
         store: &Path,
@@ -157,11 +198,23 @@ impl Engine {
         let found = inspecting
             .await
             .map_err(|error| WriteError::other(error.to_string()))?;
-        Ok(if (1..=SUBJECTS_MAX).contains(&found.subjects.len()) {
-            found.subjects
-        } else {
-            vec![fallback.to_owned()]
-        })
+        if let Some(damage) = found.damage {
+            return Err(WriteError::damage(damage));
+        }
+
+        let is_taken = self.with_assignments(|assignments| {
+            found
+                .subjects
+                .iter()
+                .any(|subject| assignments.stream_of(subject).is_some())
+        });
+        Ok(
+            if (1..=SUBJECTS_MAX).contains(&found.subjects.len()) && !is_taken {
+                found.subjects
+            } else {
+                vec![fallback.to_owned()]
+            },
+        )
     }
 
     async fn move_back(&self, kept: SetAside, stream: &AssignedStream) -> Result<(), WriteError> {

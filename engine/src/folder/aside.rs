@@ -1,7 +1,8 @@
 //! The directory `aside`, to which the engine moves data that it cannot use but must not delete.
 //!
 //! Each move gets a subdirectory that is named after its time and reason. The moved paths keep
-//! their places in it, as in `aside/<ns>-orphaned/streams/S-1700`. Only the operator deletes them.
+//! their places in it, as in `aside/<ns>-orphaned/streams/ORDERS-<ns>`. Only the operator
+//! deletes them.
 
 use std::fmt;
 use std::io;

@@ -4,7 +4,8 @@ use std::fmt;
 use std::path::{Path, PathBuf};
 
 use super::aside::{Reason, set_aside};
-use super::{ASSIGNMENTS, CLUSTER_ID, FolderError, list};
+use super::{ASSIGNMENTS, CLUSTER_ID, FolderError, UNCERTAIN, list};
+use crate::context::create_dir_durably;
 use crate::core::names::ServerId;
 use crate::disk::{Open, Vfs, replace_file};
 use crate::engine::meta;
@@ -166,7 +167,15 @@ pub fn claim(vfs: &dyn Vfs, folder: &Path, wanted: &Identity) -> Result<(), Fold
     if check(vfs, folder, wanted)? {
         return Ok(());
     }
-    match wanted.write(vfs, folder) {
+    // The directory may be another member's, so a replica that it lacks must not start empty.
+    let marked = match form_of_contents(vfs, folder) {
+        Some(Form::Member) => create_dir_durably(vfs, &folder.join(UNCERTAIN)),
+        _ => Ok(()),
+    };
+    match marked
+        .map_err(FolderError::at(folder))
+        .and_then(|()| wanted.write(vfs, folder))
+    {
         // The data of an earlier release stays readable on a full or read-only volume.
         Err(error) if form_of_contents(vfs, folder).is_some() => {
             tracing::warn!("the directory gets no identity: {error}");

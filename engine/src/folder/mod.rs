@@ -28,6 +28,10 @@ pub(crate) const CLUSTER_ID: &str = "cluster-id";
 /// The marker of an operator's decision that the next start may give up lost data.
 pub(crate) const ACCEPT_LOSS: &str = "accept-loss";
 
+/// The marker of a server that does not know which of its assigned replicas it has run, because its
+/// metadata is new or old, or its directory had no identity.
+pub(crate) const UNCERTAIN: &str = "rejoining";
+
 /// The reason why a data directory cannot be used.
 #[derive(Debug, thiserror::Error)]
 pub enum FolderError {

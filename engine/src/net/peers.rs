@@ -518,7 +518,7 @@ impl<H: Host> Sender<H> {
             };
             select! {
                 biased;
-                () = self.link.peer_connected.notified() => {}
+                () = self.link.peer_connected.notified(), if !was_refused => {}
                 () = sleep(wait) => {}
             }
             wait = (wait * 2).min(limits.reconnect_max);

@@ -219,9 +219,10 @@ impl Survey {
         latest().any(|(id, state)| state.leader == *id) && 2 * witnesses.count() >= voters.len()
     }
 
-    /// Returns `true` if the group has never had a leader. Unless every founder has said so, a
-    /// majority must have been empty for `patience` ticks.
-    fn is_unused(&mut self, founders: &BTreeSet<u64>, now: u64, patience: u64) -> bool {
+    /// Returns `true` if the group has never had a leader. Every founder must say so, because a
+    /// silent one may hold the only log. With `patience`, it is enough that a majority has been
+    /// empty for that many ticks.
+    fn is_unused(&mut self, founders: &BTreeSet<u64>, now: u64, patience: Option<u64>) -> bool {
         let is_unused = |state: &PeerState| state.term <= 1 && state.voters == *founders;
         if !self.answers.values().all(is_unused) {
             return false;
@@ -235,7 +236,8 @@ impl Survey {
         1 + n_answered.count() == founders.len()
             || self
                 .empty_since
-                .is_some_and(|since| now - since >= patience)
+                .zip(patience)
+                .is_some_and(|(since, ticks)| now - since >= ticks)
     }
 }
 
@@ -438,7 +440,7 @@ impl Machine {
         };
 
         let may_found = options.may_found && own.memory == Memory::Empty && own.term <= 1;
-        if may_found && survey.is_unused(founders, now, patience) {
+        if may_found && survey.is_unused(founders, now, options.accepts_loss.then_some(patience)) {
             self.found();
         } else if let Some(wanted) = survey.best_log(me, &own, options) {
             let terms = survey.answers.values().map(|state| state.term);

@@ -57,7 +57,8 @@ impl fmt::Display for Rejoining {
             Self::CatchingUp => f.write_str("its log is catching up"),
             Self::Asking { silent, empty } if silent.is_empty() && !empty.is_empty() => write!(
                 f,
-                "its log is lost here and on {}; bring a disk back, or accept the loss with \
+                "its log is lost here and on {}; bring a disk back, or, if any server has the \
+                 log, accept the loss with \
                  `interlock-engine folder repair DIR --accept-loss`",
                 list(empty)
             ),

@@ -173,7 +173,7 @@ impl Engine {
             | Request::ServerRemove { .. }
             | Request::ServerList
             | Request::MetaStepDown => Route::MetaLeader,
-            Request::StreamRecover(_) => Route::Here,
+            Request::StreamRecover(_) | Request::StreamRecoverAs { .. } => Route::Here,
             Request::Publish(publish) => match self.stream_of(&publish.subject) {
                 Some(stream) => Route::Stream(stream),
                 None => Route::Unroutable(ApiError::STREAM_NOT_FOUND),
@@ -303,6 +303,9 @@ impl Engine {
             Request::ServerAdd { server, address } => self.add_server(server, address).await,
             Request::ServerRemove { server, heir } => self.remove_server(server, heir).await,
             Request::ServerList => self.list_servers(),
+            Request::StreamRecoverAs { stream, new_name } => {
+                Box::pin(self.recover_orphan_as(&stream, &new_name)).await
+            }
             Request::StreamRecover(name) => Box::pin(self.recover_orphan(&name)).await,
             of_stream @ (Request::Publish(_)
             | Request::StreamFill { .. }
@@ -405,7 +408,7 @@ impl Engine {
         }
     }
 
-    /// Returns the response to a request that `member` could not carry out.
+    /// Returns the response to a request that `member` could not carry out (W9).
     fn response_for_failure(&self, member: &Member, no_answer: &NoAnswer) -> Response {
         Response::Error(match no_answer {
             NoAnswer::NotLeader => ApiError::NOT_LEADER,

@@ -27,8 +27,8 @@ pub(super) fn unhealthy(world: &World) -> Vec<String> {
         let report = world
             .server(id)
             .map(|server| server.health(&Options::default()));
-        let failed = report.filter(|report| report.http_status != 200);
-        let problems = failed.map(|report| report.problems).unwrap_or_default();
+        let failed = report.filter(|found| found.http_status != 200);
+        let problems = failed.map(|found| found.problems).unwrap_or_default();
         problems.into_iter().map(move |problem| {
             format!(
                 "{id}: {} {} {}",

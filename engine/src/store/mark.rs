@@ -159,7 +159,7 @@ impl Mark {
             return Ok(());
         };
         tracing::warn!(%error, path = %path.display(), "the mark cannot be written");
-        remove_mark(vfs, folder).map_err(|error| sticky_write_error("remove", &path, &error))
+        remove_mark(vfs, folder).map_err(|cause| sticky_write_error("remove", &path, &cause))
     }
 
     fn overwrite(&self, vfs: &dyn Vfs, path: &Path) -> io::Result<Arc<dyn VfsFile>> {

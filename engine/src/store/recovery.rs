@@ -147,8 +147,8 @@ pub(super) fn scan(
             is_last && replay_from.is_some() && (contents.len() as u64) < of_block.bytes
         };
         match unmet {
-            Some(claim) if !is_refillable(claim) || end == End::Damaged => {
-                return Err(recovery.shortfall(claim, Some(bytes)));
+            Some(broken) if !is_refillable(broken) || end == End::Damaged => {
+                return Err(recovery.shortfall(broken, Some(bytes)));
             }
             None if end == End::Damaged => {
                 let what = format!("offset {bytes}: the record is damaged");

@@ -143,10 +143,10 @@ impl Stream {
             tell,
         )
         .await;
-        let stream = Arc::downgrade(self);
+        let weak = Arc::downgrade(self);
         let on_written = Box::new(move |written: Result<(), &WriteError>| {
-            if let Some(stream) = stream.upgrade() {
-                stream.record_staging(written);
+            if let Some(alive) = weak.upgrade() {
+                alive.record_staging(written);
             }
         });
         let batches = match opened {

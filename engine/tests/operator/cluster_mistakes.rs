@@ -171,3 +171,24 @@ fn peer_lists_that_differ_at_the_first_start_found_nothing() {
     site.configure(2, 1..=2);
     site.start_all([2]);
 }
+
+#[test]
+fn empty_servers_found_no_cluster_without_a_silent_one_unless_told_to() {
+    let mut site = Site::lay_out(3);
+    for id in [1, 2] {
+        site.start(id);
+    }
+    site.until_health_has(1, "until it hears from s3");
+    let has_founded = || site.log(1).contains("the cluster has a leader");
+    assert!(!crate::site::within(
+        std::time::Duration::from_secs(2),
+        has_founded
+    ));
+
+    for id in [1, 2] {
+        site.stop(id);
+        site.run(id, "interlock-engine folder repair data --accept-loss");
+        site.start(id);
+    }
+    site.until_log_has(1, "the cluster has a leader");
+}

@@ -149,3 +149,33 @@ fn a_standalone_server_takes_no_second_server() {
     let outcome = site.try_client(&format!("server add 2 {}", site.peer_address(2)));
     assert_has(&outcome.unwrap_err(), "a standalone server has no members");
 }
+
+#[test]
+fn an_emptied_store_is_missing_and_its_consumer_starts_again_with_it() {
+    let mut site = Site::with_messages(1);
+    site.client("consume S --consumer C --count 7");
+    site.stop(1);
+    site.run(1, "rm -r data/streams/S-*/*");
+    site.start(1);
+    site.until_health_has(1, "is missing, and no other server has the stream");
+    site.stop(1);
+
+    site.run(1, "interlock-engine folder repair data --accept-loss");
+    site.start_all([1]);
+    site.client("publish S --count 1");
+    let next = site.client("consume S --consumer C --count 1");
+    assert!(next.starts_with("1 "), "{next}");
+}
+
+#[test]
+fn an_orphan_whose_name_is_taken_comes_back_under_another() {
+    let mut site = Site::stopped();
+    site.run(1, "interlock-engine folder adopt data --server 2");
+    site.run(1, "interlock-engine folder adopt data --server 1");
+    site.start_all([1]);
+    site.client("stream add S");
+    assert_has(&site.try_client("stream recover S").unwrap_err(), "--as");
+
+    site.client("stream recover S --as OLD");
+    site.verify("OLD");
+}

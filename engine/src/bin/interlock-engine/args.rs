@@ -244,6 +244,9 @@ pub(crate) enum StreamCommand {
     Recover {
         /// The stream
         name: String,
+        /// Another name for the stream, if its own is taken; its consumers are not brought back
+        #[arg(long = "as", value_name = "NAME")]
+        new_name: Option<String>,
     },
     /// Move the replicas to other servers
     Move {

@@ -29,7 +29,9 @@ pub(crate) async fn run(args: StreamArgs) -> anyhow::Result<()> {
             client.delete_stream(&name).await?;
             println!("stream {name} is removed");
         }
-        StreamCommand::Recover { name } => print(&client.recover_stream(&name).await?),
+        StreamCommand::Recover { name, new_name } => {
+            print(&client.recover_stream(&name, new_name).await?)
+        }
         StreamCommand::Ls => {
             for name in client.stream_names().await? {
                 println!("{name}");
