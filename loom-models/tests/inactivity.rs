@@ -143,7 +143,7 @@ interlock_models::model! {
             Twin { bug: "M-30", symptom: "gone before its removal was committed", found_within: 0 },
             Twin { bug: "M-31", symptom: "not proposed again", found_within: 0 },
         ],
-        pinned: Some(11_641),
+        pinned: Some(11_701),
         arm: Some(enable_bug),
         limits: LIMITS,
     };
@@ -240,7 +240,7 @@ interlock_models::model! {
         property: "nothing is proposed against the new consumer, and it runs",
         search: Search::Bounded { preemptions: 2 },
         twins: &[Twin { bug: "M-34", symptom: "the new consumer was to be removed", found_within: 2 }],
-        pinned: Some(201),
+        pinned: Some(204),
         arm: Some(enable_bug),
         limits: LIMITS,
     };
@@ -286,7 +286,7 @@ interlock_models::model! {
             Twin { bug: "M-32", symptom: "deleted by its own loop", found_within: 1 },
             Twin { bug: "M-33", symptom: "the old consumer was proposed again", found_within: 1 },
         ],
-        pinned: Some(129),
+        pinned: Some(131),
         arm: Some(enable_bug),
         limits: LIMITS,
     };
@@ -322,7 +322,7 @@ interlock_models::model! {
         property: "one loop asks for the removal, and it is the last leadership's",
         search: Search::Bounded { preemptions: 2 },
         twins: &[Twin { bug: "M-38", symptom: "two loops", found_within: 0 }],
-        pinned: Some(444),
+        pinned: Some(446),
         arm: Some(enable_bug),
         limits: LIMITS,
     };
@@ -355,7 +355,7 @@ interlock_models::model! {
         property: "all tasks end, nothing is deleted, and what the consumer has stays on the disk",
         search: Search::Bounded { preemptions: 2 },
         twins: &[Twin { bug: "M-44", symptom: "deleted by a quit", found_within: 0 }],
-        pinned: Some(81),
+        pinned: Some(82),
         arm: Some(enable_bug),
         limits: LIMITS,
     };

@@ -77,7 +77,7 @@ interlock_models::model! {
             Twin { bug: "M-16", symptom: "the snapshot is behind", found_within: 1 },
             Twin { bug: "M-18", symptom: "the snapshot is behind", found_within: 0 },
         ],
-        pinned: Some(1_278),
+        pinned: Some(1_290),
         arm: Some(enable_bug),
         limits: LIMITS,
     };
@@ -117,7 +117,7 @@ interlock_models::model! {
             Twin { bug: "M-64", symptom: "it may lead again", found_within: 0 },
             Twin { bug: "M-65", symptom: "leadership was not handed over", found_within: 0 },
         ],
-        pinned: Some(221),
+        pinned: Some(224),
         arm: Some(enable_bug),
         limits: LIMITS,
     };

@@ -85,7 +85,7 @@ interlock_models::model! {
         property: "the change and a proposal beside it are answered",
         search: Search::Bounded { preemptions: 2 },
         twins: &[Twin { bug: "M-100", symptom: "deadlock", found_within: 0 }],
-        pinned: Some(97_246),
+        pinned: Some(107_943),
         arm: Some(enable_bug),
     };
     fn body() {
@@ -140,7 +140,7 @@ interlock_models::model! {
         property: "the later one is installed, and stands",
         search: Search::Bounded { preemptions: 2 },
         twins: &[Twin { bug: "M-17", symptom: "stale snapshot", found_within: 1 }],
-        pinned: Some(44_103),
+        pinned: Some(44_191),
         arm: Some(enable_bug),
     };
     fn body() {
@@ -181,7 +181,7 @@ interlock_models::model! {
         property: "the deletion succeeds, and the node ends without a write error",
         search: Search::Bounded { preemptions: 2 },
         twins: &[Twin { bug: "M-93", symptom: "a false write error", found_within: 2 }],
-        pinned: Some(13_387),
+        pinned: Some(13_398),
         arm: Some(enable_bug),
     };
     fn body() {
@@ -309,7 +309,7 @@ interlock_models::model! {
             Twin { bug: "M-17", symptom: "stale snapshot", found_within: 2 },
             Twin { bug: "M-110", symptom: "does not follow the log", found_within: 0 },
         ],
-        pinned: Some(89_472),
+        pinned: Some(90_357),
         arm: Some(enable_bug),
     };
     fn body() {

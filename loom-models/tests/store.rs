@@ -79,7 +79,7 @@ interlock_models::model! {
         property: "what is acknowledged is on the disk after a power loss, and the first error is everybody's",
         search: Search::Bounded { preemptions: 2 },
         twins: &[Twin { bug: "M-61", symptom: "acknowledged and not stored", found_within: 1 }],
-        pinned: Some(2_114),
+        pinned: Some(2_196),
         arm: Some(enable_bug),
     };
     fn body() {
@@ -141,7 +141,7 @@ interlock_models::model! {
         property: "no error latches on a disk that failed no write, and no message is lost",
         search: Search::Bounded { preemptions: 2 },
         twins: &[Twin { bug: "M-74", symptom: "latches", found_within: 1 }],
-        pinned: Some(1_335),
+        pinned: Some(1_610),
         arm: Some(enable_bug),
     };
     fn body() {
@@ -178,7 +178,7 @@ interlock_models::model! {
             Twin { bug: "M-60", symptom: "a race latched", found_within: 1 },
             Twin { bug: "M-81", symptom: "was purged", found_within: 1 },
         ],
-        pinned: Some(35_382),
+        pinned: Some(38_622),
         arm: Some(enable_bug),
     };
     fn body() {
@@ -207,7 +207,7 @@ interlock_models::model! {
             Twin { bug: "M-60", symptom: "a race latched", found_within: 1 },
             Twin { bug: "M-80", symptom: "changed behind the error", found_within: 1 },
         ],
-        pinned: Some(245_740),
+        pinned: Some(245_824),
         arm: Some(enable_bug),
     };
     fn body() {
@@ -240,7 +240,7 @@ interlock_models::model! {
         property: "what was accepted before a flush is on the disk after it",
         search: Search::Bounded { preemptions: 2 },
         twins: &[Twin { bug: "M-96", symptom: "flushed and not stored", found_within: 1 }],
-        pinned: Some(9_448),
+        pinned: Some(9_992),
         arm: Some(enable_bug),
     };
     fn body() {

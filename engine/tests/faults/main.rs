@@ -4,6 +4,23 @@
 //!
 //! `docs/engine/testing.md` lists the outcomes. If the machine does not allow a test to set up its
 //! fault, the test is skipped and counted on stderr; with `INTERLOCK_SCALE=full` it fails instead.
+//!
+//! - **Full volume** (2 MiB, or a block linked to `/dev/full`): a single-replica stream fails but
+//!   stays readable. If the leader of three replicas fills its volume (6 MiB), its engine shuts
+//!   down, and does so again if restarted without free space.
+//! - **File size limit** (`ulimit -f`, SIGXFSZ ignored): only the stream's store, or the leader's
+//!   raft node, fails.
+//! - **Read-only volume** (`mount -o bind,ro`, or a block linked into `/sys`): open files stay
+//!   writable, and creating the next file shuts the engine down. A server started on such a volume
+//!   serves reads until its first write.
+//! - **`kill -9`:** each round kills a random server. A quarter of the rounds kill two, and another
+//!   quarter pause a second server (SIGSTOP) for longer than an election. Six clients publish to
+//!   streams of one and three replicas, and an operator creates, uses and deletes other streams.
+//!   After each round, clients must resume without loss, all servers must become healthy, and no
+//!   deleted stream may remain. CI runs six rounds and `INTERLOCK_SCALE=full` runs 200.
+//!
+//! When a fault stops the leader of three replicas, the other two must elect a leader and take over
+//! its clients.
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 mod file_size;
