@@ -130,6 +130,18 @@ scenario!(
         for order in ORDERS {
             let mut world = World::machines(3, 106);
             let ids = order.map(|position| world.ids()[position]);
+
+            // A new cluster waits for all its servers.
+            for id in ids {
+                expect(world.meta_leader().is_none(), "founded without a server")?;
+                world.boot(id).await;
+                sleep(skew).await;
+            }
+            expect(world.meta_leader().is_some(), "not founded")?;
+            for id in ids {
+                world.stop(id).await;
+            }
+
             world.boot(ids[0]).await;
             sleep(skew).await;
             expect(world.meta_leader().is_none(), "one of three leads")?;
