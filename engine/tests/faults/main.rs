@@ -19,8 +19,8 @@
 //!   After each round, clients must resume without loss, all servers must become healthy, and no
 //!   deleted stream may remain. CI runs six rounds and `INTERLOCK_SCALE=full` runs 200.
 //!
-//! When a fault stops the leader of three replicas, the other two must elect a leader and take over
-//! its clients.
+//! The other two replicas must elect a leader and take over its clients when a fault stops the
+//! leader of three.
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 mod file_size;
