@@ -58,6 +58,14 @@ impl LintContext<'_> {
             .flat_map(|body| body.points.iter().map(move |point| (body, point)))
     }
 
+    /// Returns the points outside tests, examples and benchmarks, each with its body.
+    pub(crate) fn production_points(&self) -> impl Iterator<Item = (&Body, &Point)> {
+        let bodies = self.workspace.bodies().iter();
+        bodies
+            .filter(|body| !self.workspace.is_non_production(body))
+            .flat_map(|body| body.points.iter().map(move |point| (body, point)))
+    }
+
     /// Returns the acquisitions of a lock that is already held, once per pair of locations in a
     /// body. `wanted` filters the pairs of first and second acquisition.
     pub(crate) fn reentries(

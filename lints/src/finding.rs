@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use interlock_source::{ChainStep, Construct, Held, Kept, LockClass, Span};
+use interlock_source::{ChainStep, Construct, Held, Kept, LockClass, Node, Span};
 
 use crate::Lint;
 
@@ -385,6 +385,11 @@ fn kept(by: Kept, acquired: Span) -> String {
     } else {
         format!("{what} until line {}", by.until_line)
     }
+}
+
+/// Returns the location of a node.
+pub(crate) fn place_of(node: Node<'_>) -> Place {
+    place(node.span(), &node.body().item)
 }
 
 /// Creates a [`Place`] from a span and its enclosing item.

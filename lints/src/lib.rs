@@ -17,6 +17,7 @@ mod lint;
 mod opponents;
 mod registry;
 mod report;
+mod routes;
 mod rules;
 mod run;
 mod suppressions;

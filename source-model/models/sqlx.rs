@@ -1,20 +1,20 @@
 // Library model of `sqlx` 0.9.
-// A pool has many connections, so it is not a lock. `Pool::close` takes effect before its future is
-// polled, so it is not an `async fn`.
+// A pool is a semaphore whose permits are connections. `Pool::close` takes effect before its future
+// is polled, so it is not an `async fn`.
 
 pub use sqlx::pool::Pool;
 pub type PgPool = Pool<sqlx::Postgres>; pub type MySqlPool = Pool<sqlx::MySql>; pub type SqlitePool = Pool<sqlx::Sqlite>; pub type AnyPool = Pool<sqlx::Any>;
 pub mod postgres { pub use sqlx::PgPool; } pub mod mysql { pub use sqlx::MySqlPool; } pub mod sqlite { pub use sqlx::SqlitePool; }
 pub mod pool {
-    #[hollow] pub struct Pool<D>; #[hollow] pub struct PoolConnection<D>;
+    #[lock(semaphore)] #[hollow] pub struct Pool<D>; #[guard(task)] #[hollow] pub struct PoolConnection<D>;
     impl<D> Pool<D> {
         #[same] pub fn clone(&self) -> Pool<D> {} pub async fn connect(url: &str) -> Result<Pool<D>, sqlx::Error> {}
-        pub async fn acquire(&self) -> Result<PoolConnection<D>, sqlx::Error> {} pub fn try_acquire(&self) -> Option<PoolConnection<D>> {}
-        pub async fn begin(&self) -> Result<sqlx::Transaction<D>, sqlx::Error> {}
+        #[acquire(shared)] pub async fn acquire(&self) -> Result<PoolConnection<D>, sqlx::Error> {} #[acquire(shared, try)] pub fn try_acquire(&self) -> Option<PoolConnection<D>> {}
+        #[acquire(shared)] pub async fn begin(&self) -> Result<sqlx::Transaction<D>, sqlx::Error> {}
         pub async fn try_begin(&self) -> Result<Option<sqlx::Transaction<D>>, sqlx::Error> {}
         pub fn close(&self) -> impl Future<Output = ()> {}
     }
     impl<D> PoolConnection<D> { pub async fn begin(&mut self) -> Result<sqlx::Transaction<D>, sqlx::Error> {} }
 }
-#[hollow] pub struct Transaction<D>;
+#[guard(task)] #[hollow] pub struct Transaction<D>;
 impl<D> Transaction<D> { pub async fn commit(self) -> Result<(), sqlx::Error> {} pub async fn rollback(self) -> Result<(), sqlx::Error> {} }

@@ -23,6 +23,7 @@ use crate::locks::BodyId;
 use crate::objects::Construction;
 use crate::sources::Sources;
 use crate::span::{FileId, Span, TextRange};
+use crate::typed::notes::Noted;
 use crate::types::FnId;
 
 /// A lowered body with its graph in encoded form.
@@ -52,6 +53,7 @@ pub(crate) struct BuiltBody {
 struct BuiltFile {
     bodies: Vec<BuiltBody>,
     tally: Tally,
+    notes: Vec<(u32, Box<[Noted]>)>,
 }
 
 /// The control-flow graphs of a workspace, and statistics on how many of its calls were resolved.
@@ -60,6 +62,8 @@ pub(crate) struct Built {
     /// All bodies, sorted by id.
     pub(crate) bodies: Vec<BuiltBody>,
     pub(crate) tally: Tally,
+    /// The notes for typed trees, by function.
+    pub(crate) notes: BTreeMap<u32, Box<[Noted]>>,
     /// The bytes of each file, for the cache.
     pub(crate) entries: Vec<(Key, Arc<[u8]>)>,
 }
@@ -149,6 +153,7 @@ pub(crate) fn build(index: &Index, sources: &Sources) -> Built {
     for (key, bytes, file) in built {
         all.bodies.extend(file.bodies);
         all.tally.add(file.tally);
+        all.notes.extend(file.notes);
         all.entries.extend(key.map(|key| (key, bytes)));
     }
     all.bodies.sort_unstable_by_key(|body| body.id);
@@ -181,6 +186,9 @@ fn lowered(index: &Index, fns: &[FnId]) -> BuiltFile {
         let built = build_function(index, *function);
         file.bodies.extend(built.bodies.iter().map(BuiltBody::of));
         file.tally.add(built.tally);
+        if !built.notes.is_empty() {
+            file.notes.push((function.0, built.notes.into()));
+        }
     }
     file
 }

@@ -224,6 +224,8 @@ pub(crate) struct FnData {
 #[derive(Debug, Default)]
 pub(crate) struct Index {
     pub(crate) crates: Vec<CrateData>,
+    /// The kind of primitive that each type is, by type.
+    pub(crate) primitives: Vec<Option<crate::typed::Primitive>>,
     pub(crate) modules: Vec<ModuleData>,
     pub(crate) types: Vec<TypeData>,
     pub(crate) aliases: Vec<AliasData>,
@@ -331,6 +333,7 @@ impl Index {
         let mentions = Mentions::of(&index);
         index.drops = DropGlue::of(&index, &mentions);
         index.guard_holders = index.find_guard_holders(&mentions);
+        index.primitives = index.find_primitives();
         index
     }
 

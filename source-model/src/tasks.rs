@@ -177,7 +177,9 @@ impl Workspace {
         })
     }
 
-    fn is_non_production(&self, body: &Body) -> bool {
+    /// Returns `true` if the body belongs to a test, example or benchmark.
+    #[must_use]
+    pub fn is_non_production(&self, body: &Body) -> bool {
         let path = &self.file(body.span.file).path;
         body.is_test
             || path

@@ -26,6 +26,7 @@ use crate::symbols::SymbolPattern;
 use crate::tasks::mark_looping_spawns;
 use crate::threads::Threads;
 use crate::tokens::normalised_tokens;
+use crate::typed::TreeSources;
 use crate::usage::Usage;
 
 /// A function of the workspace, as a symbol.
@@ -74,6 +75,9 @@ pub struct Workspace {
     pub(crate) threads: Threads,
     pub(crate) usage: Usage,
     pub(crate) gates: Gates,
+    pub(crate) trees: TreeSources,
+    /// The calls with one certain target, sorted by target. They are listed on first use.
+    pub(crate) calls: std::sync::OnceLock<Box<[crate::callers::CallEntry]>>,
     /// Memoized function definitions, by function. Each one requires decoding its file again.
     pub(crate) declarations: Memo<u32, Option<Arc<FnDef>>>,
     /// The index of definitions. It is dropped after the analysis, and rebuilt when a query first
@@ -177,6 +181,13 @@ impl Workspace {
             .get(&id.function)
             .expect("an id of this workspace");
         &self.bodies[start + id.part as usize]
+    }
+
+    /// Returns the bodies of one function, starting with its own.
+    pub(crate) fn bodies_of(&self, function: u32) -> &[Body] {
+        let start = self.starts.get(&function).copied();
+        let rest = &self.bodies[start.unwrap_or(self.bodies.len())..];
+        &rest[..rest.partition_point(|body| body.id.function == function)]
     }
 
     /// Returns all functions, sorted by path.
@@ -400,6 +411,7 @@ fn analyse(sources: Sources) -> Workspace {
     let mut coverage = coverage(&sources, &index, &mut built);
     let features_hint = sources.features_hint(coverage.n_bodies);
     coverage.notes.extend(features_hint.clone());
+    let trees = TreeSources::of(&index, std::mem::take(&mut built.notes));
     let generic = index
         .types
         .iter()
@@ -457,6 +469,8 @@ fn analyse(sources: Sources) -> Workspace {
         threads,
         usage,
         gates,
+        trees,
+        calls: std::sync::OnceLock::new(),
         declarations: Memo::default(),
         index: std::sync::OnceLock::new(),
         cache_notes,

@@ -19,6 +19,7 @@ mod lock_arguments;
 mod lock_libraries;
 mod lock_orders;
 mod look_alikes;
+mod marked;
 mod moved_and_returned;
 mod nested_callbacks;
 mod objects;

@@ -24,6 +24,7 @@ use crate::locks::{Acquisition, BodyId};
 use crate::objects::Construction;
 use crate::project::Edition;
 use crate::span::{FileId, Span, TextRange};
+use crate::typed::notes::Noted;
 use crate::types::{FnId, Ty};
 
 /// The analysis's description of an expression's value: its type, its location, and the guards,
@@ -248,6 +249,8 @@ pub(crate) struct Builder<'a> {
     pub(crate) short_lived: Vec<TextRange>,
     /// A record of every lowered expression. Only built for `cargo interlock audit`.
     pub(crate) trace: Option<Trace>,
+    /// The notes for the function's typed tree.
+    pub(crate) notes: Vec<Noted>,
 }
 
 impl<'a> Builder<'a> {
@@ -282,6 +285,7 @@ impl<'a> Builder<'a> {
             declared_result: None,
             short_lived: Vec::new(),
             trace: None,
+            notes: Vec::new(),
         }
     }
 

@@ -6,6 +6,7 @@ use crate::flow::graph::{Op, RawBody, Resource};
 use crate::flow::tally::Tally;
 use crate::flow::value_facts::FIRST_CONST;
 use crate::index::{FnData, Index, Owner, position};
+use crate::typed::notes::Noted;
 use crate::types::{FnId, Ty};
 
 /// The control-flow graphs of a function, and statistics on how many of its calls were resolved.
@@ -13,13 +14,17 @@ use crate::types::{FnId, Ty};
 pub(crate) struct BuiltFn {
     pub(crate) bodies: Vec<RawBody>,
     pub(crate) tally: Tally,
+    /// The notes for the function's typed tree, sorted by range.
+    pub(crate) notes: Vec<Noted>,
 }
 
 /// Lowers a function with a body.
 pub(crate) fn build_function(index: &Index, id: FnId) -> BuiltFn {
     let mut builder = Builder::new(index, id, index.fn_data(id));
     builder.function_body();
+    builder.notes.sort_by_key(|noted| noted.range);
     BuiltFn {
+        notes: builder.notes,
         bodies: builder.done,
         tally: builder.tally,
     }

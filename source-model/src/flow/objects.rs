@@ -4,7 +4,7 @@
 use crate::flow::build::{Builder, Value};
 use crate::flow::exprs::position_name;
 use crate::flow::graph::Place;
-use crate::index::Shape;
+use crate::index::{Index, Shape};
 use crate::ir::{Block, Expr, ExprKind, Literal, Name};
 use crate::locks::{AccessPath, BodyId, LockClass, LockFamily, Projection, Root};
 use crate::objects::{Construction, FieldSource};
@@ -94,6 +94,7 @@ impl Builder<'_> {
         if self.index.is_model_type(ty) || self.is_test {
             return place;
         }
+        self.note_built(range, |index| owner_of(index, ty, variant));
 
         let given: Vec<FieldSource> = fields
             .iter()
@@ -108,11 +109,7 @@ impl Builder<'_> {
         }
 
         let built = self.building.take_if(|building| building.literal == range);
-        let data = self.index.type_data(ty);
-        let mut owner = data.path;
-        if let (Shape::Enum(def), Some(variant)) = (&data.shape, variant) {
-            owner = format!("{}::{}", data.path, def.variants[variant as usize].name).into();
-        }
+        let owner = owner_of(self.index, ty, variant);
 
         // If several fields have known locations, none of them can stand for the struct. The struct
         // then gets a location of its own.
@@ -487,6 +484,17 @@ impl Builder<'_> {
             }
         }
         place
+    }
+}
+
+/// Returns the path of a struct or variant.
+fn owner_of(index: &Index, ty: TypeId, variant: Option<u32>) -> Name {
+    let data = index.type_data(ty);
+    match (&data.shape, variant) {
+        (Shape::Enum(def), Some(variant)) => {
+            format!("{}::{}", data.path, def.variants[variant as usize].name).into()
+        }
+        _ => data.path,
     }
 }
 

@@ -16,6 +16,7 @@ use crate::ir::{BinaryOp, Code, Expr, ExprKind, Literal, MacroArgs, Name, Pat, P
 use crate::locks::{Acquisition, BodyId};
 use crate::resolve::Namespace;
 use crate::span::{Span, TextRange};
+use crate::typed::notes::Note;
 use crate::types::{FnId, TraitId, Ty};
 
 /// The first `BodyId::part` of the bodies in a static's initialiser. No function has this many
@@ -144,11 +145,14 @@ pub(crate) fn trace_static(index: &Index, id: u32, user: FnId) -> Trace {
 impl Builder<'_> {
     /// Lowers an expression in evaluation order.
     pub(crate) fn expr(&mut self, expr: &Expr) -> Value {
-        self.traced(
+        let is_awaited = self.awaiting;
+        let value = self.traced(
             expr.range,
             |builder| builder.form_of(expr),
             |builder| builder.untraced(expr),
-        )
+        );
+        self.note_value(expr, &value, is_awaited);
+        value
     }
 
     /// Runs `lower`, and records its value if a trace is being built.
@@ -234,6 +238,7 @@ impl Builder<'_> {
     /// Records code that is disabled by a `cfg` predicate.
     pub(super) fn note_cfg_disabled(&mut self, range: TextRange, predicate: Option<&CfgExpr>) {
         if let Some(predicate) = predicate {
+            self.note(range, Note::Disabled);
             self.traced(range, |_| Form::Off(predicate.clone()), |_| Value::unit());
         }
     }

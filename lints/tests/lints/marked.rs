@@ -1,0 +1,59 @@
+//! Compares a lint's findings with the marks in a source text.
+
+use interlock_lints::{Config, Level, lints, run_by_place};
+use interlock_lockgraph::LockGraph;
+use interlock_source::{Edition, Sources, Workspace};
+
+/// Checks that `lint`, set to `warn`, reports exactly the lines of `text` that end in `//~ warn` or
+/// `//~ note`, at that level. Words after the level must occur in the finding's message or steps.
+#[track_caller]
+pub(crate) fn check(lint: &str, text: &str) {
+    let workspace = Workspace::analyse(Sources::of_text("example", Edition::E2021, text));
+    assert_eq!(workspace.coverage().unparsed, [], "the source must parse");
+    let level = |id| {
+        if id == lint {
+            Level::Warn
+        } else {
+            Level::Allow
+        }
+    };
+    let levels = lints()
+        .map(|own| (own.id.to_owned(), level(own.id)))
+        .collect();
+    let report = run_by_place(
+        &workspace,
+        &LockGraph::build(&workspace),
+        &Config { levels },
+    );
+
+    let marks = (1..).zip(text.lines()).filter_map(|(line, code)| {
+        let mark = code.split_once("//~")?.1.trim();
+        let (level, words) = mark.split_once(' ').unwrap_or((mark, ""));
+        Some(((line, level.to_owned()), words))
+    });
+    let (expected, words): (Vec<(u32, String)>, Vec<&str>) = marks.unzip();
+    let found = report.findings.iter();
+    let found: Vec<(u32, String)> = found
+        .map(|finding| {
+            (
+                finding.primary.span.range.start.line,
+                finding.level.to_string(),
+            )
+        })
+        .collect();
+    let messages: Vec<&String> = report
+        .findings
+        .iter()
+        .map(|finding| &finding.message)
+        .collect();
+    assert_eq!(found, expected, "{messages:#?}");
+
+    for (finding, words) in report.findings.iter().zip(words) {
+        let steps = finding.steps.iter().map(|step| step.message.as_str());
+        let all: Vec<&str> = steps.chain([finding.message.as_str()]).collect();
+        assert!(
+            all.iter().any(|text| text.contains(words)),
+            "no `{words}` in {all:#?}"
+        );
+    }
+}
