@@ -15,12 +15,15 @@ mod key_order;
 mod limits;
 mod lint;
 mod opponents;
+mod pools;
 mod registry;
 mod report;
 mod routes;
 mod rules;
 mod run;
 mod suppressions;
+mod wait_graph;
+mod waits;
 
 pub use baseline::{Baseline, BaselineEntry, BaselineError};
 pub use config::Config;

@@ -40,6 +40,7 @@ mod getters;
 mod index;
 mod infer;
 mod ir;
+mod lazy_statics;
 mod levels;
 mod library_models;
 mod locks;
@@ -86,6 +87,7 @@ pub use facts::{
 pub use file_owner::FileOwner;
 pub use gates::Gate;
 pub use ir::{Directive, FileIr, Gap, Name, Outline};
+pub use lazy_statics::LazyStatic;
 pub use library_models::{ModelError, Unknown, UserModel, curated_models};
 pub use locks::{
     AccessPath, Acquisition, BodyId, Extent, LockClass, LockFamily, LockRef, Mode, Projection,

@@ -15,6 +15,7 @@ use crate::flow::tally::Tally;
 use crate::gates::Gates;
 use crate::index::{FnData, Index, position};
 use crate::ir::{FnDef, Name};
+use crate::lazy_statics::{LazyStatic, lazy_statics};
 use crate::locks::{BodyId, LockClass};
 use crate::memo::Memo;
 use crate::objects::Objects;
@@ -76,6 +77,7 @@ pub struct Workspace {
     pub(crate) usage: Usage,
     pub(crate) gates: Gates,
     pub(crate) trees: TreeSources,
+    pub(crate) lazy_statics: Vec<LazyStatic>,
     /// The calls with one certain target, sorted by target. They are listed on first use.
     pub(crate) calls: std::sync::OnceLock<Box<[crate::callers::CallEntry]>>,
     /// Memoized function definitions, by function. Each one requires decoding its file again.
@@ -412,6 +414,7 @@ fn analyse(sources: Sources) -> Workspace {
     let features_hint = sources.features_hint(coverage.n_bodies);
     coverage.notes.extend(features_hint.clone());
     let trees = TreeSources::of(&index, std::mem::take(&mut built.notes));
+    let lazy_statics = lazy_statics(&index);
     let generic = index
         .types
         .iter()
@@ -470,6 +473,7 @@ fn analyse(sources: Sources) -> Workspace {
         usage,
         gates,
         trees,
+        lazy_statics,
         calls: std::sync::OnceLock::new(),
         declarations: Memo::default(),
         index: std::sync::OnceLock::new(),

@@ -459,6 +459,12 @@ impl<'t> Node<'t> {
         })
     }
 
+    /// Returns `true` for a call of an `async fn` that is not the operand of an `.await`.
+    #[must_use]
+    pub fn is_future(self) -> bool {
+        self.future().is_some()
+    }
+
     pub(super) fn value(self) -> Option<&'t ValueNote> {
         self.notes().find_map(|note| match note {
             Note::Value(value) => Some(value),

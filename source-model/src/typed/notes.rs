@@ -97,7 +97,9 @@ impl Primitive {
             "Condvar" => Primitive::Condvar,
             "Barrier" | "WaitGroup" => Primitive::Barrier,
             "CancellationToken" => Primitive::Token,
-            "OnceLock" | "OnceCell" | "Once" | "LazyLock" | "Lazy" => Primitive::Once,
+            "OnceLock" | "OnceCell" | "Once" | "LazyLock" | "Lazy" | "LazyStatic" => {
+                Primitive::Once
+            }
             "Semaphore" | "Pool" => Primitive::Permits,
             "ThreadPool" => Primitive::Threads,
             _ if home.ends_with("atomic") && name.starts_with("Atomic") => Primitive::Atomic,

@@ -1,0 +1,78 @@
+//! Finds the jobs that run on a pool with few threads, and the calls that wait for such a pool.
+
+use interlock_source::{Body, Node, NodeKind, Point, PointKind, Trees};
+
+use crate::LintContext;
+
+/// Methods that start a parallel iterator.
+const PARALLEL: [&str; 6] = [
+    "into_par_iter",
+    "par_bridge",
+    "par_chunks",
+    "par_drain",
+    "par_iter",
+    "par_iter_mut",
+];
+
+/// A pool of threads.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Pool {
+    /// Any of rayon's pools.
+    Rayon,
+    /// tokio's threads for `spawn_blocking`.
+    Blocking,
+}
+
+/// Returns `true` if the call at `point` runs jobs on rayon's threads and waits for them.
+pub(crate) fn waits_for_rayon(point: &Point) -> bool {
+    let PointKind::Call(call) = &point.kind else {
+        return false;
+    };
+    let is_rayon = call.path.is_some_and(|path| path.starts_with("rayon::"));
+    PARALLEL.contains(&call.name.as_str())
+        || (is_rayon && matches!(call.name.as_str(), "install" | "join" | "scope"))
+}
+
+/// Returns the closures and functions that the workspace gives to a pool.
+pub(crate) fn jobs<'t>(
+    context: &'t LintContext<'t>,
+    trees: &'t Trees<'t>,
+    pool: Pool,
+) -> Vec<&'t Body> {
+    let mut found = Vec::new();
+    for (body, point) in context.production_points() {
+        match &point.kind {
+            PointKind::Spawn(spawn) if pool_of(&spawn.function) == Some(pool) => {
+                found.extend(spawn.body)
+            }
+            _ if pool == Pool::Rayon && waits_for_rayon(point) => {
+                let chain = std::iter::successors(trees.at(body.id, point), next_in_chain);
+                found.extend(chain.flat_map(Node::args).filter_map(Node::starts));
+            }
+            _ => {}
+        }
+    }
+    found
+        .into_iter()
+        .map(|id| context.workspace.body(id))
+        .collect()
+}
+
+/// Returns the pool that a spawning function uses.
+pub(crate) fn pool_of(function: &str) -> Option<Pool> {
+    let blocking = function
+        .ends_with("spawn_blocking")
+        .then_some(Pool::Blocking);
+    function
+        .starts_with("rayon::")
+        .then_some(Pool::Rayon)
+        .or(blocking)
+}
+
+/// Returns the adapter or consumer that is called on the result of `call`, up to `collect`.
+fn next_in_chain<'t>(call: &Node<'t>) -> Option<Node<'t>> {
+    let next = call
+        .parent()
+        .filter(|next| next.kind() == NodeKind::MethodCall)?;
+    (next.receiver() == Some(*call) && call.name() != "collect").then_some(next)
+}

@@ -1,0 +1,182 @@
+//! `reentrant-init`: the initialiser of a `OnceLock`, `LazyLock` or similar cell uses that cell.
+
+use std::collections::{BTreeMap, VecDeque};
+
+use interlock_source::{
+    Body, BodyId, ChainStep, LazyStatic, LockClass, Node, NodeKind, Operation, Point, Primitive,
+    Trees,
+};
+
+use crate::finding::{place, place_of};
+use crate::{Certainty, Finding, Level, LintContext, Place, Subject, declare_lint};
+
+declare_lint! {
+    /// ## What it finds
+    /// The initialiser of a `OnceLock`, `OnceCell`, `Once` or lazy static reaches code that
+    /// initialises the same cell, directly or through calls.
+    ///
+    /// ## Why it matters
+    /// The second call waits for the first, which is its own caller.
+    ///
+    /// ## Fires
+    /// ```rust,fires
+    /// static LEVEL: std::sync::OnceLock<u8> = std::sync::OnceLock::new();
+    /// fn level() -> u8 { *LEVEL.get_or_init(|| load()) }
+    ///                         //^^^^^^^^^^^^^^^^^^^^^^ `example::LEVEL` is needed while it is being initialised
+    ///                                        //^^^^^^ calls `example::load`
+    /// fn load() -> u8 { level() + 1 }
+    ///                 //^^^^^^^ calls `example::level`
+    /// ```
+    ///
+    /// ## Silent
+    /// ```rust,silent
+    /// static LEVEL: std::sync::OnceLock<u8> = std::sync::OnceLock::new();
+    /// fn level() -> u8 { *LEVEL.get_or_init(|| load()) }
+    /// fn load() -> u8 { LEVEL.get().copied().unwrap_or(1) }
+    /// ```
+    ///
+    /// ## Limits
+    /// A cell in a field is followed only through calls on `self`. Conditions on the way are not
+    /// evaluated, and trait calls are not followed.
+    pub(crate) static LINT = {
+        id: "reentrant-init",
+        level: Level::Warn,
+        summary: "the initialiser of a cell needs the same cell",
+        subject: Subject::Calls,
+    }
+}
+
+/// The operations that run an initialiser, or wait for one that is running.
+const INITIALISES: [&str; 3] = ["call_once", "get_or_init", "get_or_try_init"];
+
+/// The maximum number of bodies that are searched for one initialiser, nearest first.
+const MAX_BODIES: usize = 48;
+
+/// A call on the way from an initialiser to the second use of its cell.
+type Hop<'t> = (&'t Body, &'t Point);
+
+pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
+    let trees = context.workspace.trees();
+    let cells = trees.operations().iter().filter(|own| initialises(own));
+    findings.extend(cells.filter_map(|first| of_cell(&trees, first)));
+    let statics = context.workspace.lazy_statics().iter();
+    findings.extend(statics.filter_map(|lazy| of_static(&trees, lazy)));
+}
+
+fn initialises(operation: &Operation) -> bool {
+    operation.primitive == Primitive::Once && INITIALISES.contains(&operation.name.as_str())
+}
+
+fn of_cell<'t>(trees: &'t Trees<'t>, first: &Operation) -> Option<Finding> {
+    let call = trees.node(first.node);
+    let class = trees.node(first.subject).stored_in()?;
+    let is_static = matches!(class, LockClass::Static(_));
+    let again = |body: BodyId| {
+        let own = trees
+            .operations_in(body)
+            .iter()
+            .filter(|own| own.body == body && initialises(own));
+        let mut cells = own.map(|own| trees.node(own.subject));
+        let cell = cells.find(|cell| {
+            cell.stored_in().as_ref() == Some(&class) && (is_static || is_on_self(*cell))
+        });
+        cell?.parent()
+    };
+    let follows =
+        |(body, point): Hop<'t>| is_static || trees.at(body.id, point).is_some_and(is_on_self);
+
+    // A named function has no node that runs it, but its call shares the span of the cell's method.
+    let named = call
+        .body()
+        .points
+        .iter()
+        .filter(|point| point.span == call.span());
+    let closures = call
+        .args()
+        .flat_map(Node::descendants)
+        .filter_map(Node::starts)
+        .take(1);
+    let futures = call
+        .args()
+        .filter_map(Node::last_child)
+        .filter_map(Node::starts);
+    let called = call
+        .args()
+        .filter_map(Node::last_child)
+        .filter(|node| is_static || is_on_self(*node));
+    let starts = closures
+        .chain(futures)
+        .chain(named.filter_map(Point::certain_target));
+    let (second, chain) = search(
+        trees,
+        starts.chain(called.flat_map(Node::targets)),
+        follows,
+        again,
+    )?;
+    Some(finding(&class, place_of(call), &chain, second))
+}
+
+fn of_static<'t>(trees: &'t Trees<'t>, lazy: &LazyStatic) -> Option<Finding> {
+    let class = LockClass::Static(lazy.path);
+    let again = |body: BodyId| {
+        let mut nodes = trees.of(body)?.own_descendants();
+        nodes.find(|node| node.stored_in().as_ref() == Some(&class))
+    };
+    lazy.calls.iter().find_map(|(span, callee)| {
+        let (second, chain) = search(trees, [*callee], |_| true, again)?;
+        Some(finding(&class, place(*span, &lazy.path), &chain, second))
+    })
+}
+
+/// Returns `true` if the node is `self`, a field of it, or a call whose first operand is `self`.
+fn is_on_self(node: Node<'_>) -> bool {
+    let base = node.child(0).unwrap_or(node);
+    base.kind() == NodeKind::Variable && base.name() == "self"
+}
+
+/// Returns the nearest node that `again` finds in the bodies reached from `starts`, and the calls
+/// that lead to it.
+fn search<'t>(
+    trees: &'t Trees<'t>,
+    starts: impl IntoIterator<Item = BodyId>,
+    follows: impl Fn(Hop<'t>) -> bool,
+    again: impl Fn(BodyId) -> Option<Node<'t>>,
+) -> Option<(Node<'t>, Vec<ChainStep>)> {
+    let workspace = trees.workspace();
+    let mut reached: BTreeMap<BodyId, Vec<ChainStep>> =
+        starts.into_iter().map(|id| (id, Vec::new())).collect();
+    let mut open: VecDeque<BodyId> = reached.keys().copied().collect();
+
+    for _ in 0..MAX_BODIES {
+        let body = workspace.body(open.pop_front()?);
+        let chain = reached[&body.id].clone();
+        if let Some(second) = again(body.id) {
+            return Some((second, chain));
+        }
+        for (point, target) in body
+            .points
+            .iter()
+            .filter_map(|point| Some((point, point.certain_target()?)))
+        {
+            if !reached.contains_key(&target) && follows((body, point)) {
+                let (span, item, callee) = (point.span, body.item, workspace.body(target).item);
+                reached.insert(
+                    target,
+                    [&chain[..], &[ChainStep { span, item, callee }]].concat(),
+                );
+                open.push_back(target);
+            }
+        }
+    }
+    None
+}
+
+fn finding(class: &LockClass, first: Place, chain: &[ChainStep], second: Node<'_>) -> Finding {
+    let message = format!("`{class}` is needed while it is being initialised");
+    let certainty = Certainty::Assumed("the initialiser takes this path".to_owned());
+    Finding::new(&LINT, certainty, first.clone(), message)
+        .because(first, "the initialiser starts here")
+        .through(chain)
+        .because(place_of(second), "needed again here: it waits for itself")
+        .with_help("compute the value without the cell, and pass it to the code that needs it")
+}
