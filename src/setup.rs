@@ -4,7 +4,7 @@ use std::path::Path;
 
 use clap::CommandFactory;
 use clap_mangen::Man;
-use interlock_lints::lints;
+use interlock_lints::{latest_release, lints};
 use interlock_reports::visible;
 use interlock_source::Sources;
 
@@ -15,11 +15,6 @@ use crate::output::{print, print_stderr, write_file};
 use crate::{baseline, levels};
 
 const BINARY: &str = "cargo-interlock";
-const RELEASE: &str = concat!(
-    env!("CARGO_PKG_VERSION_MAJOR"),
-    ".",
-    env!("CARGO_PKG_VERSION_MINOR")
-);
 
 /// Writes an initial `interlock.toml`. It changes no lint level now, but lints added in later
 /// releases will only be notes.
@@ -32,8 +27,9 @@ pub(crate) fn init(args: &RootArgs) -> anyhow::Result<Outcome> {
         ))
         .into());
     }
+    let release = latest_release();
     let mut text = format!(
-        "# Lints of later releases are notes until this is raised.\nlints-as-of = \"{RELEASE}\"\n\n\
+        "# Lints of later releases are notes until this is raised.\nlints-as-of = \"{release}\"\n\n\
          # The lowest level that fails a run: note, warn or deny.\nfail-on = \"deny\"\n\n\
          # allow, note, warn or deny; for one member, [package.NAME.lints].\n[lints]\n"
     );
@@ -70,7 +66,7 @@ pub(crate) fn show_config(args: &RootArgs) -> anyhow::Result<Outcome> {
     );
     text += &match &settings.as_of {
         Some((release, _)) => line("lints-as-of", release, &file),
-        None => line("lints-as-of", &RELEASE, "default: the release that runs"),
+        None => line("lints-as-of", &latest_release(), "default: all lints"),
     };
 
     text += "\n[lints]\n";

@@ -30,6 +30,6 @@ pub use config::Config;
 pub use context::LintContext;
 pub use finding::{Certainty, Finding, Level, Place, Step};
 pub use lint::{Lint, Subject};
-pub use registry::{UnknownLint, find, lints, lints_after, normalised_id, subject};
+pub use registry::{UnknownLint, find, latest_release, lints, lints_after, normalised_id, subject};
 pub use report::Report;
 pub use run::{join_places, run, run_by_place};

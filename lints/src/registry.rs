@@ -16,23 +16,57 @@ pub fn subject(id: &str) -> Subject {
 }
 
 /// The lints added by each release, keyed by major and minor version. A released row never changes.
-const RELEASES: [((u32, u32), &[&str]); 1] = [(
-    (0, 1),
-    &[
-        "dashmap-guard-reentry",
-        "dashmap-mutation-in-iteration",
-        "dropped-task-handle",
-        "guard-across-await",
-        "let-underscore-guard",
-        "lock-order-inversion",
-        "recursive-read",
-        "reentrant-lock",
-        "suppression-without-reason",
-        "temporary-guard-extended",
-        "unawaited-future",
-        "unused-suppression",
-    ],
-)];
+const RELEASES: [((u32, u32), &[&str]); 2] = [
+    (
+        (0, 1),
+        &[
+            "dashmap-guard-reentry",
+            "dashmap-mutation-in-iteration",
+            "dropped-task-handle",
+            "guard-across-await",
+            "let-underscore-guard",
+            "lock-order-inversion",
+            "recursive-read",
+            "reentrant-lock",
+            "suppression-without-reason",
+            "temporary-guard-extended",
+            "unawaited-future",
+            "unused-suppression",
+        ],
+    ),
+    (
+        (0, 2),
+        &[
+            "blocking-in-async",
+            "callback-under-lock",
+            "cancel-unsafe-in-select",
+            "check-then-act",
+            "endless-join",
+            "futurelock",
+            "guard-held-over-blocking-wait",
+            "guard-held-over-io",
+            "handler-after-shutdown",
+            "lost-stop-signal",
+            "lost-wakeup",
+            "pool-starvation",
+            "reentrant-init",
+            "refcell-borrow-across-await",
+            "restart-before-join",
+            "stale-map-slot",
+            "swallowed-io-error",
+            "task-outlives-owner",
+            "unstoppable-retry",
+            "wait-cycle",
+        ],
+    ),
+];
+
+/// Returns the last release that added lints, as `lints-as-of` names it.
+#[must_use]
+pub fn latest_release() -> String {
+    let [.., ((major, minor), _)] = RELEASES;
+    format!("{major}.{minor}")
+}
 
 /// Returns the lints added after `release`, given as major and minor version.
 pub fn lints_after(release: (u32, u32)) -> impl Iterator<Item = &'static Lint> {

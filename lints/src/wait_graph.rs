@@ -1,7 +1,7 @@
 //! The graph of waits for channels and tasks. An edge leads from a wait to a second wait that can
 //! hold up the party that would end the first.
 
-use interlock_source::{LockClass, Node, NodeKind, Operation, Origin};
+use interlock_source::{LockClass, Node, NodeKind, Operation, Origin, Primitive};
 
 use crate::waits::{Awaited, Reached, Wait, Waits, is_send, maker, serving_loop};
 
@@ -19,8 +19,8 @@ pub(crate) struct Edge<'t> {
     pub(crate) role: &'static str,
 }
 
-/// Returns one shortest cycle through each wait that is on a cycle, unless an earlier cycle has that
-/// wait. The last edge of a cycle leads to the wait from which the first one starts.
+/// Returns shortest cycles that have no wait in common. The last edge of a cycle leads to the wait
+/// from which the first one starts.
 pub(crate) fn cycles<'t>(waits: &Waits<'t>) -> Vec<Vec<Edge<'t>>> {
     let edges: Vec<Vec<Edge<'t>>> = waits
         .all
@@ -30,7 +30,8 @@ pub(crate) fn cycles<'t>(waits: &Waits<'t>) -> Vec<Vec<Edge<'t>>> {
     let mut is_reported = vec![false; edges.len()];
     let mut found = Vec::new();
     for start in 0..edges.len() {
-        if let Some(cycle) = shortest_cycle(&edges, start).filter(|_| !is_reported[start]) {
+        let is_new = |cycle: &Vec<Edge<'t>>| cycle.iter().all(|edge| !is_reported[edge.to.wait]);
+        if let Some(cycle) = shortest_cycle(&edges, start).filter(is_new) {
             for edge in &cycle {
                 is_reported[edge.to.wait] = true;
             }
@@ -100,7 +101,7 @@ fn request_of<'t>(waits: &Waits<'t>, wait: &Wait<'t>) -> Option<&'t Operation> {
         let parts = std::iter::once(node).chain(node.definition());
         let mut parts = parts
             .flat_map(Node::descendants)
-            .filter(|part| part.kind() == NodeKind::Variable);
+            .filter(|part| part.primitive() == Some(Primitive::Sender));
         parts.any(|part| part.definition() == Some(made))
     };
     // The send may be in a helper that is given the message.
@@ -118,7 +119,7 @@ fn request_of<'t>(waits: &Waits<'t>, wait: &Wait<'t>) -> Option<&'t Operation> {
             .operations_at(call)
             .iter()
             .chain(in_callee)
-            .find(|own| is_send(own))?;
+            .find(|own| is_send(own) && !own.shares_object_with(wait.operation))?;
         call.args().any(carries).then_some(send)
     })
 }

@@ -183,7 +183,23 @@ impl<'t> Waits<'t> {
             .origins
             .iter()
             .filter_map(|origin| maker(self.trees, origin));
-        made.filter_map(|node| task_at(self.trees, node)).collect()
+        let tasks: Vec<Task<'t>> = made.filter_map(|node| task_at(self.trees, node)).collect();
+
+        // A helper that joins what its callers give it waits for a different task in each call.
+        let is_stored = self
+            .trees
+            .node(wait.operation.subject)
+            .stored_in()
+            .is_some();
+        let spawner = |task: &Task<'t>| task.node.body().id.function;
+        let has_one_spawner = tasks
+            .windows(2)
+            .all(|pair| spawner(&pair[0]) == spawner(&pair[1]));
+        if is_stored || has_one_spawner {
+            tasks
+        } else {
+            Vec::new()
+        }
     }
 
     /// Returns the operations of which one must happen for a wait to end. Each is in another body

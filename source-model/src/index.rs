@@ -234,8 +234,8 @@ pub(crate) struct Index {
     pub(crate) impls: Vec<ImplData>,
     pub(crate) fns: Vec<FnData>,
     pub(crate) n_cfg_skipped: usize,
-    /// The number of statics declared with each path, used to number duplicates.
-    n_statics: HashMap<Name, u32>,
+    /// The number of statics and types declared with each path, used to number duplicates.
+    n_declared: HashMap<Name, u32>,
     /// For each file, the files that define the macros expanded in it. A position in expanded code
     /// has an origin number `n`, which selects entry `n - 1`.
     origins: HashMap<FileId, Vec<Option<FileId>>>,

@@ -2,7 +2,7 @@
 
 use crate::index::{Def, Index};
 use crate::infer::TypeScope;
-use crate::ir::{Expr, ExprKind, Name, PathRef, TypeRef};
+use crate::ir::{Expr, ExprKind, Name, TypeRef};
 use crate::locks::BodyId;
 use crate::resolve::Namespace;
 use crate::span::Span;
@@ -40,10 +40,13 @@ pub(crate) fn lazy_statics(index: &Index) -> Vec<LazyStatic> {
         let mut calls = Vec::new();
         let mut open: Vec<&Expr> = vec![&init];
         while let Some(expr) = open.pop() {
-            if let ExprKind::Path(path) = &expr.kind
-                && let Some(FnId(function)) = function_at(index, &scope, path)
-            {
-                calls.push((index.span(file, expr.range), BodyId { function, part: 0 }));
+            if let ExprKind::Call { callee, args } = &expr.kind {
+                // `Lazy::new(load)` runs the function that it is given.
+                let given = args.iter().filter(|_| std::ptr::eq(expr, &raw const init));
+                calls.extend(given.chain([&**callee]).filter_map(|named| {
+                    let FnId(function) = function_at(index, &scope, named)?;
+                    Some((index.span(file, named.range), BodyId { function, part: 0 }))
+                }));
             }
             // A nested closure or async block may be stored, and run later.
             let is_nested =
@@ -72,8 +75,11 @@ fn is_deferred(expr: &Expr) -> bool {
     matches!(expr.kind, ExprKind::Closure(_) | ExprKind::Async { .. })
 }
 
-/// Returns the function of the workspace that a path names.
-fn function_at(index: &Index, scope: &TypeScope, path: &PathRef) -> Option<FnId> {
+/// Returns the function of the workspace that a path names, unless it is async.
+fn function_at(index: &Index, scope: &TypeScope, named: &Expr) -> Option<FnId> {
+    let ExprKind::Path(path) = &named.kind else {
+        return None;
+    };
     let resolved = index.resolve_path(scope.module, path, Namespace::Values)?;
     let function = match resolved.def {
         Def::Fn(function) => function,
@@ -87,5 +93,5 @@ fn function_at(index: &Index, scope: &TypeScope, path: &PathRef) -> Option<FnId>
         _ => return None,
     };
     let data = index.fn_data(function);
-    (!data.is_model && data.def.body.is_some()).then_some(function)
+    (!data.is_model && !data.is_async && data.def.body.is_some()).then_some(function)
 }

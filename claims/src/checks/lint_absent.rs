@@ -23,6 +23,18 @@ pub(crate) const REENTRIES: [&str; 4] = [
     "dashmap-guard-reentry",
 ];
 
+/// The other lints whose silence counts as evidence. The rest only know common shapes of their bug.
+const EXHAUSTIVE: [&str; 8] = [
+    "dropped-task-handle",
+    "guard-across-await",
+    "let-underscore-guard",
+    "lock-order-inversion",
+    "suppression-without-reason",
+    "temporary-guard-extended",
+    "unawaited-future",
+    "unused-suppression",
+];
+
 pub(crate) fn check(
     context: &CheckContext<'_, '_>,
     lint: &str,
@@ -88,6 +100,11 @@ fn doubts(context: &CheckContext<'_, '_>, lint: &str, functions: &[&Function]) -
         _ => Goal::Unread,
     };
     let mut doubts = context.doubts(functions, None, goal);
+    doubts.extend(
+        functions
+            .first()
+            .and_then(|function| shape_doubt(context, lint, function)),
+    );
     for guard in context.analysis.prover().guards_within(functions) {
         let goal = match lint {
             _ if matches!(guard.family, LockFamily::Cell | LockFamily::Semaphore) => continue,
@@ -102,6 +119,20 @@ fn doubts(context: &CheckContext<'_, '_>, lint: &str, functions: &[&Function]) -
         doubts.extend(context.doubts(functions, Some(&guard), goal));
     }
     doubts
+}
+
+/// Returns `assumed` evidence if the lint only knows common shapes of its bug.
+fn shape_doubt(
+    context: &CheckContext<'_, '_>,
+    lint: &str,
+    function: &Function,
+) -> Option<Evidence> {
+    let is_exhaustive = REENTRIES.contains(&lint) || EXHAUSTIVE.contains(&lint);
+    (!is_exhaustive && !context.vouches_for(lint)).then(|| {
+        let certainty = Certainty::Assumed("the bug has a shape that the lint does not know".to_owned());
+        let message = format!("`{lint}` only finds common shapes of its bug (if that is enough, assume `call = \"{lint}\"`)");
+        Evidence::new(certainty, Place::new(context.analysis.workspace, function.span, &function.path), message)
+    })
 }
 
 /// Returns `assumed` evidence if the guard's lock is on any cycle of the lock graph. The lint's

@@ -320,6 +320,14 @@ fn a_guard_that_the_next_statement_consumes_guards_nothing() {
 }
 
 #[test]
+fn the_silence_of_a_lint_that_knows_only_common_shapes_proves_nothing() {
+    let check = "kind = 'lint-absent'\nlint = 'wait-cycle'";
+    let assumed = format!("{check}\n[[claim.assume]]\ncall = 'wait-cycle'\nreason = 'enough'");
+    assert!(!passes(check, "node.touch();"));
+    assert!(passes(&assumed, "node.touch();"));
+}
+
+#[test]
 fn a_control_calls_only_what_is_declared() {
     let claim = NO_REENTRY.replace("let again", "node.flush_all(); let again");
     check_doubt(

@@ -23,7 +23,6 @@ declare_lint! {
     /// static LEVEL: std::sync::OnceLock<u8> = std::sync::OnceLock::new();
     /// fn level() -> u8 { *LEVEL.get_or_init(|| load()) }
     ///                         //^^^^^^^^^^^^^^^^^^^^^^ `example::LEVEL` is needed while it is being initialised
-    ///                                        //^^^^^^ calls `example::load`
     /// fn load() -> u8 { level() + 1 }
     ///                 //^^^^^^^ calls `example::level`
     /// ```

@@ -63,7 +63,7 @@ impl Collector<'_, '_> {
             }
             ItemKind::Static(def) => {
                 let id = position(self.index.statics.len());
-                let path = self.static_path(module, &item.name);
+                let path = self.unique_path(module, &item.name);
                 self.index.statics.push(StaticData {
                     path,
                     module,
@@ -96,11 +96,11 @@ impl Collector<'_, '_> {
         format!("{}::{name}", self.index.module(module).path).into()
     }
 
-    /// Returns a unique path for a static. Statics with the same name in different functions of a
-    /// module are distinct, so all but the first get a number.
-    fn static_path(&mut self, module: ModuleId, name: &str) -> Name {
+    /// Returns a unique path for a static or type. Those with the same name in different functions
+    /// of a module are distinct, so all but the first get a number.
+    fn unique_path(&mut self, module: ModuleId, name: &str) -> Name {
         let path = self.path(module, name);
-        let n_so_far = self.index.n_statics.entry(path).or_default();
+        let n_so_far = self.index.n_declared.entry(path).or_default();
         *n_so_far += 1;
         if *n_so_far > 1 && self.index.modules[module.0 as usize].is_block {
             return format!("{path}#{n_so_far}").into();
@@ -125,7 +125,7 @@ impl Collector<'_, '_> {
 
     fn add_type(&mut self, module: ModuleId, item: &Item, shape: Shape) {
         let id = TypeId(position(self.index.types.len()));
-        let path = self.path(module, &item.name);
+        let path = self.unique_path(module, &item.name);
         let model = if self.index.crates[self.krate as usize].is_model {
             TypeModel::of(&item.attrs)
         } else {

@@ -25,5 +25,6 @@ mod probe;
 mod processes;
 mod threads;
 mod trait_locks;
+mod typed_trees;
 mod types;
 mod usage;

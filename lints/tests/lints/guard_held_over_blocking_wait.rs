@@ -1,0 +1,180 @@
+//! Tests of `guard-held-over-blocking-wait`.
+
+fn check(text: &str) {
+    let uses = "use std::sync::{Arc, Barrier, Condvar, Mutex, RwLock, mpsc}; use std::thread;";
+    crate::marked::check("guard-held-over-blocking-wait", &format!("{uses}{text}"));
+}
+
+#[test]
+fn a_join_needs_a_task_that_waits_for_the_lock() {
+    check(
+        "pub struct Pool { state: RwLock<u8>, other: Mutex<u8> }
+        impl Pool {
+            fn write(&self) { *self.state.write().unwrap() += 1; }
+            pub fn writer(self: Arc<Self>) {
+                let own = self.clone();
+                let worker = thread::spawn(move || own.write());
+                let _state = self.state.read().unwrap();
+                worker.join().unwrap(); //~ warn the task needs it
+            }
+            pub fn harmless(self: Arc<Self>) {
+                let own = self.clone();
+                let worker = thread::spawn(move || {
+                    drop(own.state.read());
+                    drop(own.state.try_write());
+                    drop(own.other.lock());
+                });
+                let _state = self.state.read().unwrap();
+                worker.join().unwrap();
+            }
+            pub fn finished(self: Arc<Self>) {
+                let own = self.clone();
+                let worker = thread::spawn(move || own.write());
+                let _state = self.state.read().unwrap();
+                if worker.is_finished() { worker.join().unwrap(); }
+            }
+        }",
+    );
+}
+
+#[test]
+fn a_wait_in_a_callee_counts_unless_it_has_a_timeout_or_gets_the_guard() {
+    check(
+        "pub struct Log { rows: tokio::sync::Mutex<u8>, wake: tokio::sync::mpsc::Sender<u8> }
+        impl Log {
+            async fn tell(&self) { self.wake.send(1).await.ok(); }
+            async fn release(&self, rows: tokio::sync::MutexGuard<'_, u8>) { drop(rows); self.tell().await; }
+            pub async fn save(&self) {
+                let rows = self.rows.lock().await;
+                self.tell().await; //~ warn room in `wake`
+                tokio::time::timeout(LIMIT, self.tell()).await.ok();
+                tokio::time::timeout(LIMIT, self.wake.send(1)).await.ok();
+                tokio::select! { _ = self.tell() => {}, _ = tokio::time::sleep(LIMIT) => {} }
+                self.release(rows).await;
+            }
+        }
+        pub fn start() -> Arc<Log> {
+            let (wake, mut woken) = tokio::sync::mpsc::channel(1);
+            let log = Arc::new(Log { rows: tokio::sync::Mutex::new(0), wake });
+            let own = log.clone();
+            tokio::spawn(async move { while woken.recv().await.is_some() { own.rows.lock().await; } });
+            log
+        }",
+    );
+}
+
+#[test]
+fn only_a_bounded_channel_makes_its_sender_wait() {
+    let source = |channel: &str, mark: &str| {
+        format!(
+            "pub fn run(total: Arc<Mutex<u8>>) {{
+                let (sender, receiver) = crossbeam_channel::{channel};
+                let own = total.clone();
+                thread::spawn(move || for item in receiver {{ *own.lock().unwrap() += item; }});
+                let _total = total.lock().unwrap();
+                sender.send(1).unwrap(); {mark}
+            }}"
+        )
+    };
+    check(&source("bounded(1)", "//~ warn the receiver needs it"));
+    check(&source("unbounded()", ""));
+}
+
+#[test]
+fn a_receive_needs_the_lock_before_every_send() {
+    let source = |other: &str, mark: &str| {
+        format!(
+            "fn answer(reply: &mpsc::Sender<u8>) {{ reply.send(1).unwrap(); }}
+            pub fn run(total: Arc<Mutex<u8>>) {{
+                let (reply, replies) = mpsc::channel();
+                let (own, second) = (total.clone(), reply.clone());
+                let third = total.clone();
+                thread::spawn(move || {{ *own.lock().unwrap() += 1; answer(&reply); }});
+                thread::spawn(move || {{ {other} }});
+                let _total = total.lock().unwrap();
+                replies.recv().unwrap(); {mark}
+            }}"
+        )
+    };
+    check(&source("", "//~ warn a message from `replies`"));
+    check(&source("second.send(2).ok(); drop(third.lock());", ""));
+}
+
+#[test]
+fn a_condition_variable_releases_only_its_own_guard() {
+    check(
+        "pub struct Gate { open: Mutex<bool>, bell: Condvar, other: Mutex<u8> }
+        impl Gate {
+            fn pause<'a>(&self, open: &mut parking_lot::MutexGuard<'a, bool>) { self.bell.wait(open); }
+            fn until_open(&self) {
+                let open = self.open.lock().unwrap();
+                drop(self.bell.wait(open));
+            }
+            pub fn plain(&self) { let mut open = self.open.lock().unwrap(); self.pause(&mut open); }
+            pub fn nested(&self) {
+                let _other = self.other.lock().unwrap();
+                self.until_open(); //~ warn a notification of `bell`
+                let open = self.open.lock().unwrap();
+                drop(self.bell.wait(open)); //~ warn `example::Gate::other` is held
+            }
+            pub fn release(&self) {
+                let _other = self.other.lock().unwrap();
+                *self.open.lock().unwrap() = true;
+                self.bell.notify_all();
+            }
+        }",
+    );
+}
+
+#[test]
+fn a_barrier_needs_its_other_parties() {
+    check(
+        "pub struct Race { start: Barrier, total: Mutex<u8> }
+        impl Race {
+            pub fn lead(&self) {
+                let _total = self.total.lock().unwrap();
+                self.start.wait(); //~ warn the other parties
+            }
+            pub fn follow(&self) { *self.total.lock().unwrap() += 1; self.start.wait(); }
+        }",
+    );
+}
+
+#[test]
+fn rayon_runs_other_jobs_while_it_waits() {
+    check(
+        "pub struct Cache { table: Mutex<u8>, other: Mutex<u8>, own: Mutex<u8> }
+        fn sum(items: &[u8]) -> u8 { items.par_iter().map(|item| item + 1).sum() }
+        impl Cache {
+            fn fill(&self, items: &[u8]) {
+                let _table = self.table.lock().unwrap();
+                sum(items); //~ warn rayon's thread pool
+            }
+            pub fn all(&self, lists: &[Vec<u8>]) { lists.par_iter().for_each(|list| self.fill(list)); }
+            pub fn later(&self, lists: &[u8]) {
+                let all: Vec<u8> = lists.par_iter().collect::<Vec<_>>().iter().map(|_| *self.other.lock().unwrap()).collect();
+            }
+            pub fn alone(&self, items: &[u8]) { let _other = self.other.lock().unwrap(); sum(items); }
+            pub fn again(&self) {
+                let _own = self.own.lock().unwrap();
+                rayon::join(|| drop(self.own.lock()), || {});
+            }
+        }",
+    );
+}
+
+#[test]
+fn a_permit_is_awaited_under_a_lock_that_its_holders_take() {
+    check(
+        "pub struct Queue { slots: tokio::sync::Semaphore, jobs: tokio::sync::Mutex<u8>, log: tokio::sync::Mutex<u8> }
+        impl Queue {
+            pub async fn submit(&self) {
+                let _jobs = self.jobs.lock().await;
+                let _tried = self.slots.try_acquire().map(drop);
+                let _slot = self.slots.acquire().await; //~ warn the holder of a permit
+            }
+            pub async fn note(&self) { let _log = self.log.lock().await; let _slot = self.slots.acquire().await; }
+            pub async fn work(&self) { let _slot = self.slots.acquire().await; *self.jobs.lock().await += 1; }
+        }",
+    );
+}
