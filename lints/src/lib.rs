@@ -4,6 +4,7 @@
 mod argument_order;
 mod baseline;
 mod causes;
+mod conditions;
 mod config;
 mod context;
 mod deadlock_cycles;
@@ -15,12 +16,14 @@ mod key_order;
 mod limits;
 mod lint;
 mod opponents;
+mod polled;
 mod registry;
 mod report;
 mod routes;
 mod rules;
 mod run;
 mod suppressions;
+mod taken_values;
 
 pub use baseline::{Baseline, BaselineEntry, BaselineError};
 pub use config::Config;

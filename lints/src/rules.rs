@@ -19,12 +19,15 @@ macro_rules! rules {
 }
 
 rules! {
+    cancel_unsafe_in_select,
     dashmap_guard_reentry,
     dashmap_mutation_in_iteration,
     dropped_task_handle,
+    futurelock,
     guard_across_await,
     let_underscore_guard,
     lock_order_inversion,
+    lost_wakeup,
     recursive_read,
     reentrant_lock,
     suppression_without_reason,

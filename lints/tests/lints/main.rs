@@ -3,6 +3,7 @@
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 mod await_harm;
+mod cancel_unsafe_in_select;
 mod causes;
 mod closures_and_futures;
 mod construction;
@@ -11,6 +12,7 @@ mod drops_under_guard;
 mod elements;
 mod examples;
 mod formatting_under_guard;
+mod futurelock;
 mod futures;
 mod gates;
 mod holders;
@@ -19,6 +21,7 @@ mod lock_arguments;
 mod lock_libraries;
 mod lock_orders;
 mod look_alikes;
+mod lost_wakeup;
 mod marked;
 mod moved_and_returned;
 mod nested_callbacks;

@@ -1,0 +1,362 @@
+//! `cancel-unsafe-in-select`: a future is dropped half-way, and loses data or leaves state behind.
+
+use std::collections::BTreeSet;
+
+use interlock_source::{Node, NodeKind, Origin, Primitive, Trees};
+
+use crate::conditions::callers;
+use crate::finding::place_of;
+use crate::polled::{
+    Reached, awaits, body_around, bound_to, is_timeout, leaves, object_of, polling_functions,
+    reach, rivals, timeout_handler,
+};
+use crate::taken_values::pause_with_value;
+use crate::{Certainty, Finding, Level, LintContext, Subject, declare_lint};
+
+declare_lint! {
+    /// ## What it finds
+    /// A `select!` or `timeout` in a loop drops a future that has made progress: inside `read_exact`,
+    /// `read_line` or `write_all`, or at an await after it received or popped a value. Also any
+    /// cancelled future that restores a permit, counter, flag or entry only after an await.
+    ///
+    /// ## Why it matters
+    /// Messages vanish, streams lose their framing, and limits fill up for good, all without an
+    /// error.
+    ///
+    /// ## Fires
+    /// ```rust,fires
+    /// use tokio::{io::AsyncReadExt, net::TcpStream, time::Interval};
+    /// async fn serve(mut peer: TcpStream, mut tick: Interval, frame: &mut [u8]) {
+    ///     loop {
+    ///         tokio::select! {
+    ///             _ = peer.read_exact(frame) => {}
+    ///                    //^^^^^^^^^^^^^^^^^ `read_exact` may have transferred only some bytes
+    ///             _ = tick.tick() => {}
+    ///               //^^^^^^^^^^^ the future is dropped
+    ///         }
+    ///     }
+    /// }
+    /// ```
+    ///
+    /// ## Silent
+    /// ```rust,silent
+    /// use tokio::{io::AsyncReadExt, net::TcpStream, time::Interval};
+    /// async fn serve(mut peer: TcpStream, mut tick: Interval, frame: &mut [u8]) {
+    ///     loop {
+    ///         tokio::select! {
+    ///             _ = peer.read_exact(frame) => {}
+    ///             _ = tick.tick() => break,
+    ///         }
+    ///     }
+    /// }
+    /// ```
+    ///
+    /// ## Limits
+    /// A branch named like a stop signal is taken to end the work. Cancellation by a framework is
+    /// not seen.
+    pub(crate) static LINT = {
+        id: "cancel-unsafe-in-select",
+        level: Level::Warn,
+        summary: "a future that `select!` or a timeout drops loses what it has read or taken",
+        subject: Subject::Calls,
+    }
+}
+
+/// I/O methods that keep their progress in their future.
+const TRANSFERS: [&str; 13] = [
+    "read_exact",
+    "read_i32",
+    "read_i64",
+    "read_line",
+    "read_to_string",
+    "read_u16",
+    "read_u16_le",
+    "read_u32",
+    "read_u32_le",
+    "read_u64",
+    "read_u64_le",
+    "write_all",
+    "write_u32",
+];
+
+/// Parts of the names of stop signals.
+const STOPS: [&str; 10] = [
+    "cancel", "close", "ctrl_c", "exit", "kill", "quit", "shutdown", "signal", "stop", "terminat",
+];
+
+/// A place that may drop a future before it is finished.
+struct Cancellation<'t> {
+    future: Node<'t>,
+    /// The other branch, the `timeout` or the `abort`.
+    cause: Node<'t>,
+    /// The code that is repeated with a new future afterwards, if there is any.
+    turn: Option<Node<'t>>,
+}
+
+/// The progress that a dropped future loses.
+struct Loss<'t> {
+    start: Reached<'t>,
+    message: String,
+    /// The await at which the future is dropped, unless it is `start` itself.
+    pause: Option<Node<'t>>,
+    help: &'static str,
+}
+
+pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
+    let trees = context.workspace.trees();
+    let functions = polling_functions(&trees, &["timeout", "timeout_at"]);
+    let nodes = functions.into_iter().flat_map(Node::descendants);
+    let raced = nodes.filter_map(|node| raced(&trees, node));
+
+    let mut seen = BTreeSet::new();
+    for cancellation in raced.chain(aborted(&trees)) {
+        let loss =
+            lost_progress(&trees, &cancellation).or_else(|| lost_undo(&trees, &cancellation));
+        if let Some(loss) = loss.filter(|loss| seen.insert(loss.start.node.id())) {
+            findings.push(finding(&cancellation, &loss));
+        }
+    }
+}
+
+/// Returns the cancellation at a `select!` branch or a `timeout` call.
+fn raced<'t>(trees: &'t Trees<'_>, node: Node<'t>) -> Option<Cancellation<'t>> {
+    let turn = || {
+        let repeated = node.enclosing().find(|own| own.is_loop());
+        let is_repeated = |_: &Node<'_>| callers(trees, node).any(repeats_on_one_object);
+        repeated.or_else(|| body_around(node).last_child().filter(is_repeated))
+    };
+    let (future, cause, turn) = if is_timeout(node) {
+        let goes_on = |turn: &Node<'_>| {
+            turn.is_loop() && timeout_handler(node).is_some_and(|own| !leaves(own, *turn))
+        };
+        (node.child(1)?, node, turn().filter(goes_on))
+    } else if node.kind() == NodeKind::SelectArm {
+        let turn = turn();
+        let causes = || rivals(node).filter(|rival| !is_stop(*rival));
+        let resumed = turn.and_then(|turn| causes().find(|rival| !leaves(*rival, turn)));
+        node.child(1)?;
+        (
+            node.child(0)?,
+            resumed.or(causes().next())?,
+            resumed.and(turn),
+        )
+    } else {
+        return None;
+    };
+
+    // A future that is created in each turn is dropped in each turn, even if it has a name.
+    let made = future.definition().filter(|made| {
+        made.kind() != NodeKind::Await
+            && turn.is_some_and(|turn| turn.is_loop() && turn.contains(*made))
+    });
+    Some(Cancellation {
+        future: made.unwrap_or(future),
+        cause,
+        turn,
+    })
+}
+
+/// Returns `true` if a loop repeats `call` with the same receiver or first argument.
+fn repeats_on_one_object(call: Node<'_>) -> bool {
+    let turn = call.enclosing().find(|own| own.is_loop());
+    let root = call.child(0).and_then(|own| object_of(own, &[])?.root);
+    turn.zip(root)
+        .is_some_and(|(turn, root)| !turn.contains(root))
+}
+
+/// Returns `true` if the future of a branch is named like a stop signal.
+fn is_stop(arm: Node<'_>) -> bool {
+    let mut nodes = arm.child(0).into_iter().flat_map(Node::descendants);
+    nodes.any(|node| STOPS.iter().any(|word| node.name().contains(word)))
+}
+
+/// Returns the cancellations of tasks that are aborted by the function that spawns them.
+fn aborted<'t>(trees: &'t Trees<'_>) -> impl Iterator<Item = Cancellation<'t>> {
+    let aborts = trees.operations().iter().filter(|own| own.name == "abort");
+    aborts.filter_map(|abort| {
+        let [Origin::Made(spawn, _)] = abort.origins[..] else {
+            return None;
+        };
+        let (spawn, cause) = (trees.node(spawn), trees.node(abort.node));
+        let is_own = spawn.precedes(cause) && !trees.workspace().is_non_production(cause.body());
+        is_own.then_some(Cancellation {
+            future: spawn.spawned()?,
+            cause,
+            turn: None,
+        })
+    })
+}
+
+/// Returns `true` if the object of `reached` exists outside `code`, and outside its callees.
+fn outlives(reached: &Reached<'_>, code: Node<'_>) -> bool {
+    let function = code.ancestors().last().unwrap_or(code);
+    reached.object().is_some_and(|object| {
+        let mut root = object.root.into_iter();
+        root.all(|root| function.contains(root) && !code.contains(root))
+    })
+}
+
+/// Returns the bytes or the value that the future has taken from an object which the next turn uses.
+fn lost_progress<'t>(trees: &'t Trees<'_>, cancellation: &Cancellation<'t>) -> Option<Loss<'t>> {
+    let turn = cancellation.turn?;
+    let code = [cancellation.future]
+        .into_iter()
+        .chain(sent_value(cancellation));
+    let is_progress = |node| transfers(node) || fills_own_buffer(node) || takes(node);
+    let found = code.flat_map(|code| reach(trees, code, is_progress));
+    let mut found = found.filter(|own| outlives(own, turn));
+    found.find_map(|start| {
+        let name = start.node.name();
+        let (pause, message) = if !takes(start.node) {
+            // A buffer of the function with the loop outlives the future.
+            if !transfers(start.node) && start.calls.is_empty() {
+                return None;
+            }
+            (
+                None,
+                format!("`{name}` may have transferred only some bytes"),
+            )
+        } else {
+            let pause = pause_with_value(&start, cancellation.future)?;
+            (Some(pause), format!("the value from `{name}` is lost"))
+        };
+        Some(Loss {
+            start,
+            message,
+            pause,
+            help: "keep the future across turns, or race only a step that is cancel safe",
+        })
+    })
+}
+
+/// Returns the definition of the variable that a branch sends, if nothing else uses the value. A
+/// send that is raced against a timer is given up on purpose.
+fn sent_value<'t>(cancellation: &Cancellation<'t>) -> Option<Node<'t>> {
+    let send = Some(cancellation.future).filter(|own| own.name() == "send")?;
+    let value = send.child(1)?;
+    let is_timed = is_timeout(cancellation.cause) || cancellation.cause.child(0)?.name() == "sleep";
+    let is_only_use = value.binding()?.uses().count() == 1;
+    value.definition().filter(|_| is_only_use && !is_timed)
+}
+
+/// Returns `true` for a read that appends to a buffer in a local variable.
+fn fills_own_buffer(node: Node<'_>) -> bool {
+    let local = |buffer: Node<'_>| {
+        buffer.definition().is_some_and(|own| {
+            matches!(
+                own.kind(),
+                NodeKind::Call | NodeKind::Macro | NodeKind::Tuple
+            )
+        })
+    };
+    let buffer = match node.name() {
+        "read_until" => node.last_child(),
+        "read" => node
+            .child(1)
+            .filter(|own| own.kind() == NodeKind::Index)
+            .and_then(|own| own.child(0)),
+        _ => None,
+    };
+    buffer.is_some_and(local) && is_polled(node)
+}
+
+/// Returns `true` for an async I/O call that is not cancel safe.
+fn transfers(node: Node<'_>) -> bool {
+    TRANSFERS.contains(&node.name()) && is_polled(node) && node.targets().is_empty()
+}
+
+/// Returns `true` if the result of `call` is polled as a future.
+fn is_polled(call: Node<'_>) -> bool {
+    let future = bound_to(call).and_then(|own| own.uses().last());
+    future.unwrap_or(call).parent().is_some_and(|own| {
+        matches!(own.kind(), NodeKind::Await | NodeKind::SelectArm) || is_timeout(own)
+    })
+}
+
+/// Returns `true` for a call that removes a value from a channel, stream or queue.
+fn takes(node: Node<'_>) -> bool {
+    let is_taking = match node.name() {
+        "recv" | "recv_async" | "try_recv" | "pop" | "pop_front" | "pop_back" | "pop_first"
+        | "drain" => true,
+        "take" => node.args().next().is_none(),
+        "next" | "try_next" | "next_line" | "accept" | "read_u8" => is_polled(node),
+        _ => false,
+    };
+    is_taking && node.receiver().is_some() && node.targets().is_empty()
+}
+
+/// Returns the name of the change that `node` makes to a permit, counter, flag or collection, and
+/// the name of the change that undoes it.
+fn change(node: Node<'_>) -> Option<(&'static str, &'static str)> {
+    let flag = |value: Node<'_>| match value.name() {
+        "true" => Some(("set", "clear")),
+        "false" => Some(("clear", "")),
+        _ => None,
+    };
+    match (node.kind(), node.name()) {
+        (NodeKind::Assign, _) => flag(node.child(0)?),
+        (NodeKind::Update, _) if node.child(0)?.name() == "1" => {
+            let is_up = node.text().contains('+');
+            Some(if is_up {
+                ("up", "down")
+            } else {
+                ("down", "up")
+            })
+        }
+        (NodeKind::MethodCall, "forget") => Some(("forget", "add")),
+        (NodeKind::MethodCall, "add_permits") => Some(("add", "")),
+        (NodeKind::MethodCall, "pop" | "pop_front") if !node.enclosing().any(Node::is_loop) => {
+            Some(("pop", "push"))
+        }
+        (NodeKind::MethodCall, "push" | "push_back") => Some(("push", "")),
+        (NodeKind::MethodCall, "insert") => Some(("insert", "remove")),
+        (NodeKind::MethodCall, "remove") => Some(("remove", "")),
+        (NodeKind::MethodCall, "fetch_add") => Some(("up", "down")),
+        (NodeKind::MethodCall, "fetch_sub") => Some(("down", "up")),
+        (_, "store" | "swap") if node.receiver()?.primitive() == Some(Primitive::Atomic) => {
+            flag(node.child(1)?)
+        }
+        (_, "compare_exchange") => flag(node.child(2)?),
+        _ => None,
+    }
+}
+
+/// Returns a change to shared state that the future undoes only after an await.
+fn lost_undo<'t>(trees: &'t Trees<'_>, cancellation: &Cancellation<'t>) -> Option<Loss<'t>> {
+    let changes = reach(trees, cancellation.future, |node| change(node).is_some());
+    let mut shared = changes
+        .iter()
+        .filter(|own| outlives(own, cancellation.future));
+    shared.find_map(|start| {
+        let (object, (_, opposite)) = (start.object()?, change(start.node)?);
+        let undoes = |undo: &&Reached<'t>| {
+            change(undo.node).is_some_and(|(name, _)| name == opposite)
+                && undo.object().as_ref() == Some(&object)
+        };
+        let pause = changes.iter().filter(undoes).find_map(|undo| {
+            let (first, last) = start.frames().zip(undo.frames()).find(|(a, b)| a != b)?;
+            let mut pauses = awaits(body_around(first)).filter(|own| !own.contains(first));
+            pauses.find(|own| first.precedes(*own) && own.precedes(last))
+        })?;
+        Some(Loss {
+            start: start.clone(),
+            message: format!("the change to `{}` is never undone", object.name()),
+            pause: Some(pause),
+            help: "undo the change in the `Drop` of a guard",
+        })
+    })
+}
+
+fn finding(cancellation: &Cancellation<'_>, loss: &Loss<'_>) -> Finding {
+    let assumption = Certainty::Assumed("the future is dropped half-way".to_owned());
+    let message = format!("{} when its future is dropped", loss.message);
+    let mut finding = Finding::new(&LINT, assumption, place_of(loss.start.node), message)
+        .reaching(&loss.start, &loss.message);
+    if let Some(pause) = loss.pause {
+        finding = finding.because(place_of(pause), "the future is suspended here");
+    }
+    let cause = place_of(cancellation.cause);
+    finding
+        .because(cause, "the future is dropped if this comes first")
+        .with_help(loss.help)
+}

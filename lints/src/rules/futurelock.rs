@@ -1,0 +1,330 @@
+//! `futurelock`: a task waits for a resource that one of its own futures has, and does not poll
+//! that future meanwhile.
+
+use interlock_source::{LockFamily, Mode, Node, NodeKind, Origin, Primitive, Trees, Wait};
+
+use crate::finding::place_of;
+use crate::polled::{
+    Reached, awaits, body_around, bound_to, branch_polling, is_timeout, leaves, polling_functions,
+    reach, rivals, timeout_handler,
+};
+use crate::{Certainty, Finding, Level, LintContext, Subject, declare_lint};
+
+declare_lint! {
+    /// ## What it finds
+    /// A task waits for an async lock, a permit, a pooled connection or a channel slot while it no
+    /// longer polls a future that needs the same one. That future is borrowed by `select!` or
+    /// `timeout`, or waits in a buffered stream or `FuturesUnordered`.
+    ///
+    /// ## Why it matters
+    /// The resource goes to the future that asked first, which cannot release it. The task hangs.
+    ///
+    /// ## Fires
+    /// ```rust,fires
+    /// async fn report(events: tokio::sync::mpsc::Sender<u8>, mut tick: tokio::time::Interval) {
+    ///     let mut last = Box::pin(events.send(0));
+    ///                                  //^^^^^^^ a future holds `events` or is queued for it
+    ///     tokio::select! {
+    ///         _ = &mut last => {}
+    ///                //^^^^ that future is polled here, and then left waiting
+    ///         _ = tick.tick() => { events.send(1).await.ok(); }
+    ///                                   //^^^^^^^ the task waits for `events`
+    ///     }
+    /// }
+    /// ```
+    ///
+    /// ## Silent
+    /// ```rust,silent
+    /// async fn report(events: tokio::sync::mpsc::Sender<u8>, mut tick: tokio::time::Interval) {
+    ///     tokio::select! {
+    ///         _ = events.send(0) => {}
+    ///         _ = tick.tick() => { events.send(1).await.ok(); }
+    ///     }
+    /// }
+    /// ```
+    ///
+    /// ## Limits
+    /// Futures kept in fields are missed. A mutex in the handler of another branch is left to
+    /// `reentrant-lock`.
+    pub(crate) static LINT = {
+        id: "futurelock",
+        level: Level::Warn,
+        summary: "a task waits for a resource that a future it no longer polls holds or is queued for",
+        subject: Subject::Calls,
+    }
+}
+
+/// Adapters that run several futures of a stream at once.
+const BUFFERS: [&str; 4] = [
+    "buffer_unordered",
+    "buffered",
+    "try_buffer_unordered",
+    "try_buffered",
+];
+
+/// Adapters that do not poll their stream while they await the future of their closure.
+const CONSUMERS: [&str; 7] = [
+    "and_then",
+    "filter_map",
+    "fold",
+    "for_each",
+    "then",
+    "try_fold",
+    "try_for_each",
+];
+
+/// Other calls that make a function worth searching.
+const POLLS: [&str; 6] = [
+    "for_each",
+    "next",
+    "timeout",
+    "timeout_at",
+    "try_for_each",
+    "try_next",
+];
+
+/// Futures that are started and then left unpolled.
+struct Pause<'t> {
+    /// The place that polls the futures.
+    poll: Node<'t>,
+    /// The expressions that create the futures.
+    futures: Vec<Node<'t>>,
+    /// The code that runs while they are not polled.
+    meanwhile: Vec<Node<'t>>,
+}
+
+pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
+    let trees = context.workspace.trees();
+    let names = [&BUFFERS[..], &POLLS].concat();
+    let functions = polling_functions(&trees, &names);
+
+    for node in functions.into_iter().flat_map(Node::descendants) {
+        let pause = paused_stream(&trees, node).or_else(|| paused_future(node));
+        findings.extend(pause.and_then(|pause| finding(&trees, &pause)));
+    }
+}
+
+/// Returns the pause of the future that the variable `poll` lends to a `select!` or `timeout`.
+fn paused_future(poll: Node<'_>) -> Option<Pause<'_>> {
+    let binding = poll.binding()?;
+    let lent = poll.parent().filter(|own| own.name() == "as_mut");
+    let poller = lent.unwrap_or(poll).parent()?;
+    let mut meanwhile: Vec<Node<'_>> = match poller.kind() {
+        NodeKind::SelectArm => rivals(poller).filter_map(Node::last_child).collect(),
+        _ if is_timeout(poller) => vec![timeout_handler(poller)?],
+        _ => return None,
+    };
+
+    // A future that is moved in is dropped before any handler runs.
+    let future = creation(poll)?;
+    let scope = binding
+        .enclosing()
+        .find(|own| own.kind() == NodeKind::Block)?;
+    let inside = || poll.enclosing().take_while(|own| *own != scope);
+    let repeats = inside().find(|own| own.is_loop());
+    let is_borrowed = lent.or(repeats).is_some()
+        || binding.uses().nth(1).is_some()
+        || poller.text().contains('&');
+
+    let goes_on = |handler: &Node<'_>| match repeats {
+        Some(_) => handler
+            .descendants()
+            .any(|own| own.kind() == NodeKind::Break),
+        None => !leaves(*handler, scope),
+    };
+    if poller.kind() == NodeKind::SelectArm && meanwhile.iter().any(goes_on) {
+        meanwhile.extend(scope.children().filter(|own| own.id() > poll.id()));
+    }
+    is_borrowed.then_some(Pause {
+        poll,
+        futures: vec![future],
+        meanwhile,
+    })
+}
+
+/// Returns the call or async block that a variable holds.
+fn creation(value: Node<'_>) -> Option<Node<'_>> {
+    match (value.kind(), value.name()) {
+        (NodeKind::Variable, _) => creation(value.definition()?),
+        (_, "pin" | "boxed" | "fuse") => creation(value.child(0)?),
+        (NodeKind::Call | NodeKind::MethodCall | NodeKind::Async, _) => Some(value),
+        _ => None,
+    }
+}
+
+/// Returns the pause of the concurrent stream whose items the call `poll` consumes.
+fn paused_stream<'t>(trees: &Trees<'_>, poll: Node<'t>) -> Option<Pause<'t>> {
+    let stream = poll.receiver()?;
+    let meanwhile = match (poll.name(), poll.parent()?.kind()) {
+        ("next" | "try_next" | "select_next_some", NodeKind::SelectArm) => {
+            let arms = poll.ancestors().nth(1)?.children();
+            arms.filter_map(Node::last_child).collect()
+        }
+        ("next" | "try_next", NodeKind::Await) => {
+            vec![poll.enclosing().find(|own| own.is_loop())?.last_child()?]
+        }
+        (name, _) if CONSUMERS.contains(&name) => vec![poll.last_child()?],
+        _ => return None,
+    };
+
+    let futures = members(trees, stream)?;
+    Some(Pause {
+        poll,
+        futures,
+        meanwhile,
+    })
+}
+
+/// Returns the expressions that create the futures which a stream runs at once.
+fn members<'t>(trees: &Trees<'_>, stream: Node<'t>) -> Option<Vec<Node<'t>>> {
+    let is_set = |node: Node<'_>| {
+        let text = node.text();
+        text.contains("FuturesUnordered") || text.contains("FuturesOrdered")
+    };
+    match stream.kind() {
+        NodeKind::Variable => {
+            let value = stream.definition()?;
+            let is_made = matches!(value.name(), "new" | "default" | "collect" | "from_iter");
+            if !(is_made && is_set(value.parent()?)) {
+                return members(trees, value);
+            }
+            let calls = stream.binding()?.uses().filter_map(Node::parent);
+            let pushes = calls.filter(|call| matches!(call.name(), "push" | "push_back"));
+            let pushed = pushes.filter_map(|call| creation(call.last_child()?));
+            Some(pushed.chain([value]).collect())
+        }
+        NodeKind::MethodCall if BUFFERS.contains(&stream.name()) => {
+            let is_single = stream.last_child()?.name() == "1";
+            let futures = creation(stream.receiver()?).filter(|_| !is_single)?;
+            Some(vec![futures])
+        }
+        NodeKind::MethodCall | NodeKind::Call | NodeKind::Macro => match stream.targets()[..] {
+            [helper] => {
+                let mut result = trees
+                    .of(helper)?
+                    .last_child()?
+                    .last_child()?
+                    .own_descendants();
+                result
+                    .any(|own| BUFFERS.contains(&own.name()))
+                    .then(|| vec![stream])
+            }
+            _ => members(trees, stream.child(0)?),
+        },
+        _ => None,
+    }
+}
+
+/// Returns `true` if `node` queues for a resource that is handed to the first waiter.
+fn queues(node: Node<'_>) -> bool {
+    if let Some(acquisition) = node.acquisition() {
+        return acquisition.wait == Wait::Task;
+    }
+    let Some(resource) = node.receiver() else {
+        return false;
+    };
+    match node.name() {
+        "send" | "reserve" | "reserve_owned" => {
+            resource.content_type() == Some("tokio::sync::mpsc::Sender")
+        }
+        "acquire" | "begin" | "get" => resource.primitive() == Some(Primitive::Permits),
+        _ => false,
+    }
+}
+
+/// Returns the mode in which `node` takes a mutex or reader-writer lock.
+fn lock_mode(node: Node<'_>) -> Option<Mode> {
+    let lock = node.acquisition()?;
+    (lock.family != LockFamily::Semaphore).then_some(lock.mode)
+}
+
+/// Returns `true` if the futures are certainly left unpolled for as long as `wait` lasts.
+fn is_stuck(pause: &Pause<'_>, wait: &Reached<'_>) -> bool {
+    let at = wait.outermost();
+    let is_member = pause.futures.iter().any(|future| future.contains(at));
+    let is_raced = |frame: Node<'_>| {
+        let mut around = frame
+            .ancestors()
+            .take_while(|own| !own.contains(pause.poll));
+        branch_polling(frame).is_some() || around.any(is_timeout)
+    };
+    let is_bounded = wait.frames().any(is_raced);
+    let is_reported = lock_mode(wait.node).is_some() && at.held().iter().any(|own| own.is_parked);
+
+    // Any use of the future's variable may poll or drop it.
+    let statement = at.ancestors().find(|own| own.kind() == NodeKind::Await);
+    let mut uses = pause.poll.binding().into_iter().flat_map(Node::uses);
+    let is_resumed = uses.any(|own| {
+        let is_later = own.id() > pause.poll.id();
+        is_later && (own.precedes(at) || statement.is_some_and(|wait| wait.contains(own)))
+    });
+    let is_unpolled = bound_to(at).is_some();
+    !(is_member || is_bounded || is_reported || is_resumed || is_unpolled)
+}
+
+/// Returns `true` if the guard that `node` acquires is held at an await.
+fn is_held_over_await(node: Node<'_>) -> bool {
+    let mut held = awaits(body_around(node)).flat_map(Node::held);
+    held.any(|held| held.acquisition.span == node.span())
+}
+
+/// Returns `true` if the resource of `node` is created with a literal capacity other than 1.
+fn has_spare_capacity(trees: &Trees<'_>, node: Node<'_>) -> bool {
+    let origins = node.receiver().map(|own| trees.origins(own));
+    origins.into_iter().flatten().any(|origin| {
+        let Origin::Made(call, _) = origin else {
+            return false;
+        };
+        let capacity = trees.node(call).child(0);
+        capacity.is_some_and(|own| (own.kind(), own.name()) == (NodeKind::Literal, ""))
+    })
+}
+
+fn finding<'t>(trees: &'t Trees<'_>, pause: &Pause<'t>) -> Option<Finding> {
+    let queued = |code: &Node<'t>| reach(trees, *code, queues);
+    let holders: Vec<Reached<'t>> = pause.futures.iter().flat_map(queued).collect();
+    holders.first()?;
+    let waits = pause.meanwhile.iter().flat_map(queued);
+
+    let (holder, wait, object) = waits
+        .filter(|wait| is_stuck(pause, wait))
+        .find_map(|wait| {
+            let object = wait.object()?;
+            let is_read = |own: &Reached<'_>| lock_mode(own.node) == Some(Mode::Shared);
+            let mut same = holders
+                .iter()
+                .filter(|own| own.object().as_ref() == Some(&object));
+            let holder = same.find(|own| !(is_read(own) && is_read(&wait)))?;
+            Some((holder, wait, object.names.join(".")))
+        })?;
+
+    // One future takes only one of several permits. A lock that is never held over an await is
+    // rarely contended.
+    let is_unlikely = match (pause.poll.kind(), lock_mode(holder.node)) {
+        (NodeKind::Variable, _) => has_spare_capacity(trees, holder.node),
+        (_, Some(_)) => !(is_held_over_await(holder.node) || is_held_over_await(wait.node)),
+        (_, None) => false,
+    };
+    let assumption = format!("`{object}` is exhausted when the polling stops");
+    let message = format!("the task waits for `{object}` behind a future that it no longer polls");
+    let primary = place_of(wait.outermost());
+    let finding = Finding::new(&LINT, Certainty::Assumed(assumption), primary, message)
+        .reaching(
+            holder,
+            format!("a future holds `{object}` or is queued for it"),
+        )
+        .because(
+            place_of(pause.poll),
+            "that future is polled here, and then left waiting",
+        )
+        .reaching(
+            &wait,
+            format!("the task waits for `{object}` here, for ever"),
+        )
+        .with_help("spawn the future so that it keeps running, or drop it before waiting");
+    Some(finding.at_most(if is_unlikely {
+        Level::Note
+    } else {
+        Level::Warn
+    }))
+}

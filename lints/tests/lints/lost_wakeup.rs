@@ -1,0 +1,216 @@
+//! Tests of `lost-wakeup`.
+
+const PRELUDE: &str = "
+use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
+use std::sync::{Arc, Condvar, Mutex};
+use tokio::{select, sync::{Notify, watch}, time::{sleep, timeout}};
+struct State { done: bool, n: u8 }
+struct S { open: AtomicBool, other: AtomicBool, bell: Notify, state: Mutex<State>, jobs: Mutex<Vec<u8>>, cv: Condvar }
+async fn io() { tokio::task::yield_now().await; }
+";
+
+const BROADCAST: &str = "fn open(s: &S) { s.open.store(true, SeqCst); s.bell.notify_waiters(); }";
+
+const WAITER: &str = "fn wait(s: &S) {
+    let mut g = s.state.lock().unwrap();
+    while !s.open.load(SeqCst) && s.jobs.lock().unwrap().is_empty() && g.n == 0 { g = s.cv.wait(g).unwrap(); }
+}";
+
+#[track_caller]
+fn check(opponent: &str, text: &str) {
+    crate::marked::check("lost-wakeup", &format!("{PRELUDE}{opponent}\n{text}"));
+}
+
+#[test]
+fn listener_must_exist_before_the_check() {
+    check(
+        BROADCAST,
+        "async fn late(s: &S) { while !s.open.load(SeqCst) { s.bell.notified().await; } } //~ warn `open`
+        fn is_open(s: &S) -> bool { s.open.load(SeqCst) }
+        async fn through_call(s: &S) {
+            let open = is_open(s);
+            if open { return; }
+            s.bell.notified().await; //~ warn
+        }
+        async fn listen(s: &S) { s.bell.notified().await; }
+        async fn lazy(s: &S) {
+            let rung = listen(s);
+            if !is_open(s) { rung.await; } //~ warn
+        }
+        async fn early(s: &S) { loop { let rung = s.bell.notified(); if is_open(s) { return; } rung.await; } }
+        async fn twice(s: &S) {
+            if is_open(s) { return; }
+            let rung = s.bell.notified();
+            if !is_open(s) { rung.await; }
+        }
+        async fn replaced(s: &S) {
+            let mut rung = Box::pin(s.bell.notified());
+            while !is_open(s) { rung.as_mut().await; rung.set(s.bell.notified()); }
+        }
+        async fn other_branch(s: &S) {
+            loop { select! { _ = s.bell.notified() => {}, _ = io() => { is_open(s); } } }
+        }
+        async fn afterwards(s: &S) { s.bell.notified().await; if is_open(s) { io().await; } }
+        async fn unrelated(s: &S) { if !s.other.load(SeqCst) { s.bell.notified().await; } }
+        async fn timed(s: &S, d: std::time::Duration) {
+            while !is_open(s) { timeout(d, s.bell.notified()).await; }
+            while !is_open(s) { select! { _ = s.bell.notified() => {}, _ = sleep(d) => {} } }
+        }",
+    );
+}
+
+#[test]
+fn stored_permit_or_held_lock_closes_the_gap() {
+    check(
+        "fn open(s: &S) { s.open.store(true, SeqCst); s.bell.notify_waiters(); s.bell.notify_one(); }",
+        "async fn late(s: &S) { if !s.open.load(SeqCst) { s.bell.notified().await; } }",
+    );
+    check(
+        "fn ring(s: &S) { s.bell.notify_waiters(); }
+        fn put(s: &S) { s.jobs.lock().unwrap().push(1); ring(s); }",
+        "async fn locked(s: &S) {
+            let jobs = s.jobs.lock().unwrap();
+            if !jobs.is_empty() { return; }
+            let rung = s.bell.notified();
+            drop(jobs);
+            rung.await;
+        }
+        async fn released(s: &S) {
+            let jobs = s.jobs.lock().unwrap();
+            if !jobs.is_empty() { return; }
+            drop(jobs);
+            s.bell.notified().await; //~ warn
+        }
+        async fn scoped(s: &S) {
+            { let jobs = s.jobs.lock().unwrap(); if !jobs.is_empty() { return; } }
+            s.bell.notified().await; //~ warn
+        }
+        async fn drains(s: &S) {
+            loop { s.bell.notified().await; s.jobs.lock().unwrap().clear(); } //~ warn `jobs`
+        }",
+    );
+}
+
+#[test]
+fn listener_that_is_made_anew_misses_the_time_between_turns() {
+    check(
+        BROADCAST,
+        "async fn anew(s: &S) {
+            loop { select! { _ = s.bell.notified() => break, _ = io() => io().await } } //~ warn each turn
+        }
+        async fn after(s: &S) {
+            loop { select! { _ = s.bell.notified() => break, _ = io() => {} } io().await; } //~ warn
+        }
+        async fn kept(s: &S) {
+            let mut rung = Box::pin(s.bell.notified());
+            loop { select! { _ = &mut rung => break, _ = io() => io().await } }
+        }
+        async fn ends(s: &S) {
+            loop { select! { _ = s.bell.notified() => {}, _ = io() => { io().await; break } } }
+        }
+        async fn tests(s: &S) {
+            while s.other.load(SeqCst) { select! { _ = s.bell.notified() => {}, _ = io() => io().await } }
+        }",
+    );
+}
+
+#[test]
+fn condvar_state_must_change_under_the_mutex() {
+    check(
+        WAITER,
+        "fn atomic(s: &S) { s.open.store(true, SeqCst); s.cv.notify_all(); } //~ warn `open`
+        fn other_mutex(s: &S) { s.jobs.lock().unwrap().push(1); s.cv.notify_one(); } //~ warn `jobs`
+        fn guarded(s: &S) { s.state.lock().unwrap().n = 1; s.cv.notify_all(); }
+        fn between(s: &S) { s.open.store(true, SeqCst); drop(s.state.lock()); s.cv.notify_all(); }
+        fn unrelated(s: &S) { s.other.store(true, SeqCst); s.open.load(SeqCst); s.cv.notify_all(); }
+        fn inner(s: &S) { s.open.store(true, SeqCst); s.cv.notify_all(); }
+        fn outer(s: &S) { let _g = s.state.lock(); inner(s); }",
+    );
+}
+
+#[test]
+fn condvar_wait_needs_a_predicate_and_a_loop() {
+    check(
+        "fn set(s: &S) { s.state.lock().unwrap().done = true; s.cv.notify_all(); }",
+        "fn bare(s: &S) { s.cv.wait(s.state.lock().unwrap()); } //~ warn no condition
+        fn outside(s: &S) {
+            while !s.state.lock().unwrap().done { let g = s.state.lock().unwrap(); s.cv.wait(g); } //~ warn no condition
+        }
+        fn once(s: &S) { let g = s.state.lock().unwrap(); if !g.done { s.cv.wait(g); } } //~ warn again
+        fn turn(s: &S) { let g = s.state.lock().unwrap(); if !g.done { s.cv.wait(g); } }
+        fn turns(s: &S) { loop { turn(s); } }
+        fn wrapper(s: &S, g: std::sync::MutexGuard<State>) { s.cv.wait(g); }
+        fn exact(m: &parking_lot::Mutex<bool>, cv: &parking_lot::Condvar) {
+            let mut g = m.lock();
+            if !*g { cv.wait(&mut g); }
+            cv.notify_all();
+        }",
+    );
+}
+
+#[test]
+fn flag_for_several_waiters_needs_a_broadcast() {
+    let waiter = "fn work(s: &S) { let mut g = s.state.lock().unwrap(); while !g.done { g = s.cv.wait(g).unwrap(); } }";
+    let pool = "fn start(s: &'static S) { for _ in 0..4 { std::thread::spawn(move || work(s)); } }";
+    let spawn = "std::thread::spawn(move || work(s));";
+    let stop = "fn stop(s: &S) { s.state.lock().unwrap().done = true; s.cv.notify_one(); }";
+    check(waiter, &format!("{pool} {stop} //~ warn `done`"));
+    check(
+        waiter,
+        &format!("fn start(s: &'static S) {{ {spawn} {spawn} }} {stop} //~ warn"),
+    );
+    check(
+        waiter,
+        &format!("fn start(s: &'static S) {{ {spawn} }} {stop}"),
+    );
+    check(
+        waiter,
+        &format!("{pool} {}", stop.replace("notify_one", "notify_all")),
+    );
+    check(waiter, &format!("{pool} {}", stop.replace("true", "false")));
+    check(
+        &waiter.replace("!g.done", "g.n == 0"),
+        &format!("{pool} {stop}"),
+    );
+    for rest in ["} s.cv.notify_one(); }", "} g.done = false; }"] {
+        check(&waiter.replace("} }", rest), &format!("{pool} {stop}"));
+    }
+}
+
+#[test]
+fn watch_without_a_receiver_discards_the_value() {
+    let text = |made: &str, send: &str| {
+        format!(
+            "struct W {{ tx: watch::Sender<u8> }}
+            async fn new() -> W {{ {made} W {{ tx }} }}
+            fn get(w: &W) -> u8 {{ *w.tx.subscribe().borrow() }}
+            fn set(w: &W) {{ {send}\n }}"
+        )
+    };
+    for made in [
+        "let (tx, _) = watch::channel(0);",
+        "let (tx, _rx) = watch::channel(0);",
+        "let (tx, rx) = watch::channel(0); drop(rx);",
+    ] {
+        check(
+            "",
+            &text(made, "let _ = w.tx.send(1); //~ warn no receiver"),
+        );
+    }
+    for made in [
+        "let (tx, rx) = watch::channel(0); keep(rx);",
+        "let (tx, _rx) = watch::channel(0); io().await;",
+    ] {
+        check("", &text(made, "let _ = w.tx.send(1);"));
+    }
+    let made = "let (tx, _) = watch::channel(0);";
+    check(
+        &text(made, ""),
+        "impl Drop for W { fn drop(&mut self) { let _ = self.tx.send(1); } }",
+    );
+    check("", &text(made, "w.tx.send(1).ok(); //~ warn"));
+    check(
+        "",
+        &text(made, "if w.tx.send(1).is_err() { w.tx.send_replace(1); }"),
+    );
+}
