@@ -23,7 +23,9 @@ pub(crate) fn pause_with_value<'t>(start: &Reached<'t>, future: Node<'t>) -> Opt
             saves.any(|own| own.precedes(pause))
         };
         let is_needed = |pause: Node<'t>| {
-            let mut uses = carriers.iter().skip(1);
+            let is_bound =
+                |own: &&Node<'t>| own.definition().is_none_or(|own| !own.contains(pause));
+            let mut uses = carriers.iter().skip(1).filter(is_bound);
             uses.any(|own| pause.contains(*own) || pause.precedes(*own))
         };
         let is_later = |pause: Node<'t>| take.precedes(pause) && !pause.contains(take);

@@ -251,6 +251,7 @@ fn fills_own_buffer(node: Node<'_>) -> bool {
     };
     let buffer = match node.name() {
         "read_until" => node.last_child(),
+        "read_buf" if node.enclosing().any(Node::is_loop) => node.last_child(),
         "read" => node
             .child(1)
             .filter(|own| own.kind() == NodeKind::Index)

@@ -78,6 +78,8 @@ fn buffer_of_the_future_is_dropped_with_it() {
     check_step(
         "let mut n = 0; let mut b = [0; 8]; loop { n += s.peer.read(&mut b[n..]).await.ok()?; } //~ warn",
     );
+    check_step("let mut b = Vec::new(); loop { s.peer.read_buf(&mut b).await; } //~ warn");
+    check_step("let mut b = Vec::new(); s.peer.read_buf(&mut b).await; None");
     check_step("let mut b = [0; 8]; s.peer.read(&mut b).await; None");
     check(
         "async fn run(s: &mut S, n: usize) {
@@ -117,6 +119,7 @@ fn taken_value_is_lost_at_a_later_await() {
     check_step("let mut all = Vec::new(); loop { all.push(s.rx.recv().await?); } //~ warn");
     check_step("let v = s.last.take()?; handle(v).await; None //~ warn `take`");
     check_step("let mut v = s.rx.recv().await; while v == Some(0) { v = s.rx.recv().await; } None");
+    check_step("let v = s.last.take(); let w = if v.is_some() { v } else { io().await; None }; w");
     check_step("s.rx.recv().await");
     check_step("io().await; let v = s.rx.recv().await?; Some(v)");
     check_step("let _v = s.rx.recv().await?; io().await; None");
