@@ -4,6 +4,7 @@
 mod argument_order;
 mod baseline;
 mod causes;
+mod conditions;
 mod config;
 mod context;
 mod deadlock_cycles;
@@ -15,6 +16,7 @@ mod key_order;
 mod limits;
 mod lint;
 mod opponents;
+mod polled;
 mod pools;
 mod registry;
 mod report;
@@ -22,6 +24,7 @@ mod routes;
 mod rules;
 mod run;
 mod suppressions;
+mod taken_values;
 mod wait_graph;
 mod waits;
 

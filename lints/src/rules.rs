@@ -19,14 +19,17 @@ macro_rules! rules {
 }
 
 rules! {
+    cancel_unsafe_in_select,
     dashmap_guard_reentry,
     dashmap_mutation_in_iteration,
     dropped_task_handle,
     endless_join,
+    futurelock,
     guard_across_await,
     guard_held_over_blocking_wait,
     let_underscore_guard,
     lock_order_inversion,
+    lost_wakeup,
     pool_starvation,
     recursive_read,
     reentrant_init,

@@ -3,6 +3,7 @@
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 mod await_harm;
+mod cancel_unsafe_in_select;
 mod causes;
 mod closures_and_futures;
 mod construction;
@@ -12,6 +13,7 @@ mod elements;
 mod endless_join;
 mod examples;
 mod formatting_under_guard;
+mod futurelock;
 mod futures;
 mod gates;
 mod guard_held_over_blocking_wait;
@@ -21,6 +23,7 @@ mod lock_arguments;
 mod lock_libraries;
 mod lock_orders;
 mod look_alikes;
+mod lost_wakeup;
 mod marked;
 mod moved_and_returned;
 mod nested_callbacks;
