@@ -14,12 +14,14 @@ mod holders;
 mod key_order;
 mod limits;
 mod lint;
+mod looping_tasks;
 mod opponents;
 mod registry;
 mod report;
 mod routes;
 mod rules;
 mod run;
+mod stop_signals;
 mod suppressions;
 
 pub use baseline::{Baseline, BaselineEntry, BaselineError};

@@ -1,0 +1,436 @@
+//! `lost-stop-signal`: a request to stop does not reach the task that it is meant for.
+
+use interlock_source::{Node, NodeKind, Operation, Origin, Primitive, Trees};
+
+use crate::finding::place_of;
+use crate::looping_tasks::{
+    LoopingTask, after, calls_of, exits, inlined, is_race, looping_tasks, unjoined_after,
+};
+use crate::stop_signals::{
+    flag_written, has_word, is_on_signal, is_read, is_request, operations_below,
+};
+use crate::{Certainty, Finding, Level, LintContext, Subject, declare_lint};
+
+declare_lint! {
+    /// ## What it finds
+    /// A stop signal that is reset before its task has seen it, is still set for the next task, is
+    /// subscribed to too late, is used up by an inner loop or by one of several tasks, or is only
+    /// checked between waits that nothing ends.
+    ///
+    /// ## Why it matters
+    /// The task runs on and its join hangs, or a restarted task ends at once.
+    ///
+    /// ## Fires
+    /// ```rust,fires
+    /// async fn run(quit: tokio::sync::broadcast::Sender<()>, work: &tokio::sync::Notify) {
+    ///     loop {
+    ///         let mut stop = quit.subscribe();
+    ///                           //^^^ a stop sent before this subscription is never received
+    ///         tokio::select! { _ = stop.recv() => break, _ = work.notified() => {} }
+    ///         tokio::task::yield_now().await;
+    ///     }
+    /// }
+    /// ```
+    ///
+    /// ## Silent
+    /// ```rust,silent
+    /// async fn run(quit: tokio::sync::broadcast::Sender<()>, work: &tokio::sync::Notify) {
+    ///     let mut stop = quit.subscribe();
+    ///     loop {
+    ///         tokio::select! { _ = stop.recv() => break, _ = work.notified() => {} }
+    ///         tokio::task::yield_now().await;
+    ///     }
+    /// }
+    /// ```
+    ///
+    /// ## Limits
+    /// Flags and channels count as stop signals by their names, such as `shutdown` or `running`.
+    pub(crate) static LINT = {
+        id: "lost-stop-signal",
+        level: Level::Warn,
+        summary: "a request to stop does not reach its task",
+        subject: Subject::Tasks,
+    }
+}
+
+pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
+    let trees = context.workspace.trees();
+    let tasks = looping_tasks(context, &trees);
+    for task in &tasks {
+        findings.extend(task.requests.iter().find_map(|request| {
+            undone(&trees, task, request)
+                .or_else(|| not_renewed(&trees, task, request))
+                .or_else(|| blocked(&trees, task, request))
+                .or_else(|| taken_by_one(&trees, task, request))
+        }));
+    }
+
+    for operation in trees.operations() {
+        if context
+            .workspace
+            .is_non_production(context.workspace.body(operation.body))
+        {
+            continue;
+        }
+        findings.extend(match operation.name.as_str() {
+            "subscribe" | "resubscribe" => subscribed_late(&trees, &tasks, operation),
+            "recv" | "try_recv" | "recv_timeout" | "select_recv" | "changed" | "notified" => {
+                used_up(&trees, operation)
+            }
+            _ => None,
+        });
+    }
+}
+
+fn report(at: Node<'_>, message: &str, help: &str) -> Finding {
+    Finding::new(&LINT, Certainty::Derived, place_of(at), message).with_help(help)
+}
+
+/// Returns the operations that set the flag of `request` back to running.
+fn resets<'t>(trees: &'t Trees<'_>, request: &Operation) -> Vec<Node<'t>> {
+    let related = trees.related(request).into_iter();
+    let resets = related.filter(|own| flag_written(trees, own) == Some(false));
+    resets.map(|own| trees.node(own.node)).collect()
+}
+
+/// Returns the code that follows a request without a join, up to the creation of another signal.
+fn until_renewed<'t>(trees: &'t Trees<'_>, request: &Operation) -> Vec<Vec<Node<'t>>> {
+    let mut sequences = unjoined_after(trees, trees.node(request.node));
+    for sequence in &mut sequences {
+        let is_new = |node: &Node<'_>| {
+            request
+                .origins
+                .contains(&Origin::Made(node.id(), request.primitive))
+        };
+        sequence.truncate(sequence.iter().position(is_new).unwrap_or(usize::MAX));
+    }
+    sequences
+}
+
+/// Reports a flag that is set back to running before the task has read it.
+fn undone(trees: &Trees<'_>, task: &LoopingTask<'_>, request: &Operation) -> Option<Finding> {
+    let resets = resets(trees, request);
+    let stop = trees.node(request.node);
+    let is_aborted = task.aborts().any(|own| own.body == request.body);
+    if is_aborted {
+        return None;
+    }
+
+    let in_task = resets.iter().copied().find(|own| {
+        own.name() == "store"
+            && own.precedes(task.main_loop)
+            && own.body().id == task.main_loop.body().id
+    });
+    let reset = in_task.or_else(|| {
+        resets.first()?;
+        let mut later = until_renewed(trees, request).into_iter().flatten();
+        later.find(|node| resets.contains(node))
+    })?;
+    let message = "this resets the stop flag, perhaps before the task has seen it";
+    let help = "reset the flag after the join and before the spawn, or give each task its own";
+    let finding =
+        report(reset, message, help).because(place_of(stop), "the stop is requested here");
+    Some(finding.because(
+        place_of(task.main_loop),
+        "the task misses it, and goes on looping",
+    ))
+}
+
+/// Reports a task that is started again with a token or flag that is still set.
+fn not_renewed(trees: &Trees<'_>, task: &LoopingTask<'_>, request: &Operation) -> Option<Finding> {
+    let is_lasting = matches!(request.primitive, Primitive::Token | Primitive::Atomic);
+    let [Origin::Made(made, _)] = request.origins[..] else {
+        return None;
+    };
+    let stop = trees.node(request.node);
+    let is_fresh = trees.node(made).body().id == task.spawn.body().id;
+    if !is_lasting || is_fresh || !resets(trees, request).is_empty() {
+        return None;
+    }
+
+    let outer = calls_of(trees, request.body);
+    let restart = [stop].into_iter().chain(outer).find_map(|anchor| {
+        let mut later = after(trees, anchor).take_while(|node| node.id() != made);
+        later.any(|node| node == task.spawn).then_some(anchor)
+    })?;
+    let message = "this task is restarted with a stop signal that is still set, so it ends at once";
+    let finding = report(task.spawn, message, "create a new signal for each task");
+    let finding = finding.because(place_of(stop), "the signal is set here, and never renewed");
+    Some(finding.because(place_of(restart), "the task is started again after this"))
+}
+
+/// Reports a task that polls its signal between waits which the request does not end.
+fn blocked(trees: &Trees<'_>, task: &LoopingTask<'_>, request: &Operation) -> Option<Finding> {
+    let reads = task
+        .reads
+        .iter()
+        .filter(|own| own.shares_object_with(request));
+    let is_poll = |own: &&Operation| {
+        matches!(
+            own.name.as_str(),
+            "load" | "is_cancelled" | "try_recv" | "borrow"
+        )
+    };
+    let is_checked = |own: &&Operation| task.main_loop.contains(trees.node(own.node));
+    if !reads.clone().all(is_poll)
+        || !reads.clone().any(is_checked)
+        || task.aborts().next().is_some()
+    {
+        return None;
+    }
+
+    let mut turn = task
+        .main_loop
+        .own_descendants()
+        .filter(|node| is_unconditional(task.main_loop, *node));
+    let wait = turn.find_map(|node| {
+        inlined(trees, node, 1)
+            .into_iter()
+            .find(|own| is_open_wait(trees, *own))
+    })?;
+
+    // The stopper may wake the task before or after it sets the signal.
+    let callers = calls_of(trees, request.body)
+        .into_iter()
+        .map(|call| call.body().id);
+    let own = trees
+        .of(request.body)?
+        .own_descendants()
+        .flat_map(|node| inlined(trees, node, 2));
+    let mut joins = task.joins();
+    let callers: Vec<_> = callers.chain([request.body]).collect();
+    let join = joins.find(|own| callers.contains(&own.body));
+    let around = join
+        .and_then(|own| trees.of(own.body))
+        .into_iter()
+        .flat_map(Node::own_descendants);
+    let stop = trees.node(request.node);
+    let around =
+        around.filter(|node| node.id() > task.spawn.id() || node.body().id != task.spawn.body().id);
+    let wakes = |node: Node<'_>| {
+        let verbs = [
+            "send", "notify", "connect", "unpark", "wake", "close", "drop", "kill",
+        ];
+        let is_call = matches!(node.kind(), NodeKind::Call | NodeKind::MethodCall);
+        let is_socket = node.name() == "shutdown" && node.targets().is_empty();
+        let is_release =
+            node.kind() == NodeKind::Field && node.content() == Some(Primitive::Sender);
+        !stop.contains(node)
+            && !task.spawn.contains(node)
+            && ((is_call && has_word(node.name(), &verbs)) || is_socket || is_release)
+    };
+    let is_listener = matches!(wait.name(), "accept" | "incoming" | "recv_from");
+    if own.chain(around).any(wakes) || (join.is_none() && !is_listener) {
+        return None;
+    }
+
+    let message = "the task cannot see its stop signal while it waits here";
+    let finding = report(
+        wait,
+        message,
+        "wait for the signal too, or wake the task when it is set",
+    );
+    Some(finding.because(
+        place_of(stop),
+        "the stop is requested here, and nothing ends the wait",
+    ))
+}
+
+/// Returns `true` if no branch of a `select!` or `match` lies between a loop and a node in it.
+fn is_unconditional(repeat: Node<'_>, node: Node<'_>) -> bool {
+    let mut between = node.enclosing().take_while(|up| *up != repeat);
+    !between.any(|up| up.kind() == NodeKind::Arm)
+}
+
+/// Returns `true` for a wait that only another party ends.
+fn is_open_wait(trees: &Trees<'_>, node: Node<'_>) -> bool {
+    let is_wait = match node.name() {
+        "accept" | "incoming" | "recv_from" => {
+            node.targets().is_empty() && !has_socket_timeout(trees, node)
+        }
+        "read" | "read_exact" | "read_line" => {
+            node.args().next().is_some()
+                && node.path().is_some_and(|path| path.contains("net::"))
+                && !has_socket_timeout(trees, node)
+        }
+        "park" => true,
+        _ => trees.operations_at(node).iter().any(|own| {
+            matches!(
+                own.name.as_str(),
+                "recv" | "blocking_recv" | "for" | "wait" | "notified"
+            )
+        }),
+    };
+    is_wait
+        && !node
+            .enclosing()
+            .any(|up| up.kind() == NodeKind::Select || is_race(up))
+}
+
+/// Returns `true` if the file of the node makes a socket's waits return early.
+fn has_socket_timeout(trees: &Trees<'_>, node: Node<'_>) -> bool {
+    let text = trees.workspace().file(node.span().file).text();
+    ["set_nonblocking", "set_read_timeout", "WouldBlock"]
+        .iter()
+        .any(|word| text.contains(word))
+}
+
+/// Reports one notification or message that is meant to stop several tasks.
+fn taken_by_one(trees: &Trees<'_>, task: &LoopingTask<'_>, request: &Operation) -> Option<Finding> {
+    let is_shared_queue = ["crossbeam", "flume", "async_channel"]
+        .iter()
+        .any(|own| request.ty.starts_with(own));
+    let [Origin::Made(made, _)] = request.origins[..] else {
+        return None;
+    };
+    let (stop, made) = (trees.node(request.node), trees.node(made));
+    let repeat = task
+        .spawn
+        .enclosing()
+        .find(|node| node.kind() == NodeKind::For)?;
+    let is_repeated = stop
+        .ancestors()
+        .any(|node| node.is_loop() || node.kind() == NodeKind::Closure);
+    if !(is_shared_queue || request.name == "notify_one")
+        || is_repeated
+        || repeat.contains(made)
+        || task.requests.len() > 1
+    {
+        return None;
+    }
+
+    let message = "only one of several tasks receives this stop signal";
+    let finding = report(
+        stop,
+        message,
+        "use a signal that all tasks see, such as a token",
+    );
+    Some(finding.because(
+        place_of(task.spawn),
+        "the others, started here, go on running",
+    ))
+}
+
+/// Reports a subscription to a stop signal that is made in each turn, or by the spawned task.
+fn subscribed_late(
+    trees: &Trees<'_>,
+    tasks: &[LoopingTask<'_>],
+    subscription: &Operation,
+) -> Option<Finding> {
+    let node = trees.node(subscription.node);
+    let holder = node.parent()?;
+    let uses: Vec<Node<'_>> = match holder.kind() {
+        NodeKind::Let => holder.child(1)?.uses().filter_map(Node::parent).collect(),
+        _ => vec![holder],
+    };
+    let is_wait = |own: &Node<'_>| {
+        matches!(own.name(), "recv" | "changed") && own.body().id == subscription.body
+    };
+    if !is_on_signal(trees, subscription) || !uses.iter().all(is_wait) {
+        return None;
+    }
+
+    let wait = *uses.first()?;
+    let is_in_task = || {
+        tasks.iter().any(|task| {
+            task.main_loop.body().id == subscription.body && task.main_loop.contains(wait)
+        })
+    };
+    let has_gap = |up: Node<'_>| {
+        up.is_loop()
+            && up
+                .own_descendants()
+                .any(|own| own.kind() == NodeKind::Await && !own.contains(wait))
+    };
+    let is_late = if node.enclosing().any(Node::is_loop) {
+        node.enclosing().any(has_gap)
+    } else {
+        is_in_task()
+    };
+    if !is_late {
+        return None;
+    }
+    let is_flag = |own: &Operation| {
+        matches!(own.name.as_str(), "load" | "borrow") && is_on_signal(trees, own)
+    };
+    if operations_below(trees, trees.of(subscription.body)?).any(is_flag) {
+        return None;
+    }
+
+    let message = "a stop sent before this subscription is never received";
+    let mut finding = report(node, message, "subscribe once, before the task is spawned");
+    if let Some(request) = trees
+        .related(subscription)
+        .into_iter()
+        .find(|own| is_request(trees, own))
+    {
+        finding = finding.because(place_of(trees.node(request.node)), "the stop is sent here");
+    }
+    Some(finding.because(place_of(wait), "the task then waits here in vain"))
+}
+
+/// Reports a stop message that ends only an inner loop or a helper, while an outer loop expects it.
+fn used_up(trees: &Trees<'_>, read: &Operation) -> Option<Finding> {
+    let mut others = trees.related(read);
+    others.retain(|own| is_read(own));
+    if others.len() < 2 || !is_on_signal(trees, read) {
+        return None;
+    }
+
+    let node = trees.node(read.node);
+    let branch = node.enclosing().find(|up| {
+        matches!(
+            up.kind(),
+            NodeKind::SelectArm | NodeKind::If | NodeKind::Match
+        )
+    })?;
+    let is_effect = |own: Node<'_>| {
+        matches!(own.kind(), NodeKind::Assign) || matches!(own.name(), "store" | "cancel" | "send")
+    };
+    if !branch.child(0)?.contains(node) || branch.descendants().any(is_effect) {
+        return None;
+    }
+    let jump = branch
+        .own_descendants()
+        .find(|own| matches!(own.kind(), NodeKind::Break | NodeKind::Return))?;
+    let is_tail = |inner: &Node<'_>| !inner.enclosing().any(Node::is_loop);
+    let left = match jump.jump_target() {
+        Some(inner) if !is_tail(&inner) => vec![inner],
+        _ => calls_of(trees, read.body),
+    };
+
+    left.into_iter().find_map(|inner| {
+        let outer = inner.enclosing().find(|up| up.is_loop())?;
+        let holder = inner.ancestors().find(|up| up.kind() != NodeKind::Await)?;
+        let is_ignored = matches!(holder.kind(), NodeKind::Statement | NodeKind::Block);
+        let is_left = exits(outer).any(|exit| {
+            holder
+                .parent()
+                .is_some_and(|block| exit.parent().and_then(Node::parent) == Some(block))
+        });
+        let expected = others.iter().map(|own| trees.node(own.node));
+        let is_same = |own: &Node<'_>| {
+            own.body().id != read.body
+                || own.child(0).map(Node::name) == node.child(0).map(Node::name)
+        };
+        let mut expected =
+            expected.filter(|own| outer.contains(*own) && !inner.contains(*own) && is_same(own));
+        let is_copy = inner
+            .args()
+            .any(|own| matches!(own.name(), "clone" | "resubscribe" | "subscribe"));
+        let expected = expected
+            .next()
+            .filter(|_| is_ignored && !is_left && !is_copy)?;
+
+        let message = "this uses up the stop signal, but does not end the outer loop";
+        let finding = report(
+            node,
+            message,
+            "leave the outer loop too, or use a signal that stays set",
+        );
+        Some(finding.because(
+            place_of(expected),
+            "the outer loop then looks for it here in vain",
+        ))
+    })
+}

@@ -1,0 +1,201 @@
+//! Tests of `lost-stop-signal`.
+
+#[track_caller]
+fn check(text: &str) {
+    let prelude = "use std::sync::{Arc, mpsc, atomic::{AtomicBool, Ordering::SeqCst}};
+use std::thread::{JoinHandle, spawn};
+use tokio::sync::{Notify, broadcast};
+use tokio_util::sync::CancellationToken;
+async fn step() {}\n";
+    crate::marked::check("lost-stop-signal", &format!("{prelude}{text}"));
+}
+
+/// Checks a worker with a flag, whose `start` runs `before` and then spawns `task`.
+#[track_caller]
+fn check_worker(before: &str, task: &str, stop: &str, main: &str) {
+    check(&format!(
+        "struct Worker {{ running: Arc<AtomicBool>, thread: Option<JoinHandle<()>>, jobs: mpsc::Sender<u8> }}
+impl Worker {{
+    fn new() -> Worker {{ Worker {{ running: Arc::new(AtomicBool::new(true)), thread: None, jobs: mpsc::channel().0 }} }}
+    fn start(&mut self, queue: mpsc::Receiver<u8>, port: std::net::TcpListener) {{
+        let running = self.running.clone();
+        {before}
+        self.thread = Some(spawn(move || {{ {task}
+        }}));
+    }}
+    fn stop(&mut self) {{ self.running.store(false, SeqCst); {stop} }}
+}}
+fn main() {{ let mut worker = Worker::new(); worker.start(a(), b()); worker.stop(); {main} }}"
+    ));
+}
+
+const POLL: &str = "while running.load(SeqCst) {}";
+const SET: &str = "running.store(true, SeqCst);";
+const JOIN: &str = "self.thread.take().unwrap().join();";
+const RESTART: &str = "worker.start(a(), b());";
+
+#[test]
+fn a_flag_is_reset_before_the_task_sees_it() {
+    check_worker(&format!("{SET} //~ warn resets"), POLL, "", RESTART);
+    check_worker(SET, POLL, JOIN, RESTART);
+    check_worker(SET, POLL, "", "");
+    check_worker(SET, POLL, "", "Worker::new().start(a(), b());");
+    check_worker("", &format!("{SET} //~ warn resets\n {POLL}"), JOIN, "");
+    check_worker("", &format!("{POLL} {SET}"), JOIN, "");
+}
+
+#[test]
+fn a_signal_is_still_set_for_the_next_task() {
+    check_worker("", &format!("{POLL} //~ warn still set"), JOIN, RESTART);
+    check_worker("", POLL, JOIN, "Worker::new().start(a(), b());");
+    let renew =
+        "self.running = Arc::new(AtomicBool::new(true)); let running = self.running.clone();";
+    check_worker(renew, POLL, JOIN, RESTART);
+}
+
+#[test]
+fn a_task_is_blocked_between_two_checks() {
+    let task = |wait: &str| format!("while running.load(SeqCst) {{ {wait}\n }}");
+    check_worker("", &task("queue.recv(); //~ warn cannot see"), JOIN, "");
+    check_worker("", &task("port.accept(); //~ warn cannot see"), "", "");
+    check_worker("", &task("queue.recv();"), "", "");
+    let read = "let socket: std::net::TcpStream = open(); socket.read(all());";
+    check_worker("", &task(&format!("{read} //~ warn")), JOIN, "");
+    check_worker("port.set_read_timeout(a());", &task(read), JOIN, "");
+    check_worker("", &task("file().read(all());"), JOIN, "");
+    check_worker("", &task("queue.recv_timeout(limit());"), JOIN, "");
+    check_worker(
+        "",
+        &task("match mode() { 1 => { queue.recv(); } _ => {} }"),
+        JOIN,
+        "",
+    );
+    check_worker(
+        "port.set_nonblocking(true);",
+        &task("port.accept();"),
+        JOIN,
+        "",
+    );
+    for wake in [
+        "self.jobs = other();",
+        "TcpStream::connect(a());",
+        "socket().shutdown(a());",
+    ] {
+        check_worker("", &task("queue.recv();"), &format!("{wake} {JOIN}"), "");
+    }
+}
+
+#[test]
+fn a_wait_beside_the_signal_or_under_a_timeout_is_not_blocked() {
+    let text = |wait: &str, end: &str| {
+        format!(
+            "async fn run(mut queue: tokio::sync::mpsc::Receiver<u8>) {{
+    let token = CancellationToken::new();
+    let own = token.clone();
+    let task = tokio::spawn(async move {{ while !own.is_cancelled() {{ {wait}
+    }} }});
+    token.cancel(); {end} task.await;
+}}"
+        )
+    };
+    check(&text("queue.recv().await; //~ warn", ""));
+    check(&text("queue.recv().await;", "task.abort();"));
+    check(&text(
+        "tokio::time::timeout(limit(), queue.recv()).await;",
+        "",
+    ));
+    check(&text(
+        "tokio::select! { _ = queue.recv() => {}, _ = step() => {} }",
+        "",
+    ));
+}
+
+#[test]
+fn one_notification_stops_one_task() {
+    let text = |stop: &str| {
+        format!(
+            "fn run() {{
+    let quit = Arc::new(Notify::new());
+    for _ in 0..4 {{
+        let quit = quit.clone();
+        tokio::spawn(async move {{ loop {{ tokio::select! {{ _ = quit.notified() => break, _ = step() => {{}} }} }} }});
+    }}
+    {stop}
+}}"
+        )
+    };
+    check(&text("quit.notify_one(); //~ warn only one"));
+    check(&text("quit.notify_waiters();"));
+    check(&text("for _ in 0..4 { quit.notify_one(); }"));
+    check(&text("quit.notify_one(); quit.notify_one();"));
+}
+
+#[test]
+fn a_subscription_comes_too_late() {
+    let wait = "tokio::select! { _ = own.recv() => break, _ = step() => {} }";
+    let text = |name: &str, code: &str| {
+        format!("async fn run({name}: broadcast::Sender<()>, stopped: &AtomicBool) {{ {code}\n }}")
+    };
+    let subscribe = "let mut own = quit.subscribe();";
+    check(&text(
+        "quit",
+        &format!("loop {{ {subscribe} //~ warn\n {wait} step().await; }}"),
+    ));
+    check(&text("quit", &format!("loop {{ {subscribe} {wait} }}")));
+    check(&text(
+        "quit",
+        &format!("{subscribe} loop {{ {wait} step().await; }}"),
+    ));
+    check(&text(
+        "news",
+        &format!("loop {{ let mut own = news.subscribe(); {wait} step().await; }}"),
+    ));
+    check(&text(
+        "quit",
+        &format!("while !stopped.load(SeqCst) {{ {subscribe} {wait} step().await; }}"),
+    ));
+    check(&text(
+        "quit",
+        &format!("tokio::spawn(async move {{ {subscribe} //~ warn\n loop {{ {wait} }} }});"),
+    ));
+    check(&text(
+        "quit",
+        &format!(
+            "loop {{ step().await; {subscribe} tokio::spawn(async move {{ loop {{ {wait} }} }}); }}"
+        ),
+    ));
+}
+
+#[test]
+fn an_inner_loop_or_a_helper_uses_up_the_signal() {
+    let text = |inner: &str, helper: &str| {
+        format!(
+            "fn run(quit: mpsc::Receiver<()>) {{
+    'all: loop {{
+        if quit.try_recv().is_ok() {{ break; }}
+        {inner}
+    }}
+}}
+fn session(quit: &mpsc::Receiver<()>) -> bool {{ loop {{ if quit.try_recv().is_ok() {{ return true; }} {helper}
+}} }}"
+        )
+    };
+    check(&text(
+        "loop { if quit.try_recv().is_ok() { break; } } //~ warn uses up",
+        "",
+    ));
+    check(&text(
+        "loop { if quit.try_recv().is_ok() { break 'all; } }",
+        "",
+    ));
+    check(&text(
+        "loop { if quit.try_recv().is_ok() { done = true; break; } }",
+        "",
+    ));
+    check(&text(
+        "loop { if quit.try_recv().is_ok() { break; } } break;",
+        "",
+    ));
+    check(&text("session(&quit);", "//~ warn uses up"));
+    check(&text("if session(&quit) { break; }", ""));
+}

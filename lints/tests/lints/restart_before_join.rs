@@ -1,0 +1,194 @@
+//! Tests of `restart-before-join`.
+
+/// Checks a type with a task, whose `start` and `restart` have these bodies.
+#[track_caller]
+fn check(start: &str, restart: &str) {
+    let text = format!(
+        "use std::sync::{{Arc, Mutex, RwLock, atomic::{{AtomicBool, Ordering::SeqCst}}}};
+use tokio::task::JoinHandle;
+use tokio_util::sync::CancellationToken;
+async fn step() {{}}
+struct Crew {{
+    task: Option<JoinHandle<()>>,
+    tasks: std::collections::HashMap<u8, JoinHandle<()>>,
+    rows: Arc<Mutex<Vec<u8>>>,
+    names: Arc<Mutex<Vec<u8>>>,
+    busy: Arc<AtomicBool>,
+    token: CancellationToken,
+    done: tokio::sync::mpsc::Receiver<()>,
+    running: bool,
+}}
+impl Crew {{
+    fn start(&mut self, key: u8) {{
+        let (rows, busy, token) = (self.rows.clone(), self.busy.clone(), self.token.clone());
+        {start}
+    }}
+    fn stop(&mut self) {{ if let Some(task) = self.task.take() {{ task.abort(); }} }}
+    async fn again(&mut self, other: &mut Crew) {{
+        {restart}
+    }}
+}}"
+    );
+    crate::marked::check("restart-before-join", &text);
+}
+
+/// Returns a `start` that spawns `code`, with a mark on the spawn's line.
+fn start(code: &str, mark: &str) -> String {
+    format!("let task = tokio::spawn(async move {{ {code} }}); {mark}\n self.task = Some(task);")
+}
+
+const WRITER: &str = "loop { rows.lock().unwrap().push(1); step().await; }";
+const OBEYS: &str = "while !token.is_cancelled() { step().await; }";
+
+#[test]
+fn data_is_reset_between_an_abort_and_a_restart() {
+    let start = start(WRITER, "");
+    check(
+        &start,
+        "self.stop();\n self.rows.lock().unwrap().clear(); //~ warn resets\n self.start(0);",
+    );
+    check(
+        &start,
+        "self.stop(); self.names.lock().unwrap().clear(); self.start(0);",
+    );
+    check(
+        &start,
+        "self.stop(); self.rows.lock().unwrap().push(2); self.start(0);",
+    );
+    check(&start, "self.stop(); self.rows.lock().unwrap().clear();");
+    check(
+        &start,
+        "self.rows.lock().unwrap().clear(); self.stop(); self.start(0);",
+    );
+}
+
+#[test]
+fn a_join_or_a_reply_ends_the_overlap() {
+    for wait in [
+        "let _ = task.await;",
+        "self.done.recv().await;",
+        "while !task.is_finished() {}",
+    ] {
+        let restart = format!(
+            "let task = self.task.take().unwrap(); task.abort(); {wait} self.rows.lock().unwrap().clear(); self.start(0);"
+        );
+        check(&start(WRITER, ""), &restart);
+    }
+}
+
+#[test]
+fn a_successor_competes_for_a_port() {
+    let bind = "let _port = std::net::TcpListener::bind(\"\");";
+    let restart = "self.stop(); self.start(0);";
+    check(
+        &start(
+            &format!("{bind} loop {{ step().await }}"),
+            "//~ warn keeps this open",
+        ),
+        restart,
+    );
+    check(
+        &start(&format!("loop {{ {bind} step().await }}"), ""),
+        restart,
+    );
+    check(
+        &start("query().bind(1); loop { step().await }", ""),
+        restart,
+    );
+
+    let given = start("loop { _port.accept(); }", "");
+    check(&format!("{bind} //~ warn opened again\n {given}"), restart);
+    check(
+        &format!("{bind}\n {given}"),
+        "self.stop(); std::fs::File::open(\"\");",
+    );
+}
+
+#[test]
+fn a_predecessor_that_is_only_asked_still_writes() {
+    let restart = "self.token.cancel(); self.start(0);";
+    let writes = "while !token.is_cancelled() { let mut all = rows.lock().unwrap(); CHANGE; }";
+    check(
+        &start(
+            &writes.replace("CHANGE", "*all = vec![]"),
+            "//~ warn still write",
+        ),
+        restart,
+    );
+    check(
+        &start(&writes.replace("CHANGE", "all = rows.lock().unwrap()"), ""),
+        restart,
+    );
+    check(
+        &start(&writes.replace("CHANGE", "busy.store(true, SeqCst)"), ""),
+        restart,
+    );
+    check(
+        &start(&format!("{OBEYS} busy.store(false, SeqCst);"), "//~ warn"),
+        restart,
+    );
+    check(
+        &start(&format!("rows.lock().unwrap().push(1); {OBEYS}"), ""),
+        restart,
+    );
+    check(&start(WRITER, ""), "self.stop(); self.start(0);");
+}
+
+#[test]
+fn a_handle_is_overwritten() {
+    let store = "self.task = Some(tokio::spawn(async { loop { step().await } }));";
+    let warns = format!("{store} //~ warn overwrites");
+    check(&warns, "self.start(0); self.start(1);");
+    check(&warns, "loop { step().await; self.start(0); }");
+    check(store, "self.start(0); other.start(0);");
+    check(store, "self.start(0); self.stop(); self.start(0);");
+    check(store, "loop { self.start(0); self.stop(); }");
+    check(
+        store,
+        "for crew in crews() { let crew: Crew = crew; crew.start(0); }",
+    );
+    for guard in [
+        "if self.task.is_some() { return; }",
+        "if self.running { return; }",
+        "self.token.cancel();",
+    ] {
+        check(&format!("{guard} {store}"), "self.start(0); self.start(0);");
+    }
+    check(
+        "self.tasks.insert(key, tokio::spawn(async { while more() {} }));",
+        "self.start(0); self.start(0);",
+    );
+}
+
+#[test]
+fn a_handle_is_overwritten_under_the_same_key() {
+    let insert = "self.tasks.insert(key, tokio::spawn(async { loop { step().await } }))";
+    check(
+        &format!("{insert}; //~ warn"),
+        "self.start(0); self.start(0);",
+    );
+    check(&format!("{insert};"), "self.start(0); self.start(1);");
+    check(
+        &format!("{insert};"),
+        "for key in 0..2 { self.start(key); }",
+    );
+    check(
+        &format!("let old = {insert};"),
+        "self.start(0); self.start(0);",
+    );
+}
+
+#[test]
+fn a_handle_from_a_helper_is_overwritten_by_a_reload() {
+    crate::marked::check(
+        "restart-before-join",
+        "struct Watcher { task: std::sync::Mutex<Option<std::thread::JoinHandle<()>>> }
+fn watch() -> std::thread::JoinHandle<()> { std::thread::spawn(|| loop {}) }
+impl Watcher {
+    fn reload(&self) {
+        let mut slot = self.task.lock().unwrap();
+        *slot = Some(watch()); //~ warn
+    }
+}",
+    );
+}

@@ -1,0 +1,218 @@
+//! Tests of `task-outlives-owner`.
+
+#[track_caller]
+fn check(text: &str) {
+    let prelude = "use std::sync::{Arc, Mutex, atomic::{AtomicBool, Ordering::SeqCst}};
+use tokio::{spawn, sync::mpsc, task::{JoinHandle, JoinSet}};
+async fn step() {}
+struct Feed { task: Option<JoinHandle<()>>, set: JoinSet<()>, stop: Arc<AtomicBool>, jobs: mpsc::Sender<u8> }\n";
+    crate::marked::check("task-outlives-owner", &format!("{prelude}{text}"));
+}
+
+const ENDLESS: &str = "spawn(async { loop { step().await } })";
+const ABORT: &str = "if let Some(task) = &self.task { task.abort() }";
+
+#[test]
+fn a_stored_task_is_only_detached() {
+    let text = |mark: &str, rest: &str| {
+        format!(
+            "impl Feed {{ fn start(&mut self) {{ self.task = Some({ENDLESS}); {mark}\n }} }} {rest}"
+        )
+    };
+    let stop = format!("impl Feed {{ fn stop(&self) {{ {ABORT} }} }}");
+    check(&text("//~ warn only detaches", ""));
+    check(&text(
+        "//~ warn",
+        &format!("impl Feed {{ fn reset(&self) {{ {ABORT} }} }}"),
+    ));
+    check(&text(
+        "//~ warn",
+        &format!("{stop} fn run(mut feed: Feed) {{ feed.start(); }}"),
+    ));
+    check(&text("", &stop));
+    check(&text(
+        "",
+        &format!("{stop} fn run(mut feed: Feed) {{ feed.start(); feed.stop(); }}"),
+    ));
+    check(&text(
+        "",
+        &format!("impl Drop for Feed {{ fn drop(&mut self) {{ {ABORT} }} }}"),
+    ));
+    check(&text(
+        "",
+        "impl Feed { fn stop(&self) { unknown().abort() } }",
+    ));
+    check(&text(
+        "",
+        "impl Feed { fn give(&mut self) { outside::keep(self.task.take()); } }",
+    ));
+    check("impl Feed { fn start(&mut self) { self.set.spawn(async { loop { step().await } }); } }");
+}
+
+#[test]
+fn a_task_with_an_exit_is_not_endless() {
+    for task in [
+        "loop { if done() { break } }",
+        "loop { if done() { return } }",
+        "while more() {}",
+        "tokio::select! { _ = step() => {}, _ = forever() => {} }",
+    ] {
+        check(&format!(
+            "async fn forever() {{ loop {{}} }} impl Feed {{ fn start(&mut self) {{ self.task = Some(spawn(async {{ {task} }})); }} }}"
+        ));
+    }
+}
+
+#[test]
+fn a_flag_that_nothing_sets_ends_no_task() {
+    let text = |mark: &str, end: &str| {
+        format!(
+            "impl Feed {{
+    fn start(&mut self) {{
+        let stop = self.stop.clone();
+        self.task = Some(spawn(async move {{ while !stop.load(SeqCst) {{}} }})); {mark}
+    }}
+    fn stop(&self) {{ self.stop.store(true, SeqCst); }}
+}}
+fn run(mut feed: Feed) {{ feed.start(); {end} }}"
+        )
+    };
+    check(&text("//~ warn", ""));
+    check(&text("", "feed.stop();"));
+    check(&text("", "unknown().stop();"));
+}
+
+#[test]
+fn a_task_keeps_its_owner_alive() {
+    let text = |own: &str, task: &str, mark: &str| {
+        format!(
+            "impl Feed {{ fn start(self: &Arc<Self>) {{
+    let own = {own};
+    spawn(async move {{ {task} }}); {mark}
+}} }}
+impl Drop for Feed {{ fn drop(&mut self) {{ self.stop.store(true, SeqCst); }} }}"
+        )
+    };
+    let task = "while !own.stop.load(SeqCst) {}";
+    check(&text(
+        "self.clone()",
+        task,
+        "//~ warn keeps its `Feed` alive",
+    ));
+    check(&text("Arc::clone(self)", task, "//~ warn"));
+    check(&text(
+        "Arc::downgrade(self)",
+        &format!("let own = own.upgrade().unwrap(); {task}"),
+        "//~ warn",
+    ));
+    check(&text(
+        "Arc::downgrade(self)",
+        "loop { let own = own.upgrade()?; if own.stop.load(SeqCst) { break } }",
+        "",
+    ));
+    check(&text("self.stop.clone()", "while !own.load(SeqCst) {}", ""));
+    check(&text(
+        "Arc::downgrade(self)",
+        "while let Some(own) = own.upgrade() {}",
+        "",
+    ));
+}
+
+#[test]
+fn a_task_keeps_its_own_channel_open() {
+    let text = |turn: &str, mark: &str| {
+        format!(
+            "impl Feed {{
+    fn new() -> Arc<Feed> {{
+        let (jobs, mut queue) = mpsc::channel(1);
+        let feed = Arc::new(Feed {{ jobs, ..other() }});
+        let own = feed.clone();
+        spawn(async move {{ while let Some(job) = queue.recv().await {{ own.work(job); {turn} }} }}); {mark}
+        feed
+    }}
+    fn work(&self, job: u8) {{}}
+    fn add(&self) {{ self.jobs.try_send(1); }}
+}}"
+        )
+    };
+    check(&text("", "//~ warn this sender"));
+    check(&text("if done() { break }", ""));
+}
+
+#[test]
+fn a_stop_leaves_one_task_out() {
+    let text = |mark: &str, stop: &str| {
+        format!(
+            "impl Feed {{ fn start(&self) {{ {ENDLESS}; {mark}\n }} fn stop(&self) {{ {stop} }} }}"
+        )
+    };
+    check(&text("//~ warn other work", ABORT));
+    check(&text(
+        "//~ warn other work",
+        "self.stop.store(true, SeqCst);",
+    ));
+    check(&text("", "self.stop.load(SeqCst);"));
+    check(&format!(
+        "fn serve(other: JoinHandle<()>) {{ {ENDLESS}; other.abort(); }} //~ warn"
+    ));
+    check(&format!(
+        "fn serve(other: JoinHandle<()>) {{ other.abort(); {ENDLESS}; }}"
+    ));
+    check(&format!(
+        "fn main() {{ let other = spawn(step()); {ENDLESS}; other.abort(); }}"
+    ));
+}
+
+#[test]
+fn each_short_lived_owner_leaves_a_task() {
+    let text = |mark: &str, user: &str| {
+        format!(
+            "struct Cache {{}} impl Cache {{ fn new() -> Self {{ {ENDLESS}; Self {{}} }} fn get(&self) {{}} }} {mark}\n fn run() {{ {user} }}"
+        )
+    };
+    check(&text(
+        "//~ warn each `Cache`",
+        "let cache = Cache::new(); drop(cache);",
+    ));
+    check(&text(
+        "//~ warn",
+        "loop { let cache = Cache::new(); cache.get(); }",
+    ));
+    check(&text("", "let cache = Cache::new(); cache.get();"));
+    check(&text(
+        "",
+        "loop { let cache = Cache::new(); all().push(cache); }",
+    ));
+}
+
+#[test]
+fn an_early_return_skips_the_abort() {
+    let text = |name: &str, code: &str| {
+        format!(
+            "fn {name}() -> Option<()> {{ first()?; let task = {ENDLESS}; {code}\n task.abort(); last()?; None }}"
+        )
+    };
+    check(&text("serve", "work()?; //~ warn returns before"));
+    check(&text("serve", ""));
+    check(&text("serve", "if done() { task.abort(); return None; }"));
+    check(&text("main", "work()?;"));
+}
+
+#[test]
+fn a_task_keeps_its_own_set_alive() {
+    let text = |task: &str, mark: &str, stop: &str| {
+        format!(
+            "struct Node {{ set: Mutex<JoinSet<()>> }}
+impl Node {{
+    fn start(self: &Arc<Self>) {{
+        let own = self.clone();
+        self.set.lock().unwrap().spawn(async move {{ {task} {{ own.work(); }} }}); {mark}
+    }}
+    fn stop(&self) {{ {stop} }}
+}}"
+        )
+    };
+    check(&text("loop", "//~ warn owner's set", ""));
+    check(&text("loop", "", "self.set.lock().unwrap().abort_all();"));
+    check(&text("while more()", "", ""));
+}

@@ -1,0 +1,122 @@
+//! Tests of `unstoppable-retry`.
+
+/// Checks a joined task that runs `code`, beside a `helper`.
+#[track_caller]
+fn check(code: &str, helper: &str, end: &str) {
+    let text = format!(
+        "use std::time::Duration;
+use tokio::time::sleep;
+use tokio_util::sync::CancellationToken;
+fn is_over(token: &CancellationToken) -> bool {{ token.is_cancelled() }}
+async fn helper() {{ {helper}
+}}
+async fn run(interval: Duration, pause: Duration) {{
+    let token = CancellationToken::new();
+    let own = token.clone();
+    let task = tokio::spawn(async move {{ {code}
+    }});
+    token.cancel();
+    {end}
+}}"
+    );
+    crate::marked::check("unstoppable-retry", &text);
+}
+
+const JOIN: &str = "task.await;";
+const RETRY: &str = "loop { if connect() { break } sleep(pause).await; }";
+
+fn in_turn(code: &str) -> String {
+    format!("while !own.is_cancelled() {{ {code}\n }}")
+}
+
+#[test]
+fn an_inner_loop_ignores_the_signal() {
+    check(&in_turn(&format!("{RETRY} //~ warn no effect")), "", "");
+    check(
+        &in_turn("while !connect() { sleep(pause).await; } //~ warn"),
+        "",
+        "",
+    );
+    check(&in_turn(RETRY), "", "task.abort();");
+    check(
+        &in_turn("while !connect() && !own.is_cancelled() { sleep(pause).await; }"),
+        "",
+        "",
+    );
+    check(
+        &in_turn("while !connect() && !is_over(&own) { sleep(pause).await; }"),
+        "",
+        "",
+    );
+    check(&in_turn("loop { work()?; sleep(pause).await; }"), "", "");
+}
+
+#[test]
+fn a_helper_ignores_the_signal() {
+    let warns = format!("{RETRY} //~ warn");
+    check(&in_turn("helper().await;"), &warns, "");
+    check(&format!("helper().await; {}", in_turn("")), &warns, "");
+    check(
+        &in_turn("tokio::select! { _ = helper() => {}, _ = own.cancelled() => {} }"),
+        RETRY,
+        JOIN,
+    );
+    check(
+        &in_turn("tokio::time::timeout(pause, helper()).await;"),
+        RETRY,
+        JOIN,
+    );
+    check(&in_turn(""), RETRY, JOIN);
+}
+
+#[test]
+fn a_joined_task_never_reads_the_signal() {
+    check(&format!("{RETRY} //~ warn"), "", JOIN);
+    check(RETRY, "", "");
+}
+
+#[test]
+fn a_bounded_loop_ends_by_itself() {
+    for bounded in [
+        "for _ in 0..3 { if connect() { break } sleep(pause).await; }",
+        "let mut n = 0; while n < 3 { n += 1; sleep(pause).await; }",
+        "while Instant::now() < end { sleep(pause).await; }",
+        "loop { if start.elapsed() > pause { break } sleep(pause).await; }",
+        "loop { match connect() { Err(_) if attempt > 3 => break, _ => sleep(pause).await } }",
+    ] {
+        check(&in_turn(bounded), "", JOIN);
+    }
+    check(
+        &in_turn("let n = 0; while size() < n { sleep(pause).await; } //~ warn"),
+        "",
+        "",
+    );
+}
+
+#[test]
+fn a_join_waits_out_a_long_sleep() {
+    check(
+        &in_turn("sleep(Duration::from_secs(10)).await; //~ warn long sleep"),
+        "",
+        JOIN,
+    );
+    check(
+        &in_turn("sleep(interval).await; //~ warn long sleep"),
+        "",
+        JOIN,
+    );
+    check(&in_turn("sleep(interval).await;"), "", "");
+    for short in [
+        "Duration::from_secs(9)",
+        "pause",
+        "INTERVAL",
+        "interval.min(pause)",
+    ] {
+        check(&in_turn(&format!("sleep({short}).await;")), "", JOIN);
+    }
+    check(
+        &in_turn("tokio::select! { _ = sleep(interval) => {}, _ = own.cancelled() => {} }"),
+        "",
+        JOIN,
+    );
+}
