@@ -19,15 +19,19 @@ macro_rules! rules {
 }
 
 rules! {
+    blocking_in_async,
     dashmap_guard_reentry,
     dashmap_mutation_in_iteration,
     dropped_task_handle,
     guard_across_await,
+    guard_held_over_io,
+    handler_after_shutdown,
     let_underscore_guard,
     lock_order_inversion,
     recursive_read,
     reentrant_lock,
     suppression_without_reason,
+    swallowed_io_error,
     temporary_guard_extended,
     unawaited_future,
     unused_suppression,

@@ -3,6 +3,7 @@
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 mod await_harm;
+mod blocking_in_async;
 mod causes;
 mod closures_and_futures;
 mod construction;
@@ -13,6 +14,8 @@ mod examples;
 mod formatting_under_guard;
 mod futures;
 mod gates;
+mod guard_held_over_io;
+mod handler_after_shutdown;
 mod holders;
 mod levels;
 mod lock_arguments;
@@ -30,6 +33,7 @@ mod paths;
 mod reported_once;
 mod return_values;
 mod service_libraries;
+mod swallowed_io_error;
 mod tasks;
 mod unshared_objects;
 mod unused_code;

@@ -1,0 +1,332 @@
+//! `handler-after-shutdown`: a step runs after the object that it needs has been shut down.
+
+use std::collections::BTreeSet;
+
+use interlock_source::{
+    BodyId, Node, NodeId, NodeKind, Operation, Origin, PointKind, Primitive, Trees,
+};
+
+use crate::finding::place_of;
+use crate::frames::{Frame, Object};
+use crate::io_calls::{has_verb, scope_of};
+use crate::{Certainty, Finding, Level, LintContext, Subject, declare_lint};
+
+declare_lint! {
+    /// ## What it finds
+    /// A step that always follows the shutdown of something that it needs, directly or in callees:
+    ///
+    /// - a write, send or acquisition on a closed stream, channel or semaphore;
+    /// - a message to a task that was aborted, cancelled, joined or told to exit;
+    /// - a method that returns at once because of a flag or `Option` that the shutdown changed.
+    ///
+    /// ## Why it matters
+    /// The final flush, farewell or step-down never happens, often without an error.
+    ///
+    /// ## Fires
+    /// ```rust,fires
+    /// use tokio::{io::AsyncWriteExt, net::TcpStream};
+    /// async fn leave(peer: &mut TcpStream) -> std::io::Result<()> {
+    ///     peer.shutdown().await?;
+    ///     peer.write_all(b"bye").await
+    ///        //^^^ `write_all` cannot do its work after `shutdown`
+    /// }
+    /// ```
+    ///
+    /// ## Silent
+    /// ```rust,silent
+    /// use tokio::{io::AsyncWriteExt, net::TcpStream};
+    /// async fn leave(peer: &mut TcpStream) -> std::io::Result<()> {
+    ///     peer.write_all(b"bye").await?;
+    ///     peer.shutdown().await
+    /// }
+    /// ```
+    ///
+    /// ## Limits
+    /// The shutdown is recognised by a verb such as `close`, `stop` or `abort`.
+    pub(crate) static LINT = {
+        id: "handler-after-shutdown",
+        level: Level::Warn,
+        summary: "a step follows the shutdown of an object that it needs",
+        subject: Subject::Calls,
+    }
+}
+
+const CLOSING_VERBS: [&str; 8] = [
+    "abort",
+    "cancel",
+    "close",
+    "disconnect",
+    "kill",
+    "shutdown",
+    "stop",
+    "terminate",
+];
+
+const OPENING_VERBS: [&str; 10] = [
+    "connect",
+    "init",
+    "open",
+    "reconnect",
+    "reopen",
+    "reset",
+    "restart",
+    "resume",
+    "spawn",
+    "start",
+];
+
+/// A state that a shutdown leaves behind, and in which a later step is useless.
+#[derive(PartialEq)]
+enum State {
+    /// A library object is closed.
+    Closed(Object),
+    /// A flag has this value. An `Option` counts as `true` while it is `Some`.
+    Flag(Object, bool),
+    /// The task that this operation aborts, cancels or joins has been told to end.
+    Ended(NodeId),
+    /// The channel of this operation is read no further.
+    Deaf(NodeId),
+}
+
+pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
+    let trees = context.workspace.trees();
+    let mut seen = BTreeSet::new();
+    for (body, point) in context.production_points() {
+        let is_closer =
+            matches!(&point.kind, PointKind::Call(call) if has_verb(&call.name, &CLOSING_VERBS));
+        let Some(closer) = is_closer.then(|| trees.at(body.id, point)).flatten() else {
+            continue;
+        };
+
+        let states = states_after(&trees, closer, &Frame::default());
+        let found = states.iter().find_map(|(state, cause)| {
+            later_calls(closer).find_map(|later| {
+                let need = need_of(&trees, later, state, &Frame::default())?;
+                Some((*cause, later, need))
+            })
+        });
+        if let Some((cause, later, need)) = found.filter(|(_, later, _)| seen.insert(later.id())) {
+            let (step, shutdown) = (later.name(), closer.name());
+            let message = format!("`{step}` cannot do its work after `{shutdown}`");
+            let finding = Finding::new(&LINT, Certainty::Derived, place_of(later), message)
+                .because(place_of(cause), "the shutdown takes effect here")
+                .because(place_of(need), "this then finds the object shut down")
+                .with_help(format!("call `{step}` before `{shutdown}`"));
+            findings.push(finding);
+        }
+    }
+}
+
+/// Returns the calls that only run after `closer`, up to the first that may undo it.
+fn later_calls(closer: Node<'_>) -> impl Iterator<Item = Node<'_>> {
+    let always = closer.enclosing().take_while(|outer| !is_branching(*outer));
+    let scope = always
+        .filter(|outer| outer.kind() == NodeKind::Block)
+        .last();
+    let nodes = scope.into_iter().flat_map(Node::own_descendants);
+    nodes
+        .filter(move |node| closer.precedes(*node) && !node.contains(closer))
+        .take_while(|node| node.kind() != NodeKind::Assign && !is_opener(*node))
+        .filter(|node| is_call(*node) && !has_verb(node.name(), &CLOSING_VERBS))
+}
+
+fn is_call(node: Node<'_>) -> bool {
+    matches!(node.kind(), NodeKind::Call | NodeKind::MethodCall)
+}
+
+fn is_opener(node: Node<'_>) -> bool {
+    is_call(node) && has_verb(node.name(), &OPENING_VERBS)
+}
+
+/// Returns `true` if a node may skip its children. Taking a handle out of an `Option` is no choice.
+fn is_branching(node: Node<'_>) -> bool {
+    match node.kind() {
+        NodeKind::If => {
+            let value = node.child(0).and_then(|test| test.child(0));
+            value.and_then(Node::content) != Some(Primitive::Task)
+        }
+        NodeKind::Match | NodeKind::Select => true,
+        _ => node.is_loop(),
+    }
+}
+
+/// Returns the nodes of a function that run on every call.
+fn unconditional(function: Node<'_>) -> impl Iterator<Item = Node<'_>> {
+    function.own_descendants().filter(|node| {
+        let mut branchings = node.enclosing().filter(|outer| is_branching(*outer));
+        branchings.all(|outer| outer.child(0).is_some_and(|test| test.contains(*node)))
+    })
+}
+
+/// Returns the states that a node leaves behind, each with the code that brings it about.
+fn states_after<'t>(trees: &'t Trees<'_>, node: Node<'t>, frame: &Frame) -> Vec<(State, Node<'t>)> {
+    if let Some((callee, inner)) = frame.enter(trees, node) {
+        let nodes = unconditional(callee);
+        let states = nodes.flat_map(|node| states_after(trees, node, &inner));
+        return states.collect();
+    }
+
+    let flag = |target: Option<Node<'_>>, value: Option<Node<'_>>| {
+        let value = match value?.name() {
+            "true" => true,
+            "false" | "None" => false,
+            _ => return None,
+        };
+        Some(State::Flag(frame.object(target?)?, value))
+    };
+    let own = || frame.object(node.receiver()?);
+    let primitive = node.receiver().and_then(Node::primitive);
+    let is_half = node.args().any(|arg| arg.name() == "Read");
+    let states = match (node.kind(), node.name()) {
+        (NodeKind::Assign, _) => vec![flag(node.child(1), node.child(0))],
+        (_, "store" | "swap" | "set") => vec![flag(node.receiver(), node.child(1))],
+        (_, "take") => vec![own().map(|object| State::Flag(object, false))],
+        (_, "send") if is_last_message(trees, node) => vec![Some(State::Deaf(node.id()))],
+        (NodeKind::Await, _) | (_, "abort" | "join") => vec![Some(State::Ended(node.id()))],
+        (_, "cancel") => vec![
+            Some(State::Ended(node.id())),
+            own().map(|object| State::Flag(object, true)),
+        ],
+        (_, "close") if primitive == Some(Primitive::Receiver) => {
+            vec![Some(State::Deaf(node.id()))]
+        }
+        (_, "close" | "close_channel" | "shutdown") if !is_half => vec![own().map(State::Closed)],
+        _ => Vec::new(),
+    };
+    let states = states.into_iter().flatten();
+    states.map(|state| (state, node)).collect()
+}
+
+/// Returns the code in or below `call` that is useless in `state`.
+fn need_of<'t>(
+    trees: &'t Trees<'_>,
+    call: Node<'t>,
+    state: &State,
+    frame: &Frame,
+) -> Option<Node<'t>> {
+    if let Some((callee, inner)) = frame.enter(trees, call) {
+        let refusal = refusal(callee, &inner).filter(|(refused, _)| refused == state);
+        let mut calls = unconditional(callee).take_while(|node| !is_opener(*node));
+        return match (state, frame.depth) {
+            (State::Flag(..), 0) => refusal.map(|(_, test)| test),
+            _ => calls.find_map(|node| need_of(trees, node, state, &inner)),
+        };
+    }
+
+    let operation = |id: NodeId| trees.operations_at(trees.node(id)).first();
+    let send = || operation(call.id()).filter(|own| own.name.contains("send"));
+    let is_useless = match state {
+        State::Closed(object) => {
+            has_verb(call.name(), &["acquire", "send", "write"])
+                && frame.object(call.receiver()?).as_ref() == Some(object)
+        }
+        State::Deaf(close) => operation(*close)?.shares_object_with(send()?),
+        State::Ended(end) => is_unheard(trees, send()?, operation(*end)?),
+        State::Flag(..) => false,
+    };
+    (is_useless && !is_stop_signal(call)).then_some(call)
+}
+
+/// Returns the state in which the first test of a function makes it do nothing, and that test.
+fn refusal<'t>(function: Node<'t>, frame: &Frame) -> Option<(State, Node<'t>)> {
+    let is_test = |node: &Node<'_>| match node.kind() {
+        NodeKind::Let => node.child(2).is_some(),
+        NodeKind::Match => node
+            .children()
+            .filter_map(|arm| arm.child(0))
+            .any(|pattern| pattern.name() == "None"),
+        kind => kind == NodeKind::If || node.name().starts_with("ok_or"),
+    };
+    let nodes = function.own_descendants();
+    let test = nodes.take_while(|node| !is_opener(*node)).find(is_test)?;
+    let (condition, branch) = (test.child(0)?, test.last_child()?);
+    let (flag, value) = tested_flag(condition)?;
+
+    let last = branch.last_child().into_iter().flat_map(Node::descendants);
+    let leaves = last.take(2).any(|node| node.kind() == NodeKind::Return);
+    let mut after = function
+        .own_descendants()
+        .filter(|node| test.precedes(*node));
+    let refused = match (test.kind(), leaves) {
+        (NodeKind::If, true) => value,
+        (NodeKind::If, false) => {
+            let is_all = test.child(2).is_none() && !after.any(|node| node.point().is_some());
+            is_all.then_some(!value)?
+        }
+        _ => false,
+    };
+    Some((State::Flag(frame.object(flag)?, refused), condition))
+}
+
+/// Returns the flag that a condition reads, and the value for which the condition holds.
+fn tested_flag(condition: Node<'_>) -> Option<(Node<'_>, bool)> {
+    match (condition.kind(), condition.name()) {
+        (_, "!" | "is_none") => tested_flag(condition.child(0)?).map(|(flag, on)| (flag, !on)),
+        (NodeKind::Matches, _) => Some((condition.child(0)?, condition.child(1)?.name() == "Some")),
+        _ => Some((condition, true)),
+    }
+}
+
+/// Returns `true` if `end` stops every receiver of the channel that `send` writes to.
+fn is_unheard(trees: &Trees<'_>, send: &Operation, end: &Operation) -> bool {
+    let is_cancellation = |arm: Node<'_>| {
+        let waits = arm.child(0).map(|future| trees.operations_at(future));
+        let mut waits = waits.unwrap_or_default().iter();
+        waits.any(|wait| wait.shares_object_with(end))
+    };
+    let is_stopped = |receive: &Operation| {
+        let task = trees.workspace().started_in(receive.body);
+        let mut aborted = end.origins.iter().filter_map(|own| task_of(trees, own));
+        let mut around = trees.node(receive.node).enclosing();
+        let select = around.find(|outer| outer.kind() == NodeKind::Select);
+        aborted.any(|aborted| Some(aborted) == task)
+            || select.is_some_and(|select| select.children().any(is_cancellation))
+    };
+    all_receivers(trees, send, is_stopped)
+}
+
+/// Returns `true` if every receiver leaves its loop on the message that `send` sends.
+fn is_last_message(trees: &Trees<'_>, send: Node<'_>) -> bool {
+    let (Some(operation), Some(message)) = (trees.operations_at(send).first(), send.child(1))
+    else {
+        return false;
+    };
+    let is_exit = |arm: Node<'_>| {
+        let mut patterns = arm.child(0).into_iter().flat_map(Node::descendants);
+        let mut code = arm.own_descendants();
+        patterns.any(|pattern| pattern.name() == message.name())
+            && code.any(|node| matches!(node.kind(), NodeKind::Break | NodeKind::Return))
+    };
+    let exits = |receive: &Operation| {
+        let code = scope_of(trees.node(receive.node)).own_descendants();
+        code.filter(|node| node.kind() == NodeKind::Arm)
+            .any(is_exit)
+    };
+    is_stop_signal(send) && all_receivers(trees, operation, exits)
+}
+
+/// Returns `true` if the channel of `send` has receivers, and `test` accepts each.
+fn all_receivers(trees: &Trees<'_>, send: &Operation, test: impl Fn(&Operation) -> bool) -> bool {
+    let mut receives = trees.related(send);
+    receives.retain(|other| other.primitive == Primitive::Receiver);
+    !receives.is_empty() && receives.into_iter().all(test)
+}
+
+fn task_of(trees: &Trees<'_>, origin: &Origin) -> Option<BodyId> {
+    let Origin::Made(spawn, _) = origin else {
+        return None;
+    };
+    match &trees.node(*spawn).point()?.kind {
+        PointKind::Spawn(spawn) => spawn.body,
+        _ => None,
+    }
+}
+
+/// Returns `true` if a send only repeats the request to stop.
+fn is_stop_signal(send: Node<'_>) -> bool {
+    send.args().any(|message| {
+        let text = message.text().to_lowercase();
+        matches!(&*text, "( )" | "()" | "true")
+            || CLOSING_VERBS.iter().any(|verb| text.contains(verb))
+    })
+}

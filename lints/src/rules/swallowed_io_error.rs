@@ -1,0 +1,414 @@
+//! `swallowed-io-error`: a write fails, and neither the caller nor a log hears of it.
+
+use std::collections::BTreeSet;
+
+use interlock_source::{Body, Node, NodeId, NodeKind, Point, PointKind, Trees};
+
+use crate::finding::place_of;
+use crate::io_calls::{Medium, has_verb, known_medium, library_call, lineage, medium, scope_of};
+use crate::{Certainty, Finding, Level, LintContext, Subject, declare_lint};
+
+declare_lint! {
+    /// ## What it finds
+    /// - The error of a file's write, flush, sync or rename is dropped, directly or from a helper,
+    ///   and success is then reported.
+    /// - Such an error is replaced by an unrelated one, such as a timeout.
+    /// - A local `BufWriter` or async `File` is written and dropped without a flush.
+    ///
+    /// ## Why it matters
+    /// When the disk is full, the caller believes that its data is stored.
+    ///
+    /// ## Fires
+    /// ```rust,fires
+    /// fn commit(log: &std::fs::File) -> std::io::Result<()> {
+    ///     let _ = log.sync_all();
+    ///               //^^^ the error of `sync_all` is dropped, and success is reported
+    ///     Ok(())
+    /// }
+    /// ```
+    ///
+    /// ## Silent
+    /// ```rust,silent
+    /// fn commit(log: &std::fs::File) -> std::io::Result<()> {
+    ///     log.sync_all()?;
+    ///     let _ = std::fs::remove_file("journal");
+    ///     Ok(())
+    /// }
+    /// ```
+    ///
+    /// ## Limits
+    /// Errors of sockets, of removals, of helpers that write in passing, and of clean-up after another error are not reported.
+    pub(crate) static LINT = {
+        id: "swallowed-io-error",
+        level: Level::Warn,
+        summary: "the error of a write reaches neither the caller nor a log",
+        subject: Subject::Calls,
+    }
+}
+
+/// The maximum number of helpers through which an error or a writer is followed.
+const MAX_CALLS: usize = 2;
+
+/// Parts of the names of outcomes that say nothing about a failed write.
+const UNRELATED: [&str; 5] = ["Cancel", "NotFound", "TimedOut", "TimeOut", "Timeout"];
+
+/// The verbs of helpers whose purpose is to store data.
+const STORING_VERBS: [&str; 10] = [
+    "append",
+    "checkpoint",
+    "close",
+    "commit",
+    "finish",
+    "flush",
+    "persist",
+    "save",
+    "store",
+    "sync",
+];
+
+/// The end of an error.
+enum Fate<'t> {
+    /// The error is dropped by this code.
+    Dropped(Node<'t>),
+    /// The error is dropped, and only this test of the result remains.
+    Tested(Node<'t>),
+    /// The error is replaced by this outcome.
+    Replaced(Node<'t>),
+    /// The function returns the error.
+    Returned,
+    Handled,
+}
+
+pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
+    let trees = context.workspace.trees();
+    let mut seen = BTreeSet::new();
+    for (body, point) in context.production_points() {
+        if let Some(write) = file_write(&trees, body, point) {
+            follow(&trees, (write, write), 0, &mut seen, findings);
+        }
+        findings.extend(unflushed(&trees, body, point));
+    }
+}
+
+/// Returns the call at a point if it writes to a file.
+fn file_write<'t>(trees: &'t Trees<'_>, body: &Body, point: &Point) -> Option<Node<'t>> {
+    let PointKind::Call(call) = &point.kind else {
+        return None;
+    };
+    let path = call.path.map_or("", |path| path.as_str());
+    let is_file_write = |node: &Node<'_>| match medium(trees.workspace(), *node) {
+        Medium::File => true,
+        Medium::Unknown => {
+            let awaited = node.parent().is_some_and(Node::is_io_result);
+            node.is_io_result() || awaited || path.contains("BufWriter")
+        }
+        Medium::Peer | Medium::Other => false,
+    };
+    let node = || trees.at(body.id, point);
+    match call.name.as_str() {
+        "sync_all" | "sync_data" => node(),
+        "write" | "rename" | "copy" if path.contains("::fs::") && !path.contains("Options") => {
+            node()
+        }
+        "write_all" | "flush" | "set_len" | "persist" | "sync" => node().filter(is_file_write),
+        _ => None,
+    }
+}
+
+/// Reports the end of the error of `write`, which `call` yields.
+fn follow<'t>(
+    trees: &'t Trees<'_>,
+    (write, call): (Node<'t>, Node<'t>),
+    n_calls: usize,
+    seen: &mut BTreeSet<NodeId>,
+    findings: &mut Vec<Finding>,
+) {
+    if !seen.insert(call.id()) || is_clean_up(call) {
+        return;
+    }
+
+    let name = call.name();
+    let (message, end) = match fate(call) {
+        Fate::Returned if n_calls < MAX_CALLS => {
+            let calls = trees.workspace().calls_of(call.body().id);
+            let calls = calls.filter(|(body, _)| !trees.workspace().is_non_production(body));
+            for outer in calls.filter_map(|(body, point)| trees.at(body.id, point)) {
+                follow(trees, (write, outer), n_calls + 1, seen, findings);
+            }
+            return;
+        }
+        Fate::Returned | Fate::Handled => return,
+        Fate::Dropped(by) => (
+            format!("the error of `{name}` is dropped, and success is reported"),
+            success_after(by).map(|end| (end, "this reports success regardless")),
+        ),
+        Fate::Tested(test) => (
+            format!("the error of `{name}` cannot be told from a timeout"),
+            timed_wait(test).map(|end| (end, "this wait's timeout has the same outcome")),
+        ),
+        Fate::Replaced(outcome) => (
+            format!("the error of `{name}` is reported as `{}`", outcome.name()),
+            Some((outcome, "this outcome hides the cause")),
+        ),
+    };
+    // A helper that writes in passing is often meant to be best effort.
+    let writes_stream = has_verb(name, &["write"])
+        && write.name() != "write"
+        && medium(trees.workspace(), write) == Medium::File;
+    let is_storing = call == write || has_verb(name, &STORING_VERBS) || writes_stream;
+    let end = end.filter(|_| is_storing);
+    findings.extend(end.map(|(end, remark)| {
+        Finding::new(&LINT, Certainty::Derived, place_of(call), message)
+            .because(place_of(write), format!("`{}` can fail here", write.name()))
+            .because(place_of(end), remark)
+            .with_help("return the error, or log it")
+    }));
+}
+
+/// Returns `true` if a call only runs after another error.
+fn is_clean_up(call: Node<'_>) -> bool {
+    call.enclosing().any(|outer| {
+        let head = outer.child(0).filter(|head| !head.contains(call));
+        let is_branch = matches!(outer.kind(), NodeKind::Arm | NodeKind::If);
+        let mut words = head.into_iter().flat_map(Node::descendants);
+        is_branch && words.any(|word| matches!(word.name(), "Err" | "is_err"))
+    })
+}
+
+/// Returns the end of the error in the `Result` that `value` yields.
+fn fate(value: Node<'_>) -> Fate<'_> {
+    let Some(parent) = value.parent() else {
+        return Fate::Handled;
+    };
+    match (parent.kind(), parent.name()) {
+        (NodeKind::If | NodeKind::Match, _) if parent.child(0) != Some(value) => fate(parent),
+        (NodeKind::Await | NodeKind::Block | NodeKind::Arm, _)
+        | (_, "map" | "and_then" | "context" | "with_context") => fate(parent),
+        (
+            NodeKind::Try
+            | NodeKind::Return
+            | NodeKind::Function
+            | NodeKind::Closure
+            | NodeKind::Async,
+            _,
+        ) => Fate::Returned,
+        (NodeKind::Statement, _) | (_, "drop") => Fate::Dropped(parent),
+        (_, "ok" | "is_ok" | "is_err" | "unwrap_or" | "unwrap_or_default") => match fate(parent) {
+            Fate::Returned => Fate::Tested(parent),
+            fate => fate,
+        },
+        (_, "map_err") => match parent.last_child().and_then(replacement) {
+            Some(outcome) => Fate::Replaced(outcome),
+            None if parent.last_child().is_some_and(has_macro) => Fate::Handled,
+            None => fate(parent),
+        },
+        (NodeKind::Let, _) => match parent.child(1).map(|pattern| (pattern.kind(), pattern)) {
+            Some((NodeKind::Wildcard, _)) => Fate::Dropped(parent),
+            Some((NodeKind::Binding, variable)) if variable.uses().next().is_none() => {
+                Fate::Dropped(parent)
+            }
+            _ => Fate::Handled,
+        },
+        (NodeKind::Matches, _) => fate_in_test(parent).unwrap_or(Fate::Handled),
+        (NodeKind::Match, _) => {
+            let is_error =
+                |arm: &Node<'_>| arm.child(0).is_some_and(|pattern| pattern.name() != "Ok");
+            let last = parent.children().skip(1).filter(is_error).last();
+            last.map_or(Fate::Handled, |arm| fate_in_branch(arm, arm))
+        }
+        _ => Fate::Handled,
+    }
+}
+
+/// Returns the end of an error in an `if let`.
+fn fate_in_test(test: Node<'_>) -> Option<Fate<'_>> {
+    let choice = test
+        .parent()
+        .filter(|parent| parent.kind() == NodeKind::If)?;
+    match (test.child(1)?.name(), choice.child(2)) {
+        ("Err", _) => Some(fate_in_branch(test, choice.child(1)?)),
+        (_, Some(otherwise)) => Some(fate_in_branch(otherwise, otherwise)),
+        // Code that binds the value is after that value, and does without it on an error.
+        (_, None) => {
+            (test.child(1)?.child(0)?.kind() != NodeKind::Binding).then_some(Fate::Dropped(choice))
+        }
+    }
+}
+
+/// Returns the end of the error that a pattern in `head` binds, and that `branch` handles.
+fn fate_in_branch<'t>(head: Node<'t>, branch: Node<'t>) -> Fate<'t> {
+    let mut uses = head
+        .descendants()
+        .filter(|node| node.kind() == NodeKind::Binding)
+        .flat_map(Node::uses);
+    if uses.any(|error| !is_ignored(error)) || has_macro(branch) {
+        return Fate::Handled;
+    }
+    if let Some(outcome) = unrelated_outcome(branch) {
+        return Fate::Replaced(outcome);
+    }
+
+    // A branch that does other work may retry, fall back or report the failure in its own way.
+    let is_inert = |node: Node<'_>| match node.kind() {
+        NodeKind::Call | NodeKind::MethodCall => matches!(node.name(), "Ok" | "kind" | "push"),
+        NodeKind::Assign | NodeKind::Update | NodeKind::Continue | NodeKind::Break => false,
+        _ => node.name() != "false",
+    };
+    let is_conditional = |node: Node<'_>| {
+        let mut around = node.enclosing().take_while(|outer| *outer != branch);
+        around.any(|outer| outer.kind() == NodeKind::If)
+    };
+    let mut always = branch
+        .descendants()
+        .skip(1)
+        .filter(|node| !is_conditional(*node));
+    if always.all(is_inert) {
+        Fate::Dropped(branch)
+    } else {
+        Fate::Handled
+    }
+}
+
+/// Returns `true` if a use of an error only asks for its kind, or adds it to a list that is only
+/// counted.
+fn is_ignored(error: Node<'_>) -> bool {
+    let is_counted = |list: Node<'_>| {
+        let mut calls = list.uses().filter_map(Node::parent);
+        calls.all(|call| matches!(call.name(), "push" | "len" | "is_empty"))
+    };
+    error.parent().is_some_and(|call| match call.name() {
+        "push" => call
+            .receiver()
+            .and_then(Node::binding)
+            .is_some_and(is_counted),
+        name => name == "kind",
+    })
+}
+
+/// Returns `true` if the code calls a macro, which may log an error that it names in a string.
+fn has_macro(code: Node<'_>) -> bool {
+    let mut nodes = code.descendants();
+    nodes.any(|node| matches!(node.kind(), NodeKind::Macro | NodeKind::Other))
+}
+
+/// Returns the unrelated outcome of a closure that ignores its argument.
+fn replacement(closure: Node<'_>) -> Option<Node<'_>> {
+    let ignores = closure.child(0)?.uses().next().is_none();
+    unrelated_outcome(closure).filter(|_| ignores && !has_macro(closure))
+}
+
+fn unrelated_outcome(code: Node<'_>) -> Option<Node<'_>> {
+    let mut nodes = code.last_child()?.descendants();
+    nodes.find(|node| UNRELATED.iter().any(|word| node.name().contains(word)))
+}
+
+/// Returns a wait with a timeout in the function that returns `test`.
+fn timed_wait(test: Node<'_>) -> Option<Node<'_>> {
+    let mut nodes = scope_of(test).own_descendants();
+    nodes.find(|node| node.point().is_some() && node.name().contains("timeout"))
+}
+
+/// Returns the code that reports success in or after `by`: an `Ok` that is returned or sent, or a
+/// step that relies on the data being stored.
+fn success_after(by: Node<'_>) -> Option<Node<'_>> {
+    let is_success = |node: &Node<'_>| match (node.kind(), node.name()) {
+        (NodeKind::Call, "Ok") => {
+            let is_sent = node.parent().is_some_and(|outer| outer.name() == "send");
+            is_sent || matches!(fate(*node), Fate::Returned)
+        }
+        (NodeKind::Call, "rename" | "remove_file") => !by.contains(*node),
+        (NodeKind::MethodCall, name) => has_verb(name, &["ack", "acknowledge"]),
+        _ => false,
+    };
+    // An `if let Ok` drops the error by skipping its block.
+    let is_inside = |node: Node<'_>| by.kind() != NodeKind::If && by.contains(node);
+    let nodes = scope_of(by).own_descendants();
+    nodes
+        .filter(|node| by.precedes(*node) || is_inside(*node))
+        .find(is_success)
+}
+
+/// Reports the writer that a call creates, if it is written and dropped without a flush.
+fn unflushed(trees: &Trees<'_>, body: &Body, point: &Point) -> Option<Finding> {
+    let call = library_call(point).filter(|call| {
+        matches!(
+            call.name.as_str(),
+            "new" | "with_capacity" | "create" | "open"
+        )
+    })?;
+    let path = call.path.map_or("", |path| path.as_str());
+    let harm = match call.path.map(|path| path.as_str()) {
+        Some("std::io::BufWriter") => "the error of its last write is lost",
+        Some("tokio::io::BufWriter" | "tokio::io::BufStream" | "futures::io::BufWriter") => {
+            "its buffered data is lost"
+        }
+        _ if matches!(call.name.as_str(), "create" | "open")
+            && opens_async_file(trees.at(body.id, point)?) =>
+        {
+            "its last write may be unfinished or fail unnoticed"
+        }
+        _ => return None,
+    };
+
+    let made = trees.at(body.id, point)?;
+    let is_wrapper = |outer: &Node<'_>| {
+        matches!(outer.kind(), NodeKind::Await | NodeKind::Try)
+            || matches!(
+                outer.name(),
+                "unwrap" | "expect" | "map_err" | "context" | "with_context"
+            )
+    };
+    let value = made
+        .ancestors()
+        .take_while(is_wrapper)
+        .last()
+        .unwrap_or(made);
+    let write = *writes_of(trees, value, 0)?.last()?;
+    let is_discarded = known_medium(made) == Some(Medium::Other);
+    let end = success_after(made).or(path.contains("tokio::io").then_some(made));
+    end.filter(|_| !is_discarded)?;
+
+    let message = format!("this writer is dropped without a flush: {harm}");
+    let finding = Finding::new(&LINT, Certainty::Derived, place_of(made), message)
+        .because(
+            place_of(write),
+            "this write can return before the data is out",
+        )
+        .with_help("call `flush` and check its result before the writer is dropped");
+    Some(finding)
+}
+
+fn opens_async_file(open: Node<'_>) -> bool {
+    // The method `create` only sets an option.
+    if (open.kind(), open.name()) == (NodeKind::MethodCall, "create") {
+        return false;
+    }
+    let maker = lineage(open).find(|node| node.kind() == NodeKind::Call);
+    maker
+        .and_then(Node::path)
+        .is_some_and(|path| path.starts_with("tokio::fs::"))
+}
+
+/// Returns the writes to a writer, or `None` if it may be flushed or leaves the function.
+fn writes_of<'t>(trees: &'t Trees<'_>, writer: Node<'t>, n_calls: usize) -> Option<Vec<Node<'t>>> {
+    let of_variable = |variable: Node<'t>, n_calls: usize| {
+        let each = variable.uses().map(|used| writes_of(trees, used, n_calls));
+        Some(each.collect::<Option<Vec<_>>>()?.concat())
+    };
+    let user = writer.parent()?;
+    if let Some(target) = user.point().and_then(Point::certain_target) {
+        let position = user.children().position(|arg| arg == writer)?;
+        let param = trees
+            .of(target)?
+            .child(position)
+            .filter(|_| n_calls < MAX_CALLS)?;
+        return of_variable(param, n_calls + 1);
+    }
+
+    match (user.kind(), user.name()) {
+        (NodeKind::Let, _) => of_variable(user.child(1)?, n_calls),
+        (_, "drop") => Some(Vec::new()),
+        (_, "writeln" | "to_writer" | "to_writer_pretty" | "serialize_into") => Some(vec![user]),
+        (_, name) => has_verb(name, &["write"]).then(|| vec![user]),
+    }
+}

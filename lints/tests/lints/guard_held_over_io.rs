@@ -1,0 +1,154 @@
+//! Tests of `guard-held-over-io`.
+
+/// The declarations that all cases share.
+const PRELUDE: &str = r"
+use std::collections::HashMap;
+use std::io::{Read, Write};
+use std::net::{Shutdown, TcpStream};
+use std::sync::{Mutex, RwLock};
+";
+
+#[track_caller]
+fn check(text: &str) {
+    crate::marked::check("guard-held-over-io", &format!("{PRELUDE}{text}"));
+}
+
+#[test]
+fn one_peer_stops_the_users_of_a_collection() {
+    check(
+        r"
+pub struct Hub { peers: Mutex<Vec<TcpStream>>, named: Mutex<HashMap<u8, TcpStream>> }
+fn put(peer: &mut TcpStream) { peer.write_all(&[]); peer.write_all(&[]); }
+impl Hub {
+    pub fn len(&self) -> usize { let n = self.peers.lock().unwrap().len(); n + self.named.lock().unwrap().len() }
+    pub fn all(&self) {
+        let mut peers = self.peers.lock().unwrap();
+        for peer in &mut *peers { put(peer) } //~ warn until the peer acts
+    }
+    pub fn one(&self) { self.named.lock().unwrap().get_mut(&1).unwrap().write_all(&[]); } //~ warn
+    pub fn after(&self) { let mut peer = self.peers.lock().unwrap().pop().unwrap(); put(&mut peer) }
+    pub fn close(&self) { self.peers.lock().unwrap()[0].shutdown(Shutdown::Both); }
+}
+",
+    );
+}
+
+#[test]
+fn a_listener_keeps_out_the_writer_of_its_socket() {
+    check(
+        r"
+pub struct Link { both: Mutex<TcpStream>, asked: Mutex<TcpStream>, heard: Mutex<TcpStream> }
+impl Link {
+    pub fn listen(&self) { self.both.lock().unwrap().read(&mut []); } //~ warn
+    pub fn tell(&self) { self.both.lock().unwrap().write_all(&[]); }
+    pub fn ask(&self) { let mut s = self.asked.lock().unwrap(); s.write_all(&[]); s.read(&mut []); }
+    pub fn hint(&self) { self.asked.lock().unwrap().write_u8(1); }
+    pub fn hear(&self) { self.heard.lock().unwrap().read_u8(); } //~ warn
+    pub fn state(&self) { self.asked.lock().unwrap().peer_addr(); }
+    pub fn name(&self) { self.heard.lock().unwrap().peer_addr(); }
+}
+",
+    );
+}
+
+#[test]
+fn connecting_is_normal_only_under_the_lock_of_its_slot() {
+    check(
+        r"
+pub struct Pool { all: Mutex<Vec<TcpStream>>, slot: Mutex<Option<TcpStream>> }
+impl Pool {
+    pub fn len(&self) -> usize { self.all.lock().unwrap().len() }
+    pub fn clear(&self) { self.slot.lock().unwrap().take(); }
+    pub fn add(&self, to: &str) { let mut all = self.all.lock().unwrap(); all.push(TcpStream::connect(to).unwrap()); } //~ warn
+    pub fn set(&self, to: &str) { let mut slot = self.slot.lock().unwrap(); *slot = TcpStream::connect(to).ok(); Vec::new().push(1); }
+}
+",
+    );
+}
+
+#[test]
+fn limited_waits_and_files_are_silent() {
+    check(
+        r"
+use tokio::time::timeout;
+pub struct Node { n: tokio::sync::Mutex<u8>, permits: tokio::sync::Semaphore }
+async fn hear(s: &mut tokio::net::TcpStream) { s.read_u8().await; }
+async fn hear_briefly(s: &mut tokio::net::TcpStream, d: std::time::Duration) { timeout(d, hear(s)).await; }
+impl Node {
+    pub async fn get(&self) -> u8 { drop(self.permits.acquire().await); *self.n.lock().await }
+    pub async fn endless(&self, s: &mut tokio::net::TcpStream) { let _n = self.n.lock().await; hear(s).await } //~ warn
+    pub async fn limited(&self, s: &mut tokio::net::TcpStream, d: std::time::Duration) {
+        let _n = self.n.lock().await;
+        timeout(d, hear(s)).await;
+        timeout(d, s.read_u8()).await;
+        hear_briefly(s, d).await;
+        tokio::select! { _ = s.read_u8() => {} _ = tokio::time::sleep(d) => {} }
+    }
+    pub async fn file(&self, f: &mut std::fs::File) { let _n = self.n.lock().await; f.write_all(&[]); }
+    pub async fn permit(&self, s: &mut tokio::net::TcpStream) { let _p = self.permits.acquire().await; hear(s).await }
+    pub async fn http(&self, c: &reqwest::Client, to: &str) { let _n = self.n.lock().await; c.get(to).send().await; } //~ warn
+    pub async fn event(&self, e: &bus::Event) { let _n = self.n.lock().await; e.wait().await; }
+    pub async fn other(&self, c: &bus::Client, to: &str) { let _n = self.n.lock().await; c.get(to).send().await; }
+}
+",
+    );
+}
+
+#[test]
+fn a_timeout_on_the_socket_limits_the_wait() {
+    check(
+        r"
+pub struct Node { n: Mutex<u8> }
+impl Node {
+    pub fn get(&self) -> u8 { *self.n.lock().unwrap() }
+    pub fn hear(&self, s: &mut TcpStream, d: std::time::Duration) {
+        s.set_read_timeout(Some(d));
+        let _n = self.n.lock().unwrap();
+        s.read(&mut []);
+    }
+}
+",
+    );
+}
+
+#[test]
+fn parameters_of_one_name_are_one_lock() {
+    check(
+        r"
+pub fn hear(link: &Mutex<TcpStream>) { link.lock().unwrap().read(&mut []); } //~ warn
+pub fn tell(link: &Mutex<TcpStream>) { link.lock().unwrap().write_all(&[]); }
+pub fn alone(other: &Mutex<TcpStream>) { other.lock().unwrap().read(&mut []); }
+",
+    );
+}
+
+#[test]
+fn a_wait_for_a_child_keeps_out_its_killer() {
+    check(
+        r"
+use std::process::Child;
+pub struct Job { child: Mutex<Child>, all: std::sync::Barrier }
+impl Job {
+    pub fn finish(&self) { self.child.lock().unwrap().wait(); } //~ warn
+    pub fn end(&self) { self.child.lock().unwrap().kill(); }
+    pub fn reap(&self) { let mut child = self.child.lock().unwrap(); child.kill(); child.wait(); }
+    pub fn meet(&self) { let _child = self.child.lock().unwrap(); self.all.wait(); }
+}
+",
+    );
+}
+
+#[test]
+fn readers_do_not_keep_out_readers() {
+    check(
+        r"
+pub struct Node { fixed: RwLock<u8>, changed: RwLock<u8> }
+impl Node {
+    pub fn get(&self) -> u8 { *self.fixed.read().unwrap() }
+    pub fn set(&self) { *self.changed.write().unwrap() = 1; }
+    pub fn first(&self, s: &mut TcpStream) { let _n = self.fixed.read().unwrap(); s.read(&mut []); }
+    pub fn second(&self, s: &mut TcpStream) { let _n = self.changed.read().unwrap(); s.read(&mut []); } //~ warn
+}
+",
+    );
+}

@@ -1,0 +1,164 @@
+//! Tests of `swallowed-io-error`.
+
+/// The declarations that all cases share.
+const PRELUDE: &str = r"
+use std::fs::{self, File};
+use std::io::{self, BufWriter, ErrorKind, Write};
+use std::path::Path;
+";
+
+#[track_caller]
+fn check(text: &str) {
+    crate::marked::check("swallowed-io-error", &format!("{PRELUDE}{text}"));
+}
+
+#[test]
+fn a_dropped_error_is_followed_by_success() {
+    check(
+        r#"
+fn a(f: &mut File) -> io::Result<()> { let _ = f.flush(); Ok(()) } //~ warn success
+fn b(f: &mut File) -> io::Result<()> { f.sync_all().ok(); Ok(()) } //~ warn
+fn c(f: &mut File) -> io::Result<()> { let _unused = f.write_all(&[]); Ok(()) } //~ warn
+fn d(f: &File, p: &Path) { let _ = f.sync_all(); fs::remove_file(p); } //~ warn
+fn e(f: &File, job: Job) { let _ = f.sync_all(); job.ack(); } //~ warn
+fn f(f: &File, job: Job) { let _ = f.sync_all(); job.reply.send(Ok(())); } //~ warn
+fn g(f: &File) { let _ = f.sync_all(); let kept = Ok(()); drop(kept); }
+fn h(f: &File) -> io::Result<()> { let done = f.sync_all(); done?; Ok(()) }
+fn j(f: &File, r: io::Result<()>) -> io::Result<()> { if r.is_err() { let _ = f.sync_all(); } Ok(()) }
+fn k(f: &File) -> io::Result<()> { let _ = f.sync_all().map_err(|e| eprintln!("{e}")); Ok(()) }
+fn m(w: &mut impl Write, v: &mut Vec<u8>) -> io::Result<()> {
+    let _ = w.flush(); //~ warn
+    let _ = v.write_all(&[]);
+    let _ = io::stdout().flush();
+    fs::OpenOptions::new().write(true);
+    Ok(())
+}
+fn n(w: &mut BufWriter<Sink>) -> io::Result<()> { let _ = w.flush(); Ok(()) } //~ warn
+fn o(p: &Path) { let _ = fs::rename(p, p); }
+fn l(store: Store) -> io::Result<()> { let _ = store.write(1); Ok(()) }
+"#,
+    );
+}
+
+#[test]
+fn errors_of_sockets_are_silent() {
+    check(
+        r"
+fn a(s: &mut std::net::TcpStream) -> io::Result<()> { let _ = s.flush(); Ok(()) }
+fn b(s: &mut impl Write) -> io::Result<()> { let _ = s.flush(); Ok(()) }
+",
+    );
+}
+
+#[test]
+fn only_helpers_that_store_are_reported() {
+    check(
+        r"
+fn write_record(f: &mut File) -> io::Result<()> { f.write_all(&[]) }
+fn write_header(w: &mut impl Write) -> io::Result<()> { w.write_all(&[]) }
+fn write_hint(p: &Path) -> io::Result<()> { fs::write(p, []) }
+fn trace(f: &mut File) -> io::Result<()> { f.write_all(&[]) }
+fn all(f: &mut File, p: &Path) -> io::Result<()> {
+    let _ = write_record(f); //~ warn
+    let _ = write_header(f);
+    let _ = write_hint(p);
+    let _ = trace(f);
+    Ok(())
+}
+",
+    );
+}
+
+#[test]
+fn an_error_is_followed_out_of_helpers() {
+    check(
+        r#"
+fn save(p: &Path) -> io::Result<()> { fs::write(p, [])?; fs::rename(p, p) }
+fn outer(p: &Path) -> io::Result<()> { save(p) }
+fn close(p: &Path) -> io::Result<()> { let _ = outer(p); Ok(()) }
+fn stop(p: &Path) -> io::Result<()> { let _ = save(p); Ok(()) } //~ warn `save`
+#[test]
+fn test() -> io::Result<()> { let _ = save(Path::new("")); Ok(()) }
+"#,
+    );
+}
+
+#[test]
+fn a_branch_drops_the_error() {
+    check(
+        r#"
+fn a(p: &Path) -> io::Result<()> {
+    if let Err(e) = fs::rename(p, p) { //~ warn
+        if e.kind() == ErrorKind::StorageFull { fs::remove_file(p)?; }
+        return Ok(());
+    }
+    Ok(())
+}
+fn b(f: &File) -> io::Result<()> { match f.sync_all() { Ok(()) => {} Err(_) => {} } Ok(()) } //~ warn
+fn c(f: &File) -> io::Result<()> { if let Ok(()) = f.sync_all() {} Ok(()) } //~ warn
+fn j(f: &File) -> io::Result<()> { match f.sync_all() { Ok(()) => Ok(()), Err(_) => Ok(()) } } //~ warn
+fn k(f: &File, e: io::Error) -> io::Result<()> { if let Ok(()) = f.sync_all() { return Ok(()); } Err(e) }
+fn l(p: &Path) -> io::Result<()> { if let Ok(size) = fs::copy(p, p) { drop(size) } Ok(()) }
+fn d(f: &File) -> io::Result<()> { if let Err(e) = f.sync_all() { return Err(e); } Ok(()) }
+fn e(f: &File) -> io::Result<()> { if let Err(e) = f.sync_all() { eprintln!("{e}"); } Ok(()) }
+fn f(p: &Path) -> io::Result<()> { if let Err(_) = fs::rename(p, p) { fs::copy(p, p)?; } Ok(()) }
+fn g(f: &File) -> io::Result<bool> { if let Err(_) = f.sync_all() { return Ok(false); } Ok(true) }
+fn h(f: &File) -> io::Result<usize> {
+    let mut errors = Vec::new();
+    if let Err(e) = f.sync_all() { errors.push(e); } //~ warn
+    Ok(errors.len())
+}
+fn i(f: &File) -> io::Result<Vec<io::Error>> {
+    let mut errors = Vec::new();
+    if let Err(e) = f.sync_all() { errors.push(e); }
+    Ok(errors)
+}
+"#,
+    );
+}
+
+#[test]
+fn an_error_becomes_a_timeout() {
+    check(
+        r"
+enum Error { Timeout, Io, SlowTimeout(io::Error) }
+fn a(f: &File) -> Result<(), Error> { f.sync_all().map_err(|_| Error::Timeout) } //~ warn `Timeout`
+fn b(f: &File) -> Result<(), Error> { f.sync_all().map_err(|_| Error::Io) }
+fn c(f: &File) -> Result<(), Error> { f.sync_all().map_err(|e| Error::SlowTimeout(e)) }
+fn d(f: &File) -> Result<(), Error> {
+    match f.sync_all() { Ok(()) => Ok(()), Err(_) => Err(Error::Timeout) } //~ warn `Timeout`
+}
+fn e(f: &File, rx: std::sync::mpsc::Receiver<()>, d: std::time::Duration) -> bool {
+    if rx.recv_timeout(d).is_err() { return false; }
+    f.sync_all().is_ok() //~ warn timeout
+}
+fn f(f: &File, timeout: u8) -> bool { drop(timeout); f.sync_all().is_ok() }
+",
+    );
+}
+
+#[test]
+fn a_writer_is_dropped_without_a_flush() {
+    check(
+        r"
+fn put(w: &mut impl Write) -> io::Result<()> { w.write_all(&[]) }
+fn finish(w: &mut impl Write) -> io::Result<()> { w.flush() }
+fn a(f: File) -> io::Result<()> { let mut w = BufWriter::new(f); put(&mut w)?; Ok(()) } //~ warn last write
+fn b(f: File) -> io::Result<()> { let mut w = BufWriter::new(f); put(&mut w)?; finish(&mut w)?; Ok(()) }
+fn c(f: File) -> io::Result<impl Write> { let mut w = BufWriter::new(f); put(&mut w)?; Ok(w) }
+fn d(f: File) { let mut w = BufWriter::new(f); put(&mut w).unwrap(); }
+fn e() -> io::Result<()> { let mut w = BufWriter::with_capacity(1, io::stdout()); put(&mut w)?; Ok(()) }
+fn f(f: File) -> io::Result<()> { serde_json::to_writer(BufWriter::with_capacity(1, f), &1)?; Ok(()) } //~ warn
+async fn g(f: tokio::fs::File) { tokio::io::BufWriter::new(f).write_all(&[]).await; } //~ warn data is lost
+async fn h(p: &Path) -> io::Result<()> {
+    let mut file = tokio::fs::File::create(p).await?; //~ warn unfinished
+    file.write_all(&[]).await?;
+    let mut file = tokio::fs::OpenOptions::new().create(true).write(true).open(p).await.unwrap(); //~ warn
+    file.write_all(&[]).await?;
+    let mut file = fs::OpenOptions::new().append(true).open(p)?;
+    file.write_all(&[])?;
+    Ok(())
+}
+",
+    );
+}
