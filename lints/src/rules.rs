@@ -19,6 +19,7 @@ macro_rules! rules {
 }
 
 rules! {
+    blocking_in_async,
     cancel_unsafe_in_select,
     dashmap_guard_reentry,
     dashmap_mutation_in_iteration,
@@ -27,6 +28,8 @@ rules! {
     futurelock,
     guard_across_await,
     guard_held_over_blocking_wait,
+    guard_held_over_io,
+    handler_after_shutdown,
     let_underscore_guard,
     lock_order_inversion,
     lost_stop_signal,
@@ -37,6 +40,7 @@ rules! {
     reentrant_lock,
     restart_before_join,
     suppression_without_reason,
+    swallowed_io_error,
     task_outlives_owner,
     temporary_guard_extended,
     unawaited_future,

@@ -3,6 +3,7 @@
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 mod await_harm;
+mod blocking_in_async;
 mod cancel_unsafe_in_select;
 mod causes;
 mod closures_and_futures;
@@ -17,6 +18,8 @@ mod futurelock;
 mod futures;
 mod gates;
 mod guard_held_over_blocking_wait;
+mod guard_held_over_io;
+mod handler_after_shutdown;
 mod holders;
 mod levels;
 mod lock_arguments;
@@ -39,6 +42,7 @@ mod reported_once;
 mod restart_before_join;
 mod return_values;
 mod service_libraries;
+mod swallowed_io_error;
 mod task_outlives_owner;
 mod tasks;
 mod unshared_objects;
