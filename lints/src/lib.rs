@@ -3,9 +3,11 @@
 
 mod argument_order;
 mod baseline;
+mod callbacks;
 mod causes;
 mod config;
 mod context;
+mod data_flow;
 mod deadlock_cycles;
 mod deprecated;
 mod finding;
@@ -20,6 +22,7 @@ mod report;
 mod routes;
 mod rules;
 mod run;
+mod sections;
 mod suppressions;
 
 pub use baseline::{Baseline, BaselineEntry, BaselineError};

@@ -19,6 +19,8 @@ macro_rules! rules {
 }
 
 rules! {
+    callback_under_lock,
+    check_then_act,
     dashmap_guard_reentry,
     dashmap_mutation_in_iteration,
     dropped_task_handle,
@@ -27,6 +29,8 @@ rules! {
     lock_order_inversion,
     recursive_read,
     reentrant_lock,
+    refcell_borrow_across_await,
+    stale_map_slot,
     suppression_without_reason,
     temporary_guard_extended,
     unawaited_future,

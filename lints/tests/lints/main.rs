@@ -3,7 +3,9 @@
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 mod await_harm;
+mod callback_under_lock;
 mod causes;
+mod check_then_act;
 mod closures_and_futures;
 mod construction;
 mod dominators;
@@ -27,9 +29,11 @@ mod opponents;
 mod own_locks;
 mod passed_to_libraries;
 mod paths;
+mod refcell_borrow_across_await;
 mod reported_once;
 mod return_values;
 mod service_libraries;
+mod stale_map_slot;
 mod tasks;
 mod unshared_objects;
 mod unused_code;

@@ -1,0 +1,71 @@
+//! Finds the fields in which a callback is stored, and the fields from which a call takes it.
+
+use interlock_source::{Node, NodeKind, Trees};
+
+use crate::data_flow::bindings;
+use crate::sections::is_among;
+
+/// The maximum number of variables and calls through which a callback is followed.
+const MAX_STEPS: usize = 5;
+
+/// Methods that store an argument in their receiver.
+const STORES: &str = "get_or_insert insert or_insert push push_back replace send set";
+
+/// Returns the expressions that a value is reached through, from the value down to a variable or
+/// static.
+pub(crate) fn trail(value: Node<'_>) -> impl Iterator<Item = Node<'_>> {
+    std::iter::successors(Some(value), |node| match node.kind() {
+        NodeKind::Variable => node.definition().or_else(|| {
+            let mut outer = node.binding()?.ancestors();
+            let closure = outer.find(|own| own.kind() != NodeKind::Pattern)?;
+            closure.parent()?.receiver()
+        }),
+        NodeKind::Block => node.last_child(),
+        _ => node.child(0),
+    })
+}
+
+/// Returns the names of the fields and statics that a value is reached through, innermost first. A
+/// variable stands in if there is none.
+pub(crate) fn slots(value: Node<'_>) -> Vec<&'static str> {
+    let named = trail(value).filter(|node| matches!(node.kind(), NodeKind::Field | NodeKind::Path));
+    let names = named.map(Node::name).filter(|name| name.parse::<u8>().is_err());
+    let root = trail(value).last().map(Node::name);
+    names.chain(root).collect()
+}
+
+/// Returns the names of the fields, statics and variables in which a value is stored.
+pub(crate) fn stored_in<'t>(trees: &'t Trees<'t>, value: Node<'t>) -> Vec<&'static str> {
+    let mut names = Vec::new();
+    let mut open = vec![(value, 0)];
+    while let Some((value, n_steps)) = open.pop() {
+        let Some(parent) = value.parent().filter(|_| n_steps <= MAX_STEPS) else {
+            continue;
+        };
+        let further = |node: Node<'t>| (node, n_steps + 1);
+        let callee = parent.targets().first().and_then(|id| trees.of(*id));
+        match (parent.kind(), callee) {
+            (NodeKind::Let, _) => open.extend(bindings(parent).flat_map(Node::uses).map(further)),
+            (NodeKind::Assign, _) => names.extend(parent.child(1).into_iter().flat_map(slots)),
+            (NodeKind::FieldValue, _) => {
+                names.push(parent.name());
+                open.push((parent, n_steps));
+            }
+            (_, Some(callee)) => {
+                let mut pairs = parent.children().zip(callee.children());
+                let parameter = pairs.find(|(argument, _)| *argument == value);
+                let uses = parameter.into_iter().flat_map(|(_, own)| own.uses());
+                open.extend(uses.map(further));
+            }
+            (NodeKind::MethodCall, _) if is_among(parent.name(), STORES) => {
+                let container = parent.receiver().filter(|own| *own != value);
+                names.extend(container.into_iter().flat_map(slots));
+            }
+            (NodeKind::Call | NodeKind::Struct | NodeKind::Tuple | NodeKind::Block, _) => {
+                open.push((parent, n_steps));
+            }
+            _ => {}
+        }
+    }
+    names
+}

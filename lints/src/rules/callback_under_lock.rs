@@ -1,0 +1,361 @@
+//! `callback-under-lock`: a stored closure, listener, waker or destructor runs under a guard.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use interlock_source::{
+    Acquisition, Body, BodyId, BodyKind, Call, Dispatch, Effect, Held, LockClass, LockFamily, Node,
+    NodeKind, Overlap, Point, PointKind, Trees, Wait, Workspace,
+};
+
+use crate::callbacks::{slots, stored_in, trail};
+use crate::context::exclusive_on_either_side;
+use crate::data_flow::bindings;
+use crate::finding::{place, place_of};
+use crate::sections::{Sections, is_among};
+use crate::{Certainty, Finding, Level, LintContext, Place, Subject, declare_lint};
+
+declare_lint! {
+    /// ## What it finds
+    /// A stored closure or listener runs under a lock that it takes too, or that its public setter
+    /// takes. Also: a worker runs jobs under its queue's lock, a woken `poll` only tries the held
+    /// lock, or an upgraded `Weak` is dropped under the lock that its `Drop` takes.
+    ///
+    /// ## Why it matters
+    /// The callback waits for its own caller, the pool runs one job at a time, or the wake-up is
+    /// lost.
+    ///
+    /// ## Fires
+    /// ```rust,fires
+    /// pub struct Bell { hooks: std::sync::Mutex<Vec<Box<dyn Fn()>>> }
+    /// impl Bell {
+    ///     pub fn add(&self, hook: Box<dyn Fn()>) { self.hooks.lock().unwrap().push(hook); }
+    ///     pub fn ring(&self) {
+    ///         for hook in self.hooks.lock().unwrap().iter() {
+    ///             hook();
+    ///           //^^^^^^ a callback runs
+    ///         }
+    ///     }
+    /// }
+    /// ```
+    ///
+    /// ## Silent
+    /// ```rust,silent
+    /// pub fn ring(hooks: &std::sync::Mutex<Vec<Box<dyn Fn()>>>) {
+    ///     let hooks = std::mem::take(&mut *hooks.lock().unwrap());
+    ///     for hook in hooks { hook(); }
+    /// }
+    /// ```
+    ///
+    /// ## Limits
+    /// A callback is matched with its calls by the name of the field that stores it.
+    pub(crate) static LINT = {
+        id: "callback-under-lock",
+        level: Level::Warn,
+        summary: "a callback runs under a lock that it may need",
+        subject: Subject::ANY_LOCK,
+    }
+}
+
+/// The maximum number of calls between the holder of the guard and the callback.
+const MAX_CALLS: usize = 2;
+
+/// The code that needs the held lock, and the step that says what happens to it.
+type Opponent = (Place, &'static str);
+
+/// A call under a guard.
+struct Site<'t> {
+    /// The body that holds the guard, and its point that leads to the call.
+    holder: (&'t Body, &'t Point),
+    held: &'t Held,
+    body: &'t Body,
+    point: &'t Point,
+    call: &'t Call,
+}
+
+/// The code that a site's opponent is searched in.
+struct Search<'t> {
+    workspace: &'t Workspace,
+    trees: &'t Trees<'t>,
+    sections: Sections<'t>,
+    /// The acquisitions that closures and destructors make, by lock class.
+    takers: BTreeMap<LockClass, Vec<(&'t Body, Effect)>>,
+}
+
+pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
+    let workspace = context.workspace;
+    let mut sites = Vec::new();
+    for holder in context.production_points() {
+        for held in &holder.1.held {
+            collect(workspace, (holder, held), holder, 0, &mut sites);
+        }
+    }
+
+    let trees = workspace.trees();
+    let search = Search {
+        workspace,
+        trees: &trees,
+        sections: Sections::of(&trees),
+        takers: takers(workspace, &sites),
+    };
+    let mut seen = BTreeSet::new();
+    for site in &sites {
+        if let Some((what, opponent)) = search.judge(site)
+            && seen.insert(site.point.span)
+        {
+            findings.push(finding(site, what, opponent));
+        }
+    }
+}
+
+/// Collects the calls at or below a point that may run foreign code.
+fn collect<'t>(
+    workspace: &'t Workspace,
+    (holder, held): ((&'t Body, &'t Point), &'t Held),
+    (body, point): (&'t Body, &'t Point),
+    n_calls: usize,
+    into: &mut Vec<Site<'t>>,
+) {
+    let PointKind::Call(call) = &point.kind else {
+        return;
+    };
+    if held.argument.is_some() || held.acquisition.family == LockFamily::Semaphore {
+        return;
+    }
+
+    let is_special = is_among(&call.name, "and_then filter_map upgrade wake wake_by_ref");
+    if is_special || call.dispatch == Dispatch::Unknown || is_listener(workspace, body, call) {
+        into.push(Site { holder, held, body, point, call });
+    } else if let Some(target) = point.certain_target().filter(|_| n_calls < MAX_CALLS) {
+        let callee = workspace.body(target);
+        for inner in &callee.points {
+            collect(workspace, (holder, held), (callee, inner), n_calls + 1, into);
+        }
+    }
+}
+
+/// Returns `true` for a call through a trait of the caller's crate.
+fn is_listener(workspace: &Workspace, body: &Body, call: &Call) -> bool {
+    call.path.is_some_and(|path| {
+        path.split("::").next() == body.item.split("::").next()
+            && (call.targets.iter()).all(|target| workspace.body(*target).item != path)
+    })
+}
+
+/// Returns the acquisitions of the sites' locks that closures and destructors make.
+fn takers<'t>(
+    workspace: &'t Workspace,
+    sites: &[Site<'t>],
+) -> BTreeMap<LockClass, Vec<(&'t Body, Effect)>> {
+    let classes: BTreeSet<&LockClass> = sites.iter().map(Site::class).collect();
+    let mut takers: BTreeMap<LockClass, Vec<_>> = BTreeMap::new();
+    for body in workspace.bodies() {
+        let is_callback = body.kind == BodyKind::Closure || body.item.ends_with("::drop");
+        if !is_callback || workspace.is_non_production(body) {
+            continue;
+        }
+        for point in &body.points {
+            let is_held = |own: &Acquisition, _| classes.contains(&own.lock.class);
+            for effect in workspace.effects_where(body, point, is_held) {
+                let class = effect.acquisition.lock.class.clone();
+                takers.entry(class).or_default().push((body, effect));
+            }
+        }
+    }
+    takers
+}
+
+impl<'t> Site<'t> {
+    fn class(&self) -> &'t LockClass {
+        &self.held.acquisition.lock.class
+    }
+
+    /// Returns `true` if `wanted` cannot succeed on the thread that holds the guard.
+    fn blocks(&self, wanted: &Acquisition) -> bool {
+        exclusive_on_either_side(&self.held.acquisition, wanted)
+            && wanted.wait != Wait::Never
+            && !wanted.reentrant
+    }
+
+    /// Returns `true` if the value is reached through the held guard.
+    fn guards(&self, value: Node<'_>) -> bool {
+        let calls = self.held.chain.first().map(|step| step.span);
+        let start = calls.unwrap_or(self.held.acquisition.span);
+        trail(value).any(|node| node.span() == start)
+    }
+}
+
+impl<'t> Search<'t> {
+    /// Returns the description of the code that runs at a site, and its opponent.
+    fn judge(&self, site: &Site<'t>) -> Option<(&'static str, Opponent)> {
+        if site.call.name.starts_with("wake") {
+            return Some(("a task is woken", self.poller(site)?));
+        }
+        if is_among(&site.call.name, "and_then filter_map upgrade") {
+            return Some(("an upgraded `Weak` is dropped", self.destructor(site)?));
+        }
+
+        let is_listener = is_listener(self.workspace, site.body, site.call);
+        let node = self.trees.at(site.body.id, site.point)?;
+        let is_callback = is_listener || node.kind() == NodeKind::ValueCall;
+        let callee = node.child(0).filter(|_| is_callback)?;
+        let slot = *slots(callee).first()?;
+        let opponent = (self.registered(site, slot))
+            .or_else(|| self.implementation(site, slot))
+            .or_else(|| self.other_worker(site, callee))
+            .or_else(|| self.public_setter(site, slot));
+        Some(("a callback runs", opponent?))
+    }
+
+    fn takers(&self, site: &Site<'t>) -> impl Iterator<Item = &(&'t Body, Effect)> {
+        let all = self.takers.get(site.class()).into_iter().flatten();
+        all.filter(|(_, effect)| site.blocks(&effect.acquisition))
+    }
+
+    /// Finds a `poll` that only tries the held lock.
+    fn poller(&self, site: &Site<'t>) -> Option<Opponent> {
+        let poll = self.sections.on(&site.held.acquisition.lock).find(|other| {
+            other.acquisition.wait == Wait::Never && other.body.item.contains("::poll")
+        })?;
+        let step = "the woken task only tries the lock here, fails, and is not woken again";
+        Some((place(poll.point.span, &poll.body.item), step))
+    }
+
+    /// Finds a closure that is stored in `slot` and takes the held lock.
+    fn registered(&self, site: &Site<'t>, slot: &str) -> Option<Opponent> {
+        let (_, effect) = self.takers(site).find(|(body, _)| {
+            let closure = self.trees.of(body.id);
+            closure.is_some_and(|closure| stored_in(self.trees, closure).contains(&slot))
+        })?;
+        let step = "a registered closure takes the lock here, and waits for its own caller";
+        Some((place(effect.acquisition.span, &effect.item), step))
+    }
+
+    /// Finds a listener that takes the held lock by a way that `reentrant-lock` does not follow.
+    fn implementation(&self, site: &Site<'t>, slot: &str) -> Option<Opponent> {
+        let held = &site.held.acquisition.lock;
+        let effects = self.workspace.effects_where(site.holder.0, site.holder.1, |own, _| {
+            own.lock.class == held.class && site.blocks(own)
+        });
+        let is_known = |effect: &Effect| {
+            let lock = &effect.acquisition.lock;
+            lock.path == held.path || self.workspace.meeting(held, lock).is_some()
+        };
+        let effect = effects.iter().find(|effect| {
+            let mut calls = effect.chain.iter();
+            calls.any(|step| step.span == site.point.span) && effect.item != site.holder.0.item
+        });
+        let effect = effect.filter(|_| !effects.iter().any(is_known))?;
+        self.setters(site, slot).next()?;
+        let step = "a listener takes the lock here, and waits for its own caller";
+        Some((place(effect.acquisition.span, &effect.item), step))
+    }
+
+    /// Finds the other workers of a pool, if the callback is a job from the guarded queue.
+    fn other_worker(&self, site: &Site<'t>, job: Node<'t>) -> Option<Opponent> {
+        let id = site.body.id;
+        let is_pool = |node: &Node<'_>| match node.name() {
+            "recv" | "recv_timeout" => true,
+            "pop" | "pop_front" => self.workspace.runs_concurrently(id, id) == Overlap::Surely,
+            _ => false,
+        };
+        let taken = trail(job).find(is_pool).filter(|_| site.guards(job))?;
+        let step = "the other workers wait for the queue here, so one job runs at a time";
+        Some((place_of(taken), step))
+    }
+
+    /// Finds a public setter through which only code outside the workspace registers callbacks.
+    fn public_setter(&self, site: &Site<'t>, slot: &str) -> Option<Opponent> {
+        let is_open = |(body, _): &(&Body, &Point)| {
+            let text = self.workspace.digest_text(body.span);
+            let head = text.split("fn ").next().unwrap_or_default();
+            site.call.targets.is_empty()
+                && head.trim_end_matches("async ").ends_with("pub ")
+                && self.workspace.calls_of(body.id).next().is_none()
+        };
+        let (body, point) = self.setters(site, slot).find(is_open)?;
+        let step = "a callback that calls this setter waits for its own caller";
+        Some((place(point.span, &body.item), step))
+    }
+
+    /// Returns the sections of the held lock whose function stores a parameter in `slot`.
+    fn setters(&self, site: &Site<'t>, slot: &str) -> impl Iterator<Item = (&'t Body, &'t Point)> {
+        let stores = move |id: BodyId| {
+            let parameters = self.trees.of(id).into_iter().flat_map(Node::children);
+            let mut uses = parameters.filter(|own| own.name() != "self").flat_map(Node::uses);
+            uses.any(|variable| stored_in(self.trees, variable).contains(&slot))
+        };
+        let sections = self.sections.on(&site.held.acquisition.lock);
+        sections
+            .filter(move |own| site.blocks(&own.acquisition) && stores(own.body.id))
+            .map(|own| (own.body, own.point))
+    }
+
+    /// Finds the `Drop` of an upgraded value, if it takes the held lock.
+    fn destructor(&self, site: &Site<'t>) -> Option<Opponent> {
+        let (_, effect) = self.takers(site).find(|(body, _)| {
+            let owner = body.item.strip_suffix("::drop").and_then(|path| path.rsplit("::").next());
+            owner.is_some_and(|owner| {
+                let text = self.workspace.file(site.body.span.file).text();
+                text.contains(&format!("Weak<{owner}"))
+            })
+        })?;
+        let (holder, _) = site.holder;
+        let is_reported = holder.points.iter().any(|point| {
+            let effects = self.workspace.effects(holder, point);
+            point.held.contains(site.held)
+                && effects.iter().any(|own| own.acquisition.span == effect.acquisition.span)
+        });
+
+        let node = self.trees.at(site.body.id, site.point)?;
+        let upgrades = node.name() == "upgrade" || node.args().any(|own| own.name() == "upgrade");
+        let step = "if that was the last reference, `Drop` waits for the lock here for ever";
+        (upgrades && !is_reported && is_dropped(site, node))
+            .then(|| (place(effect.acquisition.span, &effect.item), step))
+    }
+}
+
+/// Returns `true` if the value may be dropped before the site's guard is.
+fn is_dropped(site: &Site<'_>, value: Node<'_>) -> bool {
+    let Some(parent) = value.parent() else {
+        return false;
+    };
+    match parent.kind() {
+        NodeKind::Closure => parent.parent().is_some_and(|call| is_dropped(site, call)),
+        NodeKind::MethodCall if is_among(parent.name(), "expect unwrap") => is_dropped(site, parent),
+        NodeKind::MethodCall => {
+            is_among(parent.name(), "any count filter find for_each is_none is_some is_some_and map map_or")
+        }
+        NodeKind::Let if site.held.variable.is_none() => false,
+        NodeKind::Let | NodeKind::Matches | NodeKind::Match | NodeKind::For => {
+            let mut variables = bindings(parent);
+            variables.any(|binding| !binding.uses().any(|own| is_kept(site, binding, own)))
+        }
+        _ => false,
+    }
+}
+
+/// Returns `true` if this use moves the variable on every path, or comes after the guard's end.
+fn is_kept(site: &Site<'_>, binding: Node<'_>, variable: Node<'_>) -> bool {
+    let mut between = variable.enclosing().take_while(|node| !node.contains(binding));
+    let is_moved = variable.parent().is_some_and(|parent| match parent.kind() {
+        NodeKind::Call | NodeKind::MethodCall => is_among(parent.name(), "Ok Some insert push"),
+        kind => matches!(kind, NodeKind::Return | NodeKind::Block | NodeKind::Arm),
+    });
+    let point = variable.enclosing().find_map(Node::point);
+    let is_late = site.body.id == site.holder.0.id
+        && point.is_some_and(|point| point.held.is_empty());
+    is_late || is_moved && between.all(|node| node.kind() != NodeKind::If)
+}
+
+fn finding(site: &Site<'_>, what: &str, (opponent, step): Opponent) -> Finding {
+    let (holder, class) = (site.holder.0, site.class());
+    let primary = place(site.point.span, &site.body.item);
+    let message = format!("{what} while `{class}` is held");
+    Finding::new(&LINT, Certainty::Derived, primary.clone(), message)
+        .because(place(site.held.acquisition.span, &holder.item), "guard acquired here")
+        .through_held(site.held)
+        .because(primary, format!("{what} here"))
+        .because(opponent, step)
+        .about([class])
+        .with_help("take the value out under the lock, and use it after the guard is dropped")
+}

@@ -1,0 +1,253 @@
+//! `stale-map-slot`: a key of a shared map is changed on the strength of an earlier look.
+
+use interlock_source::{LockFamily, Mode, Node, NodeKind, PointKind, Primitive, Workspace};
+
+use crate::data_flow::{
+    are_same, controls, is_claimed, is_discarded, neighbours, parameter_position, sources, spawns,
+};
+use crate::finding::place_of;
+use crate::sections::{ADDERS, Access, Section, Sections, is_among};
+use crate::{Certainty, Finding, Level, LintContext, Subject, declare_lint};
+
+declare_lint! {
+    /// ## What it finds
+    /// A shared map holds tasks, senders or waiters. Code looks at a key and changes it later, with
+    /// nothing held in between. Or a clean-up removes a key that a successor may own, or an entry
+    /// is registered after the work that removes it has started.
+    ///
+    /// ## Why it matters
+    /// A task runs on without a handle, a successor is removed, or a waiter is never answered.
+    ///
+    /// ## Fires
+    /// ```rust,fires
+    /// use tokio::task::AbortHandle;
+    /// pub fn swap(runs: &dashmap::DashMap<u32, AbortHandle>, id: u32, next: AbortHandle) {
+    ///     if let Some((_, old)) = runs.remove(&id) { old.abort(); }
+    ///     runs.insert(id, next);
+    ///        //^^^^^^ this `insert` may overwrite
+    /// }
+    /// ```
+    ///
+    /// ## Silent
+    /// ```rust,silent
+    /// use tokio::task::AbortHandle;
+    /// pub fn swap(runs: &dashmap::DashMap<u32, AbortHandle>, id: u32, next: AbortHandle) {
+    ///     if let Some(old) = runs.insert(id, next) { old.abort(); }
+    /// }
+    /// ```
+    ///
+    /// ## Limits
+    /// Map operations are followed one call deep. Keys are compared by their spelling.
+    pub(crate) static LINT = {
+        id: "stale-map-slot",
+        level: Level::Warn,
+        summary: "a key of a shared map is changed although another task may have changed it",
+        subject: Subject::ANY_LOCK,
+    }
+}
+
+/// Functions that tell whether an entry is still in use.
+const LIVENESS: &str = "is_closed is_empty is_finished ptr_eq receiver_count same_channel \
+                        strong_count upgrade";
+
+/// Methods that end the work behind an entry.
+const STOPS: &str = "abort cancel close notify_one send shutdown stop store try_send";
+
+pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
+    let trees = context.workspace.trees();
+    let sections = Sections::of(&trees);
+    let is_wanted = |section: &Section<'_>, all: &[Section<'_>]| {
+        section.acquisition.family != LockFamily::Cell
+            && (section.has_partner(all) || may_act_alone(section))
+    };
+    for all in sections.functions(is_wanted) {
+        for act in all.iter().filter(|act| !act.is_checked) {
+            let found = match act.verb {
+                "insert" => overwritten(context.workspace, &sections, &all, act)
+                    .or_else(|| registered_late(&all, act))
+                    .or_else(|| asked_early(&sections, act)),
+                "remove" => swept(&sections, &all, act).or_else(|| cleaned(&sections, &all, act)),
+                _ => None,
+            };
+            findings.extend(found.map(|found| found.about([&act.section.lock().class])));
+        }
+    }
+}
+
+/// Returns `true` for an exclusive section in a `Drop`, or in a function that creates a channel.
+fn may_act_alone(section: &Section<'_>) -> bool {
+    let makes_channel = section.body.points.iter().any(|point| {
+        matches!(&point.kind, PointKind::Call(call) if call.name == "channel")
+    });
+    section.acquisition.mode == Mode::Exclusive
+        && (makes_channel || section.body.item.ends_with("::drop"))
+}
+
+/// Finds an `insert` that relies on an earlier look which found the key vacant.
+fn overwritten<'t>(
+    workspace: &Workspace,
+    sections: &Sections<'t>,
+    all: &[Access<'t>],
+    act: &Access<'t>,
+) -> Option<Finding> {
+    let look = looks(all, act).find(|look| {
+        are_same(look.key(), act.key())
+            && (look.is("remove")
+                || look.is("contains contains_key get get_mut") && controls(look.site, act.site))
+    })?;
+    let starts = |node: Node<'t>| {
+        spawns(workspace, node) && look.site.precedes(node) && controls(look.site, node)
+    };
+    let is_lost = stores_live_value(act) || neighbours(act.site).any(starts);
+    let is_racy = sections.may_race(&act.section, &act.section) && !is_claimed(act.site);
+    (is_discarded(act.node) && is_lost && is_racy).then(|| {
+        let message = "this `insert` may overwrite the entry of a concurrent call";
+        finding(act, message)
+            .because(place_of(look.site), "the key is looked at here, and the map is released")
+            .because(place_of(look.site), "a second call sees the same, and inserts too")
+            .because(place_of(act.site), "one entry is lost, with its task or its waiters")
+            .with_help("use `entry`, or handle the value that `insert` returns")
+    })
+}
+
+/// Finds an `insert` that follows the spawn of the task which removes the key.
+fn registered_late<'t>(all: &[Access<'t>], act: &Access<'t>) -> Option<Finding> {
+    let mut removals = all.iter().filter(|other| is_removal_of(other, act));
+    let (removal, spawn) = removals.find_map(|other| Some((other, spawn_around(other.site)?)))?;
+    let is_waiting = neighbours(removal.site)
+        .any(|node| node.is_loop() || is_among(node.name(), "cancelled notified recv"));
+    (spawn.precedes(act.site) && spawn.held().is_empty()).then(|| {
+        finding(act, "the entry is inserted after its task has started")
+            .because(place_of(spawn), "the task starts here")
+            .because(place_of(removal.site), "a quick task removes the key first")
+            .because(place_of(act.site), "the entry then stays for ever")
+            .with_help("hold the map's lock from before the spawn until the entry is in")
+            .at_most(if is_waiting { Level::Note } else { Level::Warn })
+    })
+}
+
+/// Finds a waiter that is registered after its request has been sent.
+fn asked_early<'t>(sections: &Sections<'t>, act: &Access<'t>) -> Option<Finding> {
+    let key = act.key()?.binding()?;
+    act.values()
+        .find(|value| value.primitive() == Some(Primitive::Sender))?;
+    let request = neighbours(act.site).find(|node| {
+        (node.name().starts_with("send") || node.name().starts_with("write"))
+            && node.precedes(act.site)
+            && node.point().is_some_and(|point| point.held.is_empty())
+            && (node.args().flat_map(sources)).any(|part| part.binding() == Some(key))
+    })?;
+    let rival = sections.rival(act, |other| {
+        other.is("remove") && other.fields == act.fields && other.section.body.id != act.section.body.id
+    })?;
+    let found = finding(act, "the waiter is registered after its request is sent")
+        .because(place_of(request), "the request is sent here")
+        .because(place_of(rival.site), "a quick answer finds no waiter here")
+        .because(place_of(act.site), "the waiter is then never answered");
+    Some(found.with_help("insert the waiter before the request is sent"))
+}
+
+/// Finds a `remove` that relies on an earlier look which found the entry dead.
+fn swept<'t>(sections: &Sections<'t>, all: &[Access<'t>], act: &Access<'t>) -> Option<Finding> {
+    let look = looks(all, act).find(|look| {
+        let is_same_key = look.is("get get_mut") && are_same(look.key(), act.key());
+        let is_listed = look.is("iter") && act.key().is_some_and(|key| sources(key).contains(&look.site));
+        (is_same_key && controls(look.site, act.site) || is_listed) && tests_liveness(look, act)
+    })?;
+    let rival = sections.rival(act, |other| other.is(ADDERS) && other.fields == act.fields)?;
+    let found = finding(act, "this `remove` may take an entry that is in use again")
+        .because(place_of(look.site), "the entry is found unused here, and the map is released")
+        .because(place_of(rival.site), "another task may renew the entry here")
+        .because(place_of(act.site), "the renewed entry is removed");
+    Some(found.with_help("test the entry again under the lock, as `remove_if` and `retain` do"))
+}
+
+/// Returns `true` if the statement of `look` asks whether the entry is still in use.
+fn tests_liveness<'t>(look: &Access<'t>, act: &Access<'t>) -> bool {
+    let own = look.node.enclosing();
+    let statement = own.take_while(|node| node.kind() != NodeKind::Block).last();
+    let mut parts = statement.into_iter().flat_map(Node::descendants);
+    parts.any(|part| is_among(part.name(), LIVENESS) && !act.site.precedes(part))
+}
+
+/// Finds a clean-up that removes a key without asking whose entry it is.
+fn cleaned<'t>(sections: &Sections<'t>, all: &[Access<'t>], act: &Access<'t>) -> Option<Finding> {
+    let is_drop = act.section.body.item.ends_with("::drop");
+    let is_owner = |own: &Access<'t>| {
+        own.is("insert")
+            && is_removal_of(act, own)
+            && (spawn_around(act.site).is_some() || serves_between(own, act))
+    };
+    let own = all.iter().find(|own| is_owner(own));
+    let is_tested = looks(all, act).any(|look| look.is("get") && controls(look.site, act.site));
+    if !(is_drop || own.is_some()) || is_tested {
+        return None;
+    }
+
+    let replaces = |other: &Access<'t>| {
+        other.is("insert") && other.fields == act.fields && stops_predecessor(other)
+    };
+    let is_reused = |own: &&Access<'t>| {
+        let is_given = own.key().and_then(parameter_position).is_some();
+        let is_vacant = all.iter().any(|look| controls(look.site, own.site));
+        is_given && !is_vacant && is_discarded(own.node) && stores_live_value(own) && !is_reply(own)
+    };
+    let rival = sections.rival(act, replaces).or(own.filter(is_reused).cloned())?;
+    let found = finding(act, "this clean-up may remove the entry of a successor")
+        .because(place_of(rival.site), "a successor takes over the key here")
+        .because(place_of(act.site), "the predecessor ends later, and removes the key");
+    Some(found.with_help("remove the entry only if it is still this one: compare an id or pointer"))
+}
+
+/// Returns `true` if a loop runs between the two accesses.
+fn serves_between<'t>(first: &Access<'t>, last: &Access<'t>) -> bool {
+    neighbours(last.site)
+        .any(|node| node.is_loop() && first.site.precedes(node) && node.precedes(last.site))
+}
+
+/// Returns `true` if the value that an `insert` displaces is told to stop.
+fn stops_predecessor(insert: &Access<'_>) -> bool {
+    neighbours(insert.site).any(|node| {
+        is_among(node.name(), STOPS)
+            && node.receiver().is_some_and(|old| sources(old).contains(&insert.site))
+    })
+}
+
+/// Returns the earlier accesses to the map of `act`.
+fn looks<'a, 't>(all: &'a [Access<'t>], act: &'a Access<'t>) -> impl Iterator<Item = &'a Access<'t>> {
+    all.iter()
+        .filter(|look| look.fields == act.fields && look.is_apart_from(act))
+}
+
+fn is_removal_of<'t>(removal: &Access<'t>, insert: &Access<'t>) -> bool {
+    removal.is("remove")
+        && removal.section.lock().class == insert.section.lock().class
+        && removal.fields == insert.fields
+        && are_same(removal.key(), insert.key())
+}
+
+/// Returns the spawn of the task that evaluates `node`.
+fn spawn_around(node: Node<'_>) -> Option<Node<'_>> {
+    let mut outer = node.ancestors();
+    outer.find(|spawn| spawn.spawned().is_some_and(|task| task.contains(node)))
+}
+
+/// Returns `true` if the inserted value contains a handle, a sender or something to wait on.
+fn stores_live_value(insert: &Access<'_>) -> bool {
+    let is_live = |node: Node<'_>| {
+        let is_used_up = node.parent().and_then(Node::receiver) == Some(node);
+        node.content().is_some_and(|kind| kind != Primitive::Atomic) && !is_used_up
+    };
+    let is_made = |node: Node<'_>| node.kind() != NodeKind::Field && is_live(node);
+    insert.values().flat_map(sources).any(is_made)
+}
+
+/// Returns `true` if the inserted value waits for one reply, so that its key is a request's id.
+fn is_reply(insert: &Access<'_>) -> bool {
+    let mut types = insert.values().filter_map(Node::content_type);
+    types.any(|path| path.contains("oneshot"))
+}
+
+fn finding(act: &Access<'_>, message: &str) -> Finding {
+    Finding::new(&LINT, Certainty::Derived, place_of(act.site), message)
+}

@@ -1,0 +1,159 @@
+//! Tests of `callback-under-lock`.
+
+use crate::marked::check;
+
+#[test]
+fn a_registered_closure_takes_the_lock() {
+    check(
+        "callback-under-lock",
+        r"
+use std::sync::{Arc, Mutex, RwLock};
+struct Hook { run: Box<dyn Fn()> }
+struct Bus { hooks: Mutex<Vec<Hook>>, n: RwLock<u32>, done: Box<dyn Fn()>, idle: Box<dyn Fn()> }
+impl Bus {
+    fn add(&self, run: impl Fn()) { self.hooks.lock().unwrap().push(Hook { run: Box::new(run) }); }
+    fn count(&self) -> usize { self.hooks.lock().unwrap().len() }
+    fn emit(&self) {
+        self.hooks.lock().unwrap().iter().for_each(|hook| (hook.run)()); //~ warn registered closure
+    }
+    fn finish(&self) { (self.done)(); } //~ warn
+    fn write(&self) { let n = self.n.write().unwrap(); self.finish(); (self.idle)(); }
+    fn read(&self) { let n = self.n.read().unwrap(); (self.done)(); }
+}
+fn setup(bus: Arc<Bus>, other: &mut Bus) {
+    let (own, weak) = (bus.clone(), Arc::downgrade(&bus));
+    let hook = move || { own.count(); };
+    bus.add(hook);
+    other.done = Box::new(move || { weak.upgrade().unwrap().n.read(); });
+    other.idle = Box::new(move || { bus.n.try_read(); });
+}
+",
+    );
+}
+
+#[test]
+fn a_listener_takes_the_lock_through_its_own_pointer() {
+    check(
+        "callback-under-lock",
+        r"
+use std::sync::{Arc, Mutex};
+trait Listener { fn told(&self); }
+struct Bus { listeners: Mutex<Vec<Arc<dyn Listener>>> }
+impl Bus {
+    fn add(&self, listener: Arc<dyn Listener>) { self.listeners.lock().unwrap().push(listener); }
+    fn count(&self) -> usize { self.listeners.lock().unwrap().len() }
+    fn emit(&self) {
+        for listener in self.listeners.lock().unwrap().iter() { listener.told(); } //~ warn a listener
+    }
+}
+struct Counter { bus: Arc<Bus> }
+impl Listener for Counter { fn told(&self) { self.bus.count(); } }
+",
+    );
+}
+
+#[test]
+fn only_an_uncalled_public_setter_counts() {
+    check(
+        "callback-under-lock",
+        r"
+use std::sync::Mutex;
+type Hook = Mutex<Option<Box<dyn Fn()>>>;
+pub trait Listener { fn told(&self); }
+pub struct Panel { open: Mutex<Option<Box<dyn Listener>>>, private: Hook, used: Hook }
+impl Panel {
+    pub fn set(&self, own: Box<dyn Listener>) { *self.open.lock().unwrap() = Some(own); }
+    fn set_private(&self, hook: Box<dyn Fn()>) { *self.private.lock().unwrap() = Some(hook); }
+    pub fn set_used(&self, hook: Box<dyn Fn()>) { *self.used.lock().unwrap() = Some(hook); }
+    pub fn init(&self) { self.set_used(Box::new(|| {})); }
+    pub fn tell(&self) {
+        if let Some(own) = &*self.open.lock().unwrap() { own.told(); } //~ warn this setter
+        if let Some(hook) = &*self.private.lock().unwrap() { hook(); }
+        if let Some(hook) = &*self.used.lock().unwrap() { hook(); }
+    }
+}
+",
+    );
+}
+
+#[test]
+fn a_worker_runs_jobs_under_the_queue() {
+    check(
+        "callback-under-lock",
+        r"
+use std::sync::{mpsc::Receiver, Arc, Mutex};
+type Job = Box<dyn FnOnce() + Send>;
+fn receive(jobs: &Mutex<Receiver<Job>>, log: &Mutex<u32>) {
+    while let Ok(job) = jobs.lock().unwrap().recv() { job(); } //~ warn one job at a time
+    let job = jobs.lock().unwrap().recv().unwrap();
+    let log = log.lock().unwrap();
+    job();
+}
+fn main() {
+    let jobs: Arc<Mutex<Vec<Job>>> = Arc::default();
+    for _ in 0..4 {
+        let jobs = jobs.clone();
+        std::thread::spawn(move || {
+            while let Some(job) = jobs.lock().unwrap().pop() { job(); } //~ warn
+        });
+    }
+    while let Some(job) = jobs.lock().unwrap().pop() { job(); }
+}
+",
+    );
+}
+
+#[test]
+fn a_woken_poll_only_tries_the_lock() {
+    check(
+        "callback-under-lock",
+        r"
+use std::{sync::Mutex, task::Waker};
+pub struct Shared { tried: Mutex<u32>, awaited: Mutex<u32> }
+impl Shared {
+    pub fn poll(&self) { self.tried.try_lock(); self.awaited.lock(); }
+    pub fn peek(&self) { self.awaited.try_lock(); }
+    pub fn lost(&self, waker: Waker) { let own = self.tried.lock(); waker.wake(); } //~ warn only tries
+    pub fn slow(&self, waker: Waker) { let own = self.awaited.lock(); waker.wake(); }
+}
+",
+    );
+}
+
+#[test]
+fn an_upgraded_value_is_dropped_under_the_lock() {
+    check(
+        "callback-under-lock",
+        r"
+use std::sync::{Arc, Mutex, Weak};
+static ALL: Mutex<Vec<Weak<Entry>>> = Mutex::new(Vec::new());
+pub struct Entry { key: u32 }
+impl Drop for Entry { fn drop(&mut self) { ALL.lock().unwrap().pop(); } }
+pub fn find(key: u32) -> Option<Arc<Entry>> {
+    let all = ALL.lock().unwrap();
+    if let Some(entry) = all.first().and_then(Weak::upgrade) { //~ warn last reference
+        if entry.key == key { return Some(entry); }
+    }
+    None
+}
+pub fn first() -> Option<Arc<Entry>> {
+    let all = ALL.lock().unwrap();
+    if let Some(entry) = all.first().and_then(Weak::upgrade) { return Some(entry); }
+    None
+}
+pub fn count() -> usize {
+    ALL.lock().unwrap().iter().filter_map(Weak::upgrade).count() //~ warn
+}
+pub fn list() -> Vec<Arc<Entry>> {
+    ALL.lock().unwrap().iter().filter_map(Weak::upgrade).collect()
+}
+pub fn later() {
+    let entry = ALL.lock().unwrap().first().and_then(Weak::upgrade);
+    let all = ALL.lock().unwrap();
+    let other = all.first().and_then(Weak::upgrade);
+    drop(all);
+    other::show(&other);
+}
+",
+    );
+}

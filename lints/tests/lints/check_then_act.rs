@@ -1,0 +1,226 @@
+//! Tests of `check-then-act`.
+
+use crate::marked::check;
+
+#[test]
+fn an_unwrap_relies_on_the_check() {
+    check(
+        "check-then-act",
+        r"
+use std::{collections::HashMap, sync::{Arc, Mutex, atomic::AtomicBool}};
+use tokio::{sync::{mpsc::Sender, oneshot}, task::JoinHandle};
+
+pub struct State { jobs: Vec<u32>, log: Vec<u32>, names: HashMap<u32, u32> }
+pub struct Queue { state: Mutex<State>, turn: Mutex<()> }
+impl Queue {
+    fn is_idle(&self) -> bool { self.state.lock().unwrap().jobs.is_empty() }
+    pub fn next(&self) -> u32 {
+        if self.is_idle() { return 0; }
+        self.state.lock().unwrap().jobs.pop().unwrap() //~ warn panics
+    }
+    pub fn first(&self) -> u32 {
+        if self.is_idle() { 0 } else { self.state.lock().unwrap().jobs[0] } //~ warn
+    }
+    pub fn name(&self, id: u32, other: u32) {
+        let Some(_) = self.state.lock().unwrap().names.get(&id).copied() else { return };
+        self.state.lock().unwrap().names.remove(&other).unwrap();
+        self.state.lock().unwrap().names.get(&id).cloned().unwrap(); //~ warn
+    }
+    pub fn careful(&self) -> u32 {
+        if self.is_idle() { return 0; }
+        self.state.lock().unwrap().log.pop().unwrap();
+        self.state.lock().unwrap().jobs.pop().unwrap_or(0)
+    }
+    pub fn undecided(&self) -> u32 {
+        self.is_idle();
+        self.state.lock().unwrap().jobs.pop().unwrap()
+    }
+    pub fn in_turn(&self) -> u32 {
+        let _turn = self.turn.lock().unwrap();
+        if self.is_idle() { return 0; }
+        self.state.lock().unwrap().jobs.pop().unwrap()
+    }
+}
+pub fn only_grows(all: &Mutex<Vec<u32>>) -> u32 {
+    if all.lock().unwrap().is_empty() { return 0; }
+    all.lock().unwrap()[0]
+}
+",
+    );
+}
+
+#[test]
+fn a_task_is_started_twice() {
+    check(
+        "check-then-act",
+        r"
+use std::{collections::HashMap, sync::{Arc, Mutex, atomic::AtomicBool}};
+use tokio::{sync::{mpsc::Sender, oneshot}, task::JoinHandle};
+
+pub struct State { running: bool, n_starts: u32 }
+pub struct Service { state: Mutex<State>, busy: AtomicBool }
+impl Service {
+    pub fn start(&self) {
+        if self.state.lock().unwrap().running { return; }
+        tokio::spawn(async {});
+        self.state.lock().unwrap().n_starts = 1;
+        self.state.lock().unwrap().running = true; //~ warn second call
+    }
+    pub fn stop(&self) {
+        if !self.state.lock().unwrap().running { return; }
+        tokio::spawn(async {});
+        self.state.lock().unwrap().running = false;
+    }
+    pub fn mark(&self) {
+        tokio::spawn(async {});
+        if !self.state.lock().unwrap().running { self.state.lock().unwrap().running = true; }
+    }
+    pub fn claimed(&self) {
+        if self.busy.swap(true, SeqCst) || self.state.lock().unwrap().running { return; }
+        tokio::spawn(async {});
+        self.state.lock().unwrap().running = true;
+    }
+}
+",
+    );
+}
+
+#[test]
+fn a_waiter_is_queued_too_late() {
+    check(
+        "check-then-act",
+        r"
+use std::{collections::HashMap, sync::{Arc, Mutex, atomic::AtomicBool}};
+use tokio::{sync::{mpsc::Sender, oneshot}, task::JoinHandle};
+
+pub struct State { done: bool, quiet: bool, waiters: Vec<oneshot::Sender<()>>, log: Vec<u32> }
+pub struct Latch { state: Mutex<State> }
+impl Latch {
+    pub fn open(&self) {
+        let mut state = self.state.lock().unwrap();
+        state.done = true;
+        state.log.clear();
+        for waiter in state.waiters.drain(..) { waiter.send(()); }
+    }
+    pub fn hush(&self) { self.state.lock().unwrap().quiet = true; }
+    pub fn wait(&self, tx: oneshot::Sender<()>) {
+        if self.state.lock().unwrap().done { return; }
+        self.state.lock().unwrap().log.push(1);
+        self.state.lock().unwrap().waiters.push(tx); //~ warn never woken
+    }
+    pub fn unrelated(&self, tx: oneshot::Sender<()>) {
+        if self.state.lock().unwrap().quiet { return; }
+        self.state.lock().unwrap().waiters.push(tx);
+    }
+    pub fn checked_again(&self, tx: oneshot::Sender<()>) {
+        if self.state.lock().unwrap().done { return; }
+        let mut state = self.state.lock().unwrap();
+        if !state.done { state.waiters.push(tx); }
+    }
+}
+",
+    );
+}
+
+#[test]
+fn a_worker_retires_before_a_new_job() {
+    check(
+        "check-then-act",
+        r"
+use std::{collections::HashMap, sync::{Arc, Mutex, atomic::AtomicBool}};
+use tokio::{sync::{mpsc::Sender, oneshot}, task::JoinHandle};
+
+pub struct State { jobs: Vec<u32>, active: bool, n_rounds: u32 }
+pub struct Pump { state: Mutex<State> }
+impl Pump {
+    pub fn add(&self) -> bool {
+        let mut state = self.state.lock().unwrap();
+        state.jobs.push(1);
+        !state.active
+    }
+    pub fn work(&self) {
+        loop {
+            let job = self.state.lock().unwrap().jobs.pop();
+            if job.is_none() {
+                self.state.lock().unwrap().n_rounds = 0;
+                self.state.lock().unwrap().active = false; //~ warn left behind
+                return;
+            }
+        }
+    }
+    pub fn drain(&self) {
+        loop {
+            let job = self.state.lock().unwrap().jobs.pop();
+            let Some(job) = job else { break };
+        }
+        self.state.lock().unwrap().active = false; //~ warn
+    }
+}
+",
+    );
+}
+
+#[test]
+fn state_is_written_after_a_join() {
+    check(
+        "check-then-act",
+        r"
+use std::{collections::HashMap, sync::{Arc, Mutex, atomic::AtomicBool}};
+use tokio::{sync::{mpsc::Sender, oneshot}, task::JoinHandle};
+
+pub struct State { running: bool, task: Option<JoinHandle<()>> }
+pub struct Service { state: Mutex<State> }
+impl Service {
+    pub fn start(&self) {
+        let mut state = self.state.lock().unwrap();
+        state.task = Some(tokio::spawn(async {}));
+    }
+    pub fn forget(&self) { self.state.lock().unwrap().task = None; }
+    pub async fn stop(&self) {
+        let task = self.state.lock().unwrap().task.take();
+        if let Some(task) = task { let _ = task.await; }
+        self.state.lock().unwrap().running = false; //~ warn successor
+    }
+    pub async fn stop_first(&self, other: JoinHandle<()>) {
+        let task = self.state.lock().unwrap().task.take();
+        other.await;
+        self.state.lock().unwrap().running = false;
+        if let Some(task) = task { let _ = task.await; }
+    }
+}
+",
+    );
+}
+
+#[test]
+fn a_start_that_waits_for_the_flag_is_no_rival() {
+    check(
+        "check-then-act",
+        r"
+use std::{collections::HashMap, sync::{Arc, Mutex, atomic::AtomicBool}};
+use tokio::{sync::{mpsc::Sender, oneshot}, task::JoinHandle};
+
+pub struct State { running: bool, task: Option<JoinHandle<()>> }
+pub struct Service { state: Mutex<State> }
+impl Service {
+    pub fn start(&self) {
+        let mut state = self.state.lock().unwrap();
+        if state.running { return; }
+        state.task = Some(tokio::spawn(async {}));
+    }
+    pub fn forget(&self) { self.state.lock().unwrap().task = None; }
+    pub async fn stop(&self) {
+        let task = self.state.lock().unwrap().task.take();
+        if let Some(task) = task { let _ = task.await; }
+        self.state.lock().unwrap().running = false;
+    }
+    pub async fn stop_first(&self, other: JoinHandle<()>) {
+        let task = self.state.lock().unwrap().task.take();
+        other.await;
+        self.state.lock().unwrap().running = false;
+        if let Some(task) = task { let _ = task.await; }
+    }
+}
+",
+    );
+}

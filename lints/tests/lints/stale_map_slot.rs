@@ -1,0 +1,241 @@
+//! Tests of `stale-map-slot`.
+
+use crate::marked::check;
+
+#[test]
+fn an_insert_after_a_look_loses_a_task() {
+    check(
+        "stale-map-slot",
+        r#"
+use std::{collections::HashMap, sync::{Arc, Mutex, atomic::AtomicBool}};
+use tokio::{sync::{mpsc::Sender, oneshot}, task::JoinHandle};
+
+pub struct Runs { live: Mutex<HashMap<u32, JoinHandle<()>>>, turn: Mutex<()>, busy: AtomicBool }
+impl Runs {
+    fn has(&self, id: &u32) -> bool { self.live.lock().unwrap().contains_key(id) }
+    fn put(&self, id: u32, run: JoinHandle<()>) { self.live.lock().unwrap().insert(id, run); }
+    fn guard(&self) -> std::sync::MutexGuard<'_, HashMap<u32, JoinHandle<()>>> { self.live.lock().unwrap() }
+    pub fn helpers(&self, id: u32, run: JoinHandle<()>) {
+        if self.has(&id) { return; }
+        self.put(id.clone(), run); //~ warn a second call
+    }
+    pub fn guards(&self, id: u32, run: JoinHandle<()>) {
+        let known = self.guard().contains_key(&id);
+        let key = id.clone();
+        if !known { let _ = self.guard().insert(key, run); } //~ warn
+    }
+    pub fn removed(&self, id: u32, run: JoinHandle<()>) {
+        self.guard().remove(&id);
+        self.put(id, run); //~ warn
+    }
+    pub fn other_key(&self, id: u32, to: u32, run: JoinHandle<()>) {
+        if !self.has(&id) { self.put(to, run); }
+    }
+    pub fn undecided(&self, id: u32, run: JoinHandle<()>) {
+        if self.has(&id) { println!("again"); }
+        self.put(id, run);
+    }
+    pub fn checked_again(&self, id: u32, run: JoinHandle<()>) {
+        if self.has(&id) { return; }
+        let mut live = self.live.lock().unwrap();
+        if !live.contains_key(&id) { live.insert(id, run); }
+    }
+    pub fn handled(&self, id: u32, run: JoinHandle<()>) {
+        if self.has(&id) { return; }
+        let old = self.guard().insert(id, run);
+        if let Some(old) = old { old.abort(); }
+    }
+    pub fn in_turn(&self, id: u32, run: JoinHandle<()>) {
+        let _turn = self.turn.lock().unwrap();
+        if !self.has(&id) { self.put(id, run); }
+    }
+    pub fn claimed(&self, id: u32, run: JoinHandle<()>) {
+        if self.busy.swap(true, SeqCst) { return; }
+        if !self.has(&id) { self.put(id, run); }
+    }
+    pub fn alone(&mut self, id: u32, run: JoinHandle<()>) {
+        if !self.has(&id) { self.put(id, run); }
+    }
+}
+"#,
+    );
+}
+
+#[test]
+fn a_plain_value_counts_only_with_a_spawn() {
+    check(
+        "stale-map-slot",
+        r"
+use std::{collections::HashMap, sync::{Arc, Mutex, atomic::AtomicBool}};
+use tokio::{sync::{mpsc::Sender, oneshot}, task::JoinHandle};
+
+pub struct Cache { known: dashmap::DashMap<u32, u32> }
+fn launch() { tokio::spawn(async {}); }
+impl Cache {
+    pub fn fill(&self, id: u32) {
+        launch();
+        if !self.known.contains_key(&id) { self.known.insert(id, 1); }
+        launch();
+    }
+    pub fn fetch(&self, id: u32) {
+        if self.known.contains_key(&id) { return; }
+        self.known.insert(id, 1); //~ warn
+        launch();
+    }
+}
+",
+    );
+}
+
+#[test]
+fn a_sweep_removes_a_renewed_entry() {
+    check(
+        "stale-map-slot",
+        r"
+use std::{collections::HashMap, sync::{Arc, Mutex, atomic::AtomicBool}};
+use tokio::{sync::{mpsc::Sender, oneshot}, task::JoinHandle};
+
+pub struct Hub { topics: dashmap::DashMap<u32, Vec<u32>>, fixed: dashmap::DashMap<u32, Vec<u32>> }
+impl Hub {
+    pub fn join(&self, id: u32) { self.topics.entry(id).or_default().push(1); }
+    pub fn leave(&self, id: u32) {
+        let unused = self.topics.get(&id).is_some_and(|all| all.is_empty());
+        if unused { self.topics.remove(&id); } //~ warn renew
+    }
+    pub fn sweep(&self) {
+        let ids: Vec<u32> = self.topics.iter().filter(|e| e.is_empty()).map(|e| *e.key()).collect();
+        for id in ids { self.topics.remove(&id); } //~ warn
+    }
+    pub fn clear(&self) {
+        let ids: Vec<u32> = self.topics.iter().map(|e| *e.key()).collect();
+        for id in ids { self.topics.remove(&id); }
+    }
+    pub fn other_key(&self, id: u32, other: u32) {
+        let unused = self.topics.get(&id).is_some_and(|all| all.is_empty());
+        let any = self.topics.iter().any(|all| all.is_empty());
+        if unused && any { self.topics.remove(&other); }
+        self.topics.remove(&id);
+    }
+    pub fn never_renewed(&self, id: u32) {
+        let unused = self.fixed.get(&id).is_some_and(|all| all.is_empty());
+        if unused { self.fixed.remove(&id); }
+    }
+}
+",
+    );
+}
+
+#[test]
+fn a_quick_task_ends_before_it_is_registered() {
+    check(
+        "stale-map-slot",
+        r"
+use std::{collections::HashMap, sync::{Arc, Mutex, atomic::AtomicBool}};
+use tokio::{sync::{mpsc::Sender, oneshot}, task::JoinHandle};
+
+pub struct Runs { live: Arc<Mutex<HashMap<u32, JoinHandle<()>>>> }
+impl Runs {
+    pub fn late(&self) {
+        let (id, live) = (fresh(), self.live.clone());
+        let run = tokio::spawn(async move { live.lock().unwrap().remove(&id); });
+        self.live.lock().unwrap().insert(id, run); //~ warn quick task
+    }
+    pub fn slow(&self) {
+        let (id, live) = (fresh(), self.live.clone());
+        let run = tokio::spawn(async move { while more() {} live.lock().unwrap().remove(&id); });
+        self.live.lock().unwrap().insert(id, run); //~ note
+    }
+    pub fn locked(&self) {
+        let (id, live) = (fresh(), self.live.clone());
+        let mut all = self.live.lock().unwrap();
+        let run = tokio::spawn(async move { live.lock().unwrap().remove(&id); });
+        all.insert(id, run);
+    }
+    pub fn other_key(&self) {
+        let (id, live) = (fresh(), self.live.clone());
+        let run = tokio::spawn(async move { live.lock().unwrap().remove(&0); });
+        self.live.lock().unwrap().insert(id, run);
+    }
+}
+",
+    );
+}
+
+#[test]
+fn an_answer_overtakes_its_waiter() {
+    check(
+        "stale-map-slot",
+        r"
+use std::{collections::HashMap, sync::{Arc, Mutex, atomic::AtomicBool}};
+use tokio::{sync::{mpsc::Sender, oneshot}, task::JoinHandle};
+
+pub struct Client { out: Sender<u32>, pending: Mutex<HashMap<u32, oneshot::Sender<u32>>> }
+impl Client {
+    pub fn answer(&self, id: u32) { self.pending.lock().unwrap().remove(&id); }
+    pub async fn late(&self, id: u32) {
+        let (tx, rx) = oneshot::channel();
+        self.out.send(id).await;
+        self.pending.lock().unwrap().insert(id, tx); //~ warn quick answer
+    }
+    pub async fn early(&self, id: u32) {
+        let (tx, rx) = oneshot::channel();
+        self.out.send(0).await;
+        log(id);
+        self.pending.lock().unwrap().insert(id, tx);
+        self.out.send(id).await;
+    }
+}
+",
+    );
+}
+
+#[test]
+fn a_clean_up_removes_the_successor() {
+    check(
+        "stale-map-slot",
+        r"
+use std::{collections::HashMap, sync::{Arc, Mutex, atomic::AtomicBool}};
+use tokio::{sync::{mpsc::Sender, oneshot}, task::JoinHandle};
+
+pub struct Peers { all: Mutex<HashMap<u32, Sender<u32>>> }
+impl Peers {
+    pub async fn serve(&self, id: u32, tx: Sender<u32>) {
+        self.all.lock().unwrap().insert(id, tx);
+        while more().await {}
+        self.all.lock().unwrap().remove(&id); //~ warn successor
+    }
+    pub async fn unique(&self, tx: Sender<u32>) {
+        let id = fresh();
+        self.all.lock().unwrap().insert(id, tx);
+        while more().await {}
+        self.all.lock().unwrap().remove(&id);
+    }
+    pub async fn short(&self, id: u32, tx: Sender<u32>) {
+        while more().await {}
+        self.all.lock().unwrap().insert(id, tx);
+        self.all.lock().unwrap().remove(&id);
+        while more().await {}
+    }
+    pub async fn refusing(&self, id: u32, tx: Sender<u32>) {
+        { let mut all = self.all.lock().unwrap(); if all.contains_key(&id) { return; } all.insert(id, tx); }
+        while more().await {}
+        self.all.lock().unwrap().remove(&id);
+    }
+}
+pub struct Runs { live: Mutex<HashMap<u32, JoinHandle<()>>> }
+impl Runs {
+    pub fn put(&self, id: u32, run: JoinHandle<()>) {
+        if let Some(old) = self.live.lock().unwrap().insert(id, run) { old.abort(); }
+    }
+    pub fn cancel(&self, id: u32) { self.live.lock().unwrap().remove(&id); }
+}
+pub struct Ticket { runs: Arc<Runs>, peers: Arc<Peers>, id: u32 }
+impl Drop for Ticket {
+    fn drop(&mut self) {
+        self.runs.live.lock().unwrap().remove(&self.id); //~ warn
+        self.peers.all.lock().unwrap().remove(&self.id);
+    }
+}
+",
+    );
+}
