@@ -1,6 +1,6 @@
 //! Finds the fields in which a callback is stored, and the fields from which a call takes it.
 
-use interlock_source::{Node, NodeKind, Trees};
+use interlock_source::{Node, NodeKind, Trees, Workspace};
 
 use crate::data_flow::bindings;
 use crate::sections::is_among;
@@ -25,18 +25,35 @@ pub(crate) fn trail(value: Node<'_>) -> impl Iterator<Item = Node<'_>> {
     })
 }
 
-/// Returns the names of the fields and statics that a value is reached through, innermost first. A
-/// variable stands in if there is none.
-pub(crate) fn slots(value: Node<'_>) -> Vec<&'static str> {
-    let named = trail(value).filter(|node| matches!(node.kind(), NodeKind::Field | NodeKind::Path));
-    let names = named.map(Node::name).filter(|name| name.parse::<u8>().is_err());
-    let root = trail(value).last().map(Node::name);
-    names.chain(root).collect()
+/// Returns `true` if a value that is stored in `store` may be the one that `callee` calls. The two
+/// must share the name of a field, and must not be reached through different locks.
+pub(crate) fn feeds<'t>(workspace: &Workspace, store: Node<'t>, callee: Node<'t>) -> bool {
+    let lock = |value| Some(&trail(value).find_map(Node::acquisition)?.lock);
+    let names = match store.kind() {
+        NodeKind::FieldValue => vec![store.name()],
+        _ => slots(store),
+    };
+    let locks = lock(store).zip(lock(callee));
+    slots(callee)
+        .first()
+        .is_some_and(|slot| names.contains(slot))
+        && locks.is_none_or(|(first, second)| workspace.may_be_one_lock(first, second))
 }
 
-/// Returns the names of the fields, statics and variables in which a value is stored.
-pub(crate) fn stored_in<'t>(trees: &'t Trees<'t>, value: Node<'t>) -> Vec<&'static str> {
-    let mut names = Vec::new();
+/// Returns the names of the fields and statics that a value is reached through, innermost first. A
+/// variable stands in if there is none.
+fn slots(value: Node<'_>) -> Vec<&'static str> {
+    let named = trail(value).filter(|node| matches!(node.kind(), NodeKind::Field | NodeKind::Path));
+    let names = named
+        .map(Node::name)
+        .filter(|name| name.parse::<u8>().is_err());
+    let root = trail(value).last().map(Node::name);
+    names.chain(root.filter(|name| *name != "self")).collect()
+}
+
+/// Returns the struct fields, assignment targets and collections in which a value is stored.
+pub(crate) fn stored_in<'t>(trees: &'t Trees<'t>, value: Node<'t>) -> Vec<Node<'t>> {
+    let mut stores = Vec::new();
     let mut open = vec![(value, 0)];
     while let Some((value, n_steps)) = open.pop() {
         let Some(parent) = value.parent().filter(|_| n_steps <= MAX_STEPS) else {
@@ -46,9 +63,9 @@ pub(crate) fn stored_in<'t>(trees: &'t Trees<'t>, value: Node<'t>) -> Vec<&'stat
         let callee = parent.targets().first().and_then(|id| trees.of(*id));
         match (parent.kind(), callee) {
             (NodeKind::Let, _) => open.extend(bindings(parent).flat_map(Node::uses).map(further)),
-            (NodeKind::Assign, _) => names.extend(parent.child(1).into_iter().flat_map(slots)),
+            (NodeKind::Assign, _) => stores.extend(parent.child(1)),
             (NodeKind::FieldValue, _) => {
-                names.push(parent.name());
+                stores.push(parent);
                 open.push((parent, n_steps));
             }
             (_, Some(callee)) => {
@@ -58,14 +75,14 @@ pub(crate) fn stored_in<'t>(trees: &'t Trees<'t>, value: Node<'t>) -> Vec<&'stat
                 open.extend(uses.map(further));
             }
             (NodeKind::MethodCall, _) if is_among(parent.name(), STORES) => {
-                let container = parent.receiver().filter(|own| *own != value);
-                names.extend(container.into_iter().flat_map(slots));
+                stores.extend(parent.receiver());
             }
+            (NodeKind::Call, _) if parent.spawned().is_some() => {}
             (NodeKind::Call | NodeKind::Struct | NodeKind::Tuple | NodeKind::Block, _) => {
                 open.push((parent, n_steps));
             }
             _ => {}
         }
     }
-    names
+    stores
 }

@@ -141,5 +141,6 @@ pub(crate) fn neighbours(node: Node<'_>) -> impl Iterator<Item = Node<'_>> {
 
 /// Returns `true` if an atomic exchange lets only one caller reach `act`.
 pub(crate) fn is_claimed(act: Node<'_>) -> bool {
-    neighbours(act).any(|node| is_among(node.name(), "compare_exchange swap") && controls(node, act))
+    neighbours(act)
+        .any(|node| is_among(node.name(), "compare_exchange swap") && controls(node, act))
 }

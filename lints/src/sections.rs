@@ -4,15 +4,17 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use interlock_source::{
-    Acquisition, Body, BodyId, LockClass, LockFamily, LockRef, Mode, Node, NodeKind, Overlap,
-    Point, PointKind, Trees, Workspace,
+    Acquisition, Body, BodyId, BodyKind, Held, LockClass, LockFamily, LockRef, Mode, Node,
+    NodeKind, Overlap, Point, PointKind, Trees, Workspace,
 };
 
 use crate::data_flow::{bindings, controls, parameter_position, plain};
 
+/// The maximum number of callers that are searched for a loop.
+const MAX_CALLERS: usize = 6;
+
 /// Methods that turn the result of a lock call into the guard, or the guard into its data.
-const UNWRAPPERS: &str =
-    "as_mut as_ref deref deref_mut expect map_err ok unwrap unwrap_or_else";
+const UNWRAPPERS: &str = "as_mut as_ref deref deref_mut expect map_err ok unwrap unwrap_or_else";
 
 /// Methods that add an element to a collection.
 pub(crate) const ADDERS: &str = "entry extend insert push push_back";
@@ -138,7 +140,10 @@ impl<'t> Sections<'t> {
         let is_exclusive =
             |own: &Section<'_>| workspace.exclusive(own.body.id, own.lock()).is_some();
         let gates = outer_locks(workspace, first);
+        let is_own =
+            [Some(first.body.id), first.point.certain_target()].contains(&Some(second.body.id));
         workspace.runs_concurrently(first.body.id, second.body.id) != Overlap::Never
+            && !(is_own && is_run_by_one_loop(workspace, first))
             && !(is_exclusive(first) && is_exclusive(second))
             && !outer_locks(workspace, second)
                 .iter()
@@ -209,7 +214,7 @@ impl<'t> Access<'t> {
     /// Returns `true` if `later` locks the same object anew, and no guard is held over both.
     pub(crate) fn is_apart_from(&self, later: &Access<'t>) -> bool {
         let (first, second) = (&self.section, &later.section);
-        let is_kept = |held: &interlock_source::Held| {
+        let is_kept = |held: &Held| {
             held.acquisition.span == first.acquisition.span || first.point.held.contains(held)
         };
         first.body.id == second.body.id
@@ -252,6 +257,31 @@ fn acquisitions(body: &Body) -> impl Iterator<Item = (&Point, &Arc<Acquisition>)
         PointKind::Acquire(acquisition) => Some((point, acquisition)),
         _ => None,
     })
+}
+
+/// Returns `true` if a single chain of calls leads to the section from a loop, and no other loop
+/// spawns that chain. One task then runs the section again and again.
+fn is_run_by_one_loop(workspace: &Workspace, section: &Section<'_>) -> bool {
+    let (mut body, mut is_repeated) = (section.body, section.point.in_loop);
+    for _ in 0..MAX_CALLERS {
+        let mut calls = workspace.calls_of(body.id);
+        match (calls.next(), calls.next()) {
+            (None, _) => break,
+            (Some((caller, call)), None) => {
+                (body, is_repeated) = (caller, is_repeated | call.in_loop)
+            }
+            _ => return false,
+        }
+    }
+
+    let is_started_often = body.parent.is_some_and(|parent| {
+        let parent = workspace.body(parent);
+        parent.points.iter().any(|point| {
+            matches!(&point.kind, PointKind::Spawn(spawn) if spawn.body == Some(body.id))
+                && (point.in_loop || parent.kind == BodyKind::Closure)
+        })
+    });
+    is_repeated && !is_started_often
 }
 
 /// Returns the locks that the section's function or all its callers hold around it.

@@ -7,7 +7,7 @@ use interlock_source::{
     NodeKind, Overlap, Point, PointKind, Trees, Wait, Workspace,
 };
 
-use crate::callbacks::{slots, stored_in, trail};
+use crate::callbacks::{feeds, stored_in, trail};
 use crate::context::exclusive_on_either_side;
 use crate::data_flow::bindings;
 use crate::finding::{place, place_of};
@@ -47,7 +47,8 @@ declare_lint! {
     /// ```
     ///
     /// ## Limits
-    /// A callback is matched with its calls by the name of the field that stores it.
+    /// A callback is matched with its calls by the name of the field that stores it. Public
+    /// setters are reported once per file.
     pub(crate) static LINT = {
         id: "callback-under-lock",
         level: Level::Warn,
@@ -58,6 +59,9 @@ declare_lint! {
 
 /// The maximum number of calls between the holder of the guard and the callback.
 const MAX_CALLS: usize = 2;
+
+/// The step for a public setter. A file usually repeats that design, so it is reported once.
+const SETTER: &str = "a callback that calls this setter waits for its own caller";
 
 /// The code that needs the held lock, and the step that says what happens to it.
 type Opponent = (Place, &'static str);
@@ -100,7 +104,8 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
     let mut seen = BTreeSet::new();
     for site in &sites {
         if let Some((what, opponent)) = search.judge(site)
-            && seen.insert(site.point.span)
+            && seen.insert((site.point.span.file, Some(site.point.span)))
+            && (opponent.1 != SETTER || seen.insert((site.point.span.file, None)))
         {
             findings.push(finding(site, what, opponent));
         }
@@ -124,11 +129,23 @@ fn collect<'t>(
 
     let is_special = is_among(&call.name, "and_then filter_map upgrade wake wake_by_ref");
     if is_special || call.dispatch == Dispatch::Unknown || is_listener(workspace, body, call) {
-        into.push(Site { holder, held, body, point, call });
+        into.push(Site {
+            holder,
+            held,
+            body,
+            point,
+            call,
+        });
     } else if let Some(target) = point.certain_target().filter(|_| n_calls < MAX_CALLS) {
         let callee = workspace.body(target);
         for inner in &callee.points {
-            collect(workspace, (holder, held), (callee, inner), n_calls + 1, into);
+            collect(
+                workspace,
+                (holder, held),
+                (callee, inner),
+                n_calls + 1,
+                into,
+            );
         }
     }
 }
@@ -194,48 +211,66 @@ impl<'t> Search<'t> {
             return Some(("an upgraded `Weak` is dropped", self.destructor(site)?));
         }
 
-        let is_listener = is_listener(self.workspace, site.body, site.call);
+        let is_listener = site.call.path.is_some_and(|path| {
+            let owner = path.rsplit("::").nth(1).unwrap_or_default();
+            self.mentions(site, &format!("dyn {owner}"))
+        });
         let node = self.trees.at(site.body.id, site.point)?;
         let is_callback = is_listener || node.kind() == NodeKind::ValueCall;
         let callee = node.child(0).filter(|_| is_callback)?;
-        let slot = *slots(callee).first()?;
-        let opponent = (self.registered(site, slot))
-            .or_else(|| self.implementation(site, slot))
+        let opponent = (self.registered(site, callee))
+            .or_else(|| self.implementation(site, callee))
             .or_else(|| self.other_worker(site, callee))
-            .or_else(|| self.public_setter(site, slot));
+            .or_else(|| self.public_setter(site, callee));
         Some(("a callback runs", opponent?))
+    }
+
+    /// Returns `true` if the site's file spells out a type. Trees do not record such types.
+    fn mentions(&self, site: &Site<'t>, ty: &str) -> bool {
+        self.workspace.file(site.body.span.file).text().contains(ty)
+    }
+
+    /// Returns `true` if `value` is stored where `callee` is taken from.
+    fn reaches(&self, value: Node<'t>, callee: Node<'t>) -> bool {
+        let mut stores = stored_in(self.trees, value).into_iter();
+        stores.any(|store| feeds(self.workspace, store, callee))
     }
 
     fn takers(&self, site: &Site<'t>) -> impl Iterator<Item = &(&'t Body, Effect)> {
         let all = self.takers.get(site.class()).into_iter().flatten();
-        all.filter(|(_, effect)| site.blocks(&effect.acquisition))
+        all.filter(|(_, effect)| effect.assumed.is_none() && site.blocks(&effect.acquisition))
     }
 
     /// Finds a `poll` that only tries the held lock.
     fn poller(&self, site: &Site<'t>) -> Option<Opponent> {
-        let poll = self.sections.on(&site.held.acquisition.lock).find(|other| {
-            other.acquisition.wait == Wait::Never && other.body.item.contains("::poll")
-        })?;
+        let poll = self
+            .sections
+            .on(&site.held.acquisition.lock)
+            .find(|other| {
+                other.acquisition.wait == Wait::Never && other.body.item.contains("::poll")
+            })?;
         let step = "the woken task only tries the lock here, fails, and is not woken again";
         Some((place(poll.point.span, &poll.body.item), step))
     }
 
-    /// Finds a closure that is stored in `slot` and takes the held lock.
-    fn registered(&self, site: &Site<'t>, slot: &str) -> Option<Opponent> {
+    /// Finds a closure that is stored as `callee` and takes the held lock.
+    fn registered(&self, site: &Site<'t>, callee: Node<'t>) -> Option<Opponent> {
         let (_, effect) = self.takers(site).find(|(body, _)| {
             let closure = self.trees.of(body.id);
-            closure.is_some_and(|closure| stored_in(self.trees, closure).contains(&slot))
+            body.id != site.holder.0.id && closure.is_some_and(|own| self.reaches(own, callee))
         })?;
         let step = "a registered closure takes the lock here, and waits for its own caller";
         Some((place(effect.acquisition.span, &effect.item), step))
     }
 
     /// Finds a listener that takes the held lock by a way that `reentrant-lock` does not follow.
-    fn implementation(&self, site: &Site<'t>, slot: &str) -> Option<Opponent> {
+    fn implementation(&self, site: &Site<'t>, callee: Node<'t>) -> Option<Opponent> {
         let held = &site.held.acquisition.lock;
-        let effects = self.workspace.effects_where(site.holder.0, site.holder.1, |own, _| {
-            own.lock.class == held.class && site.blocks(own)
-        });
+        let effects = self
+            .workspace
+            .effects_where(site.holder.0, site.holder.1, |own, _| {
+                own.lock.class == held.class && site.blocks(own) && held.class.is_declaration()
+            });
         let is_known = |effect: &Effect| {
             let lock = &effect.acquisition.lock;
             lock.path == held.path || self.workspace.meeting(held, lock).is_some()
@@ -245,7 +280,7 @@ impl<'t> Search<'t> {
             calls.any(|step| step.span == site.point.span) && effect.item != site.holder.0.item
         });
         let effect = effect.filter(|_| !effects.iter().any(is_known))?;
-        self.setters(site, slot).next()?;
+        self.setters(site, callee).next()?;
         let step = "a listener takes the lock here, and waits for its own caller";
         Some((place(effect.acquisition.span, &effect.item), step))
     }
@@ -264,7 +299,7 @@ impl<'t> Search<'t> {
     }
 
     /// Finds a public setter through which only code outside the workspace registers callbacks.
-    fn public_setter(&self, site: &Site<'t>, slot: &str) -> Option<Opponent> {
+    fn public_setter(&self, site: &Site<'t>, callee: Node<'t>) -> Option<Opponent> {
         let is_open = |(body, _): &(&Body, &Point)| {
             let text = self.workspace.digest_text(body.span);
             let head = text.split("fn ").next().unwrap_or_default();
@@ -272,17 +307,22 @@ impl<'t> Search<'t> {
                 && head.trim_end_matches("async ").ends_with("pub ")
                 && self.workspace.calls_of(body.id).next().is_none()
         };
-        let (body, point) = self.setters(site, slot).find(is_open)?;
-        let step = "a callback that calls this setter waits for its own caller";
-        Some((place(point.span, &body.item), step))
+        let (body, point) = self.setters(site, callee).find(is_open)?;
+        Some((place(point.span, &body.item), SETTER))
     }
 
-    /// Returns the sections of the held lock whose function stores a parameter in `slot`.
-    fn setters(&self, site: &Site<'t>, slot: &str) -> impl Iterator<Item = (&'t Body, &'t Point)> {
+    /// Returns the sections of the held lock whose function stores a parameter as `callee`.
+    fn setters(
+        &self,
+        site: &Site<'t>,
+        callee: Node<'t>,
+    ) -> impl Iterator<Item = (&'t Body, &'t Point)> {
         let stores = move |id: BodyId| {
             let parameters = self.trees.of(id).into_iter().flat_map(Node::children);
-            let mut uses = parameters.filter(|own| own.name() != "self").flat_map(Node::uses);
-            uses.any(|variable| stored_in(self.trees, variable).contains(&slot))
+            let mut uses = parameters
+                .filter(|own| own.name() != "self")
+                .flat_map(Node::uses);
+            uses.any(|variable| self.reaches(variable, callee))
         };
         let sections = self.sections.on(&site.held.acquisition.lock);
         sections
@@ -293,17 +333,19 @@ impl<'t> Search<'t> {
     /// Finds the `Drop` of an upgraded value, if it takes the held lock.
     fn destructor(&self, site: &Site<'t>) -> Option<Opponent> {
         let (_, effect) = self.takers(site).find(|(body, _)| {
-            let owner = body.item.strip_suffix("::drop").and_then(|path| path.rsplit("::").next());
-            owner.is_some_and(|owner| {
-                let text = self.workspace.file(site.body.span.file).text();
-                text.contains(&format!("Weak<{owner}"))
-            })
+            let owner = body
+                .item
+                .strip_suffix("::drop")
+                .and_then(|path| path.rsplit("::").next());
+            owner.is_some_and(|owner| self.mentions(site, &format!("Weak<{owner}")))
         })?;
         let (holder, _) = site.holder;
         let is_reported = holder.points.iter().any(|point| {
             let effects = self.workspace.effects(holder, point);
             point.held.contains(site.held)
-                && effects.iter().any(|own| own.acquisition.span == effect.acquisition.span)
+                && effects
+                    .iter()
+                    .any(|own| own.acquisition.span == effect.acquisition.span)
         });
 
         let node = self.trees.at(site.body.id, site.point)?;
@@ -321,10 +363,13 @@ fn is_dropped(site: &Site<'_>, value: Node<'_>) -> bool {
     };
     match parent.kind() {
         NodeKind::Closure => parent.parent().is_some_and(|call| is_dropped(site, call)),
-        NodeKind::MethodCall if is_among(parent.name(), "expect unwrap") => is_dropped(site, parent),
-        NodeKind::MethodCall => {
-            is_among(parent.name(), "any count filter find for_each is_none is_some is_some_and map map_or")
+        NodeKind::MethodCall if is_among(parent.name(), "expect unwrap") => {
+            is_dropped(site, parent)
         }
+        NodeKind::MethodCall => is_among(
+            parent.name(),
+            "any count filter find for_each is_none is_some is_some_and map map_or",
+        ),
         NodeKind::Let if site.held.variable.is_none() => false,
         NodeKind::Let | NodeKind::Matches | NodeKind::Match | NodeKind::For => {
             let mut variables = bindings(parent);
@@ -336,14 +381,16 @@ fn is_dropped(site: &Site<'_>, value: Node<'_>) -> bool {
 
 /// Returns `true` if this use moves the variable on every path, or comes after the guard's end.
 fn is_kept(site: &Site<'_>, binding: Node<'_>, variable: Node<'_>) -> bool {
-    let mut between = variable.enclosing().take_while(|node| !node.contains(binding));
+    let mut between = variable
+        .enclosing()
+        .take_while(|node| !node.contains(binding));
     let is_moved = variable.parent().is_some_and(|parent| match parent.kind() {
         NodeKind::Call | NodeKind::MethodCall => is_among(parent.name(), "Ok Some insert push"),
         kind => matches!(kind, NodeKind::Return | NodeKind::Block | NodeKind::Arm),
     });
     let point = variable.enclosing().find_map(Node::point);
-    let is_late = site.body.id == site.holder.0.id
-        && point.is_some_and(|point| point.held.is_empty());
+    let is_late =
+        site.body.id == site.holder.0.id && point.is_some_and(|point| point.held.is_empty());
     is_late || is_moved && between.all(|node| node.kind() != NodeKind::If)
 }
 
@@ -352,7 +399,10 @@ fn finding(site: &Site<'_>, what: &str, (opponent, step): Opponent) -> Finding {
     let primary = place(site.point.span, &site.body.item);
     let message = format!("{what} while `{class}` is held");
     Finding::new(&LINT, Certainty::Derived, primary.clone(), message)
-        .because(place(site.held.acquisition.span, &holder.item), "guard acquired here")
+        .because(
+            place(site.held.acquisition.span, &holder.item),
+            "guard acquired here",
+        )
         .through_held(site.held)
         .because(primary, format!("{what} here"))
         .because(opponent, step)

@@ -1,6 +1,6 @@
 //! `check-then-act`: a decision from one critical section is acted on in a later one.
 
-use interlock_source::{LockFamily, Node, NodeKind, Primitive, Trees};
+use interlock_source::{LockFamily, Node, Primitive, Trees};
 
 use crate::data_flow::{are_same, controls, is_claimed, neighbours, sources, spawns};
 use crate::finding::place_of;
@@ -10,8 +10,8 @@ use crate::{Certainty, Finding, Level, LintContext, Subject, declare_lint};
 declare_lint! {
     /// ## What it finds
     /// Code reads guarded state, releases the lock, and locks it again to act without a second
-    /// look. The act unwraps, starts a task, queues a waiter, marks a worker idle, or writes the
-    /// state after a join.
+    /// look. The act unwraps, starts a task, queues a waiter, marks a worker idle, clears a
+    /// copied buffer, or writes the state after a join.
     ///
     /// ## Why it matters
     /// Another thread changes the state in between. The result is a panic, a second task, or a
@@ -79,7 +79,12 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
         for act in all.iter().filter(|act| !act.is_checked) {
             let mut looks = all.iter().filter(|look| look.is_apart_from(act));
             let found = looks.find_map(|look| {
-                let pair = Pair { trees: &trees, sections: &sections, look, act };
+                let pair = Pair {
+                    trees: &trees,
+                    sections: &sections,
+                    look,
+                    act,
+                };
                 Some((look, pair.harm()?))
             });
             if let Some((look, harm)) = found
@@ -101,8 +106,11 @@ impl<'t> Pair<'_, 't> {
                 .or_else(|| self.retired_early())
         };
         let is_decided = controls(self.look.site, self.act.site);
-        (self.written_after_join().or_else(|| is_decided.then(decided)?))
-            .filter(|_| !is_claimed(self.act.site))
+        (self
+            .written_after_join()
+            .or_else(|| self.cleared_after_copy())
+            .or_else(|| is_decided.then(decided)?))
+        .filter(|_| !is_claimed(self.act.site))
     }
 
     /// Finds an `unwrap` of an element that the look has seen.
@@ -129,20 +137,24 @@ impl<'t> Pair<'_, 't> {
     fn started_twice(&self) -> Option<Harm<'t>> {
         let Pair { look, act, .. } = self;
         let is_set = act.is("= replace") && look.fields == act.fields;
-        let is_cleared = act.values().any(|value| is_among(value.name(), "None false"));
-        if !is_set || is_cleared || look.is(TAKERS) {
+        let is_start = |value: Node<'_>| {
+            is_among(value.name(), "true Running Started Starting")
+                || value.primitive() == Some(Primitive::Task)
+        };
+        if !is_set || !act.values().flat_map(sources).any(is_start) {
             return None;
         }
 
-        let starts = |node: &Node<'t>| {
-            spawns(self.trees.workspace(), *node) && controls(look.site, *node)
-        };
+        let starts =
+            |node: &Node<'t>| spawns(self.trees.workspace(), *node) && controls(look.site, *node);
         let spawn = neighbours(act.site).find(starts)?;
-        self.sections.may_race(&act.section, &act.section).then_some(Harm {
-            rival: spawn,
-            meanwhile: "a second call passes the same check, and also starts a task here",
-            outcome: "two tasks run, and the state records one",
-        })
+        self.sections
+            .may_race(&act.section, &act.section)
+            .then_some(Harm {
+                rival: spawn,
+                meanwhile: "a second call passes the same check, and also starts a task here",
+                outcome: "two tasks run, and the state records one",
+            })
     }
 
     /// Finds a waiter that is queued because the look found its event outstanding.
@@ -192,6 +204,21 @@ impl<'t> Pair<'_, 't> {
         })
     }
 
+    /// Finds a buffer that is copied and later cleared.
+    fn cleared_after_copy(&self) -> Option<Harm<'t>> {
+        let Pair { look, act, .. } = self;
+        if !(look.is("clone to_vec") && act.is("clear") && look.fields == act.fields) {
+            return None;
+        }
+
+        let adds = |other: &Access<'t>| other.is(ADDERS) && other.fields == act.fields;
+        Some(Harm {
+            rival: self.sections.rival(act, adds)?.site,
+            meanwhile: "another thread may add an element here, which the copy lacks",
+            outcome: "that element is cleared unseen",
+        })
+    }
+
     /// Finds state that is written after a handle was taken out of it and joined.
     fn written_after_join(&self) -> Option<Harm<'t>> {
         let Pair { look, act, .. } = self;
@@ -208,7 +235,7 @@ impl<'t> Pair<'_, 't> {
         let restarts = |other: &Access<'t>| {
             other.is("= replace")
                 && other.fields == look.fields
-                && other.values().all(|value| value.kind() != NodeKind::Path || value.name() != "None")
+                && other.values().all(|value| value.name() != "None")
                 && other.section.body.id != act.section.body.id
                 && !self.is_refused(other)
         };
@@ -234,7 +261,10 @@ fn finding(look: &Access<'_>, act: &Access<'_>, harm: &Harm<'_>) -> Finding {
     let class = &act.section.lock().class;
     let message = format!("this relies on a check of `{class}` that may be out of date");
     Finding::new(&LINT, Certainty::Derived, place_of(act.site), message)
-        .because(place_of(look.site), "the state is read here, and the lock is released")
+        .because(
+            place_of(look.site),
+            "the state is read here, and the lock is released",
+        )
         .because(place_of(harm.rival), harm.meanwhile)
         .because(place_of(act.site), harm.outcome)
         .about([class])

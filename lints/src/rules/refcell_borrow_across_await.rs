@@ -70,8 +70,14 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
             let is_lent = matches!(borrow.lock.class, LockClass::Param { .. })
                 && !workspace.is_called(body.id);
             let (other, step) = match rival {
-                Some(other) => (place(other.point.span, &other.body.item), "another task may borrow it here meanwhile, and panics"),
-                None if is_lent => (place(body.span, &body.item), "a caller that borrows the cell meanwhile panics"),
+                Some(other) => (
+                    place(other.point.span, &other.body.item),
+                    "another task may borrow it here meanwhile, and panics",
+                ),
+                None if is_lent => (
+                    place(body.span, &body.item),
+                    "a caller that borrows the cell meanwhile panics",
+                ),
                 None => continue,
             };
 
@@ -82,7 +88,11 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
                 .through_held(held)
                 .because(place(at, &body.item), "the task may be suspended here")
                 .because(other, step);
-            findings.push(found.about([class]).with_help("end the borrow before the `.await`"));
+            findings.push(
+                found
+                    .about([class])
+                    .with_help("end the borrow before the `.await`"),
+            );
         }
     }
 }
@@ -91,6 +101,8 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
 fn conflicts(workspace: &Workspace, body: &Body, held: &Held, other: &Section<'_>) -> bool {
     exclusive_on_either_side(&held.acquisition, &other.acquisition)
         && other.acquisition.wait != Wait::Never
-        && workspace.exclusive(body.id, &held.acquisition.lock).is_none_or(|own| !own.is_part)
+        && workspace
+            .exclusive(body.id, &held.acquisition.lock)
+            .is_none_or(|own| !own.is_part)
         && workspace.runs_concurrently(body.id, other.body.id) != Overlap::Never
 }

@@ -1,5 +1,7 @@
 //! `stale-map-slot`: a key of a shared map is changed on the strength of an earlier look.
 
+use std::collections::BTreeSet;
+
 use interlock_source::{LockFamily, Mode, Node, NodeKind, PointKind, Primitive, Workspace};
 
 use crate::data_flow::{
@@ -56,6 +58,7 @@ const STOPS: &str = "abort cancel close notify_one send shutdown stop store try_
 pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
     let trees = context.workspace.trees();
     let sections = Sections::of(&trees);
+    let mut seen = BTreeSet::new();
     let is_wanted = |section: &Section<'_>, all: &[Section<'_>]| {
         section.acquisition.family != LockFamily::Cell
             && (section.has_partner(all) || may_act_alone(section))
@@ -69,6 +72,7 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
                 "remove" => swept(&sections, &all, act).or_else(|| cleaned(&sections, &all, act)),
                 _ => None,
             };
+            let found = found.filter(|_| seen.insert(act.site.id()));
             findings.extend(found.map(|found| found.about([&act.section.lock().class])));
         }
     }
@@ -76,9 +80,11 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
 
 /// Returns `true` for an exclusive section in a `Drop`, or in a function that creates a channel.
 fn may_act_alone(section: &Section<'_>) -> bool {
-    let makes_channel = section.body.points.iter().any(|point| {
-        matches!(&point.kind, PointKind::Call(call) if call.name == "channel")
-    });
+    let makes_channel = section
+        .body
+        .points
+        .iter()
+        .any(|point| matches!(&point.kind, PointKind::Call(call) if call.name == "channel"));
     section.acquisition.mode == Mode::Exclusive
         && (makes_channel || section.body.item.ends_with("::drop"))
 }
@@ -96,16 +102,23 @@ fn overwritten<'t>(
                 || look.is("contains contains_key get get_mut") && controls(look.site, act.site))
     })?;
     let starts = |node: Node<'t>| {
-        spawns(workspace, node) && look.site.precedes(node) && controls(look.site, node)
+        spawns(workspace, node)
+            && controls(look.site, node)
+            && (node.precedes(act.site) || act.site.precedes(node))
     };
     let is_lost = stores_live_value(act) || neighbours(act.site).any(starts);
     let is_racy = sections.may_race(&act.section, &act.section) && !is_claimed(act.site);
     (is_discarded(act.node) && is_lost && is_racy).then(|| {
         let message = "this `insert` may overwrite the entry of a concurrent call";
         finding(act, message)
-            .because(place_of(look.site), "the key is looked at here, and the map is released")
-            .because(place_of(look.site), "a second call sees the same, and inserts too")
-            .because(place_of(act.site), "one entry is lost, with its task or its waiters")
+            .because(
+                place_of(look.site),
+                "a second call may look here too, before the first inserts",
+            )
+            .because(
+                place_of(act.site),
+                "one entry is lost, with its task or its waiters",
+            )
             .with_help("use `entry`, or handle the value that `insert` returns")
     })
 }
@@ -138,7 +151,9 @@ fn asked_early<'t>(sections: &Sections<'t>, act: &Access<'t>) -> Option<Finding>
             && (node.args().flat_map(sources)).any(|part| part.binding() == Some(key))
     })?;
     let rival = sections.rival(act, |other| {
-        other.is("remove") && other.fields == act.fields && other.section.body.id != act.section.body.id
+        other.is("remove")
+            && other.fields == act.fields
+            && other.section.body.id != act.section.body.id
     })?;
     let found = finding(act, "the waiter is registered after its request is sent")
         .because(place_of(request), "the request is sent here")
@@ -151,23 +166,34 @@ fn asked_early<'t>(sections: &Sections<'t>, act: &Access<'t>) -> Option<Finding>
 fn swept<'t>(sections: &Sections<'t>, all: &[Access<'t>], act: &Access<'t>) -> Option<Finding> {
     let look = looks(all, act).find(|look| {
         let is_same_key = look.is("get get_mut") && are_same(look.key(), act.key());
-        let is_listed = look.is("iter") && act.key().is_some_and(|key| sources(key).contains(&look.site));
+        let is_listed = look.is("iter")
+            && act
+                .key()
+                .is_some_and(|key| sources(key).contains(&look.site));
         (is_same_key && controls(look.site, act.site) || is_listed) && tests_liveness(look, act)
     })?;
     let rival = sections.rival(act, |other| other.is(ADDERS) && other.fields == act.fields)?;
     let found = finding(act, "this `remove` may take an entry that is in use again")
-        .because(place_of(look.site), "the entry is found unused here, and the map is released")
-        .because(place_of(rival.site), "another task may renew the entry here")
+        .because(
+            place_of(look.site),
+            "the entry is found unused here, and the map is released",
+        )
+        .because(
+            place_of(rival.site),
+            "another task may renew the entry here",
+        )
         .because(place_of(act.site), "the renewed entry is removed");
     Some(found.with_help("test the entry again under the lock, as `remove_if` and `retain` do"))
 }
 
-/// Returns `true` if the statement of `look` asks whether the entry is still in use.
+/// Returns `true` if the entry that `look` yields is asked whether it is still in use.
 fn tests_liveness<'t>(look: &Access<'t>, act: &Access<'t>) -> bool {
     let own = look.node.enclosing();
     let statement = own.take_while(|node| node.kind() != NodeKind::Block).last();
     let mut parts = statement.into_iter().flat_map(Node::descendants);
-    parts.any(|part| is_among(part.name(), LIVENESS) && !act.site.precedes(part))
+    let is_test = |node: Node<'_>| is_among(node.name(), LIVENESS);
+    let decides = |node: Node<'t>| controls(node, act.site) && sources(node).contains(&look.node);
+    parts.any(is_test) || neighbours(look.node).any(|node| is_test(node) && decides(node))
 }
 
 /// Finds a clean-up that removes a key without asking whose entry it is.
@@ -192,10 +218,15 @@ fn cleaned<'t>(sections: &Sections<'t>, all: &[Access<'t>], act: &Access<'t>) ->
         let is_vacant = all.iter().any(|look| controls(look.site, own.site));
         is_given && !is_vacant && is_discarded(own.node) && stores_live_value(own) && !is_reply(own)
     };
-    let rival = sections.rival(act, replaces).or(own.filter(is_reused).cloned())?;
+    let rival = sections
+        .rival(act, replaces)
+        .or(own.filter(is_reused).cloned())?;
     let found = finding(act, "this clean-up may remove the entry of a successor")
         .because(place_of(rival.site), "a successor takes over the key here")
-        .because(place_of(act.site), "the predecessor ends later, and removes the key");
+        .because(
+            place_of(act.site),
+            "the predecessor ends later, and removes the key",
+        );
     Some(found.with_help("remove the entry only if it is still this one: compare an id or pointer"))
 }
 
@@ -209,12 +240,17 @@ fn serves_between<'t>(first: &Access<'t>, last: &Access<'t>) -> bool {
 fn stops_predecessor(insert: &Access<'_>) -> bool {
     neighbours(insert.site).any(|node| {
         is_among(node.name(), STOPS)
-            && node.receiver().is_some_and(|old| sources(old).contains(&insert.site))
+            && node
+                .receiver()
+                .is_some_and(|old| sources(old).contains(&insert.site))
     })
 }
 
 /// Returns the earlier accesses to the map of `act`.
-fn looks<'a, 't>(all: &'a [Access<'t>], act: &'a Access<'t>) -> impl Iterator<Item = &'a Access<'t>> {
+fn looks<'a, 't>(
+    all: &'a [Access<'t>],
+    act: &'a Access<'t>,
+) -> impl Iterator<Item = &'a Access<'t>> {
     all.iter()
         .filter(|look| look.fields == act.fields && look.is_apart_from(act))
 }

@@ -157,3 +157,37 @@ pub fn later() {
 ",
     );
 }
+
+#[test]
+fn fields_of_one_name_under_two_locks_differ() {
+    check(
+        "callback-under-lock",
+        r"
+use std::sync::{Arc, Mutex};
+struct Inner { hook: Mutex<Option<Box<dyn Fn()>>> }
+struct Outer { hook: Mutex<Option<Box<dyn Fn()>>> }
+impl Outer {
+    fn fire(&self) { if let Some(hook) = &*self.hook.lock().unwrap() { hook(); } }
+}
+fn link(inner: &Inner, outer: Arc<Outer>) {
+    *inner.hook.lock().unwrap() = Some(Box::new(move || outer.fire()));
+}
+",
+    );
+}
+
+#[test]
+fn a_file_reports_one_public_setter() {
+    check(
+        "callback-under-lock",
+        r"
+use std::sync::Mutex;
+pub struct Bell { hook: Mutex<Option<Box<dyn Fn()>>> }
+impl Bell {
+    pub fn set(&self, hook: Box<dyn Fn()>) { self.hook.lock().unwrap().replace(hook); }
+    pub fn ring(&self) { if let Some(hook) = &*self.hook.lock().unwrap() { hook(); } } //~ warn
+    pub fn toll(&self) { if let Some(hook) = &*self.hook.lock().unwrap() { hook(); } }
+}
+",
+    );
+}

@@ -224,3 +224,51 @@ impl Service {
 ",
     );
 }
+
+#[test]
+fn a_copied_buffer_is_cleared() {
+    check(
+        "check-then-act",
+        r"
+use std::{collections::HashMap, sync::{Arc, Mutex, atomic::AtomicBool}};
+use tokio::{sync::{mpsc::Sender, oneshot}, task::JoinHandle};
+
+pub struct State { lines: Vec<u32>, names: Vec<u32> }
+pub struct Log { state: Mutex<State> }
+impl Log {
+    pub fn add(&self) { self.state.lock().unwrap().lines.push(1); }
+    pub fn flush(&self) {
+        let (lines, names) = (self.state.lock().unwrap().lines.clone(), 0);
+        self.state.lock().unwrap().lines.len();
+        self.state.lock().unwrap().lines.clear(); //~ warn cleared unseen
+    }
+    pub fn other(&self) {
+        let names = self.state.lock().unwrap().names.clone();
+        self.state.lock().unwrap().lines.len();
+        self.state.lock().unwrap().lines.clear();
+        self.state.lock().unwrap().names.clear();
+    }
+}
+",
+    );
+}
+
+#[test]
+fn a_handle_is_stored_after_the_check() {
+    check(
+        "check-then-act",
+        r"
+use std::{collections::HashMap, sync::{Arc, Mutex, atomic::AtomicBool}};
+use tokio::{sync::{mpsc::Sender, oneshot}, task::JoinHandle};
+
+pub struct Service { task: Mutex<Option<JoinHandle<()>>> }
+impl Service {
+    pub fn start(&self) {
+        if self.task.lock().unwrap().is_some() { return; }
+        let task = tokio::spawn(async {});
+        *self.task.lock().unwrap() = Some(task); //~ warn
+    }
+}
+",
+    );
+}

@@ -239,3 +239,119 @@ impl Drop for Ticket {
 ",
     );
 }
+
+#[test]
+fn one_loop_is_not_its_own_rival() {
+    check(
+        "stale-map-slot",
+        r"
+use std::{collections::HashMap, sync::{Arc, Mutex, atomic::AtomicBool}};
+use tokio::{sync::{mpsc::Sender, oneshot}, task::JoinHandle};
+
+pub struct Runs { live: dashmap::DashMap<u32, JoinHandle<()>> }
+impl Runs {
+    fn once(&self, id: u32) {
+        if !self.live.contains_key(&id) { self.live.insert(id, tokio::spawn(async {})); }
+    }
+    fn often(&self, id: u32) {
+        if !self.live.contains_key(&id) { self.live.insert(id, tokio::spawn(async {})); } //~ warn
+    }
+    fn mapped(&self, id: u32) {
+        if !self.live.contains_key(&id) { self.live.insert(id, tokio::spawn(async {})); } //~ warn
+    }
+    fn twice(&self, id: u32) {
+        if !self.live.contains_key(&id) { self.live.insert(id, tokio::spawn(async {})); } //~ warn
+    }
+    pub fn start(self: Arc<Self>) {
+        let own = self.clone();
+        std::thread::spawn(move || loop { own.once(1); own.twice(1); });
+        for _ in 0..4 {
+            let own = self.clone();
+            std::thread::spawn(move || loop { own.often(1); own.twice(1); });
+        }
+        (0..4).for_each(|_| {
+            let own = self.clone();
+            std::thread::spawn(move || loop { own.mapped(1); });
+        });
+    }
+}
+",
+    );
+}
+
+#[test]
+fn a_spawn_in_another_branch_loses_nothing() {
+    check(
+        "stale-map-slot",
+        r"
+use std::{collections::HashMap, sync::{Arc, Mutex, atomic::AtomicBool}};
+use tokio::{sync::{mpsc::Sender, oneshot}, task::JoinHandle};
+
+pub fn cached(known: &dashmap::DashMap<u32, u32>, id: u32) {
+    if known.contains_key(&id) { tokio::spawn(async {}); } else { known.insert(id, 1); }
+}
+pub fn started(known: &dashmap::DashMap<u32, u32>, id: u32) {
+    if !known.contains_key(&id) { tokio::spawn(async {}); known.insert(id, 1); } //~ warn
+}
+",
+    );
+}
+
+#[test]
+fn a_task_cleans_up_after_its_successor_started() {
+    check(
+        "stale-map-slot",
+        r"
+use std::{collections::HashMap, sync::{Arc, Mutex, atomic::AtomicBool}};
+use tokio::{sync::{mpsc::Sender, oneshot}, task::JoinHandle};
+
+use tokio_util::sync::CancellationToken;
+pub struct Runs { live: Arc<Mutex<HashMap<u32, CancellationToken>>> }
+fn forget(live: &Mutex<HashMap<u32, CancellationToken>>, id: u32) { live.lock().unwrap().remove(&id); }
+impl Runs {
+    pub fn start(&self, id: u32) {
+        let token = CancellationToken::new();
+        if let Some(old) = self.live.lock().unwrap().insert(id, token.clone()) { old.cancel(); }
+        let live = Arc::clone(&self.live);
+        tokio::spawn(async move {
+            token.cancelled().await;
+            forget(&live, id); //~ warn successor
+        });
+    }
+    pub fn careful(&self, id: u32, token: CancellationToken) {
+        self.live.lock().unwrap().insert(id, token.clone());
+        let live = Arc::clone(&self.live);
+        tokio::spawn(async move {
+            let mut live = live.lock().unwrap();
+            if live.get(&id).is_some_and(is_own) { live.remove(&id); }
+        });
+    }
+}
+",
+    );
+}
+
+#[test]
+fn a_look_under_its_own_guard_counts() {
+    check(
+        "stale-map-slot",
+        r"
+use std::{collections::HashMap, sync::{Arc, Mutex, atomic::AtomicBool}};
+use tokio::{sync::{mpsc::Sender, oneshot}, task::JoinHandle};
+
+pub struct Hub { topics: Mutex<HashMap<u32, Vec<Sender<u32>>>> }
+impl Hub {
+    pub fn join(&self, id: u32, tx: Sender<u32>) { self.topics.lock().unwrap().entry(id).or_default().push(tx); }
+    pub fn leave(&self, id: u32) {
+        let unused = {
+            let mut topics = self.topics.lock().unwrap();
+            let Some(all) = topics.get_mut(&id) else { return };
+            all.pop();
+            all.is_empty()
+        };
+        if unused { self.topics.lock().unwrap().remove(&id); } //~ warn
+    }
+}
+",
+    );
+}
