@@ -218,7 +218,9 @@ impl<'t> Search<'t> {
         let node = self.trees.at(site.body.id, site.point)?;
         let is_callback = is_listener || node.kind() == NodeKind::ValueCall;
         let callee = node.child(0).filter(|_| is_callback)?;
-        let opponent = (self.registered(site, callee))
+        let opponent = self
+            .registered(site, callee)
+            .filter(|_| !is_listener)
             .or_else(|| self.implementation(site, callee))
             .or_else(|| self.other_worker(site, callee))
             .or_else(|| self.public_setter(site, callee));

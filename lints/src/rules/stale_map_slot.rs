@@ -98,7 +98,7 @@ fn overwritten<'t>(
 ) -> Option<Finding> {
     let look = looks(all, act).find(|look| {
         are_same(look.key(), act.key())
-            && (look.is("remove")
+            && (look.is("remove") && !is_on_early_exit(look.site, act.site)
                 || look.is("contains contains_key get get_mut") && controls(look.site, act.site))
     })?;
     let starts = |node: Node<'t>| {
@@ -121,6 +121,13 @@ fn overwritten<'t>(
             )
             .with_help("use `entry`, or handle the value that `insert` returns")
     })
+}
+
+/// Returns `true` if `node` is in a statement before `later` that may return.
+fn is_on_early_exit<'t>(node: Node<'t>, later: Node<'t>) -> bool {
+    let outer = node.enclosing().take_while(|own| !own.contains(later));
+    let mut inner = outer.last().into_iter().flat_map(Node::own_descendants);
+    inner.any(|own| own.kind() == NodeKind::Return)
 }
 
 /// Finds an `insert` that follows the spawn of the task which removes the key.

@@ -84,7 +84,7 @@ fn a_worker_runs_jobs_under_the_queue() {
 use std::sync::{mpsc::Receiver, Arc, Mutex};
 type Job = Box<dyn FnOnce() + Send>;
 fn receive(jobs: &Mutex<Receiver<Job>>, log: &Mutex<u32>) {
-    while let Ok(job) = jobs.lock().unwrap().recv() { job(); } //~ warn one job at a time
+    while let Ok(job) = jobs.lock().unwrap().recv() { job(); } //~ warn one job runs
     let job = jobs.lock().unwrap().recv().unwrap();
     let log = log.lock().unwrap();
     job();

@@ -28,6 +28,13 @@ impl Runs {
         self.guard().remove(&id);
         self.put(id, run); //~ warn
     }
+    pub fn either(&self, id: u32, run: JoinHandle<()>) {
+        if fast() {
+            self.guard().remove(&id);
+            if done() { return; } else { return; }
+        }
+        self.put(id, run);
+    }
     pub fn other_key(&self, id: u32, to: u32, run: JoinHandle<()>) {
         if !self.has(&id) { self.put(to, run); }
     }
