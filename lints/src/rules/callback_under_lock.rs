@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use interlock_source::{
-    Acquisition, Body, BodyId, BodyKind, Call, Dispatch, Effect, Held, LockClass, LockFamily, Node,
+    Acquisition, Body, BodyKind, Call, Dispatch, Effect, Held, LockClass, LockFamily, Node,
     NodeKind, Overlap, Point, PointKind, Trees, Wait, Workspace,
 };
 
@@ -11,7 +11,7 @@ use crate::callbacks::{feeds, stored_in, trail};
 use crate::context::exclusive_on_either_side;
 use crate::data_flow::bindings;
 use crate::finding::{place, place_of};
-use crate::sections::{Sections, is_among};
+use crate::sections::{Section, Sections, is_among};
 use crate::{Certainty, Finding, Level, LintContext, Place, Subject, declare_lint};
 
 declare_lint! {
@@ -282,7 +282,8 @@ impl<'t> Search<'t> {
             calls.any(|step| step.span == site.point.span) && effect.item != site.holder.0.item
         });
         let effect = effect.filter(|_| !effects.iter().any(is_known))?;
-        self.setters(site, callee).next()?;
+        self.rivals(site)
+            .find(|own| self.stores(own.body, callee))?;
         let step = "a listener takes the lock here, and waits for its own caller";
         Some((place(effect.acquisition.span, &effect.item), step))
     }
@@ -302,34 +303,33 @@ impl<'t> Search<'t> {
 
     /// Finds a public setter through which only code outside the workspace registers callbacks.
     fn public_setter(&self, site: &Site<'t>, callee: Node<'t>) -> Option<Opponent> {
-        let is_open = |(body, _): &(&Body, &Point)| {
+        let is_open = |body: &Body| {
+            site.call.targets.is_empty() && self.workspace.calls_of(body.id).next().is_none()
+        };
+        let is_public = |body: &Body| {
             let text = self.workspace.digest_text(body.span);
             let head = text.split("fn ").next().unwrap_or_default();
-            site.call.targets.is_empty()
-                && head.trim_end_matches("async ").ends_with("pub ")
-                && self.workspace.calls_of(body.id).next().is_none()
+            head.trim_end_matches("async ").ends_with("pub ")
         };
-        let (body, point) = self.setters(site, callee).find(is_open)?;
-        Some((place(point.span, &body.item), SETTER))
+        let setter = self.rivals(site).find(|own| {
+            is_open(own.body) && self.stores(own.body, callee) && is_public(own.body)
+        })?;
+        Some((place(setter.point.span, &setter.body.item), SETTER))
     }
 
-    /// Returns the sections of the held lock whose function stores a parameter as `callee`.
-    fn setters(
-        &self,
-        site: &Site<'t>,
-        callee: Node<'t>,
-    ) -> impl Iterator<Item = (&'t Body, &'t Point)> {
-        let stores = move |id: BodyId| {
-            let parameters = self.trees.of(id).into_iter().flat_map(Node::children);
-            let mut uses = parameters
-                .filter(|own| own.name() != "self")
-                .flat_map(Node::uses);
-            uses.any(|variable| self.reaches(variable, callee))
-        };
+    /// Returns the sections that the site's guard blocks.
+    fn rivals(&self, site: &Site<'t>) -> impl Iterator<Item = &Section<'t>> {
         let sections = self.sections.on(&site.held.acquisition.lock);
-        sections
-            .filter(move |own| site.blocks(&own.acquisition) && stores(own.body.id))
-            .map(|own| (own.body, own.point))
+        sections.filter(|own| site.blocks(&own.acquisition))
+    }
+
+    /// Returns `true` if a function stores one of its parameters as `callee`.
+    fn stores(&self, body: &Body, callee: Node<'t>) -> bool {
+        let parameters = self.trees.of(body.id).into_iter().flat_map(Node::children);
+        let mut uses = parameters
+            .filter(|own| own.name() != "self")
+            .flat_map(Node::uses);
+        uses.any(|variable| self.reaches(variable, callee))
     }
 
     /// Finds the `Drop` of an upgraded value, if it takes the held lock.

@@ -204,10 +204,11 @@ impl<'t> Pair<'_, 't> {
         })
     }
 
-    /// Finds a buffer that is copied and later cleared.
+    /// Finds a buffer that the function copies itself, and later clears.
     fn cleared_after_copy(&self) -> Option<Harm<'t>> {
         let Pair { look, act, .. } = self;
-        if !(look.is("clone to_vec") && act.is("clear") && look.fields == act.fields) {
+        let is_copy = look.is("clone to_vec") && look.site == look.node;
+        if !(is_copy && act.is("clear") && look.fields == act.fields) {
             return None;
         }
 

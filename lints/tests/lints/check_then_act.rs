@@ -242,6 +242,8 @@ impl Log {
         self.state.lock().unwrap().lines.len();
         self.state.lock().unwrap().lines.clear(); //~ warn cleared unseen
     }
+    fn show(&self) { other::show(self.state.lock().unwrap().lines.clone()); }
+    pub fn reset(&self) { self.show(); self.state.lock().unwrap().lines.clear(); }
     pub fn other(&self) {
         let names = self.state.lock().unwrap().names.clone();
         self.state.lock().unwrap().lines.len();
