@@ -3,10 +3,12 @@
 
 mod argument_order;
 mod baseline;
+mod callbacks;
 mod causes;
 mod conditions;
 mod config;
 mod context;
+mod data_flow;
 mod deadlock_cycles;
 mod deprecated;
 mod finding;
@@ -26,6 +28,7 @@ mod report;
 mod routes;
 mod rules;
 mod run;
+mod sections;
 mod stop_signals;
 mod suppressions;
 mod taken_values;

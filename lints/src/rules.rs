@@ -20,7 +20,9 @@ macro_rules! rules {
 
 rules! {
     blocking_in_async,
+    callback_under_lock,
     cancel_unsafe_in_select,
+    check_then_act,
     dashmap_guard_reentry,
     dashmap_mutation_in_iteration,
     dropped_task_handle,
@@ -38,7 +40,9 @@ rules! {
     recursive_read,
     reentrant_init,
     reentrant_lock,
+    refcell_borrow_across_await,
     restart_before_join,
+    stale_map_slot,
     suppression_without_reason,
     swallowed_io_error,
     task_outlives_owner,

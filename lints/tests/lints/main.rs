@@ -4,8 +4,10 @@
 
 mod await_harm;
 mod blocking_in_async;
+mod callback_under_lock;
 mod cancel_unsafe_in_select;
 mod causes;
+mod check_then_act;
 mod closures_and_futures;
 mod construction;
 mod dominators;
@@ -38,10 +40,12 @@ mod passed_to_libraries;
 mod paths;
 mod pool_starvation;
 mod reentrant_init;
+mod refcell_borrow_across_await;
 mod reported_once;
 mod restart_before_join;
 mod return_values;
 mod service_libraries;
+mod stale_map_slot;
 mod swallowed_io_error;
 mod task_outlives_owner;
 mod tasks;
