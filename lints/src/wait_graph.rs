@@ -82,15 +82,18 @@ fn edges_from<'t>(waits: &Waits<'t>, wait: &Wait<'t>) -> Vec<Edge<'t>> {
     }
 }
 
-/// Returns `true` if a task reaches the join of its own spawn only by recursion, so that it joins a
-/// child and not itself.
+/// Returns `true` if the edge leads from one join of a local handle to another. Each call then
+/// joins its own children, so a cycle of such edges is recursion.
 fn waits_for_child(waits: &Waits<'_>, join: &Wait<'_>, edge: &Edge<'_>) -> bool {
-    waits.all[edge.to.wait].node == join.node
-        && waits
-            .trees
-            .node(join.operation.subject)
-            .stored_in()
-            .is_none()
+    let is_local = |wait: &Wait<'_>| {
+        wait.awaited == Awaited::End
+            && waits
+                .trees
+                .node(wait.operation.subject)
+                .stored_in()
+                .is_none()
+    };
+    is_local(join) && is_local(&waits.all[edge.to.wait])
 }
 
 /// Returns the send that passes on the sender of the reply that `wait` receives.

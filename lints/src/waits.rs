@@ -11,7 +11,8 @@ use interlock_source::{
 use crate::routes::Routes;
 
 /// Methods that take a message out of a channel, and wait until there is one.
-const RECEIVES: [&str; 11] = [
+const RECEIVES: [&str; 12] = [
+    "into_iter",
     "await",
     "blocking_recv",
     "changed",
@@ -330,12 +331,13 @@ fn is_bounded(trees: &Trees<'_>, sender: &Operation) -> bool {
 
 /// Returns `true` if nothing but the operation's own event lets the code go on.
 fn is_unlimited(node: Node<'_>) -> bool {
-    let parent = node.parent().map(Node::kind);
+    let is_polled =
+        |parent: Node<'_>| parent.kind() == NodeKind::Await || parent.name() == "block_on";
     match node.kind() {
         NodeKind::SelectArm => false,
-        NodeKind::Call | NodeKind::Macro => node.name().contains("join"),
-        NodeKind::MethodCall if parent != Some(NodeKind::Await) => {
-            !node.is_future() && node.name() != "next"
+        NodeKind::Call | NodeKind::Macro => node.name().contains("join") || is_polled(node),
+        NodeKind::MethodCall => {
+            node.parent().is_some_and(is_polled) || (!node.is_future() && node.name() != "next")
         }
         _ => true,
     }

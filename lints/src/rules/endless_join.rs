@@ -68,7 +68,8 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
     let waits = Waits::of(&trees);
     for wait in &waits.all {
         if wait.awaited == Awaited::Message {
-            let drain = drain_loop(wait.node).filter(|drain| has_code_after(*drain));
+            let drain =
+                drain_loop(wait.node).filter(|drain| !drain.is_loop() || has_code_after(*drain));
             findings.extend(drain.and_then(|drain| open_channel(&waits, wait, drain, drain)));
         }
         let mut tasks = waits.joined_by(wait).into_iter();
@@ -124,21 +125,62 @@ fn is_shutdown<'t>(waits: &Waits<'t>, join: Node<'t>) -> bool {
         || nodes.any(|node| is_earlier(node) && is_signal(node))
 }
 
-/// Returns the `for` or `while let` that is driven by `receive` and has no other exit.
+/// Returns the loop or iterator chain that is driven by `receive` and only ends when the channel
+/// closes.
 fn drain_loop(receive: Node<'_>) -> Option<Node<'_>> {
-    let is_wrapper = |node: &Node<'_>| matches!(node.kind(), NodeKind::Await | NodeKind::Matches);
-    let head = match receive.kind() {
+    let is_wrapper = |node: &Node<'_>| {
+        matches!(node.kind(), NodeKind::Await | NodeKind::Matches) || node.name() == "block_on"
+    };
+    let user = match receive.kind() {
         NodeKind::For => receive,
         _ => receive.enclosing().find(|node| !is_wrapper(node))?,
     };
-    let exits = |node: Node<'_>| match node.kind() {
+    let (head, on_close) = match user.kind() {
+        NodeKind::For | NodeKind::While => (user, None),
+        NodeKind::MethodCall => return consumer(receive),
+        _ => (
+            user.enclosing().find(|node| node.is_loop())?,
+            Some(closed_branch(user)?),
+        ),
+    };
+
+    let exits = |node: &Node<'_>| match node.kind() {
         NodeKind::Return => true,
         NodeKind::Break => node
             .jump_target()
             .is_some_and(|target| target.contains(head)),
         _ => false,
     };
-    Some(head).filter(|head| head.is_loop() && !head.own_descendants().any(exits))
+    let is_endless = head.kind() == NodeKind::Loop || on_close.is_none();
+    let mut exits = head.own_descendants().filter(exits);
+    (is_endless && exits.all(|exit| on_close.is_some_and(|branch| branch.contains(exit))))
+        .then_some(head)
+}
+
+/// Returns the branch of a `match` or `let .. else` that runs when the channel has closed.
+fn closed_branch(user: Node<'_>) -> Option<Node<'_>> {
+    let is_closed = |arm: &Node<'_>| {
+        arm.child(0)
+            .is_some_and(|pattern| matches!(pattern.name(), "Err" | "None"))
+    };
+    match user.kind() {
+        NodeKind::Match => user.children().skip(1).find(is_closed),
+        NodeKind::Let => user.child(2),
+        _ => None,
+    }
+}
+
+/// Returns the call that consumes all items of a receiver's iterator.
+fn consumer(iterator: Node<'_>) -> Option<Node<'_>> {
+    let mut chain = iterator
+        .enclosing()
+        .skip_while(|call| matches!(call.name(), "map" | "filter" | "enumerate"));
+    chain.next().filter(|call| {
+        matches!(
+            call.name(),
+            "collect" | "count" | "fold" | "for_each" | "sum"
+        )
+    })
 }
 
 /// Returns `true` if a statement, or a result other than `Ok(())`, follows the loop.
@@ -170,8 +212,13 @@ fn open_channel<'t>(
         .iter()
         .any(|own| own.name.starts_with("close"));
     let made = maker(waits.trees, origin).filter(|_| !is_closed)?;
-    let sender =
-        kept_variable(waits, receive, made, waiter).or_else(|| kept_field(waits, made, waiter))?;
+    let kept = |waiter: Node<'t>| Some((kept_variable(waits, receive, made, waiter)?, waiter));
+    let calls = waits.trees.workspace().calls_of(waiter.body().id);
+    let calls = calls.filter_map(|(caller, call)| waits.trees.at(caller.id, call));
+    let (sender, waiter) = std::iter::once(waiter)
+        .chain(calls)
+        .find_map(kept)
+        .or_else(|| Some((kept_field(waits, made, waiter)?, waiter)))?;
 
     let name = name_of(sender);
     let message = format!(
@@ -190,8 +237,8 @@ fn open_channel<'t>(
     Some(finding.with_help(format!("drop {name} before waiting")))
 }
 
-/// Returns the binding of the channel's first sender, if it is in scope at `waiter` and never moved,
-/// and the channel is not meant to be read forever.
+/// Returns a variable that holds a sender of the channel at `waiter`, unless the channel is meant to
+/// be read forever.
 fn kept_variable<'t>(
     waits: &Waits<'t>,
     receive: &Wait<'t>,
@@ -199,25 +246,62 @@ fn kept_variable<'t>(
     waiter: Node<'t>,
 ) -> Option<Node<'t>> {
     let statement = made.parent().filter(|node| node.kind() == NodeKind::Let)?;
-    let sender = statement
-        .child(1)?
-        .child(0)
-        .filter(|node| node.kind() == NodeKind::Binding)?;
-    let is_moving =
-        |node: Node<'t>| node.starts().is_some() && !node.contains(sender) && is_move(node);
-    let is_borrowed = |used: Node<'t>| {
-        let is_receiver = used.parent().and_then(Node::receiver) == Some(used);
-        let is_cloned = used.parent().is_some_and(|call| call.name() == "clone");
-        (is_receiver || is_cloned) && !used.ancestors().any(is_moving)
+    let first = statement.child(1)?.child(0)?;
+    let clones = first
+        .uses()
+        .filter_map(|used| bound_to(used.parent().filter(|call| call.name() == "clone")?));
+    let mut senders = std::iter::once(first).chain(clones);
+    let mut holders = first.uses().filter_map(|used| {
+        bound_to(
+            used.parent()?
+                .parent()
+                .filter(|own| own.kind() == NodeKind::Struct)?,
+        )
+    });
+
+    // An object's methods may consume it, so only a later use shows that it is still there.
+    let is_used_later = |holder: &Node<'t>| {
+        holder
+            .uses()
+            .any(|used| !waiter.contains(used) && waiter.precedes(used))
     };
+    let sender = senders
+        .find(|sender| is_kept(*sender, waiter))
+        .or_else(|| holders.find(is_used_later))?;
+
     let is_endless = |send: &Node<'t>| {
         send.ancestors()
             .any(|node| matches!(node.kind(), NodeKind::Loop | NodeKind::While))
     };
     let runs_on = waits.providers(receive).iter().any(is_endless) && !is_shutdown(waits, waiter);
+    (!runs_on).then_some(sender)
+}
 
-    let is_in_scope = statement.parent()?.contains(waiter) && waiter.body().id == sender.body().id;
-    (is_in_scope && sender.uses().all(is_borrowed) && !runs_on).then_some(sender)
+/// Returns the variable that a `let` binds to `value`.
+fn bound_to(value: Node<'_>) -> Option<Node<'_>> {
+    value
+        .parent()
+        .filter(|node| node.kind() == NodeKind::Let)?
+        .child(1)
+}
+
+/// Returns `true` if the variable `sender` is in scope at `waiter`, and is not moved before.
+fn is_kept<'t>(sender: Node<'t>, waiter: Node<'t>) -> bool {
+    let is_moving =
+        |node: Node<'t>| node.starts().is_some() && !node.contains(sender) && is_move(node);
+    let leaves = |used: Node<'t>| {
+        let is_receiver = used.parent().and_then(Node::receiver) == Some(used);
+        let is_cloned = used.parent().is_some_and(|call| call.name() == "clone");
+        let is_later = !waiter.contains(used) && waiter.precedes(used);
+        is_later || ((is_receiver || is_cloned) && !used.ancestors().any(is_moving))
+    };
+    let scope = sender
+        .enclosing()
+        .find(|node| node.kind() == NodeKind::Block);
+    sender.kind() == NodeKind::Binding
+        && scope.is_some_and(|scope| scope.contains(waiter))
+        && waiter.body().id == sender.body().id
+        && sender.uses().all(leaves)
 }
 
 fn is_move(closure: Node<'_>) -> bool {

@@ -2,7 +2,7 @@
 //! the same lock.
 
 use interlock_source::{
-    Acquisition, Body, ChainStep, Effect, Held, LockFamily, Node, Point, PointKind,
+    Acquisition, Body, ChainStep, Effect, Held, LockClass, LockFamily, Node, Point, PointKind,
     Wait as LockWait, Workspace,
 };
 
@@ -121,6 +121,7 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
     under_rayon(context, findings);
     for (body, point) in guarded() {
         findings.extend(under_permit(context, body, point));
+        findings.extend(under_scope(workspace, body, point));
     }
 }
 
@@ -153,8 +154,11 @@ fn need_of<'t>(waits: &Waits<'t>, wait: &Wait<'t>, holder: Holder<'t>) -> Option
     let need = |provider: Node<'t>| match wait.awaited {
         _ if provider.body().id == holder.body.id => None,
         Awaited::Room => {
-            let serves = serving_loop(provider)?;
-            holder.need_among(provider.body(), points_in(serves), "the receiver")
+            let in_loop =
+                |serves| holder.need_among(provider.body(), points_in(serves), "the receiver");
+            serving_loop(provider)
+                .and_then(in_loop)
+                .or_else(|| holder.need_in_drop(provider))
         }
         _ => holder.need_before(waits, provider),
     };
@@ -196,6 +200,17 @@ impl<'t> Holder<'t> {
             chain: effect.chain,
             party,
         })
+    }
+
+    /// Returns an acquisition that the guard blocks, in the `Drop` of the type that stores the
+    /// receiver. The channel only closes after that `Drop` has returned.
+    fn need_in_drop(self, receive: Node<'t>) -> Option<Need> {
+        let LockClass::Field { owner, .. } = receive.child(0)?.stored_in()? else {
+            return None;
+        };
+        let functions = self.workspace.find_functions(&format!("{owner}::drop"));
+        let body = self.workspace.body(*functions.first()?.bodies.first()?);
+        self.need_among(body, &body.points, "the receiver's `Drop`")
     }
 
     /// Returns an acquisition that the guard blocks, on the way to `signal` in its function or in
@@ -279,6 +294,40 @@ fn is_run_under(workspace: &Workspace, job: &Body, held: &Held) -> bool {
             .iter()
             .any(|own| own.acquisition.span == held.acquisition.span)
     })
+}
+
+/// Reports a guard that is held around `thread::scope`, if one of the scope's threads takes the lock.
+fn under_scope(workspace: &Workspace, body: &Body, point: &Point) -> Option<Finding> {
+    let scope = point.certain_target().filter(|closure| closure.part > 0)?;
+    let threads = workspace
+        .body(scope)
+        .points
+        .iter()
+        .filter_map(|own| match &own.kind {
+            PointKind::Spawn(spawn) if spawn.function.ends_with("thread::<Scope>::spawn") => {
+                spawn.body
+            }
+            _ => None,
+        });
+    threads
+        .map(|thread| workspace.body(thread))
+        .find_map(|thread| {
+            point.held.iter().find_map(|held| {
+                let holder = Holder {
+                    workspace,
+                    body,
+                    held,
+                };
+                let need = holder.need_among(thread, &thread.points, "one of them")?;
+                Some(finding(
+                    holder,
+                    &[],
+                    place(point.span, &body.item),
+                    "the threads of a scope",
+                    need,
+                ))
+            })
+        })
 }
 
 /// Reports a guard that is held while a permit is awaited, if a holder of such a permit takes the

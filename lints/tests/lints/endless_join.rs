@@ -128,3 +128,53 @@ fn an_owner_joins_its_worker_and_keeps_the_sender() {
         "",
     ));
 }
+
+#[test]
+fn every_form_of_draining_waits_for_the_channel_to_close() {
+    let source = |drain: &str, mark: &str| {
+        format!(
+            "pub fn run(go: bool) {{
+                let (sender, receiver) = mpsc::channel::<u8>();
+                let spare = sender.clone();
+                drop(sender);
+                {drain} {mark}
+                drop(spare);
+            }}"
+        )
+    };
+    for drain in [
+        "loop { match receiver.recv() { Ok(_) => {} Err(_) => break } }",
+        "loop { let Ok(_) = receiver.recv() else { return }; }",
+        "receiver.iter().map(|item| item + 1).count();",
+    ] {
+        check(&source(drain, "//~ warn `spare` is still alive"));
+    }
+    for drain in [
+        "loop { match receiver.recv() { Ok(_) => break, Err(_) => break } }",
+        "while go { let Ok(_) = receiver.recv() else { return }; }",
+        "receiver.iter().take(2).count();",
+    ] {
+        check(&source(drain, ""));
+    }
+}
+
+#[test]
+fn a_caller_of_the_join_keeps_the_sender_in_an_object() {
+    let source = |steps: &str| {
+        format!(
+            "struct Log {{ lines: mpsc::Sender<u8> }}
+            impl Log {{ fn end(self) {{}} }}
+            fn finish(worker: thread::JoinHandle<()>) {{ worker.join().ok(); }}
+            pub fn run() {{
+                let (lines, queue) = mpsc::channel();
+                let log = Log {{ lines }};
+                let worker = thread::spawn(move || for _ in queue {{}});
+                {steps}
+            }}"
+        )
+    };
+    check(&source(
+        "finish(worker); log.end(); //~ warn `log` is still alive",
+    ));
+    check(&source("log.end(); finish(worker);"));
+}

@@ -178,3 +178,39 @@ fn a_permit_is_awaited_under_a_lock_that_its_holders_take() {
         }",
     );
 }
+
+#[test]
+fn a_subscriber_needs_the_lock_to_leave() {
+    check(
+        "pub struct Feed { all: Arc<RwLock<Vec<mpsc::SyncSender<u8>>>> }
+        pub struct Reader { events: mpsc::Receiver<u8>, feed: Arc<Feed> }
+        impl Reader { pub fn next(&self) { self.events.recv().ok(); } }
+        impl Drop for Reader { fn drop(&mut self) { self.feed.all.write().unwrap().pop(); } }
+        impl Feed {
+            pub fn open(self: Arc<Self>) -> Reader {
+                let (sender, events) = mpsc::sync_channel(4);
+                self.all.write().unwrap().push(sender);
+                Reader { events, feed: self }
+            }
+            pub fn tell(&self) {
+                for sender in self.all.read().unwrap().iter() { sender.send(1).ok(); } //~ warn `Drop`
+            }
+        }",
+    );
+}
+
+#[test]
+fn a_scope_and_block_on_wait_too() {
+    check(
+        "pub fn scoped(total: &Mutex<u8>) {
+            let _total = total.lock().unwrap();
+            thread::scope(|scope| { scope.spawn(|| drop(total.lock())); }); //~ warn the threads of a scope
+        }
+        pub fn bridged(total: Arc<Mutex<u8>>) {
+            let own = total.clone();
+            let task = tokio::spawn(async move { drop(own.lock()) });
+            let _total = total.lock().unwrap();
+            futures::executor::block_on(task).ok(); //~ warn the end of a task
+        }",
+    );
+}

@@ -75,6 +75,7 @@ fn a_blocking_call_in_async_code_may_never_give_a_guard() {
         );
         findings(&text)
             .iter()
+            .filter(|finding| finding.lint.id == "let-underscore-guard")
             .map(|finding| finding.level)
             .collect::<Vec<_>>()
     };

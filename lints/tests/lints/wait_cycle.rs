@@ -155,7 +155,8 @@ fn a_thread_joins_itself_but_may_join_its_children() {
                 thread.unwrap().join().ok(); //~ warn only its own thread or task
             }
         }
-        pub fn split(n: u8) { if n > 0 { thread::spawn(move || split(n - 1)).join().ok(); } }",
+        pub fn split(n: u8) { if n > 0 { thread::spawn(move || half(n - 1)).join().ok(); } }
+        fn half(n: u8) { thread::spawn(move || split(n)).join().ok(); }",
     );
 }
 

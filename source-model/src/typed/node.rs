@@ -250,7 +250,8 @@ impl<'t> Node<'t> {
 
     /// Returns `true` if the node is completely evaluated before `other` is, on a path through both
     /// that repeats no loop. Two branches of one `if`, `match` or `select!` are in no order, and a
-    /// block that ends in a jump or panic does not precede the code after it.
+    /// block that ends in a jump or panic does not precede the code after it. A node precedes its
+    /// ancestors.
     #[must_use]
     pub fn precedes(self, other: Node<'t>) -> bool {
         if self.source.id != other.source.id || self.contains(other) {
@@ -275,9 +276,14 @@ impl<'t> Node<'t> {
     /// not reached.
     fn leaves_before(self, later: Node<'t>) -> bool {
         match self.kind() {
-            NodeKind::Block | NodeKind::Statement => self
+            NodeKind::Block | NodeKind::Statement | NodeKind::Arm => self
                 .last_child()
                 .is_some_and(|last| last.leaves_before(later)),
+            NodeKind::If if self.child(2).is_none() => false,
+            NodeKind::If | NodeKind::Match => self
+                .children()
+                .skip(1)
+                .all(|branch| branch.leaves_before(later)),
             NodeKind::Return => true,
             NodeKind::Break | NodeKind::Continue => {
                 self.jump_target().is_some_and(|to| to.contains(later))

@@ -159,7 +159,7 @@ impl Index {
         }
         // A cell that holds another primitive stands for that one.
         let held = args.iter().find_map(inner).map(|note| ValueNote {
-            is_direct: note.is_direct && self.deref_step(ty).is_some(),
+            is_direct: note.is_direct && self.deref_step(ty).is_some_and(|to| args.contains(&to)),
             ..note
         });
         held.or(own)

@@ -7,7 +7,8 @@ use crate::ir::Name;
 use crate::locks::BodyId;
 
 /// Functions and macros that poll the futures passed to them.
-const POLLERS: [&str; 9] = [
+const POLLERS: [&str; 10] = [
+    "block_on",
     "join",
     "join3",
     "join_all",

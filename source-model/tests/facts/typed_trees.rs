@@ -38,6 +38,7 @@ fn branches_and_early_exits_are_in_no_order() {
             if flag { left(); } else { right(); }
             if flag { leaving(); return; }
             for _ in 0..2 { if flag { breaking(); break; } skipped(); }
+            if flag { both(); if flag { return; } else { panic!(); } }
             last(inner());
         }",
     );
@@ -49,7 +50,7 @@ fn branches_and_early_exits_are_in_no_order() {
     };
 
     assert!(precedes("first", "right") && precedes("left", "last") && precedes("inner", "last"));
-    assert!(precedes("breaking", "last"));
+    assert!(precedes("breaking", "last") && !precedes("both", "last"));
     assert!(!precedes("left", "right") && !precedes("leaving", "last"));
     assert!(!precedes("breaking", "skipped") && !precedes("last", "first"));
 }
@@ -122,7 +123,7 @@ fn a_handle_in_a_collection_leads_to_its_spawn() {
         "fn f() {
             let mut all: Vec<std::thread::JoinHandle<()>> = Vec::new();
             all.push(std::thread::spawn(|| {}));
-            all.into_iter().for_each(|handle| { handle.join(); });
+            for own in all { [own].into_iter().for_each(|handle| { handle.join(); }); }
         }",
     );
     let trees = workspace.trees();
