@@ -4,7 +4,7 @@
 use interlock_source::{Call, Node, NodeKind, Point, PointKind, Workspace};
 
 /// Parts of the paths of library items, and the medium that each stands for.
-const PATHS: [(&str, Medium); 12] = [
+const PATHS: [(&str, Medium); 13] = [
     ("::fs::", Medium::File),
     ("tempfile::", Medium::File),
     ("::net::Tcp", Medium::Peer),
@@ -12,6 +12,7 @@ const PATHS: [(&str, Medium); 12] = [
     ("::net::Udp", Medium::Peer),
     ("::net::Unix", Medium::Peer),
     ("::process::Child", Medium::Peer),
+    ("::codec::Framed", Medium::Peer),
     ("reqwest::", Medium::Peer),
     ("tungstenite::", Medium::Peer),
     ("::io::Cursor", Medium::Other),

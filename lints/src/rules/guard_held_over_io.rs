@@ -4,7 +4,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use interlock_source::{
-    Acquisition, Body, BodyId, Held, LockClass, LockFamily, Node, NodeKind, Point, PointKind, Trees,
+    Acquisition, Body, BodyId, Held, LockClass, LockFamily, Node, NodeKind, Point, PointKind, Span,
+    Trees,
 };
 
 use crate::context::exclusive_on_either_side;
@@ -121,7 +122,7 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
             continue;
         }
 
-        let is_own = guards_socket(&trees, site, event);
+        let is_own = guards_socket(&trees, &routes, site, event);
         let ours = &uses[&(&lock.lock.class, site.body.id)];
         let listens = ours.contains(&Io::Read) && !ours.contains(&Io::Write);
         let competes = |body: &Body, wanted: &Acquisition| {
@@ -164,10 +165,19 @@ fn event<'w>((body, point): (&'w Body, &'w Point)) -> Option<Event<'w>> {
     let name = call.name.as_str();
     let io = match name {
         "accept" | "next_line" | "peek" | "read" | "read_buf" | "read_exact" | "read_line"
-        | "read_to_end" | "read_to_string" | "recv_from" | "next" | "recv" | "wait" => Io::Read,
-        "write" | "write_all" | "send" | "send_to" => Io::Write,
+        | "read_to_end" | "read_to_string" | "read_until" | "recv_from" | "next" | "recv"
+        | "wait" => Io::Read,
+        "write" | "write_all" | "write_all_buf" | "write_buf" | "send" | "send_to" => Io::Write,
         "connect" | "connect_async" => Io::Connect,
         "close" | "kill" | "shutdown" => Io::Close,
+        "get"
+            if matches!(
+                call.path?.as_str(),
+                "reqwest::get" | "reqwest::blocking::get"
+            ) =>
+        {
+            Io::Write
+        }
         _ if name.starts_with("read_u") => Io::Read,
         _ if name.starts_with("write_u") => Io::Write,
         _ => return None,
@@ -249,7 +259,12 @@ fn waits(trees: &Trees<'_>, event: Event<'_>) -> bool {
 }
 
 /// Returns `true` if the lock guards the one connection that does the I/O, or the slot for it.
-fn guards_socket(trees: &Trees<'_>, site: &Site<'_>, event: Event<'_>) -> bool {
+fn guards_socket(
+    trees: &Trees<'_>,
+    routes: &Routes<'_>,
+    site: &Site<'_>,
+    event: Event<'_>,
+) -> bool {
     let lock = &site.held.acquisition;
     let is_guard = |node: Node<'_>| {
         let taken = site.held.chain.first().map_or(lock.span, |call| call.span);
@@ -266,8 +281,29 @@ fn guards_socket(trees: &Trees<'_>, site: &Site<'_>, event: Event<'_>) -> bool {
         .at(site.body.id, site.point)
         .is_some_and(|call| match event.io {
             Io::Connect => !scope_of(call).own_descendants().any(is_stored),
-            _ => call.children().any(is_guarded_whole),
+            _ => {
+                let chain = routes.chain(site.body, site.point, site.event);
+                let spans = chain.iter().map(|step| step.span).chain([event.point.span]);
+                match socket_of(trees, call, &spans.skip(1).collect::<Vec<_>>()) {
+                    Some(socket) => is_guarded_whole(socket),
+                    None => call.children().any(is_guarded_whole),
+                }
+            }
         })
+}
+
+/// Returns the operand of `call` that is or holds the socket. `below` lists the calls that lead
+/// from its callee to the I/O.
+fn socket_of<'t>(trees: &'t Trees<'_>, call: Node<'t>, below: &[Span]) -> Option<Node<'t>> {
+    let Some((next, rest)) = below.split_first() else {
+        return call.child(0);
+    };
+    let callee = trees.of(call.point()?.certain_target()?)?;
+    let mut nodes = callee.descendants();
+    let inner =
+        nodes.find(|node| node.call().and(node.point()).map(|point| point.span) == Some(*next))?;
+    let variable = lineage(socket_of(trees, inner, rest)?).last()?.binding()?;
+    call.child(callee.children().position(|param| param == variable)?)
 }
 
 fn is_element(node: Node<'_>) -> bool {

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use interlock_source::{
-    BodyId, Node, NodeId, NodeKind, Operation, Origin, PointKind, Primitive, Trees,
+    Body, BodyId, Node, NodeId, NodeKind, Operation, Origin, Point, PointKind, Primitive, Trees,
 };
 
 use crate::finding::place_of;
@@ -92,9 +92,8 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
     let trees = context.workspace.trees();
     let mut seen = BTreeSet::new();
     for (body, point) in context.production_points() {
-        let is_closer =
-            matches!(&point.kind, PointKind::Call(call) if has_verb(&call.name, &CLOSING_VERBS));
-        let Some(closer) = is_closer.then(|| trees.at(body.id, point)).flatten() else {
+        let is_candidate = is_closing(point) == Some(true) && has_later_step(body, point);
+        let Some(closer) = is_candidate.then(|| trees.at(body.id, point)).flatten() else {
             continue;
         };
 
@@ -115,6 +114,23 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
             findings.push(finding);
         }
     }
+}
+
+/// Returns `true` for a call with a closing verb, or `None` if the point is no call.
+fn is_closing(point: &Point) -> Option<bool> {
+    match &point.kind {
+        PointKind::Call(call) => Some(has_verb(&call.name, &CLOSING_VERBS)),
+        _ => None,
+    }
+}
+
+/// Returns `true` if a call that closes nothing follows `closer` in its body.
+fn has_later_step(body: &Body, closer: &Point) -> bool {
+    let mut later = body
+        .points
+        .iter()
+        .skip_while(|point| point.span != closer.span);
+    later.any(|point| is_closing(point) == Some(false))
 }
 
 /// Returns the calls that only run after `closer`, up to the first that may undo it.

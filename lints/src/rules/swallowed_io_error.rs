@@ -5,13 +5,14 @@ use std::collections::BTreeSet;
 use interlock_source::{Body, Node, NodeId, NodeKind, Point, PointKind, Trees};
 
 use crate::finding::place_of;
+use crate::frames::Frame;
 use crate::io_calls::{Medium, has_verb, known_medium, library_call, lineage, medium, scope_of};
 use crate::{Certainty, Finding, Level, LintContext, Subject, declare_lint};
 
 declare_lint! {
     /// ## What it finds
     /// - The error of a file's write, flush, sync or rename is dropped, directly or from a helper,
-    ///   and success is then reported.
+    ///   and success is reported, the data is forgotten, or a destructor or background loop hides it.
     /// - Such an error is replaced by an unrelated one, such as a timeout.
     /// - A local `BufWriter` or async `File` is written and dropped without a flush.
     ///
@@ -37,7 +38,8 @@ declare_lint! {
     /// ```
     ///
     /// ## Limits
-    /// Errors of sockets, of removals, of helpers that write in passing, and of clean-up after another error are not reported.
+    /// Errors of sockets, removals, incidental writes and clean-up after another error are not
+    /// reported.
     pub(crate) static LINT = {
         id: "swallowed-io-error",
         level: Level::Warn,
@@ -47,7 +49,7 @@ declare_lint! {
 }
 
 /// The maximum number of helpers through which an error or a writer is followed.
-const MAX_CALLS: usize = 2;
+const MAX_CALLS: usize = 3;
 
 /// Parts of the names of outcomes that say nothing about a failed write.
 const UNRELATED: [&str; 5] = ["Cancel", "NotFound", "TimedOut", "TimeOut", "Timeout"];
@@ -65,6 +67,9 @@ const STORING_VERBS: [&str; 10] = [
     "store",
     "sync",
 ];
+
+/// The verbs of functions after which nothing writes an object's data again.
+const LAST_VERBS: [&str; 4] = ["close", "drop", "shutdown", "stop"];
 
 /// The end of an error.
 enum Fate<'t> {
@@ -138,10 +143,16 @@ fn follow<'t>(
             return;
         }
         Fate::Returned | Fate::Handled => return,
-        Fate::Dropped(by) => (
-            format!("the error of `{name}` is dropped, and success is reported"),
-            success_after(by).map(|end| (end, "this reports success regardless")),
-        ),
+        Fate::Dropped(by) => match success_after(by) {
+            Some(end) => (
+                format!("the error of `{name}` is dropped, and success is reported"),
+                Some((end, "this reports success regardless")),
+            ),
+            None => (
+                format!("the error of `{name}` is dropped, so data is lost without a trace"),
+                silent_loss(trees, (write, call), by),
+            ),
+        },
         Fate::Tested(test) => (
             format!("the error of `{name}` cannot be told from a timeout"),
             timed_wait(test).map(|end| (end, "this wait's timeout has the same outcome")),
@@ -163,6 +174,62 @@ fn follow<'t>(
             .because(place_of(end), remark)
             .with_help("return the error, or log it")
     }));
+}
+
+/// Returns the code that turns an error that `by` drops into a loss of data, with a remark on it.
+fn silent_loss<'t>(
+    trees: &Trees<'_>,
+    (write, call): (Node<'t>, Node<'t>),
+    by: Node<'t>,
+) -> Option<(Node<'t>, &'static str)> {
+    let is_sync = write.name().starts_with("sync_");
+    if !is_sync && medium(trees.workspace(), write) != Medium::File {
+        return None;
+    }
+
+    let mut later = scope_of(by)
+        .own_descendants()
+        .filter(|node| by.precedes(*node));
+    if let Some(mark) = later.find(|node| forgets(*node, call)) {
+        return Some((mark, "this treats the data as stored regardless"));
+    }
+
+    // A bare flush at the end is what the standard library's own writers do.
+    if call == write && !is_sync {
+        return None;
+    }
+    let body = call.body();
+    if has_verb(body.item.rsplit("::").next()?, &LAST_VERBS) {
+        return Some((by, "this is the last chance to store the data"));
+    }
+    trees.workspace().started_in(body.id)?;
+    let repeated = call
+        .enclosing()
+        .find(|outer| matches!(outer.kind(), NodeKind::Loop | NodeKind::While))?;
+    Some((
+        repeated,
+        "this background loop can fail in every round unnoticed",
+    ))
+}
+
+/// Returns `true` if a node resets a dirty flag, or empties what `call` was given to store.
+fn forgets(node: Node<'_>, call: Node<'_>) -> bool {
+    let resets = |flag: Option<Node<'_>>, value: Option<Node<'_>>| {
+        flag.is_some_and(|flag| flag.name().contains("dirty"))
+            && value.map(Node::name) == Some("false")
+    };
+    let object = |value| Frame::default().object(value);
+    match (node.kind(), node.name()) {
+        (NodeKind::Assign, _) => resets(node.child(1), node.child(0)),
+        (_, "store") => resets(node.child(0), node.child(1)),
+        (_, "clear") => {
+            let emptied = node.receiver().and_then(object);
+            call.args()
+                .filter_map(object)
+                .any(|data| Some(data) == emptied)
+        }
+        _ => false,
+    }
 }
 
 /// Returns `true` if a call only runs after another error.
@@ -343,6 +410,7 @@ fn unflushed(trees: &Trees<'_>, body: &Body, point: &Point) -> Option<Finding> {
             "its buffered data is lost"
         }
         _ if matches!(call.name.as_str(), "create" | "open")
+            && body.points.iter().any(is_async_file_call)
             && opens_async_file(trees.at(body.id, point)?) =>
         {
             "its last write may be unfinished or fail unnoticed"
@@ -376,6 +444,11 @@ fn unflushed(trees: &Trees<'_>, body: &Body, point: &Point) -> Option<Finding> {
         )
         .with_help("call `flush` and check its result before the writer is dropped");
     Some(finding)
+}
+
+fn is_async_file_call(point: &Point) -> bool {
+    let path = library_call(point).and_then(|call| call.path);
+    path.is_some_and(|path| path.starts_with("tokio::fs::"))
 }
 
 fn opens_async_file(open: Node<'_>) -> bool {

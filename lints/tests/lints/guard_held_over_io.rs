@@ -152,3 +152,43 @@ impl Node {
 ",
     );
 }
+
+#[test]
+fn guarded_data_is_not_a_guarded_socket() {
+    check(
+        r"
+pub struct Wire(TcpStream);
+impl Wire {
+    fn put(&mut self, page: &[u8]) { emit(page, &mut self.0) }
+}
+fn emit(page: &[u8], out: &mut TcpStream) { page.len(); out.write_all(page); }
+pub struct Site { page: Mutex<Vec<u8>>, wire: Mutex<Wire> }
+impl Site {
+    pub fn wipe(&self) { self.page.lock().unwrap().clear(); }
+    pub fn name(&self) { self.wire.lock().unwrap().0.peer_addr(); }
+    pub fn direct(&self, out: &mut TcpStream) { let page = self.page.lock().unwrap(); out.write_all(&page); } //~ warn
+    pub fn helped(&self, wire: &mut Wire) { let page = self.page.lock().unwrap(); wire.put(&page); } //~ warn
+    pub fn own(&self, page: &[u8]) { self.wire.lock().unwrap().put(page); }
+    pub fn fetch(&self, url: &str) { let _page = self.page.lock().unwrap(); reqwest::blocking::get(url); } //~ warn
+    pub fn look(&self, all: &HashMap<u8, u8>) { let _page = self.page.lock().unwrap(); all.get(&1); }
+}
+",
+    );
+}
+
+#[test]
+fn a_framed_stream_waits_for_its_peer() {
+    check(
+        r"
+use tokio_util::codec::{Framed, LinesCodec};
+pub struct Room { topic: tokio::sync::Mutex<String> }
+impl Room {
+    pub async fn wipe(&self) { self.topic.lock().await.clear(); }
+    pub async fn greet(&self, lines: &mut Framed<tokio::net::TcpStream, LinesCodec>) {
+        let topic = self.topic.lock().await;
+        lines.send(topic.clone()).await; //~ warn
+    }
+}
+",
+    );
+}

@@ -162,3 +162,46 @@ async fn h(p: &Path) -> io::Result<()> {
 ",
     );
 }
+
+#[test]
+fn the_last_or_a_background_write_fails_without_a_trace() {
+    check(
+        r"
+struct Table { file: File }
+impl Table {
+    fn save(&mut self) -> io::Result<()> { self.file.write_all(&[]) }
+    fn close(&self) { self.file.sync_all().ok(); } //~ warn last chance
+    fn stop(&mut self) { let _ = self.file.flush(); }
+    fn touch(&mut self) { while busy() { let _ = self.save(); } }
+}
+impl Drop for Table {
+    fn drop(&mut self) { let _ = self.save(); } //~ warn last chance
+}
+fn finish(out: &mut impl Write) -> io::Result<()> { out.flush() }
+fn shutdown(out: &mut impl Write) { let _ = finish(out); }
+fn keep(file: File) {
+    std::thread::spawn(move || {
+        let _ = file.sync_data();
+        loop { let _ = file.sync_data(); } //~ warn every round
+    });
+}
+",
+    );
+}
+
+#[test]
+fn data_is_forgotten_after_a_failed_write() {
+    check(
+        r"
+use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
+struct Page { file: File, bytes: Vec<u8>, seen: Vec<u8>, dirty: bool, busy: bool, is_dirty: AtomicBool }
+impl Page {
+    fn a(&mut self) { let _ = self.file.write_all(&self.bytes); self.dirty = false; } //~ warn as stored
+    fn b(&mut self) { let _ = self.file.write_all(&self.bytes); self.is_dirty.store(false, SeqCst); } //~ warn
+    fn c(&mut self) { let _ = self.file.write_all(&self.bytes); self.bytes.clear(); } //~ warn
+    fn d(&mut self) { let _ = self.file.write_all(&self.bytes); self.seen.clear(); self.busy = false; self.dirty = true; }
+    fn e(&mut self) { self.dirty = false; let _ = self.file.write_all(&self.bytes); }
+}
+",
+    );
+}
