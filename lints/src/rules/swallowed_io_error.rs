@@ -113,11 +113,41 @@ fn file_write<'t>(trees: &'t Trees<'_>, body: &Body, point: &Point) -> Option<No
     match call.name.as_str() {
         "sync_all" | "sync_data" => node(),
         "write" | "rename" | "copy" if path.contains("::fs::") && !path.contains("Options") => {
-            node()
+            node().filter(|call| !writes_marker(*call))
         }
-        "write_all" | "flush" | "set_len" | "persist" | "sync" => node().filter(is_file_write),
+        "write_all" | "persist" | "sync" => node().filter(is_file_write),
+        "flush" => node().filter(|flush| is_file_write(flush) && !is_synced_later(*flush)),
+        // A buffer has a `set_len` too, which returns nothing.
+        "set_len" => node().filter(|call| is_file_write(call) && !is_statement(*call)),
         _ => None,
     }
+}
+
+/// Returns `true` if the call creates a file with constant content, which only marks something.
+fn writes_marker(call: Node<'_>) -> bool {
+    let content = call.child(1).filter(|_| call.name() == "write");
+    content.is_some_and(|content| content.kind() == NodeKind::Literal) && is_discarded(call)
+}
+
+fn is_discarded(call: Node<'_>) -> bool {
+    call.parent()
+        .is_some_and(|parent| parent.kind() == NodeKind::Let)
+}
+
+fn is_statement(call: Node<'_>) -> bool {
+    call.parent()
+        .is_some_and(|parent| parent.kind() == NodeKind::Statement)
+}
+
+/// Returns `true` if the flushed variable is also synced. It is then a file without a buffer.
+fn is_synced_later(flush: Node<'_>) -> bool {
+    let uses = flush
+        .receiver()
+        .and_then(Node::binding)
+        .into_iter()
+        .flat_map(Node::uses);
+    uses.filter_map(Node::parent)
+        .any(|call| call.name().starts_with("sync_"))
 }
 
 /// Reports the end of the error of `write`, which `call` yields.

@@ -205,3 +205,22 @@ impl Page {
 ",
     );
 }
+
+#[test]
+fn markers_buffers_and_synced_files_lose_nothing() {
+    crate::marked::check(
+        "swallowed-io-error",
+        "use std::{fs::{self, File}, io::{self, Write}};
+        pub fn save(mut file: File, mut other: File, rows: &str) -> io::Result<()> {
+            let _ = fs::write(\"done\", \"\");
+            let _ = fs::write(\"rows\", rows); //~ warn
+            file.flush().ok();
+            file.sync_all()?;
+            other.flush().ok(); //~ warn
+            other.set_len(0).ok(); //~ warn
+            let mut chunk = file.buffer();
+            chunk.set_len(0);
+            Ok(())
+        }",
+    );
+}
