@@ -4,7 +4,8 @@
 use std::collections::BTreeSet;
 
 use interlock_source::{
-    BodyId, BodyKind, LockFamily, Mode, Node, NodeKind, Origin, PointKind, Primitive, Trees,
+    Body, BodyId, BodyKind, LockFamily, Mode, Node, NodeKind, Origin, Point, PointKind, Primitive,
+    Trees,
 };
 
 use crate::polled::{Reached, body_around, reach};
@@ -90,29 +91,33 @@ pub(crate) fn tested_by<'t>(trees: &'t Trees<'_>, condition: Node<'t>) -> Vec<Ac
     code.flat_map(|code| accesses(trees, code)).collect()
 }
 
-/// Returns `true` if several spawned threads or tasks run the given bodies.
-pub(crate) fn run_on_several_threads(trees: &Trees<'_>, bodies: &[BodyId]) -> bool {
+/// Returns the spawns of the threads and tasks that run the given bodies, each with its own body.
+pub(crate) fn spawns_of<'w>(trees: &Trees<'w>, bodies: &[BodyId]) -> Vec<(&'w Body, &'w Point)> {
     let workspace = trees.workspace();
     let mut level: BTreeSet<BodyId> = bodies.iter().copied().collect();
-    let mut threads = BTreeSet::new();
-    for _ in 0..=MAX_CALLS {
-        for id in &level {
-            let Some(parent) = workspace.body(*id).parent.map(|own| workspace.body(own)) else {
-                continue;
-            };
-            let spawn = parent.points.iter().find(
-                |point| matches!(&point.kind, PointKind::Spawn(spawn) if spawn.body == Some(*id)),
-            );
-            let Some(spawn) = spawn else {
-                continue;
-            };
-            if spawn.in_loop || parent.kind == BodyKind::Closure {
-                return true;
-            }
-            threads.insert(*id);
-        }
+    let mut all = level.clone();
+    for _ in 0..MAX_CALLS {
         let calls = level.iter().flat_map(|id| workspace.calls_of(*id));
         level = calls.map(|(caller, _)| caller.id).collect();
+        all.extend(&level);
     }
-    threads.len() > 1
+
+    let spawn = |id: BodyId| {
+        let parent = workspace.body(workspace.body(id).parent?);
+        let spawn = parent
+            .points
+            .iter()
+            .find(|point| matches!(&point.kind, PointKind::Spawn(spawn) if spawn.body == Some(id)));
+        Some((parent, spawn?))
+    };
+    all.into_iter().filter_map(spawn).collect()
+}
+
+/// Returns `true` if several spawned threads or tasks run the given bodies.
+pub(crate) fn run_on_several_threads(trees: &Trees<'_>, bodies: &[BodyId]) -> bool {
+    match spawns_of(trees, bodies)[..] {
+        [] => false,
+        [(body, point)] => body.kind == BodyKind::Closure || point.in_loop,
+        _ => true,
+    }
 }

@@ -10,12 +10,13 @@ use crate::polled::{
     Reached, awaits, body_around, bound_to, is_timeout, leaves, object_of, polling_functions,
     reach, rivals, timeout_handler,
 };
+use crate::retries::is_retried;
 use crate::taken_values::pause_with_value;
 use crate::{Certainty, Finding, Level, LintContext, Subject, declare_lint};
 
 declare_lint! {
     /// ## What it finds
-    /// A `select!` or `timeout` in a loop drops a future that has made progress: inside `read_exact`,
+    /// A `select!` or `timeout` that a loop repeats drops a future that has made progress: inside `read_exact`,
     /// `read_line` or `write_all`, or at an await after it received or popped a value. Also any
     /// cancelled future that restores a permit, counter, flag or entry only after an await.
     ///
@@ -63,7 +64,7 @@ declare_lint! {
 }
 
 /// I/O methods that keep their progress in their future.
-const TRANSFERS: [&str; 13] = [
+const TRANSFERS: [&str; 16] = [
     "read_exact",
     "read_i32",
     "read_i64",
@@ -76,7 +77,10 @@ const TRANSFERS: [&str; 13] = [
     "read_u64",
     "read_u64_le",
     "write_all",
+    "write_u16",
     "write_u32",
+    "write_u32_le",
+    "write_u64",
 ];
 
 /// Parts of the names of stop signals.
@@ -129,7 +133,15 @@ fn raced<'t>(trees: &'t Trees<'_>, node: Node<'t>) -> Option<Cancellation<'t>> {
         let goes_on = |turn: &Node<'_>| {
             turn.is_loop() && timeout_handler(node).is_some_and(|own| !leaves(own, *turn))
         };
-        (node.child(1)?, node, turn().filter(goes_on))
+        let retried = || {
+            let code = body_around(node).last_child();
+            code.filter(|_| is_retried(trees, node))
+        };
+        (
+            node.child(1)?,
+            node,
+            turn().filter(goes_on).or_else(retried),
+        )
     } else if node.kind() == NodeKind::SelectArm {
         let turn = turn();
         let causes = || rivals(node).filter(|rival| !is_stop(*rival));

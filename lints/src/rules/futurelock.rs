@@ -8,13 +8,15 @@ use crate::polled::{
     Reached, awaits, body_around, bound_to, branch_polling, is_timeout, leaves, polling_functions,
     reach, rivals, timeout_handler,
 };
+use crate::siblings::{Blocked, blocked_siblings};
 use crate::{Certainty, Finding, Level, LintContext, Subject, declare_lint};
 
 declare_lint! {
     /// ## What it finds
     /// A task waits for an async lock, a permit, a pooled connection or a channel slot while it no
-    /// longer polls a future that needs the same one. That future is borrowed by `select!` or
-    /// `timeout`, or waits in a buffered stream or `FuturesUnordered`.
+    /// longer polls a future that needs the same one. That future is borrowed by `select!`,
+    /// `timeout` or `poll!`, waits in a buffered stream or `FuturesUnordered`, or shares its task
+    /// with one that calls `block_on`.
     ///
     /// ## Why it matters
     /// The resource goes to the future that asked first, which cannot release it. The task hangs.
@@ -74,9 +76,11 @@ const CONSUMERS: [&str; 7] = [
 ];
 
 /// Other calls that make a function worth searching.
-const POLLS: [&str; 6] = [
+const POLLS: [&str; 8] = [
     "for_each",
     "next",
+    "now_or_never",
+    "poll_immediate",
     "timeout",
     "timeout_at",
     "try_for_each",
@@ -102,6 +106,21 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
         let pause = paused_stream(&trees, node).or_else(|| paused_future(node));
         findings.extend(pause.and_then(|pause| finding(&trees, &pause)));
     }
+    findings.extend(blocked_siblings(&trees).iter().map(blocked_finding));
+}
+
+fn blocked_finding(blocked: &Blocked<'_>) -> Finding {
+    let lock = blocked.holder.object().map_or("lock", |own| own.name());
+    let assumption = Certainty::Assumed(format!("`{lock}` is contended when the task blocks"));
+    let message = format!("the task blocks for `{lock}` behind a future that it no longer polls");
+    Finding::new(&LINT, assumption, place_of(blocked.block.node), message)
+        .because(place_of(blocked.poll), "one task polls several futures")
+        .reaching(
+            &blocked.holder,
+            format!("one holds `{lock}` or is queued for it"),
+        )
+        .reaching(&blocked.block, "another blocks the task here, for ever")
+        .with_help("await the lock, or spawn each future as a task of its own")
 }
 
 /// Returns the pause of the future that the variable `poll` lends to a `select!` or `timeout`.
@@ -109,9 +128,11 @@ fn paused_future(poll: Node<'_>) -> Option<Pause<'_>> {
     let binding = poll.binding()?;
     let lent = poll.parent().filter(|own| own.name() == "as_mut");
     let poller = lent.unwrap_or(poll).parent()?;
+    let is_polled_once = matches!(poller.name(), "poll" | "now_or_never" | "poll_immediate");
     let mut meanwhile: Vec<Node<'_>> = match poller.kind() {
         NodeKind::SelectArm => rivals(poller).filter_map(Node::last_child).collect(),
         _ if is_timeout(poller) => vec![timeout_handler(poller)?],
+        _ if is_polled_once => Vec::new(),
         _ => return None,
     };
 
@@ -132,7 +153,7 @@ fn paused_future(poll: Node<'_>) -> Option<Pause<'_>> {
             .any(|own| own.kind() == NodeKind::Break),
         None => !leaves(*handler, scope),
     };
-    if poller.kind() == NodeKind::SelectArm && meanwhile.iter().any(goes_on) {
+    if is_polled_once || poller.kind() == NodeKind::SelectArm && meanwhile.iter().any(goes_on) {
         meanwhile.extend(scope.children().filter(|own| own.id() > poll.id()));
     }
     is_borrowed.then_some(Pause {

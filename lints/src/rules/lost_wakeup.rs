@@ -6,6 +6,7 @@ use crate::conditions::{
     Access, accesses, callers, changes_before, conditions, run_on_several_threads, tested_by,
 };
 use crate::finding::place_of;
+use crate::late_tasks::late_spawn;
 use crate::polled::{
     awaits, body_around, bound_to, branch_polling, is_timeout, leaves, object_of, reach, rivals,
 };
@@ -13,7 +14,8 @@ use crate::{Certainty, Finding, Level, LintContext, Subject, declare_lint};
 
 declare_lint! {
     /// ## What it finds
-    /// - `notified()` is created after the check, or anew in each turn, against `notify_waiters`.
+    /// - `notified()` is created after the check, anew in each turn, or by a task that starts
+    ///   late, against `notify_waiters`.
     /// - A condvar's state changes without its mutex, or its wait has no predicate or loop.
     /// - `notify_one` announces a flag that several threads wait for.
     /// - The error of `watch::Sender::send` is ignored, and no receiver is kept.
@@ -113,11 +115,24 @@ fn missed_broadcast(trees: &Trees<'_>, operation: &Operation) -> Option<Finding>
         let start = |call| poll_of(call).filter(|_| is_lazy).unwrap_or(call);
         listens.extend(callers(trees, listen).map(start));
     }
-    listens.into_iter().find_map(|listen| {
+    let found = listens.into_iter().find_map(|listen| {
         let late = |notifier: &Node<'_>| late_listener(trees, listen, *notifier);
         let checked = notifiers.iter().find_map(late);
         checked.or_else(|| renewed_listener(listen, first))
-    })
+    });
+    let unstarted = |notifier: &Node<'_>| unstarted_listener(trees, listen, *notifier);
+    found.or_else(|| notifiers.iter().find_map(unstarted))
+}
+
+/// Finds a task that is spawned before `notifier` runs, and that listens only afterwards.
+fn unstarted_listener(trees: &Trees<'_>, listen: Node<'_>, notifier: Node<'_>) -> Option<Finding> {
+    let spawn = late_spawn(trees, listen, notifier)?;
+    let message = "a task that does not listen yet misses the notification";
+    let finding = finding_at(notifier, message)
+        .because(place_of(spawn), "the task is spawned here")
+        .because(place_of(notifier), ONLY_LISTENERS)
+        .because(place_of(listen), "the task only listens from here on");
+    Some(finding.with_help("use a `watch` channel or a token, which keeps its state"))
 }
 
 /// Returns the last use of the variable that holds `future`.

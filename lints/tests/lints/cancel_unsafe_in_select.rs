@@ -186,3 +186,54 @@ fn abort_cancels_a_task() {
         }",
     );
 }
+
+#[test]
+fn timeout_in_a_helper_loses_progress_if_a_caller_tries_again() {
+    let case = |helper: &str, caller: &str, mark: &str| {
+        let helper = helper.replace("READ", "timeout(D, s.peer.read_u32()).await");
+        check(&format!(
+            "async fn get(s: &mut S) -> R {{ {helper} }} {mark}
+            async fn relay(s: &mut S) -> R {{ get(s).await }}
+            async fn fresh() -> R {{ let mut s = open(); get(&mut s).await }}
+            async fn run(s: &mut S, all: Vec<S>) -> R {{ {caller} }}"
+        ));
+    };
+    let polls = "loop { if let Some(n) = get(s).await? { return Ok(n); } }";
+    let idle = "match READ { Ok(n) => Ok(Some(n?)), Err(_) => Ok(None) }";
+    for helper in [
+        idle,
+        "let Ok(n) = READ else { return Ok(None) }; Ok(Some(n?))",
+        "let n = READ; if let Ok(n) = n { Ok(Some(n?)) } else { Ok(None) }",
+        "loop { if let Err(_) = READ { return Ok(None); } }",
+        "Ok(READ.ok())",
+    ] {
+        case(helper, polls, "//~ warn");
+    }
+    for helper in [
+        "Ok(Some(READ??))",
+        "match READ { Ok(n) => n, Err(_) => fail() }",
+    ] {
+        case(helper, polls, "");
+    }
+    for caller in [
+        "loop { match relay(s).await { Ok(Some(_)) => break, Ok(None) | Err(_) => {} } }",
+        "let mut own = open(); while let Ok(_) = get(&mut own).await { io().await; }",
+        "loop { let Some(_) = get(s).await? else { continue }; }",
+    ] {
+        case(idle, caller, "//~ warn");
+    }
+    for caller in [
+        "while let Some(_) = get(s).await? {}",
+        "loop { match get(s).await? { Some(_) => {}, None => break } }",
+        "for mut own in all { if let Ok(None) = get(&mut own).await {} }",
+    ] {
+        case(idle, caller, "");
+    }
+
+    let fails = "READ.map_err(|_| E::Timeout)?";
+    let on = |error: &str| {
+        format!("loop {{ match get(s).await {{ Err({error}) => {{}}, _ => break }} }}")
+    };
+    case(fails, &on("E::Timeout"), "//~ warn");
+    case(fails, &on("_"), "");
+}

@@ -192,3 +192,52 @@ fn locks_must_conflict_and_be_contended() {
         }",
     );
 }
+
+#[test]
+fn future_that_is_polled_once_stays_queued() {
+    check(
+        "async fn peeks(s: &S) {
+            let mut f = Box::pin(s.hold());
+            f.as_mut().now_or_never();
+            s.hold().await; //~ warn
+        }
+        async fn consumes(s: &S) {
+            let f = Box::pin(s.hold());
+            f.now_or_never();
+            s.hold().await;
+        }",
+    );
+}
+
+#[test]
+fn blocking_for_a_lock_stops_the_other_futures_of_the_task() {
+    let case = |wanted: &str, polls: &str, mark: &str| {
+        check(&format!(
+            "fn callback(s: &S) {{ tokio::task::block_in_place(|| {{ {wanted}; }}); }} {mark}
+            async fn blocks(s: &S) {{ callback(s); }}
+            async fn both(s: &S) {{ s.brief().await; callback(s); }}
+            async fn run(s: &S, all: &[S]) {{ {polls}; }}"
+        ));
+    };
+    let wanted = "futures::executor::block_on(s.brief())";
+    for polls in [
+        "tokio::join!(s.hold(), blocks(s))",
+        "select! { _ = blocks(s) => {}, _ = s.hold() => {} }",
+        "let each = (0..3).map(|_| both(s)); futures::future::join_all(each).await",
+    ] {
+        case(wanted, polls, "//~ warn blocks for `m`");
+    }
+    for polls in [
+        "tokio::join!(io(), both(s))",
+        "tokio::join!(s.read(), blocks(s))",
+        "keep(s.hold(), blocks(s)); tokio::join!(io(), io())",
+        "futures::future::join_all((0..3).map(|_| blocks(s))).await",
+        "futures::future::join_all(all.iter().map(|own| both(own))).await",
+    ] {
+        case(wanted, polls, "");
+    }
+    let polls = "tokio::join!(s.read(), blocks(s))";
+    case("s.rw.blocking_write()", polls, "//~ warn");
+    case("s.rw.blocking_read()", polls, "");
+    case("s.rw.try_write()", polls, "");
+}

@@ -214,3 +214,40 @@ fn watch_without_a_receiver_discards_the_value() {
         &text(made, "if w.tx.send(1).is_err() { w.tx.send_replace(1); }"),
     );
 }
+
+#[test]
+fn task_that_starts_late_misses_a_single_broadcast() {
+    let case = |task: &str, notifier: &str, run: &str, mark: &str| {
+        check(
+            &format!("async fn task(s: &S) {{ {task} }}"),
+            &format!(
+                "fn {notifier} s.bell.notify_waiters(); }} {mark}
+                fn start(s: &'static S) {{ tokio::spawn(task(s)); }}
+                async fn run(s: &'static S) {{ {run} }}"
+            ),
+        );
+    };
+    let (task, warn) = ("s.bell.notified().await;", "//~ warn not listen yet");
+    let (stop, ring) = ("stop(s: &S) {", "ring(s: &S) {");
+    let accepts = "loop { io().await; tokio::spawn(task(s)); }";
+    case(task, stop, accepts, warn);
+    case(task, ring, accepts, "");
+    case(task, stop, "for _ in 0..2 { tokio::spawn(task(s)); }", "");
+    case(task, "stop(s: &S, t: T) { t.abort();", accepts, "");
+    case(
+        task,
+        ring,
+        "io().await; start(s); ring(s); io().await;",
+        warn,
+    );
+    case(task, ring, "start(s); io().await; ring(s);", "");
+    case(task, ring, "ring(s); start(s);", "");
+    case(task, ring, "start(s); loop { ring(s); }", "");
+    case(&format!("io().await; {task}"), stop, "", warn);
+    case(&format!("ready.send(()).await; {task}"), stop, "", "");
+
+    let tests = "let rung = s.bell.notified(); if !s.open.load(SeqCst) { rung.await; }";
+    let sets = |flag: &str| format!("{stop} s.{flag}.store(true, SeqCst);");
+    case(tests, &sets("open"), accepts, "");
+    case(tests, &sets("other"), accepts, warn);
+}
