@@ -83,7 +83,7 @@ impl<'w> Routes<'w> {
         let mut next = point.certain_target().map(|target| (point.span, target));
         while let Some((span, target)) = next {
             let callee = self.workspace.body(target).item;
-            if target.part == 0 || callee != item {
+            if target.part == 0 {
                 chain.push(ChainStep { span, item, callee });
             }
             let mut hops = self.reached.get(&target).into_iter().flatten();

@@ -256,9 +256,7 @@ fn keeps_receiver<'t>(waits: &Waits<'t>, channel: &Wait<'t>, join: &Reached<'t>)
 
 /// Returns `true` if the function of `later` uses the field before it, itself or in a callee.
 pub(crate) fn touches_before<'t>(waits: &Waits<'t>, later: Node<'t>, field: &str) -> bool {
-    let is_use = |node: Node<'_>| {
-        node.name() == field || node.kind() == NodeKind::Pattern && node.text().contains(field)
-    };
+    let is_use = |node: Node<'_>| node.name() == field;
     let in_callee = |call: Node<'t>| {
         let callees = call
             .targets()

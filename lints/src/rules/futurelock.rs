@@ -273,7 +273,8 @@ fn is_stuck(pause: &Pause<'_>, wait: &Reached<'_>) -> bool {
     let is_reported = lock_mode(wait.node).is_some() && at.held().iter().any(|own| own.is_parked);
 
     // Any use of the future's variable may poll or drop it.
-    let statement = at.ancestors().find(|own| own.kind() == NodeKind::Await);
+    let is_polling = |own: &Node<'_>| own.kind() == NodeKind::Await || own.name().ends_with("join");
+    let statement = at.ancestors().find(is_polling);
     let mut uses = pause.poll.binding().into_iter().flat_map(Node::uses);
     let is_resumed = uses.any(|own| {
         let is_later = own.id() > pause.poll.id();

@@ -55,6 +55,7 @@ fn a_loop_over_a_channel_keeps_its_own_sender() {
     let (mark, after) = ("//~ warn `sender` is still alive", "println!(\"{total}\");");
     check(&source(spawns, "for _ in 0..2 { break; }", after, mark));
     check(&source(spawns, "", "", ""));
+    check(&source(spawns, "", "Ok(())", ""));
     check(&source(spawns, "if item == 0 { break; }", after, ""));
     check(&source(spawns, "if item == 0 { return; }", after, ""));
     check(&source("drop(sender);", "", after, ""));

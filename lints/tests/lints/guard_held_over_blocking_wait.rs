@@ -214,3 +214,61 @@ fn a_scope_and_block_on_wait_too() {
         }",
     );
 }
+
+#[test]
+fn a_wait_is_followed_through_several_calls() {
+    check(
+        "pub struct Log { rows: Mutex<u8>, wake: tokio::sync::mpsc::Sender<u8>, other: tokio::sync::mpsc::Sender<u8> }
+        impl Log {
+            fn tell(&self) { self.wake.blocking_send(1).ok(); }
+            fn aside(&self) { self.other.blocking_send(1).ok(); }
+            fn both(&self) { self.aside(); self.tell(); }
+            fn outer(&self) { self.both(); }
+            pub fn save(&self) {
+                let _rows = self.rows.lock().unwrap();
+                self.outer(); //~ warn calls `example::Log::tell`
+            }
+            fn poll(&self, mut woken: tokio::sync::mpsc::Receiver<u8>) {
+                loop { woken.try_recv().ok(); drop(self.rows.lock()); }
+            }
+        }
+        pub fn start(other: tokio::sync::mpsc::Sender<u8>) {
+            let (wake, woken) = tokio::sync::mpsc::channel(1);
+            Log { rows: Mutex::new(0), wake, other }.poll(woken);
+        }",
+    );
+}
+
+#[test]
+fn joined_handles_may_come_from_several_spawns() {
+    check(
+        "pub async fn run(total: Arc<tokio::sync::Mutex<u8>>) {
+            let own = total.clone();
+            let mut all = vec![tokio::spawn(async {})];
+            all.push(tokio::spawn(async move { drop(own.lock().await) }));
+            let _total = total.lock().await;
+            for task in all { task.await.ok(); } //~ warn the task needs it
+        }
+        pub async fn pair(total: Arc<tokio::sync::Mutex<u8>>) {
+            let own = total.clone();
+            let task = tokio::spawn(async move { drop(own.lock().await) });
+            let _total = total.lock().await;
+            tokio::join!(task, async {}); //~ warn the task needs it
+        }",
+    );
+}
+
+#[test]
+fn a_call_of_a_rayon_pool_waits_for_its_threads() {
+    check(
+        "pub struct Plans { all: Mutex<u8>, pool: rayon::ThreadPool }
+        impl Plans {
+            pub fn plan(&self) {
+                let _all = self.all.lock().unwrap();
+                self.pool.install(|| 1); //~ warn rayon's thread pool
+                [1].join(\"\");
+            }
+            pub fn ahead(self: Arc<Self>) { rayon::spawn(move || self.plan()); }
+        }",
+    );
+}

@@ -61,3 +61,12 @@ fn a_lazy_static_is_used_by_its_initialiser() {
         async fn prune() { later(); }",
     );
 }
+
+#[test]
+fn a_lazy_static_may_use_another() {
+    check(
+        "static FIRST: LazyLock<u8> = LazyLock::new(|| second());
+        static SECOND: LazyLock<u8> = LazyLock::new(|| 1);
+        fn second() -> u8 { *SECOND }",
+    );
+}
