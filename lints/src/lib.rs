@@ -29,9 +29,11 @@ mod routes;
 mod rules;
 mod run;
 mod sections;
+mod spent_signals;
 mod stop_signals;
 mod suppressions;
 mod taken_values;
+mod task_owners;
 mod wait_graph;
 mod waits;
 

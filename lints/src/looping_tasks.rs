@@ -41,21 +41,49 @@ pub(crate) fn looping_tasks<'t>(
         .production_points()
         .filter_map(|(body, point)| match &point.kind {
             PointKind::Spawn(spawn) if spawn.loops => {
-                LoopingTask::at(trees, trees.at(body.id, point)?, spawn)
+                LoopingTask::at(trees, trees.at(body.id, point)?, spawn, spawn.body?)
             }
             _ => None,
         });
     tasks.collect()
 }
 
+/// Returns the tasks that a helper spawns for a looping future, which it races against a signal.
+pub(crate) fn wrapped_tasks<'t>(
+    context: &LintContext<'_>,
+    trees: &'t Trees<'_>,
+) -> Vec<LoopingTask<'t>> {
+    let tasks = context.production_points().filter_map(|(body, point)| {
+        let PointKind::Spawn(facts) = &point.kind else {
+            return None;
+        };
+        let own = operations_of(trees, &[facts.body.filter(|_| !facts.loops)?]);
+        own.into_iter().find(|own| is_read(own))?;
+
+        let spawn = trees.at(body.id, point)?;
+        let futures = calls_of(trees, body.id).into_iter().flat_map(Node::args);
+        let mut works = futures
+            .filter(|arg| arg.is_future())
+            .flat_map(Node::targets);
+        works.find_map(|work| LoopingTask::at(trees, spawn, facts, work))
+    });
+    tasks.collect()
+}
+
 impl<'t> LoopingTask<'t> {
-    fn at(trees: &'t Trees<'_>, spawn: Node<'t>, facts: &Spawn) -> Option<LoopingTask<'t>> {
+    fn at(
+        trees: &'t Trees<'_>,
+        spawn: Node<'t>,
+        facts: &Spawn,
+        work: BodyId,
+    ) -> Option<LoopingTask<'t>> {
         let workspace = trees.workspace();
-        let near = run_by(workspace, facts.body?, 1);
+        let near = run_by(workspace, work, 1);
         let mut near = near.into_iter().filter_map(|body| trees.of(body));
         let main_loop = near.find_map(|body| body.own_descendants().filter(is_main_loop).last())?;
 
-        let bodies = run_by(workspace, facts.body?, MAX_CALLS);
+        let mut bodies = run_by(workspace, work, MAX_CALLS);
+        bodies.extend(facts.body.filter(|own| *own != work));
         let mut reads = operations_of(trees, &bodies);
         reads.retain(|own| is_read(own));
         let mut requests: Vec<&Operation> =
@@ -98,6 +126,13 @@ impl<'t> LoopingTask<'t> {
     /// Returns the aborts of the task, and the requests that it stop.
     pub(crate) fn stops(&self) -> impl Iterator<Item = &'t Operation> {
         self.aborts().chain(self.requests.iter().copied())
+    }
+
+    /// Returns `true` if the task reads a request to stop, and no channel whose closing may end it.
+    pub(crate) fn needs_request(&self) -> bool {
+        let is_lasting =
+            |read: &&Operation| matches!(read.primitive, Primitive::Token | Primitive::Atomic);
+        !self.requests.is_empty() && self.reads.iter().all(is_lasting)
     }
 
     /// Returns the type and the field of each field that may hold the task's handle.
@@ -176,6 +211,34 @@ pub(crate) fn calls_of<'t>(trees: &'t Trees<'_>, body: BodyId) -> Vec<Node<'t>> 
         .filter(|(caller, _)| !workspace.is_non_production(caller));
     let nodes = calls.filter_map(|(caller, point)| trees.at(caller.id, point));
     nodes.take(MAX_CALLERS).collect()
+}
+
+/// Returns the chains of at most `n_calls` calls that lead to a node, shortest first. Each starts
+/// with the node. A closure counts as a part of its function.
+pub(crate) fn call_chains<'t>(
+    trees: &'t Trees<'_>,
+    node: Node<'t>,
+    n_calls: usize,
+) -> Vec<Vec<Node<'t>>> {
+    let mut chains = vec![vec![node]];
+    let mut n_done = 0;
+    for _ in 0..n_calls {
+        let level = chains[n_done..].to_vec();
+        n_done = chains.len();
+        for chain in level {
+            let calls = chain
+                .last()
+                .into_iter()
+                .flat_map(|last| calls_of(trees, function_of(last.body().id)));
+            chains.extend(calls.map(|call| [&chain[..], &[call]].concat()));
+        }
+    }
+    chains
+}
+
+/// Returns the body of the function that contains a closure or async block.
+pub(crate) fn function_of(body: BodyId) -> BodyId {
+    BodyId { part: 0, ..body }
 }
 
 /// Returns the path of the type or module that contains a body's function, and the function's name.

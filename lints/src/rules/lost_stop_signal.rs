@@ -6,6 +6,7 @@ use crate::finding::place_of;
 use crate::looping_tasks::{
     LoopingTask, after, calls_of, exits, inlined, is_race, looping_tasks, unjoined_after,
 };
+use crate::spent_signals::start_after;
 use crate::stop_signals::{
     flag_written, has_word, is_on_signal, is_read, is_request, operations_below,
 };
@@ -137,26 +138,33 @@ fn undone(trees: &Trees<'_>, task: &LoopingTask<'_>, request: &Operation) -> Opt
 }
 
 /// Reports a task that is started again with a token or flag that is still set.
-fn not_renewed(trees: &Trees<'_>, task: &LoopingTask<'_>, request: &Operation) -> Option<Finding> {
+fn not_renewed<'t>(
+    trees: &'t Trees<'_>,
+    task: &LoopingTask<'t>,
+    request: &Operation,
+) -> Option<Finding> {
     let is_lasting = matches!(request.primitive, Primitive::Token | Primitive::Atomic);
-    let [Origin::Made(made, _)] = request.origins[..] else {
-        return None;
-    };
-    let stop = trees.node(request.node);
-    let is_fresh = trees.node(made).body().id == task.spawn.body().id;
-    if !is_lasting || is_fresh || !resets(trees, request).is_empty() {
+    if !is_lasting || !resets(trees, request).is_empty() {
         return None;
     }
 
-    let outer = calls_of(trees, request.body);
-    let restart = [stop].into_iter().chain(outer).find_map(|anchor| {
-        let mut later = after(trees, anchor).take_while(|node| node.id() != made);
-        later.any(|node| node == task.spawn).then_some(anchor)
-    })?;
+    let stop = trees.node(request.node);
+    let directly = || {
+        let [Origin::Made(made, _)] = request.origins[..] else {
+            return None;
+        };
+        let is_fresh = trees.node(made).body().id == task.spawn.body().id;
+        let mut anchors = [stop].into_iter().chain(calls_of(trees, request.body));
+        anchors.find(|anchor| {
+            let mut later = after(trees, *anchor).take_while(|node| node.id() != made);
+            !is_fresh && later.any(|node| node == task.spawn)
+        })
+    };
+    let restart = directly().or_else(|| start_after(trees, task, request))?;
     let message = "this task is restarted with a stop signal that is still set, so it ends at once";
     let finding = report(task.spawn, message, "create a new signal for each task");
     let finding = finding.because(place_of(stop), "the signal is set here, and never renewed");
-    Some(finding.because(place_of(restart), "the task is started again after this"))
+    Some(finding.because(place_of(restart), "the task is started again from here"))
 }
 
 /// Reports a task that polls its signal between waits which the request does not end.

@@ -1,10 +1,10 @@
 //! `restart-before-join`: a task is replaced, or its data is reset, while it may still run.
 
-use interlock_source::{LockClass, Mode, Node, NodeKind, Operation, Primitive, Trees};
+use interlock_source::{LockClass, Mode, Node, NodeKind, Operation, Origin, Primitive, Trees};
 
 use crate::finding::place_of;
 use crate::looping_tasks::{
-    LoopingTask, calls_of, inlined, looping_tasks, owner_and_name, unjoined_after,
+    LoopingTask, call_chains, calls_of, inlined, looping_tasks, owner_and_name, unjoined_after,
 };
 use crate::stop_signals::{has_word, is_stop_name, mentions_stop};
 use crate::{Certainty, Finding, Level, LintContext, Subject, declare_lint};
@@ -22,7 +22,7 @@ const REPEATED: [&str; 6] = [
 declare_lint! {
     /// ## What it finds
     /// A looping task that is aborted or asked to stop and, without a join, has its data cleared or
-    /// gets a successor that competes with it. Also a task's stored handle that is overwritten.
+    /// gets a successor that competes with it. Also a stored handle or token that is overwritten.
     ///
     /// ## Why it matters
     /// A stop only asks. The old task still writes, holds its port, or cleans up after its
@@ -204,13 +204,22 @@ fn reset_lock(node: Node<'_>) -> Option<&'static str> {
 }
 
 /// Reports a task whose handle is stored over that of its predecessor, which nothing has stopped.
-fn overwritten(trees: &Trees<'_>, task: &LoopingTask<'_>) -> Option<Finding> {
+fn overwritten<'t>(trees: &'t Trees<'_>, task: &LoopingTask<'t>) -> Option<Finding> {
     let is_lost = task.is_endless || task.stops().next().is_some();
-    let mut handles = [task.spawn]
+    let handles = [task.spawn]
         .into_iter()
         .chain(calls_of(trees, task.spawn.body().id));
     let is_handle = |node: &Node<'_>| is_lost && node.content() == Some(Primitive::Task);
-    let (store, target) = handles.find_map(|handle| store_of(Some(handle).filter(is_handle)?))?;
+    let origins = task.requests.iter().flat_map(|own| &own.origins);
+    let signals = origins.filter_map(|origin| match origin {
+        Origin::Made(made, _) => Some(trees.node(*made)),
+        _ => None,
+    });
+    let signals = signals.filter(|made| task.needs_request() && made.precedes(task.spawn));
+    let (store, target) = handles
+        .filter(is_handle)
+        .chain(signals)
+        .find_map(|own| store_of(trees, task, own))?;
 
     let bases = std::iter::successors(Some(target), |node| node.child(0).or(node.definition()));
     let path: Vec<Node<'_>> = bases.take(8).collect();
@@ -219,12 +228,18 @@ fn overwritten(trees: &Trees<'_>, task: &LoopingTask<'_>) -> Option<Finding> {
         .find(|node| node.kind() == NodeKind::Field)
         .unwrap_or(&target);
 
+    // A variable that holds the new value may be named like the slot.
+    let value = store.children().filter(|own| *own != target);
+    let value = value.flat_map(Node::own_descendants);
+    let stored: Vec<Node<'_>> = value.filter_map(Node::binding).collect();
+
     // Code that looks at the slot or stops something knows of the predecessor.
     let is_slot = |node: Node<'_>| {
         let is_named = [slot.name(), target.name()].contains(&node.name());
         is_named
             && matches!(node.kind(), NodeKind::Field | NodeKind::Variable)
             && !path.contains(&node)
+            && node.binding().is_none_or(|own| !stored.contains(&own))
     };
     let is_guarded = |at: Node<'_>| {
         let turn = at
@@ -242,8 +257,10 @@ fn overwritten(trees: &Trees<'_>, task: &LoopingTask<'_>) -> Option<Finding> {
         near.any(|node| is_slot(node) || is_check(node, task))
     };
 
-    let again =
-        repetition(trees, store).filter(|again| !is_guarded(store) && !is_guarded(*again))?;
+    let mut chains = call_chains(trees, store, 2).into_iter();
+    let chain =
+        chains.find(|chain| is_repeated(trees, chain) && !chain.iter().copied().any(is_guarded))?;
+    let again = *chain.last()?;
     let message = "this overwrites the handle of a task that still runs";
     let finding = Finding::new(&LINT, Certainty::Derived, place_of(store), message)
         .because(
@@ -262,11 +279,25 @@ fn is_check(node: Node<'_>, task: &LoopingTask<'_>) -> bool {
 }
 
 /// Returns the statement that stores a handle and drops the slot's old value, and the slot.
-fn store_of(handle: Node<'_>) -> Option<(Node<'_>, Node<'_>)> {
-    let parent = handle.parent()?;
+fn store_of<'t>(
+    trees: &'t Trees<'_>,
+    task: &LoopingTask<'t>,
+    handle: Node<'t>,
+) -> Option<(Node<'t>, Node<'t>)> {
+    let parent = handle.parent().filter(|own| !task.spawn.contains(*own))?;
+    let outer = |node: Node<'t>| store_of(trees, task, node);
+
+    // The rest of an entry may end the task when it is dropped.
+    let is_passive = task.is_endless || task.needs_request();
     match (parent.kind(), parent.name()) {
-        (NodeKind::Let, _) => parent.child(1)?.uses().find_map(store_of),
-        (NodeKind::Call, "Some") => store_of(parent),
+        (NodeKind::Let, _) => parent.child(1)?.uses().find_map(outer),
+        (NodeKind::Call, "Some") | (NodeKind::FieldValue, _) | (_, "clone" | "abort_handle") => {
+            outer(parent)
+        }
+        (NodeKind::Call, "new") if parent.primitive()? == Primitive::Atomic => outer(parent),
+        (NodeKind::Tuple | NodeKind::Struct, _) if is_passive && !has_drop(trees, parent) => {
+            outer(parent)
+        }
         (NodeKind::Assign, _) => Some((parent, parent.child(1).filter(|own| *own != handle)?)),
         (NodeKind::MethodCall, "insert" | "replace")
             if parent.parent()?.kind() == NodeKind::Statement =>
@@ -277,29 +308,78 @@ fn store_of(handle: Node<'_>) -> Option<(Node<'_>, Node<'_>)> {
     }
 }
 
-/// Returns the node that runs `store` a second time, for the same object and key.
-fn repetition<'t>(trees: &'t Trees<'_>, store: Node<'t>) -> Option<Node<'t>> {
-    let calls = calls_of(trees, store.body().id);
-    let n_keys = usize::from(store.name() == "insert");
-    let key = |call: Node<'t>| {
-        call.children()
-            .take(1 + n_keys)
-            .map(Node::text)
-            .collect::<Vec<_>>()
+/// Returns `true` if the value that a node builds runs code when it is dropped.
+fn has_drop(trees: &Trees<'_>, entry: Node<'_>) -> bool {
+    let is_drop = |(owner, name): (&str, &str)| {
+        name == "drop" && owner.rsplit("::").next() == Some(entry.name())
     };
-    let is_repeated = |call: &Node<'t>| {
-        let object = if call.kind() == NodeKind::Assign {
-            call.child(1)
-        } else {
-            call.receiver()
-        };
-        let object = object.and_then(|own| own.descendants().find_map(Node::binding));
-        let repeats = |up: Node<'t>| up.is_loop() && object.is_some_and(|own| !up.contains(own));
-        calls
+    let mut parts = entry.descendants();
+    let mut names = trees.workspace().bodies().iter().map(owner_and_name);
+    parts.any(|own| own.definition().unwrap_or(own).name() == "drop_guard") || names.any(is_drop)
+}
+
+/// Returns `true` for a literal, constant or variable, or a copy of one.
+fn is_plain(key: Node<'_>) -> bool {
+    match key.kind() {
+        NodeKind::Literal | NodeKind::Path | NodeKind::Variable => true,
+        _ => matches!(key.name(), "clone" | "into" | "to_owned" | "to_string"),
+    }
+}
+
+/// Returns the argument that a call passes for the parameter from which `value` is taken.
+fn argument<'t>(value: Node<'t>, call: Node<'t>) -> Option<Node<'t>> {
+    let binding = value.descendants().find_map(Node::binding)?;
+    let function = binding.ancestors().last()?;
+    call.child(function.children().position(|own| own == binding)?)
+}
+
+/// Returns `true` if the last call of a chain runs the store at its start a second time, for the
+/// same object and key.
+fn is_repeated<'t>(trees: &'t Trees<'_>, chain: &[Node<'t>]) -> bool {
+    let (store, last) = (chain[0], chain[chain.len() - 1]);
+    let object = store.receiver().or(store.child(1));
+    let key = store.child(1).filter(|_| store.name() == "insert");
+
+    // A guard stands for its lock, and a value that is no parameter may differ in each call.
+    let unguarded = |own: Node<'t>| own.definition().filter(|_| chain.len() > 1).unwrap_or(own);
+    let passed = |end: Node<'t>| -> Option<Vec<Node<'t>>> {
+        let calls = chain[..chain.len() - 1]
             .iter()
-            .any(|other| other.precedes(*call) && key(*other) == key(*call))
-            || (n_keys == 0 && call.enclosing().any(repeats))
-            || has_word(owner_and_name(call.body()).1, &REPEATED)
+            .copied()
+            .chain([end])
+            .skip(1);
+        let values = object.into_iter().chain(key).map(unguarded);
+        values
+            .map(|value| calls.clone().try_fold(value, argument))
+            .collect()
     };
-    calls.iter().copied().chain([store]).find(is_repeated)
+    let texts = |values: &[Node<'t>]| values.iter().map(|own| own.text()).collect::<Vec<_>>();
+    let is_named = chain.len() <= 2 && has_word(owner_and_name(last.body()).1, &REPEATED);
+    let Some(values) = passed(last) else {
+        return is_named;
+    };
+
+    let repeats = |up: Node<'t>| {
+        let mut variables = values
+            .iter()
+            .flat_map(|own| own.descendants())
+            .filter_map(Node::binding);
+        let is_varied = |own: Node<'t>| {
+            up.contains(own)
+                || own
+                    .uses()
+                    .filter_map(Node::parent)
+                    .any(|user| user.kind() == NodeKind::Update)
+        };
+        up.is_loop() && !variables.any(is_varied) && values.iter().skip(1).all(|key| is_plain(*key))
+    };
+    let callee = chain.iter().rev().nth(1);
+    let mut others = callee
+        .into_iter()
+        .flat_map(|own| calls_of(trees, own.body().id));
+    is_named
+        || last.enclosing().any(repeats)
+        || others.any(|other| {
+            other.precedes(last) && passed(other).is_some_and(|own| texts(&own) == texts(&values))
+        })
 }

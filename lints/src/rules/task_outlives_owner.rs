@@ -9,16 +9,18 @@ use interlock_source::{
 
 use crate::finding::place_of;
 use crate::looping_tasks::{
-    LoopingTask, MAX_CALLS, calls_of, exits, looping_tasks, operations_of, owner_and_name, run_by,
+    LoopingTask, MAX_CALLS, calls_of, exits, function_of, looping_tasks, operations_of,
+    owner_and_name, run_by, wrapped_tasks,
 };
 use crate::stop_signals::{is_request, is_stop_name};
+use crate::task_owners::{abandonment, closing_read, held_publisher};
 use crate::{Certainty, Finding, Level, LintContext, Subject, declare_lint};
 
 declare_lint! {
     /// ## What it finds
     /// A task that keeps alive the owner whose drop would stop it. Also an endless task that its
-    /// owner's drop only detaches, that its owner's `stop` leaves out, or whose abort an early
-    /// return skips.
+    /// owner's drop only detaches, that its owner's `stop` leaves out, or whose stop an early
+    /// return or a timeout skips.
     ///
     /// ## Why it matters
     /// Dropping a handle does not stop a task. Each owner leaves one behind, with its memory and
@@ -75,10 +77,13 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
         }
     }
 
-    for task in looping_tasks(context, &trees) {
+    let tasks = looping_tasks(context, &trees).into_iter();
+    for task in tasks.chain(wrapped_tasks(context, &trees)) {
         let endless = || left_out(&trees, &enders, &task).or_else(|| skipped(&trees, &task));
         let finding = keeps_owner(&trees, &enders, &task)
             .or_else(|| detached(&trees, &enders, &task))
+            .or_else(|| keeps_publisher(&trees, &task))
+            .or_else(|| abandoned(&trees, &enders, &task))
             .or_else(|| task.is_endless.then(endless)?);
         findings.extend(finding);
     }
@@ -128,16 +133,10 @@ fn kept_alive(
         is_own && sender.primitive == Primitive::Sender && subject.kind() == NodeKind::Field
     };
     let closing = || {
-        let condition = task.main_loop.child(0).filter(|_| {
-            task.main_loop.kind() != NodeKind::Loop
-                && task.stops().next().is_none()
-                && exits(task.main_loop).next().is_none()
-        })?;
-        let read = task
-            .reads
-            .iter()
-            .find(|own| condition.contains(trees.node(own.subject)))?;
-        trees.related(read).into_iter().find(is_kept)
+        trees
+            .related(closing_read(trees, task)?)
+            .into_iter()
+            .find(is_kept)
     };
     let is_in_set = || {
         let set = task
@@ -204,8 +203,7 @@ fn strong_reference<'t>(
 /// Reports a task whose handle is stored in an object, and that no `Drop` or caller stops.
 fn detached(trees: &Trees<'_>, enders: &Enders, task: &LoopingTask<'_>) -> Option<Finding> {
     let workspace = trees.workspace();
-    let needs_request = !task.requests.is_empty() && task.reads.iter().all(is_lasting_read);
-    if !task.is_endless && !needs_request {
+    if !task.is_endless && !task.needs_request() {
         return None;
     }
 
@@ -270,13 +268,45 @@ fn is_called_on_unknown(workspace: &Workspace, name: &str) -> bool {
     })
 }
 
-/// Returns `true` for a read of a signal that no drop changes.
-fn is_lasting_read(read: &&Operation) -> bool {
-    matches!(read.primitive, Primitive::Token | Primitive::Atomic)
+/// Reports a task that waits for a channel to close, and holds the object that keeps the sender.
+fn keeps_publisher<'t>(trees: &'t Trees<'_>, task: &LoopingTask<'t>) -> Option<Finding> {
+    let (held, end) = held_publisher(trees, task, closing_read(trees, task)?)?;
+    let message = "this task waits for its channel to close, but keeps the sender alive".to_owned();
+    let finding = report(
+        task,
+        message,
+        "give the task a `Weak`, or drop the senders on shutdown",
+    );
+    let finding = finding.because(place_of(held), "the task holds this, which owns the sender");
+    Some(finding.because(place_of(end), "the task is expected to end here"))
 }
 
-fn function_of(body: BodyId) -> BodyId {
-    BodyId { part: 0, ..body }
+/// Reports a task whose only stop signal is dropped unset when a function fails or is cancelled.
+fn abandoned<'t>(trees: &'t Trees<'_>, enders: &Enders, task: &LoopingTask<'t>) -> Option<Finding> {
+    let is_handle = task.spawn.content_type()?.ends_with("::JoinHandle");
+    if !is_handle
+        || !task.needs_request()
+        || trees.destinations(task.spawn).contains(&Origin::Outside)
+    {
+        return None;
+    }
+    let stoppers = task
+        .stops()
+        .map(|own| owner_and_name(trees.workspace().body(own.body)).0);
+    let mut owners = stoppers.chain(task.fields(trees).into_iter().map(|own| own.0));
+    if owners.any(|own| !run_by_drop(trees, enders, own).is_empty()) {
+        return None;
+    }
+
+    let (exit, call) = abandonment(trees, task)?;
+    let message = "nothing can stop this task once the code that starts it ends early".to_owned();
+    let finding = report(
+        task,
+        message,
+        "stop the task in `Drop`, or abort it when its handle is dropped",
+    );
+    let finding = finding.because(place_of(exit), "the stop signal may be dropped here, unset");
+    Some(finding.because(place_of(call), "the program then goes on here"))
 }
 
 /// Reports an endless task of an object that the workspace creates often, or drops by hand.

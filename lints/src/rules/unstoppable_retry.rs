@@ -1,11 +1,13 @@
 //! `unstoppable-retry`: a loop that retries or polls does not look at its task's stop signal.
 
-use interlock_source::{Node, NodeKind, Operation, PointKind, Trees};
+use interlock_source::{Node, NodeKind, Operation, Point, PointKind, Trees, Workspace};
 
 use crate::finding::place_of;
-use crate::looping_tasks::{LoopingTask, calls_of, exits, inlined, is_race, looping_tasks};
+use crate::looping_tasks::{
+    LoopingTask, calls_of, exits, inlined, is_race, looping_tasks, owner_and_name,
+};
 use crate::stop_signals::{
-    is_on_signal, is_read, is_request, is_stop_name, mentions, operations_below,
+    has_word, is_on_signal, is_read, is_request, is_stop_name, mentions, operations_below,
 };
 use crate::{Certainty, Finding, Level, LintContext, Subject, declare_lint};
 
@@ -62,12 +64,10 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
     let tasks = looping_tasks(context, &trees);
     let mut reported = Vec::new();
     for (body, point) in context.production_points() {
-        let is_sleep =
-            matches!(&point.kind, PointKind::Call(call) if SLEEPS.contains(&call.name.as_str()));
-        let Some(sleep) = (is_sleep && point.in_loop)
-            .then(|| trees.at(body.id, point))
-            .flatten()
-        else {
+        let Some(sleep) = (point.in_loop
+            && (is_sleep(point) || is_pause(context.workspace, point)))
+        .then(|| trees.at(body.id, point))
+        .flatten() else {
             continue;
         };
         let repeat = sleep.enclosing().find(|node| node.is_loop());
@@ -80,13 +80,33 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
             continue;
         }
         let finding = if sees_stop(&trees, repeat) {
-            runners.find_map(|task| long_sleep(&trees, task, repeat, sleep))
+            runners.find_map(|task| {
+                long_sleep(&trees, task, repeat, sleep).filter(|_| is_sleep(point))
+            })
         } else {
             blind_retry(&trees, &tasks, repeat, sleep)
         };
         reported.extend(finding.is_some().then_some(repeat));
         findings.extend(finding);
     }
+}
+
+fn is_sleep(point: &Point) -> bool {
+    matches!(&point.kind, PointKind::Call(call) if SLEEPS.contains(&call.name.as_str()))
+}
+
+/// Returns `true` for a call of a helper such as `Backoff::wait`, which sleeps once.
+fn is_pause(workspace: &Workspace, point: &Point) -> bool {
+    point.certain_target().is_some_and(|callee| {
+        let callee = workspace.body(callee);
+        has_word(
+            owner_and_name(callee).1,
+            &["back", "delay", "pause", "sleep", "snooze", "wait"],
+        ) && callee
+            .points
+            .iter()
+            .any(|own| is_sleep(own) && !own.in_loop)
+    })
 }
 
 /// Returns `true` if the future of the node is polled beside others that may end it.
@@ -117,12 +137,10 @@ fn is_bounded(repeat: Node<'_>) -> bool {
         "elapsed",
         "timeout",
         "remaining",
-        "next",
-        "pop",
-        "recv",
     ];
     let is_limit = |condition: Node<'_>| {
-        mentions(condition, &words)
+        mentions(condition, &["next", "pop", "recv"])
+            || (mentions(condition, &words) && !is_outcome(condition))
             || condition.descendants().any(|node| {
                 let is_counter = |side: Node<'_>| {
                     side.binding().is_some_and(|own| {
@@ -138,10 +156,10 @@ fn is_bounded(repeat: Node<'_>) -> bool {
         let around = exit.enclosing().take_while(|up| *up != repeat);
         let mut conditions = around.filter_map(|up| match up.kind() {
             NodeKind::If | NodeKind::Let => up.child(0),
-            NodeKind::Arm => up
-                .child(1)
-                .filter(|guard| !guard.contains(exit))
-                .or(up.parent()?.child(0)),
+            NodeKind::Arm => up.child(1).filter(|guard| !guard.contains(exit)).or(up
+                .parent()?
+                .child(0)
+                .filter(|value| !is_success(up, *value))),
             _ => None,
         });
         conditions.any(is_limit)
@@ -151,6 +169,19 @@ fn is_bounded(repeat: Node<'_>) -> bool {
         NodeKind::While if repeat.child(0).is_some_and(is_limit) => true,
         _ => exits(repeat).any(decides),
     }
+}
+
+/// Returns `true` for a condition that tests the result of an attempt, whatever that is named.
+fn is_outcome(condition: Node<'_>) -> bool {
+    match condition.kind() {
+        NodeKind::Matches => condition.child(1).is_some_and(|own| own.name() == "Ok"),
+        _ => condition.name() == "is_ok",
+    }
+}
+
+/// Returns `true` for the arm that an attempt takes when it succeeds.
+fn is_success(arm: Node<'_>, value: Node<'_>) -> bool {
+    arm.child(0).is_some_and(|own| own.name() == "Ok") && !mentions(value, &["next", "recv"])
 }
 
 /// Returns the read of a stop signal that a loop around `inner`, here or in a caller, obeys.

@@ -199,3 +199,46 @@ fn session(quit: &mpsc::Receiver<()>) -> bool {{ loop {{ if quit.try_recv().is_o
     check(&text("session(&quit);", "//~ warn uses up"));
     check(&text("if session(&quit) { break; }", ""));
 }
+
+#[test]
+fn an_object_hands_out_its_spent_token() {
+    let text = |given: &str, pause: &str, user: &str, mark: &str| {
+        check(&format!(
+            "fn launch(token: CancellationToken) {{
+    spawn(move || while !token.is_cancelled() {{}}); {mark}
+}}
+#[derive(Default)]
+struct Pump {{ token: CancellationToken, turns: u8 }}
+impl Pump {{
+    fn resume(&mut self) {{ self.turns = 0; maybe().map(|_| launch({given})); }}
+    fn pause(&mut self) {{ self.token.cancel(); {pause} }}
+}}
+fn run(mut pump: Pump, mut other: Pump) {{ {user} }}"
+        ));
+    };
+    let (given, both) = ("self.token.clone()", "pump.resume(); pump.pause();");
+    for user in [
+        "pump.pause(); pump.resume();",
+        "for _ in 0..2 { BOTH }",
+        "while let Some(_) = more() { BOTH work()?; }",
+    ] {
+        text(given, "", &user.replace("BOTH", both), "//~ warn still set");
+    }
+    for user in [
+        "BOTH",
+        "pump.pause(); other.resume();",
+        "pump.pause(); pump = Pump::default(); pump.resume();",
+        "pump.resume(); loop { pump.pause(); }",
+        "loop { BOTH if done() { break } }",
+        "while more() { BOTH }",
+        "loop { let mut pump: Pump = make(); BOTH }",
+    ] {
+        text(given, "", &user.replace("BOTH", both), "");
+    }
+    for renew in [
+        "self.token = Default::default();",
+        "std::mem::take(&mut self.token);",
+    ] {
+        text(given, renew, &format!("loop {{ {both} }}"), "");
+    }
+}

@@ -192,3 +192,83 @@ impl Watcher {
 }",
     );
 }
+
+#[test]
+fn a_loop_repeats_a_key() {
+    let insert = "self.tasks.insert(key, tokio::spawn(async { loop { step().await } }));";
+    let warns = format!("{insert} //~ warn");
+    check(&warns, "for _ in 0..2 { self.start(7); }");
+    check(&warns, "let key = 7; loop { self.start(key.clone()); }");
+    check(insert, "loop { self.start(fresh()); }");
+    check(
+        insert,
+        "let mut key = 0; loop { key += 1; self.start(key); }",
+    );
+}
+
+#[test]
+fn an_entry_or_a_signal_is_overwritten() {
+    let text = |task: &str, entry: &str, mark: &str, rest: &str| {
+        let text = format!(
+            "use tokio_util::sync::CancellationToken;
+use std::sync::{{Arc, atomic::AtomicBool}};
+struct Entry {{ task: tokio::task::JoinHandle<()> }}
+struct Jobs {{ slot: Option<Entry>, token: CancellationToken, stop: Arc<AtomicBool> }}
+impl Jobs {{
+    fn start(&mut self, queue: std::sync::mpsc::Receiver<u8>) {{
+        let token = CancellationToken::new();
+        let stop = Arc::new(AtomicBool::new(false));
+        let (own, flag) = (token.clone(), stop.clone());
+        let task = tokio::spawn(async move {{ {task} }});
+        {entry}; {mark}
+    }}
+    fn open(&mut self) {{ self.start(queue()); }}
+    fn end(&self) {{ self.token.cancel(); self.stop.store(true, order()); }}
+}}
+fn run(mut jobs: Jobs) {{ jobs.open(); jobs.open(); }} {rest}"
+        );
+        crate::marked::check("restart-before-join", &text);
+    };
+    let (entry, obeys) = (
+        "self.slot = Some(Entry { task })",
+        "while !own.is_cancelled() {}",
+    );
+    text("loop {}", entry, "//~ warn", "");
+    text(
+        "loop {}",
+        entry,
+        "",
+        "impl Drop for Entry { fn drop(&mut self) {} }",
+    );
+    text(
+        "loop {}",
+        "self.slot = Some((task, token.drop_guard()))",
+        "",
+        "",
+    );
+    text(
+        "loop {}",
+        "self.slot = Some(AbortOnDropHandle::new(task))",
+        "",
+        "",
+    );
+    text(
+        "while queue.recv().is_ok() {}",
+        entry,
+        "",
+        "fn end(entry: Entry) { entry.task.abort() }",
+    );
+    text(obeys, "self.token = token", "//~ warn", "");
+    text(
+        "while !own.is_cancelled() { queue.recv()?; }",
+        "self.token = token",
+        "",
+        "",
+    );
+    text(
+        "while !flag.load(order()) {}",
+        "self.stop = stop",
+        "//~ warn",
+        "",
+    );
+}

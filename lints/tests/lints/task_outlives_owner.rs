@@ -216,3 +216,102 @@ impl Node {{
     check(&text("loop", "", "self.set.lock().unwrap().abort_all();"));
     check(&text("while more()", "", ""));
 }
+
+#[test]
+fn a_subscriber_holds_its_publisher() {
+    let text = |task: &str, end: &str, mark: &str| {
+        check(&format!(
+            "struct Bus {{ senders: Mutex<Vec<mpsc::Sender<u8>>>, log: Arc<Log> }}
+impl Bus {{
+    fn subscribe(&self) -> mpsc::Receiver<u8> {{
+        let (sender, receiver) = mpsc::channel(1);
+        self.senders.lock().unwrap().push(sender);
+        receiver
+    }}
+}}
+async fn run(bus: Arc<Bus>) {{
+    let mut events = bus.subscribe();
+    let own = bus.clone();
+    let log = bus.log.clone();
+    let task = spawn(async move {{ {task} }}); {mark}
+    {end}
+}}"
+        ));
+    };
+    let task = "while let Some(_) = events.recv().await { own.work(); }";
+    text(task, "task.await;", "//~ warn keeps the sender");
+    text(task, "other().clear(); drop(bus);", "//~ warn");
+    text(task, "bus.work();", "");
+    text(task, "bus.senders.lock().unwrap().clear(); task.await;", "");
+    text(task, "task.abort(); task.await;", "");
+    text(&task.replace("own", "log"), "task.await;", "");
+    for (turn, mark) in [
+        (
+            "let Some(_) = events.recv().await else { break };",
+            "//~ warn",
+        ),
+        (
+            "match events.recv().await { None => break, _ => {} }",
+            "//~ warn",
+        ),
+        (
+            "match events.recv().await { Some(0) => break, _ => {} }",
+            "",
+        ),
+        ("let Ok(_) = events.try_recv() else { break };", ""),
+        (
+            "let Ok(_) = timeout(limit(), events.recv()).await else { break };",
+            "",
+        ),
+    ] {
+        text(
+            &format!("loop {{ {turn} own.work(); }}"),
+            "task.await;",
+            mark,
+        );
+    }
+}
+
+#[test]
+fn a_failed_or_cancelled_start_drops_the_token() {
+    let text = |handle: &str, setup: &str, user: &str, mark: &str| {
+        check(&format!("use tokio_util::sync::CancellationToken;
+struct Link {{ task: JoinHandle<()>, token: CancellationToken }}
+async fn pump() {{ loop {{ step().await }} }}
+fn launch(token: CancellationToken, work: impl Future) -> JoinHandle<()> {{
+    let task = spawn(async move {{ tokio::select! {{ _ = token.cancelled() => {{}}, _ = work => {{}} }} }}); {mark}
+    {handle}
+}}
+impl Link {{
+    async fn open() -> Option<Link> {{
+        first()?;
+        let token = CancellationToken::new();
+        let task = launch(token.clone(), pump());
+        {setup}
+        Some(Link {{ task, token }})
+    }}
+    fn close(&self) {{ self.token.cancel(); }}
+}}
+fn end(link: Link) {{ link.close(); }}
+async fn run() {{ {user} }}"));
+    };
+    let (handled, raced) = (
+        "if let Some(_) = Link::open().await {}",
+        "tokio::time::timeout(limit(), Link::open()).await;",
+    );
+    text("task", "greet()?;", handled, "//~ warn ends early");
+    text("task", "step().await;", raced, "//~ warn ends early");
+    text("task", "step().await;", handled, "");
+    text("task", "", raced, "");
+    text("task", "greet()?;", "Link::open().await.unwrap();", "");
+    text("Guard::new(task)", "greet()?;", handled, "");
+    for safe in [
+        "let _guard = token.clone().drop_guard();",
+        "all().push(token.clone());",
+        "token.cancel();",
+    ] {
+        text("task", &format!("{safe} greet()?;"), handled, "");
+    }
+    let dropped = format!("{handled} }} impl Drop for Link {{ fn drop(&mut self) {{}}");
+    text("task", "greet()?;", &dropped, "");
+}

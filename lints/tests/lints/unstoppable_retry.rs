@@ -120,3 +120,50 @@ fn a_join_waits_out_a_long_sleep() {
         JOIN,
     );
 }
+
+#[test]
+fn a_success_is_no_bound_whatever_the_attempt_is_named() {
+    for turn in [
+        "match attempt().await { Ok(_) => break, Err(_) => {} }",
+        "if let Ok(_) = connect_timeout(pause) { break }",
+        "if connect(attempt).is_ok() { break }",
+    ] {
+        check(
+            &in_turn(&format!("loop {{ {turn} sleep(pause).await; }} //~ warn")),
+            "",
+            "",
+        );
+    }
+    for turn in [
+        "match remaining() { None => break, _ => {} }",
+        "if let None = remaining() { break }",
+        "match orders.try_recv() { Ok(_) => break, _ => {} }",
+    ] {
+        check(
+            &in_turn(&format!("loop {{ {turn} sleep(pause).await; }}")),
+            "",
+            "",
+        );
+    }
+}
+
+#[test]
+fn a_helper_does_the_sleeping() {
+    let text = |name: &str, code: &str, mark: &str| {
+        let text = format!(
+            "fn {name}() {{ {code} }}
+fn run(stop: &std::sync::atomic::AtomicBool) {{
+    while !stop.load(order()) {{ while !connect() {{ {name}(); }} }} {mark}
+}}"
+        );
+        crate::marked::check("unstoppable-retry", &text);
+    };
+    text("back_off", "std::thread::sleep(time());", "//~ warn");
+    text("work", "std::thread::sleep(time());", "");
+    text("back_off", "count();", "");
+    text(
+        "back_off",
+        "for _ in 0..3 { std::thread::sleep(time()); }",
+        "",
+    );
+}
