@@ -32,9 +32,11 @@ mod rules;
 mod run;
 mod sections;
 mod siblings;
+mod spent_signals;
 mod stop_signals;
 mod suppressions;
 mod taken_values;
+mod task_owners;
 mod wait_graph;
 mod waits;
 
