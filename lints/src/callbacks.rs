@@ -1,15 +1,48 @@
 //! Finds the fields in which a callback is stored, and the fields from which a call takes it.
 
-use interlock_source::{Node, NodeKind, Trees, Workspace};
+use std::collections::BTreeSet;
+
+use interlock_source::{
+    Acquisition, Body, BodyKind, Effect, LockRef, Node, NodeKind, Trees, Workspace,
+};
 
 use crate::data_flow::bindings;
-use crate::sections::is_among;
+use crate::sections::{Sections, is_among};
 
 /// The maximum number of variables and calls through which a callback is followed.
 const MAX_STEPS: usize = 5;
 
 /// Methods that store an argument in their receiver.
 const STORES: &str = "get_or_insert insert or_insert push push_back replace send set";
+
+/// Returns the acquisitions of a lock that closures and destructors make. The search goes from the
+/// lock's sections up to their callers.
+pub(crate) fn takers<'t>(
+    workspace: &'t Workspace,
+    sections: &Sections<'t>,
+    lock: &LockRef,
+) -> Vec<(&'t Body, Effect)> {
+    let mut open: Vec<_> = sections.on(lock).map(|own| own.body.id).collect();
+    let mut reached = BTreeSet::new();
+    while let Some(id) = open.pop() {
+        if reached.insert(id) {
+            open.extend(workspace.calls_of(id).map(|(caller, _)| caller.id));
+            open.extend(workspace.body(id).parent);
+        }
+    }
+
+    let mut found = Vec::new();
+    let is_held = |own: &Acquisition, _| own.lock.class == lock.class;
+    for body in reached.into_iter().map(|id| workspace.body(id)) {
+        let is_callback = body.kind == BodyKind::Closure || body.item.ends_with("::drop");
+        if is_callback && !workspace.is_non_production(body) {
+            let points = body.points.iter();
+            let effects = points.flat_map(|point| workspace.effects_where(body, point, is_held));
+            found.extend(effects.map(|effect| (body, effect)));
+        }
+    }
+    found
+}
 
 /// Returns the expressions that a value is reached through, from the value down to a variable or
 /// static.

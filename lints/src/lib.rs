@@ -34,6 +34,7 @@ mod suppressions;
 mod taken_values;
 mod wait_graph;
 mod waits;
+mod wakers;
 
 pub use baseline::{Baseline, BaselineEntry, BaselineError};
 pub use config::Config;

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use interlock_source::{
-    Acquisition, Body, BodyId, BodyKind, Held, LockClass, LockFamily, LockRef, Mode, Node,
-    NodeKind, Overlap, Point, PointKind, Trees, Workspace,
+    Acquisition, Body, BodyId, BodyKind, Held, LockClass, LockFamily, LockRef, Node, NodeKind,
+    Overlap, Point, PointKind, Trees, Workspace,
 };
 
 use crate::data_flow::{bindings, controls, parameter_position, plain};
@@ -41,6 +41,8 @@ pub(crate) struct Access<'t> {
     pub(crate) section: Section<'t>,
     /// The method call, assignment or read. It may be in a called function.
     pub(crate) node: Node<'t>,
+    /// The call of the guarded value's own method that contains `node`, or else `node`.
+    pub(crate) outer: Node<'t>,
     /// The node that stands for the access in the section's own function.
     pub(crate) site: Node<'t>,
     /// The fields that lead from the guard to the data.
@@ -61,7 +63,17 @@ pub(crate) fn is_among(word: &str, words: &str) -> bool {
 
 impl<'t> Sections<'t> {
     pub(crate) fn of(trees: &'t Trees<'t>) -> Sections<'t> {
+        Sections::of_locks(trees, |_| true)
+    }
+
+    /// Lists all acquisitions, but follows calls only for the locks that `is_wanted` accepts.
+    pub(crate) fn of_locks(
+        trees: &'t Trees<'t>,
+        is_wanted: impl Fn(&Acquisition) -> bool,
+    ) -> Sections<'t> {
         let workspace = trees.workspace();
+        let is_followed =
+            |own: &Acquisition| is_wanted(own) || matches!(own.lock.class, LockClass::Param { .. });
         let lockers = workspace.bodies().iter();
         let lockers = lockers.filter(|body| acquisitions(body).next().is_some());
 
@@ -72,6 +84,10 @@ impl<'t> Sections<'t> {
                 point,
                 acquisition: Arc::clone(acquisition),
             }));
+            if !acquisitions(locker).any(|(_, own)| is_followed(own)) {
+                continue;
+            }
+
             let calls = workspace.calls_of(locker.id);
             for (body, point) in calls.filter(|_| locker.id.part == 0) {
                 let effects = workspace.effects_where(body, point, |_, n_calls| n_calls <= 1);
@@ -127,8 +143,12 @@ impl<'t> Sections<'t> {
         own: &Access<'t>,
         is_wanted: impl Fn(&Access<'t>) -> bool,
     ) -> Option<Access<'t>> {
-        let sections = self.on(own.section.lock());
-        sections
+        let lock = own.section.lock();
+        let classes = self.by_class.iter();
+        let twins = classes.filter(|(class, _)| is_namesake(class, &lock.class));
+        let twins = twins.flat_map(|(_, all)| all);
+        self.on(lock)
+            .chain(twins.filter(|other| other.body.span.file == own.section.body.span.file))
             .filter(|other| self.may_race(&own.section, other))
             .flat_map(|other| self.accesses(other))
             .find(is_wanted)
@@ -166,19 +186,49 @@ impl<'t> Sections<'t> {
             follow(site, Vec::new(), &mut touches);
         }
 
-        let access = |(node, fields, verb): &Touch<'t>| Access {
-            section: section.clone(),
-            node: *node,
-            site: if node.body().id.function == section.body.id.function {
-                *node
-            } else {
-                site
-            },
-            fields: fields.clone(),
-            verb,
-            is_checked: touches.iter().any(|other| controls(other.0, *node)),
-        };
-        touches.iter().map(access).collect()
+        let mut accesses = Vec::new();
+        for touch in &touches {
+            let outer = touch.0;
+            let is_own = outer.body().id.function == section.body.id.function;
+            let is_checked = touches.iter().any(|other| controls(other.0, outer));
+            let inside = self.touches_in_method(touch);
+            let all = std::iter::once(touch).chain(&inside);
+            accesses.extend(all.map(|(node, fields, verb)| Access {
+                section: section.clone(),
+                node: *node,
+                outer,
+                site: if is_own { outer } else { site },
+                fields: fields.clone(),
+                verb,
+                is_checked: is_checked || inside.iter().any(|other| controls(other.0, *node)),
+            }));
+        }
+        accesses
+    }
+
+    /// Returns the accesses that a method of the guarded value makes through `self`.
+    fn touches_in_method(&self, (call, fields, verb): &Touch<'t>) -> Vec<Touch<'t>> {
+        let target = call
+            .receiver()
+            .and(call.point())
+            .filter(|_| !verb.is_empty());
+        let method = target.and_then(|point| self.trees.of(point.certain_target()?));
+        let mut touches = Vec::new();
+        for variable in method
+            .and_then(|own| own.child(0))
+            .into_iter()
+            .flat_map(Node::uses)
+        {
+            follow(variable, fields.clone(), &mut touches);
+        }
+        touches
+    }
+
+    /// Returns `true` if a type of this name has a field that is locked somewhere.
+    pub(crate) fn is_lock_owner(&self, name: &str) -> bool {
+        self.by_class.keys().any(|class| {
+            matches!(class, LockClass::Field { owner, .. } if owner.rsplit("::").next() == Some(name))
+        })
     }
 
     fn acquisition_in(&self, callee: BodyId, section: &Section<'t>) -> Option<Node<'t>> {
@@ -193,14 +243,10 @@ impl Section<'_> {
         &self.acquisition.lock
     }
 
-    /// Returns `true` if another of the sections takes the same lock, and one of the two may write.
+    /// Returns `true` if another of the sections takes the same lock.
     pub(crate) fn has_partner(&self, all: &[Section<'_>]) -> bool {
         all.iter().any(|other| {
-            other.point.span != self.point.span
-                && other.lock().class == self.lock().class
-                && [self, other]
-                    .iter()
-                    .any(|own| own.acquisition.mode == Mode::Exclusive)
+            other.point.span != self.point.span && other.lock().class == self.lock().class
         })
     }
 }
@@ -219,6 +265,7 @@ impl<'t> Access<'t> {
         };
         first.body.id == second.body.id
             && first.lock() == second.lock()
+            && !first.acquisition.operation.contains("upgradable")
             && first.point.span != second.point.span
             && self.site.precedes(later.site)
             && !second.point.held.iter().any(is_kept)
@@ -245,11 +292,22 @@ impl<'t> Access<'t> {
     }
 
     fn in_caller(&self, node: Node<'t>) -> Option<Node<'t>> {
-        if self.site == self.node {
-            return Some(node);
-        }
-        self.site.child(parameter_position(node)?)
+        let lift = |node: Node<'t>, inner: Node<'t>, call: Node<'t>| {
+            if inner == call {
+                return Some(node);
+            }
+            call.child(parameter_position(plain(node))?)
+        };
+        lift(lift(node, self.node, self.outer)?, self.outer, self.site)
     }
+}
+
+/// Returns `true` for a local lock that is named like a field. The field is taken to hold its clone.
+fn is_namesake(local: &LockClass, other: &LockClass) -> bool {
+    matches!(
+        (local, other),
+        (LockClass::Local { name, .. }, LockClass::Field { field, .. }) if name == field
+    )
 }
 
 fn acquisitions(body: &Body) -> impl Iterator<Item = (&Point, &Arc<Acquisition>)> {

@@ -1,24 +1,27 @@
 //! `callback-under-lock`: a stored closure, listener, waker or destructor runs under a guard.
 
+use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
 
 use interlock_source::{
-    Acquisition, Body, BodyKind, Call, Dispatch, Effect, Held, LockClass, LockFamily, Node,
-    NodeKind, Overlap, Point, PointKind, Trees, Wait, Workspace,
+    Acquisition, Body, Call, Dispatch, Effect, Held, LockClass, LockFamily, Node, NodeKind,
+    Overlap, Point, PointKind, Trees, Wait, Workspace,
 };
 
-use crate::callbacks::{feeds, stored_in, trail};
+use crate::callbacks::{feeds, stored_in, takers, trail};
 use crate::context::exclusive_on_either_side;
 use crate::data_flow::bindings;
 use crate::finding::{place, place_of};
 use crate::sections::{Section, Sections, is_among};
+use crate::wakers::Wakers;
 use crate::{Certainty, Finding, Level, LintContext, Place, Subject, declare_lint};
 
 declare_lint! {
     /// ## What it finds
     /// A stored closure or listener runs under a lock that it takes too, or that its public setter
     /// takes. Also: a worker runs jobs under its queue's lock, a woken `poll` only tries the held
-    /// lock, or an upgraded `Weak` is dropped under the lock that its `Drop` takes.
+    /// lock, a task is woken, polled or dropped under its waker's lock, or an upgraded `Weak` is
+    /// dropped under its `Drop`'s lock.
     ///
     /// ## Why it matters
     /// The callback waits for its own caller, the pool runs one job at a time, or the wake-up is
@@ -63,6 +66,15 @@ const MAX_CALLS: usize = 2;
 /// The step for a public setter. A file usually repeats that design, so it is reported once.
 const SETTER: &str = "a callback that calls this setter waits for its own caller";
 
+/// The step for an implementation of `wake`.
+const WAKER: &str = "the waker takes the lock here, and waits for its own caller";
+
+/// The help of every finding.
+const HELP: &str = "take the value out under the lock, and use it after the guard is dropped";
+
+/// Calls that are judged by their name.
+const SPECIAL: &str = "and_then filter_map poll poll_unpin upgrade wake wake_by_ref";
+
 /// The code that needs the held lock, and the step that says what happens to it.
 type Opponent = (Place, &'static str);
 
@@ -82,7 +94,8 @@ struct Search<'t> {
     trees: &'t Trees<'t>,
     sections: Sections<'t>,
     /// The acquisitions that closures and destructors make, by lock class.
-    takers: BTreeMap<LockClass, Vec<(&'t Body, Effect)>>,
+    takers: BTreeMap<&'t LockClass, OnceCell<Vec<(&'t Body, Effect)>>>,
+    wakers: Wakers<'t>,
 }
 
 pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
@@ -95,11 +108,16 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
     }
 
     let trees = workspace.trees();
+    let wakers = Wakers::of(workspace);
+    sites.retain(|site| site.is_candidate(&trees));
+    let classes = sites.iter().map(Site::class);
+    let takers: BTreeMap<_, _> = classes.map(|class| (class, OnceCell::new())).collect();
     let search = Search {
         workspace,
         trees: &trees,
-        sections: Sections::of(&trees),
-        takers: takers(workspace, &sites),
+        sections: Sections::of_locks(&trees, |own| takers.contains_key(&own.lock.class)),
+        takers,
+        wakers,
     };
     let mut seen = BTreeSet::new();
     for site in &sites {
@@ -109,6 +127,20 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
         {
             findings.push(finding(site, what, opponent));
         }
+    }
+
+    for (dropped, waker) in search.wakers.dropped_tasks(&trees, &search.sections) {
+        let (primary, section) = (place_of(dropped.site), &dropped.section);
+        let class = &section.lock().class;
+        let message = format!("queued tasks are dropped while `{class}` is held");
+        let found = Finding::new(&LINT, Certainty::Derived, primary.clone(), message)
+            .because(
+                place(section.point.span, &section.body.item),
+                "guard acquired here",
+            )
+            .because(primary, "a dropped future may wake another task here")
+            .because(place(waker.acquisition.span, &waker.item), WAKER);
+        findings.push(found.about([class]).with_help(HELP));
     }
 }
 
@@ -127,7 +159,7 @@ fn collect<'t>(
         return;
     }
 
-    let is_special = is_among(&call.name, "and_then filter_map upgrade wake wake_by_ref");
+    let is_special = is_among(&call.name, SPECIAL);
     if is_special || call.dispatch == Dispatch::Unknown || is_listener(workspace, body, call) {
         into.push(Site {
             holder,
@@ -158,32 +190,19 @@ fn is_listener(workspace: &Workspace, body: &Body, call: &Call) -> bool {
     })
 }
 
-/// Returns the acquisitions of the sites' locks that closures and destructors make.
-fn takers<'t>(
-    workspace: &'t Workspace,
-    sites: &[Site<'t>],
-) -> BTreeMap<LockClass, Vec<(&'t Body, Effect)>> {
-    let classes: BTreeSet<&LockClass> = sites.iter().map(Site::class).collect();
-    let mut takers: BTreeMap<LockClass, Vec<_>> = BTreeMap::new();
-    for body in workspace.bodies() {
-        let is_callback = body.kind == BodyKind::Closure || body.item.ends_with("::drop");
-        if !is_callback || workspace.is_non_production(body) {
-            continue;
-        }
-        for point in &body.points {
-            let is_held = |own: &Acquisition, _| classes.contains(&own.lock.class);
-            for effect in workspace.effects_where(body, point, is_held) {
-                let class = effect.acquisition.lock.class.clone();
-                takers.entry(class).or_default().push((body, effect));
-            }
-        }
-    }
-    takers
-}
-
 impl<'t> Site<'t> {
     fn class(&self) -> &'t LockClass {
         &self.held.acquisition.lock.class
+    }
+
+    /// Returns `false` for an ordinary call whose target is merely unknown.
+    fn is_candidate(&self, trees: &Trees<'_>) -> bool {
+        let workspace = trees.workspace();
+        if is_among(&self.call.name, SPECIAL) || is_listener(workspace, self.body, self.call) {
+            return true;
+        }
+        let node = trees.at(self.body.id, self.point);
+        node.is_some_and(|node| node.kind() == NodeKind::ValueCall)
     }
 
     /// Returns `true` if `wanted` cannot succeed on the thread that holds the guard.
@@ -204,8 +223,18 @@ impl<'t> Site<'t> {
 impl<'t> Search<'t> {
     /// Returns the description of the code that runs at a site, and its opponent.
     fn judge(&self, site: &Site<'t>) -> Option<(&'static str, Opponent)> {
-        if site.call.name.starts_with("wake") {
-            return Some(("a task is woken", self.poller(site)?));
+        let waker = || {
+            let effect = self.wakers.blocked_by(&site.held.acquisition)?;
+            Some((place(effect.acquisition.span, &effect.item), WAKER))
+        };
+        if is_among(&site.call.name, "wake wake_by_ref") {
+            return Some(("a task is woken", self.poller(site).or_else(waker)?));
+        }
+        if is_among(&site.call.name, "poll poll_unpin") {
+            // A task's own lock guards its future, and a waker takes it only on rare paths.
+            let is_own = self.wakers.owns(site.class());
+            let opponent = waker().filter(|_| !is_own)?;
+            return Some(("a future that may wake its task is polled", opponent));
         }
         if is_among(&site.call.name, "and_then filter_map upgrade") {
             return Some(("an upgraded `Weak` is dropped", self.destructor(site)?));
@@ -239,7 +268,8 @@ impl<'t> Search<'t> {
     }
 
     fn takers(&self, site: &Site<'t>) -> impl Iterator<Item = &(&'t Body, Effect)> {
-        let all = self.takers.get(site.class()).into_iter().flatten();
+        let find = || takers(self.workspace, &self.sections, &site.held.acquisition.lock);
+        let all = self.takers[site.class()].get_or_init(find).iter();
         all.filter(|(_, effect)| effect.assumed.is_none() && site.blocks(&effect.acquisition))
     }
 
@@ -409,5 +439,5 @@ fn finding(site: &Site<'_>, what: &str, (opponent, step): Opponent) -> Finding {
         .because(primary, format!("{what} here"))
         .because(opponent, step)
         .about([class])
-        .with_help("take the value out under the lock, and use it after the guard is dropped")
+        .with_help(HELP)
 }

@@ -1,8 +1,9 @@
 //! `check-then-act`: a decision from one critical section is acted on in a later one.
 
-use interlock_source::{LockFamily, Node, Primitive, Trees};
+use interlock_source::{LockFamily, Node, NodeKind, Primitive, Trees};
 
-use crate::data_flow::{are_same, controls, is_claimed, neighbours, sources, spawns};
+use crate::callbacks::trail;
+use crate::data_flow::{are_same, controls, decision, is_claimed, neighbours, sources, spawns};
 use crate::finding::place_of;
 use crate::sections::{ADDERS, Access, Section, Sections, is_among};
 use crate::{Certainty, Finding, Level, LintContext, Subject, declare_lint};
@@ -10,12 +11,12 @@ use crate::{Certainty, Finding, Level, LintContext, Subject, declare_lint};
 declare_lint! {
     /// ## What it finds
     /// Code reads guarded state, releases the lock, and locks it again to act without a second
-    /// look. The act unwraps, starts a task, queues a waiter, marks a worker idle, clears a
-    /// copied buffer, or writes the state after a join.
+    /// look. The act unwraps, indexes, starts a task, queues a waiter, marks a worker idle, clears
+    /// a copied buffer, writes back an update, passes a limit, or writes the state after a join.
     ///
     /// ## Why it matters
-    /// Another thread changes the state in between. The result is a panic, a second task, or a
-    /// waiter or job that nobody serves.
+    /// Another thread changes the state in between. The result is a panic, a second task, a lost
+    /// update, or a waiter or job that nobody serves.
     ///
     /// ## Fires
     /// ```rust,fires
@@ -45,7 +46,7 @@ declare_lint! {
 }
 
 /// Methods that take elements out of a collection or `Option`.
-const TAKERS: &str = "clear drain pop pop_back pop_front remove retain take";
+const TAKERS: &str = "clear drain pop pop_back pop_front remove retain swap_remove take truncate";
 
 /// Methods that return `None` for an element that is missing.
 const GETTERS: &str = "first front get get_mut last pop pop_back pop_front remove take";
@@ -102,6 +103,7 @@ impl<'t> Pair<'_, 't> {
         let decided = || {
             self.unwrapped()
                 .or_else(|| self.started_twice())
+                .or_else(|| self.over_limit())
                 .or_else(|| self.queued_late())
                 .or_else(|| self.retired_early())
         };
@@ -109,6 +111,8 @@ impl<'t> Pair<'_, 't> {
         (self
             .written_after_join()
             .or_else(|| self.cleared_after_copy())
+            .or_else(|| self.looked_up_late())
+            .or_else(|| self.written_back())
             .or_else(|| is_decided.then(decided)?))
         .filter(|_| !is_claimed(self.act.site))
     }
@@ -116,16 +120,87 @@ impl<'t> Pair<'_, 't> {
     /// Finds an `unwrap` of an element that the look has seen.
     fn unwrapped(&self) -> Option<Harm<'t>> {
         let Pair { look, act, .. } = self;
-        let mut calls = act.node.enclosing().map(Node::name);
-        let next = calls.find(|name| !is_among(name, "clone cloned copied"));
-        let panics = act.is("[]") || act.is(GETTERS) && is_among(next?, "expect unwrap");
         let is_seen = look.is("is_empty is_none is_some len")
             || look.is("contains_key get") && are_same(look.key(), act.key());
-        if !(panics && is_seen && look.fields == act.fields) {
+        let opens =
+            |node: Node<'_>| is_among(node.name(), "as_mut as_ref clone") && is_unwrapped(node);
+        let is_opened = look.is("is_none is_some") && trail(act.node).any(opens);
+        (is_opened || is_seen && panics(act)).then(|| self.taken())?
+    }
+
+    /// Finds an index or key that was computed under the earlier guard.
+    fn looked_up_late(&self) -> Option<Harm<'t>> {
+        let Pair { look, act, .. } = self;
+        if !look.is("iter keys len") {
             return None;
         }
 
-        let takes = |other: &Access<'t>| other.is(TAKERS) && other.fields == act.fields;
+        let parts = sources(act.key()?);
+        let is_position = parts.iter().any(|part| part.name() == "position");
+        let needs_element = panics(act) || is_position && act.is("remove swap_remove");
+        (needs_element && parts.contains(&look.site)).then(|| self.taken())?
+    }
+
+    /// Finds a value that is read, changed and written back.
+    fn written_back(&self) -> Option<Harm<'t>> {
+        let Pair { look, act, .. } = self;
+        let is_whole = act.is("=") && (look.verb.is_empty() || look.is("clone"));
+        let is_entry = act.is("insert") && look.is("get") && are_same(look.key(), act.key());
+        if !((is_whole || is_entry) && look.fields == act.fields && look.node == look.outer) {
+            return None;
+        }
+
+        let is_read = |node: Node<'t>| trail(node).any(|own| own == look.site);
+        let is_changed = |node: Node<'t>| match node.kind() {
+            NodeKind::Operator => node.name().is_empty() && node.children().any(is_read),
+            NodeKind::Variable if is_read(node) => {
+                let uses = node.binding().into_iter().flat_map(Node::uses);
+                let mut users = uses.filter_map(|own| Some((own, own.parent()?)));
+                users.any(|(own, user)| {
+                    user.kind() == NodeKind::Update && user.child(1) == Some(own)
+                        || is_among(user.name(), ADDERS) && user.receiver() == Some(own)
+                })
+            }
+            _ => false,
+        };
+        let is_update = act.values().flat_map(sources).any(is_changed);
+        (is_update && self.sections.may_race(&act.section, &act.section)).then_some(Harm {
+            rival: look.site,
+            meanwhile: "a second call may read the same value here",
+            outcome: "this overwrites the other call's update",
+        })
+    }
+
+    /// Finds a count that is compared with a limit, and changed only later.
+    fn over_limit(&self) -> Option<Harm<'t>> {
+        let Pair { look, act, .. } = self;
+        let is_step = look.verb.is_empty() && act.is("+=");
+        if !(is_step && look.fields == act.fields) {
+            return None;
+        }
+
+        let branch = decision(look.site, act.site).filter(|own| !own.is_loop())?;
+        let test = branch.child(0)?;
+        let is_limit = |node: Node<'t>| node.name() == "<" && sources(node).contains(&look.site);
+        let is_limited = sources(test).into_iter().any(is_limit);
+        (is_limited && self.sections.may_race(&act.section, &act.section)).then_some(Harm {
+            rival: look.site,
+            meanwhile: "a second call may pass the same check here",
+            outcome: "both calls go ahead, and the limit is passed",
+        })
+    }
+
+    /// Finds the code that takes away the element which the act needs.
+    fn taken(&self) -> Option<Harm<'t>> {
+        let Pair { look, act, .. } = self;
+        if look.fields != act.fields {
+            return None;
+        }
+
+        let takes = |other: &Access<'t>| {
+            let empties = other.is("=") && other.values().any(|value| value.name() == "None");
+            (other.is(TAKERS) || empties) && other.fields.starts_with(&act.fields)
+        };
         Some(Harm {
             rival: self.sections.rival(act, takes)?.site,
             meanwhile: "another thread may take the element here",
@@ -256,6 +331,17 @@ impl<'t> Pair<'_, 't> {
                 && controls(own.node, start.node)
         })
     }
+}
+
+/// Returns `true` if the access panics when its element is missing.
+fn panics(act: &Access<'_>) -> bool {
+    act.is("[]") || act.is(GETTERS) && is_unwrapped(act.node)
+}
+
+fn is_unwrapped(value: Node<'_>) -> bool {
+    let mut calls = value.enclosing().map(Node::name);
+    let next = calls.find(|name| !is_among(name, "clone cloned copied"));
+    next.is_some_and(|name| is_among(name, "expect unwrap"))
 }
 
 fn finding(look: &Access<'_>, act: &Access<'_>, harm: &Harm<'_>) -> Finding {

@@ -50,7 +50,8 @@ declare_lint! {
 pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
     let workspace = context.workspace;
     let trees = workspace.trees();
-    let sections = LazyCell::new(|| Sections::of(&trees));
+    let sections =
+        LazyCell::new(|| Sections::of_locks(&trees, |own| own.family == LockFamily::Cell));
     let mut seen = BTreeSet::new();
 
     for (body, point) in context.production_points() {

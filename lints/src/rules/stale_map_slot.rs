@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use interlock_source::{LockFamily, Mode, Node, NodeKind, PointKind, Primitive, Workspace};
 
+use crate::callbacks::trail;
 use crate::data_flow::{
     are_same, controls, is_claimed, is_discarded, neighbours, parameter_position, sources, spawns,
 };
@@ -13,7 +14,7 @@ use crate::{Certainty, Finding, Level, LintContext, Subject, declare_lint};
 
 declare_lint! {
     /// ## What it finds
-    /// A shared map holds tasks, senders or waiters. Code looks at a key and changes it later, with
+    /// A shared map holds tasks, senders or state. Code looks at a key and changes it later, with
     /// nothing held in between. Or a clean-up removes a key that a successor may own, or an entry
     /// is registered after the work that removes it has started.
     ///
@@ -54,6 +55,13 @@ const LIVENESS: &str = "is_closed is_empty is_finished ptr_eq receiver_count sam
 
 /// Methods that end the work behind an entry.
 const STOPS: &str = "abort cancel close notify_one send shutdown stop store try_send";
+
+/// Types whose value changes behind a shared reference.
+const CELLS: &str = "AtomicBool AtomicI64 AtomicU32 AtomicU64 AtomicUsize DashMap DashSet Mutex \
+                     RwLock Semaphore";
+
+/// Words that start an expression which creates a collection.
+const COLLECTIONS: &str = "BTreeMap BTreeSet HashMap HashSet Vec VecDeque vec";
 
 pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
     let trees = context.workspace.trees();
@@ -106,7 +114,9 @@ fn overwritten<'t>(
             && controls(look.site, node)
             && (node.precedes(act.site) || act.site.precedes(node))
     };
-    let is_lost = stores_live_value(act) || neighbours(act.site).any(starts);
+    let is_lost = stores_live_value(act)
+        || neighbours(act.site).any(starts)
+        || !look.is("remove") && stores_new_state(workspace, sections, look, act);
     let is_racy = sections.may_race(&act.section, &act.section) && !is_claimed(act.site);
     (is_discarded(act.node) && is_lost && is_racy).then(|| {
         let message = "this `insert` may overwrite the entry of a concurrent call";
@@ -117,10 +127,49 @@ fn overwritten<'t>(
             )
             .because(
                 place_of(act.site),
-                "one entry is lost, with its task or its waiters",
+                "one entry is lost, with its task, its waiters or its state",
             )
             .with_help("use `entry`, or handle the value that `insert` returns")
     })
+}
+
+/// Returns `true` if the inserted value is new, and is changed later: through a lock of its own, or
+/// in the map. A second copy of any other value is as good as the first.
+fn stores_new_state<'t>(
+    workspace: &Workspace,
+    sections: &Sections<'t>,
+    look: &Access<'t>,
+    insert: &Access<'t>,
+) -> bool {
+    let parts: Vec<Node<'t>> = insert.values().flat_map(sources).collect();
+    if parts.contains(&look.site) {
+        return false;
+    }
+
+    let is_shared = parts.iter().any(|part| part.name() == "clone");
+    let has_state = |word: &str| is_among(word, CELLS) || sections.is_lock_owner(word);
+    let is_filled = || {
+        let fills = |other: &Access<'t>| other.is("entry get_mut") && other.fields == insert.fields;
+        sections.rival(insert, fills).is_some()
+    };
+    let is_made = |part: &&Node<'t>| {
+        part.kind() == NodeKind::Struct || is_among(part.name(), "default new vec with_capacity")
+    };
+    let is_changed = parts.iter().filter(is_made).any(|part| {
+        let is_whole = insert.values().flat_map(trail).any(|own| own == *part);
+        let text = part.text();
+        let mut path = text.split(['(', '{', '!']).take(1).flat_map(words);
+        path.any(|word| has_state(word) || is_whole && is_among(word, COLLECTIONS) && is_filled())
+    });
+
+    let function = workspace.digest_text(insert.section.body.span);
+    let signature = function.split('{').next().unwrap_or_default();
+    let result = signature.rsplit_once('-');
+    is_changed || is_shared && result.is_some_and(|(_, ty)| words(ty).any(has_state))
+}
+
+fn words(text: &str) -> impl Iterator<Item = &str> {
+    text.split(|own: char| !own.is_alphanumeric())
 }
 
 /// Returns `true` if `node` is in a statement before `later` that may return.

@@ -191,3 +191,46 @@ impl Bell {
 ",
     );
 }
+
+#[test]
+fn tasks_run_under_the_lock_of_their_waker() {
+    check(
+        "callback-under-lock",
+        r"
+use std::{sync::{Arc, Mutex}, task::{Context, Wake, Waker}};
+pub struct Lists { ready: Vec<Arc<Task>>, log: Vec<u32> }
+pub struct Pool { lists: Mutex<Lists>, ids: Mutex<Vec<u32>>, other: Mutex<u32> }
+pub struct Task { pool: Arc<Pool> }
+impl Wake for Task {
+    fn wake(self: Arc<Self>) { self.pool.lists.lock().unwrap().ready.push(self.clone()); }
+}
+pub struct Ticket { pool: Arc<Pool>, id: u32 }
+impl Wake for Ticket {
+    fn wake(self: Arc<Self>) { self.pool.ids.lock().unwrap().push(self.id); }
+}
+impl Pool {
+    pub fn wake(&self) { self.other.lock().unwrap(); }
+    pub fn close(&self) {
+        self.ids.lock().unwrap().clear();
+        let mut lists = self.lists.lock().unwrap();
+        lists.log.clear();
+        for task in lists.ready.drain(..) { drop(task); } //~ warn a dropped future
+        lists.ready.pop(); //~ warn
+        lists.ready.clear(); //~ warn
+    }
+    pub fn next(&self) -> Option<Arc<Task>> {
+        let first = self.lists.lock().unwrap().ready.pop();
+        drop(first);
+        if let Some(task) = self.lists.lock().unwrap().ready.pop() { return Some(task); }
+        None
+    }
+    pub fn ring(&self, waker: Waker) { let own = self.ids.lock(); waker.wake(); } //~ warn the waker
+    pub fn apart(&self, waker: Waker) { let own = self.other.lock(); waker.wake(); }
+    pub fn run(&self, job: other::Job, cx: &mut Context<'_>) {
+        let own = self.ids.lock();
+        job.poll(cx); //~ warn is polled
+    }
+}
+",
+    );
+}

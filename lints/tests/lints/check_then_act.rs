@@ -274,3 +274,156 @@ impl Service {
 ",
     );
 }
+
+#[test]
+fn an_index_or_option_is_used_after_the_look() {
+    check(
+        "check-then-act",
+        r"
+use std::sync::Mutex;
+pub struct Ring { hosts: Vec<u32>, spare: Vec<u32>, link: Option<String>, name: Option<String> }
+impl Ring {
+    fn size(&self) -> usize { self.hosts.len() }
+    fn leave(&mut self) { self.hosts.pop(); }
+    fn head(&self) -> u32 { if self.hosts.is_empty() { 0 } else { self.hosts[0] } }
+}
+pub struct Balancer { ring: Mutex<Ring> }
+impl Balancer {
+    pub fn leave(&self) { self.ring.lock().unwrap().leave(); }
+    pub fn close(&self) { self.ring.lock().unwrap().link = None; }
+    pub fn rename(&self) { self.ring.lock().unwrap().name = Some(other::name()); }
+    pub fn pick(&self, turn: usize) -> u32 {
+        let size = self.ring.lock().unwrap().size();
+        self.ring.lock().unwrap().hosts[turn];
+        self.ring.lock().unwrap().hosts.get(turn % size);
+        self.ring.lock().unwrap().spare[turn % size];
+        self.ring.lock().unwrap().hosts[turn % size] //~ warn panics
+    }
+    pub fn head(&self) -> u32 {
+        if self.ring.lock().unwrap().size() == 0 { return 0; }
+        self.ring.lock().unwrap().head()
+    }
+    pub fn evict(&self) {
+        let at = self.ring.lock().unwrap().hosts.iter().position(other::is_dead).unwrap();
+        self.ring.lock().unwrap().hosts.get(at);
+        self.ring.lock().unwrap().hosts.remove(at); //~ warn
+    }
+    pub fn send(&self) {
+        if self.ring.lock().unwrap().link.is_none() { return; }
+        self.ring.lock().unwrap().link.clone();
+        self.ring.lock().unwrap().link.as_ref().unwrap().len(); //~ warn
+    }
+    pub fn greet(&self) {
+        if self.ring.lock().unwrap().name.is_none() { return; }
+        self.ring.lock().unwrap().name.as_ref().unwrap().len();
+    }
+}
+",
+    );
+}
+
+#[test]
+fn two_read_guards_are_two_sections() {
+    check(
+        "check-then-act",
+        r"
+pub struct Hosts { all: parking_lot::RwLock<Vec<u32>> }
+impl Hosts {
+    pub fn forget(&self) { self.all.write().clear(); }
+    pub fn first(&self) -> u32 {
+        if self.all.read().is_empty() { return 0; }
+        self.all.read()[0] //~ warn panics
+    }
+}
+",
+    );
+}
+
+#[test]
+fn a_local_lock_stands_for_the_field_of_its_name() {
+    check(
+        "check-then-act",
+        r"
+use {parking_lot::RwLock, std::sync::Arc};
+struct View { hosts: Arc<RwLock<Vec<u32>>>, ports: Arc<RwLock<Vec<u32>>> }
+impl View {
+    fn show(&self) {
+        if !self.hosts.read().is_empty() { self.hosts.read()[0]; } //~ warn panics
+        if !self.ports.read().is_empty() { self.ports.read()[0]; }
+    }
+}
+fn main() {
+    let hosts = Arc::new(RwLock::new(Vec::new()));
+    let view = View { hosts: hosts.clone(), ports: Arc::default() };
+    std::thread::spawn(move || hosts.write().clear());
+    view.show();
+}
+",
+    );
+}
+
+#[test]
+fn an_update_is_written_back() {
+    check(
+        "check-then-act",
+        r"
+use std::{collections::HashMap, sync::Mutex};
+pub struct Book { total: u32, last: u32, rows: Vec<u32>, by_id: HashMap<u32, u32> }
+pub struct Till { book: Mutex<Book> }
+impl Till {
+    pub fn add(&self) {
+        let total = self.book.lock().unwrap().total;
+        self.book.lock().unwrap().last = total + 1;
+        self.book.lock().unwrap().total = total;
+        self.book.lock().unwrap().total = total + 1; //~ warn other call's update
+    }
+    pub fn bump(&self) {
+        let mut total = self.book.lock().unwrap().total;
+        total += 1;
+        self.book.lock().unwrap().total = total; //~ warn
+    }
+    pub fn append(&self) {
+        let mut rows = self.book.lock().unwrap().rows.clone();
+        rows.push(1);
+        self.book.lock().unwrap().rows = rows; //~ warn
+    }
+    pub fn count(&self, id: u32, other: u32) {
+        let n = self.book.lock().unwrap().by_id.get(&id).copied().unwrap_or(0);
+        self.book.lock().unwrap().by_id.insert(other, n + 1);
+        self.book.lock().unwrap().by_id.insert(id, n + 1); //~ warn
+    }
+    pub fn alone(&mut self) {
+        let total = self.book.lock().unwrap().total;
+        self.book.lock().unwrap().total = total + 1;
+    }
+}
+",
+    );
+}
+
+#[test]
+fn two_calls_pass_one_limit() {
+    check(
+        "check-then-act",
+        r"
+use std::sync::Mutex;
+pub struct Room { credit: u32, n_visits: u32, guests: Vec<u32> }
+pub struct Door { room: Mutex<Room> }
+impl Door {
+    pub fn pay(&self, price: u32) {
+        if self.room.lock().unwrap().credit < price { return; }
+        self.room.lock().unwrap().n_visits += 1;
+        self.room.lock().unwrap().credit -= price; //~ warn the limit
+    }
+    pub fn enter(&self, max: usize) {
+        if self.room.lock().unwrap().guests.len() >= max { return; }
+        self.room.lock().unwrap().guests.push(1);
+    }
+    pub fn unlimited(&self, price: u32) {
+        if self.room.lock().unwrap().credit == 7 || price < 3 { return; }
+        self.room.lock().unwrap().credit += price;
+    }
+}
+",
+    );
+}

@@ -362,3 +362,51 @@ impl Hub {
 ",
     );
 }
+
+#[test]
+fn a_value_with_state_is_created_twice() {
+    check(
+        "stale-map-slot",
+        r"
+use std::{collections::HashMap, sync::{Arc, Mutex}};
+#[derive(Default)]
+pub struct Room { guests: Mutex<Vec<u32>> }
+impl Room { pub fn enter(&self) { self.guests.lock().unwrap().push(1); } }
+pub struct Maps {
+    rooms: HashMap<u32, Arc<Room>>,
+    plans: HashMap<u32, Arc<String>>,
+    queues: HashMap<u32, Vec<u32>>,
+    lists: HashMap<u32, Vec<u32>>,
+}
+pub struct Hotel { maps: Mutex<Maps> }
+impl Hotel {
+    async fn find(&self, id: u32) -> Option<Arc<Room>> { self.maps.lock().unwrap().rooms.get(&id).cloned() }
+    pub async fn open(&self, id: u32) {
+        if let Some(_) = self.find(id).await { return; }
+        self.maps.lock().unwrap().rooms.insert(id, Arc::new(Room::default())); //~ warn its state
+    }
+    pub fn load(&self, id: u32) -> Option<Arc<Room>> {
+        if self.maps.lock().unwrap().rooms.contains_key(&id) { return None; }
+        let room = other::load();
+        self.maps.lock().unwrap().rooms.insert(id, room.clone()); //~ warn
+        Some(room)
+    }
+    pub fn plan(&self, id: u32) -> Option<Arc<String>> {
+        if self.maps.lock().unwrap().plans.contains_key(&id) { return None; }
+        let plan = Arc::new(String::new());
+        self.maps.lock().unwrap().plans.insert(id, plan.clone());
+        Some(plan)
+    }
+    pub fn wait(&self, id: u32) { self.maps.lock().unwrap().queues.get_mut(&id).unwrap().push(1); }
+    pub fn queue(&self, id: u32) {
+        if self.maps.lock().unwrap().queues.contains_key(&id) { return; }
+        self.maps.lock().unwrap().queues.insert(id, Vec::new()); //~ warn
+    }
+    pub fn list(&self, id: u32) {
+        if self.maps.lock().unwrap().lists.contains_key(&id) { return; }
+        self.maps.lock().unwrap().lists.insert(id, Vec::new());
+    }
+}
+",
+    );
+}
