@@ -39,6 +39,7 @@ mod taken_values;
 mod task_owners;
 mod wait_graph;
 mod waits;
+mod wakers;
 
 pub use baseline::{Baseline, BaselineEntry, BaselineError};
 pub use config::Config;
