@@ -270,7 +270,18 @@ fn is_stuck(pause: &Pause<'_>, wait: &Reached<'_>) -> bool {
         branch_polling(frame).is_some() || around.any(is_timeout)
     };
     let is_bounded = wait.frames().any(is_raced);
-    let is_reported = lock_mode(wait.node).is_some() && at.held().iter().any(|own| own.is_parked);
+    // `reentrant-lock` decides on locks in the handlers of a borrowed future, path by path.
+    let is_statement = |own: &Node<'_>| {
+        own.parent()
+            .is_some_and(|block| block.kind() == NodeKind::Block)
+    };
+    let is_in_handler = pause.poll.binding().is_some()
+        && pause
+            .poll
+            .ancestors()
+            .find(is_statement)
+            .is_some_and(|own| own.contains(at));
+    let is_reported = lock_mode(wait.node).is_some() && is_in_handler;
 
     // Any use of the future's variable may poll or drop it.
     let is_polling = |own: &Node<'_>| own.kind() == NodeKind::Await || own.name().ends_with("join");

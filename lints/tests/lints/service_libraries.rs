@@ -112,7 +112,11 @@ fn check(ty: &str, code: &str, lints: &[&str]) {
     let graph = LockGraph::build(&workspace);
     let findings = run(&workspace, &graph, &Config::default()).findings;
 
-    let found: Vec<&str> = findings.iter().map(|finding| finding.lint.id).collect();
+    let found: Vec<&str> = findings
+        .iter()
+        .map(|finding| finding.lint.id)
+        .filter(|id| interlock_lints::lints_after((0, 1)).all(|new| new.id != *id))
+        .collect();
     assert_eq!(found, lints, "{ty}: {code}");
 }
 
