@@ -55,6 +55,7 @@ const RELEASES: [((u32, u32), &[&str]); 2] = [
             "stale-map-slot",
             "swallowed-io-error",
             "task-outlives-owner",
+            "unflushed-writer",
             "unstoppable-retry",
             "wait-cycle",
         ],

@@ -48,6 +48,7 @@ rules! {
     task_outlives_owner,
     temporary_guard_extended,
     unawaited_future,
+    unflushed_writer,
     unstoppable_retry,
     unused_suppression,
     wait_cycle,

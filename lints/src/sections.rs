@@ -162,9 +162,10 @@ impl<'t> Sections<'t> {
         let gates = outer_locks(workspace, first);
         let is_own =
             [Some(first.body.id), first.point.certain_target()].contains(&Some(second.body.id));
+        let is_serial = (is_own && is_run_by_one_loop(workspace, first))
+            || (is_exclusive(first) && is_exclusive(second));
         workspace.runs_concurrently(first.body.id, second.body.id) != Overlap::Never
-            && !(is_own && is_run_by_one_loop(workspace, first))
-            && !(is_exclusive(first) && is_exclusive(second))
+            && !is_serial
             && !outer_locks(workspace, second)
                 .iter()
                 .any(|class| gates.contains(class))

@@ -8,6 +8,9 @@ use crate::waits::{Awaited, Reached, Wait, Waits, is_send, maker, serving_loop};
 /// The maximum number of waits in a reported cycle.
 const MAX_LENGTH: usize = 4;
 
+/// The maximum number of waits of one receiving body that are examined.
+const MAX_WAITS: usize = 64;
+
 /// An edge of the graph.
 #[derive(Clone, Copy)]
 pub(crate) struct Edge<'t> {
@@ -158,13 +161,13 @@ fn to_receiver<'t>(
         .iter()
         .all(|other| other.body().id == party.body().id)
     {
-        let holds_up = |start: Node<'t>| {
-            let is_in_loop = serving_loop(party)
-                .is_some_and(|serves| serves.contains(start) && !is_polled_with(start, party));
-            is_in_loop
-                || (receives.iter().all(|later| start.precedes(*later)) && can_fill(waits, wait))
+        let holds_up = |start: Node<'t>| match serving_loop(party) {
+            Some(serves) if serves.contains(start) => {
+                !is_polled_with(start, party) && !is_in_step(waits, start, party)
+            }
+            _ => receives.iter().all(|later| start.precedes(*later)) && can_fill(waits, wait),
         };
-        let reached = waits.in_body(party.body()).into_iter();
+        let reached = waits.in_body(party.body()).into_iter().take(MAX_WAITS);
         found.extend(reached.filter(|reached| waits.start_of(*reached).is_some_and(holds_up)));
     }
     found
@@ -176,17 +179,47 @@ fn to_receiver<'t>(
 /// Returns the call of the helper that contains `receive`, if the helper has no loop and one caller.
 /// Otherwise returns `receive`.
 fn in_its_loop<'t>(waits: &Waits<'t>, receive: Node<'t>) -> Node<'t> {
-    let calls: Vec<_> = waits
-        .trees
-        .workspace()
-        .calls_of(receive.body().id)
-        .collect();
-    match calls[..] {
-        [(caller, call)] if serving_loop(receive).is_none() => {
-            waits.trees.at(caller.id, call).unwrap_or(receive)
-        }
+    match waits.calls_of(receive.body().id)[..] {
+        [call] if serving_loop(receive).is_none() => call,
         _ => receive,
     }
+}
+
+/// Returns `true` if a loop sends one message for each that it receives, and nothing else sends to
+/// that channel. The number of messages in flight then never grows.
+fn is_in_step<'t>(waits: &Waits<'t>, start: Node<'t>, receive: Node<'t>) -> bool {
+    let Some(send) = waits
+        .trees
+        .operations_at(start)
+        .first()
+        .filter(|own| is_send(own))
+    else {
+        return false;
+    };
+    let innermost = |node: Node<'t>| {
+        std::iter::once(node)
+            .chain(node.enclosing())
+            .find(|own| own.is_loop())
+    };
+    let others = waits
+        .trees
+        .related(send)
+        .into_iter()
+        .filter(|own| is_send(own));
+    let is_only = others.map(|own| waits.trees.node(own.node)).all(|own| {
+        own == start
+            || innermost(start).is_some_and(|turn| own.precedes(turn) && !turn.contains(own))
+    });
+    let is_paced = (start.precedes(receive) && !receive.contains(start))
+        || waits
+            .trees
+            .operations_at(receive)
+            .iter()
+            .any(|own| own.shares_object_with(send));
+    is_only
+        && is_paced
+        && innermost(start) == innermost(receive)
+        && waits.trees.node(send.subject).stored_in().is_none()
 }
 
 /// Returns `true` if `start` is a future of a `select!` that also receives.
@@ -205,12 +238,30 @@ fn can_fill<'t>(waits: &Waits<'t>, wait: &Wait<'t>) -> bool {
     let is_repeated = |body| workspace.calls_of(body).any(|(_, call)| call.in_loop);
     let is_constant = |origin: &Origin| {
         let size = maker(waits.trees, origin).and_then(|made| made.child(0));
-        size.is_some_and(|size| matches!(size.kind(), NodeKind::Literal | NodeKind::Path))
+        size.is_some_and(|size| {
+            matches!(size.kind(), NodeKind::Literal | NodeKind::Path) && !fits(wait.node, size)
+        })
     };
     let mut around = wait.node.ancestors();
     wait.awaited == Awaited::Message
         || ((around.any(Node::is_loop) || is_repeated(wait.operation.body))
             && wait.operation.origins.iter().all(is_constant))
+}
+
+/// Returns `true` if `send` is in one loop over a range that is no longer than `size`.
+fn fits(send: Node<'_>, size: Node<'_>) -> bool {
+    let loops: Vec<Node<'_>> = send.ancestors().filter(|node| node.is_loop()).collect();
+    let end = match loops[..] {
+        [only] => only.child(0).and_then(Node::last_child).map(Node::text),
+        _ => None,
+    };
+    let (size, number) = (size.text(), |text: &str| text.parse::<u64>().ok());
+    end.is_some_and(|end| {
+        end == size
+            || number(&end)
+                .zip(number(&size))
+                .is_some_and(|(end, size)| end < size)
+    })
 }
 
 /// Returns the joins of tasks that perform `wait`.

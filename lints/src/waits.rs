@@ -161,6 +161,18 @@ impl<'t> Waits<'t> {
         }
     }
 
+    /// Returns the calls of a body. A call whose future is spawned runs in another task, and is left
+    /// out.
+    pub(crate) fn calls_of(&self, callee: BodyId) -> Vec<Node<'t>> {
+        let calls = self.trees.workspace().calls_of(callee);
+        let node = |(caller, call): (&Body, &Point)| {
+            self.trees
+                .at(caller.id, call)
+                .filter(|node| node.body().id == caller.id)
+        };
+        calls.filter_map(node).collect()
+    }
+
     /// Returns the calls that lead to a wait.
     pub(crate) fn chain(&self, reached: Reached<'t>) -> Vec<ChainStep> {
         let chain = |call| self.routes.chain(reached.body, call, reached.wait);

@@ -145,16 +145,33 @@ fn drain_loop(receive: Node<'_>) -> Option<Node<'_>> {
     };
 
     let exits = |node: &Node<'_>| match node.kind() {
-        NodeKind::Return => true,
+        NodeKind::Return | NodeKind::Try => true,
         NodeKind::Break => node
             .jump_target()
             .is_some_and(|target| target.contains(head)),
         _ => false,
     };
-    let is_endless = head.kind() == NodeKind::Loop || on_close.is_none();
+    let is_endless =
+        (head.kind() == NodeKind::Loop || on_close.is_none()) && !stops_at_message(receive);
     let mut exits = head.own_descendants().filter(exits);
     (is_endless && exits.all(|exit| on_close.is_some_and(|branch| branch.contains(exit))))
         .then_some(head)
+}
+
+/// Returns `true` if the pattern that tests `receive` also fails for some messages, as
+/// `Ok(Some(job))` does.
+fn stops_at_message(receive: Node<'_>) -> bool {
+    let test = receive
+        .enclosing()
+        .find(|node| matches!(node.kind(), NodeKind::Matches | NodeKind::Let));
+    let inner = test
+        .and_then(|test| test.child(1))
+        .into_iter()
+        .flat_map(|pattern| pattern.descendants().skip(1));
+    inner.into_iter().any(|part| {
+        part.kind() == NodeKind::Literal
+            || (part.kind() == NodeKind::Pattern && !part.name().is_empty())
+    })
 }
 
 /// Returns the branch of a `match` or `let .. else` that runs when the channel has closed.
@@ -213,10 +230,8 @@ fn open_channel<'t>(
         .any(|own| own.name.starts_with("close"));
     let made = maker(waits.trees, origin).filter(|_| !is_closed)?;
     let kept = |waiter: Node<'t>| Some((kept_variable(waits, receive, made, waiter)?, waiter));
-    let calls = waits.trees.workspace().calls_of(waiter.body().id);
-    let calls = calls.filter_map(|(caller, call)| waits.trees.at(caller.id, call));
     let (sender, waiter) = std::iter::once(waiter)
-        .chain(calls)
+        .chain(waits.calls_of(waiter.body().id))
         .find_map(kept)
         .or_else(|| Some((kept_field(waits, made, waiter)?, waiter)))?;
 
@@ -290,7 +305,10 @@ fn is_kept<'t>(sender: Node<'t>, waiter: Node<'t>) -> bool {
     let is_moving =
         |node: Node<'t>| node.starts().is_some() && !node.contains(sender) && is_move(node);
     let leaves = |used: Node<'t>| {
-        let is_receiver = used.parent().and_then(Node::receiver) == Some(used);
+        let method = used
+            .parent()
+            .filter(|call| !call.name().ends_with("_owned"));
+        let is_receiver = method.and_then(Node::receiver) == Some(used);
         let is_cloned = used.parent().is_some_and(|call| call.name() == "clone");
         let is_later = !waiter.contains(used) && waiter.precedes(used);
         is_later || ((is_receiver || is_cloned) && !used.ancestors().any(is_moving))

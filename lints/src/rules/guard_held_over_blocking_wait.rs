@@ -98,7 +98,7 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
         for held in point
             .held
             .iter()
-            .filter(|held| is_kept(held, wait, reached))
+            .filter(|held| is_kept(held, wait, reached) && !is_after_meeting(&waits, held, reached))
         {
             let holder = Holder {
                 workspace,
@@ -142,6 +142,25 @@ fn is_kept(held: &Held, wait: &Wait<'_>, reached: Reached<'_>) -> bool {
     held.argument.is_none() && !is_given
 }
 
+/// Returns `true` for a lock in a variable or parameter, whose users are all in sight.
+fn is_local(held: &Held) -> bool {
+    matches!(
+        held.acquisition.lock.class,
+        LockClass::Local { .. } | LockClass::Param { .. }
+    )
+}
+
+/// Returns `true` if a local lock is only taken after a join or receive, by which time the other
+/// party is usually done with it.
+fn is_after_meeting(waits: &Waits<'_>, held: &Held, reached: Reached<'_>) -> bool {
+    let is_earlier = |own: &Wait<'_>| {
+        own.operation.body == reached.body.id
+            && matches!(own.awaited, Awaited::End | Awaited::Message)
+            && own.node.span() < held.acquisition.span
+    };
+    is_local(held) && waits.all.iter().any(is_earlier)
+}
+
 /// Returns the acquisition by which the party that would end the wait is blocked.
 fn need_of<'t>(waits: &Waits<'t>, wait: &Wait<'t>, holder: Holder<'t>) -> Option<Need> {
     if wait.awaited == Awaited::End {
@@ -172,6 +191,7 @@ impl<'t> Holder<'t> {
         let held = &self.held.acquisition;
         wanted.wait != LockWait::Never
             && held.family != LockFamily::Cell
+            && held.family == wanted.family
             && exclusive_on_either_side(held, wanted)
             && self.workspace.may_be_one_lock(&held.lock, &wanted.lock)
     }
@@ -226,14 +246,9 @@ impl<'t> Holder<'t> {
                 "the party that ends the wait",
             )
         };
-        before(signal).or_else(|| {
-            let calls: Vec<_> = self.workspace.calls_of(signal.body().id).collect();
-            match calls[..] {
-                [(caller, call)] if caller.id != self.body.id => {
-                    before(waits.trees.at(caller.id, call)?)
-                }
-                _ => None,
-            }
+        before(signal).or_else(|| match waits.calls_of(signal.body().id)[..] {
+            [call] if call.body().id != self.body.id => before(call),
+            _ => None,
         })
     }
 }
@@ -275,9 +290,9 @@ fn under_rayon(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
                 held,
             };
             // A job that the holder runs under its own guard is a re-entrant lock.
-            let mut others = jobs
-                .iter()
-                .filter(|job| !is_run_under(workspace, job, held));
+            let mut others = jobs.iter().filter(|job| {
+                !is_run_under(workspace, job, held) && (job.id == body.id || !is_local(held))
+            });
             let need = others
                 .find_map(|job| holder.need_among(job, &job.points, "another job of the pool"));
             findings.extend(
@@ -343,10 +358,10 @@ fn under_permit(context: &LintContext<'_>, body: &Body, point: &Point) -> Option
         .next()?;
     let class = &permit.acquisition.lock.class;
     let has_permit = |point: &Point| {
-        point
-            .held
-            .iter()
-            .any(|held| held.acquisition.lock.class == *class)
+        point.held.iter().any(|held| {
+            held.acquisition.family == LockFamily::Semaphore
+                && held.acquisition.lock.class == *class
+        })
     };
 
     point.held.iter().find_map(|held| {

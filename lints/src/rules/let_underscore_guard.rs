@@ -184,7 +184,9 @@ fn protects(acquisition: &Acquisition) -> bool {
         acquisition.family,
         LockFamily::Mutex | LockFamily::RwLock | LockFamily::Semaphore
     );
-    keeps_out && !NO_SECTION.contains(&acquisition.operation.as_str())
+    // Code takes a connection and drops it in order to test the pool.
+    let is_pool = acquisition.lock_type.ends_with("::Pool");
+    keeps_out && !is_pool && !NO_SECTION.contains(&acquisition.operation.as_str())
 }
 
 /// Returns `true` if every permit of the semaphore is dropped at once. Returns `false` for a

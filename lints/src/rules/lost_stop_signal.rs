@@ -167,6 +167,25 @@ fn not_renewed<'t>(
     Some(finding.because(place_of(restart), "the task is started again from here"))
 }
 
+/// Returns `true` if a loop that sleeps sends to the channel that `wait` reads, so that the wait
+/// ends regularly.
+fn has_ticker(trees: &Trees<'_>, wait: Node<'_>) -> bool {
+    let related = trees
+        .operations_at(wait)
+        .iter()
+        .flat_map(|own| trees.related(own));
+    let sends = related.filter(|own| own.primitive == Primitive::Sender);
+    let loops = sends.filter_map(|send| {
+        trees
+            .node(send.node)
+            .enclosing()
+            .find(|own| own.kind() == NodeKind::Loop)
+    });
+    loops
+        .flat_map(Node::descendants)
+        .any(|node| matches!(node.name(), "sleep" | "tick"))
+}
+
 /// Reports a task that polls its signal between waits which the request does not end.
 fn blocked(trees: &Trees<'_>, task: &LoopingTask<'_>, request: &Operation) -> Option<Finding> {
     let reads = task
@@ -228,7 +247,7 @@ fn blocked(trees: &Trees<'_>, task: &LoopingTask<'_>, request: &Operation) -> Op
             && ((is_call && has_word(node.name(), &verbs)) || is_socket || is_release)
     };
     let is_listener = matches!(wait.name(), "accept" | "incoming" | "recv_from");
-    if own.chain(around).any(wakes) || (join.is_none() && !is_listener) {
+    if own.chain(around).any(wakes) || (join.is_none() && !is_listener) || has_ticker(trees, wait) {
         return None;
     }
 

@@ -426,7 +426,10 @@ fn is_unused(pattern: Node<'_>) -> bool {
 fn drops_receiver(made: Node<'_>) -> bool {
     let user = made.parent().unwrap_or(made);
     let receiver = user.child(1).and_then(|pair| pair.child(1));
+    let subscribes =
+        |node: Node<'_>| node.name() == "subscribe" && node.body().id == made.body().id;
     match (made.name(), user.kind(), receiver) {
+        _ if body_around(made).descendants().any(subscribes) => false,
         ("new", ..) | (_, NodeKind::Field, _) => true,
         // A named receiver lives as long as its function, which may be the program's main loop.
         (_, NodeKind::Let, Some(receiver)) if receiver.kind() == NodeKind::Binding => {

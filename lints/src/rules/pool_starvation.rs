@@ -80,7 +80,10 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
 
 /// Returns `true` if `wanted` waits for a permit of the kind that `held` has.
 fn wants_another(held: &Acquisition, wanted: &Acquisition) -> bool {
-    held.family == LockFamily::Semaphore && wanted.wait != LockWait::Never
+    held.family == LockFamily::Semaphore
+        && wanted.family == held.family
+        && wanted.wait != LockWait::Never
+        && !wanted.operation.contains("timeout")
 }
 
 fn message(wanted: &Acquisition) -> String {

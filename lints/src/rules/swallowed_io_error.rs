@@ -6,7 +6,7 @@ use interlock_source::{Body, Node, NodeId, NodeKind, Point, PointKind, Trees};
 
 use crate::finding::place_of;
 use crate::frames::Frame;
-use crate::io_calls::{Medium, has_verb, known_medium, library_call, lineage, medium, scope_of};
+use crate::io_calls::{Medium, has_verb, medium, scope_of};
 use crate::{Certainty, Finding, Level, LintContext, Subject, declare_lint};
 
 declare_lint! {
@@ -14,7 +14,6 @@ declare_lint! {
     /// - The error of a file's write, flush, sync or rename is dropped, directly or from a helper,
     ///   and success is reported, the data is forgotten, or a destructor or background loop hides it.
     /// - Such an error is replaced by an unrelated one, such as a timeout.
-    /// - A local `BufWriter` or async `File` is written and dropped without a flush.
     ///
     /// ## Why it matters
     /// When the disk is full, the caller believes that its data is stored.
@@ -48,7 +47,7 @@ declare_lint! {
     }
 }
 
-/// The maximum number of helpers through which an error or a writer is followed.
+/// The maximum number of helpers through which an error is followed.
 const MAX_CALLS: usize = 3;
 
 /// Parts of the names of outcomes that say nothing about a failed write.
@@ -91,7 +90,6 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
         if let Some(write) = file_write(&trees, body, point) {
             follow(&trees, (write, write), 0, &mut seen, findings);
         }
-        findings.extend(unflushed(&trees, body, point));
     }
 }
 
@@ -407,7 +405,7 @@ fn timed_wait(test: Node<'_>) -> Option<Node<'_>> {
 
 /// Returns the code that reports success in or after `by`: an `Ok` that is returned or sent, or a
 /// step that relies on the data being stored.
-fn success_after(by: Node<'_>) -> Option<Node<'_>> {
+pub(super) fn success_after(by: Node<'_>) -> Option<Node<'_>> {
     let is_success = |node: &Node<'_>| match (node.kind(), node.name()) {
         (NodeKind::Call, "Ok") => {
             let is_sent = node.parent().is_some_and(|outer| outer.name() == "send");
@@ -423,95 +421,4 @@ fn success_after(by: Node<'_>) -> Option<Node<'_>> {
     nodes
         .filter(|node| by.precedes(*node) || is_inside(*node))
         .find(is_success)
-}
-
-/// Reports the writer that a call creates, if it is written and dropped without a flush.
-fn unflushed(trees: &Trees<'_>, body: &Body, point: &Point) -> Option<Finding> {
-    let call = library_call(point).filter(|call| {
-        matches!(
-            call.name.as_str(),
-            "new" | "with_capacity" | "create" | "open"
-        )
-    })?;
-    let path = call.path.map_or("", |path| path.as_str());
-    let harm = match call.path.map(|path| path.as_str()) {
-        Some("std::io::BufWriter") => "the error of its last write is lost",
-        Some("tokio::io::BufWriter" | "tokio::io::BufStream" | "futures::io::BufWriter") => {
-            "its buffered data is lost"
-        }
-        _ if matches!(call.name.as_str(), "create" | "open")
-            && body.points.iter().any(is_async_file_call)
-            && opens_async_file(trees.at(body.id, point)?) =>
-        {
-            "its last write may be unfinished or fail unnoticed"
-        }
-        _ => return None,
-    };
-
-    let made = trees.at(body.id, point)?;
-    let is_wrapper = |outer: &Node<'_>| {
-        matches!(outer.kind(), NodeKind::Await | NodeKind::Try)
-            || matches!(
-                outer.name(),
-                "unwrap" | "expect" | "map_err" | "context" | "with_context"
-            )
-    };
-    let value = made
-        .ancestors()
-        .take_while(is_wrapper)
-        .last()
-        .unwrap_or(made);
-    let write = *writes_of(trees, value, 0)?.last()?;
-    let is_discarded = known_medium(made) == Some(Medium::Other);
-    let end = success_after(made).or(path.contains("tokio::io").then_some(made));
-    end.filter(|_| !is_discarded)?;
-
-    let message = format!("this writer is dropped without a flush: {harm}");
-    let finding = Finding::new(&LINT, Certainty::Derived, place_of(made), message)
-        .because(
-            place_of(write),
-            "this write can return before the data is out",
-        )
-        .with_help("call `flush` and check its result before the writer is dropped");
-    Some(finding)
-}
-
-fn is_async_file_call(point: &Point) -> bool {
-    let path = library_call(point).and_then(|call| call.path);
-    path.is_some_and(|path| path.starts_with("tokio::fs::"))
-}
-
-fn opens_async_file(open: Node<'_>) -> bool {
-    // The method `create` only sets an option.
-    if (open.kind(), open.name()) == (NodeKind::MethodCall, "create") {
-        return false;
-    }
-    let maker = lineage(open).find(|node| node.kind() == NodeKind::Call);
-    maker
-        .and_then(Node::path)
-        .is_some_and(|path| path.starts_with("tokio::fs::"))
-}
-
-/// Returns the writes to a writer, or `None` if it may be flushed or leaves the function.
-fn writes_of<'t>(trees: &'t Trees<'_>, writer: Node<'t>, n_calls: usize) -> Option<Vec<Node<'t>>> {
-    let of_variable = |variable: Node<'t>, n_calls: usize| {
-        let each = variable.uses().map(|used| writes_of(trees, used, n_calls));
-        Some(each.collect::<Option<Vec<_>>>()?.concat())
-    };
-    let user = writer.parent()?;
-    if let Some(target) = user.point().and_then(Point::certain_target) {
-        let position = user.children().position(|arg| arg == writer)?;
-        let param = trees
-            .of(target)?
-            .child(position)
-            .filter(|_| n_calls < MAX_CALLS)?;
-        return of_variable(param, n_calls + 1);
-    }
-
-    match (user.kind(), user.name()) {
-        (NodeKind::Let, _) => of_variable(user.child(1)?, n_calls),
-        (_, "drop") => Some(Vec::new()),
-        (_, "writeln" | "to_writer" | "to_writer_pretty" | "serialize_into") => Some(vec![user]),
-        (_, name) => has_verb(name, &["write"]).then(|| vec![user]),
-    }
 }

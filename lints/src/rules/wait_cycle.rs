@@ -21,8 +21,8 @@ declare_lint! {
     ///     while let Some(page) = pages.recv().await {
     ///                                //^^^^^^ the channel is only read here
     ///         if page == 0 { break; }
-    ///         found.send(page - 1).await.unwrap();
-    ///             //^^^^^^^^^^^^^^ waits for room in `found`
+    ///         for link in 0..page { found.send(link).await.unwrap(); }
+    ///                                   //^^^^^^^^^^ waits for room in `found`
     ///     }
     /// }
     /// ```
@@ -33,14 +33,14 @@ declare_lint! {
     ///     let (found, mut pages) = tokio::sync::mpsc::channel::<u32>(8);
     ///     while let Some(page) = pages.recv().await {
     ///         if page == 0 { break; }
-    ///         found.try_send(page - 1).unwrap();
+    ///         for link in 0..page { found.try_send(link).unwrap(); }
     ///     }
     /// }
     /// ```
     ///
     /// ## Limits
-    /// Channels that one call creates, or one field stores, count as one. Whether a channel can
-    /// fill up is not computed. A wait with a timeout or behind a trait call is not seen.
+    /// Channels that one call creates, or one field stores, count as one. A channel with several
+    /// senders is taken to fill up. A wait with a timeout or behind a trait call is not seen.
     pub(crate) static LINT = {
         id: "wait-cycle",
         level: Level::Warn,

@@ -146,6 +146,7 @@ fn every_form_of_draining_waits_for_the_channel_to_close() {
     for drain in [
         "loop { match receiver.recv() { Ok(_) => {} Err(_) => break } }",
         "loop { let Ok(_) = receiver.recv() else { return }; }",
+        "while let Ok((_, _)) = receiver.recv() {}",
         "receiver.iter().map(|item| item + 1).count();",
     ] {
         check(&source(drain, "//~ warn `spare` is still alive"));
@@ -154,6 +155,9 @@ fn every_form_of_draining_waits_for_the_channel_to_close() {
         "loop { match receiver.recv() { Ok(_) => break, Err(_) => break } }",
         "while go { let Ok(_) = receiver.recv() else { return }; }",
         "receiver.iter().take(2).count();",
+        "while let Ok(Job::Run(_)) = receiver.recv() {}",
+        "while let Ok(1) = receiver.recv() {}",
+        "while let Ok(item) = receiver.recv() { check(item)?; }",
     ] {
         check(&source(drain, ""));
     }
@@ -178,4 +182,19 @@ fn a_caller_of_the_join_keeps_the_sender_in_an_object() {
         "finish(worker); log.end(); //~ warn `log` is still alive",
     ));
     check(&source("log.end(); finish(worker);"));
+}
+
+#[test]
+fn a_spawner_does_not_wait_for_the_loop_that_it_spawns() {
+    check(
+        "async fn serve(mut inbox: tokio::sync::mpsc::Receiver<u8>, log: String) {
+            while let Some(_) = inbox.recv().await {}
+            log.len();
+        }
+        pub fn start(log: String) -> tokio::sync::mpsc::Sender<u8> {
+            let (sender, inbox) = tokio::sync::mpsc::channel(1);
+            tokio::spawn(serve(inbox, log));
+            sender
+        }",
+    );
 }

@@ -272,3 +272,36 @@ fn a_call_of_a_rayon_pool_waits_for_its_threads() {
         }",
     );
 }
+
+#[test]
+fn a_pool_inside_a_mutex_is_not_that_mutex() {
+    check(
+        "pub struct Db { pool: tokio::sync::Mutex<sqlx::SqlitePool> }
+        impl Db {
+            pub async fn write(&self) {
+                let pool = self.pool.lock().await;
+                let _first = pool.begin().await;
+                let _second = pool.begin().await;
+            }
+        }",
+    );
+}
+
+#[test]
+fn an_earlier_phase_is_done_with_a_local_lock() {
+    check(
+        "pub fn ready(total: Arc<Mutex<u8>>) {
+            let (done, results) = mpsc::channel();
+            let own = total.clone();
+            thread::spawn(move || { drop(own.lock()); done.send(1).ok(); }).join().ok();
+            let _total = total.lock().unwrap();
+            results.recv().ok();
+        }
+        pub fn phases(items: Vec<u8>) {
+            let found = Mutex::new(Vec::new());
+            items.par_iter().for_each(|item| found.lock().unwrap().push(item));
+            let all = found.lock().unwrap();
+            all.par_iter().count();
+        }",
+    );
+}

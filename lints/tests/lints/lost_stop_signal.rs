@@ -242,3 +242,23 @@ fn run(mut pump: Pump, mut other: Pump) {{ {user} }}"
         text(given, renew, &format!("loop {{ {both} }}"), "");
     }
 }
+
+#[test]
+fn a_ticker_lets_a_blocked_task_see_its_signal() {
+    let source = |pause: &str, mark: &str| {
+        format!(
+            "use std::sync::{{Arc, atomic::{{AtomicBool, Ordering::SeqCst}}, mpsc}}; use std::thread;
+            pub fn run() {{
+                let stop = Arc::new(AtomicBool::new(false));
+                let seen = stop.clone();
+                let (ticks, inbox) = mpsc::channel();
+                thread::spawn(move || loop {{ {pause}; ticks.send(1).ok(); }});
+                let worker = thread::spawn(move || while !seen.load(SeqCst) {{ inbox.recv().ok(); }}); {mark}
+                stop.store(true, SeqCst);
+                worker.join().ok();
+            }}"
+        )
+    };
+    crate::marked::check("lost-stop-signal", &source("read_key()", "//~ warn"));
+    crate::marked::check("lost-stop-signal", &source("thread::sleep(PAUSE)", ""));
+}

@@ -251,3 +251,20 @@ fn task_that_starts_late_misses_a_single_broadcast() {
     case(tests, &sets("open"), accepts, "");
     case(tests, &sets("other"), accepts, warn);
 }
+
+#[test]
+fn a_subscription_at_creation_keeps_the_channel_open() {
+    let source = |keep: &str, mark: &str| {
+        format!(
+            "use tokio::sync::watch;
+            pub struct Height {{ now: watch::Sender<u8>, keep: Option<watch::Receiver<u8>> }}
+            impl Height {{
+                pub fn new() -> Height {{ let (now, _) = watch::channel(0); Height {{ keep: {keep}, now }} }}
+                pub fn set(&self) {{ let _ = self.now.send(1); }} {mark}
+                pub fn get(&self) -> u8 {{ *self.now.subscribe().borrow() }}
+            }}"
+        )
+    };
+    crate::marked::check("lost-wakeup", &source("None", "//~ warn"));
+    crate::marked::check("lost-wakeup", &source("Some(now.subscribe())", ""));
+}

@@ -49,6 +49,7 @@ mod stale_map_slot;
 mod swallowed_io_error;
 mod task_outlives_owner;
 mod tasks;
+mod unflushed_writer;
 mod unshared_objects;
 mod unstoppable_retry;
 mod unused_code;

@@ -15,6 +15,7 @@ fn a_second_connection_is_awaited_under_the_first() {
                 let first = self.pool.get().unwrap();
                 self.count(); //~ warn waits for a second
                 self.pool.try_get();
+                self.pool.get_timeout(LIMIT);
                 drop(first);
                 self.count();
             }
@@ -75,4 +76,11 @@ fn the_blocking_pool_counts_only_if_it_is_limited() {
         "//~ warn the end of a task",
     ));
     check(&source("", ""));
+}
+
+#[test]
+fn a_discarded_connection_is_a_health_check() {
+    let text =
+        "pub fn probe(pool: &r2d2::Pool<Manager>) { let _ = pool.get().unwrap(); report(); }";
+    crate::marked::check("let-underscore-guard", text);
 }

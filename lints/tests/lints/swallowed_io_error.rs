@@ -138,32 +138,6 @@ fn f(f: &File, timeout: u8) -> bool { drop(timeout); f.sync_all().is_ok() }
 }
 
 #[test]
-fn a_writer_is_dropped_without_a_flush() {
-    check(
-        r"
-fn put(w: &mut impl Write) -> io::Result<()> { w.write_all(&[]) }
-fn finish(w: &mut impl Write) -> io::Result<()> { w.flush() }
-fn a(f: File) -> io::Result<()> { let mut w = BufWriter::new(f); put(&mut w)?; Ok(()) } //~ warn last write
-fn b(f: File) -> io::Result<()> { let mut w = BufWriter::new(f); put(&mut w)?; finish(&mut w)?; Ok(()) }
-fn c(f: File) -> io::Result<impl Write> { let mut w = BufWriter::new(f); put(&mut w)?; Ok(w) }
-fn d(f: File) { let mut w = BufWriter::new(f); put(&mut w).unwrap(); }
-fn e() -> io::Result<()> { let mut w = BufWriter::with_capacity(1, io::stdout()); put(&mut w)?; Ok(()) }
-fn f(f: File) -> io::Result<()> { serde_json::to_writer(BufWriter::with_capacity(1, f), &1)?; Ok(()) } //~ warn
-async fn g(f: tokio::fs::File) { tokio::io::BufWriter::new(f).write_all(&[]).await; } //~ warn data is lost
-async fn h(p: &Path) -> io::Result<()> {
-    let mut file = tokio::fs::File::create(p).await?; //~ warn unfinished
-    file.write_all(&[]).await?;
-    let mut file = tokio::fs::OpenOptions::new().create(true).write(true).open(p).await.unwrap(); //~ warn
-    file.write_all(&[]).await?;
-    let mut file = fs::OpenOptions::new().append(true).open(p)?;
-    file.write_all(&[])?;
-    Ok(())
-}
-",
-    );
-}
-
-#[test]
 fn the_last_or_a_background_write_fails_without_a_trace() {
     check(
         r"

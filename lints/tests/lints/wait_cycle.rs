@@ -169,3 +169,46 @@ fn a_helper_joins_another_task_in_each_call() {
         pub fn outer() { watch(thread::spawn(middle)); }",
     );
 }
+
+#[test]
+fn messages_in_step_do_not_fill_a_channel() {
+    let source = |turn: &str, mark: &str| {
+        format!(
+            "pub fn run() {{
+                let (ask, asks) = sync_channel(1);
+                let (reply, replies) = sync_channel(1);
+                thread::spawn(move || for item in asks {{ reply.send(item).ok(); }}); {mark}
+                for item in 0..9 {{ {turn} replies.recv().ok(); }}
+            }}"
+        )
+    };
+    check(&source("ask.send(item).ok();", ""));
+    check(&source(
+        "ask.send(item).ok(); ask.send(item).ok();",
+        "//~ warn",
+    ));
+    check(&source(
+        "for _ in 0..9 { ask.send(item).ok(); }",
+        "//~ warn",
+    ));
+    check(
+        "pub fn recycle() {
+            let (back, free) = sync_channel(4);
+            for buffer in 0..4 { back.send(buffer).ok(); }
+            while let Ok(buffer) = free.recv() { back.send(buffer).ok(); }
+        }",
+    );
+}
+
+#[test]
+fn a_short_range_fits_into_its_channel() {
+    for (end, mark) in [(3, ""), (4, ""), (5, "//~ warn")] {
+        check(&format!(
+            "pub fn run() {{
+                let (sender, receiver) = sync_channel(4);
+                for item in 0..{end} {{ sender.send(item).ok(); }} {mark}
+                receiver.recv().ok();
+            }}"
+        ));
+    }
+}
