@@ -272,3 +272,50 @@ fn run(mut jobs: Jobs) {{ jobs.open(); jobs.open(); }} {rest}"
         "",
     );
 }
+
+#[test]
+fn a_loop_over_connections_is_a_main_loop() {
+    check(
+        &start(
+            "for _ in listener().incoming() { rows.lock().unwrap().push(1); step().await; }",
+            "",
+        ),
+        "self.stop();\n self.rows.lock().unwrap().clear(); //~ warn resets\n self.start(0);",
+    );
+}
+
+#[test]
+fn a_loop_over_a_receiver_is_a_main_loop() {
+    let start = start(
+        "for row in queue { rows.lock().unwrap().push(row); step().await; }",
+        "",
+    );
+    check(
+        &format!("let (tx, queue) = std::sync::mpsc::channel(); keep(tx); {start}"),
+        "self.stop();\n self.rows.lock().unwrap().clear(); //~ warn resets\n self.start(0);",
+    );
+}
+
+#[test]
+fn tasks_that_write_nothing_may_overlap() {
+    check(
+        &start(OBEYS, ""),
+        "self.token.cancel(); self.token = CancellationToken::new(); self.start(0);",
+    );
+}
+
+#[test]
+fn a_handle_is_overwritten_through_a_guard() {
+    crate::marked::check(
+        "restart-before-join",
+        "use std::sync::Mutex;
+struct Crew { task: Mutex<Option<tokio::task::JoinHandle<()>>> }
+impl Crew {
+    fn start(&self) {
+        let mut slot = self.task.lock().unwrap();
+        *slot = Some(tokio::spawn(async { loop { step().await } })); //~ warn overwrites
+    }
+}
+fn run(crew: &Crew) { crew.start(); crew.start(); }",
+    );
+}

@@ -315,3 +315,82 @@ async fn run() {{ {user} }}"));
     let dropped = format!("{handled} }} impl Drop for Link {{ fn drop(&mut self) {{}}");
     text("task", "greet()?;", &dropped, "");
 }
+
+#[test]
+fn another_method_of_an_unknown_value_stops_nothing() {
+    check(&format!(
+        "impl Feed {{
+    fn start(&mut self) {{ self.task = Some({ENDLESS}); }} //~ warn only detaches
+    fn stop(&self) {{ {ABORT} }}
+}}
+fn run(mut feed: Feed) {{ feed.start(); unknown().frobnicate(); }}"
+    ));
+}
+
+#[test]
+fn only_a_constructor_ties_a_task_to_its_result() {
+    let text = |ty: &str, value: &str, mark: &str| {
+        check(&format!(
+            "struct Clock {{ id: u8 }}
+impl Clock {{
+    fn start() -> {ty} {{
+        {ENDLESS}; {mark}
+        {value}
+    }}
+}}
+fn run() {{ let made = Clock::start(); drop(made); }}"
+        ));
+    };
+    text("Clock", "Clock { id: 0 }", "//~ warn");
+    text("String", "banner()", "");
+}
+
+#[test]
+fn a_token_is_given_up_beside_its_spawn() {
+    let text = |setup: &str, mark: &str| {
+        check(&format!(
+            "use tokio_util::sync::CancellationToken;
+struct Link {{ task: JoinHandle<()>, token: CancellationToken }}
+impl Link {{
+    async fn open() -> Option<Link> {{
+        let token = CancellationToken::new();
+        let own = token.clone();
+        let task = spawn(async move {{ while !own.is_cancelled() {{ step().await }} }}); {mark}
+        {setup}
+        Some(Link {{ task, token }})
+    }}
+    fn close(&self) {{ self.token.cancel(); }}
+}}
+fn end(link: Link) {{ link.close(); }}
+async fn run() {{ if let Some(link) = Link::open().await {{ end(link); }} }}"
+        ));
+    };
+    text("greet()?;", "//~ warn ends early");
+    text(
+        "greet()?; all().push(token.clone());",
+        "//~ warn ends early",
+    );
+    text("all().push(token.clone()); greet()?;", "");
+}
+
+#[test]
+fn a_dropped_subscriber_leaves_its_task_with_the_publisher() {
+    check(
+        "struct Bus { senders: Mutex<Vec<mpsc::Sender<u8>>> }
+impl Bus {
+    fn subscribe(&self) -> mpsc::Receiver<u8> {
+        let (sender, receiver) = mpsc::channel(1);
+        self.senders.lock().unwrap().push(sender);
+        receiver
+    }
+}
+struct View { bus: Arc<Bus> }
+fn watch(bus: Arc<Bus>) -> View {
+    let mut events = bus.subscribe();
+    let own = bus.clone();
+    spawn(async move { while let Some(_) = events.recv().await { own.work(); } }); //~ warn keeps the sender
+    View { bus }
+}
+fn run(bus: Arc<Bus>) { let view = watch(bus); drop(view); }",
+    );
+}

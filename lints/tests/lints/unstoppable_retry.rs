@@ -167,3 +167,89 @@ fn run(stop: &std::sync::atomic::AtomicBool) {{
         "",
     );
 }
+
+#[test]
+fn a_loop_with_two_sleeps_is_reported_once() {
+    let code = "while !connect() { sleep(pause).await; reset(); sleep(pause).await; } //~ warn";
+    check(&in_turn(code), "", "");
+}
+
+#[test]
+fn the_loop_of_a_caller_obeys_the_signal() {
+    crate::marked::check(
+        "unstoppable-retry",
+        r"
+use std::{sync::{Arc, atomic::{AtomicBool, Ordering::SeqCst}}, thread::sleep};
+fn dial() { while !connect() { sleep(time()); } } //~ warn
+fn run(stop: &AtomicBool) { while !stop.load(SeqCst) { dial(); } }
+",
+    );
+}
+
+#[test]
+fn a_signal_that_is_only_logged_stops_no_loop() {
+    crate::marked::check(
+        "unstoppable-retry",
+        r"
+use std::{sync::{Arc, atomic::{AtomicBool, Ordering::SeqCst}}, thread::sleep};
+fn run(stop: &AtomicBool) {
+    log(stop.load(SeqCst));
+    while !connect() { sleep(time()); }
+}
+",
+    );
+}
+
+#[test]
+fn a_clone_of_a_signal_is_a_signal() {
+    crate::marked::check(
+        "unstoppable-retry",
+        r"
+use std::{sync::{Arc, atomic::{AtomicBool, Ordering::SeqCst}}, thread::sleep};
+fn run(stop: Arc<AtomicBool>) {
+    let own = stop.clone();
+    while !own.load(SeqCst) {
+        while !connect() { sleep(time()); } //~ warn
+    }
+}
+",
+    );
+}
+
+#[test]
+fn a_command_asks_for_a_stop_and_an_event_does_not() {
+    crate::marked::check(
+        "unstoppable-retry",
+        r"
+enum Message { Stop, Stopped }
+async fn run() {
+    let (tx, mut rx) = tokio::sync::mpsc::channel(1);
+    let task = tokio::spawn(async move {
+        while let Some(message) = rx.recv().await {
+            if let Message::Stop = message { break }
+            while !connect() { tokio::time::sleep(time()).await; } //~ warn
+        }
+    });
+    tx.send(Message::Stop).await;
+    task.await;
+}
+",
+    );
+    crate::marked::check(
+        "unstoppable-retry",
+        r"
+enum Message { Stop, Stopped }
+async fn run() {
+    let (tx, mut rx) = tokio::sync::mpsc::channel(1);
+    let task = tokio::spawn(async move {
+        while let Some(message) = rx.recv().await {
+            if let Message::Stop = message { break }
+            while !connect() { tokio::time::sleep(time()).await; }
+        }
+    });
+    tx.send(Message::Stopped).await;
+    task.await;
+}
+",
+    );
+}
