@@ -234,3 +234,186 @@ impl Pool {
 ",
     );
 }
+
+#[test]
+fn a_closure_takes_the_lock_through_several_calls() {
+    check(
+        "callback-under-lock",
+        r"
+use std::sync::{Arc, Mutex};
+struct Bus { hooks: Mutex<Vec<Box<dyn Fn()>>> }
+impl Bus {
+    fn add(&self, hook: Box<dyn Fn()>) { self.hooks.lock().unwrap().push(hook); }
+    fn count(&self) -> usize { self.hooks.lock().unwrap().len() }
+    fn describe(&self) { other::log(self.count()); }
+    fn report(&self) { self.describe(); }
+    fn audit(&self) { self.report(); }
+    fn emit(&self) { for hook in self.hooks.lock().unwrap().iter() { hook(); } } //~ warn registered closure
+}
+fn setup(bus: Arc<Bus>) {
+    let own = bus.clone();
+    bus.add(Box::new(move || own.audit()));
+}
+",
+    );
+}
+
+#[test]
+fn a_callback_is_a_part_of_a_closure_parameter() {
+    check(
+        "callback-under-lock",
+        r"
+use std::sync::{Arc, Mutex};
+struct Bus { hooks: Mutex<Vec<(u32, Box<dyn Fn()>)>> }
+impl Bus {
+    fn add(&self, hook: Box<dyn Fn()>) { self.hooks.lock().unwrap().push((0, hook)); }
+    fn count(&self) -> usize { self.hooks.lock().unwrap().len() }
+    fn emit(&self) {
+        self.hooks.lock().unwrap().iter().for_each(|(_, hook)| hook()); //~ warn registered closure
+    }
+}
+fn setup(bus: Arc<Bus>) {
+    let own = bus.clone();
+    bus.add(Box::new(move || { own.count(); }));
+}
+",
+    );
+}
+
+#[test]
+fn callbacks_in_two_fields_of_self_differ() {
+    check(
+        "callback-under-lock",
+        r"
+use std::sync::{Arc, Mutex};
+struct Bus { n: Mutex<u32>, done: Box<dyn Fn()>, idle: Box<dyn Fn()> }
+impl Bus {
+    fn on_idle(&mut self, hook: Box<dyn Fn()>) { self.idle = hook; }
+    fn finish(&self) { let n = self.n.lock().unwrap(); (self.done)(); }
+    fn rest(&self) { let n = self.n.lock().unwrap(); (self.idle)(); } //~ warn registered closure
+}
+fn setup(bus: &mut Bus, own: Arc<Bus>) { bus.on_idle(Box::new(move || { own.n.lock(); })); }
+",
+    );
+}
+
+#[test]
+fn callbacks_are_kept_in_a_variable() {
+    check(
+        "callback-under-lock",
+        r"
+use std::sync::{Arc, Mutex};
+fn main() {
+    let hooks: Arc<Mutex<Vec<Box<dyn Fn()>>>> = Arc::new(Mutex::new(Vec::new()));
+    let own = hooks.clone();
+    hooks.lock().unwrap().push(Box::new(move || { own.lock().unwrap().len(); }));
+    for hook in hooks.lock().unwrap().iter() { hook(); } //~ warn registered closure
+}
+",
+    );
+}
+
+#[test]
+fn a_listener_that_locks_directly_must_be_registrable() {
+    check(
+        "callback-under-lock",
+        r"
+use std::sync::{Arc, Mutex};
+trait Listener { fn told(&self); }
+struct Bus { listeners: Mutex<Vec<Arc<dyn Listener>>> }
+impl Bus {
+    fn add(&self, listener: Arc<dyn Listener>) { self.listeners.lock().unwrap().push(listener); }
+    fn emit(&self) {
+        for listener in self.listeners.lock().unwrap().iter() { listener.told(); } //~ warn a listener
+    }
+}
+struct Counter { bus: Arc<Bus> }
+impl Listener for Counter { fn told(&self) { self.bus.listeners.lock().unwrap().len(); } }
+",
+    );
+    check(
+        "callback-under-lock",
+        r"
+use std::sync::{Arc, Mutex};
+trait Listener { fn told(&self); }
+struct Bus { listeners: Mutex<Vec<Arc<dyn Listener>>> }
+impl Bus {
+    fn new() -> Bus { Bus { listeners: Mutex::new(Vec::new()) } }
+    fn emit(&self) {
+        for listener in self.listeners.lock().unwrap().iter() { listener.told(); }
+    }
+}
+struct Counter { bus: Arc<Bus> }
+impl Listener for Counter { fn told(&self) { self.bus.listeners.lock().unwrap().len(); } }
+",
+    );
+}
+
+#[test]
+fn a_public_function_that_stores_nothing_is_no_setter() {
+    check(
+        "callback-under-lock",
+        r"
+use std::sync::Mutex;
+pub struct Bell { hook: Mutex<Option<Box<dyn Fn()>>> }
+impl Bell {
+    fn set(&self, hook: Box<dyn Fn()>) { self.hook.lock().unwrap().replace(hook); }
+    pub fn init(&self) { self.set(Box::new(|| {})); }
+    pub fn ring(&self) { if let Some(hook) = &*self.hook.lock().unwrap() { hook(); } }
+}
+",
+    );
+}
+
+#[test]
+fn upgrade_is_called_as_a_method() {
+    check(
+        "callback-under-lock",
+        r"
+use std::sync::{Arc, Mutex, Weak};
+static ALL: Mutex<Vec<Weak<Entry>>> = Mutex::new(Vec::new());
+pub struct Entry { key: u32 }
+impl Drop for Entry { fn drop(&mut self) { ALL.lock().unwrap().pop(); } }
+pub fn count() -> usize {
+    ALL.lock().unwrap().iter().filter_map(|own| own.upgrade()).count() //~ warn last reference
+}
+pub fn list() -> Vec<Arc<Entry>> {
+    ALL.lock().unwrap().iter().filter_map(|own| own.upgrade()).collect()
+}
+",
+    );
+}
+
+#[test]
+fn other_acquisitions_do_not_hide_an_upgrade() {
+    check(
+        "callback-under-lock",
+        r"
+use std::sync::{Arc, Mutex, Weak};
+static ALL: Mutex<Vec<Weak<Entry>>> = Mutex::new(Vec::new());
+pub struct Entry { key: u32 }
+impl Drop for Entry { fn drop(&mut self) { ALL.lock().unwrap().pop(); } }
+pub fn replace(old: Entry) -> usize {
+    drop(old);
+    let all = ALL.lock().unwrap();
+    all.iter().filter_map(Weak::upgrade).count() //~ warn last reference
+}
+",
+    );
+    check(
+        "callback-under-lock",
+        r"
+use std::sync::{Arc, Mutex, Weak};
+static ALL: Mutex<Vec<Weak<Entry>>> = Mutex::new(Vec::new());
+pub struct Entry { key: u32 }
+impl Drop for Entry { fn drop(&mut self) { ALL.lock().unwrap().pop(); } }
+static LOG: Mutex<Vec<u32>> = Mutex::new(Vec::new());
+fn log() { LOG.lock().unwrap().push(1); }
+pub fn count() -> usize {
+    let all = ALL.lock().unwrap();
+    log();
+    all.iter().filter_map(Weak::upgrade).count() //~ warn last reference
+}
+",
+    );
+}

@@ -427,3 +427,216 @@ impl Door {
 ",
     );
 }
+
+#[test]
+fn removing_a_stale_key_does_not_panic() {
+    check(
+        "check-then-act",
+        r"
+use std::{collections::HashMap, sync::{Arc, Mutex}};
+pub struct Cache { rows: Mutex<HashMap<u32, u32>> }
+impl Cache {
+    pub fn clear(&self) { self.rows.lock().unwrap().clear(); }
+    pub fn evict(&self) {
+        let key = self.rows.lock().unwrap().keys().copied().min().unwrap_or(0);
+        self.rows.lock().unwrap().remove(&key);
+    }
+}
+",
+    );
+}
+
+#[test]
+fn a_value_that_ignores_the_read_is_no_update() {
+    check(
+        "check-then-act",
+        r"
+use std::sync::Mutex;
+pub struct Till { total: Mutex<u32> }
+impl Till {
+    pub fn set(&self, price: u32) {
+        let old = *self.total.lock().unwrap();
+        other::log(old);
+        *self.total.lock().unwrap() = price + 1;
+    }
+}
+",
+    );
+}
+
+#[test]
+fn an_added_element_settles_the_waiters() {
+    check(
+        "check-then-act",
+        r"
+use std::{collections::HashSet, sync::Mutex};
+use tokio::sync::oneshot::Sender;
+pub struct State { done: HashSet<u32>, waiters: Vec<Sender<()>> }
+pub struct Jobs { state: Mutex<State> }
+impl Jobs {
+    pub fn finish(&self, id: u32) {
+        let mut state = self.state.lock().unwrap();
+        state.done.insert(id);
+        for waiter in state.waiters.drain(..) { waiter.send(()); }
+    }
+    pub fn wait(&self, id: u32, tx: Sender<()>) {
+        if self.state.lock().unwrap().done.contains(&id) { return; }
+        self.state.lock().unwrap().waiters.push(tx); //~ warn never woken
+    }
+}
+",
+    );
+}
+
+#[test]
+fn only_the_written_field_holds_a_successor_back() {
+    check(
+        "check-then-act",
+        r"
+use std::sync::Mutex;
+use std::thread::JoinHandle;
+pub struct State { task: Option<JoinHandle<()>>, running: bool, disabled: bool }
+pub struct Service { state: Mutex<State> }
+impl Service {
+    pub fn start(&self) {
+        let mut state = self.state.lock().unwrap();
+        if state.running { return; }
+        state.task = Some(std::thread::spawn(|| {}));
+        state.running = true;
+    }
+    pub fn stop(&self) {
+        let task = self.state.lock().unwrap().task.take();
+        if let Some(task) = task { task.join(); }
+        self.state.lock().unwrap().running = false;
+    }
+}
+",
+    );
+    check(
+        "check-then-act",
+        r"
+use std::sync::Mutex;
+use std::thread::JoinHandle;
+pub struct State { task: Option<JoinHandle<()>>, running: bool, disabled: bool }
+pub struct Service { state: Mutex<State> }
+impl Service {
+    pub fn start(&self) {
+        let mut state = self.state.lock().unwrap();
+        if state.disabled { return; }
+        state.task = Some(std::thread::spawn(|| {}));
+        state.running = true;
+    }
+    pub fn stop(&self) {
+        let task = self.state.lock().unwrap().task.take();
+        if let Some(task) = task { task.join(); }
+        self.state.lock().unwrap().running = false; //~ warn successor
+    }
+}
+",
+    );
+}
+
+#[test]
+fn only_a_common_outer_lock_keeps_a_rival_out() {
+    check(
+        "check-then-act",
+        r"
+use std::sync::Mutex;
+pub struct Queue { jobs: Mutex<Vec<u32>>, turn: Mutex<()>, other: Mutex<()> }
+impl Queue {
+    pub fn clear(&self) { let _held = self.turn.lock().unwrap(); self.jobs.lock().unwrap().clear(); }
+    pub fn first(&self) -> u32 {
+        let _turn = self.turn.lock().unwrap();
+        self.head()
+    }
+    fn head(&self) -> u32 {
+        if self.jobs.lock().unwrap().is_empty() { return 0; }
+        self.jobs.lock().unwrap()[0]
+    }
+}
+",
+    );
+    check(
+        "check-then-act",
+        r"
+use std::sync::Mutex;
+pub struct Queue { jobs: Mutex<Vec<u32>>, turn: Mutex<()>, other: Mutex<()> }
+impl Queue {
+    pub fn clear(&self) { let _held = self.other.lock().unwrap(); self.jobs.lock().unwrap().clear(); }
+    pub fn first(&self) -> u32 {
+        let _turn = self.turn.lock().unwrap();
+        self.head()
+    }
+    fn head(&self) -> u32 {
+        if self.jobs.lock().unwrap().is_empty() { return 0; }
+        self.jobs.lock().unwrap()[0] //~ warn panics
+    }
+}
+",
+    );
+}
+
+#[test]
+fn a_lock_taken_after_the_check_does_not_protect_it() {
+    check(
+        "check-then-act",
+        r"
+use std::sync::Mutex;
+pub struct Queue { jobs: Mutex<Vec<u32>>, log: Mutex<()> }
+impl Queue {
+    pub fn clear(&self) { self.jobs.lock().unwrap().clear(); }
+    pub fn first(&self) -> u32 {
+        if self.jobs.lock().unwrap().is_empty() { return 0; }
+        let _log = self.log.lock().unwrap();
+        self.jobs.lock().unwrap()[0] //~ warn panics
+    }
+}
+",
+    );
+}
+
+#[test]
+fn a_method_of_the_guarded_value_may_check_again() {
+    check(
+        "check-then-act",
+        r"
+use std::sync::Mutex;
+pub struct State { jobs: Vec<u32> }
+impl State {
+    fn head(&self) -> u32 { self.jobs[0] }
+    fn head_or_zero(&self) -> u32 { if self.jobs.is_empty() { 0 } else { self.jobs[0] } }
+}
+pub struct Queue { state: Mutex<State> }
+impl Queue {
+    pub fn clear(&self) { self.state.lock().unwrap().jobs.clear(); }
+    pub fn first(&self) -> u32 {
+        if self.state.lock().unwrap().jobs.is_empty() { return 0; }
+        self.state.lock().unwrap().head() //~ warn panics
+    }
+    pub fn careful(&self) -> u32 {
+        if self.state.lock().unwrap().jobs.is_empty() { return 0; }
+        self.state.lock().unwrap().head_or_zero()
+    }
+}
+",
+    );
+}
+
+#[test]
+fn mem_take_empties_the_collection() {
+    check(
+        "check-then-act",
+        r"
+use std::sync::Mutex;
+pub struct State { jobs: Vec<u32> }
+pub struct Queue { state: Mutex<State> }
+impl Queue {
+    pub fn all(&self) -> Vec<u32> { std::mem::take(&mut self.state.lock().unwrap().jobs) }
+    pub fn first(&self) -> u32 {
+        if self.state.lock().unwrap().jobs.is_empty() { return 0; }
+        self.state.lock().unwrap().jobs[0] //~ warn panics
+    }
+}
+",
+    );
+}

@@ -410,3 +410,140 @@ impl Hotel {
 ",
     );
 }
+
+#[test]
+fn a_returned_value_that_is_not_stored_loses_no_state() {
+    check(
+        "stale-map-slot",
+        r"
+use std::{collections::HashMap, sync::{Arc, Mutex}};
+pub struct Room { guests: Mutex<Vec<u32>> }
+impl Room { pub fn enter(&self) { self.guests.lock().unwrap().push(1); } }
+pub struct Hotel { names: Mutex<HashMap<u32, String>> }
+impl Hotel {
+    pub fn load(&self, id: u32) -> Option<Arc<Room>> {
+        if self.names.lock().unwrap().contains_key(&id) { return None; }
+        self.names.lock().unwrap().insert(id, other::name(id));
+        other::room(id)
+    }
+}
+",
+    );
+}
+
+#[test]
+fn a_struct_literal_with_a_lock_is_new_state() {
+    check(
+        "stale-map-slot",
+        r"
+use std::{collections::HashMap, sync::{Arc, Mutex}};
+pub struct Room { guests: Mutex<Vec<u32>> }
+impl Room { pub fn enter(&self) { self.guests.lock().unwrap().push(1); } }
+pub struct Hotel { rooms: Mutex<HashMap<u32, Arc<Room>>> }
+impl Hotel {
+    pub fn open(&self, id: u32) {
+        if self.rooms.lock().unwrap().contains_key(&id) { return; }
+        self.rooms.lock().unwrap().insert(id, Arc::new(Room { guests: other::guests() })); //~ warn its state
+    }
+}
+",
+    );
+}
+
+#[test]
+fn a_list_from_a_macro_is_new_state() {
+    check(
+        "stale-map-slot",
+        r"
+use std::{collections::HashMap, sync::{Arc, Mutex}};
+pub struct Desk { queues: Mutex<HashMap<u32, Vec<u32>>> }
+impl Desk {
+    pub fn wait(&self, id: u32) { self.queues.lock().unwrap().get_mut(&id).unwrap().push(1); }
+    pub fn open(&self, id: u32) {
+        if self.queues.lock().unwrap().contains_key(&id) { return; }
+        self.queues.lock().unwrap().insert(id, vec![]); //~ warn its state
+    }
+}
+",
+    );
+}
+
+#[test]
+fn only_a_removal_misses_a_late_waiter() {
+    check(
+        "stale-map-slot",
+        r"
+use std::{collections::HashMap, sync::{Arc, Mutex}};
+use tokio::sync::oneshot;
+pub struct Client { waiters: Mutex<HashMap<u32, oneshot::Sender<u32>>> }
+impl Client {
+    pub fn ask(&self, id: u32, link: other::Link) {
+        let (tx, rx) = oneshot::channel();
+        link.send(id);
+        self.waiters.lock().unwrap().insert(id, tx); //~ warn after its request
+    }
+    pub fn answer(&self, id: u32) { self.waiters.lock().unwrap().remove(&id); }
+}
+",
+    );
+    check(
+        "stale-map-slot",
+        r"
+use std::{collections::HashMap, sync::{Arc, Mutex}};
+use tokio::sync::oneshot;
+pub struct Client { waiters: Mutex<HashMap<u32, oneshot::Sender<u32>>> }
+impl Client {
+    pub fn ask(&self, id: u32, link: other::Link) {
+        let (tx, rx) = oneshot::channel();
+        link.send(id);
+        self.waiters.lock().unwrap().insert(id, tx);
+    }
+    pub fn count(&self) -> usize { self.waiters.lock().unwrap().len() }
+}
+",
+    );
+}
+
+#[test]
+fn a_clean_up_must_ask_whose_entry_it_is() {
+    check(
+        "stale-map-slot",
+        r"
+use std::{collections::HashMap, sync::{Arc, Mutex}};
+use tokio::task::JoinHandle;
+pub struct Runs { live: Mutex<HashMap<u32, JoinHandle<()>>> }
+impl Runs {
+    pub fn put(&self, id: u32, run: JoinHandle<()>) {
+        if let Some(old) = self.live.lock().unwrap().insert(id, run) { old.abort(); }
+    }
+}
+pub struct Ticket { runs: Arc<Runs>, id: u32 }
+impl Drop for Ticket {
+    fn drop(&mut self) {
+        if !self.runs.live.lock().unwrap().contains_key(&self.id) { return; }
+        self.runs.live.lock().unwrap().remove(&self.id); //~ warn successor
+    }
+}
+",
+    );
+    check(
+        "stale-map-slot",
+        r"
+use std::{collections::HashMap, sync::{Arc, Mutex}};
+use tokio::task::JoinHandle;
+pub struct Runs { live: Mutex<HashMap<u32, JoinHandle<()>>> }
+impl Runs {
+    pub fn put(&self, id: u32, run: JoinHandle<()>) {
+        if let Some(old) = self.live.lock().unwrap().insert(id, run) { old.abort(); }
+    }
+}
+pub struct Ticket { runs: Arc<Runs>, id: u32 }
+impl Drop for Ticket {
+    fn drop(&mut self) {
+        other::log(self.runs.live.lock().unwrap().get(&self.id));
+        self.runs.live.lock().unwrap().remove(&self.id); //~ warn successor
+    }
+}
+",
+    );
+}
