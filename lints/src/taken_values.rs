@@ -43,7 +43,23 @@ pub(crate) fn pause_with_value<'t>(start: &Reached<'t>, future: Node<'t>) -> Opt
             let target = pause.parent().and_then(|own| own.child(1));
             target.is_some_and(|target| carriers.contains(&target))
         };
-        let mut pauses = awaits(body).filter(|own| !is_kept_before(*own) && !is_overwritten(*own));
+        let is_empty_at = |pause: Node<'t>| {
+            let tests = pause
+                .enclosing()
+                .filter(|own| own.kind() == NodeKind::Block)
+                .filter_map(|block| {
+                    block
+                        .parent()
+                        .filter(|choice| choice.child(1) == Some(block))?
+                        .child(0)
+                });
+            let mut tested = tests
+                .filter(|test| matches!(test.name(), "is_empty" | "is_none"))
+                .filter_map(Node::receiver);
+            tested.any(|own| carriers.contains(&own))
+        };
+        let mut pauses = awaits(body)
+            .filter(|own| !is_kept_before(*own) && !is_overwritten(*own) && !is_empty_at(*own));
         let pause = pauses.find(|own| is_later(*own) && is_needed(*own) || is_collected(*own));
         if pause.is_some() || !carriers.iter().any(|own| is_returned(*own)) {
             return pause;

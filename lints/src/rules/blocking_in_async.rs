@@ -46,7 +46,7 @@ declare_lint! {
     /// implementations are not followed.
     pub(crate) static LINT = {
         id: "blocking-in-async",
-        level: Level::Warn,
+        level: Level::Allow,
         summary: "async code blocks its thread",
         subject: Subject::Calls,
     }

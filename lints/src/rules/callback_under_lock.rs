@@ -54,7 +54,7 @@ declare_lint! {
     /// setters are reported once per file.
     pub(crate) static LINT = {
         id: "callback-under-lock",
-        level: Level::Warn,
+        level: Level::Allow,
         summary: "a callback runs under a lock that it may need",
         subject: Subject::ANY_LOCK,
     }

@@ -39,7 +39,7 @@ declare_lint! {
     /// assumed to be harmless.
     pub(crate) static LINT = {
         id: "check-then-act",
-        level: Level::Warn,
+        level: Level::Allow,
         summary: "a decision made under a lock is acted on after the lock was released",
         subject: Subject::ANY_LOCK,
     }

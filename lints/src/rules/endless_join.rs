@@ -45,7 +45,7 @@ declare_lint! {
     /// A program that joins its endless tasks in order to keep running is not reported.
     pub(crate) static LINT = {
         id: "endless-join",
-        level: Level::Warn,
+        level: Level::Allow,
         summary: "code waits for the end of a task or channel that cannot end",
         subject: Subject::Anything,
     }

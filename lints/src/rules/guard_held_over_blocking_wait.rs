@@ -52,7 +52,7 @@ declare_lint! {
     /// in a `select!` or behind a trait call is not seen.
     pub(crate) static LINT = {
         id: "guard-held-over-blocking-wait",
-        level: crate::Level::Warn,
+        level: crate::Level::Allow,
         summary: "a guard is held while waiting for a party that needs the lock",
         subject: Subject::ANY_LOCK,
     }

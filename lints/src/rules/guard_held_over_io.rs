@@ -52,7 +52,7 @@ declare_lint! {
     /// File I/O is not reported. A socket's own timeout counts if the same source file sets it.
     pub(crate) static LINT = {
         id: "guard-held-over-io",
-        level: Level::Warn,
+        level: Level::Allow,
         summary: "a guard is held while I/O waits for a peer",
         subject: Subject::ANY_LOCK,
     }

@@ -47,7 +47,7 @@ declare_lint! {
     /// as in sqlx's `execute(&pool)`, is not seen as a checkout.
     pub(crate) static LINT = {
         id: "pool-starvation",
-        level: Level::Warn,
+        level: Level::Allow,
         summary: "the holder of a place in a pool waits for another place in it",
         subject: Subject::Anything,
     }

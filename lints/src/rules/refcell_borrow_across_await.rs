@@ -41,7 +41,7 @@ declare_lint! {
     /// assumed to share it.
     pub(crate) static LINT = {
         id: "refcell-borrow-across-await",
-        level: Level::Warn,
+        level: Level::Allow,
         summary: "a borrow of a `RefCell` is live across an await point",
         subject: Subject::Locks(&[LockFamily::Cell], "borrow of a cell"),
     }

@@ -59,7 +59,7 @@ declare_lint! {
     /// workspace repeats it.
     pub(crate) static LINT = {
         id: "restart-before-join",
-        level: Level::Warn,
+        level: Level::Allow,
         summary: "a task is replaced before it has ended",
         subject: Subject::Tasks,
     }

@@ -43,7 +43,7 @@ declare_lint! {
     /// Map operations are followed one call deep. Keys are compared by their spelling.
     pub(crate) static LINT = {
         id: "stale-map-slot",
-        level: Level::Warn,
+        level: Level::Allow,
         summary: "a key of a shared map is changed although another task may have changed it",
         subject: Subject::ANY_LOCK,
     }

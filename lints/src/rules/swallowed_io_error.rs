@@ -41,7 +41,7 @@ declare_lint! {
     /// reported.
     pub(crate) static LINT = {
         id: "swallowed-io-error",
-        level: Level::Warn,
+        level: Level::Allow,
         summary: "the error of a write reaches neither the caller nor a log",
         subject: Subject::Calls,
     }

@@ -50,7 +50,7 @@ declare_lint! {
     /// A loop with any exit is not endless. An owner may live as long as its process.
     pub(crate) static LINT = {
         id: "task-outlives-owner",
-        level: Level::Warn,
+        level: Level::Allow,
         summary: "a looping task goes on after its owner is gone",
         subject: Subject::Tasks,
     }

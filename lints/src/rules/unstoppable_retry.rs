@@ -53,7 +53,7 @@ declare_lint! {
     /// A loop that compares a number before it exits counts as bounded.
     pub(crate) static LINT = {
         id: "unstoppable-retry",
-        level: Level::Warn,
+        level: Level::Allow,
         summary: "a retry loop does not look at the stop signal",
         subject: Subject::Calls,
     }

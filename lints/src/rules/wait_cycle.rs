@@ -43,7 +43,7 @@ declare_lint! {
     /// senders is taken to fill up. A wait with a timeout or behind a trait call is not seen.
     pub(crate) static LINT = {
         id: "wait-cycle",
-        level: Level::Warn,
+        level: Level::Allow,
         summary: "tasks wait for each other through channels or joins",
         subject: Subject::Calls,
     }

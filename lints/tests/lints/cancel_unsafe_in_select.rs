@@ -237,3 +237,21 @@ fn timeout_in_a_helper_loses_progress_if_a_caller_tries_again() {
     case(fails, &on("E::Timeout"), "//~ warn");
     case(fails, &on("_"), "");
 }
+
+#[test]
+fn a_future_that_waits_only_while_it_has_nothing_loses_nothing() {
+    let source = |test: &str, mark: &str| {
+        format!(
+            "async fn next(slot: &mut Option<u8>) -> Option<u8> {{
+                let item = slot.take(); {mark}
+                if item.{test}() {{ tokio::task::yield_now().await; }}
+                item
+            }}
+            pub async fn run(slot: &mut Option<u8>) {{
+                loop {{ tokio::select! {{ _ = next(slot) => {{}} _ = tokio::time::sleep(PAUSE) => {{}} }} }}
+            }}"
+        )
+    };
+    crate::marked::check("cancel-unsafe-in-select", &source("is_some", "//~ warn"));
+    crate::marked::check("cancel-unsafe-in-select", &source("is_none", ""));
+}

@@ -1,7 +1,7 @@
 //! Runs the examples in every lint's documentation. A `fires` block must match its markers, and a
 //! `silent` block must trigger no lint.
 
-use interlock_lints::{Config, Finding, Lint, lints, run};
+use interlock_lints::{Config, Finding, Level, Lint, lints, run};
 use interlock_lockgraph::LockGraph;
 use interlock_source::{Edition, Sources, Workspace};
 
@@ -49,6 +49,15 @@ fn examples(lint: &Lint) -> Vec<Example> {
 
     assert!(current.is_none(), "{}: a code block is not closed", lint.id);
     examples
+}
+
+/// Returns a configuration in which the lints that are off by default warn.
+fn with_pedantic_lints() -> Config {
+    let pedantic = lints().filter(|lint| lint.level == Level::Allow);
+    let levels = pedantic.map(|lint| (lint.id.to_owned(), Level::Warn));
+    Config {
+        levels: levels.collect(),
+    }
 }
 
 /// Parses the `//^^^ message` markers. Each expects its message at the column of its first `^` in
@@ -112,7 +121,7 @@ fn judge(lint: &Lint, example: &Example) -> Result<(), String> {
     let report = run(
         &workspace,
         &LockGraph::build(&workspace),
-        &Config::default(),
+        &with_pedantic_lints(),
     );
     let (own, others): (Vec<&Finding>, Vec<&Finding>) = report
         .findings
