@@ -1,6 +1,8 @@
 //! `lost-wakeup`: a notification can arrive when its waiter does not listen, and is not repeated.
 
-use interlock_source::{BodyKind, Node, NodeKind, Operation, Origin, Primitive, Trees};
+use interlock_source::{
+    Body, BodyKind, Node, NodeKind, Operation, Origin, PointKind, Primitive, Trees,
+};
 
 use crate::conditions::{
     Access, accesses, callers, changes_before, conditions, run_on_several_threads, tested_by,
@@ -16,7 +18,7 @@ declare_lint! {
     /// ## What it finds
     /// - `notified()` is created after the check, anew in each turn, or by a task that starts
     ///   late, against `notify_waiters`.
-    /// - A condvar's state changes without its mutex, or its wait has no predicate or loop.
+    /// - A condvar's state changes without its mutex or never, or its wait has no predicate or loop.
     /// - `notify_one` announces a flag that several threads wait for.
     /// - The error of `watch::Sender::send` is ignored, and no receiver is kept.
     ///
@@ -272,10 +274,49 @@ fn unguarded_wait(trees: &Trees<'_>, operation: &Operation) -> Option<Finding> {
 fn bad_notify(trees: &Trees<'_>, operation: &Operation) -> Option<Finding> {
     let notify = trees.node(operation.node);
     let waits = others(trees, operation, &["wait", "wait_while"]);
-    let unlocked = waits
-        .iter()
-        .find_map(|wait| unlocked_change(trees, notify, *wait));
+    let unlocked = waits.iter().find_map(|wait| {
+        unlocked_change(trees, notify, *wait).or_else(|| no_change(trees, notify, *wait))
+    });
     unlocked.or_else(|| single_wakeup(trees, operation))
+}
+
+/// Finds a notification for a loop that tests only its guard, whose mutex no other code locks.
+fn no_change(trees: &Trees<'_>, notify: Node<'_>, wait: Node<'_>) -> Option<Finding> {
+    let (workspace, lock) = (trees.workspace(), lock_of(wait)?.acquisition()?);
+    let guard = wait.child(1)?.binding()?;
+    let test = wait
+        .enclosing()
+        .find(|own| own.kind() == NodeKind::While)?
+        .child(0)?;
+    test.descendants()
+        .all(|own| own.kind() == NodeKind::Operator || own.binding() == Some(guard))
+        .then_some(())?;
+
+    // A lock near the notification may be the waiter's mutex under another name.
+    let notifiers: Vec<_> = callers(trees, notify)
+        .chain([notify])
+        .map(|own| own.body().id)
+        .collect();
+    let may_change = |body: &Body| {
+        body.points.iter().any(|point| match &point.kind {
+            PointKind::Acquire(other) if notifiers.contains(&body.id) => other.span != lock.span,
+            PointKind::Acquire(other) => {
+                other.span != lock.span && workspace.may_be_one_lock(&other.lock, &lock.lock)
+            }
+            _ => false,
+        })
+    };
+    let finding = finding_at(
+        notify,
+        "the waiter is notified, but nothing changes what it tests",
+    )
+    .because(
+        place_of(test),
+        "the waiter tests this, under a mutex that only it locks",
+    )
+    .because(place_of(notify), "it wakes up, and waits again for ever")
+    .with_help("lock the mutex and change the condition before the notification");
+    (!workspace.bodies().iter().any(may_change)).then_some(finding)
 }
 
 /// Returns the predicate of a `wait_while`, or the conditions in the loop around another wait.

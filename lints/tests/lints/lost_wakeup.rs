@@ -268,3 +268,31 @@ fn a_subscription_at_creation_keeps_the_channel_open() {
     crate::marked::check("lost-wakeup", &source("None", "//~ warn"));
     crate::marked::check("lost-wakeup", &source("Some(now.subscribe())", ""));
 }
+
+#[test]
+fn a_notification_without_any_change_wakes_nobody_for_good() {
+    let source = |test: &str, first: &str, other: &str, mark: &str| {
+        format!(
+            "use std::sync::{{Condvar, Mutex}};
+            pub struct Gate {{ open: Mutex<bool>, bell: Condvar, log: Mutex<u8> }}
+            impl Gate {{
+                pub fn pass(&self) {{
+                    let mut open = self.open.lock().unwrap();
+                    while {test} {{ open = self.bell.wait(open).unwrap(); }}
+                }}
+                pub fn ring(&self, alias: &Mutex<bool>) {{ {first} self.bell.notify_all(); }} {mark}
+                pub fn other(&self) {{ *self.{other}.lock().unwrap() = Default::default(); }}
+            }}"
+        )
+    };
+    let check = |text: String| crate::marked::check("lost-wakeup", &text);
+    check(source("!*open", "", "log", "//~ warn nothing changes"));
+    check(source("!*open", "", "open", ""));
+    check(source(
+        "!*open",
+        "*alias.lock().unwrap() = true;",
+        "log",
+        "",
+    ));
+    check(source("!*open && is_early()", "", "log", ""));
+}
