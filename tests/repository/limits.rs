@@ -30,6 +30,11 @@ lints/src/deadlock_cycles.rs MAX_TRIES
 lints/src/deadlock_cycles.rs MAX_NEIGHBOURS
 lints/src/deadlock_cycles.rs MAX_LINKS
 lints/src/context.rs MAX_ELEMENT_PAIRS
+lints/src/routes.rs MAX_CALLS
+lints/src/routes.rs MAX_EVENTS
+lints/src/wait_graph.rs MAX_WAITS
+lints/src/wait_graph.rs MAX_LENGTH
+source-model/src/typed/origins.rs MAX_SLOTS
 lints/src/limits.rs MAX_FUNCTIONS
 reports/src/explanation.rs N_STEPS_MAX
 reports/src/place.rs N_COLUMNS_MAX
