@@ -34,6 +34,7 @@ lints/src/routes.rs MAX_CALLS
 lints/src/routes.rs MAX_EVENTS
 lints/src/wait_graph.rs MAX_WAITS
 lints/src/wait_graph.rs MAX_LENGTH
+lints/src/rules/reentrant_init.rs MAX_BODIES
 source-model/src/typed/origins.rs MAX_SLOTS
 lints/src/limits.rs MAX_FUNCTIONS
 reports/src/explanation.rs N_STEPS_MAX

@@ -3,6 +3,7 @@
 use interlock_source::{LockClass, Node, NodeKind, Origin, Primitive};
 
 use crate::finding::place_of;
+use crate::polled::bound_to;
 use crate::wait_graph::touches_before;
 use crate::waits::{Awaited, Task, Wait, Waits, is_receive, maker, name_of, with_callees};
 use crate::{Certainty, Finding, Level, LintContext, Subject, declare_lint};
@@ -290,14 +291,6 @@ fn kept_variable<'t>(
     };
     let runs_on = waits.providers(receive).iter().any(is_endless) && !is_shutdown(waits, waiter);
     (!runs_on).then_some(sender)
-}
-
-/// Returns the variable that a `let` binds to `value`.
-fn bound_to(value: Node<'_>) -> Option<Node<'_>> {
-    value
-        .parent()
-        .filter(|node| node.kind() == NodeKind::Let)?
-        .child(1)
 }
 
 /// Returns `true` if the variable `sender` is in scope at `waiter`, and is not moved before.

@@ -16,7 +16,7 @@ declare_lint! {
     /// sets `max_blocking_threads`.
     ///
     /// ## Why it matters
-    /// When as many callers arrive as the pool has places, all of them wait for each other.
+    /// The callers all wait for each other once they fill the pool.
     ///
     /// ## Fires
     /// ```rust,fires

@@ -16,7 +16,7 @@ declare_lint! {
     /// - Such an error is replaced by an unrelated one, such as a timeout.
     ///
     /// ## Why it matters
-    /// When the disk is full, the caller believes that its data is stored.
+    /// The caller believes that its data is stored, even on a full disk.
     ///
     /// ## Fires
     /// ```rust,fires
