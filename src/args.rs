@@ -1,5 +1,6 @@
 //! The command-line arguments.
 
+mod audit;
 mod levels;
 mod model;
 
@@ -8,6 +9,7 @@ use std::path::PathBuf;
 use clap::{Args, Parser, Subcommand, ValueEnum};
 use interlock_source::{Condition, LoadOptions};
 
+pub(crate) use self::audit::{AuditArgs, AuditCommand, AuditDiffArgs, DecideArgs};
 pub(crate) use self::levels::LevelArgs;
 pub(crate) use self::model::{
     ModelArgs, ModelBuildArgs, ModelCommand, ModelLimitArgs, ModelListArgs,
@@ -15,11 +17,11 @@ pub(crate) use self::model::{
 pub(crate) use self::model::{ModelOutputArgs, ModelReplayArgs, ModelRunArgs};
 
 const EXIT_CODES: &str = "Exit codes: 0 clean · 1 findings at or above the threshold, a failed model, a twin not caught · \
-2 usage or configuration · 3 a claim refuted · 4 a claim inconclusive or not run, a model not explored as asked · \
+2 usage or configuration · 3 a claim refuted · 4 a claim inconclusive, stale or not run, a model not explored as asked · \
 5 nothing analysed, no model found · 70 internal error · 101 could not complete";
 
-/// Finds and documents concurrency bugs in Rust workspaces. Every command except `model` works
-/// without compiling them.
+/// Finds and documents concurrency bugs in Rust workspaces. Only `model`, and audits that name a
+/// model or test, compile and run them.
 #[derive(Debug, Parser)]
 #[command(name = "cargo interlock", bin_name = "cargo interlock", version, about, after_help = EXIT_CODES)]
 #[command(args_conflicts_with_subcommands = true)]
@@ -46,8 +48,8 @@ pub(crate) enum Command {
     Baseline(BaselineArgs),
     /// Print the lock-order graph
     Graph(GraphArgs),
-    /// Verify the claims of an audit manifest, and put each bug back to confirm that the checks
-    /// fail
+    /// Verify the claims of audit manifests, and put each bug back to confirm that the checks fail:
+    /// checks of kind `model` and `test` run code of the workspace
     Audit(AuditArgs),
     /// Build the workspace's models, and list, run or replay them: this runs code of the workspace
     Model(ModelArgs),
@@ -283,36 +285,6 @@ pub(crate) enum GraphFormat {
     Dot,
     /// JSON, with call chains and cycles
     Json,
-}
-
-#[derive(Args, Debug)]
-pub(crate) struct AuditArgs {
-    /// The audit manifest, or its directory
-    #[arg(value_name = "MANIFEST", default_value = "audit.toml")]
-    pub(crate) manifest: PathBuf,
-    /// A local checkout of the target, if the manifest names a repository
-    #[arg(long, value_name = "DIR")]
-    pub(crate) target: Option<PathBuf>,
-    /// Write report.md to this directory instead of to stdout
-    #[arg(long, value_name = "DIR")]
-    pub(crate) out: Option<PathBuf>,
-    /// Features to enable in every build, in addition to those of the manifest; space or comma
-    /// separated
-    #[arg(long, short = 'F', value_name = "FEATURES", value_delimiter = ',')]
-    pub(crate) features: Vec<String>,
-    /// Enable a cfg in every build, such as `loom` or `key="value"`; `not(debug_assertions)`
-    /// disables one
-    #[arg(long = "cfg", value_name = "CFG")]
-    pub(crate) cfgs: Vec<String>,
-    /// Check the claims without running their controls; no claim can be VERIFIED then
-    #[arg(long)]
-    pub(crate) no_controls: bool,
-    /// Do not fail for claims that are NOT RUN
-    #[arg(long)]
-    pub(crate) allow_not_run: bool,
-    /// Do not print progress to stderr
-    #[arg(long, short)]
-    pub(crate) quiet: bool,
 }
 
 #[derive(Args, Debug)]

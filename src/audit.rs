@@ -1,200 +1,128 @@
 //! `cargo interlock audit`.
 
-use std::path::{Path, PathBuf};
+mod decide;
+mod diff;
+mod manifests;
+mod provenance;
+mod tree_copy;
+mod write;
 
-use anyhow::{Context, ensure};
-use interlock_claims::{
-    Activity, Audit, Build, ControlMode, Manifest, NotRunPolicy, Progress, TargetSource, Verdict,
-};
-use interlock_reports::{Provenance, audit_markdown};
-use interlock_source::{LoadOptions, Sources, Workspace};
+use interlock_claims::{Audit, NotRunPolicy, Record, Verdict};
+use interlock_reports::claim_override;
 
-use crate::args::AuditArgs;
-use crate::config;
+use crate::args::{AuditArgs, AuditCommand};
 use crate::exit_code::{Outcome, UsageError};
-use crate::input::read_text;
-use crate::output::{print, print_stderr, progress, write_file};
-use crate::provenance::{Checkout, command_line, today};
+use crate::output::{print_stderr, progress};
+use decide::{Decided, Decider, RecordUse};
+use manifests::{Loaded, Selection};
+use write::Outputs;
 
-/// Checks the claims of an audit manifest and writes the report.
+/// Decides the claims of one or several audits, and writes the reports.
 pub(crate) fn run(args: &AuditArgs) -> anyhow::Result<Outcome> {
-    let file = manifest_file(&args.manifest);
-    ensure!(
-        file.exists(),
-        "there is no audit manifest {}; name one, or its folder",
-        file.display()
-    );
-    let text = read_text(&file)?;
-    let mut manifest = Manifest::parse(&file.display().to_string(), &text)
-        .map_err(|error| UsageError(error.to_string()))?;
-    let root = target_root(&manifest, &file, args)?;
-    for build in &mut manifest.builds {
-        build.features.extend(
-            args.features
-                .iter()
-                .flat_map(|list| list.split_whitespace())
-                .map(str::to_owned),
-        );
-        build.cfgs.extend(args.cfgs.iter().cloned());
+    if let Some(AuditCommand::Diff(args)) = &args.command {
+        return diff::run(args);
     }
+    let outputs = Outputs::of(args)?;
+    let selection = Selection::of(args.manifest.as_deref())?;
+    let (audits, skipped) = selection.load(&args.decide)?;
+    skipped.iter().for_each(|(name, why)| {
+        print_stderr(&format!("note: the audit {name} is left out: {why}"));
+    });
 
-    let builds = manifest
-        .builds
-        .iter()
-        .map(|build| load(build, &root, args))
-        .collect::<anyhow::Result<Vec<_>>>()?;
-    if builds[0].coverage().n_bodies == 0 {
+    let mut decider = Decider::new(&args.decide);
+    let mut decided: Vec<Decided> = Vec::new();
+    for loaded in audits {
+        if selection.folder.is_some() {
+            progress(args.decide.quiet, &format!("audit {}", loaded.name));
+        }
+        let record = record_of(&loaded, args)?;
+        let record = match &record {
+            Some(record) if args.recorded => RecordUse::Recall(record),
+            Some(record) => RecordUse::Consult(record),
+            None => RecordUse::None,
+        };
+        let Some(audit) = decider.decide(loaded, record)? else {
+            return Ok(Outcome::NothingAnalysed);
+        };
+        if selection.folder.is_some() {
+            print_stderr(&format!("audit {}:", audit.name));
+        }
+        summarise(&audit.audit, &audit.command);
+        decided.push(audit);
+    }
+    if decided.is_empty() {
         return Ok(Outcome::NothingAnalysed);
     }
 
-    let mode = if args.no_controls {
-        ControlMode::Skip
-    } else {
-        ControlMode::Run
+    outputs.write(&selection, &decided, &skipped)?;
+    let policy = match args.allow_not_run {
+        true => NotRunPolicy::Allowed,
+        false => NotRunPolicy::Fails,
     };
-    let mut tell = |at: Progress<'_>| progress(args.quiet, &described(&at));
-    let mut audit = interlock_claims::run_builds(
-        &manifest,
-        &builds.iter().collect::<Vec<_>>(),
-        mode,
-        &mut tell,
-    );
-
-    let checkout = Checkout::of(&builds, commit_of(&manifest));
-    // Link to the local tree if it differs from the manifest's commit, because the line numbers
-    // would not match.
-    let local = args
-        .target
-        .as_ref()
-        .filter(|_| commit_of(&manifest).is_none() || !checkout.differences.is_empty());
-    let (date, command, source_base) = (
-        today(),
-        command_line(args),
-        local.map(|root| root.display().to_string()),
-    );
-    audit.reading.differences = checkout.differences;
-    let provenance = Provenance {
-        date: Some(&date),
-        commit: checkout.commit.as_deref(),
-        command: &command,
-        source_base: source_base.as_deref(),
-    };
-    let report = audit_markdown(&audit, provenance);
-    match &args.out {
-        Some(folder) => write_file(&folder.join("report.md"), &report)?,
-        None => print(&report)?,
-    }
-
-    summarise(&audit);
-    Ok(outcome(&audit, args))
+    let codes = decided.iter().map(|own| own.audit.exit_code(policy));
+    Ok(outcome(codes.filter(|code| *code != 0).min().unwrap_or(0)))
 }
 
-/// Returns the manifest's path. A directory means the `audit.toml` in it.
-fn manifest_file(given: &Path) -> PathBuf {
-    if given.is_dir() {
-        given.join("audit.toml")
-    } else {
-        given.to_owned()
-    }
-}
-
-fn commit_of(manifest: &Manifest) -> Option<&str> {
-    match &manifest.target.source {
-        TargetSource::Commit { commit, .. } => Some(commit),
-        TargetSource::Path(_) => None,
-    }
-}
-
-fn target_root(manifest: &Manifest, file: &Path, args: &AuditArgs) -> Result<PathBuf, UsageError> {
-    match (&args.target, &manifest.target.source) {
-        (Some(given), _) => Ok(given.clone()),
-        (None, TargetSource::Path(path)) => Ok(file.parent().unwrap_or(Path::new(".")).join(path)),
-        (None, TargetSource::Commit { repository, commit }) => Err(UsageError(format!(
-            "the target is {repository} at {commit}: check that commit out and name the folder with --target DIR"
-        ))),
-    }
-}
-
-fn load(build: &Build, root: &Path, args: &AuditArgs) -> anyhow::Result<Workspace> {
-    let manifest_path = if root.is_dir() {
-        root.join("Cargo.toml")
-    } else {
-        root.to_owned()
-    };
-    let options = LoadOptions {
-        manifest_path: Some(manifest_path),
-        features: build.features.clone(),
-        cfgs: build.cfgs.clone(),
-        no_default_features: build.no_default_features,
-        ..LoadOptions::default()
-    };
-    let sources = Sources::load(&options).context("failed to load the audit's target")?;
-    let models = config::load(&sources.project.root)?.models;
-    let workspace = Workspace::analyse(sources.with_models(models));
-    let coverage = workspace.coverage();
-    let (name, files, lines) = (workspace.name(), coverage.n_files, coverage.n_lines);
-    progress(
-        args.quiet,
-        &format!("analysed {name}: {files} files, {lines} lines"),
-    );
-    Ok(workspace)
-}
-
-fn described(at: &Progress<'_>) -> String {
-    let (number, n_claims, claim) = (at.claim_number, at.n_claims, at.claim);
-    match at.activity {
-        Activity::Check(check) => format!("claim {number}/{n_claims} {claim}: check {check}"),
-        Activity::Control(control) => {
-            format!("claim {number}/{n_claims} {claim}: control {control}, the bug put back")
+/// Reads an audit's record. Only `--recorded` depends on it; otherwise it merely adds advice.
+fn record_of(loaded: &Loaded, args: &AuditArgs) -> anyhow::Result<Option<Record>> {
+    let file = manifests::record_file(&loaded.file);
+    match manifests::read_record(&file) {
+        Ok(None) if args.recorded => Err(UsageError(format!(
+            "there is no record {}: run the audit with --record first",
+            file.display()
+        ))
+        .into()),
+        Err(error) if !args.recorded => {
+            print_stderr(&format!("note: the record is ignored: {error:#}"));
+            Ok(None)
         }
+        record => record,
     }
 }
 
 /// Prints one line per claim to stderr, so that a log shows the verdicts without the report.
-fn summarise(audit: &Audit) {
-    audit
-        .reading
-        .differences
-        .iter()
-        .for_each(|difference| print_stderr(&format!("note: {difference}")));
+fn summarise(audit: &Audit, command: &str) {
+    let recalled = audit.recalled.iter();
+    let recalled =
+        recalled.map(|own| format!("controls, models and tests are those recorded on {own}"));
+    for note in audit.reading.differences.iter().cloned().chain(recalled) {
+        print_stderr(&format!("note: {note}"));
+    }
+
     for result in &audit.claims {
-        let n_sites: usize = result
-            .checks
-            .iter()
-            .map(|check| check.outcome.sites.len())
-            .sum();
-        let (word, id) = (result.verdict.to_string(), &result.claim.id);
-        let why = match &result.verdict {
-            Verdict::Inconclusive(why) | Verdict::NotRun(why) => format!(": {why}"),
-            Verdict::Verified if !result.assumed.is_empty() => {
-                let assumed: Vec<String> = result
-                    .assumed
-                    .iter()
-                    .map(|assume| assume.about.to_string())
-                    .collect();
-                format!(", assuming {}", assumed.join(" and "))
+        let sites = result.checks.iter().map(|check| check.outcome.sites.len());
+        let (n_sites, n_controls) = (sites.sum::<usize>(), result.controls.len());
+        let runs = match result.executions.len() {
+            0 => String::new(),
+            n_runs => format!(", {n_runs} runs"),
+        };
+        let why = match (&result.verdict, result.confidence) {
+            (Verdict::Verified, Some(confidence)) => {
+                let assumed = result.assumed.iter().map(|own| own.about.to_string());
+                match assumed.collect::<Vec<_>>().join(" and ") {
+                    assumed if assumed.is_empty() => format!(", {confidence}"),
+                    assumed => format!(", {confidence}, assuming {assumed}"),
+                }
             }
-            _ => String::new(),
+            _ => interlock_reports::claim_reason(result)
+                .map_or(String::new(), |why| format!(": {why}")),
         };
 
+        let (word, id) = (result.verdict.to_string(), &result.claim.id);
         print_stderr(&format!(
-            "{word:<12} {id} ({n_sites} sites examined, {} controls){why}",
-            result.controls.len()
+            "{word:<12} {id} ({n_sites} sites examined, {n_controls} controls{runs}){why}"
         ));
-        result
-            .remarks
-            .iter()
-            .for_each(|remark| print_stderr(&format!("  note: {remark}")));
+        for note in result.remarks.iter().chain(&claim_override(result)) {
+            print_stderr(&format!("  note: {note}"));
+        }
+    }
+    if audit.claims.iter().any(|own| own.verdict == Verdict::Stale) {
+        print_stderr(&format!("note: `{command} --record` decides again"));
     }
 }
 
-fn outcome(audit: &Audit, args: &AuditArgs) -> Outcome {
-    let policy = if args.allow_not_run {
-        NotRunPolicy::Allowed
-    } else {
-        NotRunPolicy::Fails
-    };
-    match audit.exit_code(policy) {
+fn outcome(exit_code: u8) -> Outcome {
+    match exit_code {
         0 => Outcome::Clean,
         3 => Outcome::Refuted,
         _ => Outcome::Undecided,

@@ -19,7 +19,6 @@ mod model_failures;
 mod model_overlay;
 mod model_progress;
 mod output;
-mod provenance;
 mod run;
 mod setup;
 

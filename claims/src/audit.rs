@@ -2,18 +2,41 @@
 //! back), and then computes the verdicts.
 
 mod checked;
+mod controls;
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
 use interlock_source::{Coverage, Workspace};
 
 use crate::analysis::Analysis;
-use crate::control::{self, Plan, Trial};
-use crate::outcome::{Outcome, Status};
+use crate::outcome::Outcome;
+use crate::record::{Recall, definition, moved_symbols};
 use crate::symbol_record::{SymbolDigest, SymbolRecord};
 use crate::verdict::{Confidence, Grounds, Verdict};
-use crate::{Assume, Check, Claim, ControlResult, ControlVerdict, Manifest, Reading, Target};
+use crate::{
+    Assume, Check, Claim, ControlResult, Copies, Environment, Execution, Manifest, Method, Preface,
+    Reading, Record, Restoration, Runner, Target,
+};
 use checked::{Checked, NearbyBugPolicy};
+
+/// The resources that an audit may use besides the analysed source.
+#[derive(Default)]
+pub struct Means<'a> {
+    /// Selects whether the controls run.
+    pub control_mode: ControlMode,
+    /// The runner of models and tests. Without one, their checks are not run.
+    pub runner: Option<&'a mut Runner>,
+    /// The source of changed copies. Without one, controls that need a copy are not run.
+    pub copies: Option<&'a mut dyn Copies>,
+    /// The record of an earlier audit, in which moved functions are looked up.
+    pub record: Option<&'a Record>,
+    /// `true` to take the results of controls, models and tests from `record`. A claim is then
+    /// STALE if anything that it rests on has changed.
+    pub is_recalled: bool,
+    /// The current day as `YYYY-MM-DD`. Without it, no override applies.
+    pub today: Option<&'a str>,
+}
 
 /// Selects whether an audit runs its controls: source edits that put a bug back, to show that the
 /// checks can fail.
@@ -80,6 +103,13 @@ pub struct Audit {
     pub control_mode: ControlMode,
     /// The files, builds and library models that were read.
     pub reading: Reading,
+    /// The author's introduction.
+    pub preface: Preface,
+    /// The circumstances in which models and tests ran, if any did.
+    pub environment: Option<Environment>,
+    /// The date and commit of the record that controls, models and tests were taken from, if they
+    /// were not run.
+    pub recalled: Option<String>,
 }
 
 /// The identity of the audited workspace.
@@ -121,6 +151,20 @@ pub struct ClaimResult {
     /// Advice that does not affect the verdict. It covers other items with the same name as a
     /// checked one, edits that were applied at another location, and unneeded assumptions.
     pub remarks: Vec<String>,
+    /// The runs of models and tests: those of the checks, then those of the controls.
+    pub executions: Vec<Execution>,
+    /// For each control, the SHA-256 of its patch or edits, or the id of its commit.
+    pub control_digests: Vec<Option<String>>,
+    /// The digest of the claim's definition, as a record keeps it.
+    pub definition: String,
+    /// The digests of the functions in `rests_on`, as a record keeps them.
+    pub functions: BTreeMap<String, String>,
+    /// The changes since the record that make the claim STALE.
+    pub changes: Vec<String>,
+    /// The date and commit of the record, if the claim was VERIFIED there.
+    pub last_verified: Option<String>,
+    /// `true` if the claim's override accepts the verdict and has not expired.
+    pub is_overridden: bool,
 }
 
 /// A check with its outcome.
@@ -134,12 +178,13 @@ pub struct CheckResult {
 
 impl Audit {
     /// Returns the audit's exit code: 3 if a claim is REFUTED, otherwise 4 if one is undecided,
-    /// otherwise 0.
+    /// otherwise 0. Claims whose override applies do not count.
     #[must_use]
     pub fn exit_code(&self, not_run: NotRunPolicy) -> u8 {
         let codes = self
             .claims
             .iter()
+            .filter(|result| !result.is_overridden)
             .map(|result| exit_code(&result.verdict, not_run));
         // The lowest non-zero code wins, so that an undecided claim (4) does not hide a refuted one
         // (3).
@@ -164,15 +209,19 @@ pub fn run(
     control_mode: ControlMode,
     progress: &mut dyn FnMut(Progress<'_>),
 ) -> Audit {
+    let means = Means {
+        control_mode,
+        ..Means::default()
+    };
     decide(
         manifest,
         &[workspace],
-        (control_mode, NearbyBugPolicy::Remark),
+        (means, NearbyBugPolicy::Remark),
         progress,
     )
 }
 
-/// Decides every claim as the `audit` command does, with one workspace for each of
+/// Decides every claim without executing anything, with one workspace for each of
 /// [`Manifest::builds`]. A similar bug found near the checked code prevents a VERIFIED verdict.
 /// Bugs are put back only in the first build.
 ///
@@ -184,18 +233,31 @@ pub fn run_builds(
     control_mode: ControlMode,
     progress: &mut dyn FnMut(Progress<'_>),
 ) -> Audit {
-    decide(
-        manifest,
-        builds,
-        (control_mode, NearbyBugPolicy::Doubt),
-        progress,
-    )
+    let means = Means {
+        control_mode,
+        ..Means::default()
+    };
+    run_with(manifest, builds, means, progress)
+}
+
+/// Decides every claim as the `audit` command does: like [`run_builds`], and with models, tests,
+/// patches, commits and records as far as `means` provides them.
+///
+/// # Panics
+/// Panics if `builds` is empty.
+pub fn run_with(
+    manifest: &Manifest,
+    builds: &[&Workspace],
+    means: Means<'_>,
+    progress: &mut dyn FnMut(Progress<'_>),
+) -> Audit {
+    decide(manifest, builds, (means, NearbyBugPolicy::Doubt), progress)
 }
 
 fn decide(
     manifest: &Manifest,
     builds: &[&Workspace],
-    (control_mode, nearby_bugs): (ControlMode, NearbyBugPolicy),
+    (mut means, nearby_bugs): (Means<'_>, NearbyBugPolicy),
     progress: &mut dyn FnMut(Progress<'_>),
 ) -> Audit {
     let (workspace, n_claims) = (builds[0], manifest.claims.len());
@@ -213,103 +275,102 @@ fn decide(
     };
 
     let check = |(at, claim)| {
-        Checked::of(
-            &analyses,
-            &manifest.claims,
-            claim,
-            nearby_bugs,
-            &mut |check| report_progress(at, Activity::Check(check + 1)),
-        )
+        Checked::of(&analyses, manifest, claim, nearby_bugs, &mut |check| {
+            report_progress(at, Activity::Check(check + 1))
+        })
     };
     let mut checked: Vec<Checked<'_>> = manifest.claims.iter().enumerate().map(check).collect();
-    run_controls(
-        &analyses[0],
-        &mut checked,
-        control_mode,
-        &mut report_progress,
-    );
-    let claims = checked
-        .into_iter()
-        .map(|claim| claim.result(&analyses))
-        .collect();
 
+    let recalled = means.record.filter(|_| means.is_recalled);
+    let recall = recalled.map(|record| Recall::of(record, workspace));
+    let environment = if let Some(recall) = &recall {
+        for claim in &mut checked {
+            claim.recall(recall.claim(claim.claim, &definition(claim.claim, &manifest.builds)));
+        }
+        recalled.and_then(|record| record.environment.clone())
+    } else {
+        let environment = execute(manifest, &mut checked, &mut means);
+        controls::run(&analyses[0], &mut checked, &mut means, &mut report_progress);
+        environment
+    };
+
+    let finish = |claim: Checked<'_>| {
+        let mut result = claim.result(&analyses, &manifest.builds);
+        if let Some(recall) = &recall {
+            recall.age(&mut result);
+        }
+        add_history(&mut result, workspace, &means);
+        result
+    };
     Audit {
         target: TargetInfo {
             name: workspace.name().to_owned(),
             root: workspace.root().to_owned(),
             target: manifest.target.clone(),
         },
-        claims,
+        claims: checked.into_iter().map(finish).collect(),
         coverage: workspace.coverage().clone(),
         blind_spots: blind_spots(workspace.coverage()),
         tool_version: env!("CARGO_PKG_VERSION"),
         manifest_file: manifest.file.clone(),
         config_digest: manifest.digest.clone(),
-        control_mode,
+        control_mode: means.control_mode,
         reading: Reading::of(&manifest.builds, builds),
+        preface: manifest.preface.clone(),
+        environment,
+        recalled: recalled.map(Record::origin),
     }
 }
 
-fn run_controls(
-    analysis: &Analysis<'_>,
+/// Runs the models and tests of all claims, and returns the circumstances of these runs.
+fn execute(
+    manifest: &Manifest,
     claims: &mut [Checked<'_>],
-    control_mode: ControlMode,
-    report_progress: &mut dyn FnMut(usize, Activity),
-) {
-    let (mut trials, mut positions, mut results) = (Vec::new(), Vec::new(), Vec::new());
-    for (at, claim) in claims.iter().enumerate() {
-        let (checks, followed) = (claim.checks.as_slice(), &claim.trail.followed);
-        for (idx, control) in claim.claim.controls.iter().enumerate() {
-            let plan = match why_no_controls(checks, control_mode) {
-                Some(why) => Err(ControlVerdict::NotRun(why.to_owned())),
-                None => {
-                    Plan::of(analysis, control, followed).map_err(ControlVerdict::CouldNotApply)
-                }
-            };
-            match plan {
-                Ok(plan) => {
-                    positions.push((at, idx, plan.moved.clone()));
-                    trials.push(Trial {
-                        control,
-                        checks,
-                        plan,
-                        followed,
-                    });
-                }
-                Err(verdict) => {
-                    results.push(((at, idx, None), control::without_edits(control, verdict)))
-                }
-            }
-        }
-    }
+    means: &mut Means<'_>,
+) -> Option<Environment> {
+    let runner = means
+        .runner
+        .as_deref_mut()
+        .filter(|_| manifest.executes())?;
+    let methods = manifest.claims.iter().flat_map(|claim| &claim.methods);
+    let methods: Vec<&Method> = methods.collect();
+    runner.prepare(&methods, means.control_mode);
+    claims.iter_mut().for_each(|claim| claim.execute(runner));
 
-    let ran = control::run_all(analysis, &trials, &mut |trial| {
-        report_progress(
-            positions[trial].0,
-            Activity::Control(positions[trial].1 + 1),
-        )
-    });
-    results.extend(positions.into_iter().zip(ran));
-    results.sort_by_key(|((at, idx, _), _)| (*at, *idx));
-
-    for ((at, idx, moved), result) in results {
-        claims[at]
-            .remarks
-            .extend(moved.map(|moved| format!("control {}: {moved}", idx + 1)));
-        claims[at].controls.push(result);
-    }
+    let bugs = manifest.claims.iter().flat_map(|claim| &claim.bugs);
+    let variables: BTreeSet<&str> = bugs
+        .filter_map(|bug| match &bug.by {
+            Restoration::Switch { variable, .. } => variable.as_deref(),
+            _ => None,
+        })
+        .collect();
+    runner.environment(&methods, &variables)
 }
 
-fn why_no_controls(checks: &[CheckResult], control_mode: ControlMode) -> Option<&'static str> {
-    let has = |wanted: &Status| checks.iter().any(|check| check.outcome.status == *wanted);
-    if control_mode == ControlMode::Skip {
-        Some("the audit was told not to run controls")
-    } else if has(&Status::Fail) {
-        Some("a check fails without it")
-    } else if !has(&Status::Pass) {
-        Some("no check passes without it")
+/// Adds what the record and the claim's override say about a result.
+fn add_history(result: &mut ClaimResult, workspace: &Workspace, means: &Means<'_>) {
+    let claim = &result.claim;
+    if let Some(record) = means.record
+        && let Some(then) = record.claim(&claim.id)
+    {
+        let is_same = then.verdict == "VERIFIED" && then.definition == result.definition;
+        result.last_verified = is_same.then(|| record.origin());
+        let moved = moved_symbols(workspace, claim, then);
+        result.remarks.extend(moved);
+    }
+
+    let Some((decision, today)) = claim.overridden.as_ref().zip(means.today) else {
+        return;
+    };
+    let (accepts, until) = (&decision.accepts, &decision.until);
+    if result.verdict.to_string() != *accepts {
+        let remark = format!("the override accepts only {accepts}, so it does not apply");
+        result.remarks.push(remark);
+    } else if until.as_str() < today {
+        let remark = format!("the override expired after {until}");
+        result.remarks.push(remark);
     } else {
-        None
+        result.is_overridden = true;
     }
 }
 

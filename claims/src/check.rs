@@ -3,14 +3,27 @@
 use interlock_source::{Acquisition, Function};
 
 use crate::checks::{
-    call_absent_under_lock, call_present, lint_absent, lock_not_acquired_while, lock_not_reachable,
+    call_absent_under_lock, call_present, graph_acyclic, lint_absent, lock_not_acquired_while,
+    lock_not_reachable,
 };
 use crate::doubts::CheckContext;
 use crate::outcome::{Outcome, Status};
-use crate::{CheckKind, subject};
+use crate::{CheckKind, Method, subject};
+
+/// Runs a static check. A model or test is reported as not run.
+pub(crate) fn run(context: &CheckContext<'_, '_>, method: &Method) -> Outcome {
+    let not_run = |why: &str| Outcome::without_sites(Status::NotRun(why.to_owned()));
+    match method {
+        Method::Function(kind) => run_in_functions(context, kind),
+        Method::Order { .. } => not_run("orders cannot be checked"),
+        Method::GraphAcyclic { module } => graph_acyclic::check(context, module.as_deref()),
+        Method::Model(_) | Method::Test(_) => not_run("this audit does not run models and tests"),
+        Method::Incomplete { why, .. } => not_run(why),
+    }
+}
 
 /// Resolves the functions and the lock that a check names, then runs the check.
-pub(crate) fn run(context: &CheckContext<'_, '_>, kind: &CheckKind) -> Outcome {
+fn run_in_functions(context: &CheckContext<'_, '_>, kind: &CheckKind) -> Outcome {
     let functions = kind
         .symbol()
         .map(|symbol| subject::functions(context.analysis.workspace, symbol))
@@ -46,10 +59,7 @@ pub(crate) fn run_on(
             call_absent_under_lock::check(context, call, lock, functions)
         }
         _ => {
-            let why = format!(
-                "checks of kind `{}` are not supported by this version",
-                kind.word()
-            );
+            let why = format!("a check of kind `{}` lacks its arguments", kind.word());
             Outcome::without_sites(Status::NotRun(why))
         }
     }

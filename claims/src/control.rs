@@ -1,5 +1,5 @@
-//! Controls, which restore a bug in memory and rerun the checks. The analysed tree is never
-//! modified.
+//! The static half of a control, which reruns the checks on code with a bug put back. The analysed
+//! tree is never modified.
 //!
 //! A control succeeds if all checks that it names fail. If it names none, at least one check of the
 //! claim must fail. Only checks that pass on the unedited code count.
@@ -13,7 +13,7 @@ use std::collections::BTreeSet;
 use crate::analysis::Analysis;
 use crate::doubts::CheckContext;
 use crate::outcome::Status;
-use crate::{CheckResult, Control, Evidence, Excerpt, Place, check};
+use crate::{CheckResult, Control, ControlEdit, Evidence, Excerpt, Place, check};
 pub(crate) use batches::{Trial, run_all};
 pub(crate) use plan::Plan;
 
@@ -47,6 +47,30 @@ pub enum ControlVerdict {
     NotRun(String),
 }
 
+impl ControlVerdict {
+    /// Returns `noticed`, `not noticed`, `could not be applied` or `not run`.
+    #[must_use]
+    pub fn word(&self) -> &'static str {
+        match self {
+            ControlVerdict::MadeFail => "noticed",
+            ControlVerdict::DidNotFail(_) => "not noticed",
+            ControlVerdict::CouldNotApply(_) => "could not be applied",
+            ControlVerdict::NotRun(_) => "not run",
+        }
+    }
+
+    /// Returns the reason why the control was not noticed.
+    #[must_use]
+    pub fn reason(&self) -> Option<&str> {
+        match self {
+            ControlVerdict::MadeFail => None,
+            ControlVerdict::DidNotFail(why)
+            | ControlVerdict::CouldNotApply(why)
+            | ControlVerdict::NotRun(why) => Some(why),
+        }
+    }
+}
+
 /// An edit that was applied to one function.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct AppliedEdit {
@@ -73,11 +97,22 @@ pub(crate) fn without_edits(control: &Control, verdict: ControlVerdict) -> Contr
     }
 }
 
-/// Reruns the checks that passed on the original code, this time on the code with the bug put back.
-fn run(original: &Analysis<'_>, edited: &Analysis<'_>, trial: &Trial<'_>) -> ControlResult {
+/// Returns a control's edits as text, for a digest.
+pub(crate) fn described(control: &Control) -> String {
+    let edit = |edit: &ControlEdit| format!("{} {} {:?}\n", edit.symbol, edit.matches, edit.change);
+    control.edits.iter().map(edit).collect()
+}
+
+/// Reruns the static checks that passed on the original code, this time on the code with the bug put back.
+pub(crate) fn run(
+    original: &Analysis<'_>,
+    edited: &Analysis<'_>,
+    trial: &Trial<'_>,
+) -> ControlResult {
     let Trial {
         control,
         checks,
+        methods,
         plan,
         ..
     } = trial;
@@ -91,12 +126,11 @@ fn run(original: &Analysis<'_>, edited: &Analysis<'_>, trial: &Trial<'_>) -> Con
     let mut failed_checks = Vec::new();
     let mut evidence = Vec::new();
     let mut unnoticed = Vec::new();
-    for (idx, check) in checks
-        .iter()
-        .enumerate()
-        .filter(|(_, check)| check.outcome.status == Status::Pass)
-    {
-        let outcome = check::run(&context, &check.check.kind);
+    for (idx, (check, method)) in checks.iter().zip(*methods).enumerate() {
+        if check.outcome.status != Status::Pass || method.is_executed() {
+            continue;
+        }
+        let outcome = check::run(&context, method);
         if outcome.status == Status::Fail {
             failed_checks.push(idx);
             evidence.extend(outcome.evidence);
@@ -106,7 +140,9 @@ fn run(original: &Analysis<'_>, edited: &Analysis<'_>, trial: &Trial<'_>) -> Con
     }
 
     let mut verdict = judge(control, &failed_checks, &unnoticed, checks);
+    // A patch or commit may add and remove functions, so only an edit is checked for typing errors.
     if verdict == ControlVerdict::MadeFail
+        && !control.edits.is_empty()
         && let Some(callee) = missing_callees(edited, plan)
             .difference(&missing_callees(original, plan))
             .next()
@@ -135,7 +171,8 @@ fn missing_callees(analysis: &Analysis<'_>, plan: &Plan) -> BTreeSet<interlock_s
         .collect()
 }
 
-fn judge(
+/// Decides whether the checks that failed are those that the control requires.
+pub(crate) fn judge(
     control: &Control,
     failed: &[usize],
     unnoticed: &[(usize, Status)],

@@ -1,5 +1,5 @@
 //! Audits: claims about a target, the checks that decide them, the controls that restore the bug,
-//! and the verdicts.
+//! the verdicts and their records.
 //!
 //! This crate renders nothing and does not write to the analysed tree, except in its target
 //! directory.
@@ -10,7 +10,9 @@ mod callee;
 mod check;
 mod checks;
 mod control;
+mod copies;
 mod doubts;
+mod execution;
 mod manifest;
 mod nearest;
 mod neighbours;
@@ -18,6 +20,7 @@ mod outcome;
 mod place;
 mod points;
 mod reading;
+mod record;
 mod subject;
 mod suggestions;
 mod symbol_record;
@@ -25,17 +28,24 @@ mod traversal;
 mod verdict;
 
 pub use audit::{
-    Activity, Audit, CheckResult, ClaimResult, ControlMode, NotRunPolicy, Progress, TargetInfo,
-    run, run_builds,
+    Activity, Audit, CheckResult, ClaimResult, ControlMode, Means, NotRunPolicy, Progress,
+    TargetInfo, run, run_builds, run_with,
 };
 pub use control::{AppliedEdit, ControlResult, ControlVerdict};
+pub use copies::{ChangedCopy, Copies, TreeChange};
+pub use execution::{Environment, Execution, Runner, RunnerOptions, shell_word};
 pub use manifest::{
     Assume, Assumed, Build, Change, Check, CheckKind, Claim, Control, ControlEdit, Manifest,
-    ManifestError, Problem, Symbol, Target, TargetSource,
+    ManifestError, Method, ModelCheck, OrderRule, Override, Preface, Problem, Restoration,
+    RestoredBug, Symbol, Target, TargetSource, TestCheck,
 };
 pub use outcome::{Evidence, EvidenceStep, Outcome, Status};
 pub use place::{Excerpt, Place, Site};
 pub use reading::Reading;
+pub use record::{
+    AuditDiff, Changes, ClaimDiff, Record, RecordError, RecordedCheck, RecordedClaim,
+    RecordedControl, Trend,
+};
 pub use symbol_record::{SymbolDigest, SymbolRecord};
 pub use verdict::{Confidence, Grounds, Verdict, recorded_verdict};
 

@@ -1,12 +1,16 @@
 //! The `audit.toml` manifest: a target and the claims about it. Code is referenced by symbol, never
 //! by line.
 
+mod method;
 mod read;
+mod read_method;
 mod table;
 
 use std::fmt;
 
 use sha2::{Digest, Sha256};
+
+pub use method::{Method, ModelCheck, OrderRule, Restoration, RestoredBug, TestCheck};
 
 /// A parsed `audit.toml`.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -22,12 +26,51 @@ pub struct Manifest {
     pub builds: Vec<Build>,
     /// The claims, in the order of the manifest; at least one.
     pub claims: Vec<Claim>,
+    /// The text that introduces the report.
+    pub preface: Preface,
+    /// The assumptions that apply to every claim. Each claim's own list contains them too.
+    pub assumes: Vec<Assume>,
+}
+
+/// The author's introduction to an audit, from `[audit]`.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Preface {
+    /// The audit's subject, in a few words.
+    pub title: Option<String>,
+    /// The background that a reader needs.
+    pub about: Option<String>,
+    /// Statements that the audit leaves out, each with its reason.
+    pub not_claimed: Vec<String>,
 }
 
 impl Manifest {
     /// Parses a manifest. `file` is the name shown in errors.
     pub fn parse(file: &str, text: &str) -> Result<Manifest, ManifestError> {
         read::manifest(file, text)
+    }
+
+    /// Reads the patch of each control that has one. `read` receives the path as the manifest
+    /// states it.
+    ///
+    /// # Errors
+    /// `read` fails.
+    pub fn read_patches<E>(
+        &mut self,
+        mut read: impl FnMut(&str) -> Result<String, E>,
+    ) -> Result<(), E> {
+        for bug in self.claims.iter_mut().flat_map(|claim| &mut claim.bugs) {
+            if let Restoration::Patch { file, text } = &mut bug.by {
+                *text = Some(read(file)?);
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns `true` if a check builds and runs code of the target.
+    #[must_use]
+    pub fn executes(&self) -> bool {
+        let mut methods = self.claims.iter().flat_map(|claim| &claim.methods);
+        methods.any(Method::is_executed)
     }
 }
 
@@ -134,6 +177,30 @@ pub struct Claim {
     pub controls: Vec<Control>,
     /// The assumptions that a person vouches for.
     pub assumes: Vec<Assume>,
+    /// The way in which the bug was mended.
+    pub fix: Option<String>,
+    /// The part of the title that the checks do not show, in the author's words.
+    pub limits: Option<String>,
+    /// The method of each check, in the order of `checks`.
+    pub methods: Vec<Method>,
+    /// The bug that each control puts back, in the order of `controls`.
+    pub bugs: Vec<RestoredBug>,
+    /// A person's decision to accept a verdict other than VERIFIED.
+    pub overridden: Option<Override>,
+}
+
+/// A person's decision to accept a verdict for a limited time. It changes the exit code, and never
+/// the verdict.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Override {
+    /// The accepted verdict, as reports print it.
+    pub accepts: String,
+    /// The person who decided.
+    pub by: String,
+    /// The justification.
+    pub reason: String,
+    /// The last day on which the override applies, as `YYYY-MM-DD`.
+    pub until: String,
 }
 
 /// A function of the target, or a pattern with the number of functions that it must match.
@@ -196,7 +263,7 @@ pub enum CheckKind {
         /// The function.
         within: Symbol,
     },
-    /// A kind that the manifest format defines but this version cannot run.
+    /// A kind that has no variant here. [`Claim::methods`] has its arguments.
     Unsupported(String),
 }
 
@@ -289,7 +356,7 @@ pub struct Control {
     pub line: usize,
     /// A description of the bug that the control restores.
     pub title: Option<String>,
-    /// The edits; at least one.
+    /// The edits. Empty if [`Claim::bugs`] puts the bug back in another way.
     pub edits: Vec<ControlEdit>,
     /// Indices in `Claim::checks` of the checks that must fail. If empty, any one check must fail.
     pub checks: Vec<usize>,

@@ -148,9 +148,11 @@ impl Neighbours {
     pub(crate) fn add_title(&mut self, context: &CheckContext<'_, '_>, claim: &Claim) {
         let (analysis, trail) = (context.analysis, context.trail.borrow());
         let mut named: Vec<String> = trail.followed.iter().map(ToString::to_string).collect();
-        for kind in claim.checks.iter().map(|check| &check.kind) {
+        for (check, method) in claim.checks.iter().zip(&claim.methods) {
+            let kind = &check.kind;
             named.extend(
-                kind.to_string()
+                method
+                    .to_string()
                     .split('`')
                     .skip(1)
                     .step_by(2)
@@ -394,11 +396,8 @@ pub(crate) fn duplicate_claim_doubt(claim: &Claim, all: &[Claim]) -> Option<Stri
     }
     let words = |claim: &Claim| claim.title.replace(|c: char| !c.is_alphabetic(), "");
     let other = all.iter().find(|other| {
-        other
-            .checks
-            .iter()
-            .map(|check| &check.kind)
-            .eq(claim.checks.iter().map(|check| &check.kind))
+        other.methods == claim.methods
+            && other.bugs == claim.bugs
             && edits(other).eq(edits(claim))
             && words(other) != words(claim)
     })?;

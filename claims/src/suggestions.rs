@@ -212,7 +212,7 @@ pub(crate) fn tokens(text: &str) -> String {
 }
 
 /// Returns the function's short name if it is unique, otherwise its full path.
-fn symbol_of<'f>(workspace: &Workspace, function: &'f Function) -> &'f str {
+pub(crate) fn symbol_of<'f>(workspace: &Workspace, function: &'f Function) -> &'f str {
     let short = last_two_segments(&function.path);
     if workspace.find_functions(short).len() == 1 {
         short

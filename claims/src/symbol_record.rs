@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use interlock_source::{Function, Name, Workspace};
 
 use crate::manifest::sha256;
-use crate::{CheckResult, Claim, Excerpt, Place};
+use crate::{CheckResult, Claim, Excerpt, Method, Place};
 
 /// A function that a claim names.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -33,19 +33,8 @@ pub struct SymbolDigest {
 /// Returns the functions named by a claim's checks, controls and scope, in that order and without
 /// duplicates.
 pub(crate) fn named_symbols(workspace: &Workspace, claim: &Claim) -> Vec<SymbolRecord> {
-    let checked = claim
-        .checks
-        .iter()
-        .filter_map(|check| check.kind.symbol())
-        .map(|symbol| &symbol.pattern);
-    let edited = claim
-        .controls
-        .iter()
-        .flat_map(|control| &control.edits)
-        .map(|edit| &edit.symbol);
-    let shown = claim.scope.iter().map(|symbol| &symbol.pattern);
     let mut records: Vec<SymbolRecord> = Vec::new();
-    for symbol in checked.chain(edited).chain(shown) {
+    for symbol in patterns(claim) {
         for function in workspace.find_functions(symbol) {
             let record = record(workspace, symbol, function);
             if records.iter().all(|known| known.place != record.place) {
@@ -54,6 +43,16 @@ pub(crate) fn named_symbols(workspace: &Workspace, claim: &Claim) -> Vec<SymbolR
         }
     }
     records
+}
+
+/// Returns the symbols of a claim's checks, controls and scope, in that order.
+pub(crate) fn patterns(claim: &Claim) -> impl Iterator<Item = &String> {
+    let checked = claim.methods.iter().filter_map(Method::symbol);
+    let edits = claim.controls.iter().flat_map(|control| &control.edits);
+    checked
+        .map(|symbol| &symbol.pattern)
+        .chain(edits.map(|edit| &edit.symbol))
+        .chain(claim.scope.iter().map(|symbol| &symbol.pattern))
 }
 
 fn record(workspace: &Workspace, symbol: &str, function: &Function) -> SymbolRecord {

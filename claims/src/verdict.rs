@@ -2,11 +2,11 @@
 //!
 //! | verdict | when |
 //! | --- | --- |
-//! | VERIFIED | every check passes and looked at one site or more; every check that proves an absence was made to fail by a control; every control made the checks that it names, or else one check at least, fail |
+//! | VERIFIED | every check passes, and each static one looked at one site or more; every check but `call-present` was made to fail by a control; every control made the checks that it names, or else one check at least, fail |
 //! | REFUTED | a check fails |
 //! | INCONCLUSIVE | a check looked at nothing or rests on unresolved facts, or a control did not make its checks fail, could not be applied, or was not run |
 //! | NOT RUN | nothing of the above, and a check was not run |
-//! | STALE | the verdict is a recorded one, and the symbols that it rests on have changed since |
+//! | STALE | the verdict is a recorded one, and the functions or files that it rests on have changed since |
 //!
 //! If several rows apply, REFUTED takes precedence over INCONCLUSIVE, and INCONCLUSIVE over NOT
 //! RUN.
@@ -14,7 +14,10 @@
 use std::fmt;
 
 use crate::outcome::Status;
-use crate::{CheckResult, ControlResult, ControlVerdict, SymbolDigest};
+use crate::{CheckKind, CheckResult, ControlResult, ControlVerdict, SymbolDigest};
+
+/// The reason why a control is not run if it concerns only models and tests that did not pass.
+pub(crate) const WAITS_FOR_EXECUTION: &str = "no model or test passes without it";
 
 /// The verdict of an audit on one claim.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -103,18 +106,21 @@ pub struct Grounds {
 }
 
 impl Grounds {
-    /// Determines the kinds of evidence that support a claim. `execution` is always `false`,
-    /// because all checks of this version are static.
+    /// Determines the kinds of evidence that support a claim. Beside a model or test, a static check
+    /// counts only if a control made it fail, so that a check of something else cannot give HIGH.
     #[must_use]
     pub fn of(checks: &[CheckResult], controls: &[ControlResult]) -> Grounds {
+        let passes = |check: &CheckResult| check.outcome.status == Status::Pass;
+        let execution = checks.iter().any(|own| is_executed(own) && passes(own));
+        let is_proof = |(idx, check): (usize, &CheckResult)| {
+            passes(check) && !is_executed(check) && (!execution || is_challenged(idx, controls))
+        };
         Grounds {
-            static_proof: checks
-                .iter()
-                .any(|check| check.outcome.status == Status::Pass),
+            static_proof: checks.iter().enumerate().any(is_proof),
             failing_control: controls
                 .iter()
                 .any(|control| control.verdict == ControlVerdict::MadeFail),
-            execution: false,
+            execution,
         }
     }
 
@@ -132,6 +138,15 @@ impl Grounds {
             .map(|(_, name)| name)
             .collect()
     }
+}
+
+fn is_executed(check: &CheckResult) -> bool {
+    matches!(check.check.kind.word(), "model" | "test")
+}
+
+fn is_challenged(check: usize, controls: &[ControlResult]) -> bool {
+    let mut controls = controls.iter();
+    controls.any(|control| control.failed_checks.contains(&check))
 }
 
 /// Returns the confidence in a VERIFIED verdict, and `None` for any other. The evidence of a
@@ -153,7 +168,14 @@ pub(crate) fn verdict(checks: &[CheckResult], controls: &[ControlResult]) -> Ver
         return Verdict::Refuted;
     }
     let mut doubts = check_doubts(checks);
-    doubts.extend(control_doubts(controls));
+    // A control that waits for a check that was not run is no doubt of its own.
+    let is_waiting = |control: &ControlResult| {
+        matches!(&control.verdict, ControlVerdict::NotRun(why) if why == WAITS_FOR_EXECUTION)
+            && checks
+                .iter()
+                .any(|own| matches!(own.outcome.status, Status::NotRun(_)))
+    };
+    doubts.extend(control_doubts(controls, is_waiting));
     doubts.extend(unchallenged(checks, controls));
     if !doubts.is_empty() {
         return Verdict::Inconclusive(doubts.join("; "));
@@ -171,7 +193,10 @@ fn check_doubts(checks: &[CheckResult]) -> Vec<String> {
         matches!(status, Status::Vacuous(_) | Status::Unresolved(_))
     });
     for (idx, check) in checks.iter().enumerate() {
-        if check.outcome.status == Status::Pass && check.outcome.sites.is_empty() {
+        if check.outcome.status == Status::Pass
+            && check.outcome.sites.is_empty()
+            && !is_executed(check)
+        {
             doubts.push(format!("check {}: it looked at nothing", idx + 1));
         }
     }
@@ -194,9 +219,13 @@ fn reasons(checks: &[CheckResult], wanted: impl Fn(&Status) -> bool) -> Vec<Stri
         .collect()
 }
 
-fn control_doubts(controls: &[ControlResult]) -> Vec<String> {
+fn control_doubts(
+    controls: &[ControlResult],
+    is_exempt: impl Fn(&ControlResult) -> bool,
+) -> Vec<String> {
     let numbered = controls.iter().enumerate();
     numbered
+        .filter(|(_, control)| !is_exempt(control))
         .filter_map(|(idx, control)| {
             let n = idx + 1;
             match &control.verdict {
@@ -219,22 +248,18 @@ fn control_doubts(controls: &[ControlResult]) -> Vec<String> {
 fn unchallenged(checks: &[CheckResult], controls: &[ControlResult]) -> Vec<String> {
     if controls
         .iter()
-        .any(|control| matches!(control.verdict, ControlVerdict::NotRun(_)))
+        .any(|control| matches!(&control.verdict, ControlVerdict::NotRun(why) if why != WAITS_FOR_EXECUTION))
     {
         return Vec::new();
     }
-    let is_challenged = |idx: &usize| {
-        controls
-            .iter()
-            .any(|control| control.failed_checks.contains(idx))
-    };
     let numbered = checks.iter().enumerate();
     let proofs = numbered
         .filter(|(_, check)| {
-            check.outcome.status == Status::Pass && check.check.kind.proves_absence()
+            check.outcome.status == Status::Pass
+                && !matches!(check.check.kind, CheckKind::CallPresent { .. })
         })
         .map(|(idx, _)| idx);
-    let unchallenged = proofs.filter(|idx| !is_challenged(idx));
+    let unchallenged = proofs.filter(|idx| !is_challenged(*idx, controls));
     unchallenged
         .map(|idx| format!("no control made check {} fail", idx + 1))
         .collect()
@@ -259,7 +284,7 @@ pub fn recorded_verdict(
 mod tests {
     use super::*;
     use crate::outcome::Outcome;
-    use crate::{Check, CheckKind, Place, Site, Symbol};
+    use crate::{Check, Place, Site, Symbol};
 
     fn symbol() -> Symbol {
         Symbol {

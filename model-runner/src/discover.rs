@@ -18,7 +18,7 @@ const SOURCES_VARIABLE: &str = "INTERLOCK_OVERLAY_SOURCES";
 const PARTLY_REAL_VARIABLE: &str = "INTERLOCK_OVERLAY_PARTLY_REAL";
 /// The limits for listing tests. A binary that takes longer does not know `--list` and is doing
 /// something else.
-const LIST_LIMITS: Limits = Limits {
+pub(crate) const LIST_LIMITS: Limits = Limits {
     time: Duration::from_secs(60),
     silence: Duration::from_secs(60),
     memory_bytes: 1 << 32,

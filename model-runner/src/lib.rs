@@ -24,6 +24,7 @@ mod run;
 mod shard;
 mod steps;
 mod suite;
+mod test_run;
 mod verdict;
 
 pub use bound::{Bound, BoundDone, Counted};
@@ -40,10 +41,11 @@ pub use protocol::{
     Description, Failure, FailureStep, HolderAt, LintConcerned, MadeAt, SearchPlan, Twin,
 };
 pub use replay_token::ReplayToken;
-pub use run::{RunEvent, RunOptions, Runs, describe_all, replay, run_all};
+pub use run::{RunEvent, RunOptions, Runs, describe_all, replay, run_all, run_without_twins};
 pub use shard::Shard;
 pub use steps::StepRow;
 pub use suite::{ModelKind, ModelWorkspace, Suite, SuiteError, SuiteRequest, suites};
+pub use test_run::{TestBinaries, TestTarget, TestVerdict};
 pub use verdict::{Judgement, Verdict};
 
 /// Returns `true` if the memory of a model's process can be monitored on this system.

@@ -16,7 +16,7 @@ use crate::suite::ModelKind;
 use crate::verdict::Verdict;
 
 /// The number of output bytes kept at the start of a process's output, and again at the end.
-const KEPT_BYTES: usize = 16 * 1024;
+pub(crate) const KEPT_BYTES: usize = 16 * 1024;
 
 /// The environment variable that names the file to which shuttle writes its event trace when a
 /// failure is replayed.
@@ -125,6 +125,24 @@ pub fn run_all(
     options: &RunOptions,
     on_event: &mut dyn FnMut(RunEvent<'_>),
 ) -> Runs {
+    run_some(models, options, |_| true, on_event)
+}
+
+/// Runs each model once, without any of its known bugs.
+pub fn run_without_twins(
+    models: &[FoundModel],
+    options: &RunOptions,
+    on_event: &mut dyn FnMut(RunEvent<'_>),
+) -> Runs {
+    run_some(models, options, |_| false, on_event)
+}
+
+fn run_some(
+    models: &[FoundModel],
+    options: &RunOptions,
+    is_wanted: fn(&&Twin) -> bool,
+    on_event: &mut dyn FnMut(RunEvent<'_>),
+) -> Runs {
     let described = describe_all(models, options, &mut |_| ());
     let mut result = Runs::default();
     let (mut jobs, mut silent) = (Vec::new(), Vec::new());
@@ -148,6 +166,7 @@ pub fn run_all(
             .description
             .iter()
             .flat_map(|description| &description.twins)
+            .filter(is_wanted)
         {
             // A run with a known bug only has to find that bug once, so it is never split among
             // shards.

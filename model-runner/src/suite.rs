@@ -1,9 +1,9 @@
 //! Suites: the test binaries to build, their build options, and which of their tests are models.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
-use cargo_metadata::{Metadata, MetadataCommand, Package, TargetKind};
+use cargo_metadata::{DependencyKind, Metadata, MetadataCommand, Package, TargetKind};
 
 use crate::overlay::OverlaidFrom;
 
@@ -167,6 +167,28 @@ impl ModelWorkspace {
     #[must_use]
     pub fn name(&self) -> String {
         self.name.clone()
+    }
+
+    /// Returns the directories of a package and of the path dependencies that its tests are built
+    /// from.
+    #[must_use]
+    pub fn source_folders(&self, package: &str) -> BTreeSet<PathBuf> {
+        let mut folders = BTreeSet::new();
+        let mut open: Vec<&Package> = self.package(package).into_iter().collect();
+        let own = open.iter().filter_map(|own| own.manifest_path.parent());
+        folders.extend(own.map(PathBuf::from));
+        while let Some(next) = open.pop() {
+            for dependency in &next.dependencies {
+                let is_built =
+                    dependency.kind != DependencyKind::Development || *next.name == *package;
+                if let Some(folder) = dependency.path.clone().filter(|_| is_built)
+                    && folders.insert(folder.into())
+                {
+                    open.extend(self.package(&dependency.name));
+                }
+            }
+        }
+        folders
     }
 
     /// Returns the package with this name.

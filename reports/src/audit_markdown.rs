@@ -1,22 +1,24 @@
-//! Renders an audit as Markdown: each claim with its issue, implementation, verification and
-//! status.
+//! Renders an audit as Markdown: a summary page, then each claim with its issue, implementation,
+//! verification and status.
 
 mod claim;
 mod control;
 mod evidence;
+mod execution;
+mod first_page;
 mod footer;
 mod link;
 mod summary;
 mod symbol;
 
-use interlock_claims::{Audit, ControlMode, TargetInfo, TargetSource};
+use interlock_claims::{Audit, ClaimResult, ControlMode, Environment, TargetInfo, TargetSource};
 
 use crate::coverage_text::counted;
 use crate::markdown_text::{code, prose};
 use link::Links;
 
 /// The version of the document's layout. It is incremented when a field is moved or removed.
-const SCHEMA: u32 = 1;
+const SCHEMA: u32 = 2;
 
 /// Facts about an audit run, such as its date and command line. The caller supplies them, because a
 /// renderer may not read the environment.
@@ -36,10 +38,29 @@ pub struct Provenance<'a> {
 /// Renders the audit as Markdown.
 #[must_use]
 pub fn audit_markdown(audit: &Audit, provenance: Provenance<'_>) -> String {
+    let (first, rest) = audit_pages(audit, provenance);
+    first + &rest
+}
+
+/// Renders the summary page, and the rest of the report.
+pub(crate) fn audit_pages(audit: &Audit, provenance: Provenance<'_>) -> (String, String) {
+    let title = audit.preface.title.as_deref().map(one_line);
+    let mut first = match title {
+        Some(title) => format!("# Audit: {title}\n\n"),
+        None => format!("# Audit of {}\n\n", code(&audit.target.name)),
+    };
+    let about = audit.preface.about.iter().flat_map(|own| own.split("\n\n"));
+    first.extend(about.map(|own| format!("{}\n\n", paragraph(own))));
+    let header = [
+        ("Status", summary::status(audit)),
+        ("Date", provenance.date.unwrap_or("not stated").to_owned()),
+        ("Commit", commit(audit, provenance)),
+    ];
+    push_fields(&mut first, header);
+    first_page::push_summary(&mut first, audit);
+
     let links = Links::of(&audit.target.target, provenance.source_base);
-    let mut text = format!("# Audit of {}\n\n", code(&audit.target.name));
-    push_header(&mut text, audit, provenance);
-    summary::push_summary(&mut text, audit);
+    let mut text = String::new();
     for (position, result) in (1..).zip(&audit.claims) {
         claim::push_claim(&mut text, &links, position, result, provenance.command);
     }
@@ -47,19 +68,33 @@ pub fn audit_markdown(audit: &Audit, provenance: Provenance<'_>) -> String {
     summary::push_table(&mut text, &links, audit);
     summary::push_conclusion(&mut text, audit);
     footer::push_not_analysed(&mut text, audit);
+    push_provenance(&mut text, audit, provenance);
     footer::push_reproduction(&mut text, audit, provenance);
+    (first, text)
+}
+
+/// Renders the section of one claim, without links to the source.
+pub(crate) fn claim_section(position: usize, result: &ClaimResult, command: &str) -> String {
+    let mut text = String::new();
+    claim::push_claim(&mut text, &Links::none(), position, result, command);
     text
 }
 
-fn push_header(text: &mut String, audit: &Audit, provenance: Provenance<'_>) {
+/// Returns the fragment by which code hosts link to a heading with this text.
+pub(crate) fn anchor(heading: &str) -> String {
+    let words: Vec<&str> = heading.split_whitespace().collect();
+    let mut anchor = words.join("-").to_lowercase();
+    anchor.retain(|own| own.is_alphanumeric() || "-_".contains(own));
+    anchor
+}
+
+fn push_provenance(text: &mut String, audit: &Audit, provenance: Provenance<'_>) {
+    text.push_str("\n## Provenance\n\n");
     let (manifest, digest) = (code(&audit.manifest_file), code(&audit.config_digest));
     let reading = &audit.reading;
     let fields = [
-        ("Date", provenance.date.unwrap_or("not stated").to_owned()),
         ("Task", task(audit)),
-        ("Status", summary::status(audit)),
         ("Target", target(&audit.target)),
-        ("Commit", commit(audit, provenance)),
         ("Source read", format!("SHA-256 {}", code(&reading.digest))),
         (
             "Builds",
@@ -92,7 +127,39 @@ fn push_header(text: &mut String, audit: &Audit, provenance: Provenance<'_>) {
         ),
         ("Command", code(provenance.command)),
     ];
+    push_fields(text, fields);
+    push_fields(text, audit.environment.iter().flat_map(environment));
+}
 
+fn environment(own: &Environment) -> [(&'static str, String); 4] {
+    let (rustc, machine, started) = (&own.rustc, &own.machine, &own.started);
+    let folders = own.folders.iter().map(|folder| format!("`{folder}/`"));
+    let variables = own.variables.iter();
+    [
+        ("Executed with", one_line(&format!("{rustc}, on {machine}"))),
+        (
+            "Executed source",
+            format!(
+                "{} in {}; the JSON report has their digests",
+                counted(own.files.len(), "file"),
+                listed(folders)
+            ),
+        ),
+        (
+            "Environment",
+            listed(variables.map(|(name, value)| format!("`{name}={value}`"))),
+        ),
+        (
+            "Run",
+            one_line(&format!(
+                "{} s from {started}, including builds",
+                own.duration_s
+            )),
+        ),
+    ]
+}
+
+fn push_fields(text: &mut String, fields: impl IntoIterator<Item = (&'static str, String)>) {
     for (name, value) in fields {
         text.push_str(&format!("- **{name}**: {value}\n"));
     }
@@ -153,6 +220,22 @@ fn target(info: &TargetInfo) -> String {
 /// heading.
 fn one_line(text: &str) -> String {
     prose(&text.split_whitespace().collect::<Vec<_>>().join(" "))
+}
+
+/// Formats prose as a paragraph of its own, whose first characters cannot start another kind of
+/// block.
+fn paragraph(text: &str) -> String {
+    let mut line = one_line(text);
+    let at = line.bytes().take_while(u8::is_ascii_digit).count();
+    let marks: &[char] = if at == 0 {
+        &['#', '>', '-', '+', '=', '~', '|']
+    } else {
+        &['.', ')']
+    };
+    if line[at..].starts_with(marks) {
+        line.insert(at, '\\');
+    }
+    line
 }
 
 #[cfg(test)]

@@ -4,7 +4,15 @@
 //! Nothing here reads a disk, starts a process, parses Rust or makes decisions. A document shows
 //! its input in the given order, and the same input always produces the same bytes.
 
+mod audit_html;
+mod audit_in_toto;
+mod audit_json;
+mod audit_junit;
 mod audit_markdown;
+mod audit_overview;
+mod audit_report;
+mod audit_sarif;
+mod audit_summary;
 mod class_name;
 mod coverage_text;
 mod excerpt;
@@ -39,7 +47,15 @@ mod stats_text;
 mod steps_table;
 mod visible;
 
+pub use audit_html::audit_html;
+pub use audit_in_toto::audit_in_toto;
+pub use audit_json::{audit_json, audit_record};
+pub use audit_junit::audit_junit;
 pub use audit_markdown::{Provenance, audit_markdown};
+pub use audit_overview::{audit_diff_json, audit_diff_markdown, audit_overview};
+pub use audit_report::{AuditReport, claim_override, claim_reason};
+pub use audit_sarif::audit_sarif;
+pub use audit_summary::audit_github_summary;
 pub use github::{github, model_github};
 pub use gitlab::gitlab;
 pub use graph_dot::graph_dot;

@@ -3,12 +3,13 @@
 use interlock_claims::{
     AppliedEdit, Audit, Change, Check, CheckKind, CheckResult, Claim, ClaimResult, Confidence,
     Control, ControlEdit, ControlMode, ControlResult, ControlVerdict, Evidence, EvidenceStep,
-    Excerpt, Grounds, Outcome, Place, Site, Status, Symbol, SymbolDigest, SymbolRecord, Target,
-    TargetInfo, TargetSource, Verdict,
+    Excerpt, Grounds, Method, Outcome, Place, Preface, Restoration, RestoredBug, Site, Status,
+    Symbol, SymbolDigest, SymbolRecord, Target, TargetInfo, TargetSource, Verdict,
 };
 use interlock_lints::Certainty;
 
 use crate::sample::{self, range};
+use crate::{AuditReport, Provenance};
 
 const RUN: &str = "mycrate::Cluster::run";
 const LOCK: &str = "crate::Cluster::raft_node";
@@ -160,7 +161,25 @@ fn claim(
         assumed: Vec::new(),
         unread: Vec::new(),
         remarks: Vec::new(),
+        executions: Vec::new(),
+        control_digests: Vec::new(),
+        definition: "d1".to_owned(),
+        functions: [(RUN.to_owned(), "0a1b".to_owned())].into(),
+        changes: Vec::new(),
+        last_verified: None,
+        is_overridden: false,
         claim: Claim {
+            fix: None,
+            limits: None,
+            overridden: None,
+            methods: vec![Method::Function(checks[0].check.kind.clone())],
+            bugs: vec![
+                RestoredBug {
+                    by: Restoration::Edits,
+                    symptom: None
+                };
+                wanted.len()
+            ],
             assumes: Vec::new(),
             id: id.to_owned(),
             title: format!("The loop keeps its guard: {id}"),
@@ -255,7 +274,7 @@ fn stale() -> ClaimResult {
 }
 
 fn not_run() -> ClaimResult {
-    let why = "this version cannot run checks of kind `model`".to_owned();
+    let why = "line 60: `[[claim.check]]` has no `model`".to_owned();
     let mut check = check(60, Status::NotRun(why.clone()), Vec::new(), Vec::new());
     check.check.kind = CheckKind::Unsupported("model".to_owned());
     let mut result = claim(
@@ -264,6 +283,10 @@ fn not_run() -> ClaimResult {
         check,
         Vec::new(),
     );
+    result.claim.methods = vec![Method::Incomplete {
+        kind: "model".to_owned(),
+        why,
+    }];
     result.symbols.clear();
     result.rests_on.clear();
     result
@@ -295,5 +318,26 @@ pub(crate) fn audit() -> Audit {
         manifest_file: "audits/mycrate/audit.toml".to_owned(),
         config_digest: "c0ffee".to_owned(),
         control_mode: ControlMode::Run,
+        preface: Preface::default(),
+        environment: None,
+        recalled: None,
+    }
+}
+
+/// Returns the input of the formats for machines.
+pub(crate) fn report(audit: &Audit) -> AuditReport<'_> {
+    AuditReport {
+        name: "mycrate",
+        audit,
+        provenance: Provenance {
+            date: Some("2026-01-02"),
+            commit: Some("d653cb4"),
+            command: "cargo interlock audit audits/mycrate",
+            source_base: None,
+        },
+        repository: None,
+        is_dirty: false,
+        workspace_prefix: "",
+        manifest_path: "audits/mycrate/audit.toml",
     }
 }

@@ -14,9 +14,9 @@ use crate::explanation::{assumption, short};
 use crate::place::Files;
 use crate::visible::{json_text, visible_line};
 
-const SCHEMA: &str =
+pub(crate) const SCHEMA: &str =
     "https://docs.oasis-open.org/sarif/sarif/v2.1.0/errata01/os/schemas/sarif-schema-2.1.0.json";
-const NOT_IN_PATHS: &AsciiSet = &NON_ALPHANUMERIC
+pub(crate) const NOT_IN_PATHS: &AsciiSet = &NON_ALPHANUMERIC
     .remove(b'/')
     .remove(b'.')
     .remove(b'-')
@@ -25,7 +25,7 @@ const NOT_IN_PATHS: &AsciiSet = &NON_ALPHANUMERIC
 /// The maximum number of results. GitHub rejects a run with more.
 const N_RESULTS_MAX: usize = 25_000;
 /// The maximum number of locations per result that GitHub keeps.
-const N_LOCATIONS_MAX: usize = 100;
+pub(crate) const N_LOCATIONS_MAX: usize = 100;
 
 /// Renders the report as one SARIF run. Suppressed findings are omitted, because GitHub would open
 /// an alert for each.
@@ -138,7 +138,7 @@ fn location(span: Span, files: &dyn Files) -> Value {
 
 /// Builds a SARIF message, escaping `[..](..)`, which would be a link, and `{0}`, which would be a
 /// placeholder.
-fn message(text: &str) -> Value {
+pub(crate) fn message(text: &str) -> Value {
     json!({ "text": visible_line(text).replace("](", "\\](").replace('{', "{{").replace('}', "}}") })
 }
 

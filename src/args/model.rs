@@ -143,7 +143,7 @@ pub(crate) struct ModelOutputArgs {
 
 #[derive(Args, Clone, Debug)]
 pub(crate) struct ModelLimitArgs {
-    /// Time budget for each model and each twin, such as 90s or 5m
+    /// Time budget for each model, twin and test, such as 90s or 5m
     #[arg(long, value_name = "TIME", default_value = "60s", value_parser = duration)]
     pub(crate) budget: Duration,
     /// Stop a process that shows no sign of life for this long, with the verdict `hung`

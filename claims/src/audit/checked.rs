@@ -3,16 +3,20 @@
 
 use std::cell::RefCell;
 
-use interlock_source::Workspace;
+use interlock_source::{Name, Workspace};
 
 use crate::analysis::Analysis;
 use crate::doubts::{CheckContext, VisitedCode};
 use crate::neighbours::{Neighbours, duplicate_claim_doubt};
 use crate::outcome::{Outcome, Status};
+use crate::record::{definition, function_digests};
 use crate::subject::counted;
 use crate::symbol_record::{named_symbols, rests_on};
 use crate::verdict::{Grounds, Verdict, confidence, verdict};
-use crate::{Assume, CheckResult, Claim, ClaimResult, ControlResult, check, subject, suggestions};
+use crate::{
+    Assume, Build, CheckResult, Claim, ClaimResult, ControlResult, ControlVerdict, Execution,
+    Manifest, Method, RecordedClaim, Runner, check, control, subject, suggestions,
+};
 
 /// The maximum number of locations listed per `cfg` predicate. The rest are only counted.
 const N_PLACES_MAX: usize = 8;
@@ -31,6 +35,8 @@ pub(super) struct Checked<'m> {
     pub(super) checks: Vec<CheckResult>,
     pub(super) trail: VisitedCode,
     pub(super) controls: Vec<ControlResult>,
+    pub(super) control_digests: Vec<Option<String>>,
+    pub(super) executions: Vec<Execution>,
     pub(super) remarks: Vec<String>,
     /// Signs that the manifest checks the wrong code. Any of them prevents a VERIFIED verdict.
     doubts: Vec<String>,
@@ -38,11 +44,11 @@ pub(super) struct Checked<'m> {
 }
 
 impl<'m> Checked<'m> {
-    /// Runs the claim's checks, then reruns them without each assumption to find assumptions that
-    /// are not needed.
+    /// Runs the claim's static checks, then reruns them without each assumption to find assumptions
+    /// that are not needed.
     pub(super) fn of(
         builds: &[Analysis<'_>],
-        all: &[Claim],
+        manifest: &Manifest,
         claim: &'m Claim,
         nearby_bugs: NearbyBugPolicy,
         report_progress: &mut dyn FnMut(usize),
@@ -59,24 +65,24 @@ impl<'m> Checked<'m> {
                 .collect();
             let without = Checked::assuming(builds, claim, others, &mut |_| ());
             if without.checks == checked.checks && without.doubts == checked.doubts {
-                needless.push(format!(
-                    "the assumption `{}` on line {} is not needed: remove it",
-                    assume.about, assume.line
-                ));
+                needless.extend((!manifest.assumes.contains(assume)).then(|| {
+                    format!(
+                        "the assumption `{}` on line {} is not needed: remove it",
+                        assume.about, assume.line
+                    )
+                }));
                 checked = without;
             }
         }
 
         // A check that fails or examines nothing needs no assumptions, so report unneeded ones only
         // if all checks pass.
-        if checked
-            .checks
-            .iter()
-            .all(|check| check.outcome.status == Status::Pass)
-        {
+        if static_checks_pass(claim, &checked.checks) {
             checked.remarks.append(&mut needless);
         }
-        checked.doubts.extend(duplicate_claim_doubt(claim, all));
+        checked
+            .doubts
+            .extend(duplicate_claim_doubt(claim, &manifest.claims));
         if nearby_bugs == NearbyBugPolicy::Remark {
             checked.remarks.append(&mut checked.doubts);
         }
@@ -94,7 +100,7 @@ impl<'m> Checked<'m> {
             (RefCell::default(), Neighbours::default(), Vec::new());
         let workspaces: Vec<&Workspace> = builds.iter().map(|build| build.workspace).collect();
 
-        for (idx, check) in claim.checks.iter().enumerate() {
+        for (idx, (check, method)) in claim.checks.iter().zip(&claim.methods).enumerate() {
             report_progress(idx);
             let outcomes = builds.iter().enumerate().map(|(at, analysis)| {
                 let context = CheckContext {
@@ -103,7 +109,7 @@ impl<'m> Checked<'m> {
                     builds: &workspaces,
                     trail: &trail,
                 };
-                let outcome = check::run(&context, &check.kind);
+                let outcome = check::run(&context, method);
                 if outcome.status == Status::Pass {
                     neighbours.add(&context, claim, &check.kind);
                 }
@@ -119,10 +125,7 @@ impl<'m> Checked<'m> {
             }));
         }
 
-        if checks
-            .iter()
-            .all(|check| check.outcome.status == Status::Pass)
-        {
+        if static_checks_pass(claim, &checks) && !claim.methods.iter().all(Method::is_executed) {
             let context = CheckContext {
                 analysis: &builds[0],
                 assumes: &assumed,
@@ -143,18 +146,64 @@ impl<'m> Checked<'m> {
             checks,
             trail: trail.into_inner(),
             controls: Vec::new(),
+            control_digests: Vec::new(),
+            executions: Vec::new(),
             remarks,
             doubts,
             assumed,
         }
     }
 
-    pub(super) fn result(self, builds: &[Analysis<'_>]) -> ClaimResult {
+    /// Takes the results of the claim's models and tests from a runner that has prepared them.
+    pub(super) fn execute(&mut self, runner: &Runner) {
+        let methods = self.claim.methods.iter().enumerate();
+        for (idx, method) in methods.filter(|(_, method)| method.is_executed()) {
+            let observed = runner.observed(method, None);
+            self.checks[idx].outcome = Outcome::without_sites(observed.status);
+            let numbered = |execution| Execution {
+                check: idx + 1,
+                ..execution
+            };
+            self.executions.extend(observed.execution.map(numbered));
+        }
+    }
+
+    /// Takes the results of the claim's controls, models and tests from its record, if it has one.
+    pub(super) fn recall(&mut self, then: Option<&RecordedClaim>) {
+        for (idx, control) in self.claim.controls.iter().enumerate() {
+            let recorded = then.map(|then| &then.controls[idx]);
+            let not_run = ControlVerdict::NotRun("the record has no result for it".to_owned());
+            self.controls.push(match recorded {
+                Some(recorded) => recorded.restored(control.title.clone()),
+                None => control::without_edits(control, not_run),
+            });
+            let digest = recorded.and_then(|recorded| recorded.digest.clone());
+            self.control_digests.push(digest);
+        }
+
+        let Some(then) = then else { return };
+        let methods = self.claim.methods.iter().enumerate();
+        for (idx, _) in methods.filter(|(_, method)| method.is_executed()) {
+            self.checks[idx].outcome = Outcome::without_sites(then.status(idx));
+        }
+        self.executions.clone_from(&then.executions);
+    }
+
+    /// Returns the paths of the functions that the claim names or its checks examined.
+    pub(super) fn named_functions(&self, workspace: &Workspace) -> impl Iterator<Item = Name> {
+        let named = named_symbols(workspace, self.claim).into_iter();
+        let named = named.map(|symbol| Name::new(&symbol.place.item));
+        named.chain(self.trail.followed.iter().copied())
+    }
+
+    pub(super) fn result(self, builds: &[Analysis<'_>], declared: &[Build]) -> ClaimResult {
         let Checked {
             claim,
             checks,
             trail,
             controls,
+            control_digests,
+            executions,
             remarks,
             doubts,
             assumed,
@@ -181,12 +230,21 @@ impl<'m> Checked<'m> {
             Grounds::of(&checks, &controls),
             named_symbols(workspaces[0], claim),
         );
+        let rests_on = rests_on(&workspaces, &symbols, &checks, &trail.followed);
+        let paths = rests_on.iter().map(|function| function.path.as_str());
         ClaimResult {
             claim: claim.clone(),
+            executions,
+            control_digests,
+            definition: definition(claim, declared),
+            functions: function_digests(&workspaces, paths),
+            changes: Vec::new(),
+            last_verified: None,
+            is_overridden: false,
             confidence: confidence(&verdict, grounds),
             verdict,
             grounds,
-            rests_on: rests_on(&workspaces, &symbols, &checks, &trail.followed),
+            rests_on,
             checks,
             controls,
             symbols,
@@ -195,6 +253,11 @@ impl<'m> Checked<'m> {
             remarks,
         }
     }
+}
+
+fn static_checks_pass(claim: &Claim, checks: &[CheckResult]) -> bool {
+    let mut checks = claim.methods.iter().zip(checks);
+    checks.all(|(method, check)| method.is_executed() || check.outcome.status == Status::Pass)
 }
 
 /// Prefixes the messages of an outcome with the number of its build, unless the check passed or was

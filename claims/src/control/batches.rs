@@ -5,9 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use interlock_source::{Name, Span};
 
+use super::plan::OVERLAP;
 use super::{Plan, run, without_edits};
 use crate::analysis::Analysis;
-use crate::{CheckResult, Control, ControlResult, ControlVerdict};
+use crate::{CheckResult, Control, ControlResult, ControlVerdict, Method};
 
 /// The number of controls up to which each gets its own analysis. Batching is avoided for small
 /// audits, because other edits would shift the line numbers in the evidence.
@@ -18,6 +19,7 @@ const MAX_UNBATCHED: usize = 16;
 pub(crate) struct Trial<'a> {
     pub(crate) control: &'a Control,
     pub(crate) checks: &'a [CheckResult],
+    pub(crate) methods: &'a [Method],
     pub(crate) plan: Plan,
     /// The functions that the claim's checks examine.
     pub(crate) followed: &'a BTreeSet<Name>,
@@ -69,9 +71,7 @@ pub(crate) fn run_all(
                 continue;
             }
 
-            let overlap = || {
-                ControlVerdict::CouldNotApply("it edits a function and one within that".to_owned())
-            };
+            let overlap = || ControlVerdict::CouldNotApply(OVERLAP.to_owned());
             results.insert(
                 at,
                 result.unwrap_or_else(|| without_edits(trial.control, overlap())),

@@ -1,8 +1,9 @@
 //! Computes the text of each function after a control has edited it to put a bug back.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
 
-use interlock_source::{Edit, EditError, Function, Name, Span};
+use interlock_source::{Edit, EditError, Function, Name, Span, Workspace};
 
 use crate::analysis::Analysis;
 use crate::callee::bare_name;
@@ -11,12 +12,15 @@ use crate::subject::{counted, no_function};
 use crate::suggestions::{for_pattern, renamed_in, tokens, with_text};
 use crate::{AppliedEdit, Change, Control, ControlEdit, Excerpt, Place};
 
+/// The reason why edits with overlapping spans cannot be applied.
+pub(super) const OVERLAP: &str = "it edits a function and one within that";
+
 /// The new source text that results from a control, which edits functions to put a bug back.
 #[derive(Debug, Default)]
 pub(crate) struct Plan {
     /// The new text of each function.
     pub(super) texts: BTreeMap<Span, String>,
-    pub(super) edits: Vec<AppliedEdit>,
+    pub(crate) edits: Vec<AppliedEdit>,
     /// An explanation, if an edit was applied at a different location than the manifest specifies.
     pub(crate) moved: Option<String>,
 }
@@ -89,6 +93,41 @@ impl Plan {
         } else {
             Ok(plan)
         }
+    }
+
+    /// Describes a changed copy of the workspace by the functions at `paths` that differ in it.
+    pub(crate) fn between(original: &Workspace, copy: &Workspace, paths: &BTreeSet<Name>) -> Plan {
+        let edit = |path: &Name| {
+            let old = *original.find_functions(path).first()?;
+            let new = *copy.find_functions(path).first()?;
+            let (before, after) = changed_lines(
+                &Excerpt::of(original, old.span),
+                &Excerpt::of(copy, new.span),
+            );
+            (original.digest_text(old.span) != copy.digest_text(new.span)).then(|| AppliedEdit {
+                symbol: path.to_string(),
+                place: Place::of_function(original, old),
+                matches: 1,
+                before,
+                after,
+            })
+        };
+        let mut edits: Vec<AppliedEdit> = paths.iter().filter_map(edit).collect();
+        edits.sort_by(|one, other| one.place.cmp(&other.place));
+        Plan {
+            edits,
+            ..Plan::default()
+        }
+    }
+
+    /// Returns the path and new text of each edited file.
+    pub(crate) fn files(&self, workspace: &Workspace) -> Result<Vec<(PathBuf, String)>, String> {
+        let edited = workspace.with_texts(&self.texts).ok_or(OVERLAP)?;
+        let ids: BTreeSet<_> = self.texts.keys().map(|span| span.file).collect();
+        let files = ids.into_iter().map(|id| edited.file(id));
+        Ok(files
+            .map(|file| (file.absolute.clone(), file.text().to_owned()))
+            .collect())
     }
 }
 

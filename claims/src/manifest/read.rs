@@ -5,14 +5,16 @@ use std::collections::BTreeMap;
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
+use super::read_method::{Defaults, method, restored_bug};
 use super::table::{Document, Located, Table};
 use super::{
     Assume, Assumed, Build, Change, Check, CheckKind, Claim, Control, ControlEdit, Manifest,
-    ManifestError, Problem, Symbol, Target, TargetSource, sha256,
+    ManifestError, Method, Override, Preface, Problem, Restoration, RestoredBug, Symbol, Target,
+    TargetSource, sha256,
 };
 use crate::nearest::{did_you_mean, nearest};
 
-/// The check kinds: first those that this version runs, then those that it only recognises.
+/// The check kinds.
 const KINDS: [&str; 9] = [
     "lint-absent",
     "lock-not-acquired-while",
@@ -25,6 +27,9 @@ const KINDS: [&str; 9] = [
     "test",
 ];
 
+/// The verdicts that an override can accept.
+const OVERRIDABLE: [&str; 4] = ["REFUTED", "INCONCLUSIVE", "STALE", "NOT RUN"];
+
 pub(super) fn manifest(file: &str, text: &str) -> Result<Manifest, ManifestError> {
     let failed = |problems| ManifestError {
         file: file.to_owned(),
@@ -34,11 +39,19 @@ pub(super) fn manifest(file: &str, text: &str) -> Result<Manifest, ManifestError
     let document = Document::new(text);
     let root =
         DeTable::parse(text).map_err(|error| failed(vec![syntax_problem(&document, &error)]))?;
-    let (target, claims) = {
+    let (target, preface, assumes, claims) = {
         let table = Table::new("the manifest", 1, &document, root.get_ref());
-        let parts = (target(&table), claims(&table));
+        let mut defaults = Defaults::default();
+        let target = target(&table, &mut defaults);
+        let assumes = table.tables("assume", "`[[assume]]`");
+        let assumes: Vec<Assume> = assumes.iter().filter_map(assume).collect();
+        let mut claims = claims(&table, &defaults);
+        for claim in &mut claims {
+            claim.assumes.extend(assumes.iter().cloned());
+        }
+        let preface = preface(&table).unwrap_or_default();
         table.reject_unknown_keys();
-        parts
+        (target, preface, assumes, claims)
     };
 
     let problems = document.into_problems();
@@ -49,6 +62,8 @@ pub(super) fn manifest(file: &str, text: &str) -> Result<Manifest, ManifestError
             target,
             builds,
             claims,
+            preface,
+            assumes,
         }),
         _ => Err(failed(problems)),
     }
@@ -62,11 +77,29 @@ fn syntax_problem(document: &Document, error: &toml::de::Error) -> Problem {
     }
 }
 
-fn target(root: &Table<'_>) -> Option<(Target, Vec<Build>)> {
+fn preface(root: &Table<'_>) -> Option<Preface> {
+    let table = root.optional_table("audit", "`[audit]`")?;
+    let preface = Preface {
+        title: table.optional("title"),
+        about: table.optional("about"),
+        not_claimed: table.texts("not_claimed"),
+    };
+    table.reject_unknown_keys();
+    Some(preface)
+}
+
+fn target(root: &Table<'_>, defaults: &mut Defaults) -> Option<(Target, Vec<Build>)> {
     let table = root.table("target", "`[target]`")?;
     let source = target_source(&table);
+    defaults.bug_variable = table.optional("bug_variable");
+    let is_name = |name: &String| name.chars().all(|c| c.is_alphanumeric() || c == '_');
+    if !defaults.bug_variable.iter().all(is_name) {
+        let message = "`bug_variable` must be the name of an environment variable";
+        table.document.problem(table.line, message);
+    }
     let others = table.tables("build", "`[[target.build]]`");
     let builds: Vec<Build> = std::iter::once(&table).chain(&others).map(build).collect();
+    defaults.build = builds[0].clone();
     Some((
         Target {
             source: source?,
@@ -127,11 +160,11 @@ fn target_source(table: &Table<'_>) -> Option<TargetSource> {
     }
 }
 
-fn claims(root: &Table<'_>) -> Vec<Claim> {
+fn claims(root: &Table<'_>, defaults: &Defaults) -> Vec<Claim> {
     let mut lines: BTreeMap<String, usize> = BTreeMap::new();
     let mut claims = Vec::new();
     for table in root.tables("claim", "`[[claim]]`") {
-        let claim = claim(&table);
+        let claim = claim(&table, defaults);
         if let Some(first) = lines.insert(claim.id.clone(), table.line) {
             let message = format!("claim `{}` stands on line {first} already", claim.id);
             table.document.problem(table.line, message);
@@ -145,8 +178,12 @@ fn claims(root: &Table<'_>) -> Vec<Claim> {
     claims
 }
 
-fn claim(table: &Table<'_>) -> Claim {
-    let optional = |key| table.text(key).map(|text| text.value);
+fn claim(table: &Table<'_>, defaults: &Defaults) -> Claim {
+    let optional = |key| table.optional(key);
+    let checks = table.tables("check", "`[[claim.check]]`");
+    let (checks, methods) = checks.iter().map(|own| check(own, defaults)).unzip();
+    let controls = table.tables("control", "`[[claim.control]]`");
+    let (controls, bugs) = controls.iter().map(|own| control(own, defaults)).unzip();
     let claim = Claim {
         id: table.required("id").value,
         title: table.required("title").value,
@@ -159,16 +196,13 @@ fn claim(table: &Table<'_>) -> Claim {
             .into_iter()
             .filter_map(|value| scope(table, value))
             .collect(),
-        checks: table
-            .tables("check", "`[[claim.check]]`")
-            .iter()
-            .map(check)
-            .collect(),
-        controls: table
-            .tables("control", "`[[claim.control]]`")
-            .iter()
-            .map(control)
-            .collect(),
+        checks,
+        methods,
+        controls,
+        bugs,
+        fix: optional("fix"),
+        limits: optional("limits"),
+        overridden: overridden(table),
         assumes: table
             .tables("assume", "`[[claim.assume]]`")
             .iter()
@@ -184,6 +218,24 @@ fn claim(table: &Table<'_>) -> Claim {
     reject_unknown_checks(table, &claim);
     table.reject_unknown_keys();
     claim
+}
+
+fn overridden(claim: &Table<'_>) -> Option<Override> {
+    let table = claim.optional_table("override", "`[claim.override]`")?;
+    let written = table.required("accepts");
+    let accepts = written.value.trim().to_uppercase().replace(['-', '_'], " ");
+    if !accepts.is_empty() && !OVERRIDABLE.contains(&accepts.as_str()) {
+        let message = format!("`accepts` must be one of {}", OVERRIDABLE.join(", "));
+        table.document.problem(written.line, message);
+    }
+    let overridden = Override {
+        accepts,
+        by: table.required("by").value,
+        reason: table.required("reason").value,
+        until: table.day("until"),
+    };
+    table.reject_unknown_keys();
+    Some(overridden)
 }
 
 fn reject_unknown_checks(table: &Table<'_>, claim: &Claim) {
@@ -240,13 +292,13 @@ fn counted_symbol(table: &Table<'_>, symbol: Located<String>, matches: Option<us
     }
 }
 
-fn symbol(table: &Table<'_>, key: &'static str) -> Symbol {
+pub(super) fn symbol(table: &Table<'_>, key: &'static str) -> Symbol {
     let pattern = table.required(key);
     let matches = table.count("matches");
     counted_symbol(table, pattern, matches)
 }
 
-fn check(table: &Table<'_>) -> Check {
+fn check(table: &Table<'_>, defaults: &Defaults) -> (Check, Method) {
     let kind = table.required("kind");
     let line = table.line;
     let kind = match kind.value.as_str() {
@@ -272,26 +324,25 @@ fn check(table: &Table<'_>) -> Check {
             within: symbol(table, "within"),
         },
         _ => {
-            return Check {
-                line,
-                kind: other_kind(table, kind),
-            };
+            reject_unknown_kind(table, &kind);
+            let method = method(table, &kind.value, defaults);
+            let kind = CheckKind::Unsupported(kind.value);
+            return (Check { line, kind }, method);
         }
     };
 
     table.reject_unknown_keys();
-    Check { line, kind }
+    let method = Method::Function(kind.clone());
+    (Check { line, kind }, method)
 }
 
-/// Handles a check kind that this version cannot run. Its other keys are not validated.
-fn other_kind(table: &Table<'_>, kind: Located<String>) -> CheckKind {
+fn reject_unknown_kind(table: &Table<'_>, kind: &Located<String>) {
     let is_missing = kind.value.is_empty();
     if !is_missing && !KINDS.contains(&kind.value.as_str()) {
         let near = nearest(&kind.value, KINDS.into_iter(), 1);
         let message = format!("unknown check kind `{}`{}", kind.value, did_you_mean(&near));
         table.document.problem(kind.line, message);
     }
-    CheckKind::Unsupported(kind.value)
 }
 
 fn lint(table: &Table<'_>) -> String {
@@ -315,8 +366,11 @@ fn lock(table: &Table<'_>) -> String {
     lock.value
 }
 
-fn control(table: &Table<'_>) -> Control {
-    let edits = if table.has("edits") {
+fn control(table: &Table<'_>, defaults: &Defaults) -> (Control, RestoredBug) {
+    let bug = restored_bug(table, defaults);
+    let edits = if bug.by != Restoration::Edits {
+        Vec::new()
+    } else if table.has("edits") {
         table
             .tables("edits", "an entry of `edits`")
             .iter()
@@ -332,7 +386,7 @@ fn control(table: &Table<'_>) -> Control {
         checks: named_checks(table),
     };
     table.reject_unknown_keys();
-    control
+    (control, bug)
 }
 
 /// Parses an entry of `edits`, which is a table of its own.

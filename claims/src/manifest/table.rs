@@ -3,6 +3,7 @@
 
 use std::cell::RefCell;
 use std::ops::Range;
+use std::rc::Rc;
 
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
@@ -13,7 +14,7 @@ use crate::nearest::nearest;
 /// A manifest's line index and the problems found so far.
 pub(super) struct Document {
     /// The byte offsets of the newlines.
-    newlines: Vec<usize>,
+    newlines: Rc<[usize]>,
     problems: RefCell<Vec<Problem>>,
 }
 
@@ -75,6 +76,16 @@ impl<'a> Table<'a> {
         }
     }
 
+    /// Reads the table with `read`, and returns its problems instead of recording them.
+    pub(super) fn tentatively<T>(&self, read: impl FnOnce(&Table<'_>) -> T) -> (T, Vec<Problem>) {
+        let document = Document {
+            newlines: self.document.newlines.clone(),
+            problems: RefCell::default(),
+        };
+        let value = read(&Table::new(self.what, self.line, &document, self.entries));
+        (value, document.into_problems())
+    }
+
     /// Returns the value of `key`, and marks the key as known.
     fn get(&self, key: &'static str) -> Option<&'a Spanned<DeValue<'a>>> {
         self.known.borrow_mut().push(key);
@@ -129,6 +140,28 @@ impl<'a> Table<'a> {
                 .problem(text.line, format!("`{key}` of {} is empty", self.what));
         }
         Some(text)
+    }
+
+    /// Reads an optional string without its line.
+    pub(super) fn optional(&self, key: &'static str) -> Option<String> {
+        self.text(key).map(|text| text.value)
+    }
+
+    /// Reads a required day, written as a TOML date or as a string, and returns it as `YYYY-MM-DD`.
+    pub(super) fn day(&self, key: &'static str) -> String {
+        let Some(value) = self.get(key) else {
+            self.missing(key);
+            return String::new();
+        };
+        let parsed = value.get_ref().as_str().and_then(|text| text.parse().ok());
+        let moment = value.get_ref().as_datetime().copied().or(parsed);
+        let day = moment.and_then(|moment| moment.date);
+        if day.is_none() {
+            let message = format!("`{key}` of {} must be a day, such as 2027-03-31", self.what);
+            self.document
+                .problem(self.document.line(value.span()), message);
+        }
+        day.map(|day| day.to_string()).unwrap_or_default()
     }
 
     /// Reads a required string. If it is missing, records a problem and returns an empty string.
@@ -197,6 +230,15 @@ impl<'a> Table<'a> {
             }
         }
         tables
+    }
+
+    /// Reads an optional table.
+    pub(super) fn optional_table(
+        &self,
+        key: &'static str,
+        what: &'static str,
+    ) -> Option<Table<'a>> {
+        self.has(key).then(|| self.table(key, what)).flatten()
     }
 
     /// Reads a required table.

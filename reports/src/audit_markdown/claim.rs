@@ -1,16 +1,18 @@
 //! Renders one claim: its verdict, the original issue, the implementation, the verification and the
 //! status.
 
-use interlock_claims::{CheckKind, CheckResult, ClaimResult, Evidence, Status, Verdict};
+use interlock_claims::{ClaimResult, Evidence, Method, Status};
 use interlock_lints::Certainty;
 
 use super::control::push_controls;
 use super::evidence::{N_LISTED_MAX, push_evidence, push_sites};
+use super::execution::{outcome, push_execution};
 use super::link::Links;
 use super::one_line;
 use super::symbol::{push_digests, push_symbols};
+use crate::audit_report::{claim_override, claim_reason};
 use crate::coverage_text::counted;
-use crate::markdown_text::code;
+use crate::markdown_text::{cell, code};
 
 pub(crate) fn push_claim(
     text: &mut String,
@@ -21,24 +23,25 @@ pub(crate) fn push_claim(
 ) {
     let claim = &result.claim;
     text.push_str(&format!(
-        "\n## Claim {position}: {}\n\n",
-        one_line(&claim.title)
+        "\n## {}\n\n",
+        one_line(&heading(position, result))
     ));
     text.push_str(&format!("**{}**{}\n\n", result.verdict, because(result)));
 
     text.push_str(&format!("- id: {}\n", code(&claim.id)));
     text.push_str(&format!("- origin: {}\n", stated(claim.origin.as_deref())));
-    let statements = claim.checks.iter().map(|check| check.kind.to_string());
+    let statements = claim.methods.iter().map(ToString::to_string);
     text.push_str(&format!("- decided: {}\n", super::listed(statements)));
     text.push_str(&format!("- method: {}\n", method(result)));
 
     push_issue(text, result);
+    push_overview(text, result);
     text.push_str("\n### Implementation\n");
     push_symbols(text, links, result);
 
     text.push_str("\n### Verification\n");
-    for (position, check) in (1..).zip(&result.checks) {
-        push_check(text, links, position, check);
+    for idx in 0..result.checks.len() {
+        push_check(text, links, result, idx);
     }
     push_controls(text, links, result);
     push_digests(text, &result.rests_on);
@@ -46,15 +49,16 @@ pub(crate) fn push_claim(
     push_status(text, result, command);
 }
 
+/// Returns the unescaped heading of a claim's section.
+pub(super) fn heading(position: usize, result: &ClaimResult) -> String {
+    format!("Claim {position}: {}", result.claim.title)
+}
+
 /// Returns the explanation that follows the verdict's name.
 pub(crate) fn because(result: &ClaimResult) -> String {
-    match &result.verdict {
-        Verdict::Verified => format!(": {}{}", verified(result), on_assumptions(result)),
-        Verdict::Refuted => format!(": {}", refuted(&result.checks)),
-        Verdict::Inconclusive(why) | Verdict::NotRun(why) => format!(": {}", one_line(why)),
-        Verdict::Stale => {
-            ": a function that the recorded verdict rests on has changed since".to_owned()
-        }
+    match claim_reason(result) {
+        Some(why) => format!(": {}", one_line(&why)),
+        None => format!(": {}{}", verified(result), on_assumptions(result)),
     }
 }
 
@@ -64,16 +68,15 @@ fn verified(result: &ClaimResult) -> String {
         .iter()
         .map(|check| check.outcome.sites.len())
         .sum();
-    let checks = format!(
-        "{} pass at {}",
-        counted(result.checks.len(), "check"),
-        counted(n_sites, "site")
-    );
-    let checks = if result.checks.len() == 1 {
-        checks.replacen("pass", "passes", 1)
+    let verb = if result.checks.len() == 1 {
+        "passes"
     } else {
-        checks
+        "pass"
     };
+    let mut checks = format!("{} {verb}", counted(result.checks.len(), "check"));
+    if !result.grounds.execution {
+        checks += &format!(" at {}", counted(n_sites, "site"));
+    }
     match result.controls.len() {
         0 => checks,
         1 => format!("{checks}, and the control was noticed"),
@@ -81,45 +84,27 @@ fn verified(result: &ClaimResult) -> String {
     }
 }
 
-fn refuted(checks: &[CheckResult]) -> String {
-    let failed = (1..)
-        .zip(checks)
-        .filter(|(_, check)| check.outcome.status == Status::Fail);
-    let said: Vec<String> = failed
-        .map(|(position, check)| failure(position, check))
-        .collect();
-    said.join("; ")
-}
-
-fn failure(position: usize, check: &CheckResult) -> String {
-    let first = check.outcome.evidence.first();
-    let message = first.map_or(String::new(), |evidence| {
-        format!(": {}", one_line(&evidence.message))
-    });
-    format!("check {position} fails{message}")
-}
-
 fn stated(field: Option<&str>) -> String {
     field.map_or_else(|| "not stated".to_owned(), one_line)
 }
 
 fn method(result: &ClaimResult) -> String {
-    let kinds = result.claim.checks.iter().map(|check| &check.kind);
-    let (unsupported, run): (Vec<_>, Vec<_>) =
-        kinds.partition(|kind| matches!(kind, CheckKind::Unsupported(_)));
-    let controls = counted(result.claim.controls.len(), "control");
+    let words = |label: &str, is_such: fn(&Method) -> bool| {
+        let such = result.claim.methods.iter().filter(|own| is_such(own));
+        let words = each_once(such.map(|own| code(own.word())));
+        (!words.is_empty()).then(|| format!("{label}{}", words.join(", ")))
+    };
     let parts = [
-        words("static analysis by ", &run),
-        words("not supported: ", &unsupported),
-        Some(controls),
+        words("static analysis by ", |own| {
+            !own.is_executed() && !matches!(own, Method::Incomplete { .. })
+        }),
+        words("execution of a ", Method::is_executed),
+        words("incomplete: ", |own| {
+            matches!(own, Method::Incomplete { .. })
+        }),
+        Some(counted(result.claim.controls.len(), "control")),
     ];
     parts.into_iter().flatten().collect::<Vec<_>>().join("; ")
-}
-
-/// Lists the distinct check kinds after `label`. Returns `None` if there are none.
-fn words(label: &str, kinds: &[&CheckKind]) -> Option<String> {
-    let words = each_once(kinds.iter().map(|kind| code(kind.word())));
-    (!words.is_empty()).then(|| format!("{label}{}", words.join(", ")))
 }
 
 fn each_once(items: impl Iterator<Item = String>) -> Vec<String> {
@@ -143,20 +128,74 @@ fn push_issue(text: &mut String, result: &ClaimResult) {
         "**Root cause**: {}\n",
         stated(claim.root_cause.as_deref())
     ));
-    if let Some(notes) = &claim.notes {
-        text.push_str(&format!("\n**Notes**: {}\n", one_line(notes)));
+    let optional = [
+        ("Fix", &claim.fix),
+        ("Not shown", &claim.limits),
+        ("Notes", &claim.notes),
+    ];
+    for (label, value) in optional {
+        text.extend(
+            value
+                .iter()
+                .map(|value| format!("\n**{label}**: {}\n", one_line(value))),
+        );
     }
 }
 
-fn push_check(text: &mut String, links: &Links, position: usize, result: &CheckResult) {
-    let (check, outcome) = (&result.check, &result.outcome);
-    text.push_str(&format!(
-        "\n#### Check {position}: {}\n\n",
-        outcome.status.word()
-    ));
+/// Appends a table of the checks, each with the controls that made it fail.
+fn push_overview(text: &mut String, result: &ClaimResult) {
+    text.push_str("\n### Evidence in short\n\n| # | check | on the audited code | fails with this bug put back |\n");
+    text.push_str("| --- | --- | --- | --- |\n");
+    for (idx, (method, check)) in result.claim.methods.iter().zip(&result.checks).enumerate() {
+        let status = check.outcome.status.word();
+        let found = match runs_of(result, idx).next() {
+            Some(run) if run.kind == "model" => format!("{status}: {}", outcome(run)),
+            None if !check.outcome.sites.is_empty() => {
+                format!(
+                    "{status}: {} read",
+                    counted(check.outcome.sites.len(), "place")
+                )
+            }
+            _ => status.to_owned(),
+        };
+        let controls = (1..).zip(&result.controls);
+        let noticed = controls.filter(|(_, own)| own.failed_checks.contains(&idx));
+        let bugs: Vec<String> = noticed
+            .map(|(number, own): (usize, _)| match &own.title {
+                Some(title) => format!("{title} (control {number})"),
+                None => format!("control {number}"),
+            })
+            .collect();
+        let bugs = if bugs.is_empty() {
+            "none".to_owned()
+        } else {
+            bugs.join("; ")
+        };
+        let (statement, found) = (cell(&method.to_string()), found.replace('|', "\\|"));
+        text.push_str(&format!(
+            "| {} | {statement} | {found} | {} |\n",
+            idx + 1,
+            cell(&bugs)
+        ));
+    }
+}
+
+/// Returns the runs of a check on the unchanged code.
+fn runs_of(
+    result: &ClaimResult,
+    check: usize,
+) -> impl Iterator<Item = &interlock_claims::Execution> {
+    let runs = result.executions.iter();
+    runs.filter(move |run| run.check == check + 1 && run.control.is_none())
+}
+
+fn push_check(text: &mut String, links: &Links, result: &ClaimResult, idx: usize) {
+    let (check, outcome) = (&result.checks[idx].check, &result.checks[idx].outcome);
+    let (method, status) = (&result.claim.methods[idx], outcome.status.word());
+    text.push_str(&format!("\n#### Check {}: {status}\n\n", idx + 1));
     let (statement, kind, line) = (
-        one_line(&check.kind.to_string()),
-        code(check.kind.word()),
+        one_line(&method.to_string()),
+        code(method.word()),
         check.line,
     );
     text.push_str(&format!(
@@ -166,7 +205,13 @@ fn push_check(text: &mut String, links: &Links, position: usize, result: &CheckR
     if let Some(why) = outcome.status.reason() {
         text.push_str(&format!("\nReason: {}\n", one_line(why)));
     }
-    push_sites(text, links, &outcome.sites);
+    for run in runs_of(result, idx) {
+        text.push('\n');
+        push_execution(text, run);
+    }
+    if !method.is_executed() {
+        push_sites(text, links, &outcome.sites);
+    }
     push_evidence(
         text,
         links,
@@ -203,6 +248,13 @@ fn push_status(text: &mut String, result: &ClaimResult, command: &str) {
         .remarks
         .iter()
         .for_each(|remark| text.push_str(&format!("- remark: {}\n", one_line(remark))));
+    let history = [
+        ("override", claim_override(result)),
+        ("last verified", result.last_verified.clone()),
+    ];
+    for (label, value) in history {
+        text.extend(value.map(|value| format!("- {label}: {}\n", one_line(&value))));
+    }
     text.push_str(&format!("- re-check: {}\n", code(command)));
 }
 

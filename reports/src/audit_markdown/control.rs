@@ -1,12 +1,13 @@
-//! Renders controls, the source edits that put a bug back. Each is shown with its edit, the
+//! Renders controls, which put a bug back. Each is shown with its change, the
 //! expected failure and the observed result.
 
 use interlock_claims::{
     AppliedEdit, Change, CheckKind, ClaimResult, Control, ControlEdit, ControlResult,
-    ControlVerdict,
+    ControlVerdict, Method, Restoration, RestoredBug,
 };
 
 use super::evidence::push_evidence;
+use super::execution::push_execution;
 use super::link::Links;
 use super::one_line;
 use crate::coverage_text::counted;
@@ -16,54 +17,93 @@ use crate::markdown_text::{code, fenced};
 /// that the checks detect the bug.
 const N_FAILURES_MAX: usize = 3;
 
+/// The maximum number of changed functions shown for one control.
+const N_EDITS_MAX: usize = 6;
+
 pub(crate) fn push_controls(text: &mut String, links: &Links, result: &ClaimResult) {
     if result.controls.is_empty() {
         text.push_str(&format!("\n**Controls**: none. {}\n", why_none(result)));
     }
-    for (idx, control) in result.controls.iter().enumerate() {
-        push_control(text, links, idx, control, result.claim.controls.get(idx));
+    for idx in 0..result.controls.len() {
+        push_control(text, links, result, idx);
     }
 }
 
 fn why_none(result: &ClaimResult) -> &'static str {
-    let any = |is_such: fn(&CheckKind) -> bool| {
-        result.checks.iter().any(|check| is_such(&check.check.kind))
-    };
-    if any(CheckKind::proves_absence) {
+    let methods = || result.claim.methods.iter();
+    let is_presence = |own: &Method| matches!(own, Method::Function(CheckKind::CallPresent { .. }));
+    if methods().any(|own| !is_presence(own) && !matches!(own, Method::Incomplete { .. })) {
         "Nothing shows that the checks would notice if the bug came back."
-    } else if any(|kind| matches!(kind, CheckKind::CallPresent { .. })) {
+    } else if methods().any(is_presence) {
         "The checks pass by finding something, so none is needed."
     } else {
         "No check could be run, so none could be made to fail."
     }
 }
 
-fn push_control(
-    text: &mut String,
-    links: &Links,
-    idx: usize,
-    result: &ControlResult,
-    wanted: Option<&Control>,
-) {
+fn push_control(text: &mut String, links: &Links, claim: &ClaimResult, idx: usize) {
+    let (result, wanted) = (&claim.controls[idx], claim.claim.controls.get(idx));
+    let bug = claim.claim.bugs.get(idx);
     text.push_str(&format!(
         "\n#### Control {}: {}\n\n",
         idx + 1,
-        outcome(&result.verdict)
+        result.verdict.word()
     ));
     if let Some(title) = &result.title {
         text.push_str(&format!("{}\n\n", one_line(title)));
     }
 
-    for edit in &result.edits {
+    text.extend(bug.and_then(restoration).map(|own| own + "\n\n"));
+    for edit in result.edits.iter().take(N_EDITS_MAX) {
         push_applied(text, links, edit);
+    }
+    if result.edits.len() > N_EDITS_MAX {
+        let n_more = result.edits.len() - N_EDITS_MAX;
+        text.push_str(&format!("And {n_more} more, not shown.\n\n"));
     }
     if let Some(wanted) = wanted.filter(|_| result.edits.is_empty()) {
         wanted.edits.iter().for_each(|edit| push_wanted(text, edit));
     }
 
-    text.push_str(&format!("- expected: {}\n", expected(wanted)));
+    let digest = claim.control_digests.get(idx).and_then(Option::as_deref);
+    text.extend(digest.map(|digest| format!("- digest: {}\n", code(digest))));
+    let symptom = bug.and_then(|bug| bug.symptom.as_deref());
+    let symptom = symptom.map_or(String::new(), |own| {
+        format!(", and a test says {}", code(own))
+    });
+    text.push_str(&format!("- expected: {}{symptom}\n", expected(wanted)));
     text.push_str(&format!("- observed: {}\n", observed(result)));
+    for run in &claim.executions {
+        if run.control == Some(idx + 1) {
+            push_execution(text, run);
+        }
+    }
     push_failures(text, result);
+}
+
+/// Describes a way of putting the bug back other than edits.
+fn restoration(bug: &RestoredBug) -> Option<String> {
+    Some(match &bug.by {
+        Restoration::Patch { file, .. } => {
+            format!("The patch {} is applied to a copy.", code(file))
+        }
+        Restoration::Commit { revision, files } if files.is_empty() => {
+            format!("A copy is set back to commit {}.", code(revision))
+        }
+        Restoration::Commit { revision, files } => {
+            let files: Vec<String> = files.iter().map(|file| code(file)).collect();
+            format!(
+                "In a copy, {} is set back to commit {}.",
+                files.join(", "),
+                code(revision)
+            )
+        }
+        Restoration::Switch { bug, .. } => format!(
+            "The code keeps this bug behind a switch for tests. The switch {} is turned on.",
+            code(bug)
+        ),
+        _ => return None,
+    })
 }
 
 fn push_failures(text: &mut String, result: &ControlResult) {
@@ -79,15 +119,6 @@ fn push_failures(text: &mut String, result: &ControlResult) {
     );
 }
 
-fn outcome(verdict: &ControlVerdict) -> &'static str {
-    match verdict {
-        ControlVerdict::MadeFail => "noticed",
-        ControlVerdict::DidNotFail(_) => "not noticed",
-        ControlVerdict::CouldNotApply(_) => "could not be applied",
-        ControlVerdict::NotRun(_) => "not run",
-    }
-}
-
 fn expected(wanted: Option<&Control>) -> String {
     match wanted.map_or(&[][..], |control| &control.checks) {
         [] => "one check at least fails".to_owned(),
@@ -100,7 +131,7 @@ fn observed(result: &ControlResult) -> String {
         ControlVerdict::MadeFail => failing(&result.failed_checks),
         ControlVerdict::DidNotFail(why) => one_line(why),
         ControlVerdict::CouldNotApply(why) => {
-            format!("nothing: the edit could not be made: {}", one_line(why))
+            format!("nothing: the change could not be made: {}", one_line(why))
         }
         ControlVerdict::NotRun(why) => {
             format!("nothing: the control was not run: {}", one_line(why))
@@ -119,7 +150,9 @@ fn failing(checks: &[usize]) -> String {
 
 fn push_applied(text: &mut String, links: &Links, edit: &AppliedEdit) {
     let (place, n_places) = (links.place(&edit.place), counted(edit.matches, "place"));
-    text.push_str(&format!("Edited in memory: {n_places} of {place}\n\n"));
+    text.push_str(&format!(
+        "Changed for this control only: {n_places} of {place}\n\n"
+    ));
     let removed = edit.before.text.lines().map(|line| format!("-{line}\n"));
     let added = edit.after.text.lines().map(|line| format!("+{line}\n"));
     let body = format!(
@@ -144,7 +177,7 @@ fn push_wanted(text: &mut String, edit: &ControlEdit) {
         Change::InsertAtEnd(with) => ("put last in the body".to_owned(), with),
     };
     text.push_str(&format!(
-        "Not made, in {n_places} of {symbol}: {where_to}\n\n{}\n",
+        "The manifest asks, in {n_places} of {symbol}: {where_to}\n\n{}\n",
         fenced("rust", new)
     ));
 }

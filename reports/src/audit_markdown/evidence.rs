@@ -9,8 +9,9 @@ use super::one_line;
 use crate::coverage_text::counted;
 use crate::markdown_text::code;
 
-/// The maximum number of entries in a list of code locations, functions or digests.
-pub(crate) const N_LISTED_MAX: usize = 20;
+/// The maximum number of entries in a list of code locations, functions or digests. The JSON
+/// report has them all.
+pub(crate) const N_LISTED_MAX: usize = 8;
 
 /// Appends the number of code locations that a check examined, and lists the first few.
 pub(crate) fn push_sites(text: &mut String, links: &Links, sites: &[Site]) {

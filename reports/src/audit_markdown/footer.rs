@@ -11,11 +11,11 @@ const VERDICT_RULES: &str = "\
 | verdict | when |
 | --- | --- |
 | REFUTED | a check fails |
-| INCONCLUSIVE | a check looked at nothing or rests on something unresolved, no control made a proof of absence fail, \
+| INCONCLUSIVE | a check looked at nothing or rests on something unresolved, no control made it fail (only `call-present` needs none), \
 or a control went unnoticed, did not apply or was not run |
 | NOT RUN | nothing of the above, and a check was not run |
-| VERIFIED | every check passes at one site or more, and every control was noticed |
-| STALE | the verdict is a recorded one, and a function that it rests on has changed since |
+| VERIFIED | every check passes, and every control was noticed |
+| STALE | the verdict is a recorded one, and a function or file that it rests on has changed since |
 ";
 
 pub(crate) fn push_methodology(text: &mut String, audit: &Audit) {
@@ -23,8 +23,13 @@ pub(crate) fn push_methodology(text: &mut String, audit: &Audit) {
     text.push_str(
         "1. **Reading**: the source is parsed and its types, guards and calls are resolved. ",
     );
-    text.push_str("The target is neither built nor run, and nothing in it is written.\n");
-    text.push_str("2. **Checks**: each one looks at every site within its scope and lists what it looked at. ");
+    text.push_str(match audit.environment {
+        Some(_) => "Models and tests are built from that source and run, each in its own process. A model \
+            that is complete up to k preemptions or delays ran every schedule in which at most k times a \
+            task that could go on is passed over. Bugs that need more are missed.\n",
+        None => "The target is neither built nor run, and nothing in it is written.\n",
+    });
+    text.push_str("2. **Checks**: each static check looks at every site within its scope and lists what it looked at. ");
     text.push_str(
         "A check that could not have failed does not pass, nor one that meets code which it cannot follow.\n",
     );
@@ -44,8 +49,8 @@ pub(crate) fn push_methodology(text: &mut String, audit: &Audit) {
 fn controls(mode: ControlMode) -> &'static str {
     match mode {
         ControlMode::Run => {
-            "each one puts the bug back by an edit of a named function, in memory, and runs the checks again: \
-             they must fail."
+            "each one puts the bug back by an edit, a patch, an earlier commit or a switch, and runs the checks \
+             again: they must fail. The audited files are never changed."
         }
         ControlMode::Skip => "not run in this audit.",
     }
@@ -82,5 +87,8 @@ pub(crate) fn push_reproduction(text: &mut String, audit: &Audit, provenance: Pr
         audit.tool_version
     ));
     text.push_str(&fenced("sh", provenance.command));
-    text.push_str("\nThe same input gives the same bytes, but for the date.\n");
+    text.push_str(match audit.environment {
+        Some(_) => "\nDeterministic models and tests give the same verdicts for the same input.\n",
+        None => "\nThe same input gives the same bytes, but for the date.\n",
+    });
 }

@@ -1,12 +1,9 @@
-//! The overall results of an audit: the executive summary, the table and the conclusion.
+//! The overall results of an audit: its status, the table and the conclusion.
 
-use interlock_claims::{
-    Audit, CheckResult, ClaimResult, ControlMode, ControlResult, ControlVerdict, Status,
-};
+use interlock_claims::{Audit, CheckResult, ClaimResult, ControlResult, ControlVerdict, Status};
 
-use super::claim::{because, on_assumptions};
+use super::claim::on_assumptions;
 use super::link::Links;
-use super::one_line;
 use crate::coverage_text::counted;
 use crate::markdown_text::cell;
 
@@ -24,10 +21,7 @@ const VERDICTS: [(&str, &str); 5] = [
         "STALE",
         "Run the audit again: the verdict is about other source than this.",
     ),
-    (
-        "NOT RUN",
-        "Run the checks that this version or this run left out.",
-    ),
+    ("NOT RUN", "Run the checks that this run left out."),
     (
         "VERIFIED",
         "Run the audit with every change: it turns REFUTED when the fix goes.",
@@ -43,7 +37,7 @@ fn worst(audit: &Audit) -> &'static str {
     present(audit).next().map_or("NOT RUN", |(word, ..)| word)
 }
 
-fn counts(audit: &Audit) -> String {
+pub(super) fn counts(audit: &Audit) -> String {
     let counts: Vec<String> = present(audit)
         .map(|(word, n, _)| format!("{n} {word}"))
         .collect();
@@ -69,28 +63,6 @@ fn present(audit: &Audit) -> impl Iterator<Item = (&'static str, usize, &'static
         .filter(|(_, n, _)| *n > 0)
 }
 
-pub(crate) fn push_summary(text: &mut String, audit: &Audit) {
-    text.push_str(&format!("\n## Executive summary\n\n{}.\n", counts(audit)));
-    if audit.coverage.n_bodies == 0 {
-        text.push_str(
-            "\nNo function body of the target was read, so this audit says nothing about it.\n",
-        );
-    }
-    if audit.control_mode == ControlMode::Skip {
-        text.push_str(
-            "\nThe controls were not run: a claim that has or needs one cannot be VERIFIED.\n",
-        );
-    }
-    text.push('\n');
-    for (position, result) in (1..).zip(&audit.claims) {
-        let (verdict, title) = (&result.verdict, one_line(&result.claim.title));
-        text.push_str(&format!(
-            "{position}. {title}: **{verdict}**{}\n",
-            because(result)
-        ));
-    }
-}
-
 pub(crate) fn push_table(text: &mut String, links: &Links, audit: &Audit) {
     text.push_str("\n## Summary table\n\n| # | claim | location | checks | sites | controls | status | confidence |\n");
     text.push_str("| --- | --- | --- | --- | --- | --- | --- | --- |\n");
@@ -103,12 +75,9 @@ fn row(links: &Links, position: usize, result: &ClaimResult) -> String {
     let cells = [
         position.to_string(),
         cell(&flat_source(&result.claim.title)),
-        result
-            .symbols
-            .first()
-            .map_or("not found".to_owned(), |record| {
-                links.place(&record.place).replace('|', "\\|")
-            }),
+        result.symbols.first().map_or("none".to_owned(), |record| {
+            links.place(&record.place).replace('|', "\\|")
+        }),
         of(
             result.checks.iter().filter(|check| passes(check)).count(),
             result.checks.len(),

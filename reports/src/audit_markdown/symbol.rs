@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use interlock_claims::{ClaimResult, Place, SymbolDigest, SymbolRecord};
+use interlock_claims::{ClaimResult, Method, Place, SymbolDigest, SymbolRecord};
 
 use super::evidence::{N_LISTED_MAX, push_more};
 use super::link::Links;
@@ -20,7 +20,11 @@ const N_LINES_AROUND: u32 = 2;
 /// Appends the functions that a claim names.
 pub(crate) fn push_symbols(text: &mut String, links: &Links, result: &ClaimResult) {
     if result.symbols.is_empty() {
-        text.push_str("\nNo function of the target has a name that this claim gives.\n");
+        let mut symbols = result.claim.methods.iter().filter_map(Method::symbol);
+        text.push_str(match symbols.next().or(result.claim.scope.first()) {
+            Some(_) => "\nNo function of the target has a name that this claim gives.\n",
+            None => "\nThe claim names no function.\n",
+        });
     }
     let examined_places = examined_places(result);
     for (idx, record) in result.symbols.iter().take(N_LISTED_MAX).enumerate() {

@@ -1,0 +1,51 @@
+//! `graph-acyclic`: no lock that the examined functions hold is on a cycle of the lock-order graph.
+//!
+//! A certain inversion refutes the claim. Any other cycle is a doubt, and so is a call under a
+//! guard that may acquire a lock which the graph does not show.
+
+use std::collections::BTreeSet;
+
+use interlock_source::{Function, Span};
+
+use super::lint_absent;
+use crate::doubts::CheckContext;
+use crate::outcome::{Outcome, Status};
+use crate::place::Site;
+use crate::points::points;
+
+pub(crate) fn check(context: &CheckContext<'_, '_>, module: Option<&str>) -> Outcome {
+    let workspace = context.analysis.workspace;
+    let prefix = module.map(|path| format!("{}::", path.replace('-', "_")));
+    let is_examined = |path: &str| prefix.as_ref().is_none_or(|own| path.starts_with(own));
+    let holds_a_lock =
+        |function: &Function| points(workspace, &[function]).any(|(_, own)| !own.held.is_empty());
+    let holders: Vec<&Function> = workspace
+        .functions()
+        .iter()
+        .filter(|function| is_examined(&function.path) && holds_a_lock(function))
+        .collect();
+    if holders.is_empty() {
+        let place = module.map_or("the workspace".to_owned(), |path| format!("`{path}`"));
+        let why = format!("no function in {place} holds a lock, so the check cannot fail");
+        return Outcome::without_sites(Status::Vacuous(why));
+    }
+
+    let mut outcome = lint_absent::check(context, "lock-order-inversion", &holders);
+    let followed = holders.iter().map(|function| function.path);
+    context.trail.borrow_mut().followed.extend(followed);
+
+    // The edges are listed first, because they are the order that the claim is about.
+    let graph = context.analysis.graph();
+    let mut seen: BTreeSet<(usize, usize, Span)> = BTreeSet::new();
+    let edges = graph.edges.iter().filter(|edge| {
+        is_examined(&edge.item) && seen.insert((edge.from, edge.to, edge.held.acquisition.span))
+    });
+    let edges = edges.map(|edge| {
+        let (from, to) = (&graph.nodes[edge.from].class, &graph.nodes[edge.to].class);
+        let what = format!("holds `{from}` and acquires `{to}`");
+        let item = edge.item.as_str().into();
+        Site::new(workspace, edge.held.acquisition.span, &item, what)
+    });
+    outcome.sites.splice(..0, edges);
+    outcome
+}

@@ -1,0 +1,46 @@
+//! Changed copies of the target, for controls that cannot be applied in memory. The caller makes
+//! them, because that takes git and a temporary directory.
+
+use std::path::{Path, PathBuf};
+
+use interlock_source::Workspace;
+
+/// A source of changed copies of the target.
+pub trait Copies {
+    /// Returns a copy of the target with one change. The next call may overwrite it.
+    ///
+    /// # Errors
+    /// The change cannot be made, or changes nothing. The message is a lower-case fragment.
+    fn change(&mut self, change: TreeChange<'_>) -> Result<ChangedCopy, String>;
+
+    /// Analyses the copy in `root`, with the settings of the target's first build.
+    ///
+    /// # Errors
+    /// The copy cannot be loaded.
+    fn analyse(&self, root: &Path) -> Result<Workspace, String>;
+}
+
+/// A change to a copy of the target.
+#[derive(Clone, Copy, Debug)]
+pub enum TreeChange<'a> {
+    /// A unified diff is applied.
+    Patch(&'a str),
+    /// Files are set back to a commit.
+    Commit {
+        /// The git revision.
+        revision: &'a str,
+        /// The files and directories, relative to the workspace. Empty means all.
+        files: &'a [String],
+    },
+    /// Each file, given by its absolute path in the target, gets a new text.
+    Files(&'a [(PathBuf, String)]),
+}
+
+/// A changed copy of the target.
+#[derive(Clone, Debug)]
+pub struct ChangedCopy {
+    /// The root of the copied workspace.
+    pub root: PathBuf,
+    /// The id of the commit that files were set back to, if any.
+    pub commit: Option<String>,
+}

@@ -1,0 +1,94 @@
+//! Executed evidence: the runs of models and tests that decide checks of kind `model` and `test`.
+
+mod model_runs;
+mod runner;
+mod test_runs;
+
+use std::collections::BTreeMap;
+
+use serde::Deserialize;
+
+use crate::outcome::Status;
+pub use runner::{Runner, RunnerOptions};
+
+/// One run of a model or test.
+#[derive(Clone, Debug, Default, Deserialize, PartialEq, Eq)]
+#[serde(default)]
+pub struct Execution {
+    /// The 1-based number of the check that names the model or test.
+    pub check: usize,
+    /// The 1-based number of the control that put a bug back for this run, if any.
+    pub control: Option<usize>,
+    /// `model` or `test`.
+    pub kind: String,
+    /// The name of the model or test.
+    pub name: String,
+    /// The bug that was switched on, if any.
+    pub bug: Option<String>,
+    /// The outcome as a fixed word: a model's verdict as in its JSON lines, or `passed`, `failed`,
+    /// `hung` or `no-result` for a test.
+    pub result: String,
+    /// The outcome in words, including how much was explored.
+    pub summary: String,
+    /// The question that a model answers.
+    pub question: Option<String>,
+    /// The property that a model checks in every schedule.
+    pub property: Option<String>,
+    /// The number of schedules that a model ran.
+    pub executions: Option<u64>,
+    /// The message of the first failure.
+    pub failure: Option<String>,
+    /// The waits that never end in a model's failing schedule, one sentence each.
+    pub stuck: Vec<String>,
+    /// The command that runs it again.
+    pub command: String,
+    /// The argument of `cargo interlock model replay` that repeats the failing schedule.
+    pub replay: Option<String>,
+}
+
+/// The circumstances in which an audit's models and tests ran.
+#[derive(Clone, Debug, Default, Deserialize, PartialEq, Eq)]
+#[serde(default)]
+pub struct Environment {
+    /// The compiler's version and host.
+    pub rustc: String,
+    /// The operating system, architecture and number of processors.
+    pub machine: String,
+    /// The environment variables that were set and can change a result.
+    pub variables: BTreeMap<String, String>,
+    /// The start of the audit, in RFC 3339 format.
+    pub started: String,
+    /// The duration of the audit, including builds.
+    pub duration_s: u64,
+    /// The directories of the packages that were built, relative to the workspace.
+    pub folders: Vec<String>,
+    /// The digest of each Rust file and manifest in those packages, and of the lock file.
+    pub files: BTreeMap<String, String>,
+}
+
+/// A run, with the status that it gives its check.
+#[derive(Clone, Debug)]
+pub(crate) struct Observed {
+    pub(crate) status: Status,
+    /// The run, or `None` if nothing could be run.
+    pub(crate) execution: Option<Execution>,
+}
+
+impl Observed {
+    fn nothing(why: impl Into<String>) -> Observed {
+        Observed {
+            status: Status::Unresolved(why.into()),
+            execution: None,
+        }
+    }
+}
+
+/// Returns `word` as the shell must receive it.
+#[must_use]
+pub fn shell_word(word: &str) -> String {
+    let is_plain = |c: char| c.is_alphanumeric() || "-_./=:,".contains(c);
+    match !word.is_empty() && word.chars().all(is_plain) {
+        true => word.to_owned(),
+        false => format!("'{}'", word.replace('\'', r"'\''")),
+    }
+}

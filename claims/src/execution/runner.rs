@@ -1,0 +1,249 @@
+//! Builds and runs the models and tests of one workspace, each at most once.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs::File;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::time::Duration;
+
+use interlock_model_runner::{BuildOptions, ModelWorkspace, RunOptions, Shard, Suite};
+
+use super::model_runs::Models;
+use super::test_runs::{Request, Tests};
+use super::{Environment, Observed};
+use crate::record::file_digests;
+use crate::{ControlMode, Method, Restoration, RestoredBug};
+
+/// The environment variables that change how code is built, or how much a test explores.
+const VARIABLES: [&str; 5] = [
+    "CARGO_BUILD_TARGET",
+    "CARGO_ENCODED_RUSTFLAGS",
+    "INTERLOCK_SCALE",
+    "LOOM_MAX_PREEMPTIONS",
+    "RUSTFLAGS",
+];
+
+/// The options for building and running models and tests.
+#[derive(Clone, Debug)]
+pub struct RunnerOptions {
+    /// The options passed to cargo.
+    pub build: BuildOptions,
+    /// The model suites that the workspace's configuration declares.
+    pub suites: Vec<Suite>,
+    /// The time budget of each model and test.
+    pub budget: Duration,
+    /// The maximum time that a process may show no sign of life.
+    pub silence: Duration,
+    /// The memory limit per process.
+    pub memory_bytes: u64,
+    /// The number of processes that run in parallel.
+    pub jobs: usize,
+    /// The receiver of progress messages.
+    pub say: fn(&str),
+}
+
+/// The models and tests of a workspace, with the results that are known so far. Audits of one
+/// workspace share a runner, so that common evidence runs once.
+pub struct Runner {
+    site: Result<Site, String>,
+    models: Models,
+    tests: Tests,
+    /// A file lock that keeps other audits out of the build directories for copies.
+    lock: Option<File>,
+}
+
+/// A workspace and the settings for running its code.
+pub(super) struct Site {
+    pub(super) workspace: ModelWorkspace,
+    pub(super) options: RunnerOptions,
+    pub(super) run: RunOptions,
+    /// The target directory for tests, or `None` for the workspace's own.
+    pub(super) test_target: Option<PathBuf>,
+}
+
+impl Runner {
+    /// Creates a runner for the workspace in `root`. If cargo cannot read the workspace, every
+    /// check that needs it is unresolved.
+    #[must_use]
+    pub fn new(root: &Path, options: RunnerOptions) -> Runner {
+        Runner::of(Site::load(root, options, None))
+    }
+
+    fn of(site: Result<Site, String>) -> Runner {
+        Runner {
+            site,
+            models: Models::default(),
+            tests: Tests::default(),
+            lock: None,
+        }
+    }
+
+    /// Waits until no other audit builds a copy of this workspace. A copy must be written after
+    /// this call, or cargo could take another audit's later build for up to date.
+    pub fn reserve_copies(&mut self) {
+        if let (None, Ok(site)) = (&self.lock, &self.site) {
+            let file = File::create(site.workspace.target.join("copies.lock"));
+            match file.and_then(|file| file.lock().map(|()| file)) {
+                Ok(file) => self.lock = Some(file),
+                Err(error) => self.site = Err(format!("failed to lock the build folder: {error}")),
+            }
+        }
+    }
+
+    /// Creates a runner for a changed copy of the workspace. Copies share one build directory
+    /// inside this workspace's, so that their dependencies are built once.
+    #[must_use]
+    pub fn for_copy(&self, root: &Path) -> Runner {
+        let site = self.site.as_ref().map_err(String::clone).and_then(|site| {
+            let mut options = site.options.clone();
+            // The change may add a dependency, and the copy's lock file is thrown away.
+            options.build.locked = false;
+            Site::load(root, options, Some(site.workspace.target.join("copies")))
+        });
+        Runner::of(site)
+    }
+
+    /// Runs the models and tests of `methods` in parallel, unless they have run already. A model's
+    /// twins run with it, if controls run.
+    pub(crate) fn prepare(&mut self, methods: &[&Method], control_mode: ControlMode) {
+        let Ok(site) = &self.site else { return };
+        let (mut models, mut tests) = (Vec::new(), Vec::new());
+        for method in methods {
+            match method {
+                Method::Model(model) => models.push(model),
+                Method::Test(test) => tests.push(Request::plain(test)),
+                _ => {}
+            }
+        }
+        self.tests.run(site, tests);
+        self.models.run(site, &models, control_mode);
+    }
+
+    /// Runs tests with bugs switched on, in parallel.
+    pub(crate) fn prepare_switched(&mut self, runs: &[(&Method, &RestoredBug)]) {
+        let requests = runs.iter().filter_map(|(method, bug)| match method {
+            Method::Test(test) => Request::switched(test, bug).ok(),
+            _ => None,
+        });
+        if let Ok(site) = &self.site {
+            self.tests.run(site, requests.collect());
+        }
+    }
+
+    /// Returns the result of a prepared check. With `bug`, it is the result under that control, and
+    /// only a failure with the expected symptom has the status `Fail`.
+    pub(crate) fn observed(&self, method: &Method, bug: Option<&RestoredBug>) -> Observed {
+        if let Err(why) = &self.site {
+            return Observed::nothing(why);
+        }
+        let symptom = bug.and_then(|bug| bug.symptom.as_deref());
+        match (method, bug.map(|bug| (bug, &bug.by))) {
+            (Method::Model(model), Some((_, Restoration::Switch { bug, .. }))) => {
+                self.models.twin(model, bug)
+            }
+            (Method::Model(model), _) => self.models.observed(model, symptom),
+            (Method::Test(test), Some((bug, Restoration::Switch { .. }))) => {
+                match Request::switched(test, bug) {
+                    Ok(request) => self.tests.observed(&request, symptom),
+                    Err(why) => Observed::nothing(why),
+                }
+            }
+            (Method::Test(test), _) => self.tests.observed(&Request::plain(test), symptom),
+            _ => Observed::nothing("it is not executed"),
+        }
+    }
+
+    /// Describes the circumstances in which `methods` ran. `bug_variables` are the environment
+    /// variables that switch bugs on.
+    pub(crate) fn environment(
+        &self,
+        methods: &[&Method],
+        bug_variables: &BTreeSet<&str>,
+    ) -> Option<Environment> {
+        let site = self.site.as_ref().ok()?;
+        let root = &site.workspace.root;
+        let packages = methods.iter().filter_map(|method| match method {
+            Method::Model(model) => self.models.package(model),
+            Method::Test(test) => self.tests.package(test),
+            _ => None,
+        });
+        let folders: BTreeSet<String> = packages
+            .flat_map(|package| site.workspace.source_folders(package))
+            .map(|folder| relative(&folder, root))
+            .collect();
+        let folders: Vec<String> = folders.into_iter().collect();
+
+        let names = VARIABLES.iter().chain(bug_variables);
+        let variables: BTreeMap<String, String> = names
+            .filter_map(|name| Some(((*name).to_owned(), std::env::var(name).ok()?)))
+            .collect();
+        let n_processors = std::thread::available_parallelism().map_or(1, std::num::NonZero::get);
+        let (os, arch) = (std::env::consts::OS, std::env::consts::ARCH);
+        Some(Environment {
+            rustc: rustc(root).unwrap_or_else(|| "an unknown compiler".to_owned()),
+            machine: format!("{os} {arch}, {n_processors} processors"),
+            variables,
+            files: file_digests(root, &folders),
+            folders,
+            ..Environment::default()
+        })
+    }
+}
+
+impl Site {
+    fn load(root: &Path, options: RunnerOptions, target: Option<PathBuf>) -> Result<Site, String> {
+        let mut workspace = ModelWorkspace::load(Some(&root.join("Cargo.toml")))
+            .map_err(|error| error.to_string())?;
+        if let Some(target) = &target {
+            workspace.target.clone_from(target);
+        }
+        let folder = workspace.target.join("lines");
+        std::fs::create_dir_all(&folder)
+            .map_err(|error| format!("failed to make the folder {}: {error}", folder.display()))?;
+
+        let scale = std::env::var("INTERLOCK_SCALE").ok();
+        let run = RunOptions {
+            budget: options.budget,
+            silence: options.silence,
+            memory_bytes: options.memory_bytes,
+            jobs: options.jobs,
+            shard: Shard::WHOLE,
+            scale: scale
+                .filter(|scale| scale == "full")
+                .unwrap_or_else(|| "ci".to_owned()),
+            folder,
+            root: workspace.root.clone(),
+        };
+        Ok(Site {
+            workspace,
+            options,
+            run,
+            test_target: target,
+        })
+    }
+
+    pub(super) fn say(&self, text: &str) {
+        if !self.options.build.quiet {
+            (self.options.say)(text);
+        }
+    }
+}
+
+/// Returns the version and host of the compiler that cargo uses in `root`.
+fn rustc(root: &Path) -> Option<String> {
+    let mut command = Command::new(std::env::var_os("RUSTC").unwrap_or_else(|| "rustc".into()));
+    let output = command.arg("-vV").current_dir(root).output().ok()?;
+    let text = String::from_utf8(output.stdout).ok()?;
+    let host = text.lines().find_map(|line| line.strip_prefix("host: "))?;
+    Some(format!("{} for {host}", text.lines().next()?))
+}
+
+/// Returns the path from `root` to `folder`, with `/` separators.
+fn relative(folder: &Path, root: &Path) -> String {
+    let pairs = folder.components().zip(root.components());
+    let n_common = pairs.take_while(|(one, other)| one == other).count();
+    let up = root.components().skip(n_common).map(|_| "..".into());
+    let down = folder.iter().skip(n_common);
+    let parts: Vec<_> = up.chain(down.map(|part| part.to_string_lossy())).collect();
+    parts.join("/")
+}

@@ -1,0 +1,179 @@
+//! Runs the tests that checks name, and turns their verdicts into statuses.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::atomic::{AtomicUsize, Ordering};
+
+use interlock_model_runner::{TestBinaries, TestTarget, TestVerdict};
+
+use super::runner::Site;
+use super::{Execution, Observed, shell_word};
+use crate::nearest::{did_you_mean, nearest};
+use crate::outcome::Status;
+use crate::{Restoration, RestoredBug, TestCheck};
+
+/// The test binaries that have been built, and their runs.
+#[derive(Default)]
+pub(super) struct Tests {
+    built: BTreeMap<TestTarget, Result<TestBinaries, String>>,
+    runs: BTreeMap<Request, TestVerdict>,
+}
+
+/// A test to run, with the environment variable and value that switch a bug on.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Request {
+    test: TestCheck,
+    switch: Option<(String, String)>,
+}
+
+impl Request {
+    pub(super) fn plain(test: &TestCheck) -> Request {
+        Request {
+            test: test.clone(),
+            switch: None,
+        }
+    }
+
+    pub(super) fn switched(test: &TestCheck, restored: &RestoredBug) -> Result<Request, String> {
+        let Restoration::Switch {
+            bug,
+            variable: Some(variable),
+        } = &restored.by
+        else {
+            return Err("`[target]` has no `bug_variable` to switch the bug on".to_owned());
+        };
+        Ok(Request {
+            test: test.clone(),
+            switch: Some((variable.clone(), bug.clone())),
+        })
+    }
+
+    fn command(&self) -> String {
+        let switch = self.switch.iter();
+        let mut words: Vec<String> = switch
+            .map(|(variable, bug)| format!("{variable}={}", shell_word(bug)))
+            .collect();
+        words.push("cargo test".to_owned());
+        let arguments = self.test.target.arguments();
+        words.extend(arguments.iter().map(|word| shell_word(word)));
+        words.push(format!("-- --exact {}", shell_word(&self.test.name)));
+        words.join(" ")
+    }
+}
+
+impl Tests {
+    pub(super) fn run(&mut self, site: &Site, requests: Vec<Request>) {
+        for target in requests.iter().map(|request| &request.test.target) {
+            let built = self.built.entry(target.clone());
+            built.or_insert_with(|| build(site, target));
+        }
+        let requests: BTreeSet<Request> = requests.into_iter().collect();
+        let new: Vec<(&Request, &TestBinaries)> = requests
+            .iter()
+            .filter(|request| !self.runs.contains_key(request))
+            .filter_map(|request| Some((request, self.find(&request.test).ok()?.0)))
+            .collect();
+
+        // A plain counter: each index is taken once, and nothing else is ordered by it.
+        let next = AtomicUsize::new(0);
+        let take = || new.get(next.fetch_add(1, Ordering::Relaxed));
+        let run = |(request, binaries): &(&Request, &TestBinaries)| {
+            site.say(&request.command());
+            let switch = request.switch.as_ref();
+            let switch = switch.map(|(variable, bug)| (variable.as_str(), bug.as_str()));
+            let verdict = binaries.run(&request.test.name, switch, &site.run);
+            ((*request).clone(), verdict)
+        };
+        let done: Vec<(Request, TestVerdict)> = std::thread::scope(|scope| {
+            let work = || std::iter::from_fn(take).map(run).collect::<Vec<_>>();
+            let n_workers = site.run.jobs.min(new.len());
+            let workers: Vec<_> = (0..n_workers).map(|_| scope.spawn(work)).collect();
+            let joined = workers.into_iter().map(|worker| worker.join());
+            joined
+                .flat_map(|done| done.unwrap_or_else(|panic| std::panic::resume_unwind(panic)))
+                .collect()
+        });
+        self.runs.extend(done);
+    }
+
+    pub(super) fn package(&self, test: &TestCheck) -> Option<&str> {
+        Some(self.find(test).ok()?.1)
+    }
+
+    /// Returns the result of a run. A hang may be the machine's fault, so it counts as a failure
+    /// only if `symptom` expects it.
+    pub(super) fn observed(&self, request: &Request, symptom: Option<&str>) -> Observed {
+        let verdict = match (self.find(&request.test), self.runs.get(request)) {
+            (Ok(_), Some(verdict)) => verdict,
+            (Ok(_), None) => return Observed::nothing("the test gave no result"),
+            (Err(why), _) => return Observed::nothing(why),
+        };
+        let name = &request.test.name;
+        let (result, failure, status) = match verdict {
+            TestVerdict::Passed => ("passed", None, Status::Pass),
+            TestVerdict::Failed { message, output } => {
+                // The harness prints the test's name, which may contain the symptom's words.
+                let said = format!("{message}\n{}", output.replace(name, ""));
+                let status = match symptom.filter(|symptom| !said.contains(symptom)) {
+                    Some(symptom) => Status::Unresolved(format!(
+                        "it fails without the symptom `{symptom}`: {message}"
+                    )),
+                    None => Status::Fail,
+                };
+                ("failed", Some(message.clone()), status)
+            }
+            TestVerdict::Hung(why) if symptom.is_some_and(|symptom| why.contains(symptom)) => {
+                ("hung", Some(why.clone()), Status::Fail)
+            }
+            TestVerdict::Hung(why) => ("hung", Some(why.clone()), Status::Unresolved(why.clone())),
+            TestVerdict::NoResult(why) => ("no-result", None, Status::Unresolved(why.clone())),
+            _ => return Observed::nothing("the test's verdict is not understood"),
+        };
+
+        let execution = Execution {
+            kind: "test".to_owned(),
+            name: name.clone(),
+            bug: request.switch.as_ref().map(|(_, bug)| bug.clone()),
+            result: result.to_owned(),
+            summary: result.replace('-', " "),
+            failure,
+            command: request.command(),
+            ..Execution::default()
+        };
+        Observed {
+            status,
+            execution: Some(execution),
+        }
+    }
+
+    /// Returns the binaries that contain the test, and its package. The name must be unique.
+    fn find(&self, test: &TestCheck) -> Result<(&TestBinaries, &str), String> {
+        let name = &test.name;
+        let built = self.built.get(&test.target).ok_or("it was not built")?;
+        let built = built.as_ref().map_err(String::clone)?;
+        let found: Vec<_> = built.tests().filter(|(own, _)| own == name).collect();
+        match found[..] {
+            [(_, package)] => Ok((built, package)),
+            [] => {
+                let all = || built.tests().map(|(own, _)| own);
+                let suffix = format!("::{name}");
+                let mut near: Vec<&str> = all().filter(|own| own.ends_with(&suffix)).collect();
+                near.extend(nearest(name, all(), 1));
+                near.dedup();
+                near.truncate(3);
+                Err(format!("no test is called `{name}`{}", did_you_mean(&near)))
+            }
+            _ => Err(format!(
+                "{} binaries have a test `{name}`: add `package` or `target`",
+                found.len()
+            )),
+        }
+    }
+}
+
+fn build(site: &Site, target: &TestTarget) -> Result<TestBinaries, String> {
+    let arguments = target.arguments().join(" ");
+    site.say(&format!("building the tests ({arguments})"));
+    let folder = site.test_target.as_deref();
+    TestBinaries::build(&site.workspace, target, folder, site.options.build)
+        .map_err(|error| format!("failed to build the tests ({arguments}): {error}"))
+}

@@ -1,0 +1,184 @@
+//! The methods of checks, and the ways in which a control puts its bug back.
+
+use std::fmt;
+
+use interlock_model_runner::TestTarget;
+
+use super::{CheckKind, Symbol};
+
+/// The way in which a check is decided, with its arguments.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Method {
+    /// A static check of the locks or calls of a function.
+    Function(CheckKind),
+    /// Events happen in a given order on all paths through a function.
+    Order {
+        /// The function.
+        within: Symbol,
+        /// The order.
+        order: OrderRule,
+    },
+    /// The lock-order graph has no cycle.
+    GraphAcyclic {
+        /// The crate or module whose functions are examined, or `None` for the whole workspace.
+        module: Option<String>,
+    },
+    /// A model holds in every schedule of its search.
+    Model(ModelCheck),
+    /// A test passes.
+    Test(TestCheck),
+    /// A check whose keys are missing or unknown. It is never run.
+    Incomplete {
+        /// The kind as written.
+        kind: String,
+        /// The problems with the keys.
+        why: String,
+    },
+}
+
+/// The order that a check of kind `order` requires.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum OrderRule {
+    /// The `[[order]]` with this id in the target's configuration.
+    Declared(String),
+    /// An order that the check states itself.
+    Stated {
+        /// The event that starts the obligation, or `None` for the function's entry.
+        after: Option<String>,
+        /// The events that must follow, in this order.
+        require: Vec<String>,
+        /// The event that they must precede, or `None` for the function's return.
+        before: Option<String>,
+    },
+}
+
+/// The model that a check runs.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ModelCheck {
+    /// The model's name, as `cargo interlock model list` prints it.
+    pub name: String,
+    /// The package whose models are built, or `None` for all.
+    pub package: Option<String>,
+}
+
+/// The test that a check runs.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct TestCheck {
+    /// The test's full name, as `cargo test -- --list` prints it.
+    pub name: String,
+    /// The binaries to build.
+    pub target: TestTarget,
+}
+
+/// The way in which a control puts its bug back.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Restoration {
+    /// The control's edits are applied.
+    Edits,
+    /// A unified diff is applied to a copy of the target.
+    Patch {
+        /// The file's path, relative to the manifest.
+        file: String,
+        /// The file's content, once [`Manifest::read_patches`](super::Manifest::read_patches) has
+        /// read it.
+        text: Option<String>,
+    },
+    /// A copy of the target is set back to an earlier commit.
+    Commit {
+        /// The git revision.
+        revision: String,
+        /// The files and directories to set back, relative to the target. Empty means all.
+        files: Vec<String>,
+    },
+    /// A bug that the target keeps behind a run-time switch is switched on.
+    Switch {
+        /// The bug's name: a twin of a model, or the value of `variable`.
+        bug: String,
+        /// The environment variable that switches the bug on in a test.
+        variable: Option<String>,
+    },
+}
+
+/// The part of a control that [`Control`](super::Control) has no field for.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct RestoredBug {
+    /// The way in which the bug is put back.
+    pub by: Restoration,
+    /// Text that the failure of a test must contain.
+    pub symptom: Option<String>,
+}
+
+impl Method {
+    /// Returns the kind's name as written in the manifest.
+    #[must_use]
+    pub fn word(&self) -> &str {
+        match self {
+            Method::Function(kind) => kind.word(),
+            Method::Order { .. } => "order",
+            Method::GraphAcyclic { .. } => "graph-acyclic",
+            Method::Model(_) => "model",
+            Method::Test(_) => "test",
+            Method::Incomplete { kind, .. } => kind,
+        }
+    }
+
+    /// Returns the function that the check examines, if it names one.
+    #[must_use]
+    pub fn symbol(&self) -> Option<&Symbol> {
+        match self {
+            Method::Function(kind) => kind.symbol(),
+            Method::Order { within, .. } => Some(within),
+            _ => None,
+        }
+    }
+
+    /// Returns `true` if the check builds and runs code of the target.
+    #[must_use]
+    pub fn is_executed(&self) -> bool {
+        matches!(self, Method::Model(_) | Method::Test(_))
+    }
+}
+
+impl fmt::Display for Method {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Method::Function(kind) => kind.fmt(f),
+            Method::Order { within, order } => {
+                write!(f, "on every path through `{}`, {order}", within.pattern)
+            }
+            Method::GraphAcyclic { module: None } => {
+                f.write_str("the lock-order graph has no cycle")
+            }
+            Method::GraphAcyclic { module: Some(path) } => write!(
+                f,
+                "no lock held in `{path}` is on a cycle of the lock-order graph"
+            ),
+            Method::Model(model) => write!(f, "the model `{}` finds no failure", model.name),
+            Method::Test(test) => write!(f, "the test `{}` passes", test.name),
+            Method::Incomplete { kind, .. } => write!(f, "a check of kind `{kind}`"),
+        }
+    }
+}
+
+impl fmt::Display for OrderRule {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let (after, require, before) = match self {
+            OrderRule::Declared(id) => return write!(f, "the declared order `{id}` is kept"),
+            OrderRule::Stated {
+                after,
+                require,
+                before,
+            } => (after, require.join("` and then `"), before),
+        };
+        match after {
+            Some(after) => write!(f, "`{after}` is followed by `{require}`")?,
+            None => write!(f, "`{require}` happens")?,
+        }
+        match before {
+            Some(before) => write!(f, " before `{before}`"),
+            None => f.write_str(" before the function returns"),
+        }
+    }
+}

@@ -1,0 +1,121 @@
+//! Parses the checks of kind `order`, `graph-acyclic`, `model` and `test`, and the controls that
+//! are not edits.
+
+use interlock_model_runner::TestTarget;
+
+use super::read::symbol;
+use super::table::Table;
+use super::{Build, Method, ModelCheck, OrderRule, Restoration, RestoredBug, TestCheck};
+
+/// The keys that select a control's way of putting the bug back, other than edits.
+const RESTORATIONS: [&str; 3] = ["patch", "commit", "bug"];
+
+/// The settings of `[target]` that apply to checks and controls.
+#[derive(Default)]
+pub(super) struct Defaults {
+    pub(super) build: Build,
+    pub(super) bug_variable: Option<String>,
+}
+
+/// Parses a check of the given kind. Manifests have always been allowed to give these kinds any
+/// keys, so a wrong key leaves the check unrun and does not make the manifest invalid.
+pub(super) fn method(table: &Table<'_>, kind: &str, defaults: &Defaults) -> Method {
+    let (method, problems) = table.tentatively(|table| {
+        table.has("kind");
+        let method = match kind {
+            "order" => order(table),
+            "graph-acyclic" => Method::GraphAcyclic {
+                module: table.optional("module"),
+            },
+            "model" => Method::Model(ModelCheck {
+                name: table.required("model").value,
+                package: table.optional("package"),
+            }),
+            _ => Method::Test(test(table, &defaults.build)),
+        };
+        table.reject_unknown_keys();
+        method
+    });
+    if problems.is_empty() {
+        return method;
+    }
+
+    let problems: Vec<String> = problems
+        .iter()
+        .map(|problem| format!("line {}: {}", problem.line, problem.message))
+        .collect();
+    Method::Incomplete {
+        kind: kind.to_owned(),
+        why: problems.join("; "),
+    }
+}
+
+fn order(table: &Table<'_>) -> Method {
+    let within = symbol(table, "within");
+    if let Some(id) = table.optional("order") {
+        let order = OrderRule::Declared(id);
+        return Method::Order { within, order };
+    }
+
+    let (after, before) = (table.optional("after"), table.optional("before"));
+    let require = table.texts("require");
+    if require.is_empty() || require.iter().any(|event| event.trim().is_empty()) {
+        let message = "an `order` check needs `order`, or the events in `require`";
+        table.document.problem(table.line, message);
+    }
+    let order = OrderRule::Stated {
+        after,
+        require,
+        before,
+    };
+    Method::Order { within, order }
+}
+
+fn test(table: &Table<'_>, build: &Build) -> TestCheck {
+    let features = match table.has("features") {
+        true => table.texts("features"),
+        false => build.features.clone(),
+    };
+    TestCheck {
+        name: table.required("test").value,
+        target: TestTarget {
+            package: table.optional("package"),
+            name: table.optional("target"),
+            features,
+            no_default_features: build.no_default_features,
+        },
+    }
+}
+
+/// Parses the way in which a control puts its bug back.
+pub(super) fn restored_bug(table: &Table<'_>, defaults: &Defaults) -> RestoredBug {
+    let by = match RESTORATIONS.into_iter().find(|key| table.has(key)) {
+        Some("patch") => Restoration::Patch {
+            file: table.required("patch").value,
+            text: None,
+        },
+        Some("commit") => Restoration::Commit {
+            revision: table.required("commit").value,
+            files: table.texts("files"),
+        },
+        Some(_) => Restoration::Switch {
+            bug: table.required("bug").value,
+            variable: defaults.bug_variable.clone(),
+        },
+        None => Restoration::Edits,
+    };
+
+    let keys = RESTORATIONS.into_iter().chain(["edit", "edits"]);
+    let given: Vec<&str> = keys.filter(|key| table.has(key)).collect();
+    if by != Restoration::Edits && given.len() > 1 {
+        let message = format!(
+            "a control has one of `{}`: write a control for each",
+            given.join("`, `")
+        );
+        table.document.problem(table.line, message);
+    }
+    RestoredBug {
+        by,
+        symptom: table.optional("symptom"),
+    }
+}

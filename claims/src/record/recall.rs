@@ -1,0 +1,143 @@
+//! Takes the results of controls, models and tests from a record instead of running them, and
+//! finds the changes that make such a result stale.
+//!
+//! Static checks are cheap and see changes that no digest covers, such as a new `Drop`
+//! implementation, so they are never taken from a record.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use interlock_source::{SymbolPattern, Workspace};
+
+use super::{Changes, Record, RecordedClaim, RecordedControl, file_digests, function_digests};
+use crate::outcome::Status;
+use crate::suggestions::symbol_of;
+use crate::symbol_record::patterns;
+use crate::{Claim, ClaimResult, ControlResult, ControlVerdict, Verdict};
+
+/// A record, compared with today's source.
+pub(crate) struct Recall<'r> {
+    record: &'r Record,
+    /// The changes in the packages that the recorded models and tests were built from.
+    built: Changes,
+}
+
+impl<'r> Recall<'r> {
+    pub(crate) fn of(record: &'r Record, workspace: &Workspace) -> Recall<'r> {
+        let built = record.environment.as_ref().map(|then| {
+            Changes::between(&then.files, &file_digests(workspace.root(), &then.folders))
+        });
+        Recall {
+            record,
+            built: built.unwrap_or_default(),
+        }
+    }
+
+    /// Returns the recorded claim, if the manifest still defines it in the same way.
+    pub(crate) fn claim(&self, claim: &Claim, definition: &str) -> Option<&'r RecordedClaim> {
+        self.record.claim(&claim.id).filter(|then| {
+            then.definition == definition
+                && then.checks.len() == claim.checks.len()
+                && then.controls.len() == claim.controls.len()
+        })
+    }
+
+    /// Turns a result STALE if anything that it rests on differs from the record. A static check
+    /// that fails today refutes the claim, whatever was recorded.
+    pub(crate) fn age(&self, result: &mut ClaimResult) {
+        let claim = &result.claim;
+        let mut checks = claim.methods.iter().zip(&result.checks);
+        if checks.any(|(method, own)| !method.is_executed() && own.outcome.status == Status::Fail) {
+            return;
+        }
+
+        result.changes = match self.claim(claim, &result.definition) {
+            Some(then) => {
+                let mut changes = Changes::between(&then.functions, &result.functions).described();
+                if claim.methods.iter().any(crate::Method::is_executed) {
+                    let built = self.built.described().into_iter();
+                    changes.extend(built.map(|own| format!("in the executed source, {own}")));
+                }
+                changes
+            }
+            None if self.record.claim(&claim.id).is_some() => {
+                vec!["the manifest defines the claim differently".to_owned()]
+            }
+            None => vec!["the record lacks the claim".to_owned()],
+        };
+        if !result.changes.is_empty() {
+            (result.verdict, result.confidence) = (Verdict::Stale, None);
+        }
+    }
+}
+
+impl RecordedClaim {
+    /// Returns the recorded status of a check.
+    pub(crate) fn status(&self, check: usize) -> Status {
+        let why = self.checks[check].reason.clone().unwrap_or_default();
+        match self.checks[check].status.as_str() {
+            "pass" => Status::Pass,
+            "fail" => Status::Fail,
+            "not run" => Status::NotRun(why),
+            _ => Status::Unresolved(why),
+        }
+    }
+}
+
+impl RecordedControl {
+    pub(crate) fn restored(&self, title: Option<String>) -> ControlResult {
+        let why = self.reason.clone().unwrap_or_default();
+        let failed = self.failed_checks.iter();
+        ControlResult {
+            title,
+            edits: Vec::new(),
+            failed_checks: failed.filter_map(|own| own.checked_sub(1)).collect(),
+            evidence: Vec::new(),
+            verdict: match self.result.as_str() {
+                "noticed" => ControlVerdict::MadeFail,
+                "not noticed" => ControlVerdict::DidNotFail(why),
+                "could not be applied" => ControlVerdict::CouldNotApply(why),
+                _ => ControlVerdict::NotRun(why),
+            },
+        }
+    }
+}
+
+/// Proposes a new symbol for each one that matches no function today, if exactly one function has
+/// the digest that was recorded for it.
+pub(crate) fn moved_symbols(
+    workspace: &Workspace,
+    claim: &Claim,
+    then: &RecordedClaim,
+) -> Vec<String> {
+    let lost: BTreeSet<&String> = patterns(claim)
+        .filter(|symbol| workspace.find_functions(symbol).is_empty())
+        .collect();
+    if lost.is_empty() {
+        return Vec::new();
+    }
+
+    let paths = workspace.functions().iter().map(|own| own.path.as_str());
+    let paths = paths.filter(|path| !then.functions.contains_key(*path));
+    let mut by_digest: BTreeMap<String, Vec<String>> = BTreeMap::new();
+    for (path, digest) in function_digests(&[workspace], paths) {
+        by_digest.entry(digest).or_default().push(path);
+    }
+
+    let proposal = |symbol: &String| {
+        let pattern = SymbolPattern::new(symbol);
+        let (_, digest) = then.functions.iter().find(|own| pattern.matches(own.0))?;
+        let [path] = by_digest.get(digest)?.as_slice() else {
+            return None;
+        };
+        let function = workspace
+            .functions()
+            .iter()
+            .find(|own| *own.path == **path)?;
+        let file = &workspace.file(function.span.file).path;
+        let new = symbol_of(workspace, function);
+        Some(format!(
+            "`{symbol}` has the recorded digest of `{path}` in {file}: write `{new}` for it"
+        ))
+    };
+    lost.into_iter().filter_map(proposal).collect()
+}

@@ -1,0 +1,76 @@
+//! Renders audits as JUnit XML: one suite per audit, and one test case per claim.
+
+use interlock_claims::{ClaimResult, Verdict};
+
+use crate::audit_report::{AuditReport, claim_outcome, claim_override};
+use crate::model_junit::escaped;
+
+/// Renders audits as JUnit XML. A REFUTED claim is a failure, and an INCONCLUSIVE or STALE one an
+/// error. A claim that was NOT RUN, or whose override applies, is skipped.
+#[must_use]
+pub fn audit_junit(reports: &[AuditReport<'_>]) -> String {
+    let all = || reports.iter().flat_map(|report| &report.audit.claims);
+    let mut text = String::from("<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n");
+    text += &format!("<testsuites name=\"audits\" {}>\n", counts(all()));
+    for report in reports {
+        let (name, claims) = (escaped(report.name), report.audit.claims.iter());
+        let environment = report.audit.environment.as_ref();
+        let time = environment.map_or(0, |own| own.duration_s);
+        let is_skipped = |own: &&ClaimResult| element(own) == Some("skipped");
+        let (counts, n_skipped) = (
+            counts(claims.clone()),
+            claims.clone().filter(is_skipped).count(),
+        );
+        text += &format!(
+            "  <testsuite name=\"{name}\" {counts} skipped=\"{n_skipped}\" time=\"{time}\">\n"
+        );
+        text.extend(claims.map(|result| case(&name, result)));
+        text += "  </testsuite>\n";
+    }
+    text + "</testsuites>\n"
+}
+
+fn counts<'a>(claims: impl Iterator<Item = &'a ClaimResult>) -> String {
+    let elements: Vec<_> = claims.map(element).collect();
+    let n_of = |name| elements.iter().filter(|own| **own == Some(name)).count();
+    let (n_tests, n_failures, n_errors) = (elements.len(), n_of("failure"), n_of("error"));
+    format!("tests=\"{n_tests}\" failures=\"{n_failures}\" errors=\"{n_errors}\"")
+}
+
+/// Returns the XML element that marks a claim's test case, or `None` for a success.
+fn element(result: &ClaimResult) -> Option<&'static str> {
+    match result.verdict {
+        Verdict::Verified => None,
+        _ if result.is_overridden => Some("skipped"),
+        Verdict::NotRun(_) => Some("skipped"),
+        Verdict::Refuted => Some("failure"),
+        Verdict::Inconclusive(_) | Verdict::Stale => Some("error"),
+    }
+}
+
+fn case(suite: &str, result: &ClaimResult) -> String {
+    let mut outcome = claim_outcome(result);
+    outcome.extend(claim_override(result).map(|why| format!("; {why}")));
+    let message = escaped(&outcome);
+    let marker = match element(result) {
+        Some("skipped") => format!("<skipped message=\"{message}\"/>"),
+        Some(name) => format!(
+            "<{name} message=\"{message}\" type=\"{}\"/>",
+            result.verdict
+        ),
+        None => String::new(),
+    };
+
+    let mut lines = vec![result.claim.title.clone(), outcome];
+    for (method, check) in result.claim.methods.iter().zip(&result.checks) {
+        lines.push(format!("{}: {method}", check.outcome.status.word()));
+    }
+    for (number, control) in (1..).zip(&result.controls) {
+        lines.push(format!("control {number}: {}", control.verdict.word()));
+    }
+    format!(
+        "    <testcase name=\"{}\" classname=\"interlock.audit.{suite}\" time=\"0\">\n      {marker}<system-out>{}</system-out>\n    </testcase>\n",
+        escaped(&result.claim.id),
+        escaped(&lines.join("\n"))
+    )
+}

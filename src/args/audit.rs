@@ -1,0 +1,99 @@
+//! The arguments of `cargo interlock audit`.
+
+use std::path::PathBuf;
+
+use clap::{Args, Subcommand};
+
+use super::ModelLimitArgs;
+
+#[derive(Args, Debug)]
+#[command(args_conflicts_with_subcommands = true)]
+pub(crate) struct AuditArgs {
+    #[command(subcommand)]
+    pub(crate) command: Option<AuditCommand>,
+    /// The audit manifest, its directory, or a directory of audits; by default `audit.toml`, or else
+    /// every audit in `audits/`
+    #[arg(value_name = "MANIFEST")]
+    pub(crate) manifest: Option<PathBuf>,
+    #[command(flatten)]
+    pub(crate) decide: DecideArgs,
+    /// Write report.md and report.html to this directory instead of printing the report; with
+    /// several audits, to one subdirectory each
+    #[arg(long, value_name = "DIR")]
+    pub(crate) out: Option<PathBuf>,
+    /// markdown, html, json, sarif, junit, github-summary or in-toto; `FORMAT=PATH` writes to a
+    /// file; may be repeated
+    #[arg(long, value_name = "FORMAT[=PATH]")]
+    pub(crate) message_format: Vec<String>,
+    /// Save the verdicts in verdicts.json next to the manifest
+    #[arg(long, conflicts_with_all = ["recorded", "claims", "no_controls", "no_run"])]
+    pub(crate) record: bool,
+    /// Run only the static checks, and take controls, models and tests from verdicts.json; a claim
+    /// is STALE if its source has changed since
+    #[arg(long, conflicts_with_all = ["no_controls", "no_run"])]
+    pub(crate) recorded: bool,
+    /// Do not fail for claims that are NOT RUN
+    #[arg(long)]
+    pub(crate) allow_not_run: bool,
+}
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum AuditCommand {
+    /// Compare an audit's verdicts in two records or commits
+    Diff(AuditDiffArgs),
+}
+
+/// The options that affect how claims are decided.
+#[derive(Args, Debug)]
+pub(crate) struct DecideArgs {
+    /// A local checkout of the target, if the manifest names a repository
+    #[arg(long, value_name = "DIR")]
+    pub(crate) target: Option<PathBuf>,
+    /// Features to enable in every build, in addition to those of the manifest; space or comma
+    /// separated
+    #[arg(long, short = 'F', value_name = "FEATURES", value_delimiter = ',')]
+    pub(crate) features: Vec<String>,
+    /// Enable a cfg in every analysed build, such as `loom` or `key="value"`;
+    /// `not(debug_assertions)` disables one
+    #[arg(long = "cfg", value_name = "CFG")]
+    pub(crate) cfgs: Vec<String>,
+    /// Decide only the claim with this id; may be repeated
+    #[arg(long = "claim", value_name = "ID")]
+    pub(crate) claims: Vec<String>,
+    /// Check the claims without running their controls; no claim can be VERIFIED then
+    #[arg(long)]
+    pub(crate) no_controls: bool,
+    /// Do not build or run anything; claims that have a model or test are then NOT RUN
+    #[arg(long)]
+    pub(crate) no_run: bool,
+    #[command(flatten)]
+    pub(crate) limits: ModelLimitArgs,
+    /// Number of models and tests that run in parallel; by default the number of processors
+    #[arg(long, short, value_name = "N", value_parser = clap::value_parser!(u16).range(1..))]
+    pub(crate) jobs: Option<u16>,
+    /// Same as cargo's `--locked`, for building models and tests
+    #[arg(long)]
+    pub(crate) locked: bool,
+    /// Same as cargo's `--offline`, for building models and tests
+    #[arg(long)]
+    pub(crate) offline: bool,
+    /// Do not print progress to stderr
+    #[arg(long, short)]
+    pub(crate) quiet: bool,
+}
+
+#[derive(Args, Debug)]
+pub(crate) struct AuditDiffArgs {
+    /// A record or JSON report, or a git revision of the target to audit
+    pub(crate) old: String,
+    /// The same for the later state
+    pub(crate) new: String,
+    /// The audit manifest or its directory, for revisions
+    #[arg(value_name = "MANIFEST", default_value = "audit.toml")]
+    pub(crate) manifest: PathBuf,
+    #[command(flatten)]
+    pub(crate) decide: DecideArgs,
+    /// markdown or json; `FORMAT=PATH` writes to a file; may be repeated
+    #[arg(long, value_name = "FORMAT[=PATH]")]
+    pub(crate) message_format: Vec<String>,
+}

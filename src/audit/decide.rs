@@ -1,0 +1,288 @@
+//! Loads the target of an audit and decides its claims. Audits of one target share its analysis and
+//! the runs of its models and tests.
+
+use std::path::{Path, PathBuf};
+use std::time::Instant;
+
+use anyhow::Context;
+use interlock_claims::{
+    Activity, Audit, Build, ControlMode, Manifest, Means, Progress, Record, Runner, RunnerOptions,
+    TargetSource,
+};
+use interlock_model_runner::BuildOptions;
+use interlock_reports::{AuditReport, Provenance};
+use interlock_source::{LoadOptions, Sources, Workspace};
+
+use super::manifests::Loaded;
+use super::provenance::{self, Checkout};
+use super::tree_copy::{Snapshot, TreeCopy};
+use crate::args::DecideArgs;
+use crate::config;
+use crate::output::progress;
+
+/// The use that an audit makes of its record.
+#[derive(Clone, Copy)]
+pub(super) enum RecordUse<'r> {
+    None,
+    /// Moved functions and the last verified commit are looked up.
+    Consult(&'r Record),
+    /// Controls, models and tests are taken from the record too.
+    Recall(&'r Record),
+}
+
+/// A decided audit, with the facts about its run.
+pub(super) struct Decided {
+    pub(super) name: String,
+    pub(super) file: PathBuf,
+    pub(super) audit: Audit,
+    /// The command that decides the audit again.
+    pub(super) command: String,
+    date: String,
+    checkout: Checkout,
+    manifest_path: String,
+    source_base: Option<String>,
+}
+
+/// The state that consecutive audits share.
+pub(super) struct Decider<'a> {
+    args: &'a DecideArgs,
+    /// The last target, with the analysis of each build.
+    analysed: Option<(PathBuf, Vec<Build>, Vec<Workspace>)>,
+    /// The last workspace whose code ran.
+    runner: Option<(PathBuf, Runner)>,
+}
+
+impl Decided {
+    pub(super) fn report(&self) -> AuditReport<'_> {
+        AuditReport {
+            name: &self.name,
+            audit: &self.audit,
+            provenance: Provenance {
+                date: Some(&self.date),
+                commit: self.checkout.commit.as_deref(),
+                command: &self.command,
+                source_base: self.source_base.as_deref(),
+            },
+            repository: self.checkout.repository.as_deref(),
+            is_dirty: self.checkout.is_dirty,
+            workspace_prefix: &self.checkout.workspace_prefix,
+            manifest_path: &self.manifest_path,
+        }
+    }
+}
+
+impl<'a> Decider<'a> {
+    pub(super) fn new(args: &'a DecideArgs) -> Decider<'a> {
+        Decider {
+            args,
+            analysed: None,
+            runner: None,
+        }
+    }
+
+    /// Decides an audit in the working tree. Returns `None` if the target has no code.
+    pub(super) fn decide(
+        &mut self,
+        loaded: Loaded,
+        record: RecordUse<'_>,
+    ) -> anyhow::Result<Option<Decided>> {
+        let (args, manifest, start) = (self.args, &loaded.manifest, Start::now());
+        let root = loaded.root(args)?;
+        let key = root.canonicalize().unwrap_or_else(|_| root.clone());
+        let known = self.analysed.take();
+        let builds = match known.filter(|own| own.0 == key && own.1 == manifest.builds) {
+            Some((.., builds)) => builds,
+            None => analyse_builds(manifest, &root, args)?,
+        };
+        let builds = &self
+            .analysed
+            .insert((key, manifest.builds.clone(), builds))
+            .2;
+        if builds[0].coverage().n_bodies == 0 {
+            return Ok(None);
+        }
+
+        let runner = match record {
+            RecordUse::Recall(_) => None,
+            _ => runner_for(&mut self.runner, manifest, builds[0].root(), args)?,
+        };
+        let mut copies = TreeCopy::of_workspace(&builds[0], &manifest.builds[0]);
+        let mut audit = run(manifest, builds, (runner, &mut copies, record), args);
+        start.stamp(&mut audit);
+
+        let checkout = Checkout::of(builds, &audit);
+        Ok(Some(finish(&loaded, audit, checkout, args)))
+    }
+
+    /// Decides an audit in a temporary copy of one commit of its target.
+    pub(super) fn decide_at(
+        &mut self,
+        loaded: &Loaded,
+        revision: &str,
+    ) -> anyhow::Result<Option<Decided>> {
+        let (args, manifest, start) = (self.args, &loaded.manifest, Start::now());
+        let root = loaded.root(args)?;
+        let root = root
+            .canonicalize()
+            .with_context(|| format!("failed to find {}", root.display()))?;
+        let root = if root.is_file() {
+            root.with_file_name("")
+        } else {
+            root
+        };
+
+        let mut runner = runner_for(&mut self.runner, manifest, &root, args)?;
+        runner.iter_mut().for_each(|own| own.reserve_copies());
+        let snapshot = Snapshot::of_commit(&root, revision)?;
+        let builds = analyse_builds(manifest, &snapshot.root(), args)?;
+        if builds[0].coverage().n_bodies == 0 {
+            return Ok(None);
+        }
+
+        let mut runner = runner.map(|own| own.for_copy(&snapshot.root()));
+        let mut copies = TreeCopy::of_snapshot(&snapshot, &manifest.builds[0]);
+        let means = (runner.as_mut(), &mut copies, RecordUse::None);
+        let mut audit = run(manifest, &builds, means, args);
+        start.stamp(&mut audit);
+
+        let checkout = Checkout {
+            commit: Some(snapshot.commit.clone()),
+            ..Checkout::default()
+        };
+        Ok(Some(finish(loaded, audit, checkout, args)))
+    }
+}
+
+/// The moment at which an audit started.
+struct Start(String, Instant);
+
+impl Start {
+    fn now() -> Start {
+        Start(provenance::now(), Instant::now())
+    }
+
+    fn stamp(self, audit: &mut Audit) {
+        if let (Some(environment), None) = (&mut audit.environment, &audit.recalled) {
+            (environment.started, environment.duration_s) = (self.0, self.1.elapsed().as_secs());
+        }
+    }
+}
+
+fn run(
+    manifest: &Manifest,
+    builds: &[Workspace],
+    (runner, copies, record): (Option<&mut Runner>, &mut TreeCopy, RecordUse<'_>),
+    args: &DecideArgs,
+) -> Audit {
+    let today = provenance::latest_day();
+    let means = Means {
+        control_mode: match args.no_controls {
+            true => ControlMode::Skip,
+            false => ControlMode::Run,
+        },
+        runner,
+        copies: Some(copies),
+        record: match record {
+            RecordUse::None => None,
+            RecordUse::Consult(record) | RecordUse::Recall(record) => Some(record),
+        },
+        is_recalled: matches!(record, RecordUse::Recall(_)),
+        today: Some(&today),
+    };
+    let mut tell = |at: Progress<'_>| progress(args.quiet, &described(&at));
+    interlock_claims::run_with(manifest, &Vec::from_iter(builds), means, &mut tell)
+}
+
+fn finish(loaded: &Loaded, mut audit: Audit, checkout: Checkout, args: &DecideArgs) -> Decided {
+    // Link to the local tree if it differs from the manifest's commit, because the line numbers
+    // would not match.
+    let is_path = matches!(loaded.manifest.target.source, TargetSource::Path(_));
+    let local = args.target.as_ref();
+    let local = local.filter(|_| is_path || !checkout.differences.is_empty());
+    audit.reading.differences.clone_from(&checkout.differences);
+    Decided {
+        name: loaded.name.clone(),
+        file: loaded.file.clone(),
+        audit,
+        command: provenance::command_line(&loaded.argument, args),
+        date: provenance::today(),
+        checkout,
+        manifest_path: provenance::in_repository(&loaded.file),
+        source_base: local.map(|root| root.display().to_string()),
+    }
+}
+
+/// Returns the runner for the workspace in `root`, if the audit executes anything.
+fn runner_for<'r>(
+    last: &'r mut Option<(PathBuf, Runner)>,
+    manifest: &Manifest,
+    root: &Path,
+    args: &DecideArgs,
+) -> anyhow::Result<Option<&'r mut Runner>> {
+    if args.no_run || !manifest.executes() {
+        return Ok(None);
+    }
+    if last.as_ref().is_none_or(|(known, _)| known != root) {
+        let available = || std::thread::available_parallelism().map_or(1, std::num::NonZero::get);
+        let options = RunnerOptions {
+            build: BuildOptions {
+                locked: args.locked,
+                offline: args.offline,
+                quiet: args.quiet,
+            },
+            suites: config::load(root)?.suites,
+            budget: args.limits.budget,
+            silence: args.limits.hang_after,
+            memory_bytes: args.limits.memory,
+            jobs: args.jobs.map_or_else(available, usize::from),
+            say: |text| progress(false, text),
+        };
+        *last = Some((root.to_owned(), Runner::new(root, options)));
+    }
+    Ok(last.as_mut().map(|(_, runner)| runner))
+}
+
+fn analyse_builds(
+    manifest: &Manifest,
+    root: &Path,
+    args: &DecideArgs,
+) -> anyhow::Result<Vec<Workspace>> {
+    let each = manifest.builds.iter().map(|build| {
+        let workspace = analyse(build, root)?;
+        let coverage = workspace.coverage();
+        let (name, files, lines) = (workspace.name(), coverage.n_files, coverage.n_lines);
+        let message = format!("analysed {name}: {files} files, {lines} lines");
+        progress(args.quiet, &message);
+        Ok(workspace)
+    });
+    each.collect()
+}
+
+/// Analyses one build of the workspace whose directory or `Cargo.toml` is `root`.
+pub(super) fn analyse(build: &Build, root: &Path) -> anyhow::Result<Workspace> {
+    let manifest_path = if root.is_dir() {
+        root.join("Cargo.toml")
+    } else {
+        root.to_owned()
+    };
+    let options = LoadOptions {
+        manifest_path: Some(manifest_path),
+        features: build.features.clone(),
+        cfgs: build.cfgs.clone(),
+        no_default_features: build.no_default_features,
+        ..LoadOptions::default()
+    };
+    let sources = Sources::load(&options).context("failed to load the audit's target")?;
+    let settings = config::load(&sources.project.root)?;
+    Ok(Workspace::analyse(sources.with_models(settings.models)))
+}
+
+fn described(at: &Progress<'_>) -> String {
+    let (number, n_claims, claim) = (at.claim_number, at.n_claims, at.claim);
+    match at.activity {
+        Activity::Check(check) => format!("claim {number}/{n_claims} {claim}: check {check}"),
+        Activity::Control(control) => {
+            format!("claim {number}/{n_claims} {claim}: control {control}, the bug put back")
+        }
+    }
+}

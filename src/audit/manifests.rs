@@ -1,0 +1,181 @@
+//! Finds and reads audit manifests and their records.
+
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context, bail};
+use interlock_claims::{Manifest, Method, Record, TargetSource};
+
+use crate::args::DecideArgs;
+use crate::config::suggestion;
+use crate::exit_code::UsageError;
+use crate::input::{read_optional, read_text};
+
+const MANIFEST: &str = "audit.toml";
+const AUDITS: &str = "audits";
+
+/// The manifests that the command line selects.
+pub(super) struct Selection {
+    /// The directory of audits, if the command runs all audits in one.
+    pub(super) folder: Option<PathBuf>,
+    /// Each manifest, with the path by which a command names it.
+    pub(super) files: Vec<(PathBuf, PathBuf)>,
+}
+
+/// A manifest, with the options of the command line applied.
+pub(super) struct Loaded {
+    pub(super) name: String,
+    pub(super) file: PathBuf,
+    /// The path by which a command names the manifest.
+    pub(super) argument: PathBuf,
+    pub(super) manifest: Manifest,
+}
+
+/// The audits that cannot be run, each by name and with the reason.
+pub(super) type Skipped = Vec<(String, String)>;
+
+impl Selection {
+    pub(super) fn of(given: Option<&Path>) -> anyhow::Result<Selection> {
+        let argument = given.unwrap_or(Path::new(MANIFEST));
+        let file = manifest_file(argument);
+        if file.exists() {
+            return Ok(Selection {
+                folder: None,
+                files: vec![(file, argument.to_owned())],
+            });
+        }
+
+        for folder in given.map_or_else(default_folders, |own| vec![own.to_owned()]) {
+            let entries = std::fs::read_dir(&folder).into_iter().flatten().flatten();
+            let mut files: Vec<(PathBuf, PathBuf)> = entries
+                .map(|entry| (entry.path().join(MANIFEST), entry.path()))
+                .filter(|(file, _)| file.exists())
+                .collect();
+            files.sort();
+            if !files.is_empty() {
+                let folder = Some(folder);
+                return Ok(Selection { folder, files });
+            }
+        }
+        bail!(
+            "there is no audit manifest {}; name one, or its folder",
+            file.display()
+        )
+    }
+
+    /// Reads every manifest. Among several audits, one is skipped if its target is a repository
+    /// that must be checked out first.
+    pub(super) fn load(&self, args: &DecideArgs) -> anyhow::Result<(Vec<Loaded>, Skipped)> {
+        let (mut audits, mut skipped) = (Vec::new(), Vec::new());
+        for (file, argument) in &self.files {
+            let loaded = Loaded::read(file, argument, args)?;
+            match loaded.root(args) {
+                Err(UsageError(why)) if self.folder.is_some() => skipped.push((loaded.name, why)),
+                _ => audits.push(loaded),
+            }
+        }
+        select_claims(&mut audits, &args.claims)?;
+        Ok((audits, skipped))
+    }
+}
+
+/// Returns `audits` in the current directory and in each one above it, up to the repository's root.
+fn default_folders() -> Vec<PathBuf> {
+    let here = std::env::current_dir().unwrap_or_default();
+    let n_above = here.ancestors().position(|own| own.join(".git").exists());
+    let above = |n_steps| std::iter::repeat_n("..", n_steps).chain([AUDITS]).collect();
+    (0..=n_above.unwrap_or(0)).map(above).collect()
+}
+
+/// Returns the manifest's path. A directory means the `audit.toml` in it.
+fn manifest_file(given: &Path) -> PathBuf {
+    if given.is_dir() {
+        given.join(MANIFEST)
+    } else {
+        given.to_owned()
+    }
+}
+
+fn select_claims(audits: &mut Vec<Loaded>, ids: &[String]) -> Result<(), UsageError> {
+    let claims = audits.iter().flat_map(|own| &own.manifest.claims);
+    let known: Vec<&str> = claims.map(|claim| claim.id.as_str()).collect();
+    if let Some(id) = ids.iter().find(|id| !known.contains(&id.as_str())) {
+        let advice = suggestion(id, &known);
+        return Err(UsageError(format!("no claim is called `{id}`{advice}")));
+    }
+    audits.retain_mut(|own| {
+        let claims = &mut own.manifest.claims;
+        claims.retain(|claim| ids.is_empty() || ids.contains(&claim.id));
+        !claims.is_empty()
+    });
+    Ok(())
+}
+
+impl Loaded {
+    fn read(file: &Path, argument: &Path, args: &DecideArgs) -> anyhow::Result<Loaded> {
+        let mut manifest = Manifest::parse(&file.display().to_string(), &read_text(file)?)
+            .map_err(|error| UsageError(error.to_string()))?;
+        manifest.read_patches(|patch| {
+            read_text(&file.with_file_name(patch))
+                .map_err(|error| UsageError(format!("{}: {error:#}", file.display())))
+        })?;
+
+        let features = args.features.iter().flat_map(|own| own.split_whitespace());
+        let features: Vec<String> = features.map(str::to_owned).collect();
+        for build in &mut manifest.builds {
+            build.features.extend(features.iter().cloned());
+            build.cfgs.extend(args.cfgs.iter().cloned());
+        }
+        for method in manifest.claims.iter_mut().flat_map(|own| &mut own.methods) {
+            if let Method::Test(test) = method {
+                test.target.features.extend(features.iter().cloned());
+            }
+        }
+        Ok(Loaded {
+            name: name_of(file),
+            file: file.to_owned(),
+            argument: argument.to_owned(),
+            manifest,
+        })
+    }
+
+    /// Returns the target's directory or `Cargo.toml`.
+    pub(super) fn root(&self, args: &DecideArgs) -> Result<PathBuf, UsageError> {
+        let folder = self.file.parent().unwrap_or(Path::new("."));
+        match (&args.target, &self.manifest.target.source) {
+            (Some(given), _) => Ok(given.clone()),
+            (None, TargetSource::Path(path)) => Ok(folder.join(path)),
+            (None, TargetSource::Commit { repository, commit }) => Err(UsageError(format!(
+                "the target is {repository} at {commit}: check that commit out and name the folder with --target DIR"
+            ))),
+        }
+    }
+}
+
+/// Returns an audit's name: that of its directory, or of a manifest not called `audit.toml`.
+pub(super) fn name_of(file: &Path) -> String {
+    let folder = file.with_file_name(".").canonicalize().unwrap_or_default();
+    let name = match file.ends_with(MANIFEST) {
+        true => folder.file_name(),
+        false => file.file_stem(),
+    };
+    name.map_or("audit".into(), |own| own.to_string_lossy().into_owned())
+}
+
+/// Returns the path of a manifest's record: `verdicts.json`, or `NAME.verdicts.json` for a manifest
+/// not called `audit.toml`.
+pub(super) fn record_file(manifest: &Path) -> PathBuf {
+    match manifest.ends_with(MANIFEST) {
+        true => manifest.with_file_name("verdicts.json"),
+        false => manifest.with_extension("verdicts.json"),
+    }
+}
+
+/// Reads a record, if the file exists.
+pub(super) fn read_record(file: &Path) -> anyhow::Result<Option<Record>> {
+    let parse = |text: String| {
+        Record::parse(&text)
+            .map_err(|error| UsageError(error.to_string()))
+            .with_context(|| format!("failed to read {}", file.display()))
+    };
+    read_optional(file)?.map(parse).transpose()
+}

@@ -1,0 +1,146 @@
+//! Writes the reports and records of audits, and the table of a directory of audits.
+
+use std::path::{Path, PathBuf};
+
+use interlock_claims::Record;
+use interlock_reports::{
+    AuditReport, audit_github_summary, audit_html, audit_in_toto, audit_json, audit_junit,
+    audit_markdown, audit_overview, audit_record, audit_sarif,
+};
+
+use super::decide::Decided;
+use super::manifests::{Selection, Skipped, name_of, read_record, record_file};
+use crate::args::AuditArgs;
+use crate::documents::{Target, targets};
+use crate::exit_code::UsageError;
+use crate::input::read_optional;
+use crate::output::{print_stderr, write_file};
+
+/// The lines of a directory's `README.md` between which `--record` keeps the table.
+const MARKS: [&str; 2] = ["<!-- verdicts -->\n", "<!-- /verdicts -->"];
+
+/// A renderer of several audits. Markdown has none, because it shows several audits as a table.
+type Renderer = Option<fn(&[AuditReport<'_>]) -> String>;
+
+const FORMATS: [(&str, Renderer); 7] = [
+    ("markdown", None),
+    ("html", Some(audit_html)),
+    ("json", Some(audit_json)),
+    ("sarif", Some(audit_sarif)),
+    ("junit", Some(audit_junit)),
+    ("github-summary", Some(audit_github_summary)),
+    ("in-toto", Some(audit_in_toto)),
+];
+
+/// The documents that the command line asks for.
+pub(super) struct Outputs {
+    targets: Vec<Target<Renderer>>,
+    folder: Option<PathBuf>,
+    is_recorded: bool,
+}
+
+impl Outputs {
+    pub(super) fn of(args: &AuditArgs) -> Result<Outputs, UsageError> {
+        let is_replaced = args.out.is_some() && args.message_format.is_empty();
+        Ok(Outputs {
+            targets: match is_replaced {
+                true => Vec::new(),
+                false => targets(&args.message_format, &FORMATS)?,
+            },
+            folder: args.out.clone(),
+            is_recorded: args.record,
+        })
+    }
+
+    pub(super) fn write(
+        &self,
+        selection: &Selection,
+        decided: &[Decided],
+        skipped: &Skipped,
+    ) -> anyhow::Result<()> {
+        let reports: Vec<AuditReport<'_>> = decided.iter().map(Decided::report).collect();
+        let markdown = |own: &AuditReport<'_>| audit_markdown(own.audit, own.provenance);
+        if self.is_recorded {
+            for (own, report) in decided.iter().zip(&reports) {
+                write_file(&record_file(&own.file), &audit_record(report))?;
+            }
+            update_readme(selection)?;
+        }
+
+        for target in &self.targets {
+            target.write(&match (target.format, &selection.folder) {
+                (Some(render), _) => render(&reports),
+                (None, Some(_)) => overview(&reports, skipped),
+                (None, None) => reports.iter().map(markdown).collect(),
+            })?;
+        }
+
+        let Some(out) = &self.folder else {
+            return Ok(());
+        };
+        for report in &reports {
+            let folder = out.join(selection.folder.as_ref().map_or("", |_| report.name));
+            write_file(&folder.join("report.md"), &markdown(report))?;
+            write_file(&folder.join("report.html"), &audit_html(&[*report]))?;
+        }
+        match selection.folder {
+            Some(_) => write_file(&out.join("verdicts.md"), &overview(&reports, skipped)),
+            None => Ok(()),
+        }
+    }
+}
+
+fn overview(reports: &[AuditReport<'_>], skipped: &Skipped) -> String {
+    let decided = reports.iter().map(|report| {
+        let record = Record::parse(&audit_record(report));
+        (
+            report.name.to_owned(),
+            record.map_err(|own| own.to_string()),
+        )
+    });
+    let skipped = skipped.iter().cloned().map(|(name, why)| (name, Err(why)));
+    audit_overview(&decided.chain(skipped).collect::<Vec<_>>())
+}
+
+/// Writes the table of all records into the `README.md` of the audits' directory. Text outside the
+/// marks stays, and the file is created only if the whole directory was audited.
+fn update_readme(selection: &Selection) -> anyhow::Result<()> {
+    let above = || selection.files[0].0.with_file_name("..");
+    let folder = selection.folder.clone().unwrap_or_else(above);
+    let readme = folder.join("README.md");
+    let (start, end) = (MARKS[0], MARKS[1]);
+    let text = match (read_optional(&readme), &selection.folder) {
+        (Ok(None), Some(_)) => format!("# Audits\n\n{start}{end}\n"),
+        (Ok(Some(text)), _) => text,
+        (Err(error), Some(_)) => return Err(error),
+        (_, None) => return Ok(()),
+    };
+
+    let parts = text.split_once(start);
+    match parts.and_then(|(before, rest)| Some((before, rest.split_once(end)?.1))) {
+        Some((before, after)) => {
+            let table = recorded_table(&folder);
+            write_file(&readme, &format!("{before}{start}\n{table}\n{end}{after}"))
+        }
+        None if selection.folder.is_some() => {
+            let (file, start) = (readme.display(), start.trim_end());
+            print_stderr(&format!(
+                "note: add the lines `{start}` and `{end}` to {file} to get the table of verdicts"
+            ));
+            Ok(())
+        }
+        None => Ok(()),
+    }
+}
+
+fn recorded_table(folder: &Path) -> String {
+    let all = Selection::of(Some(folder)).map(|own| own.files);
+    let rows = all.unwrap_or_default().into_iter().map(|(file, _)| {
+        let record = match read_record(&record_file(&file)) {
+            Ok(record) => record.ok_or("it has no record"),
+            Err(_) => Err("its record cannot be read"),
+        };
+        (name_of(&file), record.map_err(str::to_owned))
+    });
+    audit_overview(&rows.collect::<Vec<_>>())
+}
