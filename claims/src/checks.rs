@@ -5,3 +5,4 @@ pub(crate) mod call_present;
 pub(crate) mod lint_absent;
 pub(crate) mod lock_not_acquired_while;
 pub(crate) mod lock_not_reachable;
+pub(crate) mod order;

@@ -51,6 +51,7 @@ mod memo;
 mod methods;
 mod names;
 mod objects;
+mod orders;
 mod places;
 mod preconditions;
 mod project;
@@ -94,6 +95,7 @@ pub use locks::{
     Root, Wait,
 };
 pub use objects::Aliasing;
+pub use orders::{Breach, DeclaredOrder, OrderDoubt, OrderPaths, OrderStep};
 pub use project::{Edition, LoadError, LoadOptions, Membership};
 pub use prover::{Answer, Doubt, DoubtStep, Goal, LiveCall, Prover, Question, Subject};
 pub use sources::{SourceFile, Sources, in_pool};

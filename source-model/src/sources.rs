@@ -21,6 +21,7 @@ use crate::encoding::EncodedFile;
 use crate::ir::{Item, Name, Outline};
 use crate::library_models::{UserModel, parsed_model, used_models};
 use crate::macros::Macros;
+use crate::orders::DeclaredOrder;
 use crate::project::{Edition, LoadError, LoadOptions, Package, Project, TargetKind, discover};
 use crate::span::{FileId, TextRange};
 
@@ -46,6 +47,8 @@ pub struct Sources {
     pub n_cfg_skipped_modules: usize,
     /// The user-written library models.
     pub(crate) models: Arc<[UserModel]>,
+    /// The orders that the user has declared. No cached result depends on them.
+    pub(crate) orders: Arc<[DeclaredOrder]>,
     /// The deadlock conditions that are disabled.
     pub(crate) ignored: Ignored,
     /// The cache of results from earlier runs.
@@ -205,6 +208,15 @@ impl Sources {
     pub fn with_models(self, models: Vec<UserModel>) -> Sources {
         Sources {
             models: models.into(),
+            ..self
+        }
+    }
+
+    /// Returns these sources with the given declared orders.
+    #[must_use]
+    pub fn with_orders(self, orders: Vec<DeclaredOrder>) -> Sources {
+        Sources {
+            orders: orders.into(),
             ..self
         }
     }
@@ -437,6 +449,7 @@ fn assemble(project: &Project, targets: &Targets<'_>, cfgs: &[CfgSet], loaded: L
         .collect();
     Sources {
         models: Arc::default(),
+        orders: Arc::default(),
         ignored: Ignored::default(),
         n_unreached_files: n_unreached(project, &ids, &unread),
         project: Arc::new(project.clone()),

@@ -85,6 +85,8 @@ pub struct Workspace {
     /// The index of definitions. It is dropped after the analysis, and rebuilt when a query first
     /// needs expression types.
     pub(crate) index: std::sync::OnceLock<Box<Index>>,
+    /// The outlines on which orders are decided. They are built on first use.
+    pub(crate) program: std::sync::OnceLock<crate::orders::Program>,
     cache_notes: Vec<String>,
     features_hint: Option<String>,
 }
@@ -477,6 +479,7 @@ fn analyse(sources: Sources) -> Workspace {
         calls: std::sync::OnceLock::new(),
         declarations: Memo::default(),
         index: std::sync::OnceLock::new(),
+        program: std::sync::OnceLock::new(),
         cache_notes,
         features_hint,
     }

@@ -38,6 +38,8 @@ pub(crate) struct Trace {
 pub(crate) struct Traced {
     pub(crate) body: BodyId,
     pub(crate) span: Span,
+    /// The range in the IR. Unlike `span`, it tells the parts of an expanded macro apart.
+    pub(crate) range: TextRange,
     pub(crate) form: Form,
     pub(crate) value: Value,
     pub(crate) parent: Option<usize>,
@@ -180,6 +182,7 @@ impl Builder<'_> {
         trace.exprs.push(Traced {
             body,
             span,
+            range,
             form,
             value,
             parent,

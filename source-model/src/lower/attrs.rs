@@ -27,6 +27,11 @@ pub(crate) fn predicate(attrs: &[Attribute]) -> Option<CfgExpr> {
     }
 }
 
+/// Parses the text between the parentheses of a `cfg!`.
+pub(crate) fn predicate_in(text: &str) -> Option<CfgExpr> {
+    Some(syn::parse_str::<Predicate>(text).ok()?.0)
+}
+
 /// Returns the conjunction of two optional predicates.
 pub(crate) fn both(outer: Option<CfgExpr>, inner: Option<CfgExpr>) -> Option<CfgExpr> {
     match (outer, inner) {

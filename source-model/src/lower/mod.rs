@@ -1,7 +1,7 @@
 //! Lowers Rust source to the IR. Each file is parsed and lowered at once, and no syntax tree is
 //! kept. This is the only module that uses `syn`.
 
-mod attrs;
+pub(crate) mod attrs;
 mod blocks;
 mod build_script;
 mod cfg_if;

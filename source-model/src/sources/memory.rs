@@ -49,6 +49,7 @@ impl Sources {
             n_unreached_files: 0,
             n_cfg_skipped_modules: 0,
             models: Arc::default(),
+            orders: Arc::default(),
             ignored: Ignored::default(),
             cache: Arc::default(),
             macros: Arc::default(),

@@ -1,0 +1,409 @@
+//! Tests the `order` check with paths that keep an order, break it, or cannot be followed.
+
+use interlock_claims::{ControlMode, Manifest, Outcome, run_builds};
+use interlock_source::{Edition, LoadOptions, Sources, Workspace};
+
+const ITEMS: &str = "
+use std::time::Duration;
+pub struct Slot { hook: Box<dyn Fn()> }
+impl Slot {
+    fn remove(&self) {}
+    async fn stop(&self) {}
+    fn start(&self) {}
+    fn check(&self) -> Result<(), ()> { std::env::var(\"A\").map(|_| ()).map_err(|_| ()) }
+    async fn halt(&self) -> Result<(), ()> { self.check()?; self.stop().await; Ok(()) }
+    async fn halt_if(&self, wanted: bool) { if wanted { self.stop().await } }
+    fn with(&self, act: impl FnOnce()) { act() }
+    fn later(&self) -> impl Future<Output = ()> { async move { self.stop().await } }
+}
+macro_rules! off { () => {{ let active = false; active }}; }
+const QUICK: bool = false;
+";
+
+const STOP_BETWEEN: &str =
+    "after = 'Slot::remove'\nrequire = ['Slot::stop']\nbefore = 'Slot::start'";
+
+fn decide_in(workspace: &Workspace, order: &str, within: &str, more: &str) -> Outcome {
+    let manifest = format!(
+        "[target]\npath = '.'\n[[claim]]\nid = 'c'\ntitle = 't'\n\
+         [[claim.check]]\nkind = 'order'\n{order}\nwithin = '{within}'\n{more}"
+    );
+    let manifest =
+        Manifest::parse("audit.toml", &manifest).unwrap_or_else(|error| panic!("{error}"));
+    let mut audit = run_builds(&manifest, &[workspace], ControlMode::Run, &mut |_| ());
+    audit.claims.remove(0).checks.remove(0).outcome
+}
+
+fn decide(order: &str, items: &str, body: &str, more: &str) -> Outcome {
+    let text = format!(
+        "{ITEMS}{items}\npub async fn f(s: &Slot, a: bool, n: u8, d: Duration) -> Result<(), ()> {{\n{body}\n; Ok(()) }}"
+    );
+    let workspace = Workspace::analyse(Sources::of_text("example", Edition::E2024, &text));
+    assert_eq!(workspace.coverage().unparsed, []);
+    decide_in(&workspace, order, "f", more)
+}
+
+/// Checks the status of each body, and lists all that differ.
+#[track_caller]
+fn check(order: &str, items: &str, cases: &[(&str, &str)]) {
+    let wrong = cases.iter().filter_map(|(expected, body)| {
+        let status = decide(order, items, body, "").status;
+        (status.word() != *expected).then(|| format!("{body}: {status:?}, not {expected}"))
+    });
+    let wrong: Vec<String> = wrong.collect();
+    assert!(wrong.is_empty(), "{}", wrong.join("\n"));
+}
+
+#[test]
+fn every_path_counts() {
+    check(
+        STOP_BETWEEN,
+        "",
+        &[
+            ("pass", "s.remove(); s.stop().await; s.start()"),
+            ("fail", "s.remove(); s.start()"),
+            ("fail", "s.stop().await; s.remove(); s.start()"),
+            ("fail", "s.remove(); if a { s.stop().await } s.start()"),
+            ("fail", "s.remove(); s.stop().await; s.remove(); s.start()"),
+            (
+                "pass",
+                "s.remove(); if a { s.stop().await } else { panic!() } s.start()",
+            ),
+            (
+                "fail",
+                "s.remove(); match n { 0 => s.stop().await, _ => {} } s.start()",
+            ),
+            (
+                "fail",
+                "s.remove(); for _ in 0..n { s.stop().await } s.start()",
+            ),
+            (
+                "fail",
+                "loop { s.start(); s.remove(); if n > 1 { continue } s.stop().await }",
+            ),
+            (
+                "pass",
+                "loop { s.start(); s.remove(); if n > 1 { break } s.stop().await }",
+            ),
+            (
+                "fail",
+                "s.remove(); 'b: { if a { break 'b } s.stop().await } s.start()",
+            ),
+            ("vacuous", "s.stop().await; s.start()"),
+            ("vacuous", "s.remove(); if false { s.start() }"),
+        ],
+    );
+}
+
+#[test]
+fn constants_and_flags_decide_branches() {
+    check(
+        STOP_BETWEEN,
+        "",
+        &[
+            (
+                "pass",
+                "s.remove(); if !off!() { s.stop().await } s.start()",
+            ),
+            (
+                "fail",
+                "s.remove(); if off!() && a { s.stop().await } s.start()",
+            ),
+            (
+                "pass",
+                "s.remove(); if !QUICK || a { s.stop().await } s.start()",
+            ),
+            (
+                "pass",
+                "s.remove(); if !cfg!(test) { s.stop().await } s.start()",
+            ),
+            (
+                "unresolved",
+                "s.remove(); if !cfg!(quick) { s.stop().await } s.start()",
+            ),
+            (
+                "fail",
+                "s.remove(); if cfg!(quick) { s.stop().await } s.start()",
+            ),
+            (
+                "pass",
+                "if a { s.remove() } if a { s.stop().await } s.start()",
+            ),
+            (
+                "fail",
+                "let mut b = a; if b { s.remove() } b = n > 1; if b { s.stop().await } s.start()",
+            ),
+            (
+                "fail",
+                "let mut b = true; s.remove(); s.with(|| b = false); if b { s.stop().await } s.start()",
+            ),
+            (
+                "fail",
+                "let mut b = Some(1); s.remove(); b.take(); if b.is_some() { s.stop().await } s.start()",
+            ),
+        ],
+    );
+}
+
+#[test]
+fn a_future_counts_where_it_is_polled_to_its_end() {
+    check(
+        STOP_BETWEEN,
+        "",
+        &[
+            ("fail", "s.remove(); let _ = s.stop(); s.start()"),
+            ("fail", "s.remove(); let f = s.stop(); s.start(); f.await"),
+            (
+                "pass",
+                "let f = Box::pin(s.stop()); s.remove(); f.await; s.start()",
+            ),
+            ("pass", "s.remove(); s.later().await; s.start()"),
+            ("fail", "s.remove(); s.later(); s.start()"),
+            (
+                "fail",
+                "s.remove(); let _ = tokio::time::timeout(d, s.stop()).await; s.start()",
+            ),
+            (
+                "fail",
+                "s.remove(); tokio::select! { _ = s.stop() => {}, _ = tokio::time::sleep(d) => {} } s.start()",
+            ),
+            ("fail", "s.remove(); tokio::spawn(s.stop()); s.start()"),
+            (
+                "fail",
+                "s.remove(); tokio::spawn(async { s.start() }); s.stop().await",
+            ),
+            ("fail", "std::thread::spawn(|| s.remove()); s.start()"),
+            (
+                "fail",
+                "s.remove(); tokio::join!(s.stop(), async { s.start() })",
+            ),
+            (
+                "pass",
+                "s.remove(); tokio::join!(s.stop(), tokio::time::sleep(d)); s.start()",
+            ),
+        ],
+    );
+}
+
+#[test]
+fn callees_and_closures_are_followed() {
+    check(
+        STOP_BETWEEN,
+        "const NEXT: fn(&Slot) = |s| s.start();",
+        &[
+            ("pass", "s.remove(); s.halt().await?; s.start()"),
+            ("fail", "s.remove(); let _ = s.halt().await; s.start()"),
+            (
+                "pass",
+                "s.remove(); if s.halt().await.is_ok() { s.start() }",
+            ),
+            ("pass", "s.remove(); s.halt_if(true).await; s.start()"),
+            ("fail", "s.remove(); s.halt_if(a).await; s.start()"),
+            ("fail", "s.remove(); s.with(|| s.start())"),
+            ("fail", "let go = || s.start(); s.remove(); go()"),
+            (
+                "pass",
+                "s.remove(); let go = || s.start(); s.stop().await; go()",
+            ),
+            ("fail", "s.remove(); Some(s).map(Slot::start)"),
+            (
+                "fail",
+                "let all = [1].iter().map(|_| s.start()); s.remove(); all.count()",
+            ),
+            (
+                "unresolved",
+                "s.remove(); NEXT(s); s.stop().await; s.start()",
+            ),
+        ],
+    );
+}
+
+#[test]
+fn only_code_that_can_reach_an_event_is_a_doubt() {
+    let items = "
+        trait Part { fn act(&self, s: &Slot); fn both(&self, s: &Slot); }
+        impl Part for u8 { fn act(&self, s: &Slot) { s.start() } fn both(&self, s: &Slot) { s.start() } }
+        impl Part for u16 { fn act(&self, _: &Slot) {} fn both(&self, s: &Slot) { s.start() } }
+        fn part() -> Box<dyn Part> { Box::new(1u8) }
+        fn install(s: &mut Slot, t: &'static Slot) { s.hook = Box::new(|| t.start()); }
+        struct Restart<'a>(&'a Slot);
+        impl Drop for Restart<'_> { fn drop(&mut self) { self.0.start() } }
+        fn deep(s: &Slot, n: u8) { if n > 0 { deep(s, n - 1); s.remove() } }";
+    check(
+        STOP_BETWEEN,
+        items,
+        &[
+            (
+                "pass",
+                "s.remove(); other::get().work(); s.stop().await; s.start()",
+            ),
+            (
+                "unresolved",
+                "s.remove(); other::get().start(); s.stop().await; s.start()",
+            ),
+            (
+                "pass",
+                "s.remove(); s.stop().await; other::get().start(); s.start()",
+            ),
+            (
+                "unresolved",
+                "s.remove(); other::get().stop().await; s.start()",
+            ),
+            (
+                "unresolved",
+                "s.remove(); part().act(s); s.stop().await; s.start()",
+            ),
+            ("fail", "s.remove(); part().both(s); s.stop().await"),
+            (
+                "unresolved",
+                "s.remove(); (s.hook)(); s.stop().await; s.start()",
+            ),
+            (
+                "unresolved",
+                "s.remove(); { let _r = Restart(s); } s.stop().await; s.start()",
+            ),
+            (
+                "unresolved",
+                "s.remove(); other::run(|| s.start()); s.stop().await; s.start()",
+            ),
+            (
+                "unresolved",
+                "s.remove(); #[cfg(quick)] s.start(); s.stop().await; s.start()",
+            ),
+            ("fail", "deep(s, n); s.start()"),
+        ],
+    );
+
+    let body = "s.remove(); (s.hook)(); s.stop().await; s.start()";
+    let assumed = "[[claim.assume]]\ncall = 'hook'\nreason = 'it is empty here'";
+    assert_eq!(
+        decide(STOP_BETWEEN, items, body, assumed).status.word(),
+        "pass"
+    );
+}
+
+#[test]
+fn the_entry_and_the_return_are_the_default_ends() {
+    check(
+        "after = 'remove'\nrequire = ['stop', 'start']",
+        "",
+        &[
+            ("pass", "s.check()?; s.remove(); s.stop().await; s.start()"),
+            ("fail", "s.remove(); s.check()?; s.stop().await; s.start()"),
+            ("fail", "s.remove(); s.start(); s.stop().await"),
+            (
+                "fail",
+                "s.remove(); if a { anyhow::bail!(\"no\") } s.stop().await; s.start()",
+            ),
+        ],
+    );
+    check(
+        "require = ['Mutex::lock']\nbefore = 'start'",
+        "static M: std::sync::Mutex<u8> = std::sync::Mutex::new(0);",
+        &[
+            ("pass", "let _g = M.lock().unwrap(); s.start()"),
+            ("fail", "s.start(); let _g = M.lock().unwrap()"),
+        ],
+    );
+}
+
+#[test]
+fn a_constructor_is_an_event_and_a_pattern_is_not() {
+    let order = "after = 'Step::A'\nrequire = ['Step::B']\nbefore = 'Step::C'";
+    check(
+        order,
+        "enum Step { A, B(u8), C { n: u8 } } use Step::B as Second;",
+        &[
+            (
+                "pass",
+                "let mut v = vec![Step::A]; v.extend([Second(1), Step::C { n }])",
+            ),
+            (
+                "fail",
+                "let v = Step::A; if let Step::B(_) = v {} Step::C { n }",
+            ),
+        ],
+    );
+}
+
+#[test]
+fn the_evidence_shows_the_path() {
+    let outcome = decide(
+        STOP_BETWEEN,
+        "",
+        "s.remove();\nif a { s.stop().await }\ns.start()",
+        "",
+    );
+    let [found] = &outcome.evidence[..] else {
+        panic!("{outcome:?}")
+    };
+    let steps: Vec<&str> = found
+        .steps
+        .iter()
+        .map(|step| step.message.as_str())
+        .collect();
+    assert_eq!(
+        steps,
+        ["`Slot::remove` happens here", "the path skips this branch"]
+    );
+    assert_eq!(found.primary.line_text, "s.start()");
+    assert_eq!(outcome.sites.len(), 3);
+}
+
+#[test]
+fn the_orders_of_the_engine_are_proved() {
+    let options = LoadOptions {
+        manifest_path: Some(concat!(env!("CARGO_MANIFEST_DIR"), "/../Cargo.toml").into()),
+        use_cache: false,
+        ..LoadOptions::default()
+    };
+    let workspace = Workspace::load(&options).unwrap();
+    let assumed = "[[claim.assume]]\ncfg = 'feature = \"mutation\"'\nreason = 'only for tests'";
+    let cases = [
+        (
+            "pass",
+            "assignment::remap",
+            "after = 'Step::RetireNode'\nrequire = ['Step::StopSlot']\nbefore = 'Step::SpawnMonitor'",
+        ),
+        (
+            "pass",
+            "assignment::plan",
+            "after = 'Step::RetireNode'\nrequire = ['Step::StopSlot']\nbefore = 'Step::SpawnMonitor'",
+        ),
+        (
+            "pass",
+            "assignment::scale_down",
+            "after = 'Step::RetireNode'\nrequire = ['Step::StopSlot']\nbefore = 'Step::StopCatchup'",
+        ),
+        (
+            "fail",
+            "assignment::remap",
+            "after = 'Step::RetireNode'\nrequire = ['Step::CreateGroup']\nbefore = 'Step::LinkAssignment'",
+        ),
+        (
+            "pass",
+            "Slot::stop",
+            "after = 'CancellationToken::cancel'\nrequire = ['Slot::wait_until_empty']",
+        ),
+        (
+            "pass",
+            "Member::fail",
+            "require = ['step_down']\nbefore = 'set_observer'",
+        ),
+        (
+            "pass",
+            "Store::remove",
+            "require = ['RwLock::write', 'ensure_mutable']\nbefore = 'Store::log'",
+        ),
+    ];
+    for (expected, within, order) in cases {
+        let outcome = decide_in(&workspace, order, within, assumed);
+        assert_eq!(
+            outcome.status.word(),
+            expected,
+            "{within}: {:?} {:#?}",
+            outcome.status,
+            outcome.evidence
+        );
+    }
+}

@@ -1,0 +1,264 @@
+//! Runs closures and futures where they are called, polled, raced or spawned.
+
+use std::rc::Rc;
+
+use super::code::{Code, Kind, Yields};
+use super::paths::{Machine, split};
+use super::state::{Lazy, SiteId, State, Value, absorb, yielding};
+
+impl Machine<'_> {
+    /// Applies what a function outside the workspace does with its operands.
+    pub(super) fn library(&mut self, id: SiteId, values: &[Value], state: State) -> Vec<State> {
+        let (unknown, site) = (Value::Unknown, self.site(id));
+        let (first, last) = (
+            values.first().unwrap_or(&unknown),
+            values.last().unwrap_or(&unknown),
+        );
+        let mask = values.iter().fold(0, |all, own| all | own.mask());
+        let states = match site.kind {
+            Kind::Selects { runs_on, yields } if first.mask() == 0 => {
+                let closure = values.get(1).unwrap_or(&unknown);
+                return self.combinator(
+                    id,
+                    (runs_on, yields),
+                    closure,
+                    state.yielding(first.clone()),
+                );
+            }
+            Kind::Wraps if matches!(first, Value::Tag(_)) => vec![state],
+            Kind::Wraps => return vec![state.yielding(first.clone())],
+            Kind::Races => {
+                let future = values.iter().find(|own| own.mask() != 0).unwrap_or(last);
+                return vec![state.yielding(Value::lazy(id, Lazy::Raced(future.clone()), 0))];
+            }
+            _ if mask == 0 => vec![state],
+            Kind::Drops => vec![state],
+            Kind::Adapts => {
+                return vec![state.yielding(Value::lazy(id, Lazy::Chain(values.to_vec()), 0))];
+            }
+            Kind::Blocks => return self.poll(id, last, state),
+            Kind::CallsOnce => return self.apply(id, last, &[], state),
+            Kind::Spawns => self.detach_all(id, values, vec![state]),
+            Kind::Visits => self.visit(id, values, state),
+            _ => {
+                let kept = Value::lazy(id, Lazy::Lost(id), mask);
+                return yielding(self.escape(id, values, state), &kept);
+            }
+        };
+        yielding(states, &unknown)
+    }
+
+    /// Runs a method of `Option`, `Result` or `bool` on the state's value.
+    fn combinator(
+        &mut self,
+        id: SiteId,
+        (runs_on, yields): (bool, [Yields; 2]),
+        closure: &Value,
+        state: State,
+    ) -> Vec<State> {
+        let (holds, fails) = split(&Code::Unknown, vec![state]);
+        let mut all = Vec::new();
+        for (tag, mut states) in [(true, holds), (false, fails)] {
+            if tag == runs_on {
+                states = self.each(states, |own, state| own.apply(id, closure, &[], state));
+            }
+            match yields[usize::from(tag)] {
+                Yields::Closure => all.extend(states),
+                Yields::Panic => {}
+                kind => {
+                    let value = if kind == Yields::Same {
+                        Value::Tag(tag)
+                    } else {
+                        Value::Unknown
+                    };
+                    all.extend(yielding(self.escape_results(id, states), &value));
+                }
+            }
+        }
+        all
+    }
+
+    fn escape_results(&mut self, id: SiteId, states: Vec<State>) -> Vec<State> {
+        self.each(states, |own, state| {
+            own.escape(id, &[state.value.clone()], state)
+        })
+    }
+
+    /// Runs closures any number of times, in any order.
+    fn visit(&mut self, id: SiteId, values: &[Value], state: State) -> Vec<State> {
+        let (mut known, mut open) = (Vec::new(), vec![state]);
+        while let Some(state) = open.pop() {
+            let Some(state) = absorb(&mut known, state.yielding(Value::Unknown)).cloned() else {
+                continue;
+            };
+            for value in values.iter().filter(|own| own.mask() != 0) {
+                let states = self.apply(id, value, &[], state.clone());
+                open.extend(self.escape_results(id, states));
+            }
+        }
+        known
+    }
+
+    /// Applies closures and futures that are handed to code that is not followed.
+    pub(super) fn escape(&mut self, id: SiteId, values: &[Value], state: State) -> Vec<State> {
+        let mask = values.iter().fold(0, |all, own| all | own.mask());
+        let why = "a closure or future that can reach an event is handed on here";
+        self.guess(id, mask, why, state)
+    }
+
+    /// Calls a value.
+    pub(super) fn apply(
+        &mut self,
+        id: SiteId,
+        value: &Value,
+        arguments: &[Value],
+        state: State,
+    ) -> Vec<State> {
+        let Value::Lazy(lazy, mask, _) = value else {
+            return yielding(self.escape(id, arguments, state), &Value::Unknown);
+        };
+        match &**lazy {
+            Lazy::Part(function, part, captures) if !self.is_future(value) => {
+                self.enter(id, (*function, *part, captures.clone()), arguments, state)
+            }
+            Lazy::Item(site) => self.call(*site, arguments, state),
+            Lazy::Chain(closures) => self.visit(id, closures, state),
+            Lazy::Lost(site) => {
+                let mask = arguments.iter().fold(*mask, |all, own| all | own.mask());
+                let why = "this closure or future is stored, and may reach an event";
+                self.guess(*site, mask, why, state.yielding(value.clone()))
+            }
+            _ => yielding(
+                self.escape(id, std::slice::from_ref(value), state),
+                &Value::Unknown,
+            ),
+        }
+    }
+
+    fn is_future(&self, value: &Value) -> bool {
+        let Value::Lazy(lazy, ..) = value else {
+            return false;
+        };
+        match &**lazy {
+            Lazy::Part(function, part, _) => {
+                self.program.functions[function].parts[*part].is_future
+            }
+            Lazy::Item(_) | Lazy::Chain(_) => false,
+            _ => true,
+        }
+    }
+
+    /// Polls a value to its end.
+    pub(super) fn poll(&mut self, id: SiteId, value: &Value, state: State) -> Vec<State> {
+        let Value::Lazy(lazy, ..) = value else {
+            return vec![state.yielding(Value::Unknown)];
+        };
+        match &**lazy {
+            Lazy::Part(function, part, captures) if self.is_future(value) => {
+                self.enter(id, (*function, *part, captures.clone()), &[], state)
+            }
+            Lazy::Pending(site, values) => self.run(*site, values, true, state),
+            Lazy::Returned(site, inner) => {
+                let named = self.events.named(&self.site(*site).paths);
+                self.dispatch(*site, state, |own, target, state| {
+                    let named = named | own.events.named(&own.program.functions[&target].paths);
+                    own.around(*site, named, state, |own, state| own.poll(id, inner, state))
+                })
+            }
+            Lazy::Raced(inner) => {
+                let done = yielding(self.poll(id, inner, state.clone()), &Value::Tag(true));
+                let mut late = self.detach(id, inner, state);
+                for state in &mut late {
+                    state.note(|| Rc::new(self.step_at(id, "the time limit cancels this future")));
+                }
+                [done, yielding(late, &Value::Tag(false))].concat()
+            }
+            Lazy::Lost(_) => yielding(self.apply(id, value, &[], state), &Value::Unknown),
+            _ => yielding(
+                self.escape(id, std::slice::from_ref(value), state),
+                &Value::Unknown,
+            ),
+        }
+    }
+
+    pub(super) fn detach_all(
+        &mut self,
+        id: SiteId,
+        values: &[Value],
+        mut states: Vec<State>,
+    ) -> Vec<State> {
+        for value in values.iter().filter(|own| own.mask() != 0) {
+            states = self.each(states, |own, state| own.detach(id, value, state));
+        }
+        states
+    }
+
+    /// Runs a task or a cancelled future. It can start or break an obligation of the code that goes
+    /// on here, but cannot fulfil one.
+    fn detach(&mut self, id: SiteId, value: &Value, state: State) -> Vec<State> {
+        let n_opened = self.n_opened;
+        let exits = if self.is_future(value) {
+            self.poll(id, value, state.clone())
+        } else {
+            let states = self.apply(id, value, &[], state.clone());
+            self.each(states, |own, state| {
+                own.poll(id, &state.value.clone(), state)
+            })
+        };
+        let origin = state.open.map(|open| open.origin);
+        let is_new = |exit: &State| exit.open.is_some_and(|open| Some(open.origin) != origin);
+        let mut states: Vec<State> = exits.into_iter().filter(is_new).collect();
+
+        let why = "this code starts the obligation, and may not have fulfilled it yet";
+        if let Some(doubt) = self.doubt(id, why).filter(|_| n_opened != self.n_opened) {
+            let mut midway = state.clone();
+            self.reopen(id, &mut midway);
+            midway.doubt(&doubt);
+            states.push(midway);
+        }
+        let mut states = yielding(states, &state.value);
+        states.push(state);
+        states
+    }
+
+    /// Polls futures concurrently. Any two of them may end in either order.
+    pub(super) fn join(
+        &mut self,
+        id: SiteId,
+        futures: &[Value],
+        is_try: bool,
+        state: State,
+    ) -> Vec<State> {
+        let mut all = Vec::new();
+        for (at, future) in futures.iter().enumerate() {
+            let others = [&futures[..at], &futures[at + 1..]].concat();
+            let midway = self.detach_all(id, &others, vec![state.clone()]);
+            let done = self.each(midway, |own, state| own.poll(id, future, state));
+            if is_try {
+                let failed = self.detach_all(id, &others, split(&Code::Unknown, done).1);
+                all.extend(yielding(failed, &Value::Tag(false)));
+            }
+        }
+        for ordered in [
+            Vec::from_iter(futures),
+            Vec::from_iter(futures.iter().rev()),
+        ] {
+            let mut states = vec![state.clone()];
+            for future in ordered {
+                states = self.each(states, |own, state| own.poll(id, future, state));
+                if is_try {
+                    states = split(&Code::Unknown, states).0;
+                }
+            }
+            all.extend(yielding(
+                states,
+                &if is_try {
+                    Value::Tag(true)
+                } else {
+                    Value::Unknown
+                },
+            ));
+        }
+        all
+    }
+}

@@ -1,0 +1,191 @@
+//! The state of a path: the progress of the obligation, and the values known on the way.
+
+use std::collections::BTreeMap;
+use std::rc::Rc;
+
+use super::code::Var;
+use super::events::Mask;
+use super::{OrderDoubt, OrderStep};
+use crate::span::Span;
+
+/// The depth to which closures and futures inside each other are tracked.
+const DEPTH_MAX: u8 = 6;
+
+/// The number of steps kept for a path.
+const STEPS_MAX: usize = 12;
+
+/// A site, as its function and its index there.
+pub(super) type SiteId = (u32, usize);
+
+/// A value, as far as it matters to an order.
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Value {
+    #[default]
+    Unknown,
+    /// `true`, `Some` or `Ok`; or their opposites.
+    Tag(bool),
+    /// A closure or future that reaches no event.
+    Inert,
+    /// A closure or future, with the events that it may reach and its depth.
+    Lazy(Rc<Lazy>, Mask, u8),
+}
+
+/// Code that runs when a value is called or polled.
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Lazy {
+    /// A closure or async block: its function, its part and its captures.
+    Part(u32, usize, BTreeMap<Var, Value>),
+    /// A function or constructor.
+    Item(SiteId),
+    /// The future of a call that has not run yet, with its operands.
+    Pending(SiteId, Vec<Value>),
+    /// The future that a call has returned. The call is an event when the future is polled.
+    Returned(SiteId, Value),
+    /// A future that may be cancelled.
+    Raced(Value),
+    /// An iterator with the closures of its adapters.
+    Chain(Vec<Value>),
+    /// A value that is not tracked since the site.
+    Lost(SiteId),
+}
+
+impl Value {
+    pub(super) fn mask(&self) -> Mask {
+        match self {
+            Value::Lazy(_, mask, _) => *mask,
+            _ => 0,
+        }
+    }
+
+    /// Returns the value for code that reaches `own` by itself.
+    pub(super) fn lazy(site: SiteId, lazy: Lazy, own: Mask) -> Value {
+        let inner: Vec<&Value> = match &lazy {
+            Lazy::Part(_, _, captures) => captures.values().collect(),
+            Lazy::Pending(_, all) | Lazy::Chain(all) => all.iter().collect(),
+            Lazy::Returned(_, one) | Lazy::Raced(one) => vec![one],
+            Lazy::Item(_) | Lazy::Lost(_) => Vec::new(),
+        };
+        let mask = inner.iter().fold(own, |all, value| all | value.mask());
+        let depths = inner.iter().map(|value| match value {
+            Value::Lazy(_, _, depth) => depth + 1,
+            _ => 0,
+        });
+        match depths.max().unwrap_or(0) {
+            // A closure without events may still call the closures that it is given.
+            0 if mask == 0 && !matches!(lazy, Lazy::Part(..) | Lazy::Item(_)) => Value::Inert,
+            DEPTH_MAX.. => Value::Lazy(Rc::new(Lazy::Lost(site)), mask, 0),
+            depth => Value::Lazy(Rc::new(lazy), mask, depth),
+        }
+    }
+}
+
+/// An obligation that is not fulfilled yet.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(super) struct Open {
+    /// The number of required events that have happened.
+    pub(super) n_done: usize,
+    /// The event or call that started the obligation. `None` if it was open on entry.
+    pub(super) origin: Option<Span>,
+    /// The callee that left the obligation open.
+    pub(super) via: Option<u32>,
+}
+
+/// The state of all paths that agree on the obligation. It keeps the steps of one of them.
+#[derive(Clone, Debug, Default)]
+pub(super) struct State {
+    pub(super) open: Option<Open>,
+    /// The code that was not followed, and without which the obligation might not be open.
+    pub(super) doubt: Option<Rc<OrderDoubt>>,
+    /// The `cfg!` because of which only another build takes the path.
+    pub(super) other_build: Option<Rc<OrderDoubt>>,
+    /// The value of the last expression.
+    pub(super) value: Value,
+    /// The operands of the calls that are being evaluated.
+    pub(super) stack: Vec<Value>,
+    pub(super) facts: BTreeMap<Var, Value>,
+    pub(super) steps: Vec<Rc<OrderStep>>,
+}
+
+impl State {
+    pub(super) fn yielding(self, value: Value) -> State {
+        State { value, ..self }
+    }
+
+    pub(super) fn n_done(&self) -> Option<usize> {
+        self.open.map(|open| open.n_done)
+    }
+
+    pub(super) fn close(&mut self) {
+        (self.open, self.doubt) = (None, None);
+        self.steps.clear();
+    }
+
+    pub(super) fn set(&mut self, variable: Var, value: Value) {
+        match value {
+            Value::Unknown => self.facts.remove(&variable),
+            value => self.facts.insert(variable, value),
+        };
+    }
+
+    pub(super) fn forget_tag(&mut self, variable: Var) {
+        if matches!(self.facts.get(&variable), Some(Value::Tag(_))) {
+            self.facts.remove(&variable);
+        }
+    }
+
+    /// Adds a step if an obligation is open. A long path keeps its first step and its last ones.
+    pub(super) fn note(&mut self, step: impl FnOnce() -> Rc<OrderStep>) {
+        if self.open.is_some() {
+            if self.steps.len() == STEPS_MAX {
+                self.steps.remove(1);
+            }
+            self.steps.push(step());
+        }
+    }
+
+    /// Marks an open obligation as resting on code that was not followed.
+    pub(super) fn doubt(&mut self, doubt: &Rc<OrderDoubt>) {
+        if self.open.is_some() {
+            self.doubt.get_or_insert_with(|| Rc::clone(doubt));
+        }
+    }
+
+    fn agrees_with(&self, other: &State) -> bool {
+        let has_events = |(_, value): &(&Var, &Value)| value.mask() != 0;
+        self.open == other.open
+            && self.doubt.is_some() == other.doubt.is_some()
+            && self.other_build.is_some() == other.other_build.is_some()
+            && self.value == other.value
+            && self.stack == other.stack
+            && (self.facts.iter().filter(has_events)).eq(other.facts.iter().filter(has_events))
+    }
+}
+
+/// Adds a state to a set. States that agree on the obligation keep only their common facts, which
+/// bounds the set. Returns the changed member.
+pub(super) fn absorb(states: &mut Vec<State>, state: State) -> Option<&State> {
+    let Some(at) = states.iter().position(|known| known.agrees_with(&state)) else {
+        states.push(state);
+        return states.last();
+    };
+    let (n_facts, facts) = (states[at].facts.len(), &mut states[at].facts);
+    facts.retain(|variable, value| state.facts.get(variable) == Some(value));
+    (facts.len() < n_facts).then(|| &states[at])
+}
+
+pub(super) fn merged(all: impl IntoIterator<Item = State>) -> Vec<State> {
+    let mut states = Vec::new();
+    for state in all {
+        absorb(&mut states, state);
+    }
+    states
+}
+
+/// Returns the states with the given value.
+pub(super) fn yielding(states: Vec<State>, value: &Value) -> Vec<State> {
+    merged(
+        states
+            .into_iter()
+            .map(|state| state.yielding(value.clone())),
+    )
+}
