@@ -6,3 +6,4 @@ pub(crate) mod graph_acyclic;
 pub(crate) mod lint_absent;
 pub(crate) mod lock_not_acquired_while;
 pub(crate) mod lock_not_reachable;
+pub(crate) mod order;
