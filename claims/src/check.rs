@@ -1,24 +1,50 @@
 //! Runs one check of a claim against a workspace.
 
-use interlock_source::{Acquisition, Function};
+use interlock_source::{Acquisition, DeclaredOrder, Function};
 
 use crate::checks::{
     call_absent_under_lock, call_present, graph_acyclic, lint_absent, lock_not_acquired_while,
-    lock_not_reachable,
+    lock_not_reachable, order,
 };
 use crate::doubts::CheckContext;
 use crate::outcome::{Outcome, Status};
-use crate::{CheckKind, Method, subject};
+use crate::{CheckKind, Method, OrderRule, Symbol, subject};
 
 /// Runs a static check. A model or test is reported as not run.
 pub(crate) fn run(context: &CheckContext<'_, '_>, method: &Method) -> Outcome {
     let not_run = |why: &str| Outcome::without_sites(Status::NotRun(why.to_owned()));
     match method {
         Method::Function(kind) => run_in_functions(context, kind),
-        Method::Order { .. } => not_run("orders cannot be checked"),
+        Method::Order { within, order } => run_order(context, within, order),
         Method::GraphAcyclic { module } => graph_acyclic::check(context, module.as_deref()),
         Method::Model(_) | Method::Test(_) => not_run("this audit does not run models and tests"),
         Method::Incomplete { why, .. } => not_run(why),
+    }
+}
+
+/// Resolves the functions and the order that a check names, then runs the check.
+fn run_order(context: &CheckContext<'_, '_>, within: &Symbol, rule: &OrderRule) -> Outcome {
+    let workspace = context.analysis.workspace;
+    let order = match rule.clone() {
+        OrderRule::Declared(id) => {
+            let mut declared = workspace.declared_orders().iter();
+            let found = declared.find(|order| order.id == id).cloned();
+            found.ok_or_else(|| format!("the configuration has no `[[order]]` with the id `{id}`"))
+        }
+        OrderRule::Stated {
+            after,
+            require,
+            before,
+        } => Ok(DeclaredOrder {
+            after,
+            require,
+            before,
+            ..DeclaredOrder::default()
+        }),
+    };
+    match (order, subject::functions(workspace, within)) {
+        (Ok(order), Ok(functions)) => order::check(context, &order, &functions),
+        (Err(why), _) | (_, Err(why)) => Outcome::without_sites(Status::Unresolved(why)),
     }
 }
 

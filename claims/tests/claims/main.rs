@@ -5,4 +5,5 @@
 mod audits;
 mod doubts;
 mod manifests;
+mod orders;
 mod soundness;
