@@ -242,6 +242,11 @@ pub(crate) struct CheckArgs {
     /// counts and locations
     #[arg(long)]
     pub(crate) stats: bool,
+    /// Instead of findings, list orders of calls that most of the code keeps, as `[[order]]` tables
+    #[arg(long, conflicts_with_all = [
+        "message_format", "since", "in_diff", "each_feature", "also_check", "packages", "exclude",
+    ])]
+    pub(crate) propose: bool,
     /// Colour in human output
     #[arg(long, value_enum, default_value_t)]
     pub(crate) color: Color,

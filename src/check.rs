@@ -29,6 +29,9 @@ pub(crate) fn run(args: &CheckArgs, paths: &[PathBuf]) -> anyhow::Result<Outcome
     let targets = targets(&args.message_format, &FORMATS)?;
     let fail_on = args.fail_on.as_deref().map(parse_level).transpose()?;
     let (sources, settings, scope) = Scope::read(args, paths)?;
+    if args.propose {
+        return crate::propose::run(sources, &settings, &args.workspace, start);
+    }
     let threshold = if args.levels.denies_warnings {
         settings.fail_on.min(Level::Warn)
     } else {

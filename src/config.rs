@@ -1,12 +1,13 @@
 //! The configuration in `interlock.toml` or `[workspace.metadata.interlock]`: lint levels, the
-//! failure threshold, the user's library models, and the tests that `cargo interlock model` runs.
+//! failure threshold, the user's library models and orders, and the tests that
+//! `cargo interlock model` runs.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use interlock_lints::{Config, Level, find, lints_after, normalised_id};
 use interlock_model_runner::{ModelKind, Suite};
-use interlock_source::UserModel;
+use interlock_source::{DeclaredOrder, UserModel};
 use serde::Deserialize;
 use toml::Spanned;
 
@@ -28,6 +29,7 @@ pub(crate) struct Settings {
     /// The lint levels of individual packages, by package name.
     pub(crate) packages: BTreeMap<String, BTreeMap<String, Level>>,
     pub(crate) models: Vec<UserModel>,
+    pub(crate) orders: Vec<DeclaredOrder>,
     pub(crate) suites: Vec<Suite>,
 }
 
@@ -39,6 +41,8 @@ struct RawConfig {
     fail_on: Option<String>,
     #[serde(default)]
     model: Vec<RawLibraryModel>,
+    #[serde(default)]
+    order: Vec<RawOrder>,
     #[serde(default, rename = "model-suite")]
     suites: Vec<RawSuite>,
     #[serde(rename = "lints-as-of")]
@@ -86,6 +90,17 @@ struct RawLibraryModel {
     files: Vec<String>,
 }
 
+/// An `[[order]]` table: calls that must come between two others.
+#[derive(Debug, Deserialize)]
+struct RawOrder {
+    id: String,
+    after: Option<String>,
+    require: Vec<String>,
+    before: Option<String>,
+    within: Option<String>,
+    reason: Option<String>,
+}
+
 /// A manifest that may hold the configuration.
 #[derive(Debug, Default, Deserialize)]
 struct Manifest {
@@ -103,12 +118,13 @@ struct Metadata {
     interlock: Option<RawConfig>,
 }
 
-const KEYS: [&str; 6] = [
+const KEYS: [&str; 7] = [
     "lints",
     "fail-on",
     "lints-as-of",
     "model",
     "model-suite",
+    "order",
     "package",
 ];
 const SUITE_KEYS: [&str; 7] = [
@@ -120,6 +136,7 @@ const SUITE_KEYS: [&str; 7] = [
     "lib",
     "own-tests",
 ];
+const ORDER_KEYS: [&str; 6] = ["id", "after", "require", "before", "within", "reason"];
 const MODEL_KEYS: [&str; 3] = ["crate", "source", "files"];
 
 /// Reads the configuration of a workspace. An unknown key, lint or attribute is an error with a
@@ -192,6 +209,7 @@ fn check_keys(table: &toml::Table, file: &Path) -> Result<(), UsageError> {
     for (list, known) in [
         ("model", MODEL_KEYS.as_slice()),
         ("model-suite", SUITE_KEYS.as_slice()),
+        ("order", ORDER_KEYS.as_slice()),
     ] {
         let tables = table
             .get(list)
@@ -244,6 +262,7 @@ fn settings_from_raw(written: RawConfig, text: &str, file: &Path) -> anyhow::Res
         as_of,
         packages,
         models,
+        orders: orders_of(written.order, file)?,
         suites,
     })
 }
@@ -315,6 +334,43 @@ fn lower_newer_lints(
             .map(|lint| (lint.id.to_owned(), lint.level.min(Level::Note))),
     );
     Ok((release, newer.iter().map(|lint| lint.id).collect()))
+}
+
+fn orders_of(written: Vec<RawOrder>, file: &Path) -> Result<Vec<DeclaredOrder>, UsageError> {
+    let mut orders: Vec<DeclaredOrder> = Vec::new();
+    for RawOrder {
+        id,
+        after,
+        require,
+        before,
+        within,
+        reason,
+    } in written
+    {
+        let order = DeclaredOrder {
+            id,
+            after,
+            require,
+            before,
+            within,
+            reason,
+        };
+        let is_blank = |name: &str| name.trim().is_empty();
+        let problem = if is_blank(&order.id) || order.events().any(is_blank) {
+            "has an empty name"
+        } else if order.require.is_empty() {
+            "requires nothing: list at least one call in `require`"
+        } else if order.after.is_none() && order.before.is_none() {
+            "needs `after`, `before` or both"
+        } else if orders.iter().any(|known| known.id == order.id) {
+            "is declared twice"
+        } else {
+            orders.push(order);
+            continue;
+        };
+        return Err(bad(file, &format!("the order `{}` {problem}", order.id)));
+    }
+    Ok(orders)
 }
 
 fn suite(written: RawSuite) -> Suite {

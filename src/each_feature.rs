@@ -88,7 +88,9 @@ impl Builds {
                 &flags
             };
             progress(args.quiet, &format!("analysing the build with {name}"));
-            let sources = sources.with_models(settings.models.clone());
+            let sources = sources
+                .with_models(settings.models.clone())
+                .with_orders(settings.orders.clone());
             let other = Workspace::analyse(sources.ignoring(&args.without));
             let found = levels.run_by_place(&other);
             if flags.is_empty() {

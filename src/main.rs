@@ -19,6 +19,7 @@ mod model_failures;
 mod model_overlay;
 mod model_progress;
 mod output;
+mod propose;
 mod provenance;
 mod run;
 mod setup;

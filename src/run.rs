@@ -26,6 +26,7 @@ pub(crate) fn analyse(
     let workspace = Workspace::analyse(
         sources
             .with_models(settings.models.clone())
+            .with_orders(settings.orders.clone())
             .ignoring(&args.without),
     );
     for note in workspace.cache_notes() {
@@ -43,6 +44,20 @@ pub(crate) fn analyse(
     );
     if let Some(hint) = workspace.features_hint() {
         print_stderr(&format!("warning: {hint}"));
+    }
+    for order in workspace.declared_orders() {
+        for name in workspace.unmatched_names(order) {
+            let paths: Vec<&str> = workspace
+                .functions()
+                .iter()
+                .map(|own| own.path.as_str())
+                .collect();
+            print_stderr(&format!(
+                "warning: the order `{}` names `{name}`, which matches nothing in the workspace{}",
+                order.id,
+                config::suggestion(name, &paths)
+            ));
+        }
     }
     workspace
 }

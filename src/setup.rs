@@ -5,7 +5,7 @@ use std::path::Path;
 use clap::CommandFactory;
 use clap_mangen::Man;
 use interlock_lints::{latest_release, lints};
-use interlock_reports::visible;
+use interlock_reports::{order_table, visible};
 use interlock_source::Sources;
 
 use crate::args::{Cli, RootArgs, WorkspaceArgs};
@@ -85,6 +85,10 @@ pub(crate) fn show_config(args: &RootArgs) -> anyhow::Result<Outcome> {
                 .iter()
                 .map(|(lint, (level, origin))| line(lint, level, &name(origin))),
         );
+    }
+
+    for order in &settings.orders {
+        text += &format!("\n# {file}\n{}", order_table(order));
     }
 
     text += &format!(

@@ -41,6 +41,7 @@ const RELEASES: [((u32, u32), &[&str]); 2] = [
             "callback-under-lock",
             "cancel-unsafe-in-select",
             "check-then-act",
+            "declared-order",
             "endless-join",
             "futurelock",
             "guard-held-over-blocking-wait",

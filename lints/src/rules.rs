@@ -25,6 +25,7 @@ rules! {
     check_then_act,
     dashmap_guard_reentry,
     dashmap_mutation_in_iteration,
+    declared_order,
     dropped_task_handle,
     endless_join,
     futurelock,

@@ -25,6 +25,7 @@ mod model_text;
 mod model_words;
 mod overview;
 mod place;
+mod proposals;
 mod rustc_json;
 #[cfg(test)]
 mod sample;
@@ -54,6 +55,7 @@ pub use model_markdown::model_markdown;
 pub use model_text::{ModelTextStyle, model_steps_text, model_text};
 pub use overview::{overview, short};
 pub use place::{Files, RepositoryFiles};
+pub use proposals::{order_table, proposals};
 pub use rustc_json::rustc_json;
 pub use sarif::sarif;
 pub use stats_text::stats;

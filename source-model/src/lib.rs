@@ -95,7 +95,7 @@ pub use locks::{
     Root, Wait,
 };
 pub use objects::Aliasing;
-pub use orders::{Breach, DeclaredOrder, OrderDoubt, OrderPaths, OrderStep};
+pub use orders::{Breach, DeclaredOrder, Habit, OrderDoubt, OrderPaths, OrderStep};
 pub use project::{Edition, LoadError, LoadOptions, Membership};
 pub use prover::{Answer, Doubt, DoubtStep, Goal, LiveCall, Prover, Question, Subject};
 pub use sources::{SourceFile, Sources, in_pool};

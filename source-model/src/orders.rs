@@ -5,9 +5,11 @@
 //! that can reach an order's events. `paths`, `invoke` and `deferred` run that code on the states of
 //! the order's automaton (`state`), and summarise each callee once for each state and arguments.
 
+mod breaches;
 mod code;
 mod deferred;
 mod events;
+mod habits;
 mod invoke;
 mod lower;
 mod paths;
@@ -24,6 +26,7 @@ use crate::workspace::{Function, Workspace};
 
 pub(crate) use code::Program;
 use events::{AFTER, BEFORE};
+pub use habits::Habit;
 use paths::Machine;
 
 /// A rule that the user declares: on every path from an `after` event to the next `before` event,

@@ -58,6 +58,7 @@ impl KnownFindings {
                 let before = Workspace::analyse(
                     before
                         .with_models(settings.models.clone())
+                        .with_orders(settings.orders.clone())
                         .ignoring(&args.workspace.without),
                 );
                 let mut report = levels.run_by_place(&before);

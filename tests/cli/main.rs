@@ -11,6 +11,7 @@ mod formats;
 mod harness;
 mod install;
 mod limits;
+mod orders;
 #[cfg(unix)]
 mod recipes;
 mod robustness;

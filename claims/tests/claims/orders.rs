@@ -228,6 +228,9 @@ fn only_code_that_can_reach_an_event_is_a_doubt() {
         fn install(s: &mut Slot, t: &'static Slot) { s.hook = Box::new(|| t.start()); }
         struct Restart<'a>(&'a Slot);
         impl Drop for Restart<'_> { fn drop(&mut self) { self.0.start() } }
+        type Job = std::pin::Pin<Box<dyn Future<Output = ()>>>;
+        fn queue(jobs: &mut Vec<Job>, t: &'static Slot) { jobs.push(Box::pin(async { t.start() })) }
+        fn next() -> Option<Job> { None }
         fn deep(s: &Slot, n: u8) { if n > 0 { deep(s, n - 1); s.remove() } }";
     check(
         STOP_BETWEEN,
@@ -270,6 +273,10 @@ fn only_code_that_can_reach_an_event_is_a_doubt() {
                 "unresolved",
                 "s.remove(); #[cfg(quick)] s.start(); s.stop().await; s.start()",
             ),
+            (
+                "unresolved",
+                "s.remove(); next().unwrap().await; s.stop().await; s.start()",
+            ),
             ("fail", "deep(s, n); s.start()"),
         ],
     );
@@ -279,6 +286,16 @@ fn only_code_that_can_reach_an_event_is_a_doubt() {
     assert_eq!(
         decide(STOP_BETWEEN, items, body, assumed).status.word(),
         "pass"
+    );
+}
+
+#[test]
+fn an_assumption_neither_supplies_nor_denies_a_required_event() {
+    let body = "s.remove(); other::get().stop().await; s.start()";
+    let assumed = "[[claim.assume]]\ncall = 'stop'\nreason = 'it is harmless'";
+    assert_eq!(
+        decide(STOP_BETWEEN, "", body, assumed).status.word(),
+        "unresolved"
     );
 }
 
@@ -384,6 +401,17 @@ fn the_orders_of_the_engine_are_proved() {
             "pass",
             "Slot::stop",
             "after = 'CancellationToken::cancel'\nrequire = ['Slot::wait_until_empty']",
+        ),
+        // The flush awaits a boxed future that the file system returns.
+        (
+            "unresolved",
+            "Stream::take_snapshot",
+            "require = ['Stream::flush']\nbefore = 'Schedule::install'",
+        ),
+        (
+            "pass",
+            "Shared::fail",
+            "require = ['latch', 'abort']\nbefore = 'on_write_error'",
         ),
         (
             "pass",

@@ -5,6 +5,8 @@ use interlock_lints::{Config, Finding, Level, Lint, lints, run};
 use interlock_lockgraph::LockGraph;
 use interlock_source::{Edition, Sources, Workspace};
 
+use crate::marked::orders_in;
+
 /// A code block from a lint's documentation.
 struct Example {
     fires: bool,
@@ -110,7 +112,8 @@ fn reported(workspace: &Workspace, findings: &[&Finding]) -> Vec<Expectation> {
 
 /// Compares the findings for an example with its markers. `Err` describes the difference.
 fn judge(lint: &Lint, example: &Example) -> Result<(), String> {
-    let workspace = Workspace::analyse(Sources::of_text("example", Edition::E2021, &example.text));
+    let sources = Sources::of_text("example", Edition::E2021, &example.text);
+    let workspace = Workspace::analyse(sources.with_orders(orders_in(&example.text)));
     if !workspace.coverage().unparsed.is_empty() {
         return Err(format!(
             "does not parse: {:?}",

@@ -10,6 +10,7 @@ mod causes;
 mod check_then_act;
 mod closures_and_futures;
 mod construction;
+mod declared_order;
 mod dominators;
 mod drops_under_guard;
 mod elements;

@@ -2,13 +2,14 @@
 
 use interlock_lints::{Config, Level, lints, run_by_place};
 use interlock_lockgraph::LockGraph;
-use interlock_source::{Edition, Sources, Workspace};
+use interlock_source::{DeclaredOrder, Edition, Sources, Workspace};
 
 /// Checks that `lint`, set to `warn`, reports exactly the lines of `text` that end in `//~ warn` or
 /// `//~ note`, at that level. Words after the level must occur in the finding's message or steps.
 #[track_caller]
 pub(crate) fn check(lint: &str, text: &str) {
-    let workspace = Workspace::analyse(Sources::of_text("example", Edition::E2021, text));
+    let sources = Sources::of_text("example", Edition::E2021, text);
+    let workspace = Workspace::analyse(sources.with_orders(orders_in(text)));
     assert_eq!(workspace.coverage().unparsed, [], "the source must parse");
     let level = |id| {
         if id == lint {
@@ -56,4 +57,27 @@ pub(crate) fn check(lint: &str, text: &str) {
             "no `{words}` in {all:#?}"
         );
     }
+}
+
+/// Reads the `[[order]]` tables that a source text has in its comments.
+pub(crate) fn orders_in(text: &str) -> Vec<DeclaredOrder> {
+    let order = |table: &str| {
+        let values = |key: &str| -> Vec<String> {
+            let start = format!("// {key} = ");
+            let line = table
+                .lines()
+                .find_map(|line| line.trim().strip_prefix(&start));
+            let quoted = line.unwrap_or_default().split('"').skip(1).step_by(2);
+            quoted.map(str::to_owned).collect()
+        };
+        DeclaredOrder {
+            id: values("id").concat(),
+            after: values("after").pop(),
+            require: values("require"),
+            before: values("before").pop(),
+            within: values("within").pop(),
+            reason: None,
+        }
+    };
+    text.split("// [[order]]").skip(1).map(order).collect()
 }

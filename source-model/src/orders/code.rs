@@ -74,6 +74,8 @@ pub(super) struct Site {
     /// The workspace functions that may run although the call is not resolved to them.
     pub(super) guesses: Vec<u32>,
     pub(super) output: Output,
+    /// `true` if the call is made for its effect: it yields nothing, or its result is dropped.
+    pub(super) is_command: bool,
 }
 
 /// The result of a call, as far as it decides when the call's work is done.

@@ -109,6 +109,16 @@ impl Machine<'_> {
         )
     }
 
+    /// Returns the doubt about a site that may be a required event. No assumption removes it.
+    fn lasting_doubt(&self, id: SiteId) -> Rc<OrderDoubt> {
+        let why = "the required event may happen here, which an assumption cannot establish";
+        let (name, path) = (self.site(id).name, None);
+        Rc::new(OrderDoubt {
+            at: self.step_at(id, why),
+            subject: Subject::Call { name, path },
+        })
+    }
+
     pub(super) fn doubt_about(
         &self,
         id: SiteId,
@@ -148,8 +158,15 @@ impl Machine<'_> {
             state.note(|| step);
         }
         if state.n_done() == Some(order.require.len()) {
+            self.note_fulfilled(state);
             state.close();
         }
+    }
+
+    fn note_fulfilled(&mut self, state: &State) {
+        let via = state.open.and_then(|open| open.via);
+        self.fulfilled
+            .extend(via.map(|via| (self.frame.function, via)));
     }
 
     pub(super) fn reopen(&mut self, id: SiteId, state: &mut State) {
@@ -171,7 +188,13 @@ impl Machine<'_> {
         why: &str,
         mut state: State,
     ) -> Vec<State> {
+        let may_fulfil = state
+            .n_done()
+            .is_some_and(|n_done| mask & required(n_done) != 0);
         let Some(doubt) = (mask != 0).then(|| self.doubt(id, why)).flatten() else {
+            if may_fulfil {
+                state.doubt(&self.lasting_doubt(id));
+            }
             return vec![state];
         };
         self.n_effects += 1;
@@ -188,10 +211,7 @@ impl Machine<'_> {
                 self.breach(&early, self.step_at(id, format!("`{name}` may be reached")));
             }
         }
-        if state
-            .n_done()
-            .is_some_and(|n_done| mask & required(n_done) != 0)
-        {
+        if may_fulfil {
             state.doubt(&doubt);
         }
         states.push(state);
@@ -284,6 +304,9 @@ impl Machine<'_> {
         };
         self.n_effects += usize::from(summary.has_events);
         self.n_opened += usize::from(summary.opens);
+        if !summary.opens && summary.exits.iter().any(|exit| exit.open.is_none()) {
+            self.note_fulfilled(&state);
+        }
 
         let routine = &self.program.functions[&function];
         let via = (part + 1 == routine.parts.len()).then_some(function);
@@ -467,7 +490,12 @@ impl Machine<'_> {
             self.frame
                 .found
                 .extend(new.filter(|own| own.breach.doubt.is_none()));
-            for exit in states.iter_mut().filter(|exit| exit.doubt.is_some()) {
+            let origin = state.open.map(|open| open.origin);
+            let is_new = |exit: &State| exit.open.map(|open| open.origin) != origin;
+            for exit in states
+                .iter_mut()
+                .filter(|exit| exit.doubt.is_some() && is_new(exit))
+            {
                 *exit = state.clone().yielding(Value::Unknown);
             }
         }
@@ -515,7 +543,8 @@ impl Machine<'_> {
                 match &doubt {
                     _ if is_common(&exit) => {}
                     Some(doubt) => exit.doubt(doubt),
-                    None => exit = state.clone().yielding(Value::Unknown),
+                    None if state.open.is_some() => exit.doubt(&self.lasting_doubt(id)),
+                    None => exit.close(),
                 }
                 all.push(exit);
             }

@@ -291,7 +291,9 @@ impl<'a> Lowerer<'a> {
                 }
                 StmtKind::Expr(expr) => {
                     has_value = stmt.cfg.is_some() && stmt.range.end == expr.range.end;
-                    codes.push(self.expr(expr));
+                    let code = self.expr(expr);
+                    self.discard(&code);
+                    codes.push(code);
                 }
             }
         }
@@ -316,6 +318,9 @@ impl<'a> Lowerer<'a> {
             && self.is_awaited_later(*name)
         {
             self.expect_future(&value);
+        }
+        if matches!(own.pat, Pat::Wild) {
+            self.discard(&value);
         }
         let otherwise = own.otherwise.as_ref().map(|block| self.block(block));
         let pattern = self.pattern(&own.pat);

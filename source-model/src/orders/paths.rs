@@ -60,6 +60,8 @@ pub(super) struct Machine<'a> {
     pub(super) n_effects: usize,
     /// The number of `after` events so far.
     pub(super) n_opened: usize,
+    /// The functions that fulfil an obligation which a callee left open, each with that callee.
+    pub(super) fulfilled: BTreeSet<(u32, u32)>,
     pub(super) reached: Mask,
     pub(super) seen: BTreeSet<OrderStep>,
     pub(super) followed: BTreeSet<Name>,
@@ -133,6 +135,7 @@ impl<'a> Machine<'a> {
             depth: 0,
             n_effects: 0,
             n_opened: 0,
+            fulfilled: BTreeSet::new(),
             reached: 0,
             seen: BTreeSet::new(),
             followed: BTreeSet::new(),

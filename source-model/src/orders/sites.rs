@@ -362,8 +362,11 @@ impl Lowerer<'_> {
         let code = self.expr(expr);
         self.expect_future(&code);
         self.used_up(&code);
+        // Only these calls make their future. Others, such as `unwrap`, may hand a stored one on.
+        let is_maker = |at: usize| matches!(self.routine.sites[at].kind, Kind::Own | Kind::Foreign);
         match code {
-            Code::Call(..) | Code::Part(_) => code,
+            Code::Call(at, _) if is_maker(at) => code,
+            Code::Part(_) => code,
             _ if is_code => self.or_stored(expr, code, true),
             _ => code,
         }
@@ -389,6 +392,7 @@ impl Lowerer<'_> {
         let mut site = Site {
             span: self.span(range),
             name,
+            is_command: result.is_some_and(|ty| self.is_nothing(ty)),
             output: result.map_or(Output::Unknown, |ty| self.output(ty)),
             ..Site::default()
         };
@@ -475,6 +479,26 @@ impl Lowerer<'_> {
             Ty::Adt(id, _) => Some(self.index.type_data(*id).path),
             Ty::Outside(path, _) => Some(*path),
             _ => None,
+        }
+    }
+
+    fn is_nothing(&self, ty: &Ty) -> bool {
+        match ty {
+            Ty::Future(future) => self.is_nothing(&future.output),
+            Ty::Adt(id, _) if *id == self.index.well_known.result => ty.arg(0).is_unit(),
+            _ => ty.is_unit(),
+        }
+    }
+
+    /// Records that the value of `code` is dropped.
+    pub(super) fn discard(&mut self, code: &Code) {
+        match code {
+            Code::Try(_, inner) | Code::Await(_, inner) => self.discard(inner),
+            Code::Call(at, operands) => match (self.routine.sites[*at].kind, operands.first()) {
+                (Kind::Selects { .. }, Some(receiver)) => self.discard(receiver),
+                _ => self.routine.sites[*at].is_command = true,
+            },
+            _ => {}
         }
     }
 
