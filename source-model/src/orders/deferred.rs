@@ -80,7 +80,8 @@ impl Machine<'_> {
 
     fn escape_results(&mut self, id: SiteId, states: Vec<State>) -> Vec<State> {
         self.each(states, |own, state| {
-            own.escape(id, &[state.value.clone()], state)
+            let result = state.value.clone();
+            own.escape(id, &[result], state)
         })
     }
 
