@@ -274,7 +274,11 @@ pub(super) fn analyse(build: &Build, root: &Path) -> anyhow::Result<Workspace> {
     };
     let sources = Sources::load(&options).context("failed to load the audit's target")?;
     let settings = config::load(&sources.project.root)?;
-    Ok(Workspace::analyse(sources.with_models(settings.models)))
+    Ok(Workspace::analyse(
+        sources
+            .with_models(settings.models)
+            .with_orders(settings.orders),
+    ))
 }
 
 fn described(at: &Progress<'_>) -> String {

@@ -5,13 +5,17 @@
 
 use std::collections::BTreeSet;
 
-use interlock_source::{Function, Span};
+use interlock_source::{Function, Goal, Held, Span};
 
 use super::lint_absent;
 use crate::doubts::CheckContext;
-use crate::outcome::{Outcome, Status};
+use crate::outcome::{Evidence, Outcome, Status};
 use crate::place::Site;
 use crate::points::points;
+
+const LINT: &str = "lock-order-inversion";
+/// The assumption that accepts the graph of the resolved calls as complete.
+const RESOLVED_CALLS: &str = "graph-acyclic";
 
 pub(crate) fn check(context: &CheckContext<'_, '_>, module: Option<&str>) -> Outcome {
     let workspace = context.analysis.workspace;
@@ -30,7 +34,8 @@ pub(crate) fn check(context: &CheckContext<'_, '_>, module: Option<&str>) -> Out
         return Outcome::without_sites(Status::Vacuous(why));
     }
 
-    let mut outcome = lint_absent::check(context, "lock-order-inversion", &holders);
+    let mut outcome =
+        lint_absent::check_with(context, LINT, &holders, || doubts(context, &holders));
     let followed = holders.iter().map(|function| function.path);
     context.trail.borrow_mut().followed.extend(followed);
 
@@ -48,4 +53,36 @@ pub(crate) fn check(context: &CheckContext<'_, '_>, module: Option<&str>) -> Out
     });
     outcome.sites.splice(..0, edges);
     outcome
+}
+
+/// Returns the cycles, and the doubts of the first function that may hide an edge. A large
+/// workspace has hundreds of such functions, and searching them all would take minutes.
+fn doubts(context: &CheckContext<'_, '_>, holders: &[&Function]) -> Vec<Evidence> {
+    let (workspace, mut seen) = (context.analysis.workspace, BTreeSet::new());
+    let mut doubts = Vec::new();
+    for function in holders {
+        let own = [*function];
+        let held = points(workspace, &own).flat_map(|(_, point)| &point.held);
+        let new = held.filter(|held| seen.insert(&held.acquisition.lock.class));
+        let new: Vec<_> = new.collect();
+        let cycle = |held: &&Held| lint_absent::cycle_doubt(context, &held.acquisition, function);
+        doubts.extend(new.iter().filter_map(cycle));
+    }
+    if context.vouches_for(RESOLVED_CALLS) {
+        doubts.extend(context.doubts(holders, None, Goal::Unread));
+        return doubts;
+    }
+
+    let mut hidden = holders
+        .iter()
+        .map(|own| lint_absent::doubts(context, LINT, &[own]));
+    let hidden = hidden.find(|own| !own.is_empty()).unwrap_or_default();
+    doubts.extend(hidden.into_iter().map(|own| Evidence {
+        message: format!(
+            "{}; later functions were not searched (to rely on the resolved calls alone, assume `call = \"{RESOLVED_CALLS}\"`)",
+            own.message
+        ),
+        ..own
+    }));
+    doubts
 }

@@ -40,6 +40,18 @@ pub(crate) fn check(
     lint: &str,
     functions: &[&Function],
 ) -> Outcome {
+    check_with(context, lint, functions, || {
+        doubts(context, lint, functions)
+    })
+}
+
+/// Runs the check, taking the paths on which the bug cannot be ruled out from `doubts`.
+pub(super) fn check_with(
+    context: &CheckContext<'_, '_>,
+    lint: &str,
+    functions: &[&Function],
+    doubts: impl FnOnce() -> Vec<Evidence>,
+) -> Outcome {
     let workspace = context.analysis.workspace;
     let subject = subject(lint);
     let mut search = Search::default();
@@ -84,7 +96,7 @@ pub(crate) fn check(
     }
 
     if !context.is_control() {
-        search.doubts = doubts(context, lint, functions);
+        search.doubts = doubts();
     }
     search
         .without_assumed_safe(|path| context.vouches_for(path))
@@ -93,7 +105,11 @@ pub(crate) fn check(
 
 /// Returns the paths on which the lint's bug cannot be ruled out, such as calls that the analysis
 /// cannot follow.
-fn doubts(context: &CheckContext<'_, '_>, lint: &str, functions: &[&Function]) -> Vec<Evidence> {
+pub(super) fn doubts(
+    context: &CheckContext<'_, '_>,
+    lint: &str,
+    functions: &[&Function],
+) -> Vec<Evidence> {
     let goal = match lint {
         "unawaited-future" => Goal::LostFuture,
         "let-underscore-guard" => Goal::LostGuard,
@@ -137,7 +153,7 @@ fn shape_doubt(
 
 /// Returns `assumed` evidence if the guard's lock is on any cycle of the lock graph. The lint's
 /// silence is no proof here, because it omits cycles whose threads seem never to run concurrently.
-fn cycle_doubt(
+pub(super) fn cycle_doubt(
     context: &CheckContext<'_, '_>,
     guard: &Acquisition,
     function: &Function,
