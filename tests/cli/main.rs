@@ -2,6 +2,10 @@
 
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
+mod audit_formats;
+mod audit_records;
+mod audit_runs;
+mod audit_subject;
 mod audits;
 mod baselines;
 mod check;

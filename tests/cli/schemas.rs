@@ -8,6 +8,8 @@ use super::harness::{Scratch, check_fixture, interlock_in, root};
 
 /// The file name, revision and digest of each published schema. Existing rows never change.
 const PUBLISHED: &[(&str, u64, &str)] = &[
+    ("audit-1.json", 1, "2948362b90c3636fa68e516d52ec84ee"),
+    ("audit-diff-1.json", 1, "3ff55f50918a3cf98f4439ca40646487"),
     ("check-1.json", 1, "ba24cf799717d2854b07e906e890b24c"),
     ("graph-1.json", 1, "b69e9eae6852df8132b2e6846e6a06ed"),
     ("model-1.json", 1, "8a764f19d5416a636f498605584ec599"),
@@ -40,7 +42,7 @@ fn expected(file: &str) -> String {
 }
 
 /// Returns a strict form of the schema that rejects undeclared fields and enum values.
-fn closed(file: &str) -> Value {
+pub(super) fn closed(file: &str) -> Value {
     let mut schema = schema(file);
     close(&mut schema);
     // A definition may extend another, so it is made strict where it is used.
@@ -67,7 +69,7 @@ fn close_fields(schema: &mut Value) {
     }
 }
 
-fn validate(schema: Value, text: &str) -> Result<(), String> {
+pub(super) fn validate(schema: Value, text: &str) -> Result<(), String> {
     let (mut compiler, mut schemas) = (boon::Compiler::new(), boon::Schemas::new());
     compiler
         .add_resource("file:///schema.json", schema)

@@ -21,8 +21,13 @@ pub(crate) fn scratch(name: &str) -> PathBuf {
 
 /// Runs `cargo interlock model`.
 pub(crate) fn model(arguments: &[&str]) -> Run {
+    interlock(&[&["model"], arguments].concat())
+}
+
+/// Runs `cargo interlock`.
+pub(crate) fn interlock(arguments: &[&str]) -> Run {
     let output = Command::new(env!("CARGO_BIN_EXE_cargo-interlock"))
-        .args(["interlock", "model"])
+        .arg("interlock")
         .args(arguments)
         .current_dir(env!("CARGO_MANIFEST_DIR"))
         .env("NO_COLOR", "1")

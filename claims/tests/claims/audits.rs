@@ -444,10 +444,10 @@ fn a_call_on_an_unknown_receiver_is_a_doubt() {
 }
 
 #[test]
-fn a_check_of_a_later_version_is_not_run() {
+fn a_model_is_not_run_without_a_runner() {
     let audit = audit_of(CLUSTER, &check("model", "model = 'm'"), ControlMode::Run);
     assert!(
-        matches!(&audit.claims[0].verdict, Verdict::NotRun(why) if why.contains("not supported by this version"))
+        matches!(&audit.claims[0].verdict, Verdict::NotRun(why) if why.contains("does not run models and tests"))
     );
     assert_eq!(audit.exit_code(NotRunPolicy::Fails), 4);
     assert_eq!(audit.exit_code(NotRunPolicy::Allowed), 0);

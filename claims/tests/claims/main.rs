@@ -4,6 +4,7 @@
 
 mod audits;
 mod doubts;
+mod graphs;
 mod manifests;
 mod orders;
 mod soundness;

@@ -1,0 +1,171 @@
+//! Tests of checks that run a test, and of controls by switch, patch and commit.
+
+use super::audit_subject::{EDIT, ORDER, SOURCE, SWITCH, TEST, TESTS, buggy, subject};
+
+#[test]
+fn high_needs_a_static_check_and_a_test_that_each_notice_the_bug() {
+    let scratch = subject("high", &[ORDER, TEST, EDIT, SWITCH]);
+    let audit = |parts: &[&str]| scratch.claim(parts).run(&["audit"]);
+    audit(&[ORDER, TEST, EDIT, SWITCH])
+        .assert_exit(0, "2 runs), HIGH")
+        .assert_exit(0, "BUG=no-stop cargo test --test remap -- --exact");
+    audit(&[TEST, SWITCH]).assert_exit(0, "), MEDIUM");
+    audit(&[ORDER, TEST, EDIT]).assert_exit(4, "no control made check 2 fail");
+
+    let aside =
+        "[[claim.check]]\nkind = 'call-present'\ncall = 'Monitor::retire'\nwithin = 'remap'";
+    audit(&[aside, TEST, SWITCH]).assert_exit(0, "), MEDIUM");
+
+    scratch.package(&buggy());
+    audit(&[TEST, SWITCH]).assert_exit(3, "check 1 fails: nobody watches");
+}
+
+#[test]
+fn no_run_builds_nothing_and_verifies_nothing() {
+    let scratch = subject("no-run", &[ORDER, TEST, EDIT, SWITCH]);
+    let run = |more: &[&str]| scratch.run(&[&["audit", "--no-run"], more].concat());
+    run(&[]).assert_exit(4, "NOT RUN      handoff");
+    run(&["--allow-not-run"]).assert_exit(0, "NOT RUN      handoff");
+    assert!(!scratch.0.join("Cargo.lock").exists());
+
+    scratch.claim(&[ORDER, TEST, &EDIT.replace("''", "'self.stop();'"), SWITCH]);
+    run(&["--allow-not-run"]).assert_exit(4, "control 1 did not make the check fail");
+}
+
+#[test]
+fn a_test_that_gives_no_result_does_not_pass() {
+    let scratch = subject("no-result", &[]);
+    for (name, why) in [
+        ("skipped", "it is ignored"),
+        ("leaves", "left before its end"),
+        ("waits", "hung"),
+        ("unmonitored", "did you mean `unmonitored_is_impossible`"),
+    ] {
+        let test = TEST.replace("unmonitored_is_impossible", name);
+        let limit = if name == "waits" { "1s" } else { "30s" };
+        let run = scratch
+            .claim(&[&test, SWITCH])
+            .run(&["audit", "--hang-after", limit]);
+        run.assert_exit(4, why);
+    }
+
+    scratch.write(
+        "tests/remap.rs",
+        format!("{TESTS} fn broken() {{ absent() }}"),
+    );
+    let run = scratch
+        .claim(&[TEST, SWITCH])
+        .run(&["audit", "--allow-not-run"]);
+    run.assert_exit(4, "failed to build the tests");
+}
+
+#[test]
+fn a_switch_must_cause_its_own_symptom() {
+    let scratch = subject("symptom", &[]);
+    let audit = |control: &str| scratch.claim(&[TEST, control]).run(&["audit"]);
+    audit(&SWITCH.replace("no-stop", "typo")).assert_exit(4, "check 1 is pass with it");
+    // The word occurs only in the test's name, which the harness prints.
+    audit(&SWITCH.replace("nobody watches", "unmonitored")).assert_exit(4, "without the symptom");
+
+    let run = scratch.claim(&[ORDER, EDIT, SWITCH]).run(&["audit"]);
+    run.assert_exit(4, "control 2 did not make the check fail");
+    let manifest = scratch.claim(&[TEST, SWITCH]).read("audit.toml");
+    scratch.write("audit.toml", manifest.replace("bug_variable = 'BUG'", ""));
+    scratch.run(&["audit"]).assert_exit(4, "no `bug_variable`");
+}
+
+#[test]
+fn an_edit_reaches_a_test_through_a_copy() {
+    let scratch = subject("edit-copy", &[]);
+    let audit = |parts: &[&str]| scratch.claim(parts).run(&["audit"]);
+    audit(&[ORDER, TEST, EDIT, "checks = [1, 2]"]).assert_exit(0, "HIGH");
+    assert_eq!(scratch.read("src/lib.rs"), SOURCE);
+
+    let harmless = EDIT.replace("''", "'self.stop(); self.stop();'");
+    audit(&[TEST, EDIT, &harmless]).assert_exit(4, "control 2 did not make the check fail");
+    audit(&[TEST, &EDIT.replace("''", "'self.absent();'")]).assert_exit(4, "failed to build");
+}
+
+#[test]
+fn a_commit_puts_the_bug_back() {
+    let scratch = subject("commit", &[ORDER]);
+    let before = scratch
+        .package(&buggy())
+        .write("tests/remap.rs", "")
+        .commit();
+    let fixed = scratch
+        .package(SOURCE)
+        .write("tests/remap.rs", TESTS)
+        .commit();
+    let audit = |checks: &str, revision: &str, more: &str| {
+        let control = format!("[[claim.control]]\ncommit = '{revision}'\n{more}");
+        scratch.claim(&[checks, &control]).run(&["audit"])
+    };
+
+    audit(ORDER, "HEAD~1", "")
+        .assert_exit(0, &format!("- digest: `{before}`"))
+        .assert_exit(0, "-        self.stop();");
+    audit(TEST, &before, "").assert_exit(4, "no test is called");
+    audit(TEST, &before, "files = ['src']").assert_exit(0, "nobody watches");
+    audit(ORDER, &fixed, "").assert_exit(4, "did not make the check fail");
+    audit(ORDER, &fixed, "files = ['src']").assert_exit(4, "has the same files");
+    audit(ORDER, &before, "files = ['absent']").assert_exit(4, "has `absent`");
+    audit(ORDER, "absent", "").assert_exit(4, "is no revision");
+}
+
+#[test]
+fn a_patch_puts_the_bug_back_however_it_was_saved() {
+    let control = "[[claim.control]]\npatch = 'bug.patch'";
+    let scratch = subject("patch", &[ORDER, control]);
+    scratch.run(&["audit"]).assert_exit(2, "bug.patch");
+    scratch.commit();
+    let patch = scratch.package(&buggy()).git(&["diff"]);
+    scratch.package(SOURCE);
+
+    let plain = patch.replace(" a/", " ").replace(" b/", " ");
+    for saved in [
+        &patch,
+        &format!("\u{feff}{}", patch.replace('\n', "\r\n")),
+        &plain,
+    ] {
+        scratch
+            .write("bug.patch", saved)
+            .run(&["audit"])
+            .assert_exit(0, "VERIFIED");
+    }
+    for wrong in [
+        &patch.replace("retire", "other"),
+        &patch.replace("src/", "../"),
+        "",
+    ] {
+        let run = scratch.write("bug.patch", wrong).run(&["audit"]);
+        run.assert_exit(4, "the patch does not apply");
+    }
+    assert_eq!(scratch.read("src/lib.rs"), SOURCE);
+}
+
+#[test]
+fn a_check_can_use_a_declared_order() {
+    let check = "[[claim.check]]\nkind = 'order'\nwithin = 'Monitor::remap'\norder = 'handoff'";
+    let scratch = subject("declared", &[check, EDIT]);
+    scratch
+        .run(&["audit"])
+        .assert_exit(4, "no `[[order]]` with the id `handoff`");
+    let order = "[[order]]\nid = 'handoff'\nafter = 'retire'\nrequire = ['stop']\nbefore = 'start'";
+    scratch
+        .write("interlock.toml", order)
+        .run(&["audit"])
+        .assert_exit(0, "VERIFIED");
+}
+
+#[test]
+fn a_wrong_key_of_a_new_kind_leaves_the_check_unrun() {
+    let scratch = subject("wrong-key", &[&TEST.replace("target", "traget")]);
+    let run = scratch.run(&["audit"]);
+    run.assert_exit(4, "NOT RUN")
+        .assert_exit(4, "did you mean `target`");
+    let run = scratch
+        .claim(&[ORDER, EDIT, "commit = 'HEAD'"])
+        .run(&["audit"]);
+    run.assert_exit(2, "write a control for each");
+}
