@@ -12,6 +12,7 @@ mod checks;
 mod control;
 mod copies;
 mod doubts;
+mod draft;
 mod execution;
 mod manifest;
 mod nearest;
@@ -33,6 +34,7 @@ pub use audit::{
 };
 pub use control::{AppliedEdit, ControlResult, ControlVerdict};
 pub use copies::{ChangedCopy, Copies, TreeChange};
+pub use draft::{Draft, DraftClaim, DraftControl, FixCommit, Head};
 pub use execution::{Environment, Execution, Runner, RunnerOptions, shell_word};
 pub use manifest::{
     Assume, Assumed, Build, Change, Check, CheckKind, Claim, Control, ControlEdit, Manifest,

@@ -13,9 +13,9 @@ use crate::outcome::{Evidence, Outcome, Status};
 use crate::place::Site;
 use crate::points::points;
 
-const LINT: &str = "lock-order-inversion";
+pub(crate) const LINT: &str = "lock-order-inversion";
 /// The assumption that accepts the graph of the resolved calls as complete.
-const RESOLVED_CALLS: &str = "graph-acyclic";
+pub(crate) const RESOLVED_CALLS: &str = "graph-acyclic";
 
 pub(crate) fn check(context: &CheckContext<'_, '_>, module: Option<&str>) -> Outcome {
     let workspace = context.analysis.workspace;

@@ -24,7 +24,7 @@ pub(crate) const REENTRIES: [&str; 4] = [
 ];
 
 /// The other lints whose silence counts as evidence. The rest only know common shapes of their bug.
-const EXHAUSTIVE: [&str; 8] = [
+pub(crate) const EXHAUSTIVE: [&str; 8] = [
     "dropped-task-handle",
     "guard-across-await",
     "let-underscore-guard",

@@ -1,0 +1,272 @@
+//! Drafts of manifests: the claims that today's code, or a commit that fixes a bug, suggests.
+
+mod added_tests;
+mod calls;
+mod candidates;
+mod findings;
+mod lock_order;
+mod names;
+
+use std::collections::BTreeSet;
+
+use interlock_lints::{Finding, Level};
+use interlock_source::{SourceFile, Workspace};
+
+use crate::analysis::Analysis;
+use crate::outcome::Status;
+use crate::subject::counted;
+use crate::{Assumed, Method};
+use candidates::{Candidate, statuses};
+use names::Names;
+
+/// The number of changes in a commit whose checks are tried.
+const N_CANDIDATES_MAX: usize = 200;
+
+/// The proposed content of a manifest.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Draft {
+    /// The claims that have a static check. Their ids are unique.
+    pub claims: Vec<DraftClaim>,
+    /// The claims that run a test. Their checks have not been tried, so they are only offered.
+    pub tests: Vec<DraftClaim>,
+    /// Remarks on the parts that are left out.
+    pub remarks: Vec<String>,
+}
+
+/// A proposed claim, with one check and at most one control.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct DraftClaim {
+    /// The claim's id.
+    pub id: String,
+    /// The statement, in one sentence.
+    pub title: String,
+    /// The symptom of the bug.
+    pub symptom: Option<String>,
+    /// The cause of the bug.
+    pub root_cause: Option<String>,
+    /// The commit that the claim comes from.
+    pub origin: Option<String>,
+    /// Free-form notes.
+    pub notes: Option<String>,
+    /// The check.
+    pub check: Method,
+    /// The control, if one is known.
+    pub control: Option<DraftControl>,
+    /// An assumption that the claim is likely to need. Only a person can make it.
+    pub assumption: Option<Assumed>,
+    /// Advice for the person who completes the claim.
+    pub advice: Vec<String>,
+}
+
+/// A proposed way to put a bug back.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum DraftControl {
+    /// A copy of the target is set back to a commit.
+    Commit {
+        /// The commit's id.
+        id: String,
+        /// The files to set back. Empty means all.
+        files: Vec<String>,
+    },
+    /// Code is inserted at the start of a function.
+    Insertion {
+        /// A description of the bug.
+        title: String,
+        /// The function's symbol.
+        function: String,
+        /// The code.
+        code: String,
+    },
+}
+
+/// The commit that is checked out.
+pub struct Head<'a> {
+    /// The commit's id.
+    pub id: &'a str,
+    /// Returns `true` if the commit has a file with today's content.
+    pub has_file: &'a dyn Fn(&SourceFile) -> bool,
+}
+
+/// A commit that fixes a bug.
+#[derive(Clone, Copy, Debug)]
+pub struct FixCommit<'a> {
+    /// The commit's id.
+    pub id: &'a str,
+    /// The id of its parent.
+    pub parent: &'a str,
+    /// The first line of its message.
+    pub subject: &'a str,
+}
+
+impl Draft {
+    /// Proposes a claim for each of the most severe findings at `warn` or `deny`, at most `limit`,
+    /// and one for the lock order. A finding's claim is refuted until its bug is fixed.
+    #[must_use]
+    pub fn of_findings(
+        workspace: &Workspace,
+        findings: &[Finding],
+        head: Option<&Head<'_>>,
+        limit: usize,
+    ) -> Draft {
+        let analyses = [Analysis::of(workspace, None)];
+        let names = Names(&analyses);
+        let mut findings: Vec<&Finding> = findings.iter().collect();
+        findings.retain(|finding| finding.level >= Level::Warn);
+        findings.sort_by_key(|finding| std::cmp::Reverse(finding.level));
+
+        let (mut candidates, mut n_unnamed, mut n_over) = (Vec::<Candidate>::new(), 0, 0);
+        for finding in findings {
+            let Some(mut candidate) = findings::candidate(&names, workspace, finding) else {
+                n_unnamed += 1;
+                continue;
+            };
+            if let Some(same) = candidates.iter_mut().find(|own| own.is_like(&candidate)) {
+                findings::add_place(same, workspace, finding);
+            } else if candidates.len() < limit {
+                findings::add_control(&mut candidate, workspace, finding, head);
+                candidates.push(candidate);
+            } else {
+                n_over += 1;
+            }
+        }
+
+        let mut draft = Draft::default();
+        let today = statuses(workspace, &candidates);
+        for (candidate, today) in candidates.into_iter().zip(today) {
+            let failing = today.iter().position(|status| *status == Status::Fail);
+            let mut claim = candidate.take(failing.unwrap_or(today.len() - 1));
+            claim.advice.extend(failing.is_none().then(|| {
+                "The finding is not certain, so this claim is not REFUTED today.".to_owned()
+            }));
+            draft.claims.push(claim);
+        }
+        draft.left_out(n_over, "finding", "over the limit (`--limit`)");
+        draft.left_out(n_unnamed, "finding", "in no function that a symbol names");
+
+        match lock_order::claim(&analyses[0], &names) {
+            Some(claim) => draft.claims.push(claim),
+            None => draft
+                .remarks
+                .push("no lock is acquired under another, so there is no lock order".to_owned()),
+        }
+        draft.with_unique_ids()
+    }
+
+    /// Proposes at most `limit` claims whose check fails in `before`, the workspace at the parent
+    /// of `fix`, and does not fail in `after`, the workspace at `fix`.
+    #[must_use]
+    pub fn of_fix(
+        (before, after): (&Workspace, &Workspace),
+        fix: &FixCommit<'_>,
+        limit: usize,
+    ) -> Draft {
+        let analyses = [Analysis::of(before, None), Analysis::of(after, None)];
+        let names = Names(&analyses);
+        let mut draft = Draft::default();
+
+        let gone = findings::gone(&analyses[0], &analyses[1]).into_iter();
+        let gone: Vec<_> = gone
+            .map(|finding| findings::candidate(&names, before, finding))
+            .collect();
+        let n_unnamed = gone.iter().filter(|own| own.is_none()).count();
+        let changed = calls::candidates(&names, before, after);
+        let mut candidates: Vec<Candidate> = Vec::new();
+        for candidate in gone.into_iter().flatten().chain(changed) {
+            if !candidates.iter().any(|own| own.is_like(&candidate)) {
+                candidates.push(candidate);
+            }
+        }
+        let n_untried = candidates.len().saturating_sub(N_CANDIDATES_MAX);
+        candidates.truncate(N_CANDIDATES_MAX);
+
+        let n_tried = candidates.len();
+        let candidates = candidates::failing_in(before, candidates);
+        let mut kept = candidates::holding_in(after, candidates);
+        let n_rejected = n_tried - kept.len();
+        let mut checks = BTreeSet::new();
+        kept.retain(|claim| checks.insert(claim.check.to_string()));
+        let n_over = kept.len().saturating_sub(limit);
+        kept.truncate(limit);
+        draft.claims = kept;
+        for claim in &mut draft.claims {
+            claim.credit(fix, Vec::new());
+        }
+
+        draft.left_out(n_over, "claim", "over the limit (`--limit`)");
+        let why = "whose check does not tell the commit from its parent";
+        draft.left_out(n_rejected, "candidate", why);
+        draft.left_out(n_untried, "candidate", "not tried");
+        let why = "in no function that a symbol names in both commits";
+        draft.left_out(n_unnamed, "fixed finding", why);
+        draft.with_unique_ids()
+    }
+
+    /// Offers claims for at most `limit` tests that `fix` added. Both workspaces must include their
+    /// tests. `changed` lists the Rust files that the commit changed, relative to the workspace.
+    #[must_use]
+    pub fn with_tests(
+        mut self,
+        (before, after): (&Workspace, &Workspace),
+        fix: &FixCommit<'_>,
+        changed: &[String],
+        limit: usize,
+    ) -> Draft {
+        self.tests = added_tests::claims((before, after), fix, changed);
+        let n_over = self.tests.len().saturating_sub(limit);
+        self.tests.truncate(limit);
+        self.left_out(n_over, "test", "over the limit (`--limit`)");
+        self.with_unique_ids()
+    }
+
+    fn left_out(&mut self, n: usize, noun: &str, why: &str) {
+        let remark = format!("left out: {} {why}", counted(n, noun));
+        self.remarks.extend((n > 0).then_some(remark));
+    }
+
+    fn with_unique_ids(mut self) -> Draft {
+        let mut taken = BTreeSet::new();
+        for claim in self.claims.iter_mut().chain(&mut self.tests) {
+            let (stem, mut number) = (claim.id.clone(), 1);
+            while !taken.insert(claim.id.clone()) {
+                number += 1;
+                claim.id = format!("{stem}-{number}");
+            }
+        }
+        self
+    }
+}
+
+impl DraftClaim {
+    /// Creates a claim whose title states its check, and whose id joins the words of `parts`.
+    fn new(parts: &[&str], check: Method) -> DraftClaim {
+        let words = parts
+            .iter()
+            .flat_map(|part| part.split(|c: char| !c.is_alphanumeric()))
+            .filter(|word| !word.is_empty());
+        DraftClaim {
+            id: words.collect::<Vec<_>>().join("-").to_lowercase(),
+            title: check.to_string(),
+            symptom: None,
+            root_cause: None,
+            origin: None,
+            notes: None,
+            check,
+            control: None,
+            assumption: None,
+            advice: Vec::new(),
+        }
+    }
+
+    /// Names `fix` as the claim's source, and undoes it in `files` as the control.
+    fn credit(&mut self, fix: &FixCommit<'_>, files: Vec<String>) {
+        let subject = fix.subject.trim().trim_end_matches('.');
+        if !subject.is_empty() {
+            self.title = format!("{subject}: {}", self.title);
+        }
+        self.origin = Some(fix.id.to_owned());
+        let id = fix.parent.to_owned();
+        self.control = Some(DraftControl::Commit { id, files });
+    }
+}

@@ -1,0 +1,205 @@
+//! Proposes claims about the calls that a commit added to a function, or moved out from under a
+//! lock.
+
+use interlock_source::{BodyId, BodyKind, Dispatch, Function, Point, PointKind, Trees, Workspace};
+
+use super::DraftClaim;
+use super::candidates::Candidate;
+use super::names::Names;
+use crate::callee::{Callee, bare_name};
+use crate::points::{held_of, points};
+use crate::{CheckKind, Method, OrderRule, Symbol};
+
+/// The kind of a change, ordered by the likelihood that it fixes a concurrency bug.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Rank {
+    /// A call that synchronises or waits no longer runs under a lock.
+    Unlocked,
+    /// A call spawns a task, or uses a channel, an atomic or the like.
+    Synchronises,
+    /// A function of the workspace acquires a lock or is `async`.
+    Waits,
+    /// An external function returns a future or does I/O.
+    WaitsOutside,
+    /// Any other function of the workspace is called.
+    Plain,
+}
+
+/// A call that a claim may name.
+struct Event<'w> {
+    name: String,
+    rank: Rank,
+    body: BodyId,
+    point: &'w Point,
+}
+
+/// Returns the candidates in all changed functions, the most likely first.
+pub(super) fn candidates(
+    names: &Names<'_, '_>,
+    before: &Workspace,
+    after: &Workspace,
+) -> Vec<Candidate> {
+    let (old_trees, new_trees, mut found) = (before.trees(), after.trees(), Vec::new());
+    for new in after.functions().iter().filter(|own| !own.is_test) {
+        let Some(old) = earlier(before, new).filter(|old| differs((before, old), (after, new)))
+        else {
+            continue;
+        };
+        let Some(within) = names.function(&new.path) else {
+            continue;
+        };
+        let (old, new) = (events(&old_trees, old), events(&new_trees, new));
+        found.extend(unlocked(names, &within, &old, &new));
+        found.extend(added(&within, &old, &new));
+    }
+    found.sort_by_key(|(rank, _)| *rank);
+    found.into_iter().map(|(_, own)| own).collect()
+}
+
+/// Returns the function of `before` that has the path of `function`.
+pub(super) fn earlier<'w>(before: &'w Workspace, function: &Function) -> Option<&'w Function> {
+    let all = before.functions();
+    let idx = all.binary_search_by(|own| (*own.path).cmp(&function.path));
+    idx.ok().map(|idx| &all[idx])
+}
+
+/// Returns `true` if two functions differ in more than layout and comments.
+pub(super) fn differs(
+    (before, old): (&Workspace, &Function),
+    (after, new): (&Workspace, &Function),
+) -> bool {
+    before.text(old.span) != after.text(new.span)
+        && before.digest_text(old.span) != after.digest_text(new.span)
+}
+
+/// Returns the calls of a function, in the order of evaluation within each of its bodies.
+fn events<'w>(trees: &Trees<'w>, function: &'w Function) -> Vec<Event<'w>> {
+    let is_path = |name: &String| {
+        name.chars()
+            .all(|c| c.is_alphanumeric() || "_:".contains(c))
+    };
+    let mut events = Vec::new();
+    for (body, point) in points(trees.workspace(), &[function]) {
+        let callee = Callee::at(point).filter(Callee::is_resolved);
+        let name = callee.map(|own| own.short_name()).filter(is_path);
+        // A closure is called by the path of the function that contains it.
+        let name = name.filter(|name| !function.path.ends_with(name.as_str()));
+        if let (Some(name), Some(rank)) = (name, rank(trees, body.id, point)) {
+            events.push(Event {
+                name,
+                rank,
+                body: body.id,
+                point,
+            });
+        }
+    }
+    events
+}
+
+/// Returns `None` for a point that is no call, or calls a library that neither synchronises nor
+/// waits.
+fn rank(trees: &Trees<'_>, body: BodyId, point: &Point) -> Option<Rank> {
+    let call = match &point.kind {
+        PointKind::Spawn(_) => return Some(Rank::Synchronises),
+        PointKind::Call(call) if call.dispatch != Dispatch::Drop => call,
+        _ => return None,
+    };
+    let workspace = trees.workspace();
+    let kinds = || call.targets.iter().map(|id| workspace.body(*id).kind);
+    if kinds().any(|kind| matches!(kind, BodyKind::Function | BodyKind::AsyncFunction)) {
+        let waits = kinds().any(|kind| kind == BodyKind::AsyncFunction)
+            || !workspace.effects(workspace.body(body), point).is_empty();
+        return Some(if waits { Rank::Waits } else { Rank::Plain });
+    }
+
+    let node = trees.at(body, point)?;
+    // A call that returns another handle of its receiver's kind is a copy, and no operation.
+    let receiver = node.receiver().and_then(|own| own.primitive());
+    if receiver.is_some() && receiver != node.primitive() {
+        return Some(Rank::Synchronises);
+    }
+    (node.is_future() || node.is_io_result()).then_some(Rank::WaitsOutside)
+}
+
+/// Proposes `call-absent-under-lock` for each callee that ran under a lock, and now runs only
+/// without it.
+fn unlocked(
+    names: &Names<'_, '_>,
+    within: &Symbol,
+    old: &[Event<'_>],
+    new: &[Event<'_>],
+) -> Vec<(Rank, Candidate)> {
+    let mut found = Vec::new();
+    for event in old.iter().filter(|own| count(new, own) > 0) {
+        for held in &event.point.held {
+            let class = &held.acquisition.lock.class;
+            let mut now = new.iter().filter(|own| own.name == event.name);
+            if now.any(|own| held_of(own.point, class).is_some()) {
+                continue;
+            }
+            let Some(lock) = names.lock(&class.to_string()) else {
+                continue;
+            };
+            let (function, call) = (bare_name(&within.pattern), bare_name(&event.name));
+            let check = CheckKind::CallAbsentUnderLock {
+                call: event.name.clone(),
+                lock: lock.clone(),
+                within: within.clone(),
+            };
+            let parts = [function, call, "outside", bare_name(&lock)];
+            let claim = DraftClaim::new(&parts, Method::Function(check));
+            let rank = match event.rank {
+                Rank::Plain => Rank::Plain,
+                _ => Rank::Unlocked,
+            };
+            found.push((rank, Candidate(vec![claim])));
+        }
+    }
+    found
+}
+
+/// Proposes `call-present` for each callee that is called more often than before. If the call
+/// stands between two calls that were there before, `order` is preferred.
+fn added(within: &Symbol, old: &[Event<'_>], new: &[Event<'_>]) -> Vec<(Rank, Candidate)> {
+    let function = bare_name(&within.pattern);
+    let mut found = Vec::new();
+    for (idx, event) in new.iter().enumerate() {
+        if count(new, event) <= count(old, event) {
+            continue;
+        }
+        let call = bare_name(&event.name);
+        let is_anchor = |own: &&Event<'_>| {
+            own.body == event.body && own.name != event.name && count(old, own) > 0
+        };
+        let (previous, next) = (
+            new[..idx].iter().rfind(is_anchor),
+            new[idx..].iter().find(is_anchor),
+        );
+
+        let mut claims = Vec::new();
+        if let Some((previous, next)) = previous.zip(next).filter(|(a, b)| a.name != b.name) {
+            let order = OrderRule::Stated {
+                after: Some(previous.name.clone()),
+                require: vec![event.name.clone()],
+                before: Some(next.name.clone()),
+            };
+            let within = within.clone();
+            let parts = [function, call, "before", bare_name(&next.name)];
+            claims.push(DraftClaim::new(&parts, Method::Order { within, order }));
+        }
+        if count(old, event) == 0 {
+            let check = Method::Function(CheckKind::CallPresent {
+                call: event.name.clone(),
+                within: within.clone(),
+            });
+            claims.push(DraftClaim::new(&[function, "calls", call], check));
+        }
+        found.extend((!claims.is_empty()).then_some((event.rank, Candidate(claims))));
+    }
+    found
+}
+
+/// Counts the events that have the callee of `event`.
+fn count(events: &[Event<'_>], event: &Event<'_>) -> usize {
+    events.iter().filter(|own| own.name == event.name).count()
+}
