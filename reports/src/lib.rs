@@ -4,6 +4,7 @@
 //! Nothing here reads a disk, starts a process, parses Rust or makes decisions. A document shows
 //! its input in the given order, and the same input always produces the same bytes.
 
+mod audit_draft;
 mod audit_html;
 mod audit_in_toto;
 mod audit_json;
@@ -48,6 +49,7 @@ mod stats_text;
 mod steps_table;
 mod visible;
 
+pub use audit_draft::{audit_draft, audit_draft_tests};
 pub use audit_html::audit_html;
 pub use audit_in_toto::audit_in_toto;
 pub use audit_json::{audit_json, audit_record};

@@ -1,0 +1,151 @@
+//! A drafted audit manifest, as TOML.
+
+use interlock_claims::{
+    Assumed, Build, CheckKind, Draft, DraftClaim, DraftControl, Method, OrderRule,
+};
+
+use crate::visible::visible_line;
+
+/// Renders a manifest for the workspace at `path`. Tests and assumptions are commented out.
+#[must_use]
+pub fn audit_draft(draft: &Draft, path: &str, build: &Build) -> String {
+    let mut target = "# A draft by `cargo interlock audit new`. Keep the claims that you mean.\n\
+                      [target]\n"
+        .to_owned();
+    target += &key("path", path);
+    target += &list("features", &build.features);
+    target += &list("cfg", &build.cfgs);
+    if build.no_default_features {
+        target += "default_features = false\n";
+    }
+
+    let mut parts = vec![target];
+    parts.extend(draft.claims.iter().map(claim));
+    parts.push(audit_draft_tests(draft));
+    parts.push(comment(&draft.remarks.join("\n")));
+    parts.retain(|part| !part.is_empty());
+    parts.join("\n")
+}
+
+/// Renders the claims that run a test, commented out.
+#[must_use]
+pub fn audit_draft_tests(draft: &Draft) -> String {
+    let intro = "A test that the commit added. Uncommented, it makes the audit build and run code.";
+    let offered = |test| comment(&format!("# {intro}\n{}", claim(test)));
+    let tests: Vec<String> = draft.tests.iter().map(offered).collect();
+    tests.join("\n")
+}
+
+fn claim(claim: &DraftClaim) -> String {
+    let mut text = comment(&claim.advice.join("\n")) + "[[claim]]\n";
+    text += &key("id", &claim.id);
+    text += &key("title", &visible_line(&claim.title));
+    let prose = [
+        ("symptom", &claim.symptom),
+        ("root_cause", &claim.root_cause),
+        ("origin", &claim.origin),
+        ("notes", &claim.notes),
+    ];
+    for (name, value) in prose {
+        text += &paragraph(name, value.as_deref().unwrap_or_default());
+    }
+
+    text += &format!("\n[[claim.check]]\n{}", check(&claim.check));
+    if let Some(own) = &claim.control {
+        text += &format!("\n[[claim.control]]\n{}", control(own));
+    }
+    if let Some(assumed) = &claim.assumption {
+        let about = match assumed {
+            Assumed::Call(call) => key("call", call),
+            Assumed::Cfg(predicate) => key("cfg", predicate),
+        };
+        let intro = "# If the audit asks for this assumption and you agree, give your reason.";
+        text += "\n";
+        text += &comment(&format!("{intro}\n[[claim.assume]]\n{about}reason = \"\""));
+    }
+    text
+}
+
+fn check(method: &Method) -> String {
+    let optional = |name, value: &Option<String>| key(name, value.as_deref().unwrap_or_default());
+    let arguments = match method {
+        Method::Function(kind) => {
+            let subject = match kind {
+                CheckKind::LintAbsent { lint, .. } => key("lint", lint),
+                CheckKind::CallAbsentUnderLock { call, .. }
+                | CheckKind::CallPresent { call, .. } => key("call", call),
+                _ => String::new(),
+            };
+            subject + &key("lock", kind.lock().unwrap_or_default())
+        }
+        Method::Order {
+            order:
+                OrderRule::Stated {
+                    after,
+                    require,
+                    before,
+                },
+            ..
+        } => optional("after", after) + &list("require", require) + &optional("before", before),
+        Method::GraphAcyclic { module } => optional("module", module),
+        Method::Test(test) => {
+            key("test", &test.name)
+                + &optional("package", &test.target.package)
+                + &optional("target", &test.target.name)
+        }
+        _ => String::new(),
+    };
+    let within = method.symbol().map_or("", |symbol| &symbol.pattern);
+    key("kind", method.word()) + &arguments + &key("within", within)
+}
+
+fn control(control: &DraftControl) -> String {
+    match control {
+        DraftControl::Commit { id, files } => key("commit", id) + &list("files", files),
+        DraftControl::Insertion {
+            title,
+            function,
+            code,
+        } => key("title", title) + &key("edit", function) + &key("insert_at_start", code),
+    }
+}
+
+/// Renders a key, or nothing for a blank value, which a manifest does not allow.
+fn key(name: &str, value: &str) -> String {
+    match value.trim().is_empty() {
+        true => String::new(),
+        false => format!("{name} = \"{}\"\n", escaped(value)),
+    }
+}
+
+/// Renders a key whose value keeps its line breaks in the file.
+fn paragraph(name: &str, value: &str) -> String {
+    let lines: Vec<String> = value.trim().split('\n').map(escaped).collect();
+    match lines.len() {
+        1 => key(name, value),
+        _ => format!("{name} = \"\"\"\n{}\"\"\"\n", lines.join("\n")),
+    }
+}
+
+fn list(name: &str, values: &[String]) -> String {
+    let quoted = values.iter().map(|own| format!("\"{}\"", escaped(own)));
+    match values.is_empty() {
+        true => String::new(),
+        false => format!("{name} = [{}]\n", quoted.collect::<Vec<_>>().join(", ")),
+    }
+}
+
+/// Escapes quotes, backslashes, and the characters that TOML forbids or a terminal acts on.
+fn escaped(text: &str) -> String {
+    let escape = |char: char| match (char, char.to_string()) {
+        ('"' | '\\', _) => format!("\\{char}"),
+        (_, plain) if visible_line(&plain) == plain => plain,
+        _ => format!("\\u{:04X}", u32::from(char)),
+    };
+    text.chars().map(escape).collect()
+}
+
+fn comment(text: &str) -> String {
+    let line = |line| format!("# {}", visible_line(line)).trim_end().to_owned() + "\n";
+    text.lines().map(line).collect()
+}
