@@ -9,7 +9,7 @@ use std::path::PathBuf;
 use clap::{Args, Parser, Subcommand, ValueEnum};
 use interlock_source::{Condition, LoadOptions};
 
-pub(crate) use self::audit::{AuditArgs, AuditCommand, AuditDiffArgs, DecideArgs};
+pub(crate) use self::audit::{AuditArgs, AuditCommand, AuditDiffArgs, AuditNewArgs, DecideArgs};
 pub(crate) use self::levels::LevelArgs;
 pub(crate) use self::model::{
     ModelArgs, ModelBuildArgs, ModelCommand, ModelLimitArgs, ModelListArgs,

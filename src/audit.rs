@@ -3,6 +3,7 @@
 mod decide;
 mod diff;
 mod manifests;
+mod new;
 mod provenance;
 mod tree_copy;
 mod write;
@@ -19,8 +20,10 @@ use write::Outputs;
 
 /// Decides the claims of one or several audits, and writes the reports.
 pub(crate) fn run(args: &AuditArgs) -> anyhow::Result<Outcome> {
-    if let Some(AuditCommand::Diff(args)) = &args.command {
-        return diff::run(args);
+    match &args.command {
+        Some(AuditCommand::Diff(args)) => return diff::run(args),
+        Some(AuditCommand::New(args)) => return new::run(args),
+        None => {}
     }
     let outputs = Outputs::of(args)?;
     let selection = Selection::of(args.manifest.as_deref())?;

@@ -41,6 +41,8 @@ pub(crate) struct AuditArgs {
 pub(crate) enum AuditCommand {
     /// Compare an audit's verdicts in two records or commits
     Diff(AuditDiffArgs),
+    /// Draft a manifest from today's findings and lock order, or from a commit that fixes a bug
+    New(AuditNewArgs),
 }
 
 /// The options that affect how claims are decided.
@@ -96,4 +98,32 @@ pub(crate) struct AuditDiffArgs {
     /// markdown or json; `FORMAT=PATH` writes to a file; may be repeated
     #[arg(long, value_name = "FORMAT[=PATH]")]
     pub(crate) message_format: Vec<String>,
+}
+
+#[derive(Args, Debug)]
+pub(crate) struct AuditNewArgs {
+    /// The workspace's Cargo.toml; by default the nearest above the current directory
+    #[arg(long, value_name = "PATH")]
+    pub(crate) manifest_path: Option<PathBuf>,
+    /// Features to enable, space or comma separated
+    #[arg(long, short = 'F', value_name = "FEATURES", value_delimiter = ',')]
+    pub(crate) features: Vec<String>,
+    /// Do not enable the default features
+    #[arg(long)]
+    pub(crate) no_default_features: bool,
+    /// Enable a custom cfg, such as `loom` or `key="value"`
+    #[arg(long = "cfg", value_name = "CFG")]
+    pub(crate) cfgs: Vec<String>,
+    /// Write audit.toml to this directory instead of printing it; an existing one is never replaced
+    #[arg(long, value_name = "DIR")]
+    pub(crate) out: Option<PathBuf>,
+    /// Propose claims whose checks fail at the parent of this commit, and not at the commit
+    #[arg(long, value_name = "REV")]
+    pub(crate) from_fix: Option<String>,
+    /// The largest number of claims about findings or changes, and of offered tests
+    #[arg(long, value_name = "N", default_value_t = 20, value_parser = clap::value_parser!(u16).range(1..))]
+    pub(crate) limit: u16,
+    /// Do not print progress, and do not decide the claims in today's tree
+    #[arg(long, short)]
+    pub(crate) quiet: bool,
 }
