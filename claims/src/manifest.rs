@@ -92,6 +92,8 @@ pub struct Build {
     pub cfgs: Vec<String>,
     /// `true` if the default features are disabled.
     pub no_default_features: bool,
+    /// The packages that are analysed, with those that they depend on. Empty means all.
+    pub packages: Vec<String>,
 }
 
 impl fmt::Display for Build {
@@ -104,6 +106,10 @@ impl fmt::Display for Build {
         self.features
             .iter()
             .try_for_each(|feature| write!(f, ", feature `{feature}`"))?;
+        if !self.packages.is_empty() {
+            let packages = self.packages.join("`, `");
+            write!(f, ", only `{packages}` with dependencies")?;
+        }
         self.cfgs
             .iter()
             .try_for_each(|cfg| write!(f, ", cfg `{cfg}`"))

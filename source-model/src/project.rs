@@ -84,6 +84,24 @@ pub struct Project {
 }
 
 impl Project {
+    /// Removes the packages that the named ones do not depend on, directly or indirectly.
+    pub(crate) fn keep_packages(&mut self, names: &[String]) {
+        let mut kept: BTreeSet<String> = names.iter().cloned().collect();
+        let mut n_known = 0;
+        while n_known < kept.len() {
+            n_known = kept.len();
+            let users = self.packages.iter().filter(|own| kept.contains(&own.name));
+            let needed: BTreeSet<&str> = users
+                .flat_map(|own| &own.dependencies)
+                .map(|dependency| dependency.crate_name.as_str())
+                .collect();
+            let is_needed = |own: &&Package| own.library().is_some_and(|lib| needed.contains(lib));
+            let packages = self.packages.iter().filter(is_needed);
+            kept.extend(packages.map(|own| own.name.clone()));
+        }
+        self.packages.retain(|own| kept.contains(&own.name));
+    }
+
     /// Creates a project with one package per file, without any manifest.
     pub(crate) fn of_files(root: &Path, files: &[PathBuf], options: &LoadOptions) -> Project {
         let package = |file: &PathBuf| {

@@ -95,8 +95,10 @@ pub enum Goal<'a> {
     LostFuture,
     /// A guard that the functions may drop immediately after acquiring it.
     LostGuard,
-    /// Code in the queried functions that was not analysed.
+    /// Code in the queried functions that was not analysed, or that may be an unknown acquisition.
     Unread,
+    /// Code in the queried functions that was not analysed.
+    UnreadText,
 }
 
 /// The result of a reachability query. If `doubts` is empty, the queried event cannot happen.

@@ -151,6 +151,14 @@ impl Sources {
         Ok(Sources::of_project(project?, options))
     }
 
+    /// Like [`Sources::load`], but only loads the named packages and those that they depend on.
+    /// Unknown names are ignored.
+    pub fn load_packages(options: &LoadOptions, names: &[String]) -> Result<Sources, LoadError> {
+        let mut project = discover(options)?;
+        project.keep_packages(names);
+        Ok(Sources::of_project(project, options))
+    }
+
     /// Loads files that belong to no package, each as the root of an edition 2021 crate. The paths
     /// must not contain symbolic links.
     #[must_use]

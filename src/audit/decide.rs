@@ -18,6 +18,7 @@ use super::provenance::{self, Checkout};
 use super::tree_copy::{Snapshot, TreeCopy};
 use crate::args::DecideArgs;
 use crate::config;
+use crate::exit_code::UsageError;
 use crate::output::progress;
 
 /// The use that an audit makes of its record.
@@ -272,7 +273,21 @@ pub(super) fn analyse(build: &Build, root: &Path) -> anyhow::Result<Workspace> {
         no_default_features: build.no_default_features,
         ..LoadOptions::default()
     };
-    let sources = Sources::load(&options).context("failed to load the audit's target")?;
+    let sources = match build.packages.is_empty() {
+        true => Sources::load(&options),
+        false => Sources::load_packages(&options, &build.packages),
+    };
+    let sources = sources.context("failed to load the audit's target")?;
+    let is_loaded = |name: &&String| {
+        sources
+            .project
+            .packages
+            .iter()
+            .any(|own| own.name == **name)
+    };
+    if let Some(name) = build.packages.iter().find(|name| !is_loaded(name)) {
+        return Err(UsageError(format!("the audit's target has no package `{name}`")).into());
+    }
     let settings = config::load(&sources.project.root)?;
     Ok(Workspace::analyse(
         sources

@@ -29,6 +29,7 @@ pub(super) fn run(args: &AuditNewArgs) -> anyhow::Result<Outcome> {
         features: features.map(str::to_owned).collect(),
         cfgs: args.cfgs.clone(),
         no_default_features: args.no_default_features,
+        packages: Vec::new(),
     };
 
     let (sources, settings) = read_whole(args, &build)?;

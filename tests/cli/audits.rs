@@ -77,3 +77,30 @@ fn a_report_says_when_the_tree_is_not_the_commit_of_the_manifest() {
     let later = scratch.commit();
     audit().assert_exit(0, &format!("the target is at `{later}`"));
 }
+
+#[test]
+fn packages_limit_the_analysis_to_themselves_and_their_dependencies() {
+    let scratch = Scratch::new("audit-packages");
+    let members = "[workspace]\nmembers = ['app', 'log', 'tool']";
+    let dependency = "[dependencies]\nlog = { path = '../log' }";
+    for (name, more, source) in [
+        ("app", dependency, "fn f() {}"),
+        ("log", "", SOURCE),
+        ("tool", "", "fn g() {}"),
+    ] {
+        let manifest = format!("[package]\nname = '{name}'\nedition = '2021'\n{more}");
+        scratch
+            .write(&format!("{name}/Cargo.toml"), manifest)
+            .write(&format!("{name}/src/lib.rs"), source);
+    }
+    let audit = |package: &str| {
+        let target = format!("[target]\npath = '.'\ncfg = ['metrics']\npackages = ['{package}']");
+        scratch
+            .write("Cargo.toml", members)
+            .write("audit.toml", target + CLAIM)
+            .run(&["audit"])
+    };
+    audit("app").assert_exit(0, "only `app` with dependencies");
+    audit("tool").assert_exit(4, "no function is called `append`");
+    audit("absent").assert_exit(2, "no package `absent`");
+}

@@ -42,6 +42,8 @@ fn of_function(
             Some(_) => search.doubts.push(evidence(context, breach)),
         }
     }
+    // The doubt nearest to the function is the one that a reader can judge, so it comes first.
+    search.doubts.sort_by_key(|doubt| doubt.steps.len());
     let site = |event: &OrderStep| Site::new(workspace, event.span, &event.item, &event.message);
     search.sites = paths.events.iter().map(site).collect();
 
@@ -67,7 +69,7 @@ fn of_function(
             .collect();
         search
             .doubts
-            .extend(context.doubts(&followed, None, Goal::Unread));
+            .extend(context.doubts(&followed, None, Goal::UnreadText));
     }
     search.absence(vacuous)
 }

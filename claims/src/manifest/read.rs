@@ -98,7 +98,9 @@ fn target(root: &Table<'_>, defaults: &mut Defaults) -> Option<(Target, Vec<Buil
         table.document.problem(table.line, message);
     }
     let others = table.tables("build", "`[[target.build]]`");
-    let builds: Vec<Build> = std::iter::once(&table).chain(&others).map(build).collect();
+    let packages = table.texts("packages");
+    let tables = std::iter::once(&table).chain(&others);
+    let builds: Vec<Build> = tables.map(|own| build(own, &packages)).collect();
     defaults.build = builds[0].clone();
     Some((
         Target {
@@ -109,12 +111,13 @@ fn target(root: &Table<'_>, defaults: &mut Defaults) -> Option<(Target, Vec<Buil
     ))
 }
 
-fn build(table: &Table<'_>) -> Build {
+fn build(table: &Table<'_>, packages: &[String]) -> Build {
     let no_default_features = table.flag("default_features") == Some(false);
     let build = Build {
         features: table.texts("features"),
         cfgs: table.texts("cfg"),
         no_default_features,
+        packages: packages.to_vec(),
     };
     table.reject_unknown_keys();
     build
