@@ -319,7 +319,7 @@ impl<'a> Search<'a> {
             here.way = Some(self.steps.len());
             self.steps.push((step.clone(), visit.way));
         }
-        if matches!(self.question.goal, Goal::Unread | Goal::UnreadText) {
+        if matches!(self.question.goal, Goal::Unread) {
             self.guards.extend(event.held.iter().cloned());
         }
 
