@@ -38,7 +38,6 @@ fn of_function(
     for breach in &paths.breaches {
         match breach.doubt {
             None => search.counterexamples.push(evidence(context, breach)),
-            Some(_) if context.is_control() => {}
             Some(_) => search.doubts.push(evidence(context, breach)),
         }
     }

@@ -27,6 +27,10 @@ pub(super) struct Events<'a> {
     pub(super) reach: BTreeMap<u32, Mask>,
     /// The events that stored closures and stored futures may reach.
     stored: [Mask; 2],
+    /// The required events that are calls of `async` functions only.
+    awaited: Mask,
+    /// The functions that may run a future by `block_on`.
+    blocking: BTreeSet<u32>,
 }
 
 /// Splits a path into segments, without type arguments.
@@ -50,7 +54,10 @@ impl<'a> Events<'a> {
             names: all.map(|(bit, name)| (bit, segments(name))).collect(),
             reach: BTreeMap::new(),
             stored: [0; 2],
+            awaited: 0,
+            blocking: BTreeSet::new(),
         };
+        events.find_awaited();
 
         let last = events.names.iter().filter_map(|(_, names)| names.last());
         let mentions = last.filter_map(|name| program.mentions.get(&Name::find(name)?));
@@ -73,6 +80,34 @@ impl<'a> Events<'a> {
             events.spread(*id, sites.fold(0, |all, site| all | events.of_stored(site)));
         }
         events
+    }
+
+    fn find_awaited(&mut self) {
+        let program = self.program;
+        let named = |is_async: bool| {
+            let functions = program.functions.values();
+            let such = functions.filter(|own| own.is_async == is_async);
+            such.fold(0, |all, own| all | self.named(&own.paths))
+        };
+        self.awaited = named(true) & !named(false) & !(AFTER | BEFORE);
+
+        let name = Name::find("block_on").filter(|_| self.awaited != 0);
+        let callers = name.and_then(|name| program.mentions.get(&name));
+        let mut open: Vec<u32> = callers.into_iter().flatten().copied().collect();
+        while let Some(next) = open.pop() {
+            if self.blocking.insert(next) {
+                open.extend(program.users.get(&next).into_iter().flatten());
+            }
+        }
+    }
+
+    /// Returns the events that a function's destructors and operators may reach. They cannot await,
+    /// so they can fulfil an `async` event only by blocking on it.
+    pub(super) fn implicit(&self, site: &Site) -> Mask {
+        match site.guesses.iter().any(|id| self.blocking.contains(id)) {
+            true => self.guessed(site),
+            false => self.guessed(site) & !self.awaited,
+        }
     }
 
     /// Adds `mask` to a function and to all functions that may run it.

@@ -262,7 +262,7 @@ impl Machine<'_> {
         for (pattern, value) in part.params.iter().zip(arguments) {
             bind(pattern, value, &mut state);
         }
-        let implicit = self.events.guessed(&routine.sites[routine.implicit]);
+        let implicit = self.events.implicit(&routine.sites[routine.implicit]);
         let frame = Frame {
             function,
             implicit,
