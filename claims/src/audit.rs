@@ -285,7 +285,10 @@ fn decide(
     let recall = recalled.map(|record| Recall::of(record, workspace));
     let environment = if let Some(recall) = &recall {
         for claim in &mut checked {
-            claim.recall(recall.claim(claim.claim, &definition(claim.claim, &manifest.builds)));
+            claim.recall(recall.claim(
+                claim.claim,
+                &definition(claim.claim, &manifest.builds, workspace),
+            ));
         }
         recalled.and_then(|record| record.environment.clone())
     } else {
@@ -297,7 +300,7 @@ fn decide(
     let finish = |claim: Checked<'_>| {
         let mut result = claim.result(&analyses, &manifest.builds);
         if let Some(recall) = &recall {
-            recall.age(&mut result);
+            recall.age(&mut result, means.copies.as_deref());
         }
         add_history(&mut result, workspace, &means);
         result

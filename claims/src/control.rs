@@ -140,6 +140,11 @@ pub(crate) fn run(
     }
 
     let mut verdict = judge(control, &failed_checks, &unnoticed, checks);
+    if let ControlVerdict::DidNotFail(why) = &mut verdict
+        && unnoticed.iter().any(|(_, status)| *status == Status::Pass)
+    {
+        why.push_str(" (under a control, only a definite counterexample counts)");
+    }
     // A patch or commit may add and remove functions, so only an edit is checked for typing errors.
     if verdict == ControlVerdict::MadeFail
         && !control.edits.is_empty()

@@ -13,6 +13,9 @@ pub trait Copies {
     /// The change cannot be made, or changes nothing. The message is a lower-case fragment.
     fn change(&mut self, change: TreeChange<'_>) -> Result<ChangedCopy, String>;
 
+    /// Returns the id of the commit that `revision` names today.
+    fn commit(&self, revision: &str) -> Option<String>;
+
     /// Analyses the copy in `root`, with the settings of the target's first build.
     ///
     /// # Errors
@@ -32,7 +35,8 @@ pub enum TreeChange<'a> {
         /// The files and directories, relative to the workspace. Empty means all.
         files: &'a [String],
     },
-    /// Each file, given by its absolute path in the target, gets a new text.
+    /// Each file, given by its absolute path in the target, gets a new text. An empty list gives an
+    /// unchanged copy.
     Files(&'a [(PathBuf, String)]),
 }
 

@@ -62,7 +62,7 @@ pub struct Environment {
     pub duration_s: u64,
     /// The directories of the packages that were built, relative to the workspace.
     pub folders: Vec<String>,
-    /// The digest of each Rust file and manifest in those packages, and of the lock file.
+    /// The digest of each file that those packages are built from.
     pub files: BTreeMap<String, String>,
 }
 

@@ -1,5 +1,6 @@
 //! Records of audits (`verdicts.json`): the verdicts, and digests of everything that they rest on.
 
+mod built_files;
 mod changes;
 mod diff;
 mod digests;
@@ -10,9 +11,10 @@ use std::collections::BTreeMap;
 use serde::Deserialize;
 
 use crate::{Environment, Execution};
+pub(crate) use built_files::file_digests;
 pub use changes::Changes;
 pub use diff::{AuditDiff, ClaimDiff, Trend};
-pub(crate) use digests::{definition, file_digests, function_digests};
+pub(crate) use digests::{definition, function_digests};
 pub(crate) use recall::{Recall, moved_symbols};
 
 /// The recorded result of an audit. A JSON report contains a record, so it can be read as one.

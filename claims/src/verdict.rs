@@ -223,6 +223,13 @@ fn control_doubts(
     controls: &[ControlResult],
     is_exempt: impl Fn(&ControlResult) -> bool,
 ) -> Vec<String> {
+    if let [first, _, ..] = controls
+        && let ControlVerdict::NotRun(why) = &first.verdict
+        && !is_exempt(first)
+        && controls.iter().all(|own| own.verdict == first.verdict)
+    {
+        return vec![format!("no control was run: {why}")];
+    }
     let numbered = controls.iter().enumerate();
     numbered
         .filter(|(_, control)| !is_exempt(control))

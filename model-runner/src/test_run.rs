@@ -1,6 +1,6 @@
 //! Builds a workspace's ordinary tests, and runs one named test in its own process.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::BufReader;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
@@ -15,6 +15,11 @@ use crate::suite::ModelWorkspace;
 
 /// The line that the test harness prints if exactly one test ran and passed.
 const ONE_PASSED: &str = "test result: ok. 1 passed;";
+
+/// The cargo setting that runs a script instead of each test binary. The script prints the binary's
+/// path as `BINARY_VARIABLE`, and then the environment that cargo has prepared.
+const PRINTING_RUNNER: &str = r#"target."cfg(unix)".runner = ["sh", "-c", 'printf "INTERLOCK_TEST_BINARY=%s\000" "$0"; env -0']"#;
+const BINARY_VARIABLE: &str = "INTERLOCK_TEST_BINARY";
 
 /// The test binaries to build, as `cargo test` selects them.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -36,9 +41,9 @@ pub struct TestBinaries(Vec<Binary>);
 #[derive(Clone, Debug)]
 struct Binary {
     package: String,
-    version: String,
     folder: PathBuf,
     executable: PathBuf,
+    variables: BTreeMap<String, String>,
     tests: BTreeSet<String>,
 }
 
@@ -90,21 +95,21 @@ impl TestBinaries {
         target_directory: Option<&Path>,
         options: BuildOptions,
     ) -> std::io::Result<TestBinaries> {
-        let mut command = Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
-        command.current_dir(&workspace.root).args([
-            "test",
-            "--no-run",
-            "--message-format=json-render-diagnostics",
-        ]);
-        command.args(target.arguments());
-        command.args(options.locked.then_some("--locked"));
-        command.args(options.offline.then_some("--offline"));
-        command.args(options.quiet.then_some("--quiet"));
-        if let Some(folder) = target_directory {
-            command.arg("--target-dir").arg(folder);
-        }
-        let mut child = command
-            .stdin(Stdio::null())
+        let cargo = || {
+            let cargo = std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into());
+            let mut command = Command::new(cargo);
+            command.current_dir(&workspace.root).stdin(Stdio::null());
+            command.arg("test").args(target.arguments());
+            command.args(options.locked.then_some("--locked"));
+            command.args(options.offline.then_some("--offline"));
+            if let Some(folder) = target_directory {
+                command.arg("--target-dir").arg(folder);
+            }
+            command
+        };
+        let mut child = cargo()
+            .args(["--no-run", "--message-format=json-render-diagnostics"])
+            .args(options.quiet.then_some("--quiet"))
             .stdout(Stdio::piped())
             .spawn()?;
 
@@ -122,16 +127,27 @@ impl TestBinaries {
             return Err(std::io::Error::other(format!("cargo ended with {status}")));
         }
 
+        let mut environments = environments(cargo());
         let binaries = built.into_iter().filter_map(|(id, executable)| {
             let package = workspace.packages.iter().find(|own| own.id == id)?;
-            let folder: PathBuf = package.manifest_path.parent()?.into();
-            Some(Binary {
+            let folder = package.manifest_path.parent()?;
+            let least = [
+                ("CARGO_MANIFEST_DIR", folder.to_string()),
+                ("CARGO_PKG_NAME", package.name.to_string()),
+                ("CARGO_PKG_VERSION", package.version.to_string()),
+            ];
+            let least = least.map(|(name, value)| (name.to_owned(), value));
+            let mut binary = Binary {
                 package: package.name.to_string(),
-                version: package.version.to_string(),
-                tests: listed(executable.as_ref(), &folder),
+                variables: environments
+                    .remove(executable.as_str())
+                    .unwrap_or(least.into()),
                 executable: executable.into(),
-                folder,
-            })
+                folder: folder.into(),
+                tests: BTreeSet::new(),
+            };
+            binary.tests = binary.listed();
+            Some(binary)
         });
         Ok(TestBinaries(binaries.collect()))
     }
@@ -155,14 +171,10 @@ impl TestBinaries {
         let Some(binary) = self.0.iter().find(|binary| binary.tests.contains(name)) else {
             return TestVerdict::NoResult("no binary lists the test".to_owned());
         };
-        let mut command = Command::new(&binary.executable);
+        let mut command = binary.command();
         command
             .args(["--exact", name, "--nocapture", "--test-threads=1"])
             .args(["--color", "never"])
-            .current_dir(&binary.folder)
-            .env("CARGO_MANIFEST_DIR", &binary.folder)
-            .env("CARGO_PKG_NAME", &binary.package)
-            .env("CARGO_PKG_VERSION", &binary.version)
             // A backtrace names functions, which could be mistaken for the expected symptom.
             .env("RUST_BACKTRACE", "0")
             .envs(variable);
@@ -178,21 +190,51 @@ impl TestBinaries {
     }
 }
 
-fn listed(executable: &Path, folder: &Path) -> BTreeSet<String> {
-    let mut command = Command::new(executable);
-    command
-        .args(["--list", "--format", "terse"])
-        .current_dir(folder);
-    let ended = child::run(
-        &mut command,
-        None,
-        LIST_LIMITS,
-        Liveness::Lines,
-        &mut |_| (),
-    );
-    let text = ended.stdout_text();
-    let names = text.lines().filter_map(|line| line.strip_suffix(": test"));
-    names.map(str::to_owned).collect()
+impl Binary {
+    fn command(&self) -> Command {
+        let mut command = Command::new(&self.executable);
+        command.current_dir(&self.folder).envs(&self.variables);
+        command
+    }
+
+    fn listed(&self) -> BTreeSet<String> {
+        let mut command = self.command();
+        command.args(["--list", "--format", "terse"]);
+        let ended = child::run(
+            &mut command,
+            None,
+            LIST_LIMITS,
+            Liveness::Lines,
+            &mut |_| (),
+        );
+        let text = ended.stdout_text();
+        let names = text.lines().filter_map(|line| line.strip_suffix(": test"));
+        names.map(str::to_owned).collect()
+    }
+}
+
+/// Returns the environment that `cargo test` gives each binary, by the binary's path. Tests are not
+/// run through cargo, because its child could then be neither watched nor stopped. The result is
+/// empty without a Unix shell, or if the workspace has a runner of its own.
+fn environments(mut cargo_test: Command) -> BTreeMap<String, BTreeMap<String, String>> {
+    cargo_test.args(["--config", PRINTING_RUNNER, "--", "--list"]);
+    let printed = cargo_test
+        .output()
+        .map(|own| own.stdout)
+        .unwrap_or_default();
+    let entries = printed.split(|byte| *byte == 0);
+    let entries = entries.filter_map(|entry| str::from_utf8(entry).ok()?.split_once('='));
+
+    let mut all: Vec<(String, BTreeMap<String, String>)> = Vec::new();
+    for (name, value) in entries {
+        match (name, all.last_mut()) {
+            (BINARY_VARIABLE, _) => all.push((value.to_owned(), BTreeMap::new())),
+            // The job server that this names has ended with cargo.
+            ("CARGO_MAKEFLAGS", _) | (_, None) => {}
+            (_, Some((_, variables))) => drop(variables.insert(name.to_owned(), value.to_owned())),
+        }
+    }
+    all.into_iter().collect()
 }
 
 fn verdict(ended: &Ended, options: &RunOptions) -> TestVerdict {

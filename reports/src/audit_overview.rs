@@ -60,7 +60,7 @@ pub fn audit_diff_markdown(diff: &AuditDiff<'_>) -> String {
     }
 
     let claims = diff.claims.iter().map(|own| (code(own.id), details(own)));
-    let files = ("The executed source".to_owned(), diff.files.described());
+    let files = ("The executed source".to_owned(), diff.files.of_files());
     for (heading, lines) in claims.chain([files]).filter(|own| !own.1.is_empty()) {
         text += &format!("\n## {heading}\n\n");
         text.extend(lines.iter().map(|line| format!("- {}\n", prose(line))));
@@ -90,7 +90,7 @@ fn details(claim: &ClaimDiff<'_>) -> Vec<String> {
     if claim.is_redefined {
         lines.push("the manifest defines the claim differently".to_owned());
     }
-    let functions = claim.functions.described().into_iter();
+    let functions = claim.functions.of_functions().into_iter();
     lines.extend(functions.map(|own| format!("functions {own}")));
     lines
 }

@@ -11,7 +11,7 @@ use crate::exit_code::UsageError;
 use crate::input::{read_optional, read_text};
 
 const MANIFEST: &str = "audit.toml";
-const AUDITS: &str = "audits";
+pub(super) const AUDITS: &str = "audits";
 
 /// The manifests that the command line selects.
 pub(super) struct Selection {

@@ -77,7 +77,7 @@ fn without_credentials(address: &str) -> Option<String> {
         None => ("ssh", address.split_once('@')?.1.replacen(':', "/", 1)),
     };
     let rest = rest.rsplit('@').next().unwrap_or_default();
-    Some(format!("{scheme}://{}", rest.split(['?', '#']).next()?))
+    Some(format!("{scheme}://{}", rest.split(['?', '#']).next()?).replace(' ', "%20"))
 }
 
 /// Returns a file's path from the root of its checkout, or else as it was given.

@@ -254,6 +254,10 @@ impl Copies for TreeCopy {
         self.changed(change).map_err(|error| format!("{error:#}"))
     }
 
+    fn commit(&self, revision: &str) -> Option<String> {
+        commit_of(self.repository.as_ref()?, revision)
+    }
+
     fn analyse(&self, root: &Path) -> Result<Workspace, String> {
         analyse(&self.build, root).map_err(|error| format!("{error:#}"))
     }

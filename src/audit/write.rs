@@ -9,7 +9,7 @@ use interlock_reports::{
 };
 
 use super::decide::Decided;
-use super::manifests::{Selection, Skipped, name_of, read_record, record_file};
+use super::manifests::{AUDITS, Selection, Skipped, name_of, read_record, record_file};
 use crate::args::AuditArgs;
 use crate::documents::{Target, targets};
 use crate::exit_code::UsageError;
@@ -105,8 +105,14 @@ fn overview(reports: &[AuditReport<'_>], skipped: &Skipped) -> String {
 /// Writes the table of all records into the `README.md` of the audits' directory. Text outside the
 /// marks stays, and the file is created only if the whole directory was audited.
 fn update_readme(selection: &Selection) -> anyhow::Result<()> {
-    let above = || selection.files[0].0.with_file_name("..");
-    let folder = selection.folder.clone().unwrap_or_else(above);
+    let above = || {
+        let folder = selection.files[0].0.with_file_name("..");
+        let is_audits = folder.canonicalize().is_ok_and(|own| own.ends_with(AUDITS));
+        is_audits.then_some(folder)
+    };
+    let Some(folder) = selection.folder.clone().or_else(above) else {
+        return Ok(());
+    };
     let readme = folder.join("README.md");
     let (start, end) = (MARKS[0], MARKS[1]);
     let text = match (read_optional(&readme), &selection.folder) {
@@ -120,7 +126,12 @@ fn update_readme(selection: &Selection) -> anyhow::Result<()> {
     match parts.and_then(|(before, rest)| Some((before, rest.split_once(end)?.1))) {
         Some((before, after)) => {
             let table = recorded_table(&folder);
-            write_file(&readme, &format!("{before}{start}\n{table}\n{end}{after}"))
+            let text = format!("{before}{start}\n{table}\n{end}{after}");
+            let old = std::fs::read(&readme).unwrap_or_default();
+            match old.windows(2).any(|pair| pair == b"\r\n") {
+                true => write_file(&readme, &text.replace('\n', "\r\n")),
+                false => write_file(&readme, &text),
+            }
         }
         None if selection.folder.is_some() => {
             let (file, start) = (readme.display(), start.trim_end());

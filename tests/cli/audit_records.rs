@@ -181,3 +181,71 @@ fn without_a_manifest_every_audit_runs_and_the_table_is_kept() {
         .run(&["audit", "--claim", "handof"])
         .assert_exit(2, "did you mean `handoff`");
 }
+
+#[test]
+fn a_record_covers_every_file_of_the_build() {
+    let scratch = subject("built-files", &[TEST, SWITCH]);
+    let manifest = "[package]\nname = 'sample'\nedition = '2021'\n[workspace]\n\
+                    [dependencies]\ndep = '1'\n[patch.crates-io]\ndep = { path = 'dep' }\n";
+    let more = "#[path = \"../.shared/m.rs\"] mod m; const _: &str = include_str!(\"data.txt\");";
+    let files = [
+        ("Cargo.toml", manifest),
+        (
+            "dep/Cargo.toml",
+            "[package]\nname = 'dep'\nversion = '1.0.0'\n",
+        ),
+        ("dep/src/lib.rs", ""),
+        (".shared/m.rs", ""),
+        ("src/data.txt", ""),
+        (".cargo/config.toml", ""),
+    ];
+    scratch.package(&format!("{SOURCE}{more}"));
+    for (name, text) in files {
+        scratch.write(name, text);
+    }
+    scratch
+        .run(&["audit", "--record", "--offline"])
+        .assert_exit(0, "VERIFIED");
+
+    for (name, text) in files {
+        let run = scratch
+            .write(name, format!("{text}a = 1"))
+            .run(&["audit", "--recorded"]);
+        run.assert_exit(4, &format!("changed: `{name}`"));
+        scratch.write(name, text);
+    }
+    let formatted = SOURCE.replace("n_starts: u8 }", "n_starts: u8,\n}");
+    scratch
+        .write("src/lib.rs", formatted + more)
+        .write("Cargo.toml", format!("{manifest}# A comment."));
+    scratch
+        .run(&["audit", "--recorded"])
+        .assert_exit(0, "VERIFIED");
+}
+
+#[test]
+fn a_record_covers_the_declared_order_and_the_commit_of_a_control() {
+    let check = "[[claim.check]]\nkind = 'order'\nwithin = 'Monitor::remap'\norder = 'a'\n";
+    let scratch = subject(
+        "record-inputs",
+        &[check, "[[claim.control]]\ncommit = 'HEAD~1'"],
+    );
+    let order = "[[order]]\nid = 'a'\nrequire = ['stop']\nbefore = 'start'\n";
+    scratch
+        .write("interlock.toml", order)
+        .package(&buggy())
+        .commit();
+    scratch.package(SOURCE).commit();
+    scratch
+        .run(&["audit", "--record"])
+        .assert_exit(0, "VERIFIED");
+
+    scratch.write("interlock.toml", format!("{order}after = 'retire'"));
+    scratch
+        .run(&["audit", "--recorded"])
+        .assert_exit(4, "defines the claim differently");
+    scratch.write("interlock.toml", order).commit();
+    scratch
+        .run(&["audit", "--recorded"])
+        .assert_exit(4, "`HEAD~1` names another commit");
+}

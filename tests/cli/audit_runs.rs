@@ -169,3 +169,27 @@ fn a_wrong_key_of_a_new_kind_leaves_the_check_unrun() {
         .run(&["audit"]);
     run.assert_exit(2, "write a control for each");
 }
+
+#[test]
+fn a_test_that_fails_in_every_copy_notices_nothing() {
+    let scratch = subject("baseline", &[TEST, EDIT]);
+    let test = "#[test] fn unmonitored_is_impossible() { std::fs::read(\"local\").unwrap(); }";
+    scratch.write("tests/remap.rs", test).commit();
+    scratch
+        .write(".gitignore", "target\nlocal")
+        .write("local", "");
+    scratch
+        .run(&["audit"])
+        .assert_exit(4, "an unchanged copy fails");
+}
+
+#[cfg(unix)]
+#[test]
+fn a_test_gets_the_environment_of_cargo() {
+    let scratch = subject("cargo-env", &[TEST, SWITCH]);
+    let needs = "std::env::var(\"SITE\").unwrap(); monitor.remap();";
+    scratch
+        .write("tests/remap.rs", TESTS.replace("monitor.remap();", needs))
+        .write(".cargo/config.toml", "[env]\nSITE = 'a'");
+    scratch.run(&["audit"]).assert_exit(0, "VERIFIED");
+}

@@ -236,7 +236,7 @@ impl<'m> Checked<'m> {
             claim: claim.clone(),
             executions,
             control_digests,
-            definition: definition(claim, declared),
+            definition: definition(claim, declared, workspaces[0]),
             functions: function_digests(&workspaces, paths),
             changes: Vec::new(),
             last_verified: None,

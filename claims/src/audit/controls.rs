@@ -58,12 +58,15 @@ pub(super) fn run(
     }
     run_edits(analysis, claims, &positions, report_progress);
 
+    let mut passing_in_copy = Vec::new();
     for (at, idx, halves) in &positions {
         let claim = &mut claims[*at];
         let is_done = claim.claim.bugs[*idx].by == Restoration::Edits && halves.to_run.is_empty();
         if !is_done {
             report_progress(*at, Activity::Control(idx + 1));
-            if let Err(verdict) = run_rest(analysis, claim, (*idx, halves), means) {
+            let done = run_rest(analysis, claim, (*idx, halves), means)
+                .and_then(|()| confirm(claim, *idx, means, &mut passing_in_copy));
+            if let Err(verdict) = done {
                 claim.controls[*idx].verdict = verdict;
             }
         }
@@ -237,6 +240,46 @@ fn run_rest(
     });
     let runner = in_copy.as_ref().unwrap_or(runner);
     execute(runner, claim, (idx, halves), &to_run, bug);
+    Ok(())
+}
+
+/// Confirms that the models and tests which failed in a changed copy pass in an unchanged one. A
+/// test that needs a file which is not copied would otherwise seem to notice every bug. `passing`
+/// lists those that are confirmed already.
+fn confirm(
+    claim: &mut Checked<'_>,
+    idx: usize,
+    means: &mut Means<'_>,
+    passing: &mut Vec<Method>,
+) -> Result<(), ControlVerdict> {
+    let (methods, result) = (&claim.claim.methods, &mut claim.controls[idx]);
+    let failed = result.failed_checks.iter().map(|check| &methods[*check]);
+    let new: Vec<&Method> = failed
+        .filter(|own| own.is_executed() && !passing.contains(own))
+        .collect();
+    let is_switch = matches!(claim.claim.bugs[idx].by, Restoration::Switch { .. });
+    let (Some(runner), Some(copies), false) = (
+        &means.runner,
+        &mut means.copies,
+        is_switch || new.is_empty(),
+    ) else {
+        return Ok(());
+    };
+
+    let copy = copies.change(TreeChange::Files(&[]));
+    let mut runner = runner.for_copy(&copy.map_err(ControlVerdict::CouldNotApply)?.root);
+    runner.prepare(&new, ControlMode::Skip);
+    for method in new {
+        if runner.observed(method, None).status != Status::Pass {
+            result
+                .failed_checks
+                .retain(|check| !methods[*check].is_executed());
+            return Err(ControlVerdict::CouldNotApply(format!(
+                "an unchanged copy fails the check that {method}: it may need a file that is not copied"
+            )));
+        }
+        passing.push(method.clone());
+    }
     Ok(())
 }
 

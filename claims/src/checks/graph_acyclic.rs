@@ -20,7 +20,12 @@ pub(crate) const RESOLVED_CALLS: &str = "graph-acyclic";
 pub(crate) fn check(context: &CheckContext<'_, '_>, module: Option<&str>) -> Outcome {
     let workspace = context.analysis.workspace;
     let prefix = module.map(|path| format!("{}::", path.replace('-', "_")));
-    let is_examined = |path: &str| prefix.as_ref().is_none_or(|own| path.starts_with(own));
+    let is_examined = |path: &str| match prefix.as_deref() {
+        Some(own) if let Some(below) = own.strip_prefix("crate::") => path
+            .split_once("::")
+            .is_some_and(|(_, rest)| rest.starts_with(below)),
+        own => own.is_none_or(|own| path.starts_with(own)),
+    };
     let holds_a_lock =
         |function: &Function| points(workspace, &[function]).any(|(_, own)| !own.held.is_empty());
     let holders: Vec<&Function> = workspace
@@ -69,7 +74,7 @@ fn doubts(context: &CheckContext<'_, '_>, holders: &[&Function]) -> Vec<Evidence
         doubts.extend(new.iter().filter_map(cycle));
     }
     if context.vouches_for(RESOLVED_CALLS) {
-        doubts.extend(context.doubts(holders, None, Goal::Unread));
+        doubts.extend(context.doubts(holders, None, Goal::UnreadText));
         return doubts;
     }
 

@@ -52,9 +52,20 @@ impl Changes {
         changes
     }
 
-    /// Describes the changes, one fragment per kind. The result is empty if nothing differs.
+    /// Describes changes of files, one fragment per kind. The result is empty if nothing differs.
     #[must_use]
-    pub fn described(&self) -> Vec<String> {
+    pub fn of_files(&self) -> Vec<String> {
+        self.described("new", "gone")
+    }
+
+    /// Describes changes of the functions that a claim rests on. A function may join or leave that
+    /// set without any change of its own.
+    #[must_use]
+    pub fn of_functions(&self) -> Vec<String> {
+        self.described("newly examined", "no longer examined")
+    }
+
+    fn described(&self, added: &str, removed: &str) -> Vec<String> {
         let quoted = |names: &[String]| names.iter().map(|name| format!("`{name}`")).collect();
         let moved = self.moved.iter();
         let kinds: [(&str, Vec<String>); 4] = [
@@ -65,8 +76,8 @@ impl Changes {
                     .map(|(from, to)| format!("`{from}` to `{to}`"))
                     .collect(),
             ),
-            ("new", quoted(&self.added)),
-            ("gone", quoted(&self.removed)),
+            (added, quoted(&self.added)),
+            (removed, quoted(&self.removed)),
         ];
 
         let present = kinds.into_iter().filter(|(_, names)| !names.is_empty());
@@ -92,7 +103,7 @@ mod tests {
             pairs.map(|(a, b)| (a.to_owned(), b.to_owned())).collect()
         };
         let changes = Changes::between(&digests(old), &digests(new));
-        assert_eq!(changes.described(), expected);
+        assert_eq!(changes.of_files(), expected);
     }
 
     #[test]

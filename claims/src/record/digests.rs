@@ -1,19 +1,17 @@
-//! The digests that a record keeps of a claim, of functions and of files.
+//! The digests that a record keeps of a claim and of functions.
 
 use std::collections::BTreeMap;
-use std::path::Path;
 
 use interlock_source::Workspace;
 
 use crate::manifest::sha256;
-use crate::suggestions::tokens;
-use crate::{Build, Claim, Restoration, control};
+use crate::{Build, Claim, Method, OrderRule, Restoration, control};
 
 /// The number of hexadecimal digits that a record keeps of a SHA-256.
 const N_DIGITS: usize = 24;
 
 /// Returns the digest of everything in the manifest that decides a claim's verdict.
-pub(crate) fn definition(claim: &Claim, builds: &[Build]) -> String {
+pub(crate) fn definition(claim: &Claim, builds: &[Build], workspace: &Workspace) -> String {
     let mut lines = vec![claim.title.clone()];
     lines.extend(builds.iter().map(ToString::to_string));
     lines.extend(claim.scope.iter().map(|symbol| symbol.pattern.clone()));
@@ -22,8 +20,19 @@ pub(crate) fn definition(claim: &Claim, builds: &[Build]) -> String {
         let matches = method.symbol().map(|symbol| symbol.matches);
         lines.push(format!("{method} {matches:?}"));
         match method {
-            crate::Method::Model(model) => lines.extend(model.package.clone()),
-            crate::Method::Test(test) => lines.extend(test.target.arguments()),
+            Method::Model(model) => lines.extend(model.package.clone()),
+            Method::Test(test) => lines.extend(test.target.arguments()),
+            Method::Order {
+                order: OrderRule::Declared(id),
+                ..
+            } => {
+                let declared = workspace.declared_orders().iter();
+                lines.extend(
+                    declared
+                        .filter(|own| own.id == *id)
+                        .map(ToString::to_string),
+                );
+            }
             _ => {}
         }
     }
@@ -53,7 +62,7 @@ pub(crate) fn function_digests<'a>(
         let texts: Vec<String> = same
             .map(|own| workspace.digest_text(own.span).replacen(&name, "fn ", 1))
             .collect();
-        (!texts.is_empty()).then(|| short(&texts.join("\n")))
+        (!texts.is_empty()).then(|| of_tokens(&texts.join("\n")))
     };
     let digest = |path: &str| builds.iter().find_map(|build| in_build(build, path));
     paths
@@ -61,46 +70,14 @@ pub(crate) fn function_digests<'a>(
         .collect()
 }
 
-/// Returns the digests of the workspace's manifest and lock file, and of the manifest and Rust
-/// files of the package in each of `folders`. Layout and comments do not affect a Rust file's.
-pub(crate) fn file_digests(root: &Path, folders: &[String]) -> BTreeMap<String, String> {
-    let mut names = vec!["Cargo.toml".to_owned(), "Cargo.lock".to_owned()];
-    for folder in folders {
-        add_files(root, folder, &mut names);
-    }
-    let digest = |name: String| {
-        let bytes = std::fs::read(root.join(&name)).ok()?;
-        let text = String::from_utf8_lossy(&bytes).replace("\r\n", "\n");
-        let text = text.trim_start_matches('\u{feff}');
-        let digest = match name.ends_with(".rs") {
-            true => short(&tokens(text)),
-            false => short(text),
-        };
-        Some((name, digest))
-    };
-    names.into_iter().filter_map(digest).collect()
+/// Returns the digest of tokens that are joined by spaces. Trailing commas are left out, because a
+/// formatter adds and removes them.
+pub(super) fn of_tokens(joined: &str) -> String {
+    let without = |text: String, close| text.replace(&format!(" , {close}"), &format!(" {close}"));
+    short(&")]}>".chars().fold(joined.to_owned(), without))
 }
 
-/// Adds the files of one package, leaving out nested packages and build directories.
-fn add_files(root: &Path, folder: &str, names: &mut Vec<String>) {
-    let entries = std::fs::read_dir(root.join(folder)).into_iter().flatten();
-    for entry in entries.flatten() {
-        let (path, own) = (entry.path(), entry.file_name());
-        let own = own.to_string_lossy();
-        let name = format!("{folder}/{own}");
-        let name = name.trim_start_matches('/');
-        if entry.file_type().is_ok_and(|kind| kind.is_dir()) {
-            let marks = ["Cargo.toml", "CACHEDIR.TAG"];
-            if !own.starts_with('.') && !marks.iter().any(|mark| path.join(mark).exists()) {
-                add_files(root, name, names);
-            }
-        } else if (own.ends_with(".rs") || own == "Cargo.toml") && path.is_file() {
-            names.push(name.to_owned());
-        }
-    }
-}
-
-fn short(text: &str) -> String {
+pub(super) fn short(text: &str) -> String {
     let mut digest = sha256(text);
     digest.truncate(N_DIGITS);
     digest

@@ -12,7 +12,9 @@ use super::{Changes, Record, RecordedClaim, RecordedControl, file_digests, funct
 use crate::outcome::Status;
 use crate::suggestions::symbol_of;
 use crate::symbol_record::patterns;
-use crate::{Claim, ClaimResult, ControlResult, ControlVerdict, Verdict};
+use crate::{
+    Claim, ClaimResult, ControlResult, ControlVerdict, Copies, Restoration, RestoredBug, Verdict,
+};
 
 /// A record, compared with today's source.
 pub(crate) struct Recall<'r> {
@@ -43,7 +45,7 @@ impl<'r> Recall<'r> {
 
     /// Turns a result STALE if anything that it rests on differs from the record. A static check
     /// that fails today refutes the claim, whatever was recorded.
-    pub(crate) fn age(&self, result: &mut ClaimResult) {
+    pub(crate) fn age(&self, result: &mut ClaimResult, copies: Option<&dyn Copies>) {
         let claim = &result.claim;
         let mut checks = claim.methods.iter().zip(&result.checks);
         if checks.any(|(method, own)| !method.is_executed() && own.outcome.status == Status::Fail) {
@@ -52,9 +54,15 @@ impl<'r> Recall<'r> {
 
         result.changes = match self.claim(claim, &result.definition) {
             Some(then) => {
-                let mut changes = Changes::between(&then.functions, &result.functions).described();
+                let mut changes =
+                    Changes::between(&then.functions, &result.functions).of_functions();
+                changes.extend(
+                    copies
+                        .into_iter()
+                        .flat_map(|own| moved_revisions(claim, then, own)),
+                );
                 if claim.methods.iter().any(crate::Method::is_executed) {
-                    let built = self.built.described().into_iter();
+                    let built = self.built.of_files().into_iter();
                     changes.extend(built.map(|own| format!("in the executed source, {own}")));
                 }
                 changes
@@ -68,6 +76,23 @@ impl<'r> Recall<'r> {
             (result.verdict, result.confidence) = (Verdict::Stale, None);
         }
     }
+}
+
+/// Describes each control whose revision, such as a branch, names another commit than it did.
+fn moved_revisions(claim: &Claim, then: &RecordedClaim, copies: &dyn Copies) -> Vec<String> {
+    let moved = |(bug, control): (&RestoredBug, &RecordedControl)| {
+        let Restoration::Commit { revision, .. } = &bug.by else {
+            return None;
+        };
+        let is_moved = copies.commit(revision)? != *control.digest.as_ref()?;
+        is_moved.then(|| format!("`{revision}` names another commit"))
+    };
+    claim
+        .bugs
+        .iter()
+        .zip(&then.controls)
+        .filter_map(moved)
+        .collect()
 }
 
 impl RecordedClaim {

@@ -30,6 +30,7 @@ fn check(source: &str, (keys, assume): (&str, &str), expected: &str) {
 #[test]
 fn an_inversion_refutes_and_one_order_verifies() {
     check(BANK, ("", ""), "VERIFIED");
+    check(BANK, (", module = 'crate'", ""), "VERIFIED");
     check(
         &BANK.replace("work();", "drop(bank.a.lock());"),
         ("", ""),

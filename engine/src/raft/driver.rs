@@ -16,7 +16,7 @@
 //! 5. Publish the status, and then deliver the committed entries.
 //!
 //! If other tasks share the node through a lock, the driver advances raft before the write, and
-//! reports afterwards that the write is durable. The lock is therefore never held during disk I/O,
+//! reports afterwards that the write is durable. The lock is therefore never held during a write,
 //! and no other task can use the node between taking a `Ready` and advancing raft.
 
 use std::collections::BTreeMap;

@@ -13,8 +13,8 @@ use super::machine::Machine;
 pub(super) enum Host {
     /// The driver owns the node exclusively.
     Actor(Box<Machine>),
-    /// Other tasks also lock the node. The lock is held only for in-memory work, never during disk
-    /// I/O. No other lock is acquired while it is held.
+    /// Other tasks also lock the node. The lock is never held during a disk write. Under it, raft
+    /// locks the log's view, and reads entries from disk if they have left the cache.
     #[cfg(feature = "shared-lock")]
     SharedLock(Arc<AsyncMutex<Machine>>),
 }

@@ -167,6 +167,18 @@ fn unknown(audit: &Audit) -> Vec<String> {
         let limit = "A model or test covers its own scenario, and a model only the schedules within its bound.";
         lines.push(limit.to_owned());
     }
+    if let Some(build) = audit
+        .reading
+        .builds
+        .first()
+        .filter(|own| !own.packages.is_empty())
+    {
+        let packages: Vec<String> = build.packages.iter().map(|name| code(name)).collect();
+        lines.push(format!(
+            "The static checks read only {} and the workspace's packages that this needs, not the code that uses it.",
+            packages.join(", ")
+        ));
+    }
     lines.extend(assumptions(audit));
 
     let limits = (1..).zip(&audit.claims).filter_map(|(position, own)| {
