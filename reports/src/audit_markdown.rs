@@ -61,6 +61,7 @@ pub(crate) fn audit_pages(audit: &Audit, provenance: Provenance<'_>) -> (String,
 
     let links = Links::of(&audit.target.target, provenance.source_base);
     let mut text = String::new();
+    first_page::push_exclusions(&mut text, audit);
     for (position, result) in (1..).zip(&audit.claims) {
         claim::push_claim(&mut text, &links, position, result, provenance.command);
     }

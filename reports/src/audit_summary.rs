@@ -23,7 +23,9 @@ fn within(reports: &[AuditReport<'_>], n_bytes_max: usize) -> String {
             .lines()
             .map(|line| match line.rsplit_once(" [details](#") {
                 Some((claim, _)) => claim.to_owned(),
-                None => line.replace("[blind spots](#what-was-not-analysed)", "blind spots"),
+                None => line
+                    .replace("[blind spots](#what-was-not-analysed)", "blind spots")
+                    .replace("[list](#assumptions-and-exclusions)", "full report"),
             });
         lines.map(|line| line + "\n").collect::<Vec<_>>()
     };

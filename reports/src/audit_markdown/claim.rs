@@ -9,7 +9,7 @@ use super::evidence::{N_LISTED_MAX, push_evidence, push_sites};
 use super::execution::{outcome, push_execution};
 use super::link::Links;
 use super::one_line;
-use super::symbol::{push_digests, push_symbols};
+use super::symbol::push_symbols;
 use crate::audit_report::{claim_override, claim_reason};
 use crate::coverage_text::counted;
 use crate::markdown_text::{cell, code};
@@ -44,7 +44,12 @@ pub(crate) fn push_claim(
         push_check(text, links, result, idx);
     }
     push_controls(text, links, result);
-    push_digests(text, &result.rests_on);
+    if !result.rests_on.is_empty() {
+        let functions = counted(result.rests_on.len(), "function");
+        text.push_str(&format!(
+            "\n**Rests on** {functions}; the JSON report has their digests.\n"
+        ));
+    }
 
     push_status(text, result, command);
 }
@@ -129,7 +134,7 @@ fn push_issue(text: &mut String, result: &ClaimResult) {
         stated(claim.root_cause.as_deref())
     ));
     let optional = [
-        ("Fix", &claim.fix),
+        ("How the audited code avoids it", &claim.fix),
         ("Not shown", &claim.limits),
         ("Notes", &claim.notes),
     ];
@@ -236,7 +241,7 @@ fn push_status(text: &mut String, result: &ClaimResult, command: &str) {
     for assume in &result.assumed {
         let (about, reason) = (code(&assume.about.to_string()), one_line(&assume.reason));
         text.push_str(&format!(
-            "- vouched for on line {}: {about}: {reason}\n",
+            "- vouched for on line {} of the manifest: {about}: {reason}\n",
             assume.line
         ));
     }

@@ -9,7 +9,7 @@ use super::one_line;
 use crate::coverage_text::counted;
 use crate::markdown_text::code;
 
-/// The maximum number of entries in a list of code locations, functions or digests. The JSON
+/// The maximum number of entries in a list of code locations or functions. The JSON
 /// report has them all.
 pub(crate) const N_LISTED_MAX: usize = 8;
 
@@ -35,7 +35,7 @@ pub(crate) fn push_sites(text: &mut String, links: &Links, sites: &[Site]) {
 }
 
 /// Appends the list item that says how many items were omitted.
-pub(crate) fn push_more(text: &mut String, n_items: usize, n_listed_max: usize) {
+fn push_more(text: &mut String, n_items: usize, n_listed_max: usize) {
     if n_items > n_listed_max {
         text.push_str(&format!(
             "- and {} more, not listed\n",

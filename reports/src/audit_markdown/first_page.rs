@@ -4,11 +4,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use interlock_claims::{
-    Audit, ClaimResult, Confidence, ControlMode, ControlVerdict, Execution, Status, Verdict,
+    Audit, Build, ClaimResult, ControlMode, ControlVerdict, Execution, Status, Verdict,
 };
 
-use super::claim::{because, heading, on_assumptions};
-use super::{anchor, one_line, summary};
+use super::claim::{because, heading};
+use super::{anchor, one_line, paragraph};
 use crate::audit_report::claim_override;
 use crate::coverage_text::counted;
 use crate::markdown_text::code;
@@ -16,9 +16,13 @@ use crate::markdown_text::code;
 /// The maximum number of claims whose own limits are spelt out. Others are referred to by number.
 const N_LIMITS_MAX: usize = 3;
 
+const EXCLUSIONS: &str = "Assumptions and exclusions";
+
 pub(super) fn push_summary(text: &mut String, audit: &Audit) {
-    let counts = summary::counts(audit);
-    text.push_str(&format!("\n## Executive summary\n\n{counts}.\n"));
+    text.push_str(
+        "\n## Executive summary\n\nA claim is VERIFIED if its checks pass on the audited code, and fail \
+         when its bug is planted.\n",
+    );
     if audit.coverage.n_bodies == 0 {
         text.push_str(
             "\nNo function body of the target was read, so this audit says nothing about it.\n",
@@ -46,12 +50,27 @@ pub(super) fn push_summary(text: &mut String, audit: &Audit) {
 fn claimed(position: usize, result: &ClaimResult) -> String {
     let (title, verdict) = (one_line(&result.claim.title), &result.verdict);
     let mut outcome = match result.confidence {
-        Some(confidence) => format!(", {confidence}{}", on_assumptions(result)),
+        Some(confidence) => format!(", confidence {confidence}"),
+        None if is_unchallenged(result) => {
+            ": its checks pass, but it is not shown that they would notice the bug".to_owned()
+        }
         None => because(result),
     };
     outcome.extend(claim_override(result).map(|why| format!("; {}", one_line(&why))));
     let anchor = anchor(&heading(position, result));
     format!("{position}. {title}: **{verdict}**{outcome} [details](#{anchor})\n")
+}
+
+/// Returns `true` if a claim is INCONCLUSIVE although its checks pass, and a control went unnoticed.
+/// The full reason then describes a planted bug, which a hurried reader takes for a real one.
+fn is_unchallenged(result: &ClaimResult) -> bool {
+    let mut controls = result.controls.iter();
+    matches!(result.verdict, Verdict::Inconclusive(_))
+        && result
+            .checks
+            .iter()
+            .all(|own| own.outcome.status == Status::Pass)
+        && controls.any(|own| matches!(own.verdict, ControlVerdict::DidNotFail(_)))
 }
 
 fn tried(audit: &Audit) -> Vec<String> {
@@ -86,7 +105,7 @@ fn tried(audit: &Audit) -> Vec<String> {
     if !models.is_empty() {
         let n_schedules = models.iter().filter_map(|run| run.executions).sum::<u64>();
         lines.push(format!(
-            "**Models** run the real code under many schedules of its tasks: {} ran {n_schedules} schedules; {}.",
+            "**Models** run parts of the code, with stand-ins for the rest, under many schedules of their tasks: {} ran {n_schedules} schedules; {}.",
             counted(models.len(), "model"),
             tally(models.iter().map(|run| extent(run)))
         ));
@@ -100,11 +119,15 @@ fn tried(audit: &Audit) -> Vec<String> {
     let is_noticed =
         |own: &&&interlock_claims::ControlResult| own.verdict == ControlVerdict::MadeFail;
     lines.push(format!(
-        "**Controls** put a bug back on purpose, to show that the checks can fail: {} of {} were noticed.",
+        "**Controls** plant a bug on purpose, to show that the checks can fail: {} of {} were noticed.",
         controls.iter().filter(is_noticed).count(),
         controls.len()
     ));
-    lines.push(format!("**Confidence** is computed: {}.", Confidence::RULE));
+    lines.push(
+        "**Confidence** is HIGH if a static check and a model or test both catch a planted bug, MEDIUM \
+         if only one kind does, and LOW for a static check without a control."
+            .to_owned(),
+    );
     lines
 }
 
@@ -155,7 +178,7 @@ fn unknown(audit: &Audit) -> Vec<String> {
         numbers(audit, is_open).map(|own| format!("Nothing is shown either way for {own}.")),
         unexecuted.map(|own| format!("No model or test ran for {own}.")),
         unproven.map(|own| {
-            format!("No static proof supports {own}: only the cases that ran are known.")
+            format!("No static check supports {own}: only the cases that ran are known.")
         }),
     ]
     .into_iter()
@@ -167,19 +190,7 @@ fn unknown(audit: &Audit) -> Vec<String> {
         let limit = "A model or test covers its own scenario, and a model only the schedules within its bound.";
         lines.push(limit.to_owned());
     }
-    if let Some(build) = audit
-        .reading
-        .builds
-        .first()
-        .filter(|own| !own.packages.is_empty())
-    {
-        let packages: Vec<String> = build.packages.iter().map(|name| code(name)).collect();
-        lines.push(format!(
-            "The static checks read only {} and the workspace's packages that this needs, not the code that uses it.",
-            packages.join(", ")
-        ));
-    }
-    lines.extend(assumptions(audit));
+    lines.extend(builds(audit));
 
     let limits = (1..).zip(&audit.claims).filter_map(|(position, own)| {
         let limits = one_line(own.claim.limits.as_ref()?);
@@ -195,14 +206,61 @@ fn unknown(audit: &Audit) -> Vec<String> {
         ));
     }
 
-    let left_out = audit.preface.not_claimed.iter();
-    lines.extend(left_out.map(|own| format!("Not claimed: {}", one_line(own))));
+    let counts = [
+        (assumptions(audit).len(), "unchecked assumption"),
+        (audit.preface.not_claimed.len(), "statement"),
+    ];
+    let [assumed, left_out] = counts.map(|(n, noun)| (n > 0).then(|| counted(n, noun)));
+    let parts = [
+        assumed.map(|own| format!("relies on {own}")),
+        left_out.map(|own| format!("leaves out {own}")),
+    ];
+    let parts: Vec<String> = parts.into_iter().flatten().collect();
+    if !parts.is_empty() {
+        lines.push(format!(
+            "The author {}: see the [list](#{}).",
+            parts.join(" and "),
+            anchor(EXCLUSIONS)
+        ));
+    }
     lines.push(
         "A claim's wording is its author's: the tool decides only the checks under it. The analysis has \
          [blind spots](#what-was-not-analysed), such as unsafe code and other crates."
             .to_owned(),
     );
     lines
+}
+
+/// Says which builds were examined, unless that is only the default build of the whole workspace.
+fn builds(audit: &Audit) -> Option<String> {
+    let builds = &audit.reading.builds;
+    let described: Vec<String> = builds.iter().map(ToString::to_string).collect();
+    let is_plain = builds.iter().all(|own| *own == Build::default());
+    (!is_plain).then(|| {
+        one_line(&format!(
+            "The static checks read no other build than: {}.",
+            described.join("; ")
+        ))
+    })
+}
+
+/// Appends the author's assumptions and the statements that are not claimed, if there are any.
+pub(super) fn push_exclusions(text: &mut String, audit: &Audit) {
+    let left_out = audit.preface.not_claimed.iter();
+    let lists = [
+        (
+            "Assumed by the author, and not checked by this audit:",
+            assumptions(audit),
+        ),
+        ("Not claimed:", left_out.map(|own| paragraph(own)).collect()),
+    ];
+    if lists.iter().any(|(_, lines)| !lines.is_empty()) {
+        text.push_str(&format!("\n## {EXCLUSIONS}\n"));
+    }
+    for (label, lines) in lists.iter().filter(|(_, lines)| !lines.is_empty()) {
+        text.push_str(&format!("\n{label}\n\n"));
+        text.extend(lines.iter().map(|line| format!("- {line}\n")));
+    }
 }
 
 fn assumptions(audit: &Audit) -> Vec<String> {
@@ -216,10 +274,10 @@ fn assumptions(audit: &Audit) -> Vec<String> {
             };
             let users = numbers(audit, |own| own.assumed.iter().any(is_same))?;
             Some(format!(
-                "Assumed by the author and not checked, for {}: {} ({})",
+                "For {}, {}: {}",
                 users.replace("any claim", "every claim"),
-                one_line(&assume.reason),
-                code(&assume.about.to_string())
+                code(&assume.about.to_string()),
+                one_line(&assume.reason)
             ))
         })
         .collect()

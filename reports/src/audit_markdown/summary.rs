@@ -15,7 +15,7 @@ const VERDICTS: [(&str, &str); 5] = [
     ),
     (
         "INCONCLUSIVE",
-        "Sharpen the check or the control: neither the fix nor the bug is shown.",
+        "Neither the fix nor the bug is shown: the author must sharpen the check or the control.",
     ),
     (
         "STALE",
@@ -37,7 +37,7 @@ fn worst(audit: &Audit) -> &'static str {
     present(audit).next().map_or("NOT RUN", |(word, ..)| word)
 }
 
-pub(super) fn counts(audit: &Audit) -> String {
+fn counts(audit: &Audit) -> String {
     let counts: Vec<String> = present(audit)
         .map(|(word, n, _)| format!("{n} {word}"))
         .collect();

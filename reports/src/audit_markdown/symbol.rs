@@ -2,9 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use interlock_claims::{ClaimResult, Method, Place, SymbolDigest, SymbolRecord};
+use interlock_claims::{ClaimResult, Method, Place, SymbolRecord};
 
-use super::evidence::{N_LISTED_MAX, push_more};
+use super::evidence::N_LISTED_MAX;
 use super::link::Links;
 use crate::coverage_text::counted;
 use crate::markdown_text::{code, listing};
@@ -71,7 +71,9 @@ fn push_excerpt(text: &mut String, record: &SymbolRecord, examined_places: &[&Pl
         .zip(record.excerpt.text.lines())
         .collect();
     let shown = shown_lines(&numbered, &lines_of(record, examined_places));
-    text.push_str(&format!("\n{}", listing(&shown, 0)));
+    for run in shown.chunk_by(|(one, _), (next, _)| one + 1 == *next) {
+        text.push_str(&format!("\n{}", listing(run, 0)));
+    }
     if shown.len() < numbered.len() {
         text.push_str(&format!(
             "\nShown: {} of {}.\n",
@@ -112,21 +114,6 @@ fn shown_lines<'a>(numbered: &[(u32, &'a str)], sites: &BTreeSet<u32>) -> Vec<(u
     } else {
         numbered[..N_LINES_MAX].to_vec()
     }
-}
-
-/// Appends the digests of all functions that a verdict depends on.
-pub(crate) fn push_digests(text: &mut String, digests: &[SymbolDigest]) {
-    if digests.is_empty() {
-        return;
-    }
-    let functions = counted(digests.len(), "function");
-    text.push_str(&format!(
-        "\n**Rests on** {functions}; SHA-256 of the tokens, without layout and comments:\n\n"
-    ));
-    for SymbolDigest { path, digest } in digests.iter().take(N_LISTED_MAX) {
-        text.push_str(&format!("- {}: {}\n", code(path), code(digest)));
-    }
-    push_more(text, digests.len(), N_LISTED_MAX);
 }
 
 #[cfg(test)]
