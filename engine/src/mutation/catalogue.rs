@@ -140,6 +140,7 @@ catalogue! {
     LatchClosedStoreError "M-94" "S-85" "the error of a closed store latches"
     LatchUnsupportedDirectorySync "M-95" "S-86" "a platform without directory sync latches"
     ClearSyncFlagTooLate "M-96" "S-54" "the need of a sync is cleared after the sync, with what was written meanwhile"
+    FailCatchupOfNewLeader "M-97" "S-00" "a replica that has become the leader ends its catch-up with a write error"
     ConfChangeRelocksNode "M-100" "S-88" "a conf change takes the node's lock a second time"
     MonitorCallsElectorInline "M-101" "S-89" "the monitor calls the elector, which takes the node's lock"
     RemoveKeysWhileIterating "M-102" "S-90" "keys are removed while the table is iterated"
@@ -202,8 +203,8 @@ mod tests {
     use super::Mutation;
 
     #[test]
-    fn there_are_108_and_each_is_found_by_its_id() {
-        assert_eq!(Mutation::ALL.len(), 108);
+    fn there_are_109_and_each_is_found_by_its_id() {
+        assert_eq!(Mutation::ALL.len(), 109);
         for mutation in Mutation::ALL {
             assert_eq!(mutation.id().parse(), Ok(*mutation));
             assert!(

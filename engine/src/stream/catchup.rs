@@ -203,6 +203,10 @@ impl Stream {
             if n_asked > 0 {
                 sleep(PAUSE).await;
             }
+            if crate::mutant!(FailCatchupOfNewLeader) && node.status().leader == Some(engine.me()) {
+                let error = WriteError::other(format!("stream {}: already the leader", self.name));
+                return Err(CatchupEnd::Failed(Failure::Write(error)));
+            }
             let source = self.source(engine, node, n_asked).await;
             (n_asked, n_failed) = (n_asked + 1, n_failed + 1);
             let Some(source) = source else {

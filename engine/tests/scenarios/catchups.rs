@@ -416,28 +416,23 @@ scenario!(a_catchup_ends_with_its_connection, "S-00", [], async {
     )
 });
 
-scenario!(
-    a_catchup_ends_with_the_engine_that_serves_it,
-    "S-00",
-    [],
-    async {
-        let (world, one, away) = stalled_catchup(745).await?;
-        let asked = world.server(one).ok_or("no server")?;
-        let stopping = asked.stop_engine();
-        let meanwhile = async {
-            tokio::time::sleep(Duration::from_millis(2500)).await;
-            let complete = world.payloads(away, "T").len();
-            world.disk(one).release("streams/T");
-            complete
-        };
-        let ((), complete) = tokio::join!(stopping, meanwhile);
-        expect(complete == 1110, format!("{complete} of 1110 messages"))?;
-        expect(
-            ended(&world, one, away).len() == 1,
-            "the end is told nowhere",
-        )
-    }
-);
+scenario!(a_catchup_ends_with_the_engine_that_serves_it, "S-00", [FailCatchupOfNewLeader => "of 1110 messages"], async {
+    let (world, one, away) = stalled_catchup(745).await?;
+    let asked = world.server(one).ok_or("no server")?;
+    let stopping = asked.stop_engine();
+    let meanwhile = async {
+        tokio::time::sleep(Duration::from_millis(2500)).await;
+        let complete = world.payloads(away, "T").len();
+        world.disk(one).release("streams/T");
+        complete
+    };
+    let ((), complete) = tokio::join!(stopping, meanwhile);
+    expect(complete == 1110, format!("{complete} of 1110 messages"))?;
+    expect(
+        ended(&world, one, away).len() == 1,
+        "the end is told nowhere",
+    )
+});
 
 scenario!(lost_connections_make_nothing_anew, "S-00", [], async {
     let (world, one, away) = stalled_catchup(746).await?;
