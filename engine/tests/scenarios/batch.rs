@@ -97,6 +97,36 @@ fn handed_out(outcome: Outcome) -> Result<usize, ApiError> {
     }
 }
 
+/// Fails a write of a batch, and ends the batch in each possible way. The failed write must be the
+/// reason every time.
+async fn end_after_a_failed_write() -> Result<(), String> {
+    for ending in ["timer", "commit", "gap", "stop", "resend"] {
+        let stage = Stage::new().await;
+        stage.message("a", 1, false).await;
+        stage
+            .disk
+            .fail(Fault::always(Operation::Write, ".batch", 5));
+        stage.message("a", 2, false).await;
+        stage.disk.heal();
+
+        match ending {
+            "commit" => drop(stage.message("a", 3, true).await),
+            "gap" => drop(stage.message("a", 9, false).await),
+            "stop" => stage.batches.give_up().await,
+            "resend" => drop(stage.message("a", 1, true).await),
+            _ => {}
+        }
+        sleep(Duration::from_secs(60)).await;
+
+        let reported = stage.reported();
+        expect(
+            stage.reasons() == [AbandonReason::FlushError] && reported[0].cause.is_some(),
+            format!("a failed write, then a {ending}: {reported:?}"),
+        )?;
+    }
+    Ok(())
+}
+
 scenario!(s_81_a_failed_flush_is_a_reason_of_its_own, "S-81", [ReportFlushErrorAsTimeout => "the batch is said to have timed out"], async {
     let stage = Stage::new().await;
     stage.message("a", 1, false).await;
@@ -117,7 +147,8 @@ scenario!(s_81_a_failed_flush_is_a_reason_of_its_own, "S-81", [ReportFlushErrorA
     let outcome = handed_out(stage.message("b", 2, true).await);
     expect(outcome == Ok(2), format!("the next batch ends as {outcome:?}"))?;
     sleep(Duration::from_secs(60)).await;
-    expect(stage.batches.n_cleaned() == 2 && stage.reported().len() == 1, "a batch ended twice")
+    expect(stage.batches.n_cleaned() == 2 && stage.reported().len() == 1, "a batch ended twice")?;
+    end_after_a_failed_write().await
 });
 
 scenario!(s_82_a_batch_is_committed_or_timed_out, "S-82", [IgnoreBatchTimerStopResult => "the batch ended twice"], async {

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use interlock_engine::core::names::ServerId;
+use interlock_engine::core::write_error::ErrorClass;
 use interlock_engine::disk::{Fault, Operation};
 use interlock_engine::raft::eraftpb::{
     ConfChangeSingle, ConfChangeType, ConfChangeV2, Entry, EntryType, Message, MessageType,
@@ -33,7 +34,7 @@ fn fake_peer_message(kind: MessageType, from: u64, term: u64) -> Message {
     message
 }
 
-fn adding(server: u64) -> ConfChangeV2 {
+pub(crate) fn adding(server: u64) -> ConfChangeV2 {
     let mut single = ConfChangeSingle {
         node_id: server,
         ..ConfChangeSingle::default()
@@ -128,6 +129,73 @@ scenario!(s_99_a_failed_installation_ends_the_node, "S-99", [IgnoreFailedSnapsho
         expect(world.applied(3).n_snapshots() == 0, "delivered what was not installed")
     })
     .await
+});
+
+/// Fails each disk call of `work` on server 3 in turn, once, in a world from `prepare`. The node
+/// must close, and report the error with its class. `calls` selects the calls by operation and path.
+async fn fail_each_call(
+    calls: &[(Operation, &str)],
+    prepare: impl AsyncFn() -> World,
+    work: impl AsyncFn(&World),
+) -> Outcome {
+    let errors = [(28, ErrorClass::Space), (13, ErrorClass::Permission)];
+    for (operation, path) in calls {
+        for (n, (errno, class)) in (1..).zip(errors.into_iter().cycle()) {
+            let world = prepare().await;
+            let server = &world.servers[&3];
+            server
+                .disk
+                .fail(Fault::always(*operation, path, errno).nth(n));
+            work(&world).await;
+
+            let call = format!("call {n} of {operation:?} on {path}");
+            let (is_struck, reported) =
+                (server.disk.n_faults_struck() > 0, server.reported.errors());
+            let is_closed = server.node.is_closed();
+            // A running node would slow down the worlds that follow.
+            for server in world.servers.values() {
+                server.node.stop().await;
+            }
+            if !is_struck {
+                expect(n > 1, format!("there is no {call}"))?;
+                break;
+            }
+            expect(is_closed, format!("goes on after the failed {call}"))?;
+            expect(
+                matches!(&reported[..], [(error, _)] if error.class() == class),
+                format!("the failed {call} is not reported as {class:?}: {reported:?}"),
+            )?;
+        }
+    }
+    Ok(())
+}
+
+scenario!(each_failed_call_of_an_append_is_reported_with_its_class, "S-00", [IgnoreFailedAppend => "goes on after the failed call"], async {
+    let follower = async || {
+        let mut world = World::new(3, NodeHost::Actor, 100);
+        world.start(3).await.unwrap();
+        world
+    };
+    // The entry does not fit into the log's segment, so the log starts a new one and reserves space.
+    let append = async |world: &World| {
+        let mut append = Message { to: 3, ..fake_peer_message(MessageType::MsgAppend, 2, 2) };
+        append.mut_entries().push(Entry { index: 4, term: 2, data: vec![7; 100 << 10].into(), ..Entry::default() });
+        world.node(3).step(append);
+        pause(100).await;
+    };
+    fail_each_call(&[(Operation::AnyWrite, ".log"), (Operation::SyncFolder, "/raft")], follower, append).await
+});
+
+scenario!(each_failed_call_of_an_installation_is_reported_with_its_class, "S-00", [
+    IgnoreFailedSnapshotInstall => "goes on after the failed call",
+], async {
+    let laggard = async || with_a_laggard(NodeHost::Actor).await.0;
+    let install = async |world: &World| {
+        world.wire.heal();
+        pause(15_000).await;
+    };
+    let calls = [(Operation::AnyWrite, "received"), (Operation::Rename, "snapshot"), (Operation::SyncFolder, "/raft")];
+    fail_each_call(&calls, laggard, install).await
 });
 
 scenario!(s_100_an_append_that_failed_is_not_acknowledged, "S-100", [IgnoreFailedAppend => "lost an acknowledged entry"], async {

@@ -17,7 +17,7 @@ use interlock_sync::task;
 use interlock_sync::time::{Instant, sleep};
 use interlock_sync::token::CancellationToken;
 
-use crate::harness::expect;
+use crate::harness::{Outcome, expect};
 use crate::raft_world::{GOOD_LINK, LinkQuality, World};
 
 type Election<'a> = Pin<Box<dyn Future<Output = Result<(), ElectionFailed>> + Send + 'a>>;
@@ -203,12 +203,34 @@ async fn scan_beside_inserts() -> (bool, usize) {
     )
 }
 
+/// Scans a table of ordinary and internal partitions, in which each kind has silent and live ones.
+async fn scan_every_kind() -> Outcome {
+    let table = Arc::new(Table::default());
+    let (sender, _queue) = triggers(64);
+    let monitor = TimeoutMonitor::new(table.clone(), sender, Timing::default());
+
+    let (start, later) = (Instant::now(), Instant::now() + Duration::from_secs(30));
+    for topic in ["t", "__internal"] {
+        for (partition, seen) in partitions(topic, 2).iter().zip([start, later]) {
+            table.refresh(partition, seen);
+        }
+    }
+
+    monitor.scan(later).await;
+    let n_watched = table.n_watched();
+    expect(
+        n_watched == 2,
+        format!("{n_watched} partitions are watched, and 2 are alive"),
+    )
+}
+
 scenario!(s_90_silent_partitions_of_one_shard_are_removed_after_the_scan, "S-90", [
     RemoveKeysWhileIterating => "the thread is blocked",
 ], async {
     let (are_removed, n_watched) = scan_beside_inserts().await;
     expect(are_removed, "a silent partition is still watched")?;
-    expect(n_watched == 62 + 10_000, format!("{n_watched} partitions are watched"))
+    expect(n_watched == 62 + 10_000, format!("{n_watched} partitions are watched"))?;
+    scan_every_kind().await
 });
 
 scenario!(s_91_no_guard_lives_while_the_table_is_counted, "S-91", [HoldTableGuardAcrossLen => "the thread is blocked"], async {
@@ -243,6 +265,24 @@ scenario!(s_92_a_heartbeat_between_scan_and_removal_keeps_the_partition, "S-92",
     expect(monitor.status().n_queued == 2, "the second silence led to no trigger")
 });
 
+/// Lets many more partitions fall silent than the worker can serve at once, with elections that
+/// only end by their time limit. Each partition must get its election.
+async fn overload_the_worker() -> Outcome {
+    let (elector, timing) = (Arc::new(Counting::default()), Timing::default());
+    let receiver = Receiver::start(elector.clone(), timing, &CancellationToken::new());
+    let mut connection = receiver.connect();
+    let silent = partitions("stuck", 5 * u32::try_from(timing.max_elections).unwrap());
+    for partition in &silent {
+        connection.data_frame(partition, Instant::now());
+    }
+
+    sleep(Duration::from_secs(600)).await;
+    receiver.stop().await;
+    let elected = elector.elected.lock();
+    let lost = silent.iter().find(|each| !elected.contains(each));
+    expect(lost.is_none(), format!("{lost:?} never gets an election"))
+}
+
 scenario!(s_93_a_trigger_that_finds_no_place_comes_later, "S-93", [IgnoreTriggerSendError => "a failure is lost"], async {
     let table = Arc::new(Table::default());
     let (sender, mut queue) = triggers(1);
@@ -265,7 +305,8 @@ scenario!(s_93_a_trigger_that_finds_no_place_comes_later, "S-93", [IgnoreTrigger
     monitor.scan(Instant::now()).await;
     expect(table.last_seen(&silent[0]).is_some(), "a failure is lost")?;
     let n_refused = monitor.status().n_refused;
-    expect(n_refused == 4, format!("{n_refused} refusals were counted"))
+    expect(n_refused == 4, format!("{n_refused} refusals were counted"))?;
+    overload_the_worker().await
 });
 
 // ---- S-94, S-95 ----

@@ -37,6 +37,7 @@ mod inactivity;
 mod lifecycle_errors;
 mod liveness;
 mod moves;
+mod node_lock;
 mod operator;
 mod operator_events;
 mod ordering;

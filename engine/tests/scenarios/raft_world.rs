@@ -19,6 +19,7 @@ use interlock_engine::raft::{
 use interlock_sync::random::Random;
 
 use crate::harness::Outcome;
+use crate::node_lock::{WatchedDisk, Writes};
 
 /// Conditions of the simulated network: the range of delays, and the percentages of lost and
 /// duplicated messages.
@@ -260,6 +261,8 @@ pub(crate) struct World {
     pub(crate) host: NodeHost,
     pub(crate) limits: Limits,
     pub(crate) seed: u64,
+    /// If set, the servers that start from then on record their disk writes here.
+    pub(crate) writes: Option<Writes>,
     disks: BTreeMap<u64, SimulatedDisk>,
     voters: Vec<ServerId>,
     n_starts: u64,
@@ -305,6 +308,7 @@ impl World {
             host,
             limits: small_limits(),
             seed,
+            writes: None,
             disks: BTreeMap::new(),
             voters: (1..=n_voters).map(ServerId).collect(),
             n_starts: 0,
@@ -370,8 +374,16 @@ impl World {
         self.n_starts += 1;
         let disk = self.disk(server);
         let reported = WriteErrorRecorder::default();
+        let vfs: Arc<dyn Vfs> = match self.writes.clone() {
+            Some(writes) => Arc::new(WatchedDisk {
+                disk: disk.clone(),
+                node: reported.1.clone(),
+                writes,
+            }),
+            None => Arc::new(disk.clone()),
+        };
         let context = NodeContext {
-            disk: Disk::in_place(Arc::new(disk.clone())),
+            disk: Disk::in_place(vfs),
             network: Arc::new(self.wire.clone()),
             reactions: Arc::new(reported.clone()),
         };

@@ -137,6 +137,34 @@ fn stays_broken(store: &Store, first: &WriteError, before: Totals) -> Outcome {
     )
 }
 
+/// Makes an append fail while a flush is past its check for errors, and then fails that flush with
+/// another error. The append's error must stay.
+fn two_calls_fail() -> Outcome {
+    let world = World::with_messages(SyncPolicy::OnFlush, 2);
+    append(&world.store, 3).unwrap();
+    let (disk, store) = (world.disk.clone(), world.store.clone());
+    world.store.set_hook(Some(Arc::new(move |point| {
+        if point == "store_owes_a_sync" {
+            // The next message needs a new block.
+            disk.fail(Fault::always(Operation::Create, "2.blk", ENOSPC));
+            assert!(append(&store, 4).is_err(), "the append fails");
+            disk.fail(Fault::always(Operation::Sync, FOLDER, EIO));
+        }
+    })));
+    let flushed = world.store.flush();
+    world.store.set_hook(None);
+
+    expect(
+        flushed.is_err() && world.disk.n_faults_struck() == 2,
+        "the two calls did not both fail",
+    )?;
+    let class = world.store.write_error().map(|error| error.class());
+    expect(
+        class == Some(ErrorClass::Space),
+        "the second error replaced the first",
+    )
+}
+
 scenario!(s_47_failed_write, "S-47", [AckFailedWrite => "acknowledged a message that is not stored"], async {
     let world = World::with_messages(SyncPolicy::Always, 4);
     world.fail(Operation::Write, EIO);
@@ -152,7 +180,8 @@ scenario!(s_47_failed_write, "S-47", [AckFailedWrite => "acknowledged a message 
     stays_broken(&world.store, &first, before)?;
     world.disk.heal();
     stays_broken(&world.store, &first, before)?;
-    expect(holds(&world.restarted(), 1..=4), "a restart lost messages")
+    expect(holds(&world.restarted(), 1..=4), "a restart lost messages")?;
+    two_calls_fail()
 });
 
 scenario!(s_54_failed_sync_in_the_pass, "S-54", [TrustRetriedSync => "a failed sync was repeated"], async {

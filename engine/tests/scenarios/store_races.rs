@@ -14,6 +14,7 @@ use interlock_sync::token::CancellationToken;
 
 use crate::harness::expect;
 use crate::store::{World, append};
+use crate::write_errors::clients_read_after_a_failed_write;
 
 /// Time for which a thread at a hook point waits for the other thread. In the shipped code the lock
 /// is held at that point, so the other thread blocks.
@@ -229,7 +230,8 @@ scenario!(s_68_new_block_behind_a_broken_one, "S-68", [LeakBlockLock => "a reade
     expect(loaded.is_ok(), "a broken block does not read any more")?;
     let refused = answered.map_err(|_| "the publisher hangs")?;
     expect(matches!(refused, Err(StoreError::Write(_))), format!("a broken block was left behind: {refused:?}"))?;
-    expect(world.store.usage().n_blocks == 1, "a new block began behind a broken one")
+    expect(world.store.usage().n_blocks == 1, "a new block began behind a broken one")?;
+    clients_read_after_a_failed_write().await
 });
 
 scenario!(s_70_error_before_the_lock, "S-70", [CheckErrorOutsideLock => "the store changed after its error"], async {

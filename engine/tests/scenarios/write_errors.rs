@@ -166,6 +166,7 @@ scenario!(s_47_a_failed_write_is_not_acknowledged, "S-47", [AckFailedWrite => "a
         expect(matches!(deleted, Response::Error(_)), format!("deleted: {deleted:?}"))?;
         expect(stream.store().flush().is_err() && stream.store().sync_pass().is_err(), "the store was flushed")?;
     }
+    expect(!stream.member().fail(WriteError::other("a later error")).await, "a later error counts as the first")?;
     expect(stream.member().write_error.get() == Some(first.clone()), "the stream's error was replaced")?;
     expect(stream.store().write_error() == Some(first), "the store's error was replaced")?;
     let read = world.request(one, Request::MessageGet { stream: "T".to_owned(), at: MessageAt::Sequence(10) }).await;
@@ -198,6 +199,56 @@ scenario!(s_48_health_without_a_cluster, "S-48", [], async {
     )
 });
 
+/// Fails the writes of a stream's leader, of its follower, and of a metadata log, each in a cluster
+/// of its own. The server's health must name the error, also after the leadership has moved.
+async fn health_of_replicas() -> Outcome {
+    for (path, on_leader) in [("streams/T", true), ("streams/T", false), ("/meta/", false)] {
+        let world = replicated(49).await?;
+        let leader = leader(&world)?;
+        let follower = other_than(&world, &[leader])?;
+        let (broken, via) = if on_leader {
+            (leader, follower)
+        } else {
+            (follower, leader)
+        };
+        world
+            .disk(broken)
+            .fail(Fault::always(Operation::Write, path, EIO));
+        world.publish(via, "T.a", b"one").await.ok();
+        world.create_stream("U", 1).await.ok();
+
+        tokio::time::sleep(SOON).await;
+        expect(
+            is_red(&world, broken, "write error"),
+            format!("{path} fails unseen: {:?}", health(&world, broken)?),
+        )?;
+    }
+    Ok(())
+}
+
+/// Fails a write of a single server, and reads a stored message in each way that a client has.
+pub(crate) async fn clients_read_after_a_failed_write() -> Outcome {
+    let (world, one) = (alone(68).await?, ServerId(1));
+    break_store(&world, one, Operation::Write);
+    world.publish(one, "T.a", b"lost").await.ok();
+    expect(error_on(&world, one).is_some(), "the stream has no error")?;
+
+    let next = MessageAt::Next {
+        from: 10,
+        filter: None,
+    };
+    let last = MessageAt::LastOf("T.a".to_owned());
+    for at in [MessageAt::Sequence(10), last, next] {
+        let stream = "T".to_owned();
+        let read = world.request(one, Request::MessageGet { stream, at }).await;
+        expect(
+            matches!(&read, Response::Message(message) if message.payload[..] == [9]),
+            format!("a stored message is not read: {read:?}"),
+        )?;
+    }
+    Ok(())
+}
+
 scenario!(s_49_health_of_one_replica_in_a_cluster, "S-49", [HealthHidesSingleReplicaError => "healthy with a write error"], async {
     let world = filled(World::start(3, 49).await, 1).await?;
     let leader = leader(&world)?;
@@ -206,7 +257,8 @@ scenario!(s_49_health_of_one_replica_in_a_cluster, "S-49", [HealthHidesSingleRep
     let red = world.until(SOON, |world| is_red(world, leader, "write error: ")).await;
     expect(red, format!("healthy with a write error: {:?}", health(&world, leader)?))?;
     let other = other_than(&world, &[leader])?;
-    expect(health(&world, other)?.http_status == 200, format!("{:?}", health(&world, other)?))
+    expect(health(&world, other)?.http_status == 200, format!("{:?}", health(&world, other)?))?;
+    health_of_replicas().await
 });
 
 scenario!(s_50_a_leader_with_a_write_error, "S-50", [FailedLeaderKeepsLeading => "leadership was not handed over"], async {
