@@ -4,17 +4,21 @@
 //! `lower` reduces each function to its control flow and calls (`code`). `events` finds the code
 //! that can reach an order's events. `paths`, `invoke` and `deferred` run that code on the states of
 //! the order's automaton (`state`), and summarise each callee once for each state and arguments.
+//! `hidden` finds the code that runs without being named, and `tasks` the code that runs later.
 
 mod breaches;
 mod code;
+mod conditions;
 mod deferred;
 mod events;
 mod habits;
+mod hidden;
 mod invoke;
 mod lower;
 mod paths;
 mod sites;
 mod state;
+mod tasks;
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -28,6 +32,9 @@ pub(crate) use code::Program;
 use events::{AFTER, BEFORE};
 pub use habits::Habit;
 use paths::Machine;
+
+const MAY_FULFIL: &str = "the required event may happen here, which an assumption cannot establish";
+const MAY_BE_IMPOSSIBLE: &str = "the path needs this condition to differ from its earlier test";
 
 /// A rule that the user declares: on every path from an `after` event to the next `before` event,
 /// all `require` events happen in their order. An event is a call or a constructor, named by a path
@@ -90,6 +97,14 @@ pub struct OrderDoubt {
     pub at: OrderStep,
     /// The name by which the user can declare the code harmless.
     pub subject: Subject,
+}
+
+impl OrderDoubt {
+    /// Returns `true` if an assumption about the subject removes the doubt.
+    #[must_use]
+    pub fn is_assumable(&self) -> bool {
+        ![MAY_FULFIL, MAY_BE_IMPOSSIBLE].contains(&self.at.message.as_str())
+    }
 }
 
 impl DeclaredOrder {

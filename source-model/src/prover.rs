@@ -19,6 +19,9 @@ mod unread;
 mod values;
 mod waits;
 
+pub(crate) use candidates::traits_by_result;
+pub(crate) use identity::may_be_equal;
+
 use std::cell::{OnceCell, RefCell};
 use std::collections::BTreeSet;
 use std::rc::Rc;

@@ -121,7 +121,10 @@ fn evidence(context: &CheckContext<'_, '_>, breach: &Breach) -> Evidence {
         }
     };
     let certainty = Certainty::Assumed("what was not followed breaks the order".to_owned());
-    let message = format!("{} ({advice})", doubt.at.message);
+    let message = match doubt.is_assumable() {
+        true => format!("{} ({advice})", doubt.at.message),
+        false => doubt.at.message.clone(),
+    };
     with_steps(Evidence::new(certainty, place(&doubt.at), message))
         .because(place(&breach.at), &breach.at.message)
 }

@@ -299,6 +299,200 @@ fn an_assumption_neither_supplies_nor_denies_a_required_event() {
     );
 }
 
+/// Checks that code between `remove` and `stop` is a doubt if and only if its items call `start`.
+#[track_caller]
+fn check_hidden(items: &str, code: &str) {
+    let body = format!("s.remove(); {code}; s.stop().await; s.start()");
+    for (expected, action) in [("unresolved", "slot().start()"), ("pass", "slot()")] {
+        let items = format!(
+            "fn slot() -> &'static Slot {{ loop {{}} }} fn act() {{ {action}; }} struct G; {items}"
+        );
+        check(STOP_BETWEEN, &items, &[(expected, &body)]);
+    }
+}
+
+#[test]
+fn a_trait_method_of_a_library_type_is_a_doubt() {
+    for (ty, value) in [("u8", "n"), ("str", "\"a\""), ("(u8, u8)", "(n, n)")] {
+        let items =
+            format!("trait T {{ fn go(&self); }} impl T for {ty} {{ fn go(&self) {{ act() }} }}");
+        check_hidden(&items, &format!("{value}.go()"));
+    }
+    check_hidden(
+        "trait T { fn go(&self) { act() } } impl<Z> T for Z {}",
+        "n.go()",
+    );
+}
+
+#[test]
+fn a_function_in_a_static_is_a_doubt() {
+    check_hidden("static T: fn() = act;", "T()");
+    check_hidden("static T: [fn(); 1] = [|| act()];", "T[0]()");
+    check_hidden(
+        "struct S { g: fn() } static T: S = S { g: act };",
+        "(T.g)()",
+    );
+    check_hidden(
+        "use std::sync::LazyLock; static T: LazyLock<()> = LazyLock::new(|| act());",
+        "*T",
+    );
+}
+
+#[test]
+fn a_hand_written_future_is_a_doubt() {
+    let future = "impl Future for G { fn poll(self: Pin<&mut Self>) { act() } }
+        fn make() -> impl Future<Output = ()> { G }";
+    check_hidden(future, "G.await");
+    check_hidden(future, "let f = make(); f.await");
+    check_hidden(future, "tokio::time::timeout(d, G).await");
+    check_hidden(
+        "impl IntoFuture for G { fn into_future(self) { act() } }",
+        "G.await",
+    );
+}
+
+#[test]
+fn an_implementation_that_runs_unnamed_is_a_doubt() {
+    let cases = [
+        (
+            "Default for G { fn default() -> G",
+            "let _: G = Default::default()",
+        ),
+        (
+            "From<u8> for G { fn from(n: u8) -> G",
+            "let _: G = n.into()",
+        ),
+        (
+            "From<G> for () { fn from(g: G)",
+            "let r: Result<(), G> = other::get(); r?",
+        ),
+        (
+            "std::str::FromStr for G { fn from_str(s: &str)",
+            "\"a\".parse::<G>()",
+        ),
+        (
+            "FromIterator<u8> for G { fn from_iter<I>(i: I) -> G",
+            "let _: G = (0..n).collect()",
+        ),
+        ("std::fmt::Display for G { fn fmt(&self)", "G.to_string()"),
+        (
+            "std::fmt::Debug for G { fn fmt(&self)",
+            "format!(\"{:?}\", vec![G])",
+        ),
+        (
+            "std::ops::Deref for G { type Target = str; fn deref(&self) -> &str",
+            "G.len()",
+        ),
+        ("Ord for G { fn cmp(&self, other: &G)", "vec![G, G].sort()"),
+    ];
+    for (header, code) in cases {
+        check_hidden(&format!("impl {header} {{ act(); loop {{}} }} }}"), code);
+    }
+}
+
+#[test]
+fn a_task_may_run_until_it_is_joined() {
+    let items = "use std::thread::{scope, spawn};
+        fn launch(s: &'static Slot) { spawn(|| s.start()); }
+        async fn cycle(s: &Slot) { s.remove(); s.stop().await }";
+    let cases = [
+        (
+            "unresolved",
+            "let h = spawn(|| s.start()); cycle(s).await; h.join()",
+        ),
+        (
+            "pass",
+            "let h = spawn(|| s.start()); h.join(); cycle(s).await",
+        ),
+        (
+            "pass",
+            "tokio::spawn(async { s.start() }).await; cycle(s).await",
+        ),
+        (
+            "pass",
+            "scope(|t| { t.spawn(|| s.start()); }); cycle(s).await",
+        ),
+        ("unresolved", "launch(s); s.remove(); s.stop().await"),
+        ("pass", "cycle(s).await; launch(s)"),
+        ("unresolved", "loop { cycle(s).await; launch(s) }"),
+        (
+            "unresolved",
+            "spawn(|| s.remove()); s.stop().await; s.start()",
+        ),
+        (
+            "pass",
+            "spawn(|| s.remove()).join(); s.stop().await; s.start()",
+        ),
+        (
+            "unresolved",
+            "s.remove(); tokio::spawn(s.stop()).await.unwrap(); s.start()",
+        ),
+    ];
+    check(STOP_BETWEEN, items, &cases);
+    check(
+        "after = 'remove'\nrequire = ['stop']",
+        items,
+        &[
+            ("unresolved", "spawn(|| s.remove()); s.stop().await"),
+            ("pass", "tokio::spawn(cycle(s)); cycle(s).await"),
+        ],
+    );
+}
+
+#[test]
+fn variants_and_repeated_conditions_leave_no_impossible_path() {
+    let items = "#[derive(PartialEq)] enum M { Full, Lazy } fn mode() -> M { other::get() }
+        async fn end(s: &Slot, m: M) { match m { M::Full => s.stop().await, M::Lazy => {} } }
+        async fn end_if(s: &Slot, m: M) { if m != M::Lazy { s.stop().await } }";
+    let cases = [
+        ("pass", "s.remove(); end(s, M::Full).await; s.start()"),
+        ("fail", "s.remove(); end(s, M::Lazy).await; s.start()"),
+        ("pass", "s.remove(); end_if(s, M::Full).await; s.start()"),
+        ("fail", "s.remove(); end_if(s, mode()).await; s.start()"),
+        (
+            "fail",
+            "let mut m = M::Full; other::set(&mut m); s.remove(); end(s, m).await; s.start()",
+        ),
+        (
+            "pass",
+            "s.remove(); if s.halt().await.is_ok() == true { s.start() }",
+        ),
+        (
+            "fail",
+            "s.remove(); if s.halt().await.is_ok() == false { s.start() }",
+        ),
+        (
+            "unresolved",
+            "if n > 0 { s.remove() } if n > 0 { s.stop().await } s.start()",
+        ),
+        (
+            "fail",
+            "if n > 0 { s.remove() } if n > 1 { s.stop().await } s.start()",
+        ),
+        (
+            "fail",
+            "let mut k = n; if k > 0 { s.remove() } k -= 1; if k > 0 { s.stop().await } s.start()",
+        ),
+        (
+            "unresolved",
+            "s.remove(); match n { 0 => s.stop().await, _ => {} } match n { 0 => s.start(), _ => {} }",
+        ),
+    ];
+    check(STOP_BETWEEN, items, &cases);
+}
+
+#[test]
+fn an_assumption_is_advised_only_where_it_helps() {
+    let advises = |body: &str| {
+        let outcome = decide(STOP_BETWEEN, "", body, "");
+        outcome.evidence[0].message.contains("assume `")
+    };
+    assert!(advises("s.remove(); other::get().start()"));
+    assert!(!advises(
+        "s.remove(); tokio::spawn(s.stop()).await; s.start()"
+    ));
+}
+
 #[test]
 fn the_entry_and_the_return_are_the_default_ends() {
     check(

@@ -46,8 +46,9 @@ declare_lint! {
     /// ```
     ///
     /// ## Limits
-    /// Events are matched by name, not by object. Two tests of one field count as independent. A
-    /// path that rests on an unresolved call is not reported; an audit reports it as a doubt.
+    /// Events are matched by name, not by object. Conditions that are written differently count as
+    /// independent. A path that rests on an unresolved call, a joined task or two outcomes of one
+    /// condition is not reported; an audit reports it as a doubt.
     pub(crate) static LINT = {
         id: "declared-order",
         level: Level::Deny,

@@ -93,3 +93,20 @@ fn within_selects_the_functions() {
         pub fn outside(s: &Slot) { s.remove() }",
     );
 }
+
+#[test]
+fn a_path_that_may_be_impossible_is_silent() {
+    check(
+        BETWEEN,
+        "
+        use std::thread::{scope, spawn};
+        pub fn joined(s: &Slot) { s.remove(); spawn(|| s.stop()).join().unwrap(); s.start() }
+        pub fn scoped(s: &Slot) { s.remove(); scope(|t| { t.spawn(|| s.stop()); }); s.start() }
+        pub fn twice(s: &Slot, n: u8) { if n == 0 { s.remove() } if n != 0 {} else { s.stop() } s.start() }
+        pub fn detached(s: &Slot) {
+            s.remove();
+            spawn(|| s.stop());
+            s.start(); //~ warn without `Slot::stop`
+        }",
+    );
+}

@@ -165,7 +165,7 @@ impl Index {
 
     /// Returns the names and types of the fields that `cfg` enables, with type parameters left
     /// unsubstituted.
-    pub(super) fn field_types(&self, id: TypeId) -> Vec<(Name, Ty)> {
+    pub(crate) fn field_types(&self, id: TypeId) -> Vec<(Name, Ty)> {
         let data = self.type_data(id);
         let mut scope = TypeScope::of_module(data.module);
         self.declare_params(data.generics(), &mut scope);

@@ -16,12 +16,17 @@ use crate::workspace::Workspace;
 /// A variable of a function. Later declarations have higher numbers.
 pub(super) type Var = usize;
 
+/// A variant, as the path of its enum and its position there.
+pub(super) type Variant = (Name, usize);
+
 /// The outlines of all functions of a workspace.
 #[derive(Debug, Default)]
 pub(crate) struct Program {
     pub(super) functions: BTreeMap<u32, Routine>,
     /// The functions that may run each function.
     pub(super) users: BTreeMap<u32, BTreeSet<u32>>,
+    /// The functions that call each function by a resolved call, or may run it without naming it.
+    pub(super) direct_users: BTreeMap<u32, BTreeSet<u32>>,
     /// The functions with a site that has each name.
     pub(super) mentions: BTreeMap<Name, BTreeSet<u32>>,
     /// The functions with a site of the kind `Stored`.
@@ -73,9 +78,21 @@ pub(super) struct Site {
     pub(super) words: Vec<Name>,
     /// The workspace functions that may run although the call is not resolved to them.
     pub(super) guesses: Vec<u32>,
+    /// The trait implementations that may run although they are not named.
+    pub(super) hidden: Vec<u32>,
     pub(super) output: Output,
     /// `true` if the call is made for its effect: it yields nothing, or its result is dropped.
     pub(super) is_command: bool,
+    /// The hand-written futures that the call's result may be.
+    pub(super) polls: Vec<u32>,
+    /// The variant that a constructor builds.
+    pub(super) variant: Option<Variant>,
+    /// `true` for a spawn whose task is joined through its handle only.
+    pub(super) needs_handle: bool,
+    /// `true` for such a spawn whose handle is dropped.
+    pub(super) is_detached: bool,
+    /// `true` for a spawn whose task ends with a scope.
+    pub(super) is_scoped: bool,
 }
 
 /// The result of a call, as far as it decides when the call's work is done.
@@ -146,6 +163,25 @@ pub(super) struct Pattern {
     pub(super) whole: Option<Var>,
     /// All variables that the pattern binds.
     pub(super) bound: Range<Var>,
+    pub(super) variants: Option<Variants>,
+}
+
+/// The variants of a workspace enum that a pattern can match.
+#[derive(Clone, Debug)]
+pub(super) struct Variants {
+    pub(super) any_of: Vec<Variant>,
+    /// `true` if every value of these variants matches.
+    pub(super) is_total: bool,
+}
+
+/// A test of an expression over local variables.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Choice {
+    /// The expression's latest variable, and a name that equal expressions share.
+    pub(super) key: (Var, Name),
+    pub(super) site: usize,
+    /// `true` if the expression has no call, so that a loop cannot expect it to change by itself.
+    pub(super) is_fixed: bool,
 }
 
 /// An arm of a `match`, or a handler of a `select!`.
@@ -176,6 +212,10 @@ pub(super) enum Code {
     /// A value that is a stored closure or future, unless it is known.
     OrStored(usize, Box<Code>),
     Test(Pattern, Box<Code>),
+    /// The code that runs if a test has the named outcome.
+    Chosen(Choice, Name, Box<Code>),
+    /// An assignment to a variable or to a part of it, after which its tests may differ.
+    Written(Var),
     /// The condition and the two branches. An `if` has the location of its condition.
     Branch(Option<Span>, Box<[Code; 3]>),
     Match(Box<Code>, Vec<Arm>),
@@ -217,7 +257,8 @@ impl Program {
                 let name = index.fns[*id as usize].name;
                 named.entry(name).or_default().push(*id);
             }
-            let lower = |id: &u32| super::lower::routine(workspace, index, &named, *id);
+            let impls = super::hidden::library_impls(index);
+            let lower = |id: &u32| super::lower::routine(workspace, index, (&named, &impls), *id);
             ids.par_iter().map(lower).collect()
         });
 
@@ -226,6 +267,9 @@ impl Program {
             for site in &routine.sites {
                 for used in site.targets.iter().chain(&site.guesses) {
                     program.users.entry(*used).or_default().insert(id);
+                }
+                for used in site.targets.iter().chain(&site.hidden).chain(&site.polls) {
+                    program.direct_users.entry(*used).or_default().insert(id);
                 }
                 for name in site.words.iter().chain([&site.name]) {
                     program.mentions.entry(*name).or_default().insert(id);

@@ -8,13 +8,16 @@ use super::state::{Lazy, SiteId, State, Value, absorb, yielding};
 
 impl Machine<'_> {
     /// Applies what a function outside the workspace does with its operands.
-    pub(super) fn library(&mut self, id: SiteId, values: &[Value], state: State) -> Vec<State> {
+    pub(super) fn library(&mut self, id: SiteId, values: &[Value], mut state: State) -> Vec<State> {
         let (unknown, site) = (Value::Unknown, self.site(id));
         let (first, last) = (
             values.first().unwrap_or(&unknown),
             values.last().unwrap_or(&unknown),
         );
         let mask = values.iter().fold(0, |all, own| all | own.mask());
+        if site.name == "join" {
+            state.join(first);
+        }
         let states = match site.kind {
             Kind::Selects { runs_on, yields } if first.mask() == 0 => {
                 let closure = values.get(1).unwrap_or(&unknown);
@@ -25,7 +28,10 @@ impl Machine<'_> {
                     state.yielding(first.clone()),
                 );
             }
-            Kind::Wraps if matches!(first, Value::Tag(_)) => vec![state],
+            Kind::Constructor if mask == 0 => {
+                return vec![state.yielding(site.variant.map_or(unknown, Value::Variant))];
+            }
+            Kind::Wraps if first.is_constant() => vec![state],
             Kind::Wraps => return vec![state.yielding(first.clone())],
             Kind::Races => {
                 let future = values.iter().find(|own| own.mask() != 0).unwrap_or(last);
@@ -37,8 +43,8 @@ impl Machine<'_> {
                 return vec![state.yielding(Value::lazy(id, Lazy::Chain(values.to_vec()), 0))];
             }
             Kind::Blocks => return self.poll(id, last, state),
-            Kind::CallsOnce => return self.apply(id, last, &[], state),
-            Kind::Spawns => self.detach_all(id, values, vec![state]),
+            Kind::CallsOnce => return self.call_once(id, last, state),
+            Kind::Spawns => return self.spawn(id, values, state),
             Kind::Visits => self.visit(id, values, state),
             _ => {
                 let kept = Value::lazy(id, Lazy::Lost(id), mask);
@@ -150,8 +156,9 @@ impl Machine<'_> {
     }
 
     /// Polls a value to its end.
-    pub(super) fn poll(&mut self, id: SiteId, value: &Value, state: State) -> Vec<State> {
+    pub(super) fn poll(&mut self, id: SiteId, value: &Value, mut state: State) -> Vec<State> {
         let Value::Lazy(lazy, ..) = value else {
+            state.join(value);
             return vec![state.yielding(Value::Unknown)];
         };
         match &**lazy {
@@ -196,7 +203,7 @@ impl Machine<'_> {
 
     /// Runs a task or a cancelled future. It can start or break an obligation of the code that goes
     /// on here, but cannot fulfil one.
-    fn detach(&mut self, id: SiteId, value: &Value, state: State) -> Vec<State> {
+    fn detach(&mut self, id: SiteId, value: &Value, mut state: State) -> Vec<State> {
         let n_opened = self.n_opened;
         let exits = if self.is_future(value) {
             self.poll(id, value, state.clone())
@@ -206,6 +213,9 @@ impl Machine<'_> {
                 own.poll(id, &state.value.clone(), state)
             })
         };
+        for (id, task) in exits.iter().flat_map(|exit| &exit.tasks) {
+            state.may_run(*id, *task);
+        }
         let origin = state.open.map(|open| open.origin);
         let is_new = |exit: &State| exit.open.is_some_and(|open| Some(open.origin) != origin);
         let mut states: Vec<State> = exits.into_iter().filter(is_new).collect();

@@ -25,6 +25,8 @@ pub(super) struct Events<'a> {
     names: Vec<(Mask, Vec<&'a str>)>,
     /// The events that each function may reach. Functions that reach none are left out.
     pub(super) reach: BTreeMap<u32, Mask>,
+    /// The events that each function may reach through the calls of `Program::direct_users`.
+    direct: BTreeMap<u32, Mask>,
     /// The events that stored closures and stored futures may reach.
     stored: [Mask; 2],
     /// The required events that are calls of `async` functions only.
@@ -53,6 +55,7 @@ impl<'a> Events<'a> {
             program,
             names: all.map(|(bit, name)| (bit, segments(name))).collect(),
             reach: BTreeMap::new(),
+            direct: BTreeMap::new(),
             stored: [0; 2],
             awaited: 0,
             blocking: BTreeSet::new(),
@@ -62,6 +65,10 @@ impl<'a> Events<'a> {
         let last = events.names.iter().filter_map(|(_, names)| names.last());
         let mentions = last.filter_map(|name| program.mentions.get(&Name::find(name)?));
         let seeds: BTreeSet<u32> = mentions.flatten().copied().collect();
+        events.find_direct(&seeds);
+        for (id, mask) in events.direct.clone() {
+            events.spread(id, mask);
+        }
         for id in seeds {
             let routine = &program.functions[&id];
             events.spread(id, events.of_sites(routine, 0..routine.sites.len()));
@@ -80,6 +87,41 @@ impl<'a> Events<'a> {
             events.spread(*id, sites.fold(0, |all, site| all | events.of_stored(site)));
         }
         events
+    }
+
+    fn find_direct(&mut self, seeds: &BTreeSet<u32>) {
+        let program = self.program;
+        let mut open = Vec::new();
+        for id in seeds {
+            let sites = program.functions[id].sites.iter();
+            open.extend(sites.map(|site| (*id, self.named(&site.paths) | self.worded(site))));
+        }
+        for (id, routine) in &program.functions {
+            let (mask, users) = (self.named(&routine.paths), program.direct_users.get(id));
+            open.extend(
+                users
+                    .into_iter()
+                    .flatten()
+                    .filter(|_| mask != 0)
+                    .map(|user| (*user, mask)),
+            );
+        }
+        while let Some((id, mask)) = open.pop() {
+            if self.direct.get(&id).unwrap_or(&0) & mask != mask {
+                *self.direct.entry(id).or_default() |= mask;
+                let users = program.direct_users.get(&id).into_iter().flatten();
+                open.extend(users.map(|user| (*user, mask)));
+            }
+        }
+    }
+
+    /// Returns the events that trait implementations are or reach. They are selected by type alone,
+    /// so counting their own guesses as well would put most library calls in doubt.
+    pub(super) fn of_hidden(&self, ids: &[u32]) -> Mask {
+        ids.iter().fold(0, |all, id| {
+            let own = self.program.functions.get(id);
+            all | own.map_or(0, |own| self.named(&own.paths)) | self.direct.get(id).unwrap_or(&0)
+        })
     }
 
     fn find_awaited(&mut self) {
@@ -146,14 +188,19 @@ impl<'a> Events<'a> {
         }
     }
 
-    /// Returns the events that a site may reach in ways that are not followed.
-    pub(super) fn guessed(&self, site: &Site) -> Mask {
+    /// Returns the events that have the name of one of a site's unresolved callees.
+    fn worded(&self, site: &Site) -> Mask {
         let is_word = |last: &&str| site.words.iter().any(|word| word == *last);
         let words = self
             .names
             .iter()
             .filter(|(_, own)| own.last().is_some_and(is_word));
-        let words = words.fold(0, |all, (bit, _)| all | bit) & !self.named(&site.paths);
+        words.fold(0, |all, (bit, _)| all | bit) & !self.named(&site.paths)
+    }
+
+    /// Returns the events that a site may reach in ways that are not followed.
+    pub(super) fn guessed(&self, site: &Site) -> Mask {
+        let words = self.worded(site) | self.of_hidden(&site.hidden);
         let guesses = site.guesses.iter().map(|id| self.of_target(*id));
         guesses.fold(words | self.of_stored(site), |all, own| all | own)
     }
@@ -161,9 +208,10 @@ impl<'a> Events<'a> {
     /// Returns all events that a site is or may reach.
     pub(super) fn of_site(&self, site: &Site) -> Mask {
         let targets = site.targets.iter().map(|id| self.of_target(*id));
-        targets.fold(self.named(&site.paths) | self.guessed(site), |all, own| {
-            all | own
-        })
+        targets.fold(
+            self.named(&site.paths) | self.guessed(site) | self.of_hidden(&site.polls),
+            |all, own| all | own,
+        )
     }
 
     pub(super) fn of_sites(&self, routine: &Routine, sites: Range<usize>) -> Mask {

@@ -7,7 +7,7 @@ use super::code::{Kind, Output, Var};
 use super::events::{AFTER, BEFORE, Mask, required};
 use super::paths::{Entry, Found, Frame, Machine, Summary, bind};
 use super::state::{Lazy, Open, SiteId, State, Value, merged};
-use super::{Breach, OrderDoubt, OrderStep};
+use super::{Breach, MAY_FULFIL, OrderDoubt, OrderStep};
 use crate::prover::Subject;
 
 /// The depth of nested expressions, through all calls, at which no further call is followed.
@@ -47,12 +47,13 @@ impl Machine<'_> {
                 .and_then(|open| open.origin)
                 .unwrap_or(routine.span);
             self.breach(state, self.step(span, "the function can return"));
+            self.overlap(id, BEFORE, state);
         }
         std::mem::take(&mut self.frame.found)
     }
 
     /// Records a breach if the obligation is open.
-    fn breach(&mut self, state: &State, mut at: OrderStep) {
+    pub(super) fn breach(&mut self, state: &State, mut at: OrderStep) {
         let Some(open) = state.open else { return };
         at.message += &format!(" without `{}`", self.order.require[open.n_done]);
         if let Some(after) = &self.order.after {
@@ -110,8 +111,11 @@ impl Machine<'_> {
     }
 
     /// Returns the doubt about a site that may be a required event. No assumption removes it.
-    fn lasting_doubt(&self, id: SiteId) -> Rc<OrderDoubt> {
-        let why = "the required event may happen here, which an assumption cannot establish";
+    pub(super) fn lasting_doubt(&self, id: SiteId) -> Rc<OrderDoubt> {
+        self.unassumable(id, MAY_FULFIL)
+    }
+
+    pub(super) fn unassumable(&self, id: SiteId, why: &str) -> Rc<OrderDoubt> {
         let (name, path) = (self.site(id).name, None);
         Rc::new(OrderDoubt {
             at: self.step_at(id, why),
@@ -139,6 +143,9 @@ impl Machine<'_> {
             Rc::new(step)
         };
         self.reached |= mask;
+        self.n_begun += usize::from(mask & AFTER != 0);
+        self.n_ended += usize::from(mask & BEFORE != 0);
+        self.overlap(id, mask, state);
         if let Some(name) = order.before.as_ref().filter(|_| mask & BEFORE != 0) {
             see(self, name);
             self.breach(state, self.step_at(id, format!("`{name}` is reached")));
@@ -171,13 +178,7 @@ impl Machine<'_> {
 
     pub(super) fn reopen(&mut self, id: SiteId, state: &mut State) {
         self.n_opened += 1;
-        state.close();
-        let origin = Some(self.site(id).span);
-        let open = Open {
-            origin,
-            ..Open::default()
-        };
-        state.open = (!self.order.require.is_empty()).then_some(open);
+        state.open_at(self.site(id).span, self.order);
     }
 
     /// Applies code that is not followed, and that may reach the events in `mask` in any order.
@@ -198,6 +199,8 @@ impl Machine<'_> {
             return vec![state];
         };
         self.n_effects += 1;
+        self.n_ended += usize::from(mask & BEFORE != 0);
+        self.overlap(id, mask, &state);
         let mut states = Vec::new();
         if mask & AFTER != 0 {
             let mut opened = state.clone();
@@ -224,7 +227,7 @@ impl Machine<'_> {
             return states;
         }
         let id = (self.frame.function, self.routine().implicit);
-        let why = "this function runs a `Drop` implementation or operator that can reach an event";
+        let why = "this function runs a `Drop`, operator or conversion that can reach an event";
         self.each(states, |own, state| own.guess(id, mask, why, state))
     }
 
@@ -247,7 +250,11 @@ impl Machine<'_> {
         self.summaries.insert(entry.clone(), None);
         let (function, part, facts, arguments, n_done) = entry.clone();
         let routine = &self.program.functions[&function];
-        let (part, counts) = (&routine.parts[part], (self.n_effects, self.n_opened));
+        let (part, counts) = (
+            &routine.parts[part],
+            (self.n_effects, (self.n_opened, self.n_ended)),
+        );
+        let n_begun = self.n_begun;
         self.followed.insert(routine.path);
 
         let open = n_done.map(|n_done| Open {
@@ -274,6 +281,7 @@ impl Machine<'_> {
         for state in &mut exits {
             state.stack.clear();
             state.facts.clear();
+            state.choices.clear();
         }
         let exits = merged(self.implicit_calls(exits));
 
@@ -281,7 +289,8 @@ impl Machine<'_> {
             exits,
             found: std::mem::replace(&mut self.frame, outer).found,
             has_events: self.n_effects != counts.0,
-            opens: self.n_opened != counts.1,
+            ends: self.ends_since(counts.1),
+            begins: self.n_begun != n_begun,
         });
         self.summaries.insert(entry, Some(Rc::clone(&summary)));
         Some(summary)
@@ -303,8 +312,11 @@ impl Machine<'_> {
             return self.guess(id, mask, why, state.yielding(Value::Unknown));
         };
         self.n_effects += usize::from(summary.has_events);
-        self.n_opened += usize::from(summary.opens);
-        if !summary.opens && summary.exits.iter().any(|exit| exit.open.is_none()) {
+        self.n_opened += usize::from(summary.ends & AFTER != 0);
+        self.n_ended += usize::from(summary.ends & BEFORE != 0);
+        self.n_begun += usize::from(summary.begins);
+        self.overlap(id, summary.ends, &state);
+        if summary.ends & AFTER == 0 && summary.exits.iter().any(|exit| exit.open.is_none()) {
             self.note_fulfilled(&state);
         }
 
@@ -361,6 +373,9 @@ impl Machine<'_> {
                     });
                 }
             }
+            exit.tasks
+                .iter()
+                .for_each(|(id, task)| next.start(*id, *task));
             exit.doubt.iter().for_each(|doubt| next.doubt(doubt));
             for step in call
                 .iter()
@@ -401,8 +416,12 @@ impl Machine<'_> {
         let named = paths.fold(self.events.named(&site.paths), |all, own| {
             all | self.events.named(own)
         });
+        let polls = self.events.of_hidden(&site.polls);
         for state in &mut states {
-            let inner = std::mem::take(&mut state.value);
+            let inner = match std::mem::take(&mut state.value) {
+                known @ (Value::Lazy(..) | Value::Inert | Value::Task(_)) => known,
+                _ => Value::lazy(id, Lazy::Lost(id), polls),
+            };
             state.value = Value::lazy(id, Lazy::Returned(id, inner), named);
         }
         states
@@ -438,7 +457,10 @@ impl Machine<'_> {
             })
         } else {
             self.around(id, named, state, |own, state| {
-                let why = "this is not resolved, and may be or reach an event of the order";
+                let why = match site.words.is_empty() {
+                    true => "this call may run a trait implementation that can reach an event",
+                    false => "this is not resolved, and may be or reach an event of the order",
+                };
                 let states = own.guess(id, own.events.guessed(site), why, state);
                 own.each(states, |own, state| own.library(id, values, state))
             })
@@ -497,6 +519,9 @@ impl Machine<'_> {
                 .filter(|exit| exit.doubt.is_some() && is_new(exit))
             {
                 *exit = state.clone().yielding(Value::Unknown);
+            }
+            for exit in &mut states {
+                exit.tasks.clone_from(&state.tasks);
             }
         }
         states

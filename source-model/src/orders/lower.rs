@@ -6,7 +6,7 @@ use super::code::{Arm, Code, Kind, Output, Part, Pattern, Routine, Site, Var};
 use crate::flow::control::is_diverging_macro;
 use crate::flow::polling::is_format_macro_name;
 use crate::flow::trace::{Form, Trace, Traced, trace_function};
-use crate::index::{Index, ModuleId};
+use crate::index::{ImplData, Index, ModuleId};
 use crate::ir::{
     self, BinaryOp, Block, Expr, ExprKind, LetStmt, Literal, MacroArgs, MacroCall, Name, Pat,
     SelectBranch, StmtKind, UnaryOp,
@@ -41,6 +41,8 @@ pub(super) struct Lowerer<'a> {
     pub(super) index: &'a Index,
     /// The workspace's functions, by name.
     pub(super) named: &'a BTreeMap<Name, Vec<u32>>,
+    /// The workspace's implementations of library traits.
+    pub(super) impls: &'a [&'a ImplData],
     pub(super) trace: &'a Trace,
     /// The traced expressions that were not visited yet. Repeated code of a macro has one range.
     unvisited: BTreeMap<TextRange, VecDeque<&'a Traced>>,
@@ -51,8 +53,10 @@ pub(super) struct Lowerer<'a> {
     pub(super) awaited: Vec<Name>,
     /// The number of constants whose initialisers are being reduced.
     pub(super) n_constants: usize,
-    variables: Vec<(Name, Var)>,
-    n_variables: usize,
+    pub(super) variables: Vec<(Name, Var)>,
+    pub(super) n_variables: usize,
+    /// The variable of each assignment so far.
+    pub(super) writes: Vec<Var>,
     /// The uses of variables so far, with `true` for those that may change them.
     uses: Vec<(Var, bool)>,
     /// The enclosing loops and labelled blocks, with `true` for a loop. A label is an index.
@@ -63,7 +67,7 @@ pub(super) struct Lowerer<'a> {
 pub(super) fn routine(
     workspace: &Workspace,
     index: &Index,
-    named: &BTreeMap<Name, Vec<u32>>,
+    (named, impls): (&BTreeMap<Name, Vec<u32>>, &[&ImplData]),
     id: u32,
 ) -> (Routine, Vec<Name>) {
     let (data, trace) = (index.fn_data(FnId(id)), trace_function(index, FnId(id)).0);
@@ -79,6 +83,8 @@ pub(super) fn routine(
         workspace,
         index,
         named,
+        impls,
+        writes: Vec::new(),
         trace: &trace,
         unvisited,
         module: data.module,
@@ -113,7 +119,7 @@ pub(super) fn routine(
     (lowerer.routine, lowerer.awaited)
 }
 
-fn branch(span: Option<Span>, condition: Code, then: Code, otherwise: Code) -> Code {
+pub(super) fn branch(span: Option<Span>, condition: Code, then: Code, otherwise: Code) -> Code {
     Code::Branch(span, Box::new([condition, then, otherwise]))
 }
 
@@ -215,63 +221,6 @@ impl<'a> Lowerer<'a> {
         Code::Lend(variable)
     }
 
-    fn binding(&mut self, name: Name) -> Pattern {
-        let variable = self.n_variables;
-        self.n_variables += 1;
-        self.variables.push((name, variable));
-        Pattern {
-            tag: None,
-            is_total: true,
-            whole: Some(variable),
-            bound: variable..variable + 1,
-        }
-    }
-
-    fn pattern(&mut self, pat: &Pat) -> Pattern {
-        let first = self.n_variables;
-        let mut all = |parts: &mut dyn Iterator<Item = &Pat>| {
-            let parts: Vec<Pattern> = parts.map(|part| self.pattern(part)).collect();
-            parts.iter().all(|part| part.is_total && part.tag.is_none())
-        };
-        let (tag, is_total) = match pat {
-            Pat::Ref(inner) | Pat::Typed(inner, _) => return self.pattern(inner),
-            Pat::Bind { name, .. } if name.starts_with(char::is_uppercase) => {
-                let tag = self.tag_of(&[*name]);
-                (tag, tag.is_some())
-            }
-            Pat::Bind {
-                name, sub: None, ..
-            } => return self.binding(*name),
-            Pat::Bind { name, sub, .. } => {
-                all(&mut sub.as_deref().into_iter());
-                self.binding(*name);
-                (None, false)
-            }
-            Pat::Wild | Pat::Rest => (None, true),
-            Pat::Literal | Pat::Path(_) => (None, false),
-            Pat::Tuple(parts) => (None, all(&mut parts.iter())),
-            Pat::Slice(parts) | Pat::Or(parts) => {
-                all(&mut parts.iter());
-                (None, false)
-            }
-            Pat::Struct { fields, .. } => {
-                all(&mut fields.iter().map(|(_, part)| part));
-                (None, false)
-            }
-            Pat::TupleStruct { path, elems } => {
-                let is_total = all(&mut elems.iter());
-                let tag = self.tag_of(&crate::types::segment_names(path));
-                (tag, is_total && tag.is_some())
-            }
-        };
-        Pattern {
-            tag,
-            is_total,
-            whole: None,
-            bound: first..self.n_variables,
-        }
-    }
-
     fn block(&mut self, block: &Block) -> Code {
         let (outer, first, n_in_scope) = (self.module, self.n_variables, self.variables.len());
         let scope = block.scope.and_then(|id| self.index.block_scope(outer, id));
@@ -293,6 +242,7 @@ impl<'a> Lowerer<'a> {
                     has_value = stmt.cfg.is_some() && stmt.range.end == expr.range.end;
                     let code = self.expr(expr);
                     self.discard(&code);
+                    self.drop_handle(&code);
                     codes.push(code);
                 }
             }
@@ -321,6 +271,7 @@ impl<'a> Lowerer<'a> {
         }
         if matches!(own.pat, Pat::Wild) {
             self.discard(&value);
+            self.drop_handle(&value);
         }
         let otherwise = own.otherwise.as_ref().map(|block| self.block(block));
         let pattern = self.pattern(&own.pat);
@@ -397,7 +348,7 @@ impl<'a> Lowerer<'a> {
                 base,
             } => branch(
                 None,
-                self.inspected(base),
+                self.condition(base),
                 Code::Tag(false),
                 Code::Tag(true),
             ),
@@ -406,30 +357,20 @@ impl<'a> Lowerer<'a> {
                 left,
                 right,
             } => {
-                let (left, right) = (self.inspected(left), self.inspected(right));
+                let (left, right) = (self.condition(left), self.condition(right));
                 let right = branch(None, right, Code::Tag(true), Code::Tag(false));
                 match op {
                     BinaryOp::And => branch(None, left, right, Code::Tag(false)),
                     _ => branch(None, left, Code::Tag(true), right),
                 }
             }
-            ExprKind::Assign { left, right } if self.variable(left).is_some() => {
-                let whole = self.variable(left);
-                self.uses.extend(whole.map(|variable| (variable, true)));
-                let pattern = Pattern {
-                    whole,
-                    ..Pattern::default()
-                };
-                Code::Bind(pattern, Box::new(self.expr(right)))
-            }
+            ExprKind::Binary {
+                op: op @ (BinaryOp::Eq | BinaryOp::Ne),
+                left,
+                right,
+            } => self.comparison(*op, left, right),
             ExprKind::Assign { left, right } | ExprKind::AssignOp { left, right, .. } => {
-                let mut codes = vec![self.stored([&**right])];
-                match &left.kind {
-                    ExprKind::Tuple(parts) => codes.extend(parts.iter().map(|own| self.lent(own))),
-                    _ => codes.push(self.lent(left)),
-                }
-                codes.push(Code::Unknown);
-                sequence(codes)
+                self.assignment(expr, left, right)
             }
             ExprKind::Literal(Literal::Bool(value)) => Code::Tag(*value),
             ExprKind::Async { block, .. } => self.part(true, |own| (Vec::new(), own.block(block))),
@@ -453,6 +394,47 @@ impl<'a> Lowerer<'a> {
         }
     }
 
+    fn assignment(&mut self, expr: &Expr, left: &Expr, right: &Expr) -> Code {
+        let mut codes = Vec::new();
+        match (self.variable(left), &expr.kind) {
+            (Some(variable), ExprKind::Assign { .. }) => {
+                self.uses.push((variable, true));
+                let pattern = Pattern {
+                    whole: Some(variable),
+                    ..Pattern::default()
+                };
+                codes.push(Code::Bind(pattern, Box::new(self.expr(right))));
+            }
+            _ => {
+                codes.push(self.stored([right]));
+                match &left.kind {
+                    ExprKind::Tuple(parts) => codes.extend(parts.iter().map(|own| self.lent(own))),
+                    _ => codes.push(self.lent(left)),
+                }
+            }
+        }
+        codes.push(self.written(left).map_or(Code::Unknown, Code::Written));
+        sequence(codes)
+    }
+
+    /// Records that a task cannot be joined, if `code` spawns it and its value is dropped.
+    fn drop_handle(&mut self, code: &Code) {
+        match code {
+            Code::Try(_, inner) => self.drop_handle(inner),
+            Code::Call(at, operands) => match (&mut self.routine.sites[*at], operands.first()) {
+                (
+                    Site {
+                        kind: Kind::Selects { .. },
+                        ..
+                    },
+                    Some(receiver),
+                ) => self.drop_handle(receiver),
+                (site, _) => site.is_detached = site.needs_handle,
+            },
+            _ => {}
+        }
+    }
+
     fn control(&mut self, expr: &Expr) -> Code {
         let n_in_scope = self.variables.len();
         let value = |own: &mut Self, value: &Option<Box<Expr>>| {
@@ -468,19 +450,29 @@ impl<'a> Lowerer<'a> {
                 then,
                 otherwise,
             } => {
-                let (condition, then) = (self.inspected(cond), self.block(then));
+                let (condition, then) = (self.condition(cond), self.block(then));
                 self.variables.truncate(n_in_scope);
                 let otherwise = *value(self, otherwise);
                 branch(Some(self.span(cond.range)), condition, then, otherwise)
             }
             ExprKind::Match { scrutinee, arms } => {
                 let binds = |arm: &ir::Arm| matches!(arm.pat, Pat::Bind { by_ref: true, .. });
+                let choice =
+                    self.choice(scrutinee, self.workspace.text(self.span(scrutinee.range)));
                 let value = if arms.iter().any(binds) {
                     self.lent(scrutinee)
                 } else {
                     self.inspected(scrutinee)
                 };
-                let arms = arms.iter().filter_map(|arm| self.arm(arm));
+                let earlier = std::iter::once(&**scrutinee).chain(arms.iter().map(|arm| &arm.body));
+                let arms = arms.iter().zip(earlier).filter_map(|(arm, previous)| {
+                    let mut own = self.arm(arm)?;
+                    if let Some(choice) = choice {
+                        let outcome = self.outcome(previous, arm);
+                        own.body = Code::Chosen(choice, outcome, Box::new(own.body));
+                    }
+                    Some(own)
+                });
                 Code::Match(Box::new(value), arms.collect())
             }
             ExprKind::Loop { label, body } => self.repeat(*label, |own, _| own.block(body)),
@@ -547,7 +539,7 @@ impl<'a> Lowerer<'a> {
         let arm = Arm {
             span: self.span(arm.body.range),
             pattern: self.pattern(&arm.pat),
-            guard: arm.guard.as_ref().map(|guard| self.inspected(guard)),
+            guard: arm.guard.as_ref().map(|guard| self.condition(guard)),
             body: self.expr(&arm.body),
         };
         self.variables.truncate(n_in_scope);
@@ -601,7 +593,7 @@ impl<'a> Lowerer<'a> {
                 } else {
                     Code::Panic
                 };
-                let condition = self.inspected(condition);
+                let condition = self.condition(condition);
                 let failed = sequence(vec![self.stored(message), end]);
                 branch(None, condition, Code::Unknown, failed)
             }

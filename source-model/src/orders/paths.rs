@@ -3,10 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
-use super::code::{Arm, Code, Pattern, Program, Routine, Site, Var};
+use super::code::{Arm, Choice, Code, Pattern, Program, Routine, Site, Var};
 use super::events::{Events, Mask};
 use super::state::{Lazy, Open, SiteId, State, Value, absorb, merged, yielding};
-use super::{Breach, DeclaredOrder, OrderStep};
+use super::{Breach, DeclaredOrder, MAY_BE_IMPOSSIBLE, OrderStep};
 use crate::ir::Name;
 use crate::prover::Subject;
 use crate::span::Span;
@@ -30,7 +30,10 @@ pub(super) struct Summary {
     pub(super) exits: Vec<State>,
     pub(super) found: Vec<Found>,
     pub(super) has_events: bool,
-    pub(super) opens: bool,
+    /// The `after` and `before` events that the body may pass.
+    pub(super) ends: Mask,
+    /// `true` if the body passes an `after` event that is no guess.
+    pub(super) begins: bool,
 }
 
 /// The paths that have left the expressions of the body that is being followed.
@@ -60,6 +63,12 @@ pub(super) struct Machine<'a> {
     pub(super) n_effects: usize,
     /// The number of `after` events so far.
     pub(super) n_opened: usize,
+    /// The number of `after` events so far that are no guesses.
+    pub(super) n_begun: usize,
+    /// The number of `before` events so far.
+    pub(super) n_ended: usize,
+    /// The number of thread scopes that are being followed.
+    pub(super) n_scopes: usize,
     /// The functions that fulfil an obligation which a callee left open, each with that callee.
     pub(super) fulfilled: BTreeSet<(u32, u32)>,
     pub(super) reached: Mask,
@@ -80,7 +89,26 @@ fn test(pattern: &Pattern, source: &Code, states: Vec<State>) -> (Vec<State>, Ve
         }
         state
     };
-    for state in states {
+    for mut state in states {
+        if let Some(variants) = &pattern.variants {
+            let fits = match &state.value {
+                Value::Variant(own) if variants.any_of.iter().all(|it| it.0 == own.0) => {
+                    Some(variants.any_of.contains(own))
+                }
+                _ => None,
+            };
+            if fits != Some(true) || !variants.is_total {
+                failed.push(state.clone());
+            }
+            if let ([only], Code::Read(variable), Value::Unknown) =
+                (&variants.any_of[..], source, &state.value)
+            {
+                state.set(*variable, Value::Variant(*only));
+            }
+            bind(pattern, Value::Unknown, &mut state);
+            matched.extend((fits != Some(false)).then_some(state));
+            continue;
+        }
         let fits = match (pattern.tag, &state.value) {
             (Some(wanted), Value::Tag(own)) => Some(wanted == *own),
             (Some(_), _) => None,
@@ -104,6 +132,9 @@ pub(super) fn bind(pattern: &Pattern, value: Value, state: &mut State) {
     state
         .facts
         .retain(|variable, _| !pattern.bound.contains(variable));
+    state
+        .choices
+        .retain(|(variable, _), _| !pattern.bound.contains(variable));
     if let Some(variable) = pattern.whole {
         state.set(variable, value);
     }
@@ -135,6 +166,9 @@ impl<'a> Machine<'a> {
             depth: 0,
             n_effects: 0,
             n_opened: 0,
+            n_begun: 0,
+            n_ended: 0,
+            n_scopes: 0,
             fulfilled: BTreeSet::new(),
             reached: 0,
             seen: BTreeSet::new(),
@@ -174,6 +208,10 @@ impl<'a> Machine<'a> {
         let states = match code {
             Code::Block(first, codes) => self.block(*first, codes, states),
             Code::Branch(span, parts) => self.branch(*span, parts, states),
+            Code::Chosen(choice, outcome, code) => {
+                let states = self.choose(*choice, *outcome, states);
+                self.eval(code, states)
+            }
             Code::Match(value, arms) => self.arms(value, arms, states),
             Code::Loop(label, body) => self.repeat(*label, body, states),
             Code::Labelled(..)
@@ -220,6 +258,12 @@ impl<'a> Machine<'a> {
                 }
                 states
             }
+            Code::Written(variable) => {
+                for state in &mut states {
+                    state.choices.retain(|(own, _), _| own != variable);
+                }
+                yielding(states, &Value::Unknown)
+            }
             Code::Bind(pattern, value) => {
                 let mut states = self.eval(value, states);
                 for state in &mut states {
@@ -259,6 +303,23 @@ impl<'a> Machine<'a> {
         }
     }
 
+    /// Records the outcome of a test. A path on which an equal test had another one is in doubt.
+    fn choose(&self, choice: Choice, outcome: Name, mut states: Vec<State>) -> Vec<State> {
+        for state in &mut states {
+            let now = (choice.site, BTreeSet::from([outcome]));
+            if let Some((site, earlier)) = state.choices.insert(choice.key, now)
+                && !earlier.contains(&outcome)
+                && (choice.is_fixed || site != choice.site)
+            {
+                let id = (self.frame.function, choice.site);
+                state
+                    .other_build
+                    .get_or_insert_with(|| self.unassumable(id, MAY_BE_IMPOSSIBLE));
+            }
+        }
+        states
+    }
+
     fn block(&mut self, first: Var, codes: &'a [Code], mut states: Vec<State>) -> Vec<State> {
         for code in codes {
             states = self.eval(code, yielding(states, &Value::Unknown));
@@ -266,6 +327,7 @@ impl<'a> Machine<'a> {
         }
         for state in &mut states {
             state.facts.retain(|variable, _| *variable < first);
+            state.choices.retain(|(variable, _), _| *variable < first);
         }
         states
     }
@@ -397,7 +459,9 @@ impl<'a> Machine<'a> {
             states = self.eval(operand, states);
             for state in &mut states {
                 state.stack.push(match std::mem::take(&mut state.value) {
-                    Value::Tag(_) if position >= TAGGED_OPERANDS_MAX => Value::Unknown,
+                    value if value.is_constant() && position >= TAGGED_OPERANDS_MAX => {
+                        Value::Unknown
+                    }
                     value => value,
                 });
             }
@@ -415,7 +479,9 @@ impl<'a> Machine<'a> {
                 Code::Await(..) => self.poll(id, &values[0], state),
                 Code::Join(_, _, is_try) => self.join(id, &values, *is_try, state),
                 Code::Store(..) => yielding(self.escape(id, &values, state), &Value::Unknown),
-                _ if values[0] != Value::Unknown => vec![state.yielding(values[0].clone())],
+                _ if values[0] != Value::Unknown && !values[0].is_constant() => {
+                    vec![state.yielding(values[0].clone())]
+                }
                 _ => {
                     let mask = self.events.guessed(self.site(id));
                     vec![state.yielding(Value::lazy(id, Lazy::Lost(id), mask))]

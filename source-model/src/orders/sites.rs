@@ -1,9 +1,9 @@
 //! Reduces the calls, paths and unread code of a function to sites.
 
 use super::code::{Code, Kind, Output, Pattern, Site, Yields};
+use super::hidden::POLLING;
 use super::lower::{Lowerer, sequence};
 use crate::cfg::CfgExpr;
-use crate::facts::PointKind;
 use crate::flow::trace::{Called, Form, Traced};
 use crate::index::{Def, FnData, Shape};
 use crate::ir::{Expr, ExprKind, Name, PathRef};
@@ -81,7 +81,7 @@ fn joined(names: &[Name]) -> Name {
 }
 
 impl Lowerer<'_> {
-    fn resolved(&self, names: &[Name]) -> Option<Def> {
+    pub(super) fn resolved(&self, names: &[Name]) -> Option<Def> {
         let found = self.index.resolve(self.module, names, Namespace::Values)?;
         (found.n_used == names.len()).then_some(found.def)
     }
@@ -98,7 +98,7 @@ impl Lowerer<'_> {
     }
 
     /// Returns the type that `Self` or an alias stands for in `names`, which end in a variant.
-    fn owner_of(&self, names: &[Name]) -> Option<TypeId> {
+    pub(super) fn owner_of(&self, names: &[Name]) -> Option<TypeId> {
         let (_, head) = names.split_last()?;
         if names[0] == "Self" {
             return self.self_type.filter(|_| names.len() <= 2);
@@ -143,6 +143,7 @@ impl Lowerer<'_> {
             span: self.span(range),
             name,
             kind: Kind::Constructor,
+            variant: self.variant(&names),
             paths: vec![path],
             words: Vec::from_iter(built.is_none().then_some(name)),
             ..Site::default()
@@ -185,24 +186,28 @@ impl Lowerer<'_> {
             Some(function) => self.declared(&mut site, function, vec![function]),
             None => self.unresolved(&mut site, joined(&names), None),
         }
+        self.add_hidden(&mut site, None);
         let site = self.add(site);
         self.routine.escapes.push((site..site + 1, false));
         Code::Item(site)
     }
 
-    /// Reduces a use of a constant to its initialiser, as the compiler does.
+    /// Reduces a use of a constant to its initialiser, as the compiler does. Of a static, only the
+    /// code that it holds matters.
     fn constant(&mut self, range: TextRange, id: u32) -> Code {
         let data = &self.index.statics[id as usize];
         let init = data.def.init.as_ref();
-        let Some(init) = init.filter(|_| data.def.is_const && self.n_constants < CONSTANTS_MAX)
-        else {
+        let Some(init) = init.filter(|_| self.n_constants < CONSTANTS_MAX) else {
             return Code::Unknown;
         };
         let (span, first) = (self.span(range), self.routine.sites.len());
         let outer = (self.module, self.file);
         (self.module, self.file) = (data.module, self.index.module(data.module).file);
         self.n_constants += 1;
-        let code = self.expr(&init.decode());
+        let code = match data.def.is_const {
+            true => self.expr(&init.decode()),
+            false => self.held_by_static(&init.decode()),
+        };
         self.n_constants -= 1;
         (self.module, self.file) = outer;
         self.routine.sites[first..]
@@ -337,7 +342,16 @@ impl Lowerer<'_> {
         });
         let name = name.map_or("closure", |name| name.as_str());
         let site = self.mark(expr.range, name, Kind::Stored { is_future });
+        if is_future {
+            self.routine.sites[site].hidden = self.polled_by_hand(expr);
+        }
         Code::OrStored(site, Box::new(code))
+    }
+
+    /// Returns the methods of the hand-written futures that an expression may be.
+    fn polled_by_hand(&self, expr: &Expr) -> Vec<u32> {
+        let here = self.trace.exprs.iter().find(|own| own.range == expr.range);
+        here.map_or_else(Vec::new, |own| self.implemented(&POLLING, &own.value.ty))
     }
 
     /// Records that the closure or future which `code` has just created is not stored.
@@ -364,10 +378,12 @@ impl Lowerer<'_> {
         self.used_up(&code);
         // Only these calls make their future. Others, such as `unwrap`, may hand a stored one on.
         let is_maker = |at: usize| matches!(self.routine.sites[at].kind, Kind::Own | Kind::Foreign);
+        let is_future = |at: usize| self.routine.sites[at].output == Output::Future;
+        let is_by_hand = || !self.polled_by_hand(expr).is_empty();
         match code {
-            Code::Call(at, _) if is_maker(at) => code,
+            Code::Call(at, _) if is_maker(at) && (is_future(at) || !is_by_hand()) => code,
             Code::Part(_) => code,
-            _ if is_code => self.or_stored(expr, code, true),
+            _ if is_code || is_by_hand() => self.or_stored(expr, code, true),
             _ => code,
         }
     }
@@ -442,6 +458,16 @@ impl Lowerer<'_> {
         if site.kind != Kind::Own {
             site.kind = self.library_kind(&site, declaration, receiver, result);
         }
+        if site.kind == Kind::Spawns {
+            let is_named =
+                |ty: &Ty, end: &str| self.path_of(ty).is_some_and(|own| own.ends_with(end));
+            let is_handle = |ty: &Ty| is_named(ty, "::JoinHandle");
+            site.is_scoped = receivers.iter().any(|ty| is_named(ty, "::Scope"));
+            site.needs_handle = !site.is_scoped
+                && (n_operands == 1
+                    || result.is_some_and(|ty| is_handle(ty) || is_handle(&ty.arg(0))));
+        }
+        self.add_hidden(&mut site, traced);
         site
     }
 
@@ -631,38 +657,5 @@ impl Lowerer<'_> {
         let krate = self.index.crate_of(self.module).name;
         let site = self.mark(range, "cfg!", Kind::Syntax);
         Code::Cfg(site, holds, Box::new(Subject::Cfg { krate, predicate }))
-    }
-
-    /// Adds the site for the functions that `id` runs without naming them.
-    pub(super) fn implicit_site(&mut self, id: u32) -> usize {
-        let points = self
-            .workspace
-            .bodies_of(id)
-            .iter()
-            .flat_map(|body| &body.points);
-        let calls = points.filter_map(|point| match &point.kind {
-            PointKind::Call(call) => Some(&call.targets),
-            _ => None,
-        });
-        let is_implicit = |target: &u32| {
-            let of_trait = self.index.trait_impl_of(FnId(*target));
-            of_trait.is_some_and(|own| own.of_trait.is_none_or(|it| !self.index.is_own_trait(it)))
-                && !self
-                    .routine
-                    .sites
-                    .iter()
-                    .any(|site| site.targets.contains(target))
-        };
-        let mut guesses: Vec<u32> = calls.flatten().map(|body| body.function).collect();
-        guesses.sort_unstable();
-        guesses.dedup();
-        guesses.retain(is_implicit);
-        self.add(Site {
-            span: self.routine.span,
-            name: "drop".into(),
-            kind: Kind::Syntax,
-            guesses,
-            ..Site::default()
-        })
     }
 }

@@ -1,11 +1,12 @@
 //! The state of a path: the progress of the obligation, and the values known on the way.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
-use super::code::Var;
+use super::code::{Var, Variant};
 use super::events::Mask;
-use super::{OrderDoubt, OrderStep};
+use super::{DeclaredOrder, OrderDoubt, OrderStep};
+use crate::ir::Name;
 use crate::span::Span;
 
 /// The depth to which closures and futures inside each other are tracked.
@@ -24,6 +25,9 @@ pub(super) enum Value {
     Unknown,
     /// `true`, `Some` or `Ok`; or their opposites.
     Tag(bool),
+    Variant(Variant),
+    /// The handle of the task that the site has spawned.
+    Task(SiteId),
     /// A closure or future that reaches no event.
     Inert,
     /// A closure or future, with the events that it may reach and its depth.
@@ -50,6 +54,11 @@ pub(super) enum Lazy {
 }
 
 impl Value {
+    /// Returns `true` for a value that decides branches.
+    pub(super) fn is_constant(&self) -> bool {
+        matches!(self, Value::Tag(_) | Value::Variant(_))
+    }
+
     pub(super) fn mask(&self) -> Mask {
         match self {
             Value::Lazy(_, mask, _) => *mask,
@@ -90,19 +99,31 @@ pub(super) struct Open {
     pub(super) via: Option<u32>,
 }
 
+/// A spawned task that may still run.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Task {
+    /// The `after` and `before` events that the task may reach.
+    pub(super) ends: Mask,
+    /// `true` if several tasks of the site may run, so that one join does not end them all.
+    pub(super) is_repeated: bool,
+}
+
 /// The state of all paths that agree on the obligation. It keeps the steps of one of them.
 #[derive(Clone, Debug, Default)]
 pub(super) struct State {
     pub(super) open: Option<Open>,
     /// The code that was not followed, and without which the obligation might not be open.
     pub(super) doubt: Option<Rc<OrderDoubt>>,
-    /// The `cfg!` because of which only another build takes the path.
+    /// The `cfg!` or repeated condition because of which this build may never take the path.
     pub(super) other_build: Option<Rc<OrderDoubt>>,
     /// The value of the last expression.
     pub(super) value: Value,
     /// The operands of the calls that are being evaluated.
     pub(super) stack: Vec<Value>,
     pub(super) facts: BTreeMap<Var, Value>,
+    /// The outcomes that the last test of each condition may have had, with the site of that test.
+    pub(super) choices: BTreeMap<(Var, Name), (usize, BTreeSet<Name>)>,
+    pub(super) tasks: BTreeMap<SiteId, Task>,
     pub(super) steps: Vec<Rc<OrderStep>>,
 }
 
@@ -120,6 +141,42 @@ impl State {
         self.steps.clear();
     }
 
+    pub(super) fn open_at(&mut self, origin: Span, order: &DeclaredOrder) {
+        self.close();
+        let open = Open {
+            origin: Some(origin),
+            ..Open::default()
+        };
+        self.open = (!order.require.is_empty()).then_some(open);
+    }
+
+    /// Adds a task that starts while the known ones run.
+    pub(super) fn start(&mut self, id: SiteId, task: Task) {
+        let is_repeated = task.is_repeated || self.tasks.contains_key(&id);
+        self.may_run(
+            id,
+            Task {
+                is_repeated,
+                ..task
+            },
+        );
+    }
+
+    /// Adds a task of another path, and returns `true` if that changes the state.
+    pub(super) fn may_run(&mut self, id: SiteId, task: Task) -> bool {
+        let earlier = self.tasks.get(&id).copied();
+        let known = self.tasks.entry(id).or_insert(task);
+        known.ends |= task.ends;
+        known.is_repeated |= task.is_repeated;
+        earlier != Some(*known)
+    }
+
+    /// Ends the task whose handle `value` is.
+    pub(super) fn join(&mut self, value: &Value) {
+        self.tasks
+            .retain(|id, task| task.is_repeated || *value != Value::Task(*id));
+    }
+
     pub(super) fn set(&mut self, variable: Var, value: Value) {
         match value {
             Value::Unknown => self.facts.remove(&variable),
@@ -128,7 +185,10 @@ impl State {
     }
 
     pub(super) fn forget_tag(&mut self, variable: Var) {
-        if matches!(self.facts.get(&variable), Some(Value::Tag(_))) {
+        if matches!(
+            self.facts.get(&variable),
+            Some(Value::Tag(_) | Value::Variant(_) | Value::Task(_))
+        ) {
             self.facts.remove(&variable);
         }
     }
@@ -170,7 +230,21 @@ pub(super) fn absorb(states: &mut Vec<State>, state: State) -> Option<&State> {
     };
     let (n_facts, facts) = (states[at].facts.len(), &mut states[at].facts);
     facts.retain(|variable, value| state.facts.get(variable) == Some(value));
-    (facts.len() < n_facts).then(|| &states[at])
+    let mut is_changed = facts.len() < n_facts;
+    states[at].choices.retain(|key, (site, outcomes)| {
+        let Some((other, more)) = state.choices.get(key) else {
+            is_changed = true;
+            return false;
+        };
+        is_changed |= *other > *site || !more.is_subset(outcomes);
+        *site = (*site).max(*other);
+        outcomes.extend(more);
+        true
+    });
+    for (id, task) in state.tasks {
+        is_changed |= states[at].may_run(id, task);
+    }
+    is_changed.then(|| &states[at])
 }
 
 pub(super) fn merged(all: impl IntoIterator<Item = State>) -> Vec<State> {

@@ -37,7 +37,7 @@ const BY_RESULT: [(&[&str], &[&str]); 6] = [
     (&["wake", "wake_by_ref"], &["Wake", "ArcWake"]),
 ];
 
-pub(super) fn traits_by_result(name: &str) -> &'static [&'static str] {
+pub(crate) fn traits_by_result(name: &str) -> &'static [&'static str] {
     BY_RESULT
         .iter()
         .find(|(names, _)| names.contains(&name))

@@ -107,7 +107,7 @@ impl<'a> Lock<'a> {
 }
 
 /// Returns `true` unless the two types are known to differ.
-pub(super) fn may_be_equal(one: &Ty, other: &Ty) -> bool {
+pub(crate) fn may_be_equal(one: &Ty, other: &Ty) -> bool {
     match (one, other) {
         (Ty::Unknown(_) | Ty::Param(..) | Ty::Dyn(_), _)
         | (_, Ty::Unknown(_) | Ty::Param(..) | Ty::Dyn(_)) => true,
