@@ -13,9 +13,9 @@ use interlock_sync::token::CancellationToken;
 use tokio::time::{Instant, sleep};
 
 use crate::consumers::{
-    FIRED, LONG, NO_WAIT, SOON, ack, away_from_meta, created_ns, ephemeral, fill_meta, is_gone,
-    is_here, key, meta_has, n_deletions, n_proposals, others, proposals, with_consumer,
-    with_stream,
+    FIRED, INTERVAL_MAX, LONG, NO_WAIT, SOON, ack, away_from_meta, created_ns, ephemeral,
+    fill_meta, is_gone, is_here, key, meta_has, n_attempts, n_deletions, n_proposals, others,
+    proposals, until_proposed, with_consumer, with_stream,
 };
 use crate::harness::{Outcome, expect};
 
@@ -137,6 +137,118 @@ scenario!(s_45_the_cluster_quits, "S-45", [
     world.boot(here).await;
     expect(world.until(SOON, |world| is_here(world, here)).await, "it is not there after the restart")?;
     expect(has_folder(&world, here, "T-C"), "the consumer's folder is gone")
+});
+
+/// The reason why a removal is not committed.
+#[derive(Clone, Copy)]
+enum Obstacle {
+    LostProposals,
+    NoQuorum,
+}
+
+/// Sets up an inactive consumer whose server has just made its first attempt to propose the
+/// removal. Returns the world and that server.
+async fn hindered_by(obstacle: Obstacle) -> Result<(World, ServerId), String> {
+    // The stream has no raft group, which keeps long waits cheap.
+    let mut world = World::start(3, 28).await;
+    world.create_stream("T", 1).await?;
+    // The threshold gives the server time to notice that the meta leader is gone.
+    let inactive_threshold = Duration::from_secs(30);
+    world
+        .create_consumer(
+            "T",
+            ConsumerConfig {
+                inactive_threshold,
+                ..ephemeral(1)
+            },
+        )
+        .await?;
+    let here = away_from_meta(&world).await?;
+
+    match obstacle {
+        Obstacle::LostProposals => world.network.lose_proposals(u64::MAX),
+        Obstacle::NoQuorum => others(&world, here)
+            .into_iter()
+            .for_each(|other| world.crash(other)),
+    }
+    until_proposed(&world, here, 1).await?;
+    Ok((world, here))
+}
+
+scenario!(a_shutdown_without_quorum_deletes_nothing, "S-00", [DeleteLocallyOnLoopExit => "the consumer's folder is gone"], async {
+    for (is_engine_only, wait_s) in [(true, 0), (false, 0), (true, 200), (false, 200)] {
+        let (mut world, here) = hindered_by(Obstacle::NoQuorum).await?;
+        sleep(Duration::from_secs(wait_s)).await;
+        expect(proposals(&world, here).is_empty(), "a proposal was sent")?;
+        if is_engine_only {
+            world.server(here).ok_or("no server")?.stop_engine().await;
+            sleep(SOON).await;
+        }
+        world.stop(here).await;
+        expect(has_folder(&world, here, "T-C"), "the consumer's folder is gone")?;
+    }
+    Ok(())
+});
+
+scenario!(every_kind_of_consumer_waits_for_the_commit, "S-00", [DeleteInactiveConsumerLocally => "gone before its removal was committed"], async {
+    for (of_stream, replicas) in [(1, 1), (3, 1), (3, 3)] {
+        for durable in [false, true] {
+            let kind = format!("{replicas} of {of_stream} replicas, durable: {durable}");
+            let world = World::start(3, 28).await;
+            world.create_stream("T", of_stream).await?;
+            let inactive_threshold = Duration::from_secs(5);
+            world.create_consumer("T", ConsumerConfig { durable, inactive_threshold, ..ephemeral(replicas) }).await?;
+            let here = away_from_meta(&world).await?;
+            world.network.lose_proposals(1);
+            sleep(SOON).await;
+            expect(meta_has(&world, here), format!("{kind}: removed though the proposal was lost"))?;
+            expect(is_here(&world, here), format!("{kind}: gone before its removal was committed"))?;
+            expect(world.until(Duration::from_secs(60), is_gone).await, format!("{kind}: an inactive consumer stays"))?;
+        }
+    }
+    Ok(())
+});
+
+/// Returns the next `n` waits between a server's attempts to propose the removal, to the second.
+async fn next_waits(world: &World, here: ServerId, n: usize) -> Result<Vec<u64>, String> {
+    let mut waits = Vec::new();
+    while waits.len() < n {
+        let (begun, n_before) = (Instant::now(), n_attempts(world, here));
+        while n_attempts(world, here) == n_before {
+            if begun.elapsed() > INTERVAL_MAX {
+                return Err(format!(
+                    "not proposed again within five minutes, after waits of {waits:?} s"
+                ));
+            }
+            sleep(Duration::from_secs(1)).await;
+        }
+        waits.push(begun.elapsed().as_secs());
+    }
+    Ok(waits)
+}
+
+scenario!(the_timer_keeps_to_its_waits, "S-00", [
+    NoRetryBackoff => "the waits do not double",
+    UnboundedRetryInterval => "not proposed again within five minutes",
+], async {
+    for obstacle in [Obstacle::LostProposals, Obstacle::NoQuorum] {
+        let (world, here) = hindered_by(obstacle).await?;
+        let waits = next_waits(&world, here, 6).await?;
+        // Each wait is measured to a second, and doubling doubles that error.
+        let doubles = waits.windows(2).all(|pair| pair[1].abs_diff((2 * pair[0]).min(300)) <= 3);
+        expect(doubles && waits[5].abs_diff(300) <= 1, format!("the waits do not double up to five minutes: {waits:?}"))?;
+    }
+    Ok(())
+});
+
+scenario!(many_lost_proposals_are_repeated, "S-00", [NoDeleteProposalRetry => "not proposed again"], async {
+    let (world, here) = hindered_by(Obstacle::LostProposals).await?;
+    next_waits(&world, here, 11).await?;
+    // Let the last proposal be lost too.
+    sleep(SOON).await;
+    expect(is_here(&world, here) && proposals(&world, here).len() == 12, "the proposals were not lost")?;
+    world.network.lose_proposals(0);
+    expect(world.until(INTERVAL_MAX, is_gone).await, "not proposed again after twelve losses")
 });
 
 scenario!(s_45c_loops_leave_no_timers, "S-45c", [LeakTimerPerRetry => "timers outlive their loops"], async {

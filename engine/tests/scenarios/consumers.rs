@@ -190,7 +190,7 @@ pub(crate) async fn answers(world: &World, via: ServerId) -> bool {
 }
 
 /// Returns how many times a server has tried to propose the removal, with or without a meta leader.
-fn n_attempts(world: &World, id: ServerId) -> usize {
+pub(crate) fn n_attempts(world: &World, id: ServerId) -> usize {
     let is_unsent = |event: &Event| matches!(event, Event::RemovalNotSent { .. });
     proposals(world, id).len() + crate::write_errors::reported(world, id, is_unsent).len()
 }
@@ -415,7 +415,20 @@ scenario!(s_34_an_update_keeps_the_identity, "S-34", [CompareAssignmentRoutingFi
     let here = away_from_meta(&world).await?;
     world.network.lose_proposals(1);
     until_proposed(&world, here, 1).await?;
-    world.create_consumer("T", ConsumerConfig { max_ack_pending: 7, ..ephemeral(1) }).await?;
+    // The update changes every setting that may change without moving the consumer.
+    let ConsumerConfig { name, replicas, deliver, mode, ack, direct, .. } = ephemeral(1);
+    let updated = ConsumerConfig {
+        name, replicas, deliver, mode, ack, direct,
+        durable: true,
+        ack_wait: Duration::from_secs(7),
+        backoff: vec![Duration::from_secs(7)],
+        max_deliver: Some(7),
+        filter: Some("T.a".to_owned()),
+        max_ack_pending: 7,
+        max_waiting: 7,
+        inactive_threshold: Duration::from_secs(4),
+    };
+    world.create_consumer("T", updated).await?;
     let gone = world.until(Duration::from_secs(70), is_gone).await;
     expect(gone, "the loop ends, and the consumer is a ghost")?;
     expect(proposals(&world, here) == [0, 1], format!("{:?}", proposals(&world, here)))

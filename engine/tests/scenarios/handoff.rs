@@ -617,6 +617,7 @@ scenario!(s_19_each_generation_has_its_signal, "S-19", [GenerationsShareCancella
     for generation in ["first", "second", "third"] {
         let mut registration = slot.register().await;
         let token = slot.token();
+        expect(!token.is_cancelled(), format!("the {generation} generation inherits a used signal"))?;
         let driver = tokio::spawn(async move {
             let entered = registration.enter();
             token.cancelled().await;

@@ -51,6 +51,7 @@ mod requests;
 mod restarts;
 mod retention;
 mod scale;
+mod slow_monitors;
 mod smoke;
 mod store;
 mod store_races;
