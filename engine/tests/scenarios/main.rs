@@ -52,6 +52,7 @@ mod requests;
 mod restarts;
 mod retention;
 mod scale;
+mod slow_monitors;
 mod smoke;
 mod store;
 mod store_races;
