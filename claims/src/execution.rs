@@ -92,3 +92,26 @@ pub fn shell_word(word: &str) -> String {
         false => format!("'{}'", word.replace('\'', r"'\''")),
     }
 }
+
+/// Removes the directory of cargo's registry from the paths in a message, because a record is
+/// shared with people whose machines differ.
+fn portable(message: &str) -> String {
+    let Some((before, after)) = message.split_once("/registry/src/") else {
+        return message.to_owned();
+    };
+    let start = before.trim_end_matches(|own: char| !own.is_whitespace() && own != '(');
+    let path = after.split_once('/').map_or(after, |(_, path)| path);
+    format!("{start}{}", portable(path))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::portable;
+
+    #[test]
+    fn a_dependency_is_named_without_the_registry() {
+        let message = "lost (/home/a/.cargo/registry/src/index-1f/raft-0.7.0/src/raw.rs:6:1)";
+        assert_eq!(portable(message), "lost (raft-0.7.0/src/raw.rs:6:1)");
+        assert_eq!(portable("lost (src/a.rs:6:1)"), "lost (src/a.rs:6:1)");
+    }
+}

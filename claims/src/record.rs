@@ -66,7 +66,22 @@ pub struct RecordedClaim {
     #[serde(default)]
     pub executions: Vec<Execution>,
     /// The digest of each function that the verdict rests on, by path.
+    #[serde(skip)]
     pub functions: BTreeMap<String, String>,
+}
+
+/// The functions of a record, which lists each only once.
+#[derive(Deserialize)]
+struct Functions {
+    functions: Vec<RecordedFunction>,
+}
+
+#[derive(Deserialize)]
+struct RecordedFunction {
+    path: String,
+    digest: String,
+    /// The 1-based positions of the claims that rest on the function.
+    claims: Vec<usize>,
 }
 
 /// The recorded result of one check.
@@ -117,10 +132,24 @@ impl Record {
     /// The text is not the record of one audit.
     pub fn parse(text: &str) -> Result<Record, RecordError> {
         let value: serde_json::Value = serde_json::from_str(text)?;
-        match value["schema"].as_u64() {
-            Some(schema) if schema != Record::SCHEMA => Err(RecordError::Schema(schema)),
-            _ => Ok(Record::deserialize(value)?),
+        if let Some(schema) = value["schema"]
+            .as_u64()
+            .filter(|own| *own != Record::SCHEMA)
+        {
+            return Err(RecordError::Schema(schema));
         }
+
+        let mut record = Record::deserialize(&value)?;
+        let functions = Functions::deserialize(&value)?.functions;
+        for (position, claim) in (1..).zip(&mut record.claims) {
+            let own = functions
+                .iter()
+                .filter(|own| own.claims.contains(&position));
+            claim.functions = own
+                .map(|own| (own.path.clone(), own.digest.clone()))
+                .collect();
+        }
+        Ok(record)
     }
 
     /// Returns the claim with this id.

@@ -1,6 +1,8 @@
 //! Renders an audit as JSON (`docs/schema/audit-1.json`): as a record, or as a full report, which
 //! adds the evidence.
 
+use std::collections::BTreeMap;
+
 use interlock_claims::{
     AppliedEdit, ClaimResult, Confidence, ControlMode, Environment, Evidence, Execution, Place,
     Record, Restoration,
@@ -10,10 +12,32 @@ use serde_json::{Value, json};
 use crate::audit_report::{AuditReport, claim_reason};
 use crate::visible::json_text;
 
-/// Renders the record of an audit (`verdicts.json`), indented so that git shows its changes.
+/// Renders the record of an audit (`verdicts.json`), indented so that git shows its changes. There
+/// can be thousands of functions, so each takes only one line.
 #[must_use]
 pub fn audit_record(report: &AuditReport<'_>) -> String {
-    json_text(&format!("{:#}", record(report)))
+    let text = format!("{:#}", record(report));
+    let fields = text.strip_suffix("\n}").expect("a record is an object");
+    let lines: Vec<String> = functions(report)
+        .map(|own| format!("\n    {own}"))
+        .collect();
+    json_text(&format!(
+        "{fields},\n  \"functions\": [{}\n  ]\n}}",
+        lines.join(",")
+    ))
+}
+
+/// Lists each function once, with the 1-based positions of the claims that rest on it.
+fn functions(report: &AuditReport<'_>) -> impl Iterator<Item = Value> {
+    let mut users: BTreeMap<(&String, &String), Vec<usize>> = BTreeMap::new();
+    for (position, result) in (1..).zip(&report.audit.claims) {
+        for function in &result.functions {
+            users.entry(function).or_default().push(position);
+        }
+    }
+    let entry =
+        |((path, digest), claims)| json!({ "path": path, "digest": digest, "claims": claims });
+    users.into_iter().map(entry)
 }
 
 /// Renders each audit as one line of JSON.
@@ -89,7 +113,6 @@ fn recorded_claim(result: &ClaimResult) -> Value {
         "checks": checks.collect::<Value>(),
         "controls": controls.collect::<Value>(),
         "executions": result.executions.iter().map(execution).collect::<Value>(),
-        "functions": result.functions,
     })
 }
 
@@ -130,6 +153,7 @@ fn full(report: &AuditReport<'_>) -> Value {
     let (audit, mut document) = (report.audit, record(report));
     let builds = audit.reading.builds.iter().map(ToString::to_string);
     let more = json!({
+        "functions": functions(report).collect::<Value>(),
         "workspace": audit.target.name,
         "repository": report.repository,
         "manifest": audit.manifest_file,

@@ -8,7 +8,7 @@ use interlock_model_runner::{
 };
 
 use super::runner::Site;
-use super::{Execution, Observed, shell_word};
+use super::{Execution, Observed, portable, shell_word};
 use crate::nearest::{did_you_mean, nearest};
 use crate::outcome::Status;
 use crate::{ControlMode, ModelCheck};
@@ -169,7 +169,7 @@ fn execution(run: &ModelRun, check: &ModelCheck) -> Execution {
         question: described(|own| &own.question),
         property: described(|own| &own.property),
         executions: run.counts_executions().then_some(run.executions),
-        failure: message.or(cause).map(str::to_owned),
+        failure: message.or(cause).map(portable),
         stuck: steps.take(N_STUCK_MAX).map(stuck).collect(),
         command: format!("cargo interlock model run{package} {name}"),
         replay: run.replay_token(),
@@ -202,5 +202,7 @@ fn stuck(step: &FailureStep) -> String {
     let holder = step.held_by.as_ref().filter(|holder| !holder.is_empty());
     let holder = holder.map_or(String::new(), |holder| format!(", held by {holder}"));
     let (task, object) = (&step.task, &step.object);
-    format!("task `{task}` waits forever{place}: {object}{holder}")
+    portable(&format!(
+        "task `{task}` waits forever{place}: {object}{holder}"
+    ))
 }

@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use interlock_model_runner::{TestBinaries, TestTarget, TestVerdict};
 
 use super::runner::Site;
-use super::{Execution, Observed, shell_word};
+use super::{Execution, Observed, portable, shell_word};
 use crate::nearest::{did_you_mean, nearest};
 use crate::outcome::Status;
 use crate::{Restoration, RestoredBug, TestCheck};
@@ -119,7 +119,7 @@ impl Tests {
                     )),
                     None => Status::Fail,
                 };
-                ("failed", Some(message.clone()), status)
+                ("failed", Some(portable(message)), status)
             }
             TestVerdict::Hung(why) if symptom.is_some_and(|symptom| why.contains(symptom)) => {
                 ("hung", Some(why.clone()), Status::Fail)

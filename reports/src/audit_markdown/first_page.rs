@@ -125,7 +125,7 @@ fn tried(audit: &Audit) -> Vec<String> {
     ));
     lines.push(
         "**Confidence** is HIGH if a static check and a model or test both catch a planted bug, MEDIUM \
-         if only one kind does, and LOW for a static check without a control."
+         if only one kind does, and LOW if the checks only show that a call exists, with no bug planted."
             .to_owned(),
     );
     lines
@@ -234,12 +234,14 @@ fn unknown(audit: &Audit) -> Vec<String> {
 /// Says which builds were examined, unless that is only the default build of the whole workspace.
 fn builds(audit: &Audit) -> Option<String> {
     let builds = &audit.reading.builds;
-    let described: Vec<String> = builds.iter().map(ToString::to_string).collect();
+    let described = builds.iter().map(|build| format!("({build})"));
+    let described: Vec<String> = described.collect();
     let is_plain = builds.iter().all(|own| *own == Build::default());
     (!is_plain).then(|| {
         one_line(&format!(
-            "The static checks read no other build than: {}.",
-            described.join("; ")
+            "The static checks read only {}: {}.",
+            counted(builds.len(), "build"),
+            described.join(" and ")
         ))
     })
 }

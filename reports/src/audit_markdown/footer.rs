@@ -31,7 +31,7 @@ pub(crate) fn push_methodology(text: &mut String, audit: &Audit) {
     });
     text.push_str("2. **Checks**: each static check looks at every site within its scope and lists what it looked at. ");
     text.push_str(
-        "A check that could not have failed does not pass, nor one that meets code which it cannot follow.\n",
+        "A check that could not have failed does not pass, nor one that meets code which it cannot follow, unless the author assumes that code to be harmless.\n",
     );
     text.push_str(&format!(
         "3. **Controls**: {}\n",
