@@ -50,7 +50,7 @@ pub(crate) fn run(args: &AuditArgs) -> anyhow::Result<Outcome> {
         if selection.folder.is_some() {
             print_stderr(&format!("audit {}:", audit.name));
         }
-        summarise(&audit.audit, &audit.command);
+        summarise(&audit.audit, &audit.whole_command);
         decided.push(audit);
     }
     if decided.is_empty() {

@@ -37,7 +37,9 @@ pub(super) struct Decided {
     pub(super) file: PathBuf,
     pub(super) audit: Audit,
     /// The command that decides the audit again.
-    pub(super) command: String,
+    command: String,
+    /// The same without `--claim`, because only a whole audit can be recorded.
+    pub(super) whole_command: String,
     date: String,
     checkout: Checkout,
     manifest_path: String,
@@ -205,7 +207,8 @@ fn finish(loaded: &Loaded, mut audit: Audit, checkout: Checkout, args: &DecideAr
         name: loaded.name.clone(),
         file: loaded.file.clone(),
         audit,
-        command: provenance::command_line(&loaded.argument, args),
+        command: provenance::command_line(&loaded.argument, &args.claims, args),
+        whole_command: provenance::command_line(&loaded.argument, &[], args),
         date: provenance::today(),
         checkout,
         manifest_path: provenance::in_repository(&loaded.file),

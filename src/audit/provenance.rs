@@ -202,17 +202,17 @@ fn day_of(time: &str) -> String {
 }
 
 /// Returns the command that decides the audit in `manifest`, with every option that affects a
-/// verdict.
-pub(crate) fn command_line(manifest: &Path, args: &DecideArgs) -> String {
+/// verdict. `claims` are the ids to select; empty means all.
+pub(crate) fn command_line(manifest: &Path, claims: &[String], args: &DecideArgs) -> String {
     let target = args
         .target
         .iter()
         .map(|own| own.to_string_lossy().into_owned());
     let options = [
-        ("--target", &target.collect()),
+        ("--target", &target.collect::<Vec<_>>()[..]),
         ("--features", &args.features),
         ("--cfg", &args.cfgs),
-        ("--claim", &args.claims),
+        ("--claim", claims),
     ];
 
     let mut line = format!(

@@ -92,7 +92,11 @@ impl Outputs {
 
 fn overview(reports: &[AuditReport<'_>], skipped: &Skipped) -> String {
     let decided = reports.iter().map(|report| {
-        let record = Record::parse(&audit_record(report));
+        let mut record = Record::parse(&audit_record(report));
+        if let (Ok(record), Some(origin)) = (&mut record, &report.audit.recalled) {
+            // Today's date would suggest that models and tests ran today.
+            (record.date, record.commit) = (Some(format!("recorded on {origin}")), None);
+        }
         (
             report.name.to_owned(),
             record.map_err(|own| own.to_string()),

@@ -28,6 +28,8 @@ fn a_record_holds_until_what_it_rests_on_changes() {
             4,
             "`cargo interlock audit audit.toml --record` decides again",
         );
+    let one = scratch.run(&["audit", "--recorded", "--claim", "handoff"]);
+    one.assert_exit(4, "audit audit.toml --record` decides again");
     scratch.run(&["audit"]).assert_exit(0, "last verified: ");
 
     scratch
@@ -158,6 +160,8 @@ fn without_a_manifest_every_audit_runs_and_the_table_is_kept() {
     let run = scratch.run(&["audit", "--record"]);
     run.assert_exit(0, "| `one` |  | 1 VERIFIED | 1 MEDIUM | 1 of 1 |")
         .assert_exit(0, "the audit remote is left out");
+    let recalled = scratch.run(&["audit", "--recorded"]);
+    recalled.assert_exit(0, "| 1 of 1 | recorded on ");
     let readme = scratch.read("audits/README.md");
     assert!(readme.starts_with("Above.") && readme.ends_with("Below.\n"));
     assert!(

@@ -87,9 +87,14 @@ fn the_committed_report_is_what_the_audit_prints() {
     let run = interlock_in(root(), &["audit", "audits/p0-3-fixture"]);
     // A committed file cannot contain the id of its own commit, so such lines are ignored.
     let varies = |line: &&str| {
-        ["**Date", "**Commit", "With cargo-interlock"]
-            .iter()
-            .any(|start| line.contains(start))
+        [
+            "**Date",
+            "**Commit",
+            "With cargo-interlock",
+            "- last verified",
+        ]
+        .iter()
+        .any(|start| line.contains(start))
     };
     let run = Run {
         out: run
