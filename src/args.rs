@@ -1,6 +1,9 @@
 //! The command-line arguments.
 
 mod audit;
+mod fix;
+mod graph;
+mod hang;
 mod levels;
 mod model;
 
@@ -10,6 +13,9 @@ use clap::{Args, Parser, Subcommand, ValueEnum};
 use interlock_source::{Condition, LoadOptions};
 
 pub(crate) use self::audit::{AuditArgs, AuditCommand, AuditDiffArgs, AuditNewArgs, DecideArgs};
+pub(crate) use self::fix::{FixArgs, WhyArgs};
+pub(crate) use self::graph::GraphArgs;
+pub(crate) use self::hang::HangArgs;
 pub(crate) use self::levels::LevelArgs;
 pub(crate) use self::model::{
     ModelArgs, ModelBuildArgs, ModelCommand, ModelLimitArgs, ModelListArgs,
@@ -46,8 +52,12 @@ pub(crate) enum Command {
     /// Accept the current findings, so that `check` reports only new ones; when run again, remove
     /// those that are fixed
     Baseline(BaselineArgs),
-    /// Print the lock-order graph
+    /// Print or draw the lock-order graph, or compare it with that of an earlier revision
     Graph(GraphArgs),
+    /// Read the backtraces of a hung process, and name the locks that its threads wait for
+    Hang(HangArgs),
+    /// Say why a lint reports nothing at a line
+    Why(WhyArgs),
     /// Verify the claims of audit manifests, and put each bug back to confirm that the checks fail:
     /// checks of kind `model` and `test` run code of the workspace
     Audit(AuditArgs),
@@ -233,7 +243,7 @@ pub(crate) struct CheckArgs {
     /// Run `cargo check` first, for editors that run one command: this compiles the workspace
     #[arg(long)]
     pub(crate) also_check: bool,
-    /// human, full, short, steps, json, rustc-json, sarif, github, gitlab, junit or markdown;
+    /// human, full, short, steps, json, rustc-json, sarif, github, gitlab, junit, markdown or html;
     /// `FORMAT=PATH` writes to a file; may be repeated
     #[arg(long, value_name = "FORMAT[=PATH]")]
     pub(crate) message_format: Vec<String>,
@@ -249,6 +259,12 @@ pub(crate) struct CheckArgs {
         "message_format", "since", "in_diff", "each_feature", "also_check", "packages", "exclude",
     ])]
     pub(crate) propose: bool,
+    /// Search the interleavings of each deadlock's tasks, and show the shortest that gets stuck; a
+    /// finding that cannot get stuck becomes a note
+    #[arg(long, conflicts_with = "propose")]
+    pub(crate) witness: bool,
+    #[command(flatten)]
+    pub(crate) fix: FixArgs,
     /// Colour in human output
     #[arg(long, value_enum, default_value_t)]
     pub(crate) color: Color,
@@ -263,33 +279,6 @@ pub(crate) enum Color {
     Always,
     /// Never
     Never,
-}
-
-#[derive(Args, Debug)]
-pub(crate) struct GraphArgs {
-    #[command(flatten)]
-    pub(crate) workspace: WorkspaceArgs,
-    /// The output format
-    #[arg(long, value_enum, default_value_t)]
-    pub(crate) format: GraphFormat,
-    /// Only this lock and its neighbours (a symbol such as `Cluster::raft_node`)
-    #[arg(long, value_name = "LOCK")]
-    pub(crate) focus: Option<String>,
-    /// Only the locks on paths from this lock; with --to
-    #[arg(long, value_name = "LOCK", requires = "to")]
-    pub(crate) from: Option<String>,
-    /// Only the locks on paths to this lock; with --from
-    #[arg(long, value_name = "LOCK", requires = "from")]
-    pub(crate) to: Option<String>,
-}
-
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
-pub(crate) enum GraphFormat {
-    /// Graphviz
-    #[default]
-    Dot,
-    /// JSON, with call chains and cycles
-    Json,
 }
 
 #[derive(Args, Debug)]

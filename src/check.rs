@@ -9,7 +9,7 @@ mod scope;
 use std::path::PathBuf;
 use std::time::Instant;
 
-use interlock_lints::{Level, Report, join_places};
+use interlock_lints::{FindingWitnesses, Level, Report, join_places};
 use interlock_reports::stats;
 
 use crate::args::CheckArgs;
@@ -49,6 +49,12 @@ pub(crate) fn run(args: &CheckArgs, paths: &[PathBuf]) -> anyhow::Result<Outcome
     let mut report = join_places(&workspace, by_place);
     remarks.extend(scope.narrow(&mut report, &workspace));
 
+    let witnesses = if args.witness {
+        interlock_lints::run_witnesses(&workspace, &mut report)
+    } else {
+        FindingWitnesses::default()
+    };
+
     let is_for_editor = targets
         .iter()
         .any(|target| target.format == Format::RustcJson);
@@ -66,6 +72,7 @@ pub(crate) fn run(args: &CheckArgs, paths: &[PathBuf]) -> anyhow::Result<Outcome
     let checked = Checked {
         workspace: &workspace,
         report: &report,
+        witnesses: &witnesses,
         fail_on,
         outcome,
         remarks,

@@ -1,10 +1,12 @@
 //! `cargo interlock graph`.
 
+mod formats;
+
 use interlock_lockgraph::LockGraph;
-use interlock_reports::{Heading, graph_dot, graph_json};
 use interlock_source::Workspace;
 
-use crate::args::{GraphArgs, GraphFormat};
+pub(crate) use self::formats::GraphFormat;
+use crate::args::GraphArgs;
 use crate::config::suggestion;
 use crate::exit_code::{Outcome, UsageError};
 use crate::output::print;
@@ -18,16 +20,7 @@ pub(crate) fn run(args: &GraphArgs) -> anyhow::Result<Outcome> {
         return Ok(Outcome::NothingAnalysed);
     }
     let graph = selected(LockGraph::build(&workspace), &workspace, args)?;
-    let cycles = graph.cycles();
-    let heading = Heading {
-        workspace: workspace.name(),
-        version: env!("CARGO_PKG_VERSION"),
-    };
-    let text = match args.format {
-        GraphFormat::Dot => graph_dot(&graph, &cycles, &workspace),
-        GraphFormat::Json => graph_json(&graph, &cycles, heading, &workspace),
-    };
-    print(&text)?;
+    print(&formats::render(args.format, &graph, &workspace))?;
     Ok(Outcome::Clean)
 }
 

@@ -12,6 +12,7 @@ mod exit_code;
 mod explain;
 mod git;
 mod graph;
+mod hang;
 mod input;
 mod levels;
 mod model;
@@ -22,6 +23,7 @@ mod output;
 mod propose;
 mod run;
 mod setup;
+mod why;
 
 use std::process::ExitCode;
 
@@ -68,6 +70,8 @@ fn run(arguments: &[std::ffi::OsString]) -> Outcome {
         Some(Command::Check { paths, args }) => check::run(&args, &paths),
         Some(Command::Baseline(args)) => baseline::run(&args),
         Some(Command::Graph(args)) => graph::run(&args),
+        Some(Command::Hang(args)) => hang::run(&args),
+        Some(Command::Why(args)) => why::run(&args),
         Some(Command::Audit(args)) => audit::run(&args),
         Some(Command::Model(args)) => model::run(&args),
         Some(Command::Explain(args)) => explain::explain(&args.lint),

@@ -16,15 +16,18 @@ mod audit_sarif;
 mod audit_summary;
 mod class_name;
 mod coverage_text;
+mod drawing;
 mod excerpt;
 mod explanation;
 mod github;
 mod gitlab;
 mod graph_dot;
 mod graph_json;
+mod hang_report;
 mod human;
 mod json;
 mod junit;
+mod lock_order;
 mod markdown;
 mod markdown_text;
 mod model_json;
@@ -33,6 +36,7 @@ mod model_markdown;
 mod model_text;
 mod model_words;
 mod overview;
+mod page;
 mod place;
 mod proposals;
 mod rustc_json;
@@ -48,6 +52,7 @@ mod sarif;
 mod stats_text;
 mod steps_table;
 mod visible;
+mod why_text;
 
 pub use audit_draft::{audit_draft, audit_draft_tests};
 pub use audit_html::audit_html;
@@ -79,6 +84,12 @@ pub use sarif::sarif;
 pub use stats_text::stats;
 pub use steps_table::steps_table;
 pub use visible::visible;
+
+pub use drawing::*;
+pub use hang_report::*;
+pub use lock_order::*;
+pub use page::*;
+pub use why_text::*;
 
 /// The metadata of the run, shown in a document's header.
 #[derive(Clone, Copy, Debug)]

@@ -1,6 +1,7 @@
 //! The output formats of `check`.
 
-use interlock_lints::{Level, Report};
+use interlock_lints::{FindingWitnesses, Level, Report};
+use interlock_lockgraph::LockGraph;
 use interlock_reports::{self as reports, Heading, HumanStyle, RepositoryFiles};
 use interlock_source::Workspace;
 
@@ -23,9 +24,10 @@ pub(super) enum Format {
     Gitlab,
     Junit,
     Markdown,
+    Html,
 }
 
-pub(super) const FORMATS: [(&str, Format); 11] = [
+pub(super) const FORMATS: [(&str, Format); 12] = [
     ("human", Format::Human),
     ("full", Format::Full),
     ("short", Format::Short),
@@ -37,6 +39,7 @@ pub(super) const FORMATS: [(&str, Format); 11] = [
     ("gitlab", Format::Gitlab),
     ("junit", Format::Junit),
     ("markdown", Format::Markdown),
+    ("html", Format::Html),
 ];
 
 impl Format {
@@ -53,6 +56,7 @@ impl Format {
 pub(super) struct Checked<'a> {
     pub(super) workspace: &'a Workspace,
     pub(super) report: &'a Report,
+    pub(super) witnesses: &'a FindingWitnesses,
     pub(super) fail_on: Level,
     pub(super) outcome: Outcome,
     /// Remarks on the findings that were omitted.
@@ -107,6 +111,13 @@ impl Checked<'_> {
             Format::Sarif => reports::sarif(&self.with_remarks(), heading, &hosted()),
             Format::Junit => reports::junit(&self.with_remarks(), heading, workspace, fail_on),
             Format::Markdown => reports::markdown(&self.with_remarks(), heading, workspace),
+            Format::Html => reports::html(
+                &self.with_remarks(),
+                self.witnesses,
+                &LockGraph::build(workspace),
+                heading,
+                workspace,
+            ),
             Format::RustcJson => {
                 let findings = reports::rustc_json(
                     report,

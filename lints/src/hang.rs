@@ -1,0 +1,1 @@
+//! Explains the dump of a hung process.

@@ -1,0 +1,1 @@
+//! The reasons for which a lint reports nothing at a line.

@@ -1,0 +1,1 @@
+//! The order of locks that a graph implies, and the difference between two graphs.

@@ -1,0 +1,1 @@
+//! Renders the explanation of a hung process.

@@ -1,0 +1,1 @@
+//! Renders lock orders and their changes.

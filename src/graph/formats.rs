@@ -1,0 +1,28 @@
+//! The output formats of `graph`.
+
+use clap::ValueEnum;
+use interlock_lockgraph::LockGraph;
+use interlock_reports::{Heading, graph_dot, graph_json};
+use interlock_source::Workspace;
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
+pub(crate) enum GraphFormat {
+    /// Graphviz
+    #[default]
+    Dot,
+    /// JSON, with call chains and cycles
+    Json,
+}
+
+/// Renders the graph with its cycles.
+pub(super) fn render(format: GraphFormat, graph: &LockGraph, workspace: &Workspace) -> String {
+    let cycles = graph.cycles();
+    let heading = Heading {
+        workspace: workspace.name(),
+        version: env!("CARGO_PKG_VERSION"),
+    };
+    match format {
+        GraphFormat::Dot => graph_dot(graph, &cycles, workspace),
+        GraphFormat::Json => graph_json(graph, &cycles, heading, workspace),
+    }
+}

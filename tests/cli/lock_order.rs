@@ -1,0 +1,1 @@
+//! Tests of the declared lock order and the graph queries.
