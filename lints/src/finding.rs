@@ -95,6 +95,7 @@ const CALLS: &str = "calls `";
 const HOLDS: &str = "holds ";
 const FURTHER: &str = "also";
 const IN_MACRO: &str = "the macro has ";
+const PRIMARY: &str = "reported here";
 
 impl Step {
     /// Returns `true` if the step is an additional location with the same cause, rather than part
@@ -117,6 +118,21 @@ impl Step {
     /// Returns `true` if the step shows a function holding one lock of a cycle.
     pub(crate) fn holds(&self) -> bool {
         self.message.starts_with(HOLDS)
+    }
+
+    /// Returns `true` if the step is the last of one thread of a cycle.
+    pub(crate) fn ends_thread(&self) -> bool {
+        self.message.starts_with(".. and waits")
+    }
+
+    /// Returns `true` if the step shows a waiting writer that blocks a reader of a cycle.
+    pub(crate) fn queues_readers(&self) -> bool {
+        self.message.ends_with("queue behind it")
+    }
+
+    /// Returns `true` if the step exists only to show the primary location.
+    pub(crate) fn only_marks_primary(&self) -> bool {
+        self.message == PRIMARY
     }
 
     /// Returns `true` if the step is an additional location that holds some lock of a cycle.
@@ -270,14 +286,12 @@ impl Finding {
     /// does a competing thread, such as a queued writer.
     #[must_use]
     pub fn threads(&self) -> Vec<Vec<&Step>> {
-        let ends_party = |step: &Step| step.message.starts_with(".. and waits");
-        let is_opponent = |step: &&Step| {
-            self.raised_by.as_ref() == Some(*step) || step.message.ends_with("queue behind it")
-        };
+        let is_opponent =
+            |step: &&Step| self.raised_by.as_ref() == Some(*step) || step.queues_readers();
         let (opponents, steps): (Vec<&Step>, Vec<&Step>) =
             self.story().0.into_iter().partition(is_opponent);
         steps
-            .split_inclusive(|step| ends_party(step))
+            .split_inclusive(|step| step.ends_thread())
             .chain(opponents.chunks(1))
             .map(<[_]>::to_vec)
             .collect()
@@ -296,7 +310,7 @@ impl Finding {
                 at,
                 Step {
                     place: self.primary.clone(),
-                    message: "reported here".to_owned(),
+                    message: PRIMARY.to_owned(),
                 },
             );
         }

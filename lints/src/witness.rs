@@ -1,12 +1,40 @@
 //! Witnesses of findings: the shortest interleaving of a finding's tasks that gets stuck.
 
+mod locks;
+mod parties;
+mod scene;
+mod waits;
+
+use std::cell::OnceCell;
 use std::collections::BTreeMap;
 
 use interlock_source::Workspace;
 
-use crate::{Place, Report};
+use self::parties::Facts;
+use self::scene::Scene;
+use crate::rules::{
+    dashmap_guard_reentry, dashmap_mutation_in_iteration, futurelock, guard_across_await,
+    guard_held_over_blocking_wait, lock_order_inversion, lost_wakeup, recursive_read,
+    reentrant_lock, wait_cycle,
+};
+use crate::waits::Waits;
+use crate::{Finding, Level, Place, Report, Step};
 
-/// The witnesses of a report's findings, by fingerprint. A finding that describes no wait has none.
+/// The maximum number of states that the search for one witness visits.
+const MAX_STATES: usize = 50_000;
+
+/// The maximum number of tasks in a lock cycle that is searched.
+const MAX_TASKS: usize = 12;
+
+/// The reason for not searching a finding whose steps match no facts. With `--each-feature`, the
+/// facts are those of the first build.
+const NO_FACTS: &str = "its steps are not found in the analysed build";
+
+/// The program of a finding, or the reason that it has none.
+type Staged = Result<Scene, String>;
+
+/// The witnesses of a report's findings, by fingerprint. Only the lints that describe a wait have
+/// any.
 pub type FindingWitnesses = BTreeMap<String, FindingWitness>;
 
 /// The result of searching the interleavings of a finding's tasks.
@@ -20,6 +48,8 @@ pub struct FindingWitness {
     pub steps: Vec<WitnessStep>,
     /// The number of states that the search visited.
     pub n_states: usize,
+    /// The circumstances that the program takes for granted, besides the finding's assumption.
+    pub assumptions: Vec<String>,
 }
 
 /// The outcome of a search for a witness.
@@ -53,22 +83,118 @@ pub struct WitnessStep {
     pub holds: Vec<String>,
 }
 
+impl WitnessVerdict {
+    /// Returns `stuck`, `cannot-get-stuck`, `cut-off` or `not-searched`.
+    #[must_use]
+    pub fn word(&self) -> &'static str {
+        match self {
+            WitnessVerdict::Stuck => "stuck",
+            WitnessVerdict::CannotGetStuck(_) => "cannot-get-stuck",
+            WitnessVerdict::CutOff => "cut-off",
+            WitnessVerdict::NotSearched(_) => "not-searched",
+        }
+    }
+}
+
 impl FindingWitness {
     /// Returns the verdict as one sentence, in lower case and without a full stop.
     #[must_use]
     pub fn summary(&self) -> String {
-        let (n_steps, n_states) = (self.steps.len(), self.n_states);
+        let n_states = self.n_states;
         match &self.verdict {
-            WitnessVerdict::Stuck => format!("gets stuck after {n_steps} steps"),
-            WitnessVerdict::CannotGetStuck(reason) => format!("cannot get stuck: {reason}"),
+            WitnessVerdict::Stuck if self.assumptions.is_empty() => "gets stuck".to_owned(),
+            WitnessVerdict::Stuck => format!("gets stuck if {}", self.assumptions.join(", and ")),
+            WitnessVerdict::CannotGetStuck(reason) => {
+                format!("cannot get stuck: {reason} (all {n_states} states searched)")
+            }
             WitnessVerdict::CutOff => format!("cut off at the limit of {n_states} states"),
             WitnessVerdict::NotSearched(reason) => format!("not searched: {reason}"),
         }
     }
 }
 
-/// Searches for a witness of each finding, and lowers those that cannot get stuck to notes.
+/// Searches for a witness of each finding, and adds the counts to the report's coverage notes.
+///
+/// A finding that cannot get stuck is lowered to a note. No level or certainty is ever raised.
 #[must_use]
-pub fn run_witnesses(_workspace: &Workspace, _report: &mut Report) -> FindingWitnesses {
-    FindingWitnesses::new()
+pub fn run_witnesses(workspace: &Workspace, report: &mut Report) -> FindingWitnesses {
+    let trees = workspace.trees();
+    let (facts, all_waits) = (Facts::of(&trees), OnceCell::new());
+    let all_waits = || all_waits.get_or_init(|| Waits::of(&trees));
+    let reentries = [
+        &reentrant_lock::LINT,
+        &recursive_read::LINT,
+        &dashmap_guard_reentry::LINT,
+        &dashmap_mutation_in_iteration::LINT,
+    ];
+
+    let mut witnesses = FindingWitnesses::new();
+    for finding in &mut report.findings {
+        let staged = match finding.lint {
+            lint if reentries.contains(&lint) => locks::reentry(&facts, finding),
+            lint if *lint == lock_order_inversion::LINT => locks::cycle(&facts, finding),
+            lint if *lint == guard_across_await::LINT => locks::across_await(&facts, finding),
+            lint if *lint == guard_held_over_blocking_wait::LINT => {
+                waits::under_guard(&facts, all_waits(), finding)
+            }
+            lint if *lint == wait_cycle::LINT => waits::cycle(all_waits(), finding),
+            lint if *lint == futurelock::LINT => waits::futurelock(finding),
+            lint if *lint == lost_wakeup::LINT => waits::lost_wakeup(finding),
+            _ => continue,
+        };
+
+        let witness = witness(finding, staged);
+        if matches!(witness.verdict, WitnessVerdict::CannotGetStuck(_)) {
+            finding.level = finding.level.min(Level::Note);
+            finding.help = Some(witness.summary());
+        }
+        witnesses.insert(finding.fingerprint.clone(), witness);
+    }
+
+    let note = counts(&witnesses, report.findings.len());
+    report.coverage.notes.push(note);
+    witnesses
+}
+
+/// Runs a finding's program. The program covers only the location that the finding explains, so it
+/// cannot clear a finding that lists others.
+fn witness(finding: &Finding, staged: Staged) -> FindingWitness {
+    let not_searched = |reason: String| FindingWitness {
+        verdict: WitnessVerdict::NotSearched(reason),
+        tasks: Vec::new(),
+        steps: Vec::new(),
+        n_states: 0,
+        assumptions: Vec::new(),
+    };
+    let witness = staged.map_or_else(not_searched, Scene::run);
+    match witness.verdict {
+        WitnessVerdict::CannotGetStuck(reason) if finding.steps.iter().any(Step::is_further) => {
+            not_searched(format!(
+                "the finding has further places; the first cannot get stuck, because {reason}"
+            ))
+        }
+        _ => witness,
+    }
+}
+
+/// Returns the steps of the explanation without the calls that lead to them.
+fn acts(finding: &Finding) -> Vec<&Step> {
+    let mut steps = finding.story().0;
+    steps.retain(|step| !step.calls() && !step.is_in_macro() && !step.only_marks_primary());
+    steps
+}
+
+fn counts(witnesses: &FindingWitnesses, n_findings: usize) -> String {
+    let count = |is_it: fn(&WitnessVerdict) -> bool| {
+        witnesses.values().filter(|own| is_it(&own.verdict)).count()
+    };
+    format!(
+        "witnesses: {} stuck, {} cannot get stuck, {} cut off at {MAX_STATES} states, {} not \
+         searched, {} of lints without witnesses",
+        count(|own| *own == WitnessVerdict::Stuck),
+        count(|own| matches!(own, WitnessVerdict::CannotGetStuck(_))),
+        count(|own| *own == WitnessVerdict::CutOff),
+        count(|own| matches!(own, WitnessVerdict::NotSearched(_))),
+        n_findings - witnesses.len(),
+    )
 }

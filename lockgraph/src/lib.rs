@@ -1,9 +1,11 @@
-//! The lock-order graph: classes, order edges with call chains, cycles.
+//! The lock-order graph: classes, order edges with call chains, cycles. Also the search for
+//! an interleaving that gets stuck.
 
 mod build;
 mod cycles;
 mod graph;
 mod order;
+pub mod program;
 mod query;
 mod witnesses;
 

@@ -3,7 +3,7 @@
 //! | `reason` | once per | fields |
 //! | --- | --- | --- |
 //! | `start` | run, first | `schema`, `version` (of the tool), `workspace` |
-//! | `finding` | finding | `lint`, `level` (`deny`, `warn`, `note`), `certainty` (`proven`, `derived`, `assumed`), `message`, `fingerprint`, `locks`, `primary`, `steps`; where they apply `help` and, for an assumed one, `assumption` |
+//! | `finding` | finding | `lint`, `level` (`deny`, `warn`, `note`), `certainty` (`proven`, `derived`, `assumed`), `message`, `fingerprint`, `locks`, `primary`, `steps`; where they apply `help` and, for an assumed one, `assumption`; with `--witness`, `witness` |
 //! | `suppressed` | suppressed finding | those of a finding, and `justification` |
 //! | `coverage` | run, last | `files`, `lines`, `unparsed`, `receivers`, `calls`, `macros_unread`, `bodies`, `cfg_skipped`, `files_unreached`, `effects_cut_off`, `build_scripts`, `notes`, `unknown_causes`, `unknown_receivers` |
 //!
@@ -15,10 +15,16 @@
 //! and `unknown_receivers` (of lock-like calls) are lists of `cause`, `count`; the counts add up to
 //! `calls.unknown` and `receivers.unknown`.
 //!
+//! A `witness` holds `verdict` (`stuck`, `cannot-get-stuck`, `cut-off`, `not-searched`), `summary`,
+//! `states`, `tasks`, `assumptions` and `steps`. Such a step also has `task`, `stuck`, `held_by` and
+//! `holds`; `task` and `held_by` are indices from 0 into `tasks` and `steps`.
+//!
 //! Within a schema version, fields and reasons are only added. A reader must ignore those that it
 //! does not know.
 
-use interlock_lints::{Certainty, Finding, Place, Report, Step};
+use interlock_lints::{
+    Certainty, Finding, FindingWitness, FindingWitnesses, Place, Report, Step, WitnessStep,
+};
 use interlock_source::{Cause, Coverage, Span};
 use serde::Serialize;
 
@@ -55,6 +61,28 @@ struct FindingLine<'a> {
     help: Option<&'a str>,
     #[serde(skip_serializing_if = "Option::is_none")]
     assumption: Option<&'a str>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    witness: Option<WitnessObject<'a>>,
+}
+
+#[derive(Serialize)]
+struct WitnessObject<'a> {
+    verdict: &'a str,
+    summary: String,
+    states: usize,
+    tasks: &'a [String],
+    assumptions: &'a [String],
+    steps: Vec<WitnessStepObject<'a>>,
+}
+
+#[derive(Serialize)]
+struct WitnessStepObject<'a> {
+    #[serde(flatten)]
+    step: StepObject<'a>,
+    task: usize,
+    stuck: bool,
+    held_by: &'a [usize],
+    holds: &'a [String],
 }
 
 #[derive(Serialize)]
@@ -135,6 +163,17 @@ struct CauseObject<'a> {
 /// Renders the report as JSON lines.
 #[must_use]
 pub fn json(report: &Report, heading: Heading<'_>, files: &dyn Files) -> String {
+    json_with_witnesses(report, &FindingWitnesses::new(), heading, files)
+}
+
+/// Renders the report like [`json`], with a `witness` in each finding that has one.
+#[must_use]
+pub fn json_with_witnesses(
+    report: &Report,
+    witnesses: &FindingWitnesses,
+    heading: Heading<'_>,
+    files: &dyn Files,
+) -> String {
     let Heading { version, workspace } = heading;
     let mut text = String::new();
     push_line(
@@ -147,7 +186,12 @@ pub fn json(report: &Report, heading: Heading<'_>, files: &dyn Files) -> String 
     );
 
     for finding in &report.findings {
-        push_line(&mut text, &Line::Finding(finding_line(finding, files)));
+        let witness = witnesses.get(&finding.fingerprint);
+        let line = FindingLine {
+            witness: witness.map(|witness| witness_object(witness, files)),
+            ..finding_line(finding, files)
+        };
+        push_line(&mut text, &Line::Finding(line));
     }
     for (finding, justification) in &report.suppressed {
         let finding = finding_line(finding, files);
@@ -190,6 +234,28 @@ fn finding_line<'a>(finding: &'a Finding, files: &'a dyn Files) -> FindingLine<'
             .collect(),
         help: finding.help.as_deref(),
         assumption,
+        witness: None,
+    }
+}
+
+fn witness_object<'a>(witness: &'a FindingWitness, files: &'a dyn Files) -> WitnessObject<'a> {
+    let step = |step: &'a WitnessStep| WitnessStepObject {
+        step: StepObject {
+            place: place_object(&step.place, files),
+            message: &step.what,
+        },
+        task: step.task_idx,
+        stuck: step.is_stuck,
+        held_by: &step.held_by,
+        holds: &step.holds,
+    };
+    WitnessObject {
+        verdict: witness.verdict.word(),
+        summary: witness.summary(),
+        states: witness.n_states,
+        tasks: &witness.tasks,
+        assumptions: &witness.assumptions,
+        steps: witness.steps.iter().map(step).collect(),
     }
 }
 

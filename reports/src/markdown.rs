@@ -2,7 +2,7 @@
 
 use std::cmp::Reverse;
 
-use interlock_lints::{Certainty, Finding, Level, Place, Report};
+use interlock_lints::{Certainty, Finding, FindingWitnesses, Level, Place, Report};
 use interlock_source::{Cause, Coverage};
 
 use crate::Heading;
@@ -10,6 +10,7 @@ use crate::coverage_text::{counted, coverage_lines, verdict};
 use crate::explanation::{Numbered, Part, further, parts};
 use crate::markdown_text::{cell, code, listing, prose};
 use crate::place::{Files, clipped, excerpt_lines, format_location, is_too_long};
+use crate::witness_table::witness_markdown;
 
 /// The maximum number of lines in the excerpt of one location.
 const N_LINES_MAX: usize = 8;
@@ -17,10 +18,21 @@ const N_LINES_MAX: usize = 8;
 /// Renders the report as Markdown.
 #[must_use]
 pub fn markdown(report: &Report, heading: Heading<'_>, files: &dyn Files) -> String {
+    markdown_with_witnesses(report, &FindingWitnesses::new(), heading, files)
+}
+
+/// Renders the report like [`markdown`], with each finding's witness as a table.
+#[must_use]
+pub fn markdown_with_witnesses(
+    report: &Report,
+    witnesses: &FindingWitnesses,
+    heading: Heading<'_>,
+    files: &dyn Files,
+) -> String {
     let mut text = format!("# Concurrency report of {}\n\n", code(heading.workspace));
     text.push_str(&format!("{}\n", prose(&verdict(report))));
     push_summary(&mut text, report);
-    push_findings(&mut text, &report.findings, files);
+    push_findings(&mut text, &report.findings, witnesses, files);
     push_suppressed(&mut text, &report.suppressed, files);
     push_coverage(&mut text, &report.coverage);
     text.push_str(&format!(
@@ -90,13 +102,20 @@ fn row(counts: &[(Key, usize, usize)]) -> Row {
     }
 }
 
-fn push_findings(text: &mut String, findings: &[Finding], files: &dyn Files) {
+fn push_findings(
+    text: &mut String,
+    findings: &[Finding],
+    witnesses: &FindingWitnesses,
+    files: &dyn Files,
+) {
     if findings.is_empty() {
         return;
     }
     text.push_str("\n## Findings\n");
     for (position, finding) in (1..).zip(findings) {
         push_finding(text, position, finding, files);
+        let witness = witnesses.get(&finding.fingerprint);
+        text.extend(witness.map(|witness| witness_markdown(finding, witness, files)));
     }
 }
 

@@ -3,13 +3,14 @@
 
 use std::collections::BTreeMap;
 
-use interlock_lints::{Finding, Level, Report};
+use interlock_lints::{Finding, FindingWitnesses, Level, Report, WitnessVerdict};
 
 use crate::coverage_text::{LEVELS, coverage_lines, verdict};
 use crate::explanation::short as short_names;
 use crate::human::{HumanStyle, push_finding, push_wrapped};
 use crate::model_text::table;
 use crate::place::{Files, format_location};
+use crate::witness_table::push_witness;
 
 /// The minimum number of characters of a truncated message that is worth showing.
 const MESSAGE_MIN: usize = 24;
@@ -24,18 +25,41 @@ pub fn overview(
     in_full: Level,
     remarks: &[String],
 ) -> String {
+    let witnesses = FindingWitnesses::new();
+    overview_with_witnesses(report, &witnesses, files, style, in_full, remarks)
+}
+
+/// Renders the report like [`overview`], with the witness under each finding that is shown in full
+/// or cannot get stuck.
+#[must_use]
+pub fn overview_with_witnesses(
+    report: &Report,
+    witnesses: &FindingWitnesses,
+    files: &dyn Files,
+    style: HumanStyle,
+    in_full: Level,
+    remarks: &[String],
+) -> String {
     let mut findings: Vec<&Finding> = report.findings.iter().collect();
     findings.sort_by_key(|finding| finding.level);
     let (minor, major) =
         findings.split_at(findings.partition_point(|finding| finding.level < in_full));
 
-    let mut text: String = minor
-        .iter()
-        .map(|finding| line(finding, files, style.width))
-        .collect();
+    let mut text = String::new();
+    for finding in minor {
+        text.push_str(&line(finding, files, style.width));
+        if let Some(witness) = witnesses.get(&finding.fingerprint)
+            && matches!(witness.verdict, WitnessVerdict::CannotGetStuck(_))
+        {
+            push_witness(&mut text, finding, witness, files, style);
+        }
+    }
     text.extend(minor.first().map(|_| '\n'));
     for finding in major {
         push_finding(&mut text, finding, files, style);
+        if let Some(witness) = witnesses.get(&finding.fingerprint) {
+            push_witness(&mut text, finding, witness, files, style);
+        }
         text.push('\n');
     }
 

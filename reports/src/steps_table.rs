@@ -1,13 +1,14 @@
 //! Renders findings as tables of steps. A row shows a function's action and its location. If the
 //! function waits for a lock, the row also names the lock's holder.
 
-use interlock_lints::{Finding, Report, Step};
+use interlock_lints::{Finding, FindingWitnesses, Report, Step};
 
 use crate::coverage_text::verdict;
 use crate::explanation::{Part, further, parts, short};
 use crate::human::{HumanStyle, push_wrapped};
 use crate::model_text::table;
 use crate::place::{Files, format_location};
+use crate::witness_table::push_witness;
 
 /// The text that precedes the name of the lock that a step waits for.
 const WAITS_FOR: &str = "waits here for ";
@@ -15,9 +16,24 @@ const WAITS_FOR: &str = "waits here for ";
 /// Renders the report as one short table per finding.
 #[must_use]
 pub fn steps_table(report: &Report, files: &dyn Files, style: HumanStyle) -> String {
+    steps_table_with_witnesses(report, &FindingWitnesses::new(), files, style)
+}
+
+/// Renders the report like [`steps_table`], with each finding's witness under its table.
+#[must_use]
+pub fn steps_table_with_witnesses(
+    report: &Report,
+    witnesses: &FindingWitnesses,
+    files: &dyn Files,
+    style: HumanStyle,
+) -> String {
     let mut text = String::new();
     for finding in &report.findings {
         push_finding(&mut text, finding, files, style);
+        if let Some(witness) = witnesses.get(&finding.fingerprint) {
+            push_witness(&mut text, finding, witness, files, style);
+            text.push('\n');
+        }
     }
     text + &verdict(report) + "\n"
 }

@@ -71,6 +71,7 @@ impl Checked<'_> {
         let Checked {
             workspace,
             report,
+            witnesses,
             fail_on,
             ..
         } = *self;
@@ -94,26 +95,35 @@ impl Checked<'_> {
             .map(|remark| reports::visible(remark) + "\n")
             .collect();
 
+        let overview = |in_full: Level, advice: &[String]| {
+            let remarks = [&self.remarks, advice].concat();
+            reports::overview_with_witnesses(report, witnesses, workspace, style, in_full, &remarks)
+        };
+
         match target.format {
-            Format::Human => reports::overview(
-                report,
-                workspace,
-                style,
-                fail_on,
-                &[&self.remarks[..], &self.advice].concat(),
-            ),
-            Format::Full => reports::overview(report, workspace, style, Level::Note, &self.remarks),
+            Format::Human if witnesses.is_empty() => overview(fail_on, &self.advice),
+            Format::Human => overview(fail_on.min(Level::Warn), &self.advice),
+            Format::Full => overview(Level::Note, &[]),
             Format::Short => reports::short(report, workspace) + &remarks,
-            Format::Steps => reports::steps_table(report, workspace, style) + &remarks,
+            Format::Steps => {
+                reports::steps_table_with_witnesses(report, witnesses, workspace, style) + &remarks
+            }
             Format::Github => reports::github(report, &hosted()) + &remarks,
             Format::Gitlab => reports::gitlab(report, &hosted()),
-            Format::Json => reports::json(&self.with_remarks(), heading, workspace),
+            Format::Json => {
+                reports::json_with_witnesses(&self.with_remarks(), witnesses, heading, workspace)
+            }
             Format::Sarif => reports::sarif(&self.with_remarks(), heading, &hosted()),
             Format::Junit => reports::junit(&self.with_remarks(), heading, workspace, fail_on),
-            Format::Markdown => reports::markdown(&self.with_remarks(), heading, workspace),
+            Format::Markdown => reports::markdown_with_witnesses(
+                &self.with_remarks(),
+                witnesses,
+                heading,
+                workspace,
+            ),
             Format::Html => reports::html(
                 &self.with_remarks(),
-                self.witnesses,
+                witnesses,
                 &LockGraph::build(workspace),
                 heading,
                 workspace,

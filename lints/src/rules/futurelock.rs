@@ -56,6 +56,9 @@ declare_lint! {
     }
 }
 
+/// The step of a future that blocks the task of its siblings.
+pub(crate) const BLOCKS: &str = "another blocks the task here, for ever";
+
 /// Adapters that run several futures of a stream at once.
 const BUFFERS: [&str; 4] = [
     "buffer_unordered",
@@ -119,7 +122,7 @@ fn blocked_finding(blocked: &Blocked<'_>) -> Finding {
             &blocked.holder,
             format!("one holds `{lock}` or is queued for it"),
         )
-        .reaching(&blocked.block, "another blocks the task here, for ever")
+        .reaching(&blocked.block, BLOCKS)
         .with_help("await the lock, or spawn each future as a task of its own")
 }
 

@@ -106,6 +106,9 @@ declare_lint! {
 /// The maximum depth of calls followed from an await point.
 const MAX_CALLS: u32 = 4;
 
+/// The step of a waiter that is only delayed.
+pub(crate) const ONLY_DELAYS: &str = "waits meanwhile, on a thread that the holder does not need";
+
 /// Libraries whose guards are not `Send`.
 const STAYS_ON_THREAD: [&str; 2] = ["std::", "parking_lot::"];
 
@@ -148,7 +151,7 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
             };
 
             let step_message = match harm {
-                Harm::Delay => "waits meanwhile, on a thread that the holder does not need",
+                Harm::Delay => ONLY_DELAYS,
                 _ => "waits meanwhile, and blocks the thread that the holder may need to go on",
             };
             findings.extend(

@@ -10,7 +10,8 @@ use crate::conditions::{
 use crate::finding::place_of;
 use crate::late_tasks::late_spawn;
 use crate::polled::{
-    awaits, body_around, bound_to, branch_polling, is_timeout, leaves, object_of, reach, rivals,
+    awaits, body_around, bound_to, branch_polling, is_timeout, is_timer, leaves, object_of, reach,
+    rivals,
 };
 use crate::{Certainty, Finding, Level, LintContext, Subject, declare_lint};
 
@@ -68,7 +69,11 @@ declare_lint! {
     }
 }
 
-const ONLY_LISTENERS: &str = "this wakes only those that already listen";
+/// The step that starts a late waiter.
+pub(crate) const SPAWNED: &str = "the task is spawned here";
+
+/// The step of a notification that is not stored.
+pub(crate) const ONLY_LISTENERS: &str = "this wakes only those that already listen";
 
 pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
     let trees = context.workspace.trees();
@@ -131,7 +136,7 @@ fn unstarted_listener(trees: &Trees<'_>, listen: Node<'_>, notifier: Node<'_>) -
     let spawn = late_spawn(trees, listen, notifier)?;
     let message = "a task that does not listen yet misses the notification";
     let finding = finding_at(notifier, message)
-        .because(place_of(spawn), "the task is spawned here")
+        .because(place_of(spawn), SPAWNED)
         .because(place_of(notifier), ONLY_LISTENERS)
         .because(place_of(listen), "the task only listens from here on");
     Some(finding.with_help("use a `watch` channel or a token, which keeps its state"))
@@ -147,10 +152,6 @@ fn poll_of(future: Node<'_>) -> Option<Node<'_>> {
 fn late_listener(trees: &Trees<'_>, listen: Node<'_>, notifier: Node<'_>) -> Option<Finding> {
     let poll = poll_of(listen).unwrap_or(listen);
     let turn = listen.enclosing().find(|own| own.is_loop());
-    let is_timer = |arm: Node<'_>| {
-        let future = arm.child(0).map(Node::name);
-        matches!(future, Some("sleep" | "sleep_until" | "tick"))
-    };
     let is_timed = poll.enclosing().any(is_timeout)
         || branch_polling(poll).is_some_and(|arm| rivals(arm).any(is_timer));
     // A future that replaces a finished one is made before the check of the next turn.
