@@ -11,6 +11,7 @@ const PUBLISHED: &[(&str, u64, &str)] = &[
     ("audit-1.json", 1, "5c32aaa2f926414b943627f2c932ed69"),
     ("audit-diff-1.json", 1, "3ff55f50918a3cf98f4439ca40646487"),
     ("check-1.json", 1, "ba24cf799717d2854b07e906e890b24c"),
+    ("check-1.json", 2, "84d2b4f85f701944b568de529a759832"),
     ("graph-1.json", 1, "b69e9eae6852df8132b2e6846e6a06ed"),
     ("model-1.json", 1, "8a764f19d5416a636f498605584ec599"),
 ];

@@ -36,6 +36,8 @@ lints/src/wait_graph.rs MAX_WAITS
 lints/src/wait_graph.rs MAX_LENGTH
 lints/src/rules/reentrant_init.rs MAX_BODIES
 source-model/src/typed/origins.rs MAX_SLOTS
+lints/src/witness.rs MAX_STATES
+lints/src/witness.rs MAX_TASKS
 lints/src/limits.rs MAX_FUNCTIONS
 reports/src/explanation.rs N_STEPS_MAX
 reports/src/place.rs N_COLUMNS_MAX

@@ -8,6 +8,7 @@ use interlock_source::{
 };
 
 use super::{Search, Writer};
+use crate::context::exclusive_on_either_side;
 use crate::gates::{Guarded, gate_between};
 
 /// The likelihood that two code locations can be part of the same deadlock.
@@ -52,7 +53,7 @@ impl Search<'_> {
             return Fit::Never;
         }
         let fit = meeting(wants, &wanted.lock, holds, &held.lock);
-        if wanted.mode == Mode::Exclusive || held.mode == Mode::Exclusive {
+        if exclusive_on_either_side(held, wanted) || (held.upgradable && wanted.upgradable) {
             return fit;
         }
         if fit == Fit::Surely && self.writer(wants, holds).is_some() {
@@ -67,8 +68,9 @@ impl Search<'_> {
     pub(super) fn writer(&self, wants: &Witness, holds: &Witness) -> Option<Writer> {
         let (wanted, held) = (&wants.acquired.acquisition, &holds.held.acquisition);
         let is_read = wanted.mode == Mode::Shared && held.mode == Mode::Shared && !wanted.reentrant;
-        // Readers of a concurrent map's shard do not queue behind a waiting writer.
-        if is_read && wanted.family != LockFamily::Map {
+        // Readers of a concurrent map's shard do not queue behind a waiting writer, and no writer
+        // can queue while an upgradable read is held.
+        if is_read && wanted.family != LockFamily::Map && !held.upgradable {
             self.writers.get(&held.lock.class).cloned()
         } else {
             None

@@ -6,7 +6,7 @@ use interlock_lockgraph::program::Op;
 use interlock_source::{AccessPath, LockClass, LockFamily, Mode, Projection};
 
 use super::parties::{Facts, Party, Taken};
-use super::scene::{Caption, Safeguard, Scene};
+use super::scene::{Caption, Scene};
 use super::{MAX_TASKS, NO_FACTS, Staged, acts, waits};
 use crate::rules::guard_across_await::ONLY_DELAYS;
 use crate::{Finding, Step};
@@ -97,6 +97,13 @@ pub(super) fn across_await(facts: &Facts<'_>, finding: &Finding) -> Staged {
     if guard.reentrant && guard.family == LockFamily::Mutex {
         return Err("a re-entrant lock admits the other tasks of its thread".to_owned());
     }
+    if finding
+        .raised_by
+        .iter()
+        .any(|waiter| waiter.message.ends_with(ONLY_DELAYS))
+    {
+        return Err("the holder has a thread of its own, and its future is not known".to_owned());
+    }
 
     let mut scene = Scene::default();
     let (lock, task) = (
@@ -111,7 +118,9 @@ pub(super) fn across_await(facts: &Facts<'_>, finding: &Finding) -> Staged {
     );
     match &finding.raised_by {
         Some(waiter) => add_waiter(&mut scene, facts, waiter, lock)?,
-        None if guard.mode == Mode::Shared => return Err("the finding names no writer".to_owned()),
+        None if guard.mode == Mode::Shared => {
+            return Err("the finding names no code that waits for the guard".to_owned());
+        }
         None => {
             scene.assume("a second task runs the same code");
             let second = scene.task();
@@ -119,13 +128,8 @@ pub(super) fn across_await(facts: &Facts<'_>, finding: &Finding) -> Staged {
         }
     }
 
-    let mut waiter = finding.raised_by.iter();
-    if waiter.any(|step| step.message.ends_with(ONLY_DELAYS)) {
-        scene.note_safeguard(Safeguard::OwnThreads);
-    } else {
-        scene.assume("both tasks need the same worker thread");
-        scene.share_worker();
-    }
+    scene.assume("both tasks need the same worker thread");
+    scene.share_worker();
     Ok(scene)
 }
 
@@ -178,11 +182,9 @@ fn ring(parties: &[Party]) -> Scene {
         for (at, (guard, key)) in party.guards.iter().zip(keys).enumerate() {
             let lock = match key.filter(is_common) {
                 _ if at == party.held_idx => task,
-                Some(key) => *gates.entry(key).or_insert_with(|| {
-                    let gate = scene.lock_like(&key.0.to_string(), &guard.acquisition);
-                    scene.note_safeguard(Safeguard::Gate(gate));
-                    gate
-                }),
+                Some(key) => *gates
+                    .entry(key)
+                    .or_insert_with(|| scene.lock_like(&key.0.to_string(), &guard.acquisition)),
                 None => continue,
             };
             scene.acquire(task, lock, &guard.acquisition, &guard.place);

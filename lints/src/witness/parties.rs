@@ -4,7 +4,8 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use interlock_source::{
-    Acquisition, Body, Effect, Held, Node, Point, PointKind, Span, Trees, Wait, Workspace,
+    Acquisition, Body, ChainStep, Effect, Held, Node, Point, PointKind, Span, Trees, Wait,
+    Workspace,
 };
 
 use crate::finding::place;
@@ -116,16 +117,23 @@ impl<'t> Facts<'t> {
 
     fn party_at(&self, start: (&'t Body, &'t Point), held: &Held, effect: &Effect) -> Party {
         let (body, point) = start;
-        let taken = |acquisition: &Arc<Acquisition>, item: &str| Taken {
-            acquisition: Arc::clone(acquisition),
-            place: place(acquisition.span, item),
+        // A guard that a callee returns is shown at the call, not in the wrapper.
+        let taken = |acquisition: &Arc<Acquisition>, guard: &Held, body: &Body| {
+            let span = guard
+                .chain
+                .first()
+                .map_or(acquisition.span, |call| call.span);
+            Taken {
+                acquisition: Arc::clone(acquisition),
+                place: place(span, &body.item),
+            }
         };
         let own: Vec<&Held> = (point.held.iter())
             .filter(|guard| *guard == held || is_kept(guard))
             .collect();
         let held_idx = own.iter().take_while(|guard| **guard != held).count();
         let mut guards: Vec<Taken> = (own.iter())
-            .map(|guard| taken(&guard.acquisition, &body.item))
+            .map(|guard| taken(&guard.acquisition, guard, body))
             .collect();
 
         // The caller's effects name a callee's lock in the caller's terms, which can be compared.
@@ -136,7 +144,7 @@ impl<'t> Facts<'t> {
                 let calls = effect.chain[..=depth].iter().chain(&guard.chain);
                 let mut effects = self.workspace.effects_where(body, point, is_it).into_iter();
                 let seen = effects.find(|own| own.chain.iter().eq(calls.clone()));
-                guards.extend(seen.map(|own| taken(&own.acquisition, &callee.item)));
+                guards.extend(seen.map(|own| taken(&own.acquisition, guard, callee)));
             }
         }
 
@@ -148,9 +156,29 @@ impl<'t> Facts<'t> {
         Party {
             guards,
             held_idx,
-            wanted: taken(&effect.acquisition, &effect.item),
+            wanted: Taken {
+                acquisition: Arc::clone(&effect.acquisition),
+                place: self.place_of(effect),
+            },
             is_parked: held.is_parked,
             has_time_limit: can_give_up && once.any(|(body, at)| self.is_timed(body, at)),
+        }
+    }
+
+    /// Returns the location of an acquisition, or of the call that returns its guard.
+    fn place_of(&self, effect: &Effect) -> Place {
+        let returns_guard = |call: &&ChainStep| {
+            let mut guards = self
+                .points_of(&call.item)
+                .flat_map(|(_, point)| &point.held);
+            guards.any(|guard| {
+                guard.chain.first() == Some(call)
+                    && guard.acquisition.span == effect.acquisition.span
+            })
+        };
+        match effect.chain.iter().find(returns_guard) {
+            Some(call) => place(call.span, &call.item),
+            None => place(effect.acquisition.span, &effect.item),
         }
     }
 

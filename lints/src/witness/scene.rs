@@ -17,7 +17,8 @@ pub(super) struct Scene {
     /// The name of each lock.
     lock_names: Vec<String>,
     assumptions: Vec<String>,
-    safeguards: Vec<Safeguard>,
+    /// A task whose last wait has a time limit.
+    timed: Option<usize>,
 }
 
 /// The location of an operation and its description. An operation without text is not shown.
@@ -26,16 +27,6 @@ pub(super) struct Caption {
     place: Place,
     runs: Option<String>,
     waits: Option<String>,
-}
-
-/// A part of the program that may keep it from getting stuck.
-pub(super) enum Safeguard {
-    /// A lock that several tasks hold around their other locks.
-    Gate(usize),
-    /// The time limit of a task's last operation.
-    TimeLimit(usize),
-    /// The tasks do not share a worker thread.
-    OwnThreads,
 }
 
 impl Caption {
@@ -77,7 +68,9 @@ impl Scene {
 
     /// Makes all tasks so far share one worker thread.
     pub(super) fn share_worker(&mut self) {
-        share_worker(&mut self.program);
+        for task in &mut self.program.tasks {
+            task.worker = Some(0);
+        }
     }
 
     /// Adds a lock with the policy of the library that `acquisition` uses, and returns its index.
@@ -132,12 +125,10 @@ impl Scene {
 
     /// Lets the task's last acquisition give up instead of waiting for ever.
     pub(super) fn limit_time(&mut self, task_idx: usize) {
-        set_last_wait(&mut self.program, task_idx, Wait::Never);
-        self.safeguards.push(Safeguard::TimeLimit(task_idx));
-    }
-
-    pub(super) fn note_safeguard(&mut self, safeguard: Safeguard) {
-        self.safeguards.push(safeguard);
+        if let Some(Op::Acquire(_, _, wait)) = self.program.tasks[task_idx].ops.last_mut() {
+            *wait = Wait::Never;
+            self.timed = Some(task_idx);
+        }
     }
 
     /// Records a circumstance that the program takes for granted.
@@ -221,53 +212,15 @@ impl Scene {
         Some((&caption.place, text))
     }
 
-    /// Explains a program that always ends by the first safeguard without which it gets stuck.
+    /// Returns the reason that the program always ends.
     fn reason(&self) -> String {
-        let mut program = self.program.clone();
-        let decisive = self.safeguards.iter().find(|safeguard| {
-            safeguard.remove_from(&mut program);
-            matches!(program.search(MAX_STATES).outcome, Outcome::Stuck(_))
-        });
-        match decisive {
-            Some(Safeguard::Gate(lock_idx)) => {
-                format!(
-                    "`{}` lets only one of the tasks in",
-                    self.lock_names[*lock_idx]
-                )
-            }
-            Some(Safeguard::TimeLimit(task_idx)) => {
-                format!(
-                    "the wait of `{}` has a time limit",
-                    self.task_names()[*task_idx]
-                )
-            }
-            Some(Safeguard::OwnThreads) => {
-                "the waiter blocks a thread that the holder does not need".to_owned()
-            }
+        match self.timed {
+            Some(task_idx) => format!(
+                "the wait of `{}` has a time limit",
+                self.task_names()[task_idx]
+            ),
             None => "the locks admit these tasks in every order".to_owned(),
         }
-    }
-}
-
-impl Safeguard {
-    fn remove_from(&self, program: &mut Program) {
-        match *self {
-            Safeguard::Gate(lock_idx) => program.locks[lock_idx] = Policy::Permits(usize::MAX),
-            Safeguard::TimeLimit(task_idx) => set_last_wait(program, task_idx, Wait::Task),
-            Safeguard::OwnThreads => share_worker(program),
-        }
-    }
-}
-
-fn share_worker(program: &mut Program) {
-    for task in &mut program.tasks {
-        task.worker = Some(0);
-    }
-}
-
-fn set_last_wait(program: &mut Program, task_idx: usize, wait: Wait) {
-    if let Some(Op::Acquire(_, _, own)) = program.tasks[task_idx].ops.last_mut() {
-        *own = wait;
     }
 }
 

@@ -1,7 +1,7 @@
 //! Runs the examples in every lint's documentation. A `fires` block must match its markers, and a
 //! `silent` block must trigger no lint.
 
-use interlock_lints::{Config, Finding, Level, Lint, lints, run};
+use interlock_lints::{Config, Finding, Level, Lint, WitnessVerdict, lints, run, run_witnesses};
 use interlock_lockgraph::LockGraph;
 use interlock_source::{Edition, Sources, Workspace};
 
@@ -121,11 +121,20 @@ fn judge(lint: &Lint, example: &Example) -> Result<(), String> {
         ));
     }
 
-    let report = run(
+    let mut report = run(
         &workspace,
         &LockGraph::build(&workspace),
         &with_pedantic_lints(),
     );
+    for witness in run_witnesses(&workspace, &mut report).values() {
+        if witness.verdict != WitnessVerdict::Stuck {
+            return Err(format!(
+                "has a finding whose witness is: {}",
+                witness.summary()
+            ));
+        }
+    }
+
     let (own, others): (Vec<&Finding>, Vec<&Finding>) = report
         .findings
         .iter()

@@ -55,4 +55,5 @@ mod unshared_objects;
 mod unstoppable_retry;
 mod unused_code;
 mod wait_cycle;
+mod witnesses;
 mod wrappers;
