@@ -97,12 +97,9 @@ pub(super) fn across_await(facts: &Facts<'_>, finding: &Finding) -> Staged {
     if guard.reentrant && guard.family == LockFamily::Mutex {
         return Err("a re-entrant lock admits the other tasks of its thread".to_owned());
     }
-    if finding
-        .raised_by
-        .iter()
-        .any(|waiter| waiter.message.ends_with(ONLY_DELAYS))
-    {
-        return Err("the holder has a thread of its own, and its future is not known".to_owned());
+    let mut waiter = finding.raised_by.iter();
+    if facts.is_on_own_thread(&held.place) || waiter.any(|own| own.message.ends_with(ONLY_DELAYS)) {
+        return Err("the holder or its waiter has a thread of its own".to_owned());
     }
 
     let mut scene = Scene::default();

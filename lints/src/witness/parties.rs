@@ -110,6 +110,14 @@ impl<'t> Facts<'t> {
         })
     }
 
+    /// Returns `true` if the code at a place only runs on a dedicated thread.
+    pub(super) fn is_on_own_thread(&self, place: &Place) -> bool {
+        let bodies = self.bodies.get(place.item.as_str()).into_iter().flatten();
+        let around = bodies.filter(|body| body.span.range.contains(place.span.range));
+        let innermost = around.max_by_key(|body| body.span.range.start);
+        innermost.is_some_and(|body| self.workspace.is_on_own_thread(body.id))
+    }
+
     fn points_of(&self, item: &str) -> impl Iterator<Item = (&'t Body, &'t Point)> + use<'t, '_> {
         let bodies = self.bodies.get(item).into_iter().flatten().copied();
         bodies.flat_map(|body| body.points.iter().map(move |point| (body, point)))
