@@ -182,12 +182,6 @@ pub(crate) fn is_timeout(node: Node<'_>) -> bool {
     )
 }
 
-/// Returns `true` for a `select!` branch that waits for a timer.
-pub(crate) fn is_timer(arm: Node<'_>) -> bool {
-    let future = arm.child(0).map(Node::name);
-    matches!(future, Some("sleep" | "sleep_until" | "tick"))
-}
-
 /// Returns the code that runs when the time of a `timeout` call runs out. For an `if let Ok(..)`
 /// without `else`, that is the pattern, which does nothing.
 pub(crate) fn timeout_handler(call: Node<'_>) -> Option<Node<'_>> {

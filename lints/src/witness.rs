@@ -130,7 +130,7 @@ pub fn run_witnesses(workspace: &Workspace, report: &mut Report) -> FindingWitne
 
     let mut witnesses = FindingWitnesses::new();
     for finding in &mut report.findings {
-        let staged = match finding.lint {
+        let mut staged = match finding.lint {
             lint if reentries.contains(&lint) => locks::reentry(&facts, finding),
             lint if *lint == lock_order_inversion::LINT => locks::cycle(&facts, finding),
             lint if *lint == guard_across_await::LINT => locks::across_await(&facts, finding),
@@ -143,10 +143,27 @@ pub fn run_witnesses(workspace: &Workspace, report: &mut Report) -> FindingWitne
             _ => continue,
         };
 
+        // The subject of these two lints is the `select!` itself.
+        let is_about_select = [&futurelock::LINT, &lost_wakeup::LINT].contains(&finding.lint);
+        let is_raced = || {
+            finding
+                .story()
+                .0
+                .iter()
+                .any(|step| facts.is_in_select(&step.place))
+        };
+        if let Ok(scene) = &mut staged
+            && !is_about_select
+            && is_raced()
+        {
+            scene.assume("no other branch of the `select!` ends the wait");
+        }
+
         let witness = witness(finding, staged);
         if matches!(witness.verdict, WitnessVerdict::CannotGetStuck(_)) {
             finding.level = finding.level.min(Level::Note);
-            finding.help = Some(witness.summary());
+            let help = [witness.summary()].into_iter().chain(finding.help.take());
+            finding.help = Some(Vec::from_iter(help).join("; "));
         }
         witnesses.insert(finding.fingerprint.clone(), witness);
     }

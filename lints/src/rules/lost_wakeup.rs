@@ -10,8 +10,7 @@ use crate::conditions::{
 use crate::finding::place_of;
 use crate::late_tasks::late_spawn;
 use crate::polled::{
-    awaits, body_around, bound_to, branch_polling, is_timeout, is_timer, leaves, object_of, reach,
-    rivals,
+    awaits, body_around, bound_to, branch_polling, is_timeout, leaves, object_of, reach, rivals,
 };
 use crate::{Certainty, Finding, Level, LintContext, Subject, declare_lint};
 
@@ -152,6 +151,10 @@ fn poll_of(future: Node<'_>) -> Option<Node<'_>> {
 fn late_listener(trees: &Trees<'_>, listen: Node<'_>, notifier: Node<'_>) -> Option<Finding> {
     let poll = poll_of(listen).unwrap_or(listen);
     let turn = listen.enclosing().find(|own| own.is_loop());
+    let is_timer = |arm: Node<'_>| {
+        let future = arm.child(0).map(Node::name);
+        matches!(future, Some("sleep" | "sleep_until" | "tick"))
+    };
     let is_timed = poll.enclosing().any(is_timeout)
         || branch_polling(poll).is_some_and(|arm| rivals(arm).any(is_timer));
     // A future that replaces a finished one is made before the check of the next turn.

@@ -24,7 +24,7 @@ pub(super) fn cycle(facts: &Facts<'_>, finding: &Finding) -> Staged {
     }
     if !story.iter().any(|step| step.holds()) {
         let last = acts(finding).pop().ok_or(NO_FACTS)?;
-        let each = facts.acquired_at(&last.place).ok_or(NO_FACTS)?;
+        let each = facts.acquired_at(&last.place, finding).ok_or(NO_FACTS)?;
         return Ok(two_objects(finding, [&each, &each]));
     }
 
@@ -41,7 +41,12 @@ pub(super) fn cycle(facts: &Facts<'_>, finding: &Finding) -> Staged {
     let mut scene = ring(&parties);
     for (at, steps) in threads.iter().enumerate() {
         for writer in steps.iter().filter(|step| step.queues_readers()) {
-            add_waiter(&mut scene, facts, writer, (at + 1) % threads.len())?;
+            add_waiter(
+                &mut scene,
+                facts,
+                (finding, writer),
+                (at + 1) % threads.len(),
+            )?;
         }
     }
     Ok(scene)
@@ -62,8 +67,8 @@ pub(super) fn reentry(facts: &Facts<'_>, finding: &Finding) -> Staged {
     let name = wanted.acquisition.lock.class.to_string();
     let mut scene = Scene::default();
     let (lock, task) = (scene.lock_like(&name, &held.acquisition), scene.task());
-    if party.is_parked {
-        let future = waits::add_paused_future(&mut scene, task, &held.place, &wanted.place);
+    if let Some(parked_at) = &party.parked_at {
+        let future = waits::add_paused_future(&mut scene, task, parked_at);
         scene.acquire(future, lock, &held.acquisition, &held.place);
         scene.push(future, Op::Await, Caption::hidden(&held.place));
     } else {
@@ -78,7 +83,7 @@ pub(super) fn reentry(facts: &Facts<'_>, finding: &Finding) -> Staged {
         .iter()
         .all(|own| own.acquisition.mode == Mode::Shared);
     match &finding.raised_by {
-        Some(writer) => add_waiter(&mut scene, facts, writer, lock)?,
+        Some(writer) => add_waiter(&mut scene, facts, (finding, writer), lock)?,
         None if only_reads && !held.acquisition.upgradable => {
             return Err("the finding names no writer".to_owned());
         }
@@ -92,7 +97,7 @@ pub(super) fn across_await(facts: &Facts<'_>, finding: &Finding) -> Staged {
     let [held, parked, ..] = acts(finding)[..] else {
         return Err(NO_FACTS.to_owned());
     };
-    let held = facts.guard_at(&held.place).ok_or(NO_FACTS)?;
+    let held = facts.guard_at(&held.place, finding).ok_or(NO_FACTS)?;
     let guard = &held.acquisition;
     if guard.reentrant && guard.family == LockFamily::Mutex {
         return Err("a re-entrant lock admits the other tasks of its thread".to_owned());
@@ -114,7 +119,7 @@ pub(super) fn across_await(facts: &Facts<'_>, finding: &Finding) -> Staged {
         Caption::new(&parked.place, "is suspended with the guard"),
     );
     match &finding.raised_by {
-        Some(waiter) => add_waiter(&mut scene, facts, waiter, lock)?,
+        Some(waiter) => add_waiter(&mut scene, facts, (finding, waiter), lock)?,
         None if guard.mode == Mode::Shared => {
             return Err("the finding names no code that waits for the guard".to_owned());
         }
@@ -134,10 +139,10 @@ pub(super) fn across_await(facts: &Facts<'_>, finding: &Finding) -> Staged {
 fn add_waiter(
     scene: &mut Scene,
     facts: &Facts<'_>,
-    step: &Step,
+    (finding, step): (&Finding, &Step),
     lock_idx: usize,
 ) -> Result<(), String> {
-    let waiter = facts.acquired_at(&step.place).ok_or(NO_FACTS)?;
+    let waiter = facts.acquired_at(&step.place, finding).ok_or(NO_FACTS)?;
     let task = scene.task();
     scene.acquire(task, lock_idx, &waiter.acquisition, &waiter.place);
     Ok(())

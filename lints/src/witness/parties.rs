@@ -4,13 +4,13 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use interlock_source::{
-    Acquisition, Body, ChainStep, Effect, Held, Node, Point, PointKind, Span, Trees, Wait,
-    Workspace,
+    Acquisition, Body, ChainStep, Effect, Held, LockClass, Node, NodeKind, Point, PointKind, Span,
+    Trees, Wait, Workspace,
 };
 
 use crate::finding::place;
-use crate::polled::{branch_polling, is_timeout, is_timer, rivals};
-use crate::{Place, Step};
+use crate::polled::{branch_polling, rivals};
+use crate::{Finding, Place, Step};
 
 /// The facts of a workspace, by the function that a step names.
 pub(super) struct Facts<'t> {
@@ -34,10 +34,26 @@ pub(super) struct Party {
     /// The index in `guards` of the guard that the finding is about.
     pub(super) held_idx: usize,
     pub(super) wanted: Taken,
-    /// `true` if the guard belongs to a future that is no longer polled.
-    pub(super) is_parked: bool,
+    /// The place by which the holder has stopped polling the future that owns the guard, if any does.
+    pub(super) parked_at: Option<Place>,
     /// `true` if the last acquisition is given up after some time, and not tried again.
     pub(super) has_time_limit: bool,
+}
+
+impl Taken {
+    /// Returns the acquisition of a guard that `body` holds. If a callee returns the guard, the
+    /// location is that call.
+    fn of(guard: &Held, body: &Body) -> Taken {
+        let place = match (guard.chain.first(), guard.chain.last()) {
+            (_, Some(last)) if guard.is_parked => place(guard.acquisition.span, &last.callee),
+            (Some(call), _) => place(call.span, &body.item),
+            (None, _) => place(guard.acquisition.span, &body.item),
+        };
+        Taken {
+            acquisition: Arc::clone(&guard.acquisition),
+            place,
+        }
+    }
 }
 
 impl Party {
@@ -60,29 +76,49 @@ impl<'t> Facts<'t> {
         }
     }
 
-    /// Returns the acquisition at a place.
-    pub(super) fn acquired_at(&self, place: &Place) -> Option<Taken> {
-        let acquisition = self
-            .points_of(&place.item)
-            .find_map(|(_, point)| match &point.kind {
-                PointKind::Acquire(own) if own.span == place.span => Some(Arc::clone(own)),
-                _ => None,
-            })?;
+    /// Returns the acquisition at a place. If that locks a parameter, the location is a call that
+    /// passes one of the finding's locks.
+    pub(super) fn acquired_at(&self, at: &Place, finding: &Finding) -> Option<Taken> {
+        let (body, acquisition) = self.acquisition_at(&at.item, at.span)?;
+        let is_passed = |own: &Acquisition, _| {
+            own.span == at.span && finding.locks.contains(&own.lock.class.to_string())
+        };
+        let mut calls = self.workspace.calls_of(body.id).filter(|(caller, call)| {
+            is_parameter(acquisition)
+                && !self
+                    .workspace
+                    .effects_where(caller, call, is_passed)
+                    .is_empty()
+        });
+        let call = calls
+            .next()
+            .map(|(caller, call)| place(call.span, &caller.item));
         Some(Taken {
-            acquisition,
-            place: place.clone(),
+            acquisition: Arc::clone(acquisition),
+            place: call.unwrap_or_else(|| at.clone()),
         })
     }
 
     /// Returns the guard that is acquired at a place, by its function or by a callee that returns it.
-    pub(super) fn guard_at(&self, place: &Place) -> Option<Taken> {
-        let mut guards = self
-            .points_of(&place.item)
-            .flat_map(|(_, point)| &point.held);
-        let held = guards.find(|held| held.acquisition.span == place.span)?;
-        Some(Taken {
-            acquisition: Arc::clone(&held.acquisition),
-            place: place.clone(),
+    pub(super) fn guard_at(&self, at: &Place, finding: &Finding) -> Option<Taken> {
+        let is_it = |guard: &&Held| {
+            let is_shown = |span| finding.steps.iter().any(|step| step.place.span == span);
+            guard.acquisition.span == at.span && guard.chain.iter().all(|call| is_shown(call.span))
+        };
+        self.points_of(&at.item)
+            .find_map(|(body, point)| Some(Taken::of(point.held.iter().find(is_it)?, body)))
+    }
+
+    /// Returns `true` if the call or wait at a place is in the future of a `select!` branch.
+    pub(super) fn is_in_select(&self, at: &Place) -> bool {
+        let mut points = self
+            .points_of(&at.item)
+            .filter(|(_, point)| point.span == at.span);
+        points.any(|(body, point)| {
+            self.trees
+                .at(body.id, point)
+                .and_then(branch_polling)
+                .is_some()
         })
     }
 
@@ -118,6 +154,14 @@ impl<'t> Facts<'t> {
         innermost.is_some_and(|body| self.workspace.is_on_own_thread(body.id))
     }
 
+    fn acquisition_at(&self, item: &str, span: Span) -> Option<(&'t Body, &'t Arc<Acquisition>)> {
+        self.points_of(item)
+            .find_map(|(body, point)| match &point.kind {
+                PointKind::Acquire(own) if own.span == span => Some((body, own)),
+                _ => None,
+            })
+    }
+
     fn points_of(&self, item: &str) -> impl Iterator<Item = (&'t Body, &'t Point)> + use<'t, '_> {
         let bodies = self.bodies.get(item).into_iter().flatten().copied();
         bodies.flat_map(|body| body.points.iter().map(move |point| (body, point)))
@@ -125,24 +169,11 @@ impl<'t> Facts<'t> {
 
     fn party_at(&self, start: (&'t Body, &'t Point), held: &Held, effect: &Effect) -> Party {
         let (body, point) = start;
-        // A guard that a callee returns is shown at the call, not in the wrapper.
-        let taken = |acquisition: &Arc<Acquisition>, guard: &Held, body: &Body| {
-            let span = guard
-                .chain
-                .first()
-                .map_or(acquisition.span, |call| call.span);
-            Taken {
-                acquisition: Arc::clone(acquisition),
-                place: place(span, &body.item),
-            }
-        };
         let own: Vec<&Held> = (point.held.iter())
             .filter(|guard| *guard == held || is_kept(guard))
             .collect();
         let held_idx = own.iter().take_while(|guard| **guard != held).count();
-        let mut guards: Vec<Taken> = (own.iter())
-            .map(|guard| taken(&guard.acquisition, guard, body))
-            .collect();
+        let mut guards: Vec<Taken> = (own.iter()).map(|guard| Taken::of(guard, body)).collect();
 
         // The caller's effects name a callee's lock in the caller's terms, which can be compared.
         let frames = self.callee_frames(effect);
@@ -152,15 +183,15 @@ impl<'t> Facts<'t> {
                 let calls = effect.chain[..=depth].iter().chain(&guard.chain);
                 let mut effects = self.workspace.effects_where(body, point, is_it).into_iter();
                 let seen = effects.find(|own| own.chain.iter().eq(calls.clone()));
-                guards.extend(seen.map(|own| taken(&own.acquisition, guard, callee)));
+                guards.extend(seen.map(|own| Taken {
+                    acquisition: own.acquisition,
+                    ..Taken::of(guard, callee)
+                }));
             }
         }
 
-        let mut once = [start]
-            .into_iter()
-            .chain(frames)
-            .take_while(|(_, at)| !at.in_loop);
-        let can_give_up = effect.acquisition.wait == Wait::Task;
+        let can_give_up =
+            effect.acquisition.wait == Wait::Task && frames.len() == effect.chain.len();
         Party {
             guards,
             held_idx,
@@ -168,12 +199,13 @@ impl<'t> Facts<'t> {
                 acquisition: Arc::clone(&effect.acquisition),
                 place: self.place_of(effect),
             },
-            is_parked: held.is_parked,
-            has_time_limit: can_give_up && once.any(|(body, at)| self.is_timed(body, at)),
+            parked_at: held.is_parked.then(|| place(point.span, &body.item)),
+            has_time_limit: can_give_up && self.has_time_limit(start, &frames),
         }
     }
 
-    /// Returns the location of an acquisition, or of the call that returns its guard.
+    /// Returns the location of an acquisition, or of the call that returns its guard or passes its
+    /// lock.
     fn place_of(&self, effect: &Effect) -> Place {
         let returns_guard = |call: &&ChainStep| {
             let mut guards = self
@@ -184,7 +216,12 @@ impl<'t> Facts<'t> {
                     && guard.acquisition.span == effect.acquisition.span
             })
         };
-        match effect.chain.iter().find(returns_guard) {
+        let own = self.acquisition_at(&effect.item, effect.acquisition.span);
+        let passes_lock = effect
+            .chain
+            .last()
+            .filter(|_| own.is_some_and(|(_, own)| is_parameter(own)));
+        match effect.chain.iter().find(returns_guard).or(passes_lock) {
             Some(call) => place(call.span, &call.item),
             None => place(effect.acquisition.span, &effect.item),
         }
@@ -211,14 +248,39 @@ impl<'t> Facts<'t> {
         frames.collect()
     }
 
-    /// Returns `true` if the future at `point` is polled under a timeout or against a timer.
-    fn is_timed(&self, body: &Body, point: &Point) -> bool {
-        let is_timed = |node: Node<'_>| {
-            node.enclosing().any(is_timeout)
-                || branch_polling(node).is_some_and(|arm| rivals(arm).any(is_timer))
+    /// Returns `true` if the holder itself races the call or acquisition at `start` against a timer,
+    /// once, and each callee awaits the next. Deeper timers do not count, because the facts keep only
+    /// one of a callee's paths to an acquisition.
+    fn has_time_limit(&self, start: (&Body, &Point), frames: &[(&Body, &Point)]) -> bool {
+        let node = |(body, point): (&Body, &Point)| self.trees.at(body.id, point);
+        let is_awaited = |frame: &(&Body, &Point)| {
+            let parent = node(*frame).and_then(Node::parent);
+            parent.is_some_and(|own| own.kind() == NodeKind::Await)
         };
-        self.trees.at(body.id, point).is_some_and(is_timed)
+        let is_raced = |future: Node<'_>| {
+            let arm = branch_polling(future).filter(|arm| arm.child(0) == Some(future));
+            arm.is_some_and(|arm| rivals(arm).any(is_certain_timer))
+        };
+        !start.1.in_loop && node(start).is_some_and(is_raced) && frames.iter().all(is_awaited)
     }
+}
+
+/// Returns `true` for a `select!` branch that has no precondition, and sleeps for a finite time.
+fn is_certain_timer(arm: Node<'_>) -> bool {
+    let is_finite_sleep = |future: Node<'_>| {
+        let is_endless = |value: Node<'_>| value.text().contains("MAX");
+        matches!(
+            future.path(),
+            Some("tokio::time::sleep" | "tokio::time::sleep_until")
+        ) && !future
+            .args()
+            .any(|own| is_endless(own.definition().unwrap_or(own)))
+    };
+    arm.children().count() == 3 && arm.child(0).is_some_and(is_finite_sleep)
+}
+
+fn is_parameter(acquisition: &Acquisition) -> bool {
+    matches!(acquisition.lock.class, LockClass::Param { .. })
 }
 
 /// Returns `true` if the guard is certainly held for as long as the call at its point runs.

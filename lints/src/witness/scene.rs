@@ -117,6 +117,9 @@ impl Scene {
         let object = match acquisition.family {
             LockFamily::Map => format!("a shard of `{name}` in `{operation}`"),
             LockFamily::Semaphore => format!("a permit of `{name}`"),
+            _ if acquisition.upgradable || acquisition.wait == Wait::Never => {
+                format!("`{name}` with `{operation}`")
+            }
             _ => format!("`{name}`"),
         };
         let op = Op::Acquire(lock_idx, access(acquisition), acquisition.wait);
@@ -140,11 +143,14 @@ impl Scene {
     }
 
     /// Searches the program's interleavings.
-    pub(super) fn run(self) -> FindingWitness {
+    pub(super) fn run(mut self) -> FindingWitness {
         let search = self.program.search(MAX_STATES);
         let (verdict, steps) = match search.outcome {
             Outcome::Stuck(moves) => (WitnessVerdict::Stuck, self.steps(&moves)),
-            Outcome::Ends => (WitnessVerdict::CannotGetStuck(self.reason()), Vec::new()),
+            Outcome::Ends => {
+                self.assumptions.clear();
+                (WitnessVerdict::CannotGetStuck(self.reason()), Vec::new())
+            }
             Outcome::CutOff => (WitnessVerdict::CutOff, Vec::new()),
         };
         FindingWitness {

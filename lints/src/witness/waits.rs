@@ -15,8 +15,8 @@ pub(super) fn under_guard(facts: &Facts<'_>, waits: &Waits<'_>, finding: &Findin
     let [held, wait, need] = acts(finding)[..] else {
         return Err(NO_FACTS.to_owned());
     };
-    let held = facts.guard_at(&held.place).ok_or(NO_FACTS)?;
-    let need = facts.acquired_at(&need.place).ok_or(NO_FACTS)?;
+    let held = facts.guard_at(&held.place, finding).ok_or(NO_FACTS)?;
+    let need = facts.acquired_at(&need.place, finding).ok_or(NO_FACTS)?;
 
     let mut scene = Scene::default();
     let lock = scene.lock_like(&held.acquisition.lock.class.to_string(), &held.acquisition);
@@ -66,7 +66,7 @@ pub(super) fn futurelock(finding: &Finding) -> Staged {
         scene.share_worker();
         (sibling, second, Wait::Thread)
     } else {
-        let future = add_paused_future(&mut scene, task, &second.place, &second.place);
+        let future = add_paused_future(&mut scene, task, &second.place);
         (future, first, Wait::Task)
     };
     scene.push(
@@ -121,16 +121,11 @@ pub(super) fn lost_wakeup(finding: &Finding) -> Staged {
 }
 
 /// Makes `task` poll a new future and then stop polling it. Returns the future's index.
-pub(super) fn add_paused_future(
-    scene: &mut Scene,
-    task: usize,
-    polled: &Place,
-    paused: &Place,
-) -> usize {
+pub(super) fn add_paused_future(scene: &mut Scene, task: usize, paused: &Place) -> usize {
     let future = scene.task();
     scene.share_worker();
-    scene.push(task, Op::Spawn(future), Caption::hidden(polled));
-    scene.push(task, Op::Await, Caption::hidden(polled));
+    scene.push(task, Op::Spawn(future), Caption::hidden(paused));
+    scene.push(task, Op::Await, Caption::hidden(paused));
     scene.push(
         task,
         Op::Pause(future),

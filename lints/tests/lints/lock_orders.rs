@@ -476,3 +476,20 @@ fn keys_that_every_caller_sorts_have_one_order() {
         1
     );
 }
+
+#[test]
+fn an_upgradable_read_keeps_writers_out_and_excludes_a_second_one() {
+    let cycle = |second: &str, mark: &str| {
+        format!(
+            "pub struct S {{ m: parking_lot::Mutex<u8>, rw: parking_lot::RwLock<u8> }}
+            pub fn forth(s: &S) {{ let _u = s.rw.upgradable_read(); let _m = s.m.lock(); }}
+            pub fn back(s: &S) {{ let _m = s.m.lock(); let _r = s.rw.{second}(); }} {mark}
+            pub fn set(s: &S) {{ let _w = s.rw.write(); }}"
+        )
+    };
+    crate::marked::check("lock-order-inversion", &cycle("read", ""));
+    crate::marked::check(
+        "lock-order-inversion",
+        &cycle("upgradable_read", "//~ warn"),
+    );
+}

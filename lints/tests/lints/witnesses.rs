@@ -242,16 +242,59 @@ fn a_lock_that_is_raced_against_a_timer_cannot_get_stuck() {
 }
 
 #[test]
-fn a_retry_or_a_rival_that_may_never_come_is_no_time_limit() {
-    let against_stop = "tokio::select! { _ = s.get() => {} _ = stop.notified() => {} }";
-    for code in [&format!("loop {{ {AGAINST_TIMER} }}"), against_stop] {
-        let (before, after, witness) = searched("reentrant-lock", &relocking(code));
+fn a_timer_that_may_not_end_the_wait_lowers_nothing() {
+    let select = |future: &str, rival: &str| {
+        format!("tokio::select! {{ _ = {future} => {{}} _ = {rival} => {{}} }}")
+    };
+    let sleep = "tokio::time::sleep(d)";
+    for code in [
+        format!("loop {{ {AGAINST_TIMER} }}"),
+        format!("async fn both(s: &S) {{ {AGAINST_TIMER} s.get().await }} both(s).await"),
+        format!(
+            "async fn b(s: &S) {{ futures::executor::block_on(s.get()) }} {}",
+            select("b(s)", sleep)
+        ),
+        "tokio::time::timeout(d, net::send(s.get().await)).await;".to_owned(),
+        select("net::send(s.get().await)", sleep),
+        select("s.get()", "stop.notified()"),
+        select("s.get()", "dev::sleep(d)"),
+        select("s.get()", "tokio::time::sleep(d), if on"),
+        select("s.get()", "tokio::time::sleep(Duration::MAX)"),
+    ] {
+        let (before, after, witness) = searched("reentrant-lock", &relocking(&code));
         assert_eq!(
             (witness.verdict, after),
             (WitnessVerdict::Stuck, before),
             "{code}"
         );
     }
+}
+
+#[test]
+fn a_wait_in_a_select_is_stuck_only_if_no_other_branch_ends_it() {
+    let text = relocking(&format!("for _ in 0..3 {{ {AGAINST_TIMER} }}"));
+    let summary = searched("reentrant-lock", &text).2.summary();
+    assert_eq!(
+        summary,
+        "gets stuck if no other branch of the `select!` ends the wait"
+    );
+}
+
+#[test]
+fn a_helper_that_locks_its_parameter_is_shown_by_its_callers() {
+    let text = "
+        pub fn get(&self) { let _a = rd(&self.rw);
+            rd(&self.rw); }
+        pub fn set(&self) { let _w = wr(&self.rw); } }
+        fn rd<X>(m: &RwLock<X>) -> std::sync::RwLockReadGuard<X> { m.read().unwrap() }
+        fn wr<X>(m: &RwLock<X>) -> std::sync::RwLockWriteGuard<X> { m.write().unwrap() }";
+    let expected = [
+        "gets stuck",
+        "get 4: read-locks `S::rw`",
+        "set 6: waits to write-lock `S::rw` <- 1",
+        "get 5: waits to read-lock `S::rw` <- 2",
+    ];
+    check_stuck("recursive-read", &format!("{BANK}{text}"), &expected);
 }
 
 #[test]
@@ -290,25 +333,4 @@ fn a_long_cycle_is_cut_off_or_refused_and_keeps_its_level() {
         verdict(13),
         "not searched: the cycle has more than 12 tasks"
     );
-}
-
-#[test]
-fn an_upgradable_read_keeps_writers_out_and_excludes_a_second_one() {
-    let n_cycles = |second: &str| {
-        let text = format!(
-            "pub struct S {{ m: parking_lot::Mutex<u8>, rw: parking_lot::RwLock<u8> }}
-            pub fn forth(s: &S) {{ let _u = s.rw.upgradable_read(); let _m = s.m.lock(); }}
-            pub fn back(s: &S) {{ let _m = s.m.lock(); let _r = s.rw.{second}(); }}
-            pub fn set(s: &S) {{ let _w = s.rw.write(); }}"
-        );
-        let workspace = Workspace::analyse(Sources::of_text("example", Edition::E2021, &text));
-        run(
-            &workspace,
-            &LockGraph::build(&workspace),
-            &Config::default(),
-        )
-        .findings
-        .len()
-    };
-    assert_eq!((n_cycles("read"), n_cycles("upgradable_read")), (0, 1));
 }
