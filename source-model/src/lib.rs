@@ -37,12 +37,14 @@ mod file_owner;
 mod flow;
 mod gates;
 mod getters;
+mod held_at;
 mod index;
 mod infer;
 mod ir;
 mod lazy_statics;
 mod levels;
 mod library_models;
+mod lock_orders;
 mod locks;
 mod lookups;
 mod lower;
@@ -86,10 +88,13 @@ pub use facts::{
     Point, PointKind, Spawn, TaskOutput,
 };
 pub use file_owner::FileOwner;
+pub use flow::marks::GivenGuard;
 pub use gates::Gate;
+pub use held_at::{HeldAt, HeldAtError, HeldAtGap, HeldByCaller};
 pub use ir::{Directive, FileIr, Gap, Name, Outline};
 pub use lazy_statics::LazyStatic;
 pub use library_models::{ModelError, Unknown, UserModel, curated_models};
+pub use lock_orders::{ListedLock, LockOrder};
 pub use locks::{
     AccessPath, Acquisition, BodyId, Extent, LockClass, LockFamily, LockRef, Mode, Projection,
     Root, Wait,

@@ -20,6 +20,7 @@ use crate::conditions::{Condition, Ignored};
 use crate::encoding::EncodedFile;
 use crate::ir::{Item, Name, Outline};
 use crate::library_models::{UserModel, parsed_model, used_models};
+use crate::lock_orders::LockOrder;
 use crate::macros::Macros;
 use crate::orders::DeclaredOrder;
 use crate::project::{Edition, LoadError, LoadOptions, Package, Project, TargetKind, discover};
@@ -49,6 +50,8 @@ pub struct Sources {
     pub(crate) models: Arc<[UserModel]>,
     /// The orders that the user has declared. No cached result depends on them.
     pub(crate) orders: Arc<[DeclaredOrder]>,
+    /// The lock orders that the user has declared. No cached result depends on them.
+    pub(crate) lock_orders: Arc<[LockOrder]>,
     /// The deadlock conditions that are disabled.
     pub(crate) ignored: Ignored,
     /// The cache of results from earlier runs.
@@ -458,6 +461,7 @@ fn assemble(project: &Project, targets: &Targets<'_>, cfgs: &[CfgSet], loaded: L
     Sources {
         models: Arc::default(),
         orders: Arc::default(),
+        lock_orders: Arc::default(),
         ignored: Ignored::default(),
         n_unreached_files: n_unreached(project, &ids, &unread),
         project: Arc::new(project.clone()),

@@ -24,6 +24,7 @@ impl Builder<'_> {
         let extendable = self.extendable.take();
         self.push_scope(true);
         self.env.push(HashMap::default());
+        self.open_block(block.range);
 
         let index = self.index;
         let is_on = |stmt: &&Stmt| index.predicate_holds(outer, stmt.cfg.as_ref());
@@ -45,6 +46,7 @@ impl Builder<'_> {
             None => self.end_of_block(block),
         };
 
+        self.close_block(&value);
         self.env.pop();
         self.pop_scope();
         self.types.module = outer;

@@ -1,10 +1,14 @@
-//! Records the guards that are held before and after each expression of a function, for audits.
+//! Records the guards that are held before and after each expression of a function, for audits and
+//! for `held_at`.
 
 use std::sync::Arc;
 
-use crate::flow::graph::SlotId;
+use crate::facts::Held;
+use crate::flow::graph::{RawBody, SlotId};
+use crate::flow::held::held;
 use crate::flow::owned::Owned;
 use crate::flow::solve::TrackedResource;
+use crate::ir::Name;
 use crate::locks::Acquisition;
 
 /// The guards that are held at the start or end of a reachable expression (an `Op::Mark`).
@@ -16,9 +20,25 @@ pub(crate) struct Mark {
     pub(crate) held: Vec<Arc<Acquisition>>,
     /// The held guards that the expression's value owns. Only set at the end of the expression.
     pub(crate) owned: Option<Vec<Arc<Acquisition>>>,
+    /// The guards of `held` with their owners and certainty.
+    pub(crate) guards: Vec<Held>,
+    /// The guards that the body received as arguments and still holds.
+    pub(crate) given: Vec<GivenGuard>,
+}
+
+/// A guard that a function received as an argument, and still holds.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct GivenGuard {
+    /// The parameter's position; `self` is 0.
+    pub param: u32,
+    /// The variable that owns the guard; `None` for a temporary.
+    pub variable: Option<Name>,
+    /// `true` if the guard is held on every path.
+    pub must: bool,
 }
 
 pub(super) fn mark(
+    body: &RawBody,
     tracked: &[TrackedResource],
     state: &Owned,
     expr: usize,
@@ -35,8 +55,18 @@ pub(super) fn mark(
             .filter_map(guard)
             .collect()
     };
+    let given = |(slot, resource, must): (SlotId, u32, bool)| match tracked[resource as usize] {
+        TrackedResource::Given { param } => Some(GivenGuard {
+            param,
+            variable: body.slot_names[slot.0 as usize],
+            must,
+        }),
+        _ => None,
+    };
     Mark {
         expr,
+        guards: held(body, tracked, state, body.span, None),
+        given: state.iter().filter_map(given).collect(),
         held: state.iter().filter_map(guard).collect(),
         owned: owners.map(owned),
     }

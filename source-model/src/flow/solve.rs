@@ -463,9 +463,8 @@ impl Flow<'_> {
                 (*span, PointKind::Await { at: *at })
             }
             Op::Mark { expr, owners } => {
-                return solved
-                    .marks
-                    .push(mark(&self.tracked, state, *expr, owners.as_deref()));
+                let mark = mark(self.body, &self.tracked, state, *expr, owners.as_deref());
+                return solved.marks.push(mark);
             }
             Op::Unread => {
                 solved.never_suspends = false;

@@ -1,6 +1,6 @@
 //! Traces: a record of every expression of a function with its value and callee, in lowering order.
 //!
-//! Only `cargo interlock audit` requests a trace. The control-flow graph then has a marker before
+//! Only audits and `held_at` request a trace. The control-flow graph then has a marker before
 //! and after each expression. It omits branches that a constant condition never takes.
 
 use rustc_hash::FxHashMap as HashMap;
@@ -31,6 +31,8 @@ pub(crate) struct Trace {
     open: Vec<usize>,
     /// Immutable variables that are bound to a constant `bool`.
     constants: HashMap<Name, (Place, bool)>,
+    /// The indices of the entries for the insides of blocks, if the trace records those.
+    blocks: Option<Vec<usize>>,
 }
 
 /// An expression or statement in a trace.
@@ -121,8 +123,22 @@ pub(crate) enum Called {
 
 /// Lowers a function with a trace.
 pub(crate) fn trace_function(index: &Index, id: FnId) -> (Trace, Vec<RawBody>) {
+    trace_into(index, id, Trace::default())
+}
+
+/// Like [`trace_function`], but adds an entry for the inside of each block. It ends before the
+/// block's variables are dropped.
+pub(crate) fn trace_with_blocks(index: &Index, id: FnId) -> (Trace, Vec<RawBody>) {
+    let trace = Trace {
+        blocks: Some(Vec::new()),
+        ..Trace::default()
+    };
+    trace_into(index, id, trace)
+}
+
+fn trace_into(index: &Index, id: FnId, trace: Trace) -> (Trace, Vec<RawBody>) {
     let mut builder = Builder::new(index, id, index.fn_data(id));
-    builder.trace = Some(Trace::default());
+    builder.trace = Some(trace);
     builder.function_body();
     (builder.trace.unwrap_or_default(), builder.done)
 }
@@ -171,6 +187,23 @@ impl Builder<'_> {
         let value = lower(self);
         self.close_traced(&value);
         value
+    }
+
+    /// Starts the entry for the inside of a block, if the trace records those.
+    pub(super) fn open_block(&mut self, range: TextRange) {
+        if let Some(trace) = &mut self.trace
+            && let Some(blocks) = &mut trace.blocks
+        {
+            blocks.push(trace.exprs.len());
+            self.open_traced(range, Form::Block);
+        }
+    }
+
+    /// Ends the entry that `open_block` started.
+    pub(super) fn close_block(&mut self, value: &Value) {
+        if self.trace.as_ref().is_some_and(|it| it.blocks.is_some()) {
+            self.close_traced(value);
+        }
     }
 
     fn open_traced(&mut self, range: TextRange, form: Form) {
@@ -362,6 +395,12 @@ impl Trace {
     /// Forgets the constant value of a variable that a new declaration shadows.
     pub(super) fn shadow(&mut self, name: Name) {
         self.constants.remove(&name);
+    }
+
+    /// Returns `true` if the entry is the inside of a block that is not part of a macro definition.
+    pub(crate) fn is_block(&self, at: usize) -> bool {
+        let blocks = self.blocks.as_deref().unwrap_or_default();
+        blocks.binary_search(&at).is_ok() && self.exprs[at].range.start.call() == 0
     }
 
     /// Returns the ancestors of an expression, innermost first.

@@ -50,6 +50,7 @@ impl Sources {
             n_cfg_skipped_modules: 0,
             models: Arc::default(),
             orders: Arc::default(),
+            lock_orders: Arc::default(),
             ignored: Ignored::default(),
             cache: Arc::default(),
             macros: Arc::default(),

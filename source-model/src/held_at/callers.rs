@@ -1,0 +1,173 @@
+//! Finds the guards that the direct and indirect callers of a body hold while it runs.
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+
+use super::marks::OwnGuards;
+use super::{HeldAt, HeldAtGap, HeldByCaller};
+use crate::facts::{Body, Call, ChainStep, Dispatch, Held, Point, PointKind};
+use crate::locks::BodyId;
+use crate::workspace::Workspace;
+
+/// A call that may run `callee`.
+#[derive(Clone, Copy)]
+struct CallSite<'a> {
+    caller: &'a Body,
+    point: &'a Point,
+    call: &'a Call,
+    callee: &'a Body,
+}
+
+/// Completes an answer with the guards of the callers.
+pub(super) fn add(workspace: &Workspace, own: OwnGuards) -> HeldAt {
+    let body = workspace.body(own.held_at.body);
+    let sites = call_sites(workspace);
+    let calls_of = |id: BodyId| sites.get(&id).map(Vec::as_slice).unwrap_or_default();
+
+    // `next` holds the first call of each body's best chain. The search follows all certain calls
+    // before any assumed one, so that a chain needs an assumption only if no other exists.
+    let mut next: BTreeMap<BodyId, CallSite<'_>> = BTreeMap::new();
+    let mut certain: VecDeque<CallSite<'_>> = VecDeque::new();
+    let mut assumed: VecDeque<CallSite<'_>> = VecDeque::new();
+    let (mut reached, mut seen, mut found) = (Some(body.id), BTreeSet::new(), Vec::new());
+    loop {
+        for site in reached.take().map(calls_of).unwrap_or_default() {
+            if site.is_certain() {
+                certain.push_back(*site);
+            } else {
+                assumed.push_back(*site);
+            }
+        }
+        let Some(site) = certain.pop_front().or_else(|| assumed.pop_front()) else {
+            break;
+        };
+
+        for held in site.guards() {
+            let chain = std::iter::successors(Some(site), |it| next.get(&it.callee.id).copied());
+            let key = (site.caller.id, &held.acquisition, &held.chain);
+            if !seen.contains(&key)
+                && let Some(guard) = held_through(&own, held, &chain.collect::<Vec<_>>())
+            {
+                seen.insert(key);
+                found.push(guard);
+            }
+        }
+        if site.caller.id != body.id && !next.contains_key(&site.caller.id) {
+            next.insert(site.caller.id, site);
+            reached = Some(site.caller.id);
+        }
+    }
+    found.sort_by_key(|own| (own.assumption.is_some(), !own.held.must, own.chain.len()));
+
+    let places = calls_of(body.id).iter().map(|site| site.point.span);
+    let mut held_at = HeldAt {
+        by_callers: found,
+        n_calls: places.collect::<BTreeSet<_>>().len(),
+        ..own.held_at
+    };
+    held_at.gaps.extend(unfollowed(workspace, body));
+    held_at
+}
+
+fn call_sites(workspace: &Workspace) -> BTreeMap<BodyId, Vec<CallSite<'_>>> {
+    let mut sites: BTreeMap<BodyId, Vec<CallSite<'_>>> = BTreeMap::new();
+    for caller in workspace.bodies() {
+        for point in &caller.points {
+            let PointKind::Call(call) = &point.kind else {
+                continue;
+            };
+            for id in call.targets.iter().chain(&call.handed) {
+                let callee = workspace.bodies_of(id.function).get(id.part as usize);
+                sites
+                    .entry(*id)
+                    .or_default()
+                    .extend(callee.map(|callee| CallSite {
+                        caller,
+                        point,
+                        call,
+                        callee,
+                    }));
+            }
+        }
+    }
+    sites
+}
+
+/// Returns the entry for a guard that is held at the first call of `chain`. Returns `None` if the
+/// guard moves into the position's function, which has released it by then.
+fn held_through(own: &OwnGuards, held: &Held, chain: &[CallSite<'_>]) -> Option<HeldByCaller> {
+    let mut held = held.clone();
+    let mut assumption = chain.iter().find_map(CallSite::assumption);
+    match (held.argument, chain) {
+        (None, _) => {}
+        (Some(param), [_]) if own.guard_params.contains(&param) => {
+            let mut given = own.held_at.given.iter();
+            held.must &= given.find(|given| given.param == param)?.must;
+        }
+        (Some(_), _) => {
+            let callee = chain.first()?.callee.item;
+            let kept = format!("`{callee}`, which takes the guard, has not released it");
+            assumption = assumption.or(Some(kept));
+        }
+    }
+
+    let step = |site: &CallSite<'_>| ChainStep {
+        span: site.point.span,
+        item: site.caller.item,
+        callee: site.callee.item,
+    };
+    Some(HeldByCaller {
+        held,
+        chain: chain.iter().map(step).collect(),
+        assumption,
+    })
+}
+
+/// Returns the spawns of `body`, and the unresolved calls under a guard that may run it.
+fn unfollowed(workspace: &Workspace, body: &Body) -> Vec<HeldAtGap> {
+    let name = body.item.rsplit("::").next().filter(|_| body.id.part == 0);
+    let points = workspace.bodies().iter().flat_map(|own| &own.points);
+    let gaps = points.filter_map(|point| match &point.kind {
+        PointKind::Spawn(spawn) if spawn.body == Some(body.id) => {
+            Some(HeldAtGap::Spawned(point.span))
+        }
+        PointKind::Call(call)
+            if call.dispatch == Dispatch::Unknown
+                && !point.held.is_empty()
+                && name == Some(call.name.as_str()) =>
+        {
+            Some(HeldAtGap::UnknownCall(point.span))
+        }
+        _ => None,
+    });
+    gaps.collect()
+}
+
+impl<'a> CallSite<'a> {
+    /// Returns the guards that are held around the call. A call is repeated with the guards that
+    /// the callee itself nests (`flow/orders`), and those are left out.
+    fn guards(self) -> impl Iterator<Item = &'a Held> {
+        let is_of_callee = move |held: &Held| {
+            let first = held.chain.first();
+            first.is_some_and(|it| it.span == self.point.span && it.callee == self.callee.item)
+        };
+        let held = self.point.held.iter();
+        held.filter(move |held| !held.is_parked && !is_of_callee(held))
+    }
+
+    fn is_certain(&self) -> bool {
+        self.call.dispatch == Dispatch::Direct
+    }
+
+    fn assumption(&self) -> Option<String> {
+        let (called, callee) = (self.call.path.unwrap_or(self.call.name), self.callee.item);
+        let is_closure = self.callee.id.part != 0;
+        match self.call.dispatch {
+            Dispatch::Direct => None,
+            Dispatch::Drop => Some(format!("dropping the value runs `{callee}`")),
+            Dispatch::Trait if !is_closure => {
+                Some(format!("the call of `{called}` runs `{callee}`"))
+            }
+            _ => Some(format!("`{called}` runs its argument before it returns")),
+        }
+    }
+}
