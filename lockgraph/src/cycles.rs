@@ -82,7 +82,7 @@ impl LockGraph {
 
     /// Chooses an edge between each two consecutive nodes of `ring`, so that the threads can block
     /// each other.
-    fn close(&self, ring: &[usize]) -> Option<Cycle> {
+    pub(crate) fn close(&self, ring: &[usize]) -> Option<Cycle> {
         let choices: Vec<std::ops::Range<usize>> = (0..ring.len())
             .map(|at| self.between(ring[at], ring[(at + 1) % ring.len()]))
             .collect();
@@ -175,7 +175,7 @@ fn common_gate<'a>(mut edges: impl Iterator<Item = &'a Edge>) -> Option<LockClas
 }
 
 /// Rotates a cycle to start at its smallest node, so that equal cycles compare equal.
-fn rotated(mut ring: Vec<usize>) -> Vec<usize> {
+pub(crate) fn rotated(mut ring: Vec<usize>) -> Vec<usize> {
     let smallest = ring
         .iter()
         .enumerate()

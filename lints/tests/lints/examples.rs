@@ -5,7 +5,7 @@ use interlock_lints::{Config, Finding, Level, Lint, lints, run};
 use interlock_lockgraph::LockGraph;
 use interlock_source::{Edition, Sources, Workspace};
 
-use crate::marked::orders_in;
+use crate::marked::{lock_orders_in, orders_in};
 
 /// A code block from a lint's documentation.
 struct Example {
@@ -113,6 +113,7 @@ fn reported(workspace: &Workspace, findings: &[&Finding]) -> Vec<Expectation> {
 /// Compares the findings for an example with its markers. `Err` describes the difference.
 fn judge(lint: &Lint, example: &Example) -> Result<(), String> {
     let sources = Sources::of_text("example", Edition::E2021, &example.text);
+    let sources = sources.with_lock_orders(lock_orders_in(&example.text));
     let workspace = Workspace::analyse(sources.with_orders(orders_in(&example.text)));
     if !workspace.coverage().unparsed.is_empty() {
         return Err(format!(

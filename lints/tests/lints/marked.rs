@@ -2,7 +2,7 @@
 
 use interlock_lints::{Config, Level, lints, run_by_place};
 use interlock_lockgraph::LockGraph;
-use interlock_source::{DeclaredOrder, Edition, Sources, Workspace};
+use interlock_source::{DeclaredOrder, Edition, ListedLock, LockOrder, Sources, Workspace};
 
 /// Checks that `lint`, set to `warn`, reports exactly the lines of `text` that end in `//~ warn` or
 /// `//~ note`, at that level. Words after the level must occur in the finding's message or steps.
@@ -80,4 +80,20 @@ pub(crate) fn orders_in(text: &str) -> Vec<DeclaredOrder> {
         }
     };
     text.split("// [[order]]").skip(1).map(order).collect()
+}
+
+/// Reads the `[[lock-order]]` tables that a source text has in its comments.
+pub(crate) fn lock_orders_in(text: &str) -> Vec<LockOrder> {
+    let order = |(line, code): (u32, &str)| {
+        let list = code.trim().strip_prefix("// locks = ")?;
+        let names = list.split('"').skip(1).step_by(2);
+        Some(LockOrder {
+            file: "interlock.toml".to_owned(),
+            ranks: names
+                .map(|name| vec![ListedLock::new(name, line)])
+                .collect(),
+            folder: None,
+        })
+    };
+    (1..).zip(text.lines()).filter_map(order).collect()
 }
