@@ -1,7 +1,7 @@
 //! `cargo interlock check`.
 
 mod cargo_check;
-mod change;
+pub(crate) mod change;
 mod formats;
 mod known;
 mod scope;
@@ -45,6 +45,7 @@ pub(crate) fn run(args: &CheckArgs, paths: &[PathBuf]) -> anyhow::Result<Outcome
 
     let (workspace, mut by_place, mut remarks) =
         builds.run(&settings, &levels, &args.workspace, start);
+    crate::graph::refuse_order_faults(&workspace)?;
     remarks.extend(known.remove_from(&mut by_place.findings, &workspace, &levels));
     let mut report = join_places(&workspace, by_place);
     remarks.extend(scope.narrow(&mut report, &workspace));

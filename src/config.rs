@@ -1,16 +1,20 @@
 //! The configuration in `interlock.toml` or `[workspace.metadata.interlock]`: lint levels, the
-//! failure threshold, the user's library models and orders, and the tests that
+//! failure threshold, the user's library models, orders of calls and of locks, and the tests that
 //! `cargo interlock model` runs.
+
+mod lock_orders;
+mod locks_page;
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use interlock_lints::{Config, Level, find, lints_after, normalised_id};
 use interlock_model_runner::{ModelKind, Suite};
-use interlock_source::{DeclaredOrder, UserModel};
+use interlock_source::{DeclaredOrder, LockOrder, Sources, UserModel};
 use serde::Deserialize;
 use toml::Spanned;
 
+use self::lock_orders::RawLockOrder;
 use crate::exit_code::UsageError;
 use crate::input::{read_optional, read_text};
 
@@ -30,7 +34,18 @@ pub(crate) struct Settings {
     pub(crate) packages: BTreeMap<String, BTreeMap<String, Level>>,
     pub(crate) models: Vec<UserModel>,
     pub(crate) orders: Vec<DeclaredOrder>,
+    pub(crate) lock_orders: Vec<LockOrder>,
     pub(crate) suites: Vec<Suite>,
+}
+
+impl Settings {
+    /// Returns the sources with the user's library models and declared orders.
+    pub(crate) fn apply_to(&self, sources: Sources) -> Sources {
+        sources
+            .with_models(self.models.clone())
+            .with_orders(self.orders.clone())
+            .with_lock_orders(self.lock_orders.clone())
+    }
 }
 
 #[derive(Debug, Default, Deserialize)]
@@ -43,6 +58,8 @@ struct RawConfig {
     model: Vec<RawLibraryModel>,
     #[serde(default)]
     order: Vec<RawOrder>,
+    #[serde(default, rename = "lock-order")]
+    lock_orders: Vec<Spanned<RawLockOrder>>,
     #[serde(default, rename = "model-suite")]
     suites: Vec<RawSuite>,
     #[serde(rename = "lints-as-of")]
@@ -118,10 +135,11 @@ struct Metadata {
     interlock: Option<RawConfig>,
 }
 
-const KEYS: [&str; 7] = [
+const KEYS: [&str; 8] = [
     "lints",
     "fail-on",
     "lints-as-of",
+    "lock-order",
     "model",
     "model-suite",
     "order",
@@ -207,6 +225,7 @@ fn check_keys(table: &toml::Table, file: &Path) -> Result<(), UsageError> {
     }
 
     for (list, known) in [
+        ("lock-order", lock_orders::KEYS.as_slice()),
         ("model", MODEL_KEYS.as_slice()),
         ("model-suite", SUITE_KEYS.as_slice()),
         ("order", ORDER_KEYS.as_slice()),
@@ -263,6 +282,7 @@ fn settings_from_raw(written: RawConfig, text: &str, file: &Path) -> anyhow::Res
         packages,
         models,
         orders: orders_of(written.order, file)?,
+        lock_orders: lock_orders::read(&written.lock_orders, text, file)?,
         suites,
     })
 }

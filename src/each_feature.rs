@@ -88,9 +88,7 @@ impl Builds {
                 &flags
             };
             progress(args.quiet, &format!("analysing the build with {name}"));
-            let sources = sources
-                .with_models(settings.models.clone())
-                .with_orders(settings.orders.clone());
+            let sources = settings.apply_to(sources);
             let other = Workspace::analyse(sources.ignoring(&args.without));
             let found = levels.run_by_place(&other);
             if flags.is_empty() {

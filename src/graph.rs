@@ -1,27 +1,91 @@
 //! `cargo interlock graph`.
 
 mod formats;
+mod held_at;
+mod order_faults;
+mod since;
 
+use clap::ValueEnum;
 use interlock_lockgraph::LockGraph;
+use interlock_reports::{Heading, lock_order_markdown, lock_order_tables};
 use interlock_source::Workspace;
 
 pub(crate) use self::formats::GraphFormat;
+pub(crate) use self::held_at::Position;
+pub(crate) use self::order_faults::refuse_order_faults;
 use crate::args::GraphArgs;
 use crate::config::suggestion;
 use crate::exit_code::{Outcome, UsageError};
 use crate::output::print;
 
-/// Prints the lock-order graph, or the requested part of it.
+/// The form of a proposed lock order.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+pub(crate) enum ProposalFormat {
+    /// `[[lock-order]]` tables for interlock.toml
+    Toml,
+    /// A LOCKS.md
+    Markdown,
+}
+
+/// The output format of `--since` and `--held-at`.
+#[derive(Clone, Copy)]
+enum AnswerFormat {
+    Text,
+    Json,
+}
+
+/// Prints the lock-order graph or a part of it, or answers a question about it.
 pub(crate) fn run(args: &GraphArgs) -> anyhow::Result<Outcome> {
+    if let Some(revision) = &args.since {
+        return since::run(&args.workspace, revision, answer_format(args)?);
+    }
+    let position = args.held_at.as_ref();
+    let position = position.map(|at| answer_format(args).map(|format| (at, format)));
+    let position = position.transpose()?;
+
     let start = std::time::Instant::now();
     let (sources, settings) = crate::run::read(&args.workspace.options())?;
     let workspace = crate::run::analyse(sources, &settings, &args.workspace, start);
-    if workspace.coverage().n_bodies == 0 {
+    let text = if let Some((at, format)) = position {
+        held_at::render(&workspace, at, format)?
+    } else if workspace.coverage().n_bodies == 0 {
         return Ok(Outcome::NothingAnalysed);
+    } else if let Some(format) = args.propose {
+        proposal(&workspace, format)
+    } else {
+        let graph = selected(LockGraph::build(&workspace), &workspace, args)?;
+        formats::render(args.format.unwrap_or_default(), &graph, &workspace)
+    };
+    if position.is_some() || args.propose.is_some() {
+        crate::run::note_gaps(&workspace);
     }
-    let graph = selected(LockGraph::build(&workspace), &workspace, args)?;
-    print(&formats::render(args.format, &graph, &workspace))?;
+    print(&text)?;
     Ok(Outcome::Clean)
+}
+
+fn answer_format(args: &GraphArgs) -> Result<AnswerFormat, UsageError> {
+    match args.format {
+        None => Ok(AnswerFormat::Text),
+        Some(GraphFormat::Json) => Ok(AnswerFormat::Json),
+        Some(_) => Err(UsageError(
+            "--since and --held-at print text, or JSON with `--format json`".to_owned(),
+        )),
+    }
+}
+
+fn heading(workspace: &Workspace) -> Heading<'_> {
+    Heading {
+        workspace: workspace.name(),
+        version: env!("CARGO_PKG_VERSION"),
+    }
+}
+
+fn proposal(workspace: &Workspace, format: ProposalFormat) -> String {
+    let orders = LockGraph::build(workspace).proposed_orders(workspace);
+    match format {
+        ProposalFormat::Toml => lock_order_tables(&orders, workspace),
+        ProposalFormat::Markdown => lock_order_markdown(&orders, workspace),
+    }
 }
 
 fn selected(

@@ -23,12 +23,7 @@ pub(crate) fn analyse(
     args: &WorkspaceArgs,
     start: Instant,
 ) -> Workspace {
-    let workspace = Workspace::analyse(
-        sources
-            .with_models(settings.models.clone())
-            .with_orders(settings.orders.clone())
-            .ignoring(&args.without),
-    );
+    let workspace = Workspace::analyse(settings.apply_to(sources).ignoring(&args.without));
     for note in workspace.cache_notes() {
         print_stderr(&format!("note: {note}"));
     }

@@ -5,7 +5,7 @@ use std::path::Path;
 use clap::CommandFactory;
 use clap_mangen::Man;
 use interlock_lints::{latest_release, lints};
-use interlock_reports::{order_table, visible};
+use interlock_reports::{lock_order_table, order_table, visible};
 use interlock_source::Sources;
 
 use crate::args::{Cli, RootArgs, WorkspaceArgs};
@@ -89,6 +89,12 @@ pub(crate) fn show_config(args: &RootArgs) -> anyhow::Result<Outcome> {
 
     for order in &settings.orders {
         text += &format!("\n# {file}\n{}", order_table(order));
+    }
+    // A file with several lists is named by one table.
+    let mut lock_orders: Vec<_> = settings.lock_orders.iter().map(lock_order_table).collect();
+    lock_orders.dedup();
+    for table in lock_orders {
+        text += &format!("\n# {file}\n{table}");
     }
 
     text += &format!(

@@ -1,17 +1,18 @@
 //! The arguments of `cargo interlock graph`.
 
-use clap::Args;
+use clap::{ArgGroup, Args};
 
 use super::WorkspaceArgs;
-use crate::graph::GraphFormat;
+use crate::graph::{GraphFormat, Position, ProposalFormat};
 
 #[derive(Args, Debug)]
+#[command(group(ArgGroup::new("question").conflicts_with_all(["focus", "from", "to"])))]
 pub(crate) struct GraphArgs {
     #[command(flatten)]
     pub(crate) workspace: WorkspaceArgs,
-    /// The output format
-    #[arg(long, value_enum, default_value_t)]
-    pub(crate) format: GraphFormat,
+    /// The output format; by default dot. --since and --held-at print text, or json
+    #[arg(long, value_enum)]
+    pub(crate) format: Option<GraphFormat>,
     /// Only this lock and its neighbours (a symbol such as `Cluster::raft_node`)
     #[arg(long, value_name = "LOCK")]
     pub(crate) focus: Option<String>,
@@ -21,4 +22,15 @@ pub(crate) struct GraphArgs {
     /// Only the locks on paths to this lock; with --from
     #[arg(long, value_name = "LOCK", requires = "from")]
     pub(crate) to: Option<String>,
+    /// Print the lock order that the code has, and the places that go against it
+    #[arg(long, value_enum, value_name = "FORM", num_args = 0..=1, default_missing_value = "toml")]
+    #[arg(group = "question", conflicts_with = "format")]
+    pub(crate) propose: Option<ProposalFormat>,
+    /// Print the edges added and removed since the merge base with this revision, and exit with 1
+    /// if there is a new cycle
+    #[arg(long, value_name = "REV", group = "question")]
+    pub(crate) since: Option<String>,
+    /// Print the guards that a function and its callers hold at this line
+    #[arg(long, value_name = "FILE:LINE[:COLUMN]", group = "question")]
+    pub(crate) held_at: Option<Position>,
 }

@@ -292,11 +292,7 @@ pub(super) fn analyse(build: &Build, root: &Path) -> anyhow::Result<Workspace> {
         return Err(UsageError(format!("the audit's target has no package `{name}`")).into());
     }
     let settings = config::load(&sources.project.root)?;
-    Ok(Workspace::analyse(
-        sources
-            .with_models(settings.models)
-            .with_orders(settings.orders),
-    ))
+    Ok(Workspace::analyse(settings.apply_to(sources)))
 }
 
 fn described(at: &Progress<'_>) -> String {

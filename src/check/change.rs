@@ -19,9 +19,9 @@ use crate::input::as_utf8;
 const INPUTS: [&str; 3] = [".rs", "Cargo.toml", "Cargo.lock"];
 
 /// The difference between the working tree and an earlier state.
-pub(super) struct Change {
+pub(crate) struct Change {
     /// A description of the earlier state, for messages.
-    pub(super) before: String,
+    pub(crate) before: String,
     undo: Undo,
 }
 
@@ -33,7 +33,7 @@ enum Undo {
 
 impl Change {
     /// Returns all changes in the working tree since its branch diverged from `revision`.
-    pub(super) fn since(sources: &Sources, revision: &str) -> anyhow::Result<Change> {
+    pub(crate) fn since(sources: &Sources, revision: &str) -> anyhow::Result<Change> {
         let (root, ends) = (&sources.project.root, input_suffixes(sources));
         let outside = || {
             UsageError(format!(
@@ -104,7 +104,7 @@ impl Change {
     }
 
     /// Runs `work` on the workspace's files as they were before the change.
-    pub(super) fn with_earlier_sources<T>(
+    pub(crate) fn with_earlier_sources<T>(
         &self,
         sources: &Sources,
         options: &LoadOptions,

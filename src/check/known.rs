@@ -55,12 +55,8 @@ impl KnownFindings {
 
         let earlier =
             change.with_earlier_sources(sources, &args.workspace.options(), |before| {
-                let before = Workspace::analyse(
-                    before
-                        .with_models(settings.models.clone())
-                        .with_orders(settings.orders.clone())
-                        .ignoring(&args.workspace.without),
-                );
+                let before =
+                    Workspace::analyse(settings.apply_to(before).ignoring(&args.workspace.without));
                 let mut report = levels.run_by_place(&before);
                 levels.remove_external(&mut report, &before);
                 Baseline::of(&before, &report.findings)

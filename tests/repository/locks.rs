@@ -4,15 +4,16 @@
 //! `INTERLOCK_BLESS=1 cargo test --test repository locks` rewrites the edges but not the declared
 //! order.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
+use std::process::Command;
 use std::sync::LazyLock;
 
 use interlock_lockgraph::LockGraph;
 use interlock_source::{LoadOptions, Workspace};
 
 const CRATE: &str = "interlock_engine::";
-const ORDER: &str = "## Order\n";
+const LINTS: [&str; 2] = ["lock-order-violation", "undeclared-lock-order"];
 const EDGES: &str = "## Edges\n";
 const FENCE: &str = "```text\n";
 
@@ -72,34 +73,37 @@ fn edges_of(text: &str) -> BTreeSet<Edge> {
         .collect()
 }
 
-/// Returns each lock's position in the declared order, read from the name in backticks that starts
-/// each list item.
-fn order_of(text: &str) -> BTreeMap<String, usize> {
-    let listed = section(text, ORDER)
-        .lines()
-        .filter_map(|line| line.split_once(". `"));
-    let names = listed
-        .filter_map(|(_, rest)| rest.split_once('`'))
-        .map(|(name, _)| name.to_owned());
-    names
-        .enumerate()
-        .map(|(place, name)| (name, place))
-        .collect()
-}
-
-/// Returns a message for each edge that goes against the declared order or has a lock that the
-/// order omits.
-fn violations(order: &BTreeMap<String, usize>, edges: &BTreeSet<Edge>) -> Vec<String> {
-    let mut violations = Vec::new();
-    for (from, to) in edges {
-        match (order.get(from), order.get(to)) {
-            (Some(held), Some(acquired)) if held < acquired => {}
-            (Some(_), Some(_)) => violations.push(format!("{from} -> {to} is against the order")),
-            (None, _) => violations.push(format!("{from} has no place in the order")),
-            (_, None) => violations.push(format!("{to} has no place in the order")),
-        }
+/// Returns the messages of the two lints about lock orders, if `text` declares the engine's order.
+fn order_findings(text: &str) -> Vec<String> {
+    let folder = tempfile::tempdir().unwrap();
+    let manifest = format!(
+        "[package]\nname = 'user'\n[lib]\npath = 'lib.rs'\n[workspace]\n\
+         [dependencies]\ninterlock-engine.path = '{}'\n",
+        page().with_file_name("").display()
+    );
+    let config = "[lints]\nundeclared-lock-order = 'warn'\n[[lock-order]]\nfile = 'LOCKS.md'\n";
+    for (name, content) in [
+        ("Cargo.toml", manifest.as_str()),
+        ("lib.rs", ""),
+        ("interlock.toml", config),
+        ("LOCKS.md", text),
+    ] {
+        std::fs::write(folder.path().join(name), content).unwrap();
     }
-    violations
+
+    let output = Command::new(env!("CARGO_BIN_EXE_cargo-interlock"))
+        .args(["check", "--external-paths", "--message-format", "short"])
+        .current_dir(&folder)
+        .output()
+        .unwrap();
+    assert!(matches!(output.status.code(), Some(0 | 1)), "{output:?}");
+    let report = String::from_utf8(output.stdout).unwrap();
+    let is_about_order = |line: &&str| LINTS.iter().any(|lint| line.contains(lint));
+    report
+        .lines()
+        .filter(is_about_order)
+        .map(str::to_owned)
+        .collect()
 }
 
 fn blessed(text: &str, edges: &BTreeSet<Edge>) -> String {
@@ -135,21 +139,21 @@ fn the_page_lists_the_edges_of_the_graph() {
 #[test]
 fn every_edge_follows_the_declared_order() {
     let text = std::fs::read_to_string(page()).expect("engine/LOCKS.md is there");
-    assert_eq!(
-        violations(&order_of(&text), &edges_of_the_graph()),
-        Vec::<String>::new()
-    );
+    assert_eq!(order_findings(&text), Vec::<String>::new());
 }
 
 #[test]
-fn an_edge_against_the_order_is_caught() {
-    let text = "## Order\n\n1. `A::a`: first\n2. `B::b`: second\n\n## Edges\n\n```text\nA::a -> B::b\nB::b -> A::a\nC::c -> A::a\n```\n";
-    let found = violations(&order_of(text), &edges_of(text));
-    assert_eq!(
-        found,
-        [
-            "B::b -> A::a is against the order",
-            "C::c has no place in the order"
-        ]
+fn two_swapped_entries_are_caught() {
+    let text = std::fs::read_to_string(page()).expect("engine/LOCKS.md is there");
+    let (outer, inner) = ("`store::Store::sync`", "`store::Store::state`");
+    let parts = text.split(outer).map(|part| part.replace(inner, outer));
+    let found = order_findings(&parts.collect::<Vec<_>>().join(inner));
+
+    let expected = "Store::state` is acquired while `interlock_engine::store::Store::sync` is held, \
+                    against the order at LOCKS.md:";
+    assert!(!found.is_empty());
+    assert!(
+        found.iter().all(|line| line.contains(expected)),
+        "{found:#?}"
     );
 }
