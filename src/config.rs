@@ -2,7 +2,7 @@
 //! failure threshold, the user's library models, orders of calls and of locks, and the tests that
 //! `cargo interlock model` runs.
 
-mod lock_orders;
+pub(crate) mod lock_orders;
 mod locks_page;
 
 use std::collections::BTreeMap;

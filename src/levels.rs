@@ -10,6 +10,7 @@ use interlock_source::{Membership, Sources, Workspace};
 
 use crate::args::{ExtentArgs, LevelArgs};
 use crate::baseline::places;
+use crate::config::lock_orders::refuse_in_member;
 use crate::config::{Settings, levels_of_member, suggestion};
 use crate::exit_code::UsageError;
 
@@ -164,6 +165,9 @@ pub(crate) fn of_packages(
     for package in packages {
         // The root package's table is already the workspace's configuration.
         let is_member = package.manifest.parent() != Some(&sources.project.root);
+        if is_member && package.membership == Membership::Member {
+            refuse_in_member(&package.manifest)?;
+        }
         let own = is_member
             .then(|| levels_of_member(&package.manifest))
             .transpose()?;

@@ -29,8 +29,8 @@ pub struct HeldAt {
     pub own: Vec<Held>,
     /// The guards that the body received as arguments and still holds.
     pub given: Vec<GivenGuard>,
-    /// The guards that the body obtains in the rest of the line.
-    pub acquired: Vec<Held>,
+    /// The guards that the body also holds somewhere in the rest of the line.
+    pub later: Vec<Held>,
     /// The guards that callers hold, the most certain and nearest first.
     pub by_callers: Vec<HeldByCaller>,
     /// The number of calls that are known to run the body.
@@ -71,7 +71,7 @@ pub enum HeldAtError {
     #[error("the file has only {0} lines")]
     PastEnd(usize),
     /// The position is in no function.
-    #[error("it is in no function body; for code in a macro definition, ask at the macro's call")]
+    #[error("it is in no function body; for a macro that expands to expressions, ask at its call")]
     NoFunction,
     /// The position is in test code, which was not loaded.
     #[error("it is test code, which is analysed only with `--all-targets`")]
@@ -83,7 +83,7 @@ pub enum HeldAtError {
     #[error("this part of the file was not read: {0}")]
     Unparsed(String),
     /// No path through this function reaches the position.
-    #[error("no path through `{0}` reaches it")]
+    #[error("no path through `{0}` reaches it: each jumps away, returns or panics before")]
     Unreachable(Name),
 }
 

@@ -62,6 +62,27 @@ pub(super) fn read(
     Ok(orders)
 }
 
+/// Fails if a member's manifest declares a lock order, because nothing would read it there.
+pub(crate) fn refuse_in_member(manifest: &Path) -> Result<(), UsageError> {
+    let text = std::fs::read_to_string(manifest).ok();
+    let text = text.filter(|text| text.contains("lock-order"));
+    let table: toml::Table = text.and_then(|text| text.parse().ok()).unwrap_or_default();
+    let declared = || {
+        table
+            .get("package")?
+            .get("metadata")?
+            .get("interlock")?
+            .get("lock-order")
+    };
+    match declared() {
+        None => Ok(()),
+        Some(_) => Err(UsageError(format!(
+            "{}: a member cannot declare a lock order: move it to the workspace's configuration",
+            manifest.display()
+        ))),
+    }
+}
+
 /// The offsets of a text's line breaks.
 pub(super) struct Lines(Vec<usize>);
 

@@ -13,7 +13,7 @@ const PUBLISHED: &[(&str, u64, &str)] = &[
     ("check-1.json", 1, "ba24cf799717d2854b07e906e890b24c"),
     ("graph-1.json", 1, "b69e9eae6852df8132b2e6846e6a06ed"),
     ("graph-change-1.json", 1, "f2e56ef1f6dffd41cddd4c48951a8ef1"),
-    ("held-at-1.json", 1, "687d6e6a6c93516a9d31178b04c59d40"),
+    ("held-at-1.json", 1, "01ff21fb04632173ebc55801f3d58a75"),
     ("model-1.json", 1, "8a764f19d5416a636f498605584ec599"),
 ];
 

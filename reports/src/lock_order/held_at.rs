@@ -38,7 +38,7 @@ struct AnswerObject<'a> {
     kind: &'static str,
     held: Vec<GuardObject<'a>>,
     given: Vec<GivenObject<'a>>,
-    acquired: Vec<GuardObject<'a>>,
+    later: Vec<GuardObject<'a>>,
     calls: usize,
     callers: Vec<CallerObject<'a>>,
     notes: Vec<NoteObject<'a>>,
@@ -117,7 +117,7 @@ fn answer_object<'a>(answer: &'a HeldAt, workspace: &'a Workspace) -> AnswerObje
         },
         held: guards(&answer.own),
         given: answer.given.iter().map(given).collect(),
-        acquired: guards(&answer.acquired),
+        later: guards(&answer.later),
         calls: answer.n_calls,
         callers: answer.by_callers.iter().map(caller).collect(),
         notes: notes.collect(),
@@ -152,8 +152,8 @@ fn answer_text(answer: &HeldAt, workspace: &Workspace) -> String {
         push_line(&mut text, 1, &line);
     }
 
-    text.extend((!answer.acquired.is_empty()).then_some("\nacquired later in this line:\n"));
-    for held in &answer.acquired {
+    text.extend((!answer.later.is_empty()).then_some("\nalso held later in this line:\n"));
+    for held in &answer.later {
         push_line(&mut text, 1, &owned(held));
         push_guard(&mut text, 2, held, workspace);
     }

@@ -127,7 +127,8 @@ pub(crate) fn trace_function(index: &Index, id: FnId) -> (Trace, Vec<RawBody>) {
 }
 
 /// Like [`trace_function`], but adds an entry for the inside of each block. It ends before the
-/// block's variables are dropped.
+/// block's variables are dropped. The graph keeps the branches of constant conditions, as it does
+/// for the lints.
 pub(crate) fn trace_with_blocks(index: &Index, id: FnId) -> (Trace, Vec<RawBody>) {
     let trace = Trace {
         blocks: Some(Vec::new()),
@@ -281,7 +282,7 @@ impl Builder<'_> {
 
     /// Returns the constant `bool` value of the last lowered expression, if it has one.
     pub(super) fn last_constant(&self) -> Option<bool> {
-        let trace = self.trace.as_ref()?;
+        let trace = self.trace.as_ref().filter(|it| it.blocks.is_none())?;
         trace.exprs[*trace.exprs[*trace.open.last()?].children.last()?].constant
     }
 

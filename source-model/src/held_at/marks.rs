@@ -95,7 +95,7 @@ pub(super) fn guards_at(
         held_at: HeldAt {
             span: at,
             body,
-            acquired: acquired_in_line(&trace, &solved.marks, at, &own),
+            later: later_in_line(&trace, &solved.marks, at, &own),
             own,
             given: first.given.clone(),
             by_callers: Vec::new(),
@@ -194,31 +194,28 @@ fn merged(marks: &[&Mark]) -> Vec<Held> {
     all
 }
 
-/// Returns the guards that code from `at` to the end of its line obtains. A guard that is moved
-/// into a variable on that line is named after the variable.
-fn acquired_in_line(trace: &Trace, marks: &[Mark], at: Span, before: &[Held]) -> Vec<Held> {
+/// Returns the guards, other than those of `before`, that are held somewhere between `at` and the
+/// end of its line. A guard that moves into a variable there is named after the variable.
+fn later_in_line(trace: &Trace, marks: &[Mark], at: Span, before: &[Held]) -> Vec<Held> {
     let at = at.range.start;
     let mut found: Vec<Held> = Vec::new();
     for mark in marks {
         let expr = &trace.exprs[mark.expr];
-        let (Some(owned), end) = (&mark.owned, expr.span.range.end) else {
-            continue;
+        let position = match Moment::of(mark) {
+            Moment::Before(_) => expr.span.range.start,
+            Moment::After(_) => expr.span.range.end,
         };
-        if end.line != at.line || end <= at {
+        if position.line != at.line || position <= at {
             continue;
         }
 
-        let is_source = matches!(
-            expr.form,
-            Form::Method(_) | Form::Call(_) | Form::Await | Form::Macro { .. }
-        );
+        // The end of a branching construct also has the guards of branches in other lines.
+        let is_reached_from_here = expr.span.range.start.line == at.line
+            || matches!(expr.form, Form::Method(_) | Form::Call(_) | Form::Await);
         for guard in &mark.guards {
             if let Some(known) = found.iter_mut().find(|known| is_same(known, guard)) {
                 known.variable = known.variable.or(guard.variable);
-            } else if is_source
-                && owned.contains(&guard.acquisition)
-                && !before.iter().any(|known| is_same(known, guard))
-            {
+            } else if is_reached_from_here && !before.iter().any(|known| is_same(known, guard)) {
                 found.push(guard.clone());
             }
         }

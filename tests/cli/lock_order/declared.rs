@@ -139,6 +139,14 @@ fn a_page_counts_once_it_is_named_and_prefers_its_own_package() {
     scratch
         .run(&["check"])
         .assert_exit(2, "LOCKS.md:1: there is no heading");
+
+    let member = "[package]\nname = 'two'\n[[package.metadata.interlock.lock-order]]\n";
+    scratch
+        .write("Cargo.toml", members)
+        .write("two/Cargo.toml", member);
+    scratch
+        .run(&["check"])
+        .assert_exit(2, "a member cannot declare");
 }
 
 #[test]

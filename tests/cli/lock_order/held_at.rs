@@ -7,7 +7,7 @@ use crate::harness::{Scratch, interlock_in};
 use crate::schemas::{closed, validate};
 
 /// Checks each line that ends in `//=` and the expected guards: `a` if the function holds the lock
-/// on every path, `a?` on some, `+a` if the line acquires it, `^a` if a caller holds it, `^a~` if
+/// on every path, `a?` on some, `+a` if it does later in the line, `^a` if a caller holds it, `^a~` if
 /// that needs an assumption, and `given` for a guard that the caller passed.
 #[track_caller]
 fn check(methods: &str) {
@@ -26,7 +26,7 @@ fn check(methods: &str) {
         let answer = workspace.held_at(FileId(0), line, None).unwrap().remove(0);
         let mut found: Vec<String> = answer.own.iter().map(name).collect();
         found.extend(answer.given.iter().map(|_| "given".to_owned()));
-        found.extend(answer.acquired.iter().map(|it| format!("+{}", name(it))));
+        found.extend(answer.later.iter().map(|it| format!("+{}", name(it))));
         found.extend(answer.by_callers.iter().map(|it| {
             let doubt = if it.assumption.is_some() { "~" } else { "" };
             format!("^{}{doubt}", name(&it.held))
@@ -52,12 +52,26 @@ fn every_line_of_a_body_has_its_guards() {
     if n > 1 {                                      //= a
         drop(a);                                    //= a
         x += 1;                                     //=
-    } else {                                        //=
+    } else {                                        //= +a
         x += 2;                                     //= a
     }                                               //= a
     x += *self.c.lock().unwrap();                   //= a? +c
                                                     //= a?
 }                                                   //= a?
+",
+    );
+}
+
+#[test]
+fn a_line_behind_a_constant_condition_has_an_answer() {
+    check(
+        "pub fn f(&self) {
+    let _a = self.a.lock();
+    debug_assert!(false);
+    if false {                                      //= a
+        let _n = 1;                                 //= a
+    }
+}
 ",
     );
 }
@@ -80,6 +94,8 @@ fn temporaries_live_through_their_construct() {
         .pow(                                       //= b
             2,                                      //= b
         );                                          //= b
+    *self.a.lock().unwrap() =                       //= +b +a
+        *self.b.lock().unwrap();                    //= +b
     while *self.c.lock().unwrap() > n {             //= +c
         let _n = n;                                 //=
     }
@@ -186,7 +202,7 @@ fn the_answer_names_variables_places_and_calls() {
     validate(closed("held-at-1.json"), &run.out).unwrap();
     let document: serde_json::Value = serde_json::from_str(&run.out).unwrap();
     let answer = &document["answers"][0];
-    assert_eq!(answer["acquired"][0]["variable"], "second");
+    assert_eq!(answer["later"][0]["variable"], "second");
     assert_eq!(answer["callers"][0]["guard"]["lock"], "sample::S::a");
 }
 
