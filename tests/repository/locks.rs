@@ -149,8 +149,7 @@ fn two_swapped_entries_are_caught() {
     let parts = text.split(outer).map(|part| part.replace(inner, outer));
     let found = order_findings(&parts.collect::<Vec<_>>().join(inner));
 
-    let expected = "Store::state` is acquired while `interlock_engine::store::Store::sync` is held, \
-                    against the order at LOCKS.md:";
+    let expected = "`Store::state` is acquired while `Store::sync` is held, against the order";
     assert!(!found.is_empty());
     assert!(
         found.iter().all(|line| line.contains(expected)),
