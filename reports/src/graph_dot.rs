@@ -14,7 +14,9 @@ use crate::visible::visible_line;
 #[must_use]
 pub fn graph_dot(graph: &LockGraph, cycles: &[Cycle], files: &dyn Files) -> String {
     let in_cycle = edges_in_cycles(graph, cycles);
-    let mut text = String::from("digraph locks {\n  node [fontname=\"monospace\"];\n");
+    // Names are wide and flat, so a rank is far shorter as a column than as a row.
+    let mut text =
+        String::from("digraph locks {\n  rankdir=LR;\n  node [fontname=\"monospace\"];\n");
     text.push_str("  edge [fontname=\"monospace\"];\n");
     for (node_idx, (node, name)) in graph.nodes.iter().zip(node_names(graph)).enumerate() {
         let is_red = touches_cycle(graph, &in_cycle, node_idx);
@@ -99,7 +101,7 @@ fn edge_tooltip(edge: &Edge, files: &dyn Files) -> String {
 }
 
 /// Returns `true` if the guard is held on every path and the acquisition depends on no assumption.
-fn is_certain(edge: &Edge) -> bool {
+pub(crate) fn is_certain(edge: &Edge) -> bool {
     edge.held.must && edge.acquired.assumed.is_none()
 }
 
@@ -121,7 +123,8 @@ fn shape(family: LockFamily) -> &'static str {
     }
 }
 
-fn mode(mode: Mode) -> &'static str {
+/// Returns the word for a lock mode.
+pub(crate) fn mode(mode: Mode) -> &'static str {
     match mode {
         Mode::Shared => "shared",
         Mode::Exclusive => "exclusive",

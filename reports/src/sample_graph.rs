@@ -1,4 +1,6 @@
-//! A hand-written lock graph with one cycle in the sample's files, for testing the renderers.
+//! Lock graphs in the sample's files, for testing the renderers.
+
+use std::collections::BTreeSet;
 
 use interlock_lockgraph::{Cycle, Edge, LockGraph, Node};
 use interlock_source::{
@@ -147,4 +149,39 @@ pub(crate) fn graph() -> LockGraph {
 
 pub(crate) fn cycles() -> Vec<Cycle> {
     vec![Cycle { edges: vec![0, 1] }]
+}
+
+/// Returns a graph of `n_locks` mutexes with an edge for each pair of two different locks.
+pub(crate) fn graph_of(
+    n_locks: usize,
+    pairs: impl IntoIterator<Item = (usize, usize)>,
+) -> LockGraph {
+    let lock = |at: usize| class("mycrate::Locks", &format!("lock_{at:04}"));
+    let nodes: Vec<Node> = (0..n_locks)
+        .map(|at| node(lock(at), LockFamily::Mutex, "std::sync::Mutex"))
+        .collect();
+    let pairs: BTreeSet<_> = pairs.into_iter().filter(|(from, to)| from != to).collect();
+    let edges = pairs.into_iter().map(|(from, to)| Edge {
+        from,
+        to,
+        ..through_a_call(&[nodes[from].clone(), nodes[to].clone()])
+    });
+    let edges = edges.collect();
+    LockGraph { nodes, edges }
+}
+
+/// Returns a graph with at most `n_edges` random edges. Most follow one order, as in real code.
+pub(crate) fn random_graph(seed: u64, n_locks: usize, n_edges: usize) -> LockGraph {
+    let mut state = seed;
+    let mut below = |n: usize| {
+        state = state
+            .wrapping_mul(6_364_136_223_846_793_005)
+            .wrapping_add(1);
+        (state >> 33) as usize % n
+    };
+    let pairs = (0..n_edges).map(|_| match (below(n_locks), below(n_locks), below(4)) {
+        (a, b, 0) => (a, b),
+        (a, b, _) => (a.min(b), a.max(b)),
+    });
+    graph_of(n_locks, pairs)
 }

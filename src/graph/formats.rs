@@ -2,7 +2,7 @@
 
 use clap::ValueEnum;
 use interlock_lockgraph::LockGraph;
-use interlock_reports::{Heading, graph_dot, graph_json};
+use interlock_reports::{Heading, graph_dot, graph_html, graph_json, graph_mermaid, graph_svg};
 use interlock_source::Workspace;
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
@@ -12,6 +12,12 @@ pub(crate) enum GraphFormat {
     Dot,
     /// JSON, with call chains and cycles
     Json,
+    /// A page to search and zoom, with the call chain of each edge
+    Html,
+    /// A picture that needs no Graphviz
+    Svg,
+    /// A Mermaid flowchart, for Markdown
+    Mermaid,
 }
 
 /// Renders the graph with its cycles.
@@ -24,5 +30,8 @@ pub(super) fn render(format: GraphFormat, graph: &LockGraph, workspace: &Workspa
     match format {
         GraphFormat::Dot => graph_dot(graph, &cycles, workspace),
         GraphFormat::Json => graph_json(graph, &cycles, heading, workspace),
+        GraphFormat::Html => graph_html(graph, &cycles, heading, workspace),
+        GraphFormat::Svg => graph_svg(graph, &cycles, heading),
+        GraphFormat::Mermaid => graph_mermaid(graph, &cycles),
     }
 }

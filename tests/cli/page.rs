@@ -1,1 +1,126 @@
 //! Tests of the HTML page and the drawings.
+
+#[cfg(unix)]
+mod chromium;
+#[cfg(unix)]
+mod in_browser;
+
+use crate::harness::Scratch;
+
+/// Source text that would end an element or an attribute, or reverse the text after it.
+const HOSTILE: &str = "</script></template><img src=x onerror=\"alert('x')\"> \u{202e} <!--";
+
+/// A cycle that can deadlock, a cycle that cannot, an edge outside both, and a lock without edges.
+const BANK: &str = "\
+use std::sync::Mutex;
+
+pub struct Bank {
+    accounts: Mutex<u8>,
+    journal: Mutex<u8>,
+    rates: Mutex<u8>,
+    clock: Mutex<u8>,
+    motto: Mutex<u8>,
+}
+
+impl Bank {
+    pub fn transfer(&self) {
+        let _accounts = self.accounts.lock().unwrap();
+        self.record(); // HOSTILE
+    }
+
+    fn record(&self) {
+        *self.journal.lock().unwrap() += 1;
+    }
+
+    pub fn audit(&self) {
+        let _journal = self.journal.lock().unwrap();
+        let _accounts = self.accounts.lock().unwrap();
+    }
+
+    pub fn tick(&self) {
+        *self.motto.lock().unwrap() = 1;
+        let _rates = self.rates.lock().unwrap();
+        let _clock = self.clock.lock().unwrap();
+    }
+}
+
+pub struct Pair {
+    left: Mutex<u8>,
+    right: Mutex<u8>,
+}
+
+impl Pair {
+    pub fn forth(&mut self) {
+        let _left = self.left.lock().unwrap();
+        let _right = self.right.lock().unwrap();
+    }
+
+    pub fn back(&mut self) {
+        let _right = self.right.lock().unwrap();
+        let _left = self.left.lock().unwrap();
+    }
+}
+";
+
+/// Writes the bank, with hostile text in its source and, where possible, in its file's name.
+fn bank(name: &str) -> Scratch {
+    let file = if cfg!(unix) {
+        "<img src=x>'&.rs"
+    } else {
+        "bank.rs"
+    };
+    let scratch = Scratch::new(&format!("page-{name}"));
+    scratch
+        .package(&format!("#[path = \"{file}\"]\npub mod bank;\n"))
+        .write(&format!("src/{file}"), BANK.replace("HOSTILE", HOSTILE));
+    scratch
+}
+
+#[test]
+fn every_drawing_is_the_same_each_time_and_keeps_hostile_text_out() {
+    let scratch = bank("formats");
+    for (arguments, code) in [
+        (["graph", "--format", "html"], 0),
+        (["graph", "--format", "svg"], 0),
+        (["graph", "--format", "mermaid"], 0),
+        (["check", "--message-format", "html"], 1),
+    ] {
+        let run = scratch.run(&arguments);
+        run.assert_exit(code, "6 locks, 5 arrows, 2 cycles")
+            .assert_exit(code, "Not drawn: 1 lock without edges");
+        assert_eq!(run.out, scratch.run(&arguments).out);
+        for hostile in ["<img", "<!--", "\u{202e}"] {
+            assert!(!run.out.contains(hostile), "{arguments:?}: {hostile}");
+        }
+    }
+}
+
+#[test]
+fn a_focus_narrows_the_drawing() {
+    bank("focus")
+        .run(&["graph", "--format", "svg", "--focus", "Bank::rates"])
+        .assert_exit(0, "2 locks, 1 arrow, 0 cycles");
+}
+
+#[test]
+fn a_graph_of_three_thousand_locks_keeps_its_cycle_and_counts_the_rest() {
+    let mut source = String::from("use std::sync::Mutex;\n");
+    for lock in 0..3_000 {
+        source += &format!("static L{lock}: Mutex<u8> = Mutex::new(0);\n");
+    }
+    let tree = (1..3_000).map(|lock| (lock / 8, lock));
+    for (outer, inner) in tree.chain([(2_998, 2_999), (2_999, 2_998)]) {
+        source += &format!(
+            "pub fn f{outer}_{inner}() {{ let _a = L{outer}.lock(); let _b = L{inner}.lock(); }}\n"
+        );
+    }
+    let scratch = Scratch::new("page-large");
+    scratch.package(&source);
+
+    for (format, omitted) in [("svg", "2600 locks"), ("mermaid", "2880 locks")] {
+        let run = scratch.run(&["graph", "--format", format]);
+        for text in ["arrows, 1 cycle.", "L2999", omitted, "graph --focus LOCK"] {
+            run.assert_exit(0, text);
+        }
+    }
+}
