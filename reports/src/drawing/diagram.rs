@@ -95,7 +95,7 @@ impl<'a> Diagram<'a> {
         }
         if arrows.iter().any(|arrow| arrow.in_ring && !arrow.in_cycle) {
             omissions.push(
-                "A ring is no cycle if it meets at a lock that is only read, or has a common outer lock."
+                "A loop is not counted as a cycle if it meets in two reads, or has a common outer lock."
                     .to_owned(),
             );
         }

@@ -49,7 +49,7 @@ pub(super) fn centres(cells: &[Cell]) -> Vec<f64> {
     centre.iter().map(|y| y - top).collect()
 }
 
-/// Lists the cells of each column in the order of a depth-first walk, which keeps a branch together.
+/// Lists the cells of each column in depth-first order, which keeps a branch together.
 fn depth_first_columns(cells: &[Cell]) -> Vec<Vec<usize>> {
     let n_columns = cells.iter().map(|cell| cell.column_idx + 1).max();
     let mut columns = vec![Vec::new(); n_columns.unwrap_or(0)];

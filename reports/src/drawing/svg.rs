@@ -27,6 +27,12 @@ pub(crate) const STYLE: &str = concat!(include_str!("colours.css"), include_str!
 /// The number of locks above which the cycles are repeated on their own, at the top.
 const N_LOCKS_FEW: usize = 20;
 
+/// The number of arrows above which cycles that share locks are drawn one by one.
+const N_ARROWS_TANGLED: usize = 16;
+
+/// The maximum number of cycles that are drawn one by one.
+const N_CYCLES_ALONE: usize = 24;
+
 /// The maximum number of characters in a name on hover.
 pub(crate) const N_NAME_CHARS_MAX: usize = 200;
 
@@ -81,15 +87,8 @@ pub(crate) fn picture(diagram: &Diagram<'_>, is_wanted: impl Fn(&Arrow) -> bool)
     let in_cycles = diagram.arrows.iter().filter(|arrow| arrow.in_cycle);
     let in_cycles: BTreeSet<usize> = in_cycles.flat_map(|it| [it.from, it.to]).collect();
 
-    let mut bands = vec![(None, groups(diagram, &widths, is_wanted))];
-    if diagram.locks.len() > N_LOCKS_FEW && (1..diagram.locks.len()).contains(&in_cycles.len()) {
-        bands[0].0 = Some("The whole order, including the cycles");
-        let cycles = groups(diagram, &widths, |arrow| arrow.in_cycle);
-        bands.insert(0, (Some("Cycles"), cycles));
-    }
-
     let (mut elements, mut width, mut top) = (String::new(), 0, MARGIN);
-    for (title, groups) in bands {
+    for (title, groups) in bands(diagram, &widths, is_wanted) {
         if let Some(title) = title {
             let y = top + 12;
             elements += &format!("<text class=\"band\" x=\"{MARGIN}\" y=\"{y}\">{title}</text>\n");
@@ -114,6 +113,32 @@ pub(crate) fn picture(diagram: &Diagram<'_>, is_wanted: impl Fn(&Arrow) -> bool)
         width: width + 2 * MARGIN,
         height: top,
     }
+}
+
+/// Lays out the whole diagram. Unless it is small, its cycles come first, under their own title.
+fn bands(
+    diagram: &Diagram<'_>,
+    widths: &[i32],
+    is_wanted: impl Fn(&Arrow) -> bool,
+) -> Vec<(Option<&'static str>, Vec<Group>)> {
+    let whole = groups(diagram, widths, is_wanted);
+    let is_small = diagram.locks.len() <= N_LOCKS_FEW;
+    let is_tangle = |group: &Group| group.routes.len() > N_ARROWS_TANGLED;
+    let cycles = groups(diagram, widths, |arrow| arrow.in_cycle);
+
+    let first = if diagram.cycles.len() > 1 && cycles.iter().any(is_tangle) {
+        let alone = |cycle: &&Cycle| {
+            let is_part = |arrow: &Arrow| cycle.edges.iter().any(|it| arrow.edges.contains(it));
+            groups(diagram, widths, is_part)
+        };
+        let shortest = diagram.cycles.iter().take(N_CYCLES_ALONE).flat_map(alone);
+        (Some("The shortest cycles"), shortest.collect())
+    } else if is_small || diagram.cycles.is_empty() {
+        return vec![(None, whole)];
+    } else {
+        (Some("Cycles"), cycles)
+    };
+    vec![first, (Some("Lock order, including the cycles"), whole)]
 }
 
 fn label(name: &str) -> Label {
@@ -231,6 +256,21 @@ mod tests {
         let svg = graph_svg(&graph_of(10, pairs), &[], HEADING);
         assert_eq!(svg.matches("data-arrow").count(), 9);
         assert!(svg.contains("Hidden: 36 arrows that a longer path implies."));
+    }
+
+    #[test]
+    fn a_large_picture_starts_with_its_cycles() {
+        let n_red_first = |graph: LockGraph| {
+            let svg = graph_svg(&graph, &graph.cycles(), HEADING);
+            let (first, _) = svg.split_once("including the cycles").unwrap();
+            assert!(!first.contains("\"lock\""));
+            first.matches("\"lock cycle\"").count()
+        };
+        let chain = (0..30).map(|lock| (lock, lock + 1));
+        assert_eq!(n_red_first(graph_of(31, chain.clone().chain([(9, 7)]))), 3);
+
+        let tangle = chain.flat_map(|(a, b)| [(a, b), (b, a)]);
+        assert_eq!(n_red_first(graph_of(31, tangle)), 2 * N_CYCLES_ALONE);
     }
 
     #[test]

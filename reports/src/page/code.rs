@@ -29,9 +29,9 @@ impl<'a> Excerpts<'a> {
         }
     }
 
-    /// Returns `file:line` as escaped text.
+    /// Returns `file:line` as markup, which may break after a slash.
     pub(super) fn location(&self, span: Span) -> String {
-        let path = escaped(self.files.path(span.file));
+        let path = escaped(self.files.path(span.file)).replace('/', "/<wbr>");
         format!("{path}:{}", span.range.start.line)
     }
 

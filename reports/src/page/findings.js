@@ -22,4 +22,3 @@ function revealFinding(finding) {
   finding.querySelector("summary").focus();
   finding.scrollIntoView();
 }
-

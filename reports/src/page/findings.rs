@@ -69,7 +69,7 @@ fn introduction(report: &Report, witnesses: &FindingWitnesses) -> String {
     }
     let mut markup = include_str!("findings_tools.html").to_owned();
     if witnesses.is_empty() {
-        markup += "<p class=\"remark\">This page has no witnesses. For each finding about a wait, \
+        markup += "<p class=\"remark\">This page has no witnesses. For findings of deadlocks, \
                    <code>check --witness</code> searches for an interleaving that gets stuck.</p>\n";
     }
     markup

@@ -1,7 +1,7 @@
 // Keeps the picture and the panel in step with the search, the filter and the selection.
 
-// The smallest scale at which labels can be read.
-const READABLE = 0.9;
+// Returns the smallest scale at which labels can be read. A phone is held closer than a screen.
+const readableScale = () => (byId("canvas").clientWidth < 500 ? 0.6 : 0.9);
 
 class Explorer {
   // The selections that led to the current one, which is last. Each names a lock, arrow or cycle.
@@ -10,7 +10,8 @@ class Explorer {
   closeUp = undefined;
 
   constructor(data) {
-    for (const lock of Object.values(data.locks)) Object.assign(lock, { incoming: [], outgoing: [] });
+    for (const lock of Object.values(data.locks))
+      Object.assign(lock, { incoming: [], outgoing: [] });
     data.arrows.forEach(({ from, to }, id) => {
       data.locks[from].outgoing.push(id);
       data.locks[to].incoming.push(id);
@@ -44,10 +45,11 @@ class Explorer {
     byId("zoom-out").addEventListener("click", () => this.view.zoom(1 / 1.3));
     byId("zoom-fit").addEventListener("click", () => this.view.fit());
     byId("canvas").addEventListener("click", (event) => {
-      const { lock, arrow } = event.target.closest(".lock, .arrow")?.dataset ?? {};
-      if (this.view.dragged > 5) return;
+      const shape = event.target.closest(".lock, .arrow");
+      if (!shape || this.view.dragged > 5) return;
+      const { lock, arrow } = shape.dataset;
       if (lock) this.select({ lock: Number(lock) });
-      if (arrow) this.select({ arrow: Number(arrow) });
+      if (arrow) this.select({ arrow: Number(arrow) }, shape);
     });
     byId("graph").addEventListener("keydown", (event) => {
       if (event.key === "Escape" && this.trail.length) {
@@ -64,12 +66,13 @@ class Explorer {
     });
   }
 
-  // Shows the whole picture if it is readable so, and otherwise its start, where the cycles are.
+  // Shows the whole picture if it is readable so, and otherwise its cycles or its busiest lock.
   home() {
     this.view.fit();
-    if (this.view.scale >= 0.6) return;
-    this.view.fit(READABLE);
-    if (!this.data.cycles.length) this.view.centre(lockShape(this.matchingLocks()[0] ?? this.data.arrows[0].from));
+    if (this.view.scale >= readableScale() * 0.85) return;
+    this.view.fit(readableScale());
+    const [busiest] = this.matchingLocks();
+    if (!this.data.cycles.length && busiest !== undefined) this.view.centre(lockShape(busiest));
   }
 
   search() {
@@ -79,14 +82,30 @@ class Explorer {
     if (first !== undefined && byId("graph-search").value) this.reveal(lockShape(first));
   }
 
-  select(selection) {
+  // Selects a lock, an arrow or a cycle. `clicked` is its shape, if the mouse chose it.
+  select(selection, clicked) {
     const { x, y, scale } = this.view;
     const buttons = [...byId("panel").querySelectorAll("button")];
     const before = { view: { x, y, scale }, button: buttons.indexOf(document.activeElement) };
     this.trail.push({ ...selection, before });
     this.render();
-    if (selection.cycle !== undefined) this.reveal(lockShape(this.data.cycles[selection.cycle].locks[0]).parentNode);
+
+    if (selection.cycle !== undefined) {
+      const [first] = this.data.cycles[selection.cycle].locks;
+      this.reveal(this.cycleGroup().querySelector(`[data-lock="${first}"]`));
+      this.view.include(this.cycleGroup());
+    } else if (selection.arrow !== undefined) {
+      // The panel has grown, and may cover the arrow.
+      const neighbour = document.querySelector("#close-up .lock.lit:not(.chosen)");
+      this.view.include(neighbour ?? clicked ?? this.cycleGroup().querySelector(".arrow.lit"));
+    }
     byId("panel").focus({ preventScroll: true });
+  }
+
+  // Returns the group of the picture that shows the cycle which was selected last.
+  cycleGroup() {
+    const { cycle } = this.trail.findLast((it) => it.cycle !== undefined);
+    return groupWith(this.data.cycles[cycle].edges.map(([id]) => id));
   }
 
   // Undoes the last selection, and restores the view and the focus.
@@ -98,7 +117,7 @@ class Explorer {
   }
 
   reveal(shape) {
-    this.view.fit(READABLE);
+    this.view.fit(readableScale());
     this.view.centre(shape);
   }
 
@@ -117,7 +136,9 @@ class Explorer {
     const matches = matcher(byId("graph-search").value);
     const paths = (id) => cycles[id].locks.map((lock) => locks[lock].path).join(" ");
     const severity = (id) => ["note", "warn", "deny"].indexOf(cycles[id].finding?.level);
-    return [...cycles.keys()].filter((id) => matches(paths(id))).sort((a, b) => severity(b) - severity(a));
+    return [...cycles.keys()]
+      .filter((id) => matches(paths(id)))
+      .sort((a, b) => severity(b) - severity(a));
   }
 
   render() {
@@ -134,7 +155,10 @@ class Explorer {
       highlight([this.data.arrows[arrow].from, this.data.arrows[arrow].to], [arrow]);
       contents = this.panel.arrow(arrow, edge);
     } else if (cycle !== undefined) {
-      highlight(this.data.cycles[cycle].locks, this.data.cycles[cycle].edges.map(([id]) => id));
+      highlight(
+        this.data.cycles[cycle].locks,
+        this.data.cycles[cycle].edges.map(([id]) => id),
+      );
       contents = this.panel.cycle(cycle);
     } else {
       const locks = this.matchingLocks();
@@ -161,4 +185,3 @@ class Explorer {
     }
   }
 }
-

@@ -75,9 +75,13 @@ class Panel {
       if (edge.assumed) chain.append(remark(`Assumed: ${edge.assumed}.`));
       if (!edge.steps.length) {
         const command = element("code", "", "graph --focus LOCK --format html");
-        chain.append(remark("This chain is left out to keep the page small. ", command, " has it."));
+        chain.append(
+          remark("This chain is left out to keep the page small. ", command, " has it."),
+        );
       }
-      chain.append(element("ol", "steps", ...edge.steps.map((step) => steps[step].cloneNode(true))));
+      chain.append(
+        element("ol", "steps", ...edge.steps.map((step) => steps[step].cloneNode(true))),
+      );
       return chain;
     });
     return [element("h3", "", this.arrowName(id)), ...chains];
@@ -90,7 +94,11 @@ class Panel {
       return remark(`${caution} `, element("code", "", "cargo interlock check"), " examines that.");
     }
     if (!finding) return remark(`No finding on this page reports these locks' order. ${caution}`);
-    const link = element(finding.id ? "a" : "span", "", "A finding reports the order of these locks");
+    const link = element(
+      finding.id ? "a" : "span",
+      "",
+      "A finding reports the order of these locks",
+    );
     if (finding.id) link.href = `#${finding.id}`;
     return element("p", "", element("span", `level ${finding.level}`, finding.level), " ", link);
   }
@@ -119,7 +127,8 @@ class Panel {
     const { locks } = this.data.cycles[id];
     const sign = locks.length === 2 ? "⇄ " : "→ ";
     const rest = locks.slice(1, 4).map((lock) => element("span", "", sign, this.name(lock)));
-    if (locks.length > 4) rest.push(element("span", "", `→ ${counted(locks.length - 4, "more lock")}`));
+    if (locks.length > 4)
+      rest.push(element("span", "", `→ ${counted(locks.length - 4, "more lock")}`));
     return element("span", "ring", this.name(locks[0]), ...rest);
   }
 
@@ -130,7 +139,9 @@ class Panel {
 
   places(arrow) {
     const { edges } = this.data.arrows[arrow];
-    return counted(edges.reduce((sum, edge) => sum + edge.n_places, 0), "place");
+    return counted(
+      edges.reduce((sum, edge) => sum + edge.n_places, 0),
+      "place",
+    );
   }
 }
-

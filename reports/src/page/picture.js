@@ -3,6 +3,12 @@
 const lockShape = (lock) => document.querySelector(`#whole [data-lock="${lock}"]`);
 const arrowShape = (arrow) => document.querySelector(`#whole [data-arrow="${arrow}"]`);
 
+// Returns the first group of the picture that has all the given arrows.
+function groupWith(arrows) {
+  const hasAll = (group) => arrows.every((arrow) => group.querySelector(`[data-arrow="${arrow}"]`));
+  return [...byId("whole").children].find(hasAll);
+}
+
 // Gives each arrow a wide, invisible twin, because a thin line is hard to click.
 function widenArrows() {
   for (const line of document.querySelectorAll("#whole .line")) {
@@ -30,9 +36,10 @@ function drawCloseUp(data, lock, incoming, outgoing) {
   const layer = byId("close-up");
   layer.replaceChildren();
 
-  function addLock(id, x, y) {
+  function addLock(id, x, y, width) {
     const shape = layer.appendChild(lockShape(id).cloneNode(true));
     shape.setAttribute("transform", `translate(${x} ${y - 19})`);
+    shape.querySelector("rect").setAttribute("width", width);
     return shape;
   }
 
@@ -48,18 +55,17 @@ function drawCloseUp(data, lock, incoming, outgoing) {
 
   const gap = 90;
   const rowOf = (at, arrows) => (at - (arrows.length - 1) / 2) * 46;
+  const widest = (arrows, end) => Math.max(...arrows.map((id) => widthOf(data.arrows[id][end])));
+  const [left, middle, right] = [widest(incoming, "from"), widthOf(lock), widest(outgoing, "to")];
   incoming.forEach((id, at) => {
-    const [from, y] = [data.arrows[id].from, rowOf(at, incoming)];
-    addLock(from, -gap - widthOf(from), y);
-    addArrow(id, [-gap, y], [0, 0]);
+    addLock(data.arrows[id].from, -gap - left, rowOf(at, incoming), left);
+    addArrow(id, [-gap, rowOf(at, incoming)], [0, 0]);
   });
   outgoing.forEach((id, at) => {
-    const [x, y] = [widthOf(lock) + gap, rowOf(at, outgoing)];
-    addLock(data.arrows[id].to, x, y);
-    addArrow(id, [widthOf(lock), 0], [x, y]);
+    addLock(data.arrows[id].to, middle + gap, rowOf(at, outgoing), right);
+    addArrow(id, [middle, 0], [middle + gap, rowOf(at, outgoing)]);
   });
-  const centre = addLock(lock, 0, 0);
+  const centre = addLock(lock, 0, 0, middle);
   centre.classList.add("chosen");
   return centre;
 }
-

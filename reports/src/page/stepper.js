@@ -1,7 +1,7 @@
 // Steps through a witness with its buttons, the arrow keys, or a click on a row.
 
 function bindStepper(stepper) {
-  const rows = [...stepper.querySelectorAll("tbody tr")];
+  const rows = [...stepper.querySelectorAll(".trace li")];
   const moments = [...stepper.querySelectorAll(".moment")];
   const [back, next] = stepper.querySelectorAll("button");
   const last = rows.length - 1;
@@ -25,11 +25,12 @@ function bindStepper(stepper) {
   next.addEventListener("click", () => show(current + 1));
   rows.forEach((row, at) => row.addEventListener("click", () => show(at)));
   stepper.addEventListener("keydown", (event) => {
-    const wanted = { ArrowLeft: current - 1, ArrowRight: current + 1, Home: 0, End: last }[event.key];
+    const wanted = { ArrowLeft: current - 1, ArrowRight: current + 1, Home: 0, End: last }[
+      event.key
+    ];
     if (wanted === undefined || event.altKey || event.metaKey) return;
     event.preventDefault();
     show(wanted);
   });
   show(0);
 }
-

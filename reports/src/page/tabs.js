@@ -33,4 +33,3 @@ function matcher(query) {
   const words = query.toLowerCase().split(/\s+/);
   return (text) => words.every((word) => text.toLowerCase().includes(word));
 }
-

@@ -56,12 +56,24 @@ class Viewport {
 
   // Moves an element of the scene to the middle, in each direction in which the scene overflows.
   centre(element) {
-    const [frame, scene, box] = [this.canvas, this.scene, element].map((it) => it.getBoundingClientRect());
+    const [frame, scene, box] = [this.canvas, this.scene, element].map((it) =>
+      it.getBoundingClientRect(),
+    );
     const shift = (start, size) => {
       if (scene[size] <= frame[size]) return 0;
       const wanted = frame[start] + frame[size] / 2 - box[start] - box[size] / 2;
       const gap = frame[start] - scene[start];
       return Math.min(gap + 20, Math.max(gap + frame[size] - scene[size] - 20, wanted));
+    };
+    this.pan(shift("x", "width"), shift("y", "height"));
+  }
+
+  // Pans just enough to show an element, in each direction in which it fits.
+  include(element) {
+    const [frame, box] = [this.canvas, element].map((it) => it.getBoundingClientRect());
+    const shift = (start, size) => {
+      const [gap, slack] = [frame[start] - box[start], frame[size] - box[size]];
+      return slack < 40 ? 0 : Math.min(gap + slack - 20, Math.max(gap + 20, 0));
     };
     this.pan(shift("x", "width"), shift("y", "height"));
   }
@@ -106,4 +118,3 @@ class Viewport {
     action();
   }
 }
-

@@ -1,4 +1,4 @@
-//! A finding's witness as a table of steps. `stepper.js` shows one step's code and state at a time.
+//! A finding's witness as a list of steps. `stepper.js` shows one step's code and state at a time.
 
 use interlock_lints::{FindingWitness, WitnessStep};
 
@@ -32,8 +32,7 @@ pub(super) fn markup(witness: &FindingWitness, excerpts: &Excerpts<'_>) -> Strin
          aria-label=\"Witness. The arrow keys step through it.\">\n\
          <div class=\"controls\">{verdict}<span class=\"scripted\"><output></output>\
          <button>← Back</button><button>Next →</button></span></div>\n{}\
-         <div class=\"run\"><table><thead><tr><th>step</th><th>task</th><th>what</th><th>place</th>\
-         </tr></thead><tbody>\n{rows}</tbody></table>\n\
+         <div class=\"run\"><ol class=\"trace\">\n{rows}</ol>\n\
          <div class=\"scripted\" aria-live=\"polite\">\n{moments}</div></div>\n</div>\n",
         left_out(n_missing, "earlier step")
     )
@@ -43,7 +42,7 @@ fn row(witness: &FindingWitness, step_idx: usize, excerpts: &Excerpts<'_>) -> St
     let step = &witness.steps[step_idx];
     let holders = step.held_by.iter().map(|&holder_idx| {
         let holder = task(witness, witness.steps[holder_idx].task_idx);
-        format!("{holder}, step {}", holder_idx + 1)
+        format!("{holder} at step {}", holder_idx + 1)
     });
     let holders = holders.collect::<Vec<_>>().join("; ");
     let remark = match (step.is_stuck, holders.is_empty()) {
@@ -54,11 +53,11 @@ fn row(witness: &FindingWitness, step_idx: usize, excerpts: &Excerpts<'_>) -> St
     };
     let location = excerpts.location(step.place.span);
     format!(
-        "<tr><td>{}</td><td>{}</td><td>{}{remark}</td><td title=\"{location}\">{}</td></tr>\n",
+        "<li value=\"{}\"><p class=\"who\">{} <small>{}</small></p><p>{}</p>{remark}</li>\n",
         step_idx + 1,
         task(witness, step.task_idx),
-        prose(&step.what),
-        location.rsplit('/').next().unwrap_or_default()
+        location.rsplit("/<wbr>").next().unwrap_or_default(),
+        prose(&step.what)
     )
 }
 
@@ -109,6 +108,7 @@ mod tests {
             tasks: vec!["ping".to_owned(), "<pong>".to_owned()],
             steps: vec![step(0, "a", &[]), step(1, "b", &[]), step(0, "a", &[1])],
             n_states: 9,
+            assumptions: vec!["a writer comes".to_owned()],
         }
     }
 
@@ -120,7 +120,12 @@ mod tests {
     #[test]
     fn a_stuck_step_names_its_holder() {
         let row = row(&witness(), 2, &Excerpts::new(&Sample));
-        assert!(without_tags(&row).contains("&lt;a&gt;stuck: held by &lt;pong&gt;, step 2"));
+        assert!(without_tags(&row).contains("&lt;a&gt;stuck: held by &lt;pong&gt; at step 2"));
+    }
+
+    #[test]
+    fn the_stepper_states_its_assumptions() {
+        assert!(markup(&witness(), &Excerpts::new(&Sample)).contains("if a writer comes"));
     }
 
     #[test]

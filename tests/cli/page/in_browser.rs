@@ -36,7 +36,7 @@ fn the_page_works_in_a_browser() {
     );
     browser.open(&scratch.0.join("page.html"));
     browser.assert_shows(".finding pre", "self.journal.lock()");
-    browser.assert_shows(".witness td", "stuck");
+    browser.assert_shows(".trace li", "stuck");
     browser.assert_shows(".lock.cycle", "accounts");
     assert_eq!(browser.texts("button, input"), [""; 0]);
 
@@ -113,7 +113,7 @@ fn a_cycle_leads_to_its_finding(browser: &mut Chromium) {
 }
 
 fn a_witness_is_stepped_through(browser: &mut Chromium) {
-    let n_steps = browser.texts(".stepper tbody tr").len();
+    let n_steps = browser.texts(".trace li").len();
     browser.assert_shows(".stepper output", &format!("Step 1 of {n_steps}"));
     browser.assert_shows(".state", "has taken no step");
 
@@ -121,13 +121,16 @@ fn a_witness_is_stepped_through(browser: &mut Chromium) {
     browser.assert_shows(".stepper output", "Step 2 of");
     browser.press(&["ArrowRight", "ArrowRight", "ArrowLeft"]);
     browser.assert_shows(".stepper output", "Step 3 of");
-    assert_eq!(browser.texts("tr[aria-current] td")[0], "3");
+    assert_eq!(
+        browser.eval("document.querySelector('.trace [aria-current]').value"),
+        3
+    );
 
     browser.press(&["End", "ArrowRight"]);
     assert_eq!(browser.texts(".moment pre").len(), 1);
     browser.assert_shows(".state li", "holds Bank::accounts and is stuck");
     browser.assert_shows(".state li", "holds Bank::journal and is stuck");
-    browser.assert_shows("tr[aria-current]", "held by");
+    browser.assert_shows(".trace [aria-current]", "held by");
 }
 
 fn findings_are_searched(browser: &mut Chromium) {
