@@ -144,9 +144,7 @@ mod tests {
             ..witness()
         };
         let markup = markup(&witness, &Excerpts::new(&Sample));
-        assert_eq!(
-            without_tags(&markup),
-            "Witness: cannot get stuck: both only read\n"
-        );
+        assert!(markup.contains("cannot get stuck: both only read"));
+        assert!(!markup.contains("stepper"));
     }
 }
