@@ -1,1 +1,384 @@
 //! Explains the dump of a hung process.
+//!
+//! `dump` reads the stacks. `placing` finds the workspace's function for each frame, and `blocking`
+//! the wait in the library frames below them. `reading` lists the acquisitions that fit both, and
+//! the guards of each frame. `blockers` pairs the waits with the guards.
+
+mod blockers;
+mod blocking;
+mod deloxide;
+mod diagnosis;
+mod dump;
+mod gaps;
+mod lines;
+mod naming;
+mod placing;
+mod reading;
+mod sighting;
+mod symbol;
+#[cfg(test)]
+mod tests;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use interlock_lockgraph::LockGraph;
+use interlock_source::{LineCol, LockFamily, Span, TextRange, Workspace};
+
+use self::blockers::{Chosen, described, names};
+pub use self::blocking::HangState;
+pub use self::deloxide::DetectedCycle;
+pub use self::diagnosis::{
+    BlockerKind, DumpGap, Hang, HangBlocker, HangConfidence, HangCycle, HangEdge, HangFrame,
+    HangGuard, HangLock, HangParty, HangSuspension, HangVerdict, HangWait,
+};
+use self::dump::Stack;
+pub use self::dump::{Dump, DumpError, DumpFormat};
+use self::placing::Code;
+use self::reading::{Evidence, Reading};
+use self::sighting::{Called, Sighting};
+use crate::{Config, Finding, Level};
+
+/// Explains a dump of a program that was built from `workspace`.
+///
+/// # Errors
+/// Fails if the dump has too many different stacks.
+pub fn explain_hang(workspace: &Workspace, dump: &Dump) -> Result<Hang, DumpError> {
+    let code = Code::of(workspace);
+    let (sightings, mismatches) = sighting::sightings(&code, &dump.stacks)?;
+    let graph = LockGraph::build(workspace);
+    let findings = all_findings(workspace, &graph);
+
+    let mut evidence: Vec<Evidence<'_>> = sightings
+        .iter()
+        .map(|own| Evidence::of(&code, own))
+        .collect();
+    let earlier: BTreeMap<_, _> = dump
+        .earlier
+        .iter()
+        .map(|own| (identity(own), own))
+        .collect();
+    for (sighting, evidence) in sightings.iter().zip(&mut evidence) {
+        let has_moved = |stack: &&Stack| {
+            let before = earlier.get(&identity(stack));
+            before.is_some_and(|before| !before.is_cut && before.frames != stack.frames)
+        };
+        for reading in &mut evidence.readings {
+            if !mismatches.moved.is_empty() && reading.doubts.is_empty() {
+                reading
+                    .doubts
+                    .push("other frames of the dump do not fit the source");
+            }
+            if sighting.stacks.iter().all(has_moved) {
+                reading
+                    .doubts
+                    .push("it was elsewhere in the dump before, so it may not be stuck");
+            }
+        }
+    }
+    let n_stacks: Vec<usize> = sightings.iter().map(|own| own.stacks.len()).collect();
+    let chosen = blockers::choose(&evidence, &n_stacks, &findings);
+
+    let mut parties: Vec<HangParty> = (0..sightings.len())
+        .map(|party_idx| party(workspace, dump, &sightings[party_idx], &chosen, party_idx))
+        .collect();
+    if gaps::is_cut(dump) || !mismatches.moved.is_empty() {
+        let waits = parties.iter_mut().filter_map(|party| party.wait.as_mut());
+        for blocker in waits.flat_map(|wait| &mut wait.blockers) {
+            blocker.is_certain &=
+                blocker.kind == BlockerKind::Itself && mismatches.moved.is_empty();
+        }
+    }
+    let cycles = blockers::cycles(&parties, |party_idx| {
+        let (sighting, mut best) = (&sightings[party_idx], chosen[party_idx].best.iter());
+        sighting.blocking.is_timed
+            || sighting.stacks[0].is_branch
+            || best.any(|reading| reading.acquisition.family == LockFamily::Semaphore)
+    });
+
+    let shown = |finding: &&Finding| is_shown(finding, &parties, &chosen, &evidence);
+    let formats = dump.stacks.iter().map(|stack| stack.format);
+    let formats = formats.chain(dump.detected.first().map(|_| DumpFormat::Deloxide));
+    let mut hang = Hang {
+        verdict: HangVerdict::Unexplained,
+        formats: formats.collect::<BTreeSet<_>>().into_iter().collect(),
+        findings: findings.iter().filter(shown).cloned().collect(),
+        suspects: Vec::new(),
+        edges: edges(&graph, &parties),
+        parties,
+        cycles,
+        detected: dump.detected.clone(),
+        gaps: Vec::new(),
+    };
+    hang.verdict = verdict(&hang);
+    if hang.findings.is_empty() && hang.parties.iter().all(|party| party.wait.is_none()) {
+        hang.suspects = suspects(findings, &graph, &hang.parties);
+    }
+    hang.gaps = [
+        gaps::of_build(&sightings, dump),
+        gaps::of_source(workspace, &mismatches),
+        gaps::of_text(dump, &hang),
+        gaps::of_waits(&hang),
+    ]
+    .concat();
+    sort_parties(&mut hang);
+    Ok(hang)
+}
+
+/// Returns the findings that may be hangs. A suppression or a level does not keep a bug from
+/// happening, so neither counts.
+fn all_findings(workspace: &Workspace, graph: &LockGraph) -> Vec<Finding> {
+    let report = crate::run(workspace, graph, &Config::default());
+    let suppressed = report.suppressed.into_iter().map(|(finding, _)| finding);
+    let all = report.findings.into_iter().chain(suppressed);
+    all.filter(|finding| finding.lint.level >= Level::Warn)
+        .collect()
+}
+
+fn identity(stack: &Stack) -> (DumpFormat, &str) {
+    (stack.format, &stack.id)
+}
+
+fn party(
+    workspace: &Workspace,
+    dump: &Dump,
+    sighting: &Sighting<'_, '_>,
+    all: &[Chosen],
+    party_idx: usize,
+) -> HangParty {
+    let chosen = &all[party_idx];
+    let id = |stack: &&Stack| match stack.id.as_str() {
+        "" => {
+            let position = dump.stacks.iter().position(|own| std::ptr::eq(own, *stack));
+            format!("#{}", position.unwrap_or_default() + 1)
+        }
+        id => id.to_owned(),
+    };
+    let mut ids: Vec<String> = sighting.stacks.iter().map(id).collect();
+    ids.sort_by(|a, b| (a.len(), a).cmp(&(b.len(), b)));
+    ids.dedup();
+    let name = &sighting.stacks[0].name;
+    let is_common = sighting.stacks.iter().all(|stack| stack.name == *name);
+
+    let lock = |own: &Reading| described(workspace, &own.acquisition, &own.named, &own.place);
+    let wait = chosen.best.first().map(|best| {
+        let blockers = blockers::blockers(workspace, all, party_idx);
+        let mut seen = BTreeSet::from([&best.named.lock().class]);
+        let others = chosen.best.iter().chain(&chosen.others);
+        let others = others.filter(|other| seen.insert(&other.named.lock().class));
+        let doubts: BTreeSet<&str> = chosen
+            .best
+            .iter()
+            .flat_map(|own| &own.doubts)
+            .copied()
+            .collect();
+        let is_held = blockers
+            .iter()
+            .any(|own| own.kind != BlockerKind::QueuedWriter);
+        HangWait {
+            lock: lock(best),
+            confidence: chosen.confidence,
+            doubts: doubts.into_iter().map(str::to_owned).collect(),
+            alternatives: others.map(lock).collect(),
+            suspended: match is_held {
+                true => Vec::new(),
+                false => blockers::suspensions(workspace, best),
+            },
+            blockers,
+        }
+    });
+    let guards = chosen.guards.iter().map(|guard| HangGuard {
+        lock: described(workspace, &guard.acquisition, &guard.named, &guard.since),
+        is_certain: guard.is_sure,
+    });
+    HangParty {
+        is_task: sighting.is_task(),
+        ids,
+        name: name.clone().filter(|_| is_common),
+        state: wait
+            .as_ref()
+            .map_or(sighting.blocking.state, |_| HangState::Lock),
+        inside: sighting.blocking.inside.clone().filter(|_| wait.is_none()),
+        frames: sighting.frames.iter().map(frame).collect(),
+        wait,
+        holds: guards.collect(),
+    }
+}
+
+fn frame(called: &Called<'_, '_>) -> HangFrame {
+    let body = called.own.bodies[0];
+    let line = called.own.line().map(|line| {
+        let start = LineCol {
+            line: line.number,
+            column: line.column.unwrap_or(1),
+        };
+        Span {
+            file: line.file,
+            range: TextRange { start, end: start },
+        }
+    });
+    HangFrame {
+        item: body.item.to_string(),
+        span: line.unwrap_or(body.span),
+        has_line: line.is_some(),
+    }
+}
+
+/// Returns `true` if the finding names a wait of the dump, and the guard that causes it.
+fn is_shown(
+    finding: &Finding,
+    parties: &[HangParty],
+    chosen: &[Chosen],
+    evidence: &[Evidence<'_>],
+) -> bool {
+    let is_at = |span: Span| {
+        let steps = finding.steps.iter().map(|step| step.place.span);
+        let mut spans = steps.chain([finding.primary.span]);
+        spans.any(|own| own.file == span.file && own.range.start.line == span.range.start.line)
+    };
+    parties
+        .iter()
+        .zip(chosen)
+        .zip(evidence)
+        .any(|((party, chosen), evidence)| {
+            let Some(wait) = &party.wait else {
+                let is_endless = matches!(
+                    party.state,
+                    HangState::Channel
+                        | HangState::Join
+                        | HangState::Signal
+                        | HangState::Barrier
+                        | HangState::Once
+                );
+                let level = evidence
+                    .levels
+                    .first()
+                    .filter(|level| level.is_exact || level.points.len() == 1);
+                let mut points = level.iter().flat_map(|level| &level.points);
+                return is_endless && points.any(|(_, point)| is_at(point.span));
+            };
+            let outer = evidence
+                .levels
+                .iter()
+                .skip(1)
+                .flat_map(|level| &level.points);
+            let is_waited = chosen.best.iter().any(|best| names(finding, &best.place))
+                || outer.clone().any(|(_, point)| is_at(point.span));
+            let own = party.holds.iter().map(|guard| &guard.lock);
+            let mut guards = own.chain(wait.blockers.iter().map(|blocker| &blocker.lock));
+            (is_waited && guards.any(|guard| names(finding, &guard.place)))
+                || wait
+                    .suspended
+                    .iter()
+                    .any(|own| names(finding, &own.since) && is_at(own.awaits))
+        })
+}
+
+/// Returns the findings about locks that a dump without a named lock does not rule out.
+fn suspects(mut findings: Vec<Finding>, graph: &LockGraph, parties: &[HangParty]) -> Vec<Finding> {
+    let may_block = parties.is_empty()
+        || parties.iter().any(|party| {
+            let is_blind = matches!(party.state, HangState::Unknown | HangState::Parked);
+            is_blind || party.state == HangState::Lock
+        });
+    let has_tasks = parties
+        .iter()
+        .any(|party| matches!(party.state, HangState::Idle | HangState::Future));
+    let is_async = |lock: &String| {
+        let mut nodes = graph.nodes.iter();
+        nodes.any(|node| {
+            let krate = node.lock_type.split("::").next().unwrap_or_default();
+            ["tokio", "async_lock", "futures"].contains(&krate) && node.class.to_string() == *lock
+        })
+    };
+    findings.retain(|finding| {
+        let mut locks = finding.locks.iter();
+        finding.level >= Level::Warn && locks.any(|lock| may_block || (has_tasks && is_async(lock)))
+    });
+    findings.sort_by_key(|finding| std::cmp::Reverse(finding.level));
+    findings
+}
+
+fn edges(graph: &LockGraph, parties: &[HangParty]) -> Vec<HangEdge> {
+    let class = |node_idx: usize| &graph.nodes[node_idx].class;
+    let known: BTreeSet<_> = graph
+        .edges
+        .iter()
+        .map(|edge| (class(edge.from), class(edge.to)))
+        .collect();
+    let mut edges = BTreeSet::new();
+    for party in parties {
+        let wait = party
+            .wait
+            .iter()
+            .filter(|wait| wait.confidence != HangConfidence::Possible);
+        for to in wait.map(|wait| &wait.lock.class) {
+            let held = party.holds.iter().map(|guard| &guard.lock.class);
+            edges.extend(held.filter(|from| *from != to).map(|from| HangEdge {
+                from: from.clone(),
+                to: to.clone(),
+                is_in_graph: known.contains(&(from, to)),
+            }));
+        }
+    }
+    edges.into_iter().collect()
+}
+
+fn verdict(hang: &Hang) -> HangVerdict {
+    let is_detected = hang.detected.iter().any(|cycle| cycle.is_blocked);
+    if is_detected || hang.cycles.iter().any(|cycle| cycle.is_certain) {
+        HangVerdict::Deadlock
+    } else if !hang.cycles.is_empty() {
+        HangVerdict::ProbableDeadlock
+    } else if !hang.findings.is_empty() || hang.parties.iter().any(|party| party.wait.is_some()) {
+        HangVerdict::Blocked
+    } else {
+        HangVerdict::Unexplained
+    }
+}
+
+/// Puts the parties in the order of their importance.
+fn sort_parties(hang: &mut Hang) {
+    for cycle in &mut hang.cycles {
+        let first_id = |at: &usize| {
+            let id = &hang.parties[cycle.parties[*at]].ids[0];
+            (id.len(), id)
+        };
+        let first = (0..cycle.parties.len()).min_by_key(first_id);
+        cycle.parties.rotate_left(first.unwrap_or_default());
+    }
+    let in_cycles: Vec<usize> = hang
+        .cycles
+        .iter()
+        .flat_map(|own| &own.parties)
+        .copied()
+        .collect();
+    let waits = hang.parties.iter().filter_map(|party| party.wait.as_ref());
+    let blocking: BTreeSet<usize> = waits
+        .flat_map(|wait| &wait.blockers)
+        .map(|own| own.party)
+        .collect();
+
+    let mut sorted: Vec<(usize, HangParty)> = hang.parties.drain(..).enumerate().collect();
+    sorted.sort_by_cached_key(|(party_idx, party)| {
+        let in_cycle = in_cycles.iter().position(|own| own == party_idx);
+        let is_involved = party.state == HangState::Lock || blocking.contains(party_idx);
+        let id = party.ids[0].clone();
+        let rank = (!is_involved, party.frames.is_empty(), party.state);
+        (in_cycle.unwrap_or(usize::MAX), rank, id.len(), id)
+    });
+    let mut positions = vec![0; sorted.len()];
+    for (position, (party_idx, _)) in sorted.iter().enumerate() {
+        positions[*party_idx] = position;
+    }
+    hang.parties = sorted.into_iter().map(|(_, party)| party).collect();
+    let waits = hang
+        .parties
+        .iter_mut()
+        .filter_map(|party| party.wait.as_mut());
+    let blockers = waits
+        .flat_map(|wait| &mut wait.blockers)
+        .map(|blocker| &mut blocker.party);
+    for party_idx in blockers.chain(hang.cycles.iter_mut().flat_map(|cycle| &mut cycle.parties)) {
+        *party_idx = positions[*party_idx];
+    }
+}

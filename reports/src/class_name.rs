@@ -33,7 +33,7 @@ pub(crate) fn node_names(graph: &LockGraph) -> Vec<String> {
 }
 
 /// Returns the name of the declaration without its module path.
-fn short_name(class: &LockClass) -> String {
+pub(crate) fn short_name(class: &LockClass) -> String {
     match class {
         LockClass::Field { owner, field } => format!("{}::{field}", last_segment(owner)),
         LockClass::Static(path) => last_segment(path).to_owned(),

@@ -1,0 +1,337 @@
+//! Chooses the lock that each stack waits for, and finds who keeps it and the cycles of such waits.
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+
+use interlock_source::{
+    Acquisition, LockClass, LockFamily, LockRef, Mode, PointKind, Projection, Workspace,
+};
+
+use super::diagnosis::{
+    BlockerKind, HangBlocker, HangConfidence, HangCycle, HangLock, HangParty, HangSuspension,
+};
+use super::naming::{Named, Sameness};
+use super::reading::{Evidence, Guard, Reading};
+use crate::{Finding, Place};
+
+/// The most locks that may fit a stack equally well. With more, none is named.
+const MAX_TIES: usize = 4;
+
+/// A stack with its readings in order of plausibility.
+pub(super) struct Chosen {
+    /// The readings that fit best.
+    pub(super) best: Vec<Reading>,
+    pub(super) others: Vec<Reading>,
+    pub(super) guards: Vec<Guard>,
+    pub(super) confidence: HangConfidence,
+    pub(super) n_stacks: usize,
+}
+
+/// Ranks the readings of each stack. A lock that some stack may hold fits better than one that none
+/// does, and a place that a finding names better than another.
+pub(super) fn choose(
+    evidence: &[Evidence<'_>],
+    n_stacks: &[usize],
+    findings: &[Finding],
+) -> Vec<Chosen> {
+    let mut holders: BTreeMap<&LockClass, BTreeSet<usize>> = BTreeMap::new();
+    for (party_idx, own) in evidence.iter().enumerate() {
+        let inner = own.readings.iter().flat_map(|reading| &reading.guards);
+        for guard in own.guards.iter().chain(inner) {
+            let class = &guard.named.lock().class;
+            holders.entry(class).or_default().insert(party_idx);
+        }
+    }
+
+    let chosen = evidence.iter().enumerate().map(|(party_idx, own)| {
+        let score = |reading: &Reading| {
+            let class = &reading.named.lock().class;
+            let guards = || reading.guards.iter().chain(&own.guards);
+            let is_other = |other: &usize| *other != party_idx || n_stacks[party_idx] > 1;
+            let is_held = holders
+                .get(class)
+                .is_some_and(|all| all.iter().any(is_other))
+                || guards().any(|guard| guard.named.lock().class == *class);
+            let is_found = findings.iter().any(|finding| {
+                names(finding, &reading.place) && guards().any(|guard| names(finding, &guard.since))
+            });
+            (is_held, is_found)
+        };
+        let scores: Vec<(bool, bool)> = own.readings.iter().map(score).collect();
+        let (mut best, mut others) = (Vec::new(), Vec::new());
+        for (reading, score) in own.readings.iter().zip(&scores) {
+            match Some(score) == scores.iter().max() {
+                true => best.push(reading.clone()),
+                false => others.push(reading.clone()),
+            }
+        }
+        Chosen::new(best, others, own.guards.clone(), n_stacks[party_idx])
+    });
+    chosen.collect()
+}
+
+/// Returns `true` if a step of the finding begins at the place.
+pub(super) fn names(finding: &Finding, place: &Place) -> bool {
+    let steps = finding.steps.iter().map(|step| &step.place);
+    let mut spans = steps.chain([&finding.primary]).map(|own| own.span);
+    spans.any(|span| span.file == place.span.file && span.range.start == place.span.range.start)
+}
+
+impl Chosen {
+    fn new(
+        mut best: Vec<Reading>,
+        mut others: Vec<Reading>,
+        mut guards: Vec<Guard>,
+        n_stacks: usize,
+    ) -> Chosen {
+        let classes: BTreeSet<&LockClass> =
+            best.iter().map(|own| &own.named.lock().class).collect();
+        let is_doubted = best.iter().any(|reading| !reading.doubts.is_empty());
+        let n_classes = classes.len();
+        let confidence = match n_classes {
+            1 if !is_doubted && others.is_empty() => HangConfidence::Certain,
+            1 => HangConfidence::Probable,
+            _ => HangConfidence::Possible,
+        };
+        if n_classes > MAX_TIES {
+            best.clear();
+            others.clear();
+        }
+
+        let is_same = |a: &Guard, b: &Guard| a.since == b.since && a.named.lock() == b.named.lock();
+        let inner = best.iter().flat_map(|reading| &reading.guards);
+        let inner = inner.map(|guard| {
+            let has_it = |reading: &Reading| reading.guards.iter().any(|own| is_same(own, guard));
+            Guard {
+                is_sure: guard.is_sure && best.iter().chain(&others).all(has_it),
+                ..guard.clone()
+            }
+        });
+        guards.splice(0..0, inner);
+        // A closure's frame and its caller's may both list a guard.
+        let mut seen = BTreeSet::new();
+        guards.retain(|guard| seen.insert((guard.since.span, guard.named.lock().class.clone())));
+        Chosen {
+            best,
+            others,
+            guards,
+            confidence,
+            n_stacks,
+        }
+    }
+}
+
+/// Describes a lock and a place that acquires it.
+pub(super) fn described(
+    workspace: &Workspace,
+    acquisition: &Acquisition,
+    named: &Named,
+    place: &Place,
+) -> HangLock {
+    let class = named.lock().class.clone();
+    HangLock {
+        expression: named.expression().filter(|_| workspace.is_wrapper(&class)),
+        class,
+        lock_type: acquisition.lock_type.to_string(),
+        mode: acquisition.mode,
+        place: place.clone(),
+    }
+}
+
+fn may_be_one(workspace: &Workspace, a: &LockRef, b: &LockRef) -> bool {
+    a.class == b.class || workspace.may_be_one_lock(a, b)
+}
+
+fn excludes(held: &Acquisition, wanted: &Acquisition) -> bool {
+    held.mode == Mode::Exclusive
+        || wanted.mode == Mode::Exclusive
+        || wanted.family == LockFamily::Semaphore
+        || (held.upgradable && wanted.upgradable)
+}
+
+/// Returns the parties that keep the lock from the one at `party_idx`. Certainty presumes that the
+/// dump has every stack.
+pub(super) fn blockers(
+    workspace: &Workspace,
+    all: &[Chosen],
+    party_idx: usize,
+) -> Vec<HangBlocker> {
+    let own = &all[party_idx];
+    let Some(wanted) = own.best.first() else {
+        return Vec::new();
+    };
+    let lock = wanted.named.lock();
+    let guards = all.iter().enumerate();
+    let guards = guards.flat_map(|(idx, other)| other.guards.iter().map(move |guard| (idx, guard)));
+    let mut held: Vec<(usize, &Guard)> = guards
+        .filter(|(_, guard)| may_be_one(workspace, guard.named.lock(), lock))
+        .filter(|(_, guard)| excludes(&guard.acquisition, &wanted.acquisition))
+        .filter(|(idx, _)| *idx != party_idx || !wanted.acquisition.reentrant || own.n_stacks > 1)
+        .collect();
+    if let Some(container) = wanted
+        .named
+        .container()
+        .filter(|_| workspace.is_wrapper(&lock.class))
+        && held
+            .iter()
+            .any(|(_, guard)| guard.named.container() == Some(container))
+    {
+        held.retain(|(_, guard)| guard.named.container().is_none_or(|own| own == container));
+    }
+    if held.is_empty() {
+        return queued_writers(workspace, all, party_idx);
+    }
+
+    let sameness = |idx: usize, guard: &Guard| match idx == party_idx {
+        true => wanted.named.sameness(&guard.named),
+        false => Sameness::Unknown,
+    };
+    let is_only = held
+        .iter()
+        .all(|(idx, _)| *idx == held[0].0 && all[*idx].n_stacks == 1);
+    if held
+        .iter()
+        .any(|(idx, guard)| guard.is_sure && sameness(*idx, guard) == Sameness::Same)
+    {
+        held.retain(|(idx, guard)| sameness(*idx, guard) == Sameness::Same);
+    } else if held.iter().any(|(idx, _)| *idx != party_idx) {
+        held.retain(|(idx, guard)| sameness(*idx, guard) != Sameness::Apart);
+    }
+    held.sort_by_key(|(idx, guard)| (!guard.is_sure, *idx));
+
+    let blocker = |(idx, guard): (usize, &Guard)| {
+        let sameness = sameness(idx, guard);
+        let is_same = match (sameness, &lock.class) {
+            (Sameness::Same, _) | (_, LockClass::Static(_)) => true,
+            (Sameness::Apart, _) => false,
+            (Sameness::Unknown, _) => {
+                is_only && is_one_object(&wanted.named, &guard.named, workspace)
+            }
+        };
+        let is_itself = idx == party_idx && (sameness == Sameness::Same || own.n_stacks == 1);
+        HangBlocker {
+            party: idx,
+            kind: if is_itself {
+                BlockerKind::Itself
+            } else {
+                BlockerKind::Holder
+            },
+            lock: described(workspace, &guard.acquisition, &guard.named, &guard.since),
+            is_certain: guard.is_sure && is_same && guard.named.lock().class == lock.class,
+        }
+    };
+    held.into_iter().map(blocker).collect()
+}
+
+/// Returns `true` if nothing suggests that two locks of one class are different objects.
+fn is_one_object(a: &Named, b: &Named, workspace: &Workspace) -> bool {
+    let is_element = |named: &Named| {
+        let path = named.lock().path.as_ref();
+        !named.lock().class.is_declaration()
+            || path.is_some_and(|path| path.projections.contains(&Projection::Element))
+    };
+    let is_wrapper = workspace.is_wrapper(&a.lock().class);
+    !is_element(a) && !is_element(b) && (!is_wrapper || a.container() == b.container())
+}
+
+/// Returns the writers that a reader queues behind.
+fn queued_writers(workspace: &Workspace, all: &[Chosen], party_idx: usize) -> Vec<HangBlocker> {
+    let wanted = &all[party_idx].best[0];
+    let reader = &wanted.acquisition;
+    if reader.family != LockFamily::RwLock || reader.mode != Mode::Shared || reader.reentrant {
+        return Vec::new();
+    }
+    let writers = all.iter().enumerate().filter_map(|(idx, other)| {
+        let write = other.best.first()?;
+        let is_writer = write.acquisition.mode == Mode::Exclusive
+            && may_be_one(workspace, write.named.lock(), wanted.named.lock());
+        is_writer.then(|| HangBlocker {
+            party: idx,
+            kind: BlockerKind::QueuedWriter,
+            lock: described(workspace, &write.acquisition, &write.named, &write.place),
+            is_certain: other.confidence == HangConfidence::Certain
+                && is_one_object(&write.named, &wanted.named, workspace),
+        })
+    });
+    writers.collect()
+}
+
+/// Returns the awaits at which a guard that excludes the acquisition is held.
+pub(super) fn suspensions(workspace: &Workspace, wanted: &Reading) -> Vec<HangSuspension> {
+    let mut found: BTreeMap<Place, HangSuspension> = BTreeMap::new();
+    for body in workspace.bodies() {
+        for point in &body.points {
+            let PointKind::Await { at } = point.kind else {
+                continue;
+            };
+            for held in &point.held {
+                if may_be_one(workspace, &held.acquisition.lock, wanted.named.lock())
+                    && excludes(&held.acquisition, &wanted.acquisition)
+                {
+                    let first_call = held.chain.first().map(|step| step.span);
+                    let since = Place {
+                        span: first_call.unwrap_or(held.acquisition.span),
+                        item: body.item.to_string(),
+                    };
+                    let entry = found.entry(since.clone());
+                    entry.or_insert(HangSuspension { since, awaits: at });
+                }
+            }
+        }
+    }
+    found.into_values().collect()
+}
+
+/// Returns cycles that share no party, the certain ones first. `can_end` is `true` for a party whose
+/// wait can end without the lock.
+pub(super) fn cycles(parties: &[HangParty], can_end: impl Fn(usize) -> bool) -> Vec<HangCycle> {
+    let mut cycles: Vec<HangCycle> = Vec::new();
+    let mut taken = BTreeSet::new();
+    for is_certain in [true, false] {
+        let next = |party_idx: usize| -> Vec<usize> {
+            let Some(wait) = &parties[party_idx].wait else {
+                return Vec::new();
+            };
+            let is_sure = wait.confidence == HangConfidence::Certain && !can_end(party_idx);
+            let blockers = wait.blockers.iter();
+            let usable = blockers.filter(|blocker| !is_certain || (is_sure && blocker.is_certain));
+            usable.map(|blocker| blocker.party).collect()
+        };
+        for start in 0..parties.len() {
+            if let Some(parties) = shortest_cycle(start, &taken, next) {
+                taken.extend(parties.iter().copied());
+                cycles.push(HangCycle {
+                    parties,
+                    is_certain,
+                });
+            }
+        }
+    }
+    cycles
+}
+
+fn shortest_cycle(
+    start: usize,
+    taken: &BTreeSet<usize>,
+    next: impl Fn(usize) -> Vec<usize>,
+) -> Option<Vec<usize>> {
+    let mut before = BTreeMap::new();
+    let mut open = VecDeque::from([start]);
+    while let Some(last) = open.pop_front() {
+        for party in next(last)
+            .into_iter()
+            .filter(|party| !taken.contains(party))
+        {
+            if party == start {
+                let back = std::iter::successors(Some(last), |party| before.get(party).copied());
+                let mut cycle: Vec<usize> = back.collect();
+                cycle.reverse();
+                return Some(cycle);
+            }
+            before.entry(party).or_insert_with(|| {
+                open.push_back(party);
+                last
+            });
+        }
+    }
+    None
+}

@@ -1,0 +1,199 @@
+//! Lists the things that a dump lacks, each with its remedy.
+
+use interlock_source::Workspace;
+
+use super::blocking::HangState;
+use super::diagnosis::{DumpGap, Hang, HangParty};
+use super::dump::{Dump, DumpFormat, Stack};
+use super::placing::Position;
+use super::sighting::{Mismatches, Sighting};
+
+/// The most examples that a message names.
+const N_EXAMPLES: usize = 3;
+
+const KEEP_LINES: &str =
+    "build with `debug = \"line-tables-only\"` and `strip = false` in `[profile.release]`";
+const ALL_THREADS: &str =
+    "write all stacks to a file: gdb -p PID -batch -ex 'thread apply all bt' > dump.txt";
+
+fn gap(kind: &'static str, message: impl Into<String>, help: &'static str) -> DumpGap {
+    DumpGap {
+        kind,
+        message: message.into(),
+        help,
+    }
+}
+
+/// Returns `true` if gdb's countdown of threads stops before the first.
+fn lacks_threads(dump: &Dump) -> bool {
+    let threads = dump
+        .stacks
+        .iter()
+        .filter(|stack| stack.format == DumpFormat::Gdb);
+    let ids: Vec<u64> = threads.filter_map(|stack| stack.id.parse().ok()).collect();
+    ids.len() > 1 && ids.is_sorted_by(|a, b| a > b) && !ids.contains(&1)
+}
+
+/// Returns `true` if stacks or frames are missing.
+pub(super) fn is_cut(dump: &Dump) -> bool {
+    lacks_threads(dump) || dump.stacks.iter().any(|stack| stack.is_cut)
+}
+
+/// Returns the gaps in the text of the dump.
+pub(super) fn of_text(dump: &Dump, hang: &Hang) -> Vec<DumpGap> {
+    let mut gaps = Vec::new();
+    let cut: Vec<&Stack> = dump.stacks.iter().filter(|stack| stack.is_cut).collect();
+    if is_cut(dump) {
+        let message = match cut.len() {
+            0 => "the dump is cut off: it ends before thread 1".to_owned(),
+            1 => "the dump is cut off: 1 stack lacks frames".to_owned(),
+            n_cut => format!("the dump is cut off: {n_cut} stacks lack frames"),
+        };
+        gaps.push(gap("cut-off", message, ALL_THREADS));
+    }
+    if matches!(&dump.stacks[..], [only] if !only.is_task()) && hang.cycles.is_empty() {
+        let message = "the dump has only one thread; if the process has more, they are missing";
+        gaps.push(gap("one-thread", message, ALL_THREADS));
+    }
+    if dump.n_others > 0 {
+        gaps.push(gap(
+            "several-dumps",
+            format!(
+                "the text has {} more dump(s); the last whole one is explained",
+                dump.n_others
+            ),
+            "to explain another, save it in a file of its own",
+        ));
+    }
+    if dump.stacks.is_empty() {
+        gaps.push(gap(
+            "no-stacks",
+            "deloxide's report has numbers of threads and locks, but no places",
+            ALL_THREADS,
+        ));
+    }
+    gaps
+}
+
+/// Returns the gaps that come from the settings of the build.
+pub(super) fn of_build(sightings: &[Sighting<'_, '_>], dump: &Dump) -> Vec<DumpGap> {
+    let mut gaps = Vec::new();
+    let own = || sightings.iter().flat_map(|sighting| &sighting.frames);
+    let frames = || dump.stacks.iter().flat_map(|stack| &stack.frames);
+    let is_rust = frames().any(|frame| frame.krate().is_some() || frame.symbol.is_closure);
+    let is_nameless = frames().any(|frame| frame.symbol.is_missing()) || frames().next().is_none();
+    let has_lines = frames().any(|frame| {
+        let location = frame.location.as_ref();
+        location.is_some_and(|location| location.file.ends_with(".rs"))
+    });
+
+    if dump.stacks.is_empty() {
+        return gaps;
+    }
+    if own().next().is_none() && !is_rust && is_nameless {
+        let message = "the dump has no symbols: the program is stripped, or the debugger did not find its file";
+        return vec![gap("no-symbols", message, KEEP_LINES)];
+    }
+    if own().any(|frame| frame.own.position == Position::Missing) || !has_lines {
+        let message = "the frames have no lines, and inlined functions have no frames: locks are inferred from the names of functions";
+        gaps.push(gap("no-lines", message, KEEP_LINES));
+    }
+    let is_rootless = |sighting: &&Sighting<'_, '_>| {
+        sighting.blocking.state == HangState::Lock
+            && sighting.blocking.inside.is_none()
+            && sighting.frames.is_empty()
+            && !sighting.stacks[0].is_cut
+    };
+    match sightings.iter().find(is_rootless) {
+        Some(sighting) if sighting.is_task() => gaps.push(gap(
+            "inlined",
+            "a task's trace has no frame of the workspace: tokio omits the functions that are inlined into a task's root",
+            "build the workspace's crates with `opt-level = 0`",
+        )),
+        Some(_) => gaps.push(gap(
+            "inlined",
+            "a thread waits for a lock, and the function that wants it is inlined into a library's",
+            KEEP_LINES,
+        )),
+        None if own().next().is_none() => gaps.push(gap(
+            "other-program",
+            "no frame is in a function of this workspace",
+            "name the program's workspace with `--manifest-path`; for a test or an example, add `--all-targets`",
+        )),
+        None => {}
+    }
+    gaps
+}
+
+/// Returns the gaps that come from differences between the program and the source.
+pub(super) fn of_source(workspace: &Workspace, mismatches: &Mismatches) -> Vec<DumpGap> {
+    let mut gaps = Vec::new();
+    if !mismatches.moved.is_empty() {
+        let moved = mismatches.moved.iter().map(|(file, line, function)| {
+            format!("`{function}` at {}:{line}", workspace.file(*file).path)
+        });
+        gaps.push(gap(
+            "other-build",
+            format!(
+                "the dump is of another build: the source does not fit {}",
+                examples(moved)
+            ),
+            "check out the revision that the program was built from",
+        ));
+    }
+    if !mismatches.unknown.is_empty() {
+        let unknown = mismatches.unknown.iter().map(|name| format!("`{name}`"));
+        gaps.push(gap(
+            "unknown-functions",
+            format!("the analysed code has no {}", examples(unknown)),
+            "check out the revision that the program was built from, and pass its `--features` and `--cfg`",
+        ));
+    }
+    gaps
+}
+
+/// Returns the gaps that leave a wait unexplained.
+pub(super) fn of_waits(hang: &Hang) -> Vec<DumpGap> {
+    let mut gaps = Vec::new();
+    let any = |is_wanted: &dyn Fn(&HangParty) -> bool| hang.parties.iter().any(is_wanted);
+    if any(&|party| {
+        let has_line = party.frames.first().is_some_and(|frame| frame.has_line);
+        party.state == HangState::Lock && party.wait.is_none() && party.inside.is_none() && has_line
+    }) {
+        gaps.push(gap(
+            "unknown-lock",
+            "a line waits for a lock that the analysis does not know",
+            "`check --stats` says why a receiver is unknown; a library model declares the locks of a library",
+        ));
+    }
+
+    let waits = || hang.parties.iter().filter_map(|party| party.wait.as_ref());
+    let has_runtime = any(&|party| matches!(party.state, HangState::Idle | HangState::Future));
+    let is_unexplained = waits().next().is_none() && has_runtime;
+    if !any(&|party| party.is_task)
+        && (is_unexplained || waits().any(|wait| !wait.suspended.is_empty()))
+    {
+        gaps.push(gap(
+            "no-tasks",
+            "a suspended task is on no thread's stack, so the dump does not show it",
+            "take tokio's task dump (`Handle::dump`), which needs a worker that is not blocked",
+        ));
+    }
+    if hang.cycles.is_empty() && waits().next().is_some() {
+        gaps.push(gap(
+            "no-cycle",
+            "the waits for locks form no cycle, and one dump cannot tell a long wait from an endless one",
+            "take another dump some seconds later, and pass both in one file",
+        ));
+    }
+    gaps
+}
+
+fn examples(all: impl ExactSizeIterator<Item = String>) -> String {
+    let n_more = all.len().saturating_sub(N_EXAMPLES);
+    let shown = all.take(N_EXAMPLES).collect::<Vec<_>>().join(", ");
+    match n_more {
+        0 => shown,
+        _ => format!("{shown} and {n_more} more"),
+    }
+}

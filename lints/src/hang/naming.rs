@@ -1,0 +1,189 @@
+//! Follows a lock outwards through the frames of a stack, whose arguments say which lock it is.
+
+use interlock_source::{
+    Acquisition, Body, ChainStep, Effect, LockClass, LockRef, Point, PointKind, Projection, Root,
+    Workspace,
+};
+
+use super::placing::At;
+
+/// The most calls through which a parameter is traced where the stack has no frames.
+const MAX_CALLERS: usize = 3;
+
+/// The points that one frame may be at.
+#[derive(Clone)]
+pub(super) struct Level<'w> {
+    pub(super) points: Vec<At<'w>>,
+    /// `true` if the frame's line selected the points.
+    pub(super) is_exact: bool,
+}
+
+/// A lock, as the frames of one stack name it.
+#[derive(Clone)]
+pub(super) struct Named {
+    /// The position of each frame that names the lock, with that name, innermost first.
+    names: Vec<(usize, LockRef)>,
+    /// `true` if the frames do not decide that it is this lock.
+    pub(super) is_guessed: bool,
+}
+
+/// The relation between two locks of one class on one stack.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Sameness {
+    Same,
+    /// One function reaches them by different expressions.
+    Apart,
+    Unknown,
+}
+
+impl Named {
+    /// Returns the locks that an acquisition may be of. The frame at `level_idx` names it, and
+    /// reaches it through `chain`.
+    pub(super) fn all(
+        workspace: &Workspace,
+        levels: &[Level<'_>],
+        level_idx: usize,
+        acquisition: &Acquisition,
+        chain: &[ChainStep],
+    ) -> Vec<Named> {
+        let mut named = Named {
+            names: vec![(level_idx, acquisition.lock.clone())],
+            is_guessed: false,
+        };
+        let mut acquisition = acquisition.clone();
+        let is_on_stack = |step: &ChainStep| {
+            let mut points = levels.iter().flat_map(|level| &level.points);
+            chain.contains(step) || points.any(|(_, point)| point.span == step.span)
+        };
+        let mut inner = levels[level_idx].points.first().map(|(body, _)| *body);
+        for (outer_idx, level) in levels.iter().enumerate().skip(level_idx + 1) {
+            let path = acquisition.lock.path.as_ref();
+            if !path.is_some_and(|path| matches!(path.root, Root::Param { .. })) {
+                break;
+            }
+            let points = level.points.iter();
+            let mut seen: Vec<Acquisition> = points
+                .flat_map(|(body, point)| as_caller(workspace, (body, point), &acquisition, inner))
+                .filter(|effect| effect.chain.iter().all(is_on_stack))
+                .map(|effect| (*effect.acquisition).clone())
+                .collect();
+            seen.sort_by(|a, b| a.lock.cmp(&b.lock));
+            seen.dedup_by(|a, b| a.lock == b.lock);
+            match &seen[..] {
+                [] => {}
+                [only] => {
+                    named.is_guessed |= !level.is_exact && only.lock.class != named.lock().class;
+                    named.names.push((outer_idx, only.lock.clone()));
+                    acquisition = only.clone();
+                }
+                _ if seen.iter().all(|own| own.lock.class == named.lock().class) => break,
+                _ => return named.guesses(outer_idx, seen.into_iter().map(|own| own.lock)),
+            }
+            inner = level.points.first().map(|(body, _)| *body);
+        }
+
+        let passed = passed_locks(workspace, &acquisition, MAX_CALLERS);
+        match passed.is_empty() {
+            true => vec![named],
+            false => named.guesses(usize::MAX, passed.into_iter()),
+        }
+    }
+
+    fn guesses(&self, level_idx: usize, locks: impl Iterator<Item = LockRef>) -> Vec<Named> {
+        let guess = |lock| Named {
+            names: [&self.names[..], &[(level_idx, lock)]].concat(),
+            is_guessed: true,
+        };
+        locks.map(guess).collect()
+    }
+
+    /// Returns the outermost name.
+    pub(super) fn lock(&self) -> &LockRef {
+        &self.names[self.names.len() - 1].1
+    }
+
+    /// Returns the longest expression by which a frame reaches the lock.
+    pub(super) fn expression(&self) -> Option<String> {
+        let paths = self.names.iter().filter_map(|(_, lock)| lock.path.as_ref());
+        let longest = paths.max_by_key(|path| {
+            path.projections.len() + usize::from(matches!(path.root, Root::Static(_)))
+        });
+        longest.map(ToString::to_string)
+    }
+
+    /// Returns the field or static that holds the struct with the lock.
+    pub(super) fn container(&self) -> Option<&str> {
+        self.names.iter().find_map(|(_, lock)| {
+            let path = lock.path.as_ref()?;
+            match (&path.root, &path.projections[..]) {
+                (_, [.., Projection::Field(field), _]) => Some(field.as_str()),
+                (Root::Static(name), [_]) => Some(name.as_str()),
+                _ => None,
+            }
+        })
+    }
+
+    /// Compares two locks of the same stack.
+    pub(super) fn sameness(&self, other: &Named) -> Sameness {
+        let mut sameness = Sameness::Unknown;
+        for (level_idx, lock) in &self.names {
+            let theirs = other.names.iter().find(|(own, _)| own == level_idx);
+            match (&lock.path, theirs.and_then(|(_, lock)| lock.path.as_ref())) {
+                (Some(a), Some(b)) if a == b && a.is_exact() => return Sameness::Same,
+                (Some(a), Some(b)) if a != b => sameness = Sameness::Apart,
+                _ => {}
+            }
+        }
+        sameness
+    }
+}
+
+/// Returns `true` if each caller decides which lock the class stands for.
+pub(super) fn is_parameter(class: &LockClass) -> bool {
+    match class {
+        LockClass::Element(of) => is_parameter(of),
+        class => matches!(class, LockClass::Param { .. }),
+    }
+}
+
+/// Returns an acquisition of the function `inner` as a caller's point names it.
+fn as_caller(
+    workspace: &Workspace,
+    (body, point): (&Body, &Point),
+    acquisition: &Acquisition,
+    inner: Option<&Body>,
+) -> Vec<Effect> {
+    workspace.effects_where(body, point, |seen, _| {
+        if matches!(point.kind, PointKind::Acquire(_)) {
+            // The caller's acquisition stands for the one inside a wrapper's method.
+            let method = inner.and_then(|inner| inner.item.rsplit("::").next());
+            return method == Some(seen.operation.as_str()) && seen.mode == acquisition.mode;
+        }
+        seen.span == acquisition.span
+            && seen.in_macro == acquisition.in_macro
+            && (is_parameter(&acquisition.lock.class) || seen.lock.class == acquisition.lock.class)
+    })
+}
+
+/// Returns the locks that the callers in the source pass, if the acquisition locks a parameter.
+fn passed_locks(workspace: &Workspace, acquisition: &Acquisition, depth: usize) -> Vec<LockRef> {
+    let root = acquisition.lock.path.as_ref().map(|path| &path.root);
+    let Some(Root::Param { body, .. }) = root else {
+        return Vec::new();
+    };
+    if depth == 0 || !is_parameter(&acquisition.lock.class) {
+        return Vec::new();
+    }
+    let mut locks = Vec::new();
+    for call in workspace.calls_of(*body) {
+        for effect in as_caller(workspace, call, acquisition, None) {
+            match passed_locks(workspace, &effect.acquisition, depth - 1) {
+                further if further.is_empty() => locks.push(effect.acquisition.lock.clone()),
+                further => locks.extend(further),
+            }
+        }
+    }
+    locks.sort();
+    locks.dedup();
+    locks
+}

@@ -1,0 +1,324 @@
+//! Finds the function of the workspace that a frame runs, and the points that it may be at.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use interlock_source::{Body, BodyKind, FileId, Point, PointKind, Span, Wait, Workspace};
+
+use super::blocking::is_known;
+use super::dump::Frame;
+use super::lines::Location;
+use super::symbol::Symbol;
+
+/// The bodies and files of a workspace, by the names that frames have for them.
+pub(super) struct Code<'w> {
+    pub(super) workspace: &'w Workspace,
+    crates: BTreeSet<&'w str>,
+    by_name: BTreeMap<&'w str, Vec<&'w Body>>,
+    by_file: BTreeMap<FileId, Vec<&'w Body>>,
+    /// The files by the last component of their path.
+    files: BTreeMap<&'w str, Vec<FileId>>,
+}
+
+/// The relation of a frame to the workspace.
+#[derive(Clone)]
+pub(super) enum Placed<'w> {
+    Library,
+    /// The function belongs to the workspace, but was not analysed. The line is given if the source
+    /// has another function there.
+    Unknown(Option<Line>),
+    Own(OwnFrame<'w>),
+}
+
+/// A frame that runs a function of the workspace.
+#[derive(Clone)]
+pub(super) struct OwnFrame<'w> {
+    /// The bodies that the frame may run. There is at least one.
+    pub(super) bodies: Vec<&'w Body>,
+    pub(super) position: Position,
+}
+
+/// The knowledge about a frame's line.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Position {
+    At(Line),
+    /// The dump has no line, so the frame may also stand for functions inlined into it.
+    Missing,
+    /// The line says nothing about the place in the function: it is in a macro or an attribute, or
+    /// its file is not identified.
+    Unusable,
+    /// The line is not in the function.
+    Moved(Line),
+}
+
+/// A line of the workspace.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) struct Line {
+    pub(super) file: FileId,
+    pub(super) number: u32,
+    pub(super) column: Option<u32>,
+}
+
+/// A point with the body that it is in.
+pub(super) type At<'w> = (&'w Body, &'w Point);
+
+impl<'w> Code<'w> {
+    pub(super) fn of(workspace: &'w Workspace) -> Code<'w> {
+        let mut code = Code {
+            workspace,
+            crates: BTreeSet::new(),
+            by_name: BTreeMap::new(),
+            by_file: BTreeMap::new(),
+            files: BTreeMap::new(),
+        };
+        for body in workspace.bodies() {
+            code.by_name.entry(name_of(body)).or_default().push(body);
+            code.by_file.entry(body.span.file).or_default().push(body);
+            code.crates.extend(body.item.split("::").next());
+        }
+        for (id, file) in (0..).zip(workspace.files()) {
+            let name = file.path.rsplit('/').next().unwrap_or_default();
+            code.files.entry(name).or_default().push(FileId(id));
+        }
+        code
+    }
+
+    /// Returns the point of the function `item` that has the given span.
+    pub(super) fn point(&self, item: &str, span: Span) -> Option<&'w Point> {
+        let bodies = self.by_name.get(item.rsplit("::").next()?)?.iter();
+        bodies
+            .flat_map(|body| &body.points)
+            .find(|point| point.span == span)
+    }
+
+    /// Returns the text of a line, without its indentation.
+    pub(super) fn text(&self, file: FileId, number: u32) -> &'w str {
+        let mut lines = self.workspace.file(file).text().lines();
+        let line = lines.nth((number as usize).wrapping_sub(1));
+        line.unwrap_or_default().trim()
+    }
+
+    pub(super) fn place(&self, frame: &Frame) -> Placed<'w> {
+        let symbol = &frame.symbol;
+        let krate = frame.krate();
+        let mut crates = krate.iter().chain(&symbol.trait_crate);
+        let is_own_crate = crates.any(|name| self.crates.contains(name.as_str()));
+        if symbol.is_missing() || (krate.is_some() && !is_own_crate) {
+            return Placed::Library;
+        }
+
+        let mut named = self.named(symbol);
+        let Some(location) = &frame.location else {
+            if named.iter().any(|body| is_in_modules(body, symbol)) {
+                named.retain(|body| is_in_modules(body, symbol));
+            }
+            // A name without a path is that of a C function.
+            return match (is_own_crate, own(named, Position::Missing)) {
+                (false, _) => Placed::Library,
+                (true, placed) => placed.unwrap_or(Placed::Unknown(None)),
+            };
+        };
+        let files = self.files_for(location);
+        let lines = files.iter().map(|file| Line {
+            file: *file,
+            number: location.line,
+            column: location.column,
+        });
+        let mut placed: Vec<OwnFrame<'w>> = lines
+            .clone()
+            .filter_map(|line| self.place_at(symbol, &named, line))
+            .collect();
+        placed.sort_by_key(|own| !matches!(own.position, Position::At(_)));
+
+        // Libraries have files and functions of the same names as the workspace.
+        let is_common = ["mod.rs", "lib.rs"].contains(&location.file.as_str());
+        let may_be_library = !is_own_crate
+            && (is_common
+                || is_known(frame)
+                || (symbol.is_closure && !location.file.contains('/')));
+        let is_at = |own: &OwnFrame<'_>| matches!(own.position, Position::At(_));
+        match &placed[..] {
+            [first, ..] if may_be_library && first.points_on_line().is_empty() => Placed::Library,
+            [_, second, ..] if is_at(second) => Placed::Own(OwnFrame {
+                bodies: placed.iter().flat_map(|own| &own.bodies).copied().collect(),
+                position: Position::Unusable,
+            }),
+            [first, ..] => Placed::Own(first.clone()),
+            [] if is_own_crate => own(named, Position::Unusable).unwrap_or_else(|| {
+                Placed::Unknown(lines.clone().find(|line| self.is_written_code(*line)))
+            }),
+            [] if files.is_empty() || may_be_library => Placed::Library,
+            [] => Placed::Unknown(None),
+        }
+    }
+
+    fn place_at(&self, symbol: &Symbol, named: &[&'w Body], line: Line) -> Option<OwnFrame<'w>> {
+        let in_file = self.by_file.get(&line.file).map_or(&[][..], Vec::as_slice);
+        let closures = || in_file.iter().filter(|body| has_kind(body, symbol));
+        let candidates: Vec<&Body> = match symbol.name() {
+            "" => closures().copied().collect(),
+            _ => named.to_vec(),
+        };
+        let frame = |position, is_wanted: &dyn Fn(&Body) -> bool| {
+            let bodies = candidates.iter().copied().filter(|body| is_wanted(body));
+            let bodies: Vec<&Body> = bodies.collect();
+            (!bodies.is_empty()).then_some(OwnFrame { bodies, position })
+        };
+
+        let is_expanded = |body: &Body| body.points.iter().any(|point| in_macro(point, line));
+        frame(Position::At(line), &|body| {
+            covers(body.span, line) || is_expanded(body)
+        })
+        .or_else(|| match self.is_generated(in_file, line) {
+            true => frame(Position::Unusable, &|_| !symbol.name().is_empty()),
+            false => frame(Position::Moved(line), &|body| body.span.file == line.file),
+        })
+    }
+
+    /// Returns the bodies whose function has the symbol's name and the most of its other segments.
+    fn named(&self, symbol: &Symbol) -> Vec<&'w Body> {
+        let all = self.by_name.get(symbol.name()).into_iter().flatten();
+        let has = |word: &str| symbol.segments.iter().any(|segment| segment == word);
+        let has_owner = |body: &Body| {
+            let is_hidden = symbol.hides_type || symbol.trait_crate.is_some();
+            is_hidden || symbol.krate().is_none() || body.item.rsplit("::").nth(1).is_some_and(has)
+        };
+        let mut bodies: Vec<&Body> = all.copied().filter(|body| has_owner(body)).collect();
+        // A method is named after the module of its `impl`, which may not be that of its type.
+        if !symbol.hides_type {
+            let score = |body: &Body| body.item.split("::").filter(|word| has(word)).count();
+            let best = bodies.iter().map(|body| score(body)).max();
+            bodies.retain(|body| Some(score(body)) == best);
+        }
+        // An attribute may have wrapped the whole function in a closure.
+        if bodies.iter().any(|body| has_kind(body, symbol)) {
+            bodies.retain(|body| has_kind(body, symbol));
+        }
+        bodies
+    }
+
+    /// Returns the files that share the longest end of their path with the location's.
+    fn files_for(&self, location: &Location) -> Vec<FileId> {
+        let theirs = || location.file.rsplit('/').filter(|part| *part != ".");
+        let n_shared = |file: &FileId| {
+            let ours = self.workspace.file(*file).path.rsplit('/');
+            ours.zip(theirs()).take_while(|(a, b)| a == b).count()
+        };
+        let name = theirs().next().unwrap_or_default();
+        let mut files = self.files.get(name).cloned().unwrap_or_default();
+        let best = files.iter().map(n_shared).max();
+        files.retain(|file| Some(n_shared(file)) == best);
+        files
+    }
+
+    fn is_written_code(&self, line: Line) -> bool {
+        let in_file = self.by_file.get(&line.file).map_or(&[][..], Vec::as_slice);
+        in_file.iter().any(|body| covers(body.span, line)) && !self.is_generated(in_file, line)
+    }
+
+    /// Returns `true` if the line is an attribute, a macro call or in a macro's definition.
+    fn is_generated(&self, in_file: &[&Body], line: Line) -> bool {
+        let text = self.text(line.file, line.number);
+        let ends = in_file.iter().map(|body| body.span.range.end.line);
+        let after = ends.filter(|end| *end < line.number).max().unwrap_or(0);
+        let lines = self.workspace.file(line.file).text().lines();
+        let mut between = lines.take(line.number as usize).skip(after as usize);
+        let is_outside = !in_file.iter().any(|body| covers(body.span, line));
+        text.starts_with("#[")
+            || text.contains("!(")
+            || (is_outside && between.any(|text| text.contains("macro_rules!")))
+    }
+}
+
+impl<'w> OwnFrame<'w> {
+    pub(super) fn line(&self) -> Option<Line> {
+        match self.position {
+            Position::At(line) => Some(line),
+            _ => None,
+        }
+    }
+
+    pub(super) fn points(&self) -> impl Iterator<Item = At<'w>> {
+        let bodies = self.bodies.iter().copied();
+        bodies.flat_map(|body| body.points.iter().map(move |point| (body, point)))
+    }
+
+    /// Returns the points that the compiler attributes to the frame's line.
+    pub(super) fn points_on_line(&self) -> Vec<At<'w>> {
+        let Some(line) = self.line() else {
+            return Vec::new();
+        };
+        let starts_on = |span: Span| span.file == line.file && span.range.start.line == line.number;
+        let is_on = |(body, point): &At<'_>| {
+            let is_call = matches!(point.kind, PointKind::Call(_));
+            in_macro(point, line)
+                || starts_on(shown_at(body, point))
+                || (is_call && awaited_at(body, point).is_some_and(starts_on))
+        };
+        self.points().filter(is_on).collect()
+    }
+
+    /// Returns `true` if the point calls one of this frame's bodies.
+    pub(super) fn is_called_at(&self, point: &Point) -> bool {
+        match &point.kind {
+            PointKind::Call(call) => call.targets.iter().any(|target| {
+                let mut bodies = self.bodies.iter();
+                bodies.any(|body| body.id.function == target.function)
+            }),
+            // A method of the workspace's own lock or wrapper counts as an acquisition.
+            PointKind::Acquire(acquisition) => acquisition.operation == name_of(self.bodies[0]),
+            _ => false,
+        }
+    }
+}
+
+/// Returns the span whose start a frame shows while it waits at the point.
+pub(super) fn shown_at(body: &Body, point: &Point) -> Span {
+    match &point.kind {
+        PointKind::Await { at } => *at,
+        PointKind::Acquire(acquisition) if acquisition.wait == Wait::Task => {
+            awaited_at(body, point).unwrap_or(point.span)
+        }
+        _ => point.span,
+    }
+}
+
+/// Returns the first `await` after the point in the expression around it.
+fn awaited_at(body: &Body, point: &Point) -> Option<Span> {
+    let awaits = body.points.iter().filter_map(|other| match other.kind {
+        PointKind::Await { at } if other.span.range.contains(point.span.range) => Some(at),
+        _ => None,
+    });
+    awaits
+        .filter(|at| at.range.end >= point.span.range.end)
+        .min()
+}
+
+fn own(bodies: Vec<&Body>, position: Position) -> Option<Placed<'_>> {
+    (!bodies.is_empty()).then_some(Placed::Own(OwnFrame { bodies, position }))
+}
+
+fn name_of(body: &Body) -> &str {
+    body.item.rsplit("::").next().unwrap_or_default()
+}
+
+fn has_kind(body: &Body, symbol: &Symbol) -> bool {
+    match body.kind {
+        BodyKind::Function => !symbol.is_closure,
+        BodyKind::AsyncFunction => true,
+        BodyKind::Closure | BodyKind::AsyncBlock => symbol.is_closure,
+    }
+}
+
+fn is_in_modules(body: &Body, symbol: &Symbol) -> bool {
+    let mut segments = symbol.segments.iter();
+    segments.all(|segment| body.item.split("::").any(|word| word == segment))
+}
+
+fn covers(span: Span, line: Line) -> bool {
+    span.file == line.file && (span.range.start.line..=span.range.end.line).contains(&line.number)
+}
+
+fn in_macro(point: &Point, line: Line) -> bool {
+    matches!(&point.kind, PointKind::Acquire(acquisition)
+        if acquisition.in_macro.is_some_and(|span| covers(span, line)))
+}

@@ -1,0 +1,206 @@
+//! Folds stacks that show the same, and checks their lines against the source.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use interlock_source::{Dispatch, FileId, LockFamily, Point, PointKind, Wait};
+
+use super::blocking::{Blocking, HangState};
+use super::dump::{DumpError, Frame, Stack};
+use super::placing::{Code, Line, OwnFrame, Placed, Position};
+
+/// The most different stacks that a dump may have.
+const MAX_KINDS: usize = 2_000;
+
+/// Threads or tasks that wait in the same way at the same place.
+pub(super) struct Sighting<'d, 'w> {
+    pub(super) stacks: Vec<&'d Stack>,
+    pub(super) blocking: Blocking,
+    /// The frames in the workspace, innermost first.
+    pub(super) frames: Vec<Called<'d, 'w>>,
+}
+
+/// A frame in the workspace, and the function that it calls.
+pub(super) struct Called<'d, 'w> {
+    pub(super) own: OwnFrame<'w>,
+    /// The name of the next inner frame.
+    pub(super) callee: &'d str,
+    /// `true` if the next inner frame is in the workspace.
+    pub(super) calls_own: bool,
+}
+
+/// The signs that a dump is of another build.
+#[derive(Default)]
+pub(super) struct Mismatches {
+    /// The lines that do not fit the source, each with the function that the dump has there.
+    pub(super) moved: BTreeSet<(FileId, u32, String)>,
+    /// The functions that the source lacks.
+    pub(super) unknown: BTreeSet<String>,
+}
+
+/// Returns the different stacks in the order of the dump.
+pub(super) fn sightings<'d, 'w>(
+    code: &Code<'w>,
+    stacks: &'d [Stack],
+) -> Result<(Vec<Sighting<'d, 'w>>, Mismatches), DumpError> {
+    let mut places: BTreeMap<&Frame, Placed<'w>> = BTreeMap::new();
+    let mut mismatches = Mismatches::default();
+    let mut sightings: Vec<Sighting<'d, 'w>> = Vec::new();
+    let mut known = BTreeMap::new();
+    for stack in stacks {
+        let (mut frames, mut written) = (Vec::new(), Vec::new());
+        let (mut n_library, mut last_own) = (stack.frames.len(), None);
+        for (frame_idx, frame) in stack.frames.iter().enumerate() {
+            match places.entry(frame).or_insert_with(|| code.place(frame)) {
+                Placed::Library => {}
+                // tokio prints a method of a task's future as the name of its type.
+                Placed::Unknown(_) if stack.is_task() && is_type(frame.symbol.name()) => {}
+                Placed::Unknown(line) => {
+                    mismatches.unknown.insert(frame.shown());
+                    line.iter()
+                        .for_each(|line| mismatches.add(*line, frame.shown()));
+                }
+                Placed::Own(own) => {
+                    let inner = frame_idx.checked_sub(1);
+                    frames.push(Called {
+                        own: own.clone(),
+                        callee: inner.map_or("", |inner| stack.frames[inner].symbol.name()),
+                        calls_own: inner.is_some() && inner == last_own,
+                    });
+                    written.push(frame);
+                    n_library = n_library.min(frame_idx);
+                    last_own = Some(frame_idx);
+                }
+            }
+        }
+
+        let mut blocking = Blocking::of(&stack.frames[..n_library]);
+        match blocking.state {
+            HangState::Idle if !frames.is_empty() => blocking.state = HangState::Future,
+            HangState::Running if stack.is_task() && n_library == 0 && frames.is_empty() => {
+                blocking.state = HangState::Unknown;
+            }
+            HangState::Running if stack.is_task() => blocking.state = HangState::Future,
+            _ => {}
+        }
+        let key = (stack.is_task(), stack.is_branch, blocking.clone(), written);
+        let sighting_idx = *known.entry(key).or_insert(sightings.len());
+        match sightings.get_mut(sighting_idx) {
+            Some(sighting) => sighting.stacks.push(stack),
+            None if sighting_idx == MAX_KINDS => return Err(DumpError::TooManyKinds(MAX_KINDS)),
+            None => sightings.push(Sighting {
+                stacks: vec![stack],
+                blocking,
+                frames,
+            }),
+        }
+    }
+
+    for sighting in &sightings {
+        sighting.check_lines(code, &mut mismatches);
+    }
+    for frame in sightings.iter_mut().flat_map(|own| &mut own.frames) {
+        if let Some(line) = frame.own.line().filter(|line| mismatches.has(line.file)) {
+            frame.own.position = Position::Moved(line);
+        }
+    }
+    Ok((sightings, mismatches))
+}
+
+fn is_type(name: &str) -> bool {
+    name.starts_with(char::is_uppercase)
+}
+
+impl Mismatches {
+    fn add(&mut self, line: Line, function: String) {
+        self.moved.insert((line.file, line.number, function));
+    }
+
+    fn has(&self, file: FileId) -> bool {
+        self.moved.iter().any(|(moved, ..)| *moved == file)
+    }
+}
+
+impl Sighting<'_, '_> {
+    pub(super) fn is_task(&self) -> bool {
+        self.stacks[0].is_task()
+    }
+
+    /// Records each frame whose line does not do what the next inner frame shows.
+    fn check_lines(&self, code: &Code<'_>, mismatches: &mut Mismatches) {
+        for (frame_idx, frame) in self.frames.iter().enumerate() {
+            let (line, is_moved) = match frame.own.position {
+                Position::Moved(line) => (line, true),
+                Position::At(line) if code.text(line.file, line.number).contains('!') => continue,
+                Position::At(line) if frame_idx == 0 => (line, self.locks_elsewhere(code, line)),
+                Position::At(line) => {
+                    let inner = &self.frames[frame_idx - 1].own;
+                    (line, frame.calls_own && calls_elsewhere(code, frame, inner))
+                }
+                Position::Missing | Position::Unusable => continue,
+            };
+            if is_moved {
+                mismatches.add(line, frame.own.bodies[0].item.to_string());
+            }
+        }
+    }
+
+    /// Returns `true` if the innermost function calls the library's wait, but only on other lines.
+    fn locks_elsewhere(&self, code: &Code<'_>, line: Line) -> bool {
+        let (frame, blocking) = (&self.frames[0], &self.blocking);
+        let text = code.text(line.file, line.number);
+        // An iterator or a future may wait far from the line that creates it.
+        let is_lazy = blocking.family == Some(LockFamily::Map) || text.contains("await");
+        if blocking.state != HangState::Lock || blocking.inside.is_some() || is_lazy {
+            return false;
+        }
+        let locks = |point: &Point| {
+            matches!(&point.kind, PointKind::Acquire(acquisition)
+                if blocking.fits(acquisition) && (acquisition.wait == Wait::Task) == self.is_task())
+        };
+        let may_lock = |point: &Point| match &point.kind {
+            PointKind::Call(call) => {
+                call.name == frame.callee || call.dispatch == Dispatch::Unknown
+            }
+            _ => locks(point),
+        };
+        let on_line = frame.own.points_on_line();
+        frame.own.points().any(|(_, point)| locks(point))
+            && !on_line.iter().any(|(_, point)| may_lock(point))
+            && !begins_chain(code, line)
+    }
+}
+
+/// Returns `true` if the next line continues a chain of methods. Older compilers give every call
+/// of a chain the line on which the chain begins.
+fn begins_chain(code: &Code<'_>, line: Line) -> bool {
+    let is_continued = |number| code.text(line.file, number).starts_with('.');
+    !is_continued(line.number) && is_continued(line.number.saturating_add(1))
+}
+
+/// Returns `true` if a function calls the inner frame's function, but only on other lines.
+fn calls_elsewhere(code: &Code<'_>, frame: &Called<'_, '_>, inner: &OwnFrame<'_>) -> bool {
+    let is_written_call = |point: &Point| {
+        matches!(&point.kind, PointKind::Call(call)
+            if call.dispatch == Dispatch::Direct && call.name == frame.callee)
+            && inner.is_called_at(point)
+    };
+    // A tail call leaves no frame.
+    let may_lead_there = |point: &Point| match &point.kind {
+        PointKind::Call(call) if call.dispatch == Dispatch::Unknown => true,
+        PointKind::Call(call) if !inner.is_called_at(point) => {
+            let bodies = code.workspace.bodies();
+            let callees = bodies.iter().filter(|body| call.targets.contains(&body.id));
+            let mut last = callees.filter_map(|body| body.points.last());
+            last.any(|point| inner.is_called_at(point))
+        }
+        PointKind::Await { .. } => true,
+        _ => inner.is_called_at(point),
+    };
+    let on_line = frame.own.points_on_line();
+    !on_line.iter().any(|(_, point)| may_lead_there(point))
+        && frame.own.points().any(|(_, point)| is_written_call(point))
+        && !frame
+            .own
+            .line()
+            .is_some_and(|line| begins_chain(code, line))
+}
