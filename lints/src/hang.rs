@@ -76,10 +76,10 @@ pub fn explain_hang(workspace: &Workspace, dump: &Dump) -> Result<Hang, DumpErro
         }
     }
     let n_stacks: Vec<usize> = sightings.iter().map(|own| own.stacks.len()).collect();
-    let chosen = blockers::choose(&evidence, &n_stacks, &findings);
+    let chosen = blockers::choose(workspace, &evidence, &n_stacks, &findings);
 
     let mut parties: Vec<HangParty> = (0..sightings.len())
-        .map(|party_idx| party(workspace, dump, &sightings[party_idx], &chosen, party_idx))
+        .map(|party_idx| party(workspace, &sightings[party_idx], &chosen, party_idx))
         .collect();
     if gaps::is_cut(dump) || !mismatches.moved.is_empty() {
         let waits = parties.iter_mut().filter_map(|party| party.wait.as_mut());
@@ -88,12 +88,7 @@ pub fn explain_hang(workspace: &Workspace, dump: &Dump) -> Result<Hang, DumpErro
                 blocker.kind == BlockerKind::Itself && mismatches.moved.is_empty();
         }
     }
-    let cycles = blockers::cycles(&parties, |party_idx| {
-        let (sighting, mut best) = (&sightings[party_idx], chosen[party_idx].best.iter());
-        sighting.blocking.is_timed
-            || sighting.stacks[0].is_branch
-            || best.any(|reading| reading.acquisition.family == LockFamily::Semaphore)
-    });
+    let cycles = blockers::cycles(&parties, &chosen);
 
     let shown = |finding: &&Finding| is_shown(finding, &parties, &chosen, &evidence);
     let formats = dump.stacks.iter().map(|stack| stack.format);
@@ -111,13 +106,13 @@ pub fn explain_hang(workspace: &Workspace, dump: &Dump) -> Result<Hang, DumpErro
     };
     hang.verdict = verdict(&hang);
     if hang.findings.is_empty() && hang.parties.iter().all(|party| party.wait.is_none()) {
-        hang.suspects = suspects(findings, &graph, &hang.parties);
+        hang.suspects = suspects(findings, &graph, &sightings);
     }
     hang.gaps = [
         gaps::of_build(&sightings, dump),
         gaps::of_source(workspace, &mismatches),
         gaps::of_text(dump, &hang),
-        gaps::of_waits(&hang),
+        gaps::of_waits(&hang, dump),
     ]
     .concat();
     sort_parties(&mut hang);
@@ -140,20 +135,17 @@ fn identity(stack: &Stack) -> (DumpFormat, &str) {
 
 fn party(
     workspace: &Workspace,
-    dump: &Dump,
     sighting: &Sighting<'_, '_>,
     all: &[Chosen],
     party_idx: usize,
 ) -> HangParty {
     let chosen = &all[party_idx];
-    let id = |stack: &&Stack| match stack.id.as_str() {
-        "" => {
-            let position = dump.stacks.iter().position(|own| std::ptr::eq(own, *stack));
-            format!("#{}", position.unwrap_or_default() + 1)
-        }
-        id => id.to_owned(),
-    };
-    let mut ids: Vec<String> = sighting.stacks.iter().map(id).collect();
+
+    let mut ids: Vec<String> = sighting
+        .stacks
+        .iter()
+        .map(|stack| stack.id.clone())
+        .collect();
     ids.sort_by(|a, b| (a.len(), a).cmp(&(b.len(), b)));
     ids.dedup();
     let name = &sighting.stacks[0].name;
@@ -178,6 +170,7 @@ fn party(
             lock: lock(best),
             confidence: chosen.confidence,
             doubts: doubts.into_iter().map(str::to_owned).collect(),
+            can_end: sighting.blocking.is_timed || best.acquisition.family == LockFamily::Semaphore,
             alternatives: others.map(lock).collect(),
             suspended: match is_held {
                 true => Vec::new(),
@@ -190,6 +183,16 @@ fn party(
         lock: described(workspace, &guard.acquisition, &guard.named, &guard.since),
         is_certain: guard.is_sure,
     });
+    let mut frames: Vec<HangFrame> = sighting.frames.iter().map(frame).collect();
+    // A macro such as `join!` adds closures that the user did not write.
+    frames.dedup_by(|outer, inner| {
+        let is_same_line = outer.span.range.start.line == inner.span.range.start.line;
+        let is_same = outer.item == inner.item && (is_same_line || !inner.has_line);
+        if is_same && !inner.has_line {
+            *inner = outer.clone();
+        }
+        is_same
+    });
     HangParty {
         is_task: sighting.is_task(),
         ids,
@@ -198,7 +201,7 @@ fn party(
             .as_ref()
             .map_or(sighting.blocking.state, |_| HangState::Lock),
         inside: sighting.blocking.inside.clone().filter(|_| wait.is_none()),
-        frames: sighting.frames.iter().map(frame).collect(),
+        frames,
         wait,
         holds: guards.collect(),
     }
@@ -218,6 +221,7 @@ fn frame(called: &Called<'_, '_>) -> HangFrame {
     });
     HangFrame {
         item: body.item.to_string(),
+        kind: body.kind,
         span: line.unwrap_or(body.span),
         has_line: line.is_some(),
     }
@@ -256,6 +260,9 @@ fn is_shown(
                 let mut points = level.iter().flat_map(|level| &level.points);
                 return is_endless && points.any(|(_, point)| is_at(point.span));
             };
+            if chosen.is_guess {
+                return false;
+            }
             let outer = evidence
                 .levels
                 .iter()
@@ -274,25 +281,24 @@ fn is_shown(
 }
 
 /// Returns the findings about locks that a dump without a named lock does not rule out.
-fn suspects(mut findings: Vec<Finding>, graph: &LockGraph, parties: &[HangParty]) -> Vec<Finding> {
-    let may_block = parties.is_empty()
-        || parties.iter().any(|party| {
-            let is_blind = matches!(party.state, HangState::Unknown | HangState::Parked);
-            is_blind || party.state == HangState::Lock
-        });
-    let has_tasks = parties
-        .iter()
-        .any(|party| matches!(party.state, HangState::Idle | HangState::Future));
-    let is_async = |lock: &String| {
-        let mut nodes = graph.nodes.iter();
-        nodes.any(|node| {
-            let krate = node.lock_type.split("::").next().unwrap_or_default();
-            ["tokio", "async_lock", "futures"].contains(&krate) && node.class.to_string() == *lock
-        })
+fn suspects(
+    mut findings: Vec<Finding>,
+    graph: &LockGraph,
+    sightings: &[Sighting<'_, '_>],
+) -> Vec<Finding> {
+    let may_wait_for = |sighting: &Sighting<'_, '_>, krate: &str| match sighting.blocking.state {
+        HangState::Unknown | HangState::Parked => true,
+        HangState::Lock => sighting.blocking.library == Some(krate),
+        HangState::Idle | HangState::Future => ["tokio", "async_lock", "futures"].contains(&krate),
+        _ => false,
     };
+    let nodes = graph.nodes.iter().filter(|node| {
+        let krate = node.lock_type.split("::").next().unwrap_or_default();
+        sightings.is_empty() || sightings.iter().any(|own| may_wait_for(own, krate))
+    });
+    let locks: BTreeSet<String> = nodes.map(|node| node.class.to_string()).collect();
     findings.retain(|finding| {
-        let mut locks = finding.locks.iter();
-        finding.level >= Level::Warn && locks.any(|lock| may_block || (has_tasks && is_async(lock)))
+        finding.level >= Level::Warn && finding.locks.iter().any(|lock| locks.contains(lock))
     });
     findings.sort_by_key(|finding| std::cmp::Reverse(finding.level));
     findings

@@ -12,6 +12,7 @@ const PUBLISHED: &[(&str, u64, &str)] = &[
     ("audit-diff-1.json", 1, "3ff55f50918a3cf98f4439ca40646487"),
     ("check-1.json", 1, "ba24cf799717d2854b07e906e890b24c"),
     ("graph-1.json", 1, "b69e9eae6852df8132b2e6846e6a06ed"),
+    ("hang-1.json", 1, "bd03249d179b72cd5e039cf1629a89a6"),
     ("model-1.json", 1, "8a764f19d5416a636f498605584ec599"),
 ];
 

@@ -23,12 +23,15 @@ pub(super) struct Chosen {
     pub(super) others: Vec<Reading>,
     pub(super) guards: Vec<Guard>,
     pub(super) confidence: HangConfidence,
+    /// `true` if several locks fit equally well, and no finding names them all.
+    pub(super) is_guess: bool,
     pub(super) n_stacks: usize,
 }
 
 /// Ranks the readings of each stack. A lock that some stack may hold fits better than one that none
-/// does, and a place that a finding names better than another.
+/// does. After that, a place that a finding names counts, and then a lock held across an await.
 pub(super) fn choose(
+    workspace: &Workspace,
     evidence: &[Evidence<'_>],
     n_stacks: &[usize],
     findings: &[Finding],
@@ -42,6 +45,11 @@ pub(super) fn choose(
         }
     }
 
+    let points = workspace.bodies().iter().flat_map(|body| &body.points);
+    let awaits = points.filter(|point| matches!(point.kind, PointKind::Await { .. }));
+    let held = awaits.flat_map(|point| &point.held);
+    let suspended: BTreeSet<&LockClass> = held.map(|held| &held.acquisition.lock.class).collect();
+
     let chosen = evidence.iter().enumerate().map(|(party_idx, own)| {
         let score = |reading: &Reading| {
             let class = &reading.named.lock().class;
@@ -54,9 +62,9 @@ pub(super) fn choose(
             let is_found = findings.iter().any(|finding| {
                 names(finding, &reading.place) && guards().any(|guard| names(finding, &guard.since))
             });
-            (is_held, is_found)
+            (is_held, is_found, suspended.contains(class))
         };
-        let scores: Vec<(bool, bool)> = own.readings.iter().map(score).collect();
+        let scores: Vec<(bool, bool, bool)> = own.readings.iter().map(score).collect();
         let (mut best, mut others) = (Vec::new(), Vec::new());
         for (reading, score) in own.readings.iter().zip(&scores) {
             match Some(score) == scores.iter().max() {
@@ -64,7 +72,15 @@ pub(super) fn choose(
                 false => others.push(reading.clone()),
             }
         }
-        Chosen::new(best, others, own.guards.clone(), n_stacks[party_idx])
+        let explains_all = |finding| best.iter().all(|own: &Reading| names(finding, &own.place));
+        let is_one_bug = findings.iter().any(explains_all);
+        let mut chosen = Chosen::new(best, others, own.guards.clone(), n_stacks[party_idx]);
+        chosen.is_guess = chosen.confidence == HangConfidence::Possible && !is_one_bug;
+        // Without a frame, such a guess is among all the locks of the workspace.
+        if chosen.is_guess && own.levels.is_empty() {
+            chosen = Chosen::new(Vec::new(), Vec::new(), Vec::new(), chosen.n_stacks);
+        }
+        chosen
     });
     chosen.collect()
 }
@@ -115,6 +131,7 @@ impl Chosen {
             others,
             guards,
             confidence,
+            is_guess: false,
             n_stacks,
         }
     }
@@ -281,17 +298,17 @@ pub(super) fn suspensions(workspace: &Workspace, wanted: &Reading) -> Vec<HangSu
     found.into_values().collect()
 }
 
-/// Returns cycles that share no party, the certain ones first. `can_end` is `true` for a party whose
-/// wait can end without the lock.
-pub(super) fn cycles(parties: &[HangParty], can_end: impl Fn(usize) -> bool) -> Vec<HangCycle> {
+/// Returns cycles that share no party, the certain ones first.
+pub(super) fn cycles(parties: &[HangParty], all: &[Chosen]) -> Vec<HangCycle> {
     let mut cycles: Vec<HangCycle> = Vec::new();
     let mut taken = BTreeSet::new();
     for is_certain in [true, false] {
         let next = |party_idx: usize| -> Vec<usize> {
-            let Some(wait) = &parties[party_idx].wait else {
+            let wait = parties[party_idx].wait.as_ref();
+            let Some(wait) = wait.filter(|_| !all[party_idx].is_guess) else {
                 return Vec::new();
             };
-            let is_sure = wait.confidence == HangConfidence::Certain && !can_end(party_idx);
+            let is_sure = wait.confidence == HangConfidence::Certain && !wait.can_end;
             let blockers = wait.blockers.iter();
             let usable = blockers.filter(|blocker| !is_certain || (is_sure && blocker.is_certain));
             usable.map(|blocker| blocker.party).collect()

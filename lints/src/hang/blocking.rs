@@ -45,7 +45,7 @@ pub(super) struct Blocking {
     pub(super) mode: Option<Mode>,
     /// `true` if a frame is in the path that a lock takes only when it must wait.
     pub(super) is_slow_path: bool,
-    /// `true` if the wait has a time limit.
+    /// `true` if the wait has a time limit, or is one of several of a task.
     pub(super) is_timed: bool,
     /// The function that takes the lock for its own purposes, if that is not the workspace's.
     pub(super) inside: Option<String>,
@@ -212,7 +212,10 @@ impl Blocking {
     /// Returns `true` if an acquisition has the library, kind and mode that the frames show.
     pub(super) fn fits(&self, acquisition: &Acquisition) -> bool {
         let krate = acquisition.lock_type.split("::").next().unwrap_or_default();
-        let can_wait = acquisition.wait != Wait::Never || is_timed(&acquisition.operation);
+        // The analysis counts an acquisition under a time limit as one that never waits.
+        let is_limited = self.is_timed && !acquisition.operation.starts_with("try_");
+        let can_wait =
+            acquisition.wait != Wait::Never || is_limited || is_timed(&acquisition.operation);
         if !can_wait || acquisition.family == LockFamily::Cell {
             return false;
         }
@@ -243,6 +246,7 @@ fn role(frame: &Frame, words: &[&str]) -> Role {
     });
     let name = frame.symbol.name();
     match row.map_or(Role::Other, |(_, _, role)| *role) {
+        _ if frame.is_library_macro() => Role::Plumbing,
         Role::Lock(..) if name.contains("unlock") || name.contains("release") => Role::Host,
         Role::Lock(..) if name == "drop" => Role::Host,
         role => role,
@@ -285,7 +289,7 @@ impl Frame {
     }
 
     /// Returns the package and the path within it, for a file of the toolchain or a dependency.
-    fn in_library(&self) -> Option<(&str, &str)> {
+    pub(super) fn in_library(&self) -> Option<(&str, &str)> {
         let file = &self.location.as_ref()?.file;
         let (package, path) = file.rsplit_once("/src/")?;
         let (parent, folder) = package.rsplit_once('/')?;
@@ -301,6 +305,14 @@ impl Frame {
             Some(at) => Some((&folder[..at], path)),
             None => parent.ends_with("vendor").then_some((folder, path)),
         }
+    }
+
+    /// Returns `true` for a closure that a library's macro, such as `select!`, adds to its caller.
+    pub(super) fn is_library_macro(&self) -> bool {
+        self.symbol.is_closure
+            && self
+                .in_library()
+                .is_some_and(|(_, path)| path.starts_with("macros/"))
     }
 
     /// Returns the modules and the name of the function. A file stands in for missing modules.

@@ -1,7 +1,5 @@
 //! Reads the `DeadlockInfo` of deloxide, printed as JSON or with `Debug`.
 
-use std::borrow::Cow;
-
 use super::lines::digits;
 
 const FIELD: &str = "thread_waiting_for_locks";
@@ -15,8 +13,9 @@ pub struct DetectedCycle {
     pub is_blocked: bool,
 }
 
-/// Returns the different cycles that the lines report.
-pub(super) fn cycles<'t>(mut lines: impl Iterator<Item = Cow<'t, str>>) -> Vec<DetectedCycle> {
+/// Returns the different cycles that the text reports.
+pub(super) fn cycles(text: &str) -> Vec<DetectedCycle> {
+    let mut lines = text.lines();
     let mut cycles = Vec::new();
     let mut is_blocked = true;
     while let Some(line) = lines.next() {
@@ -26,7 +25,7 @@ pub(super) fn cycles<'t>(mut lines: impl Iterator<Item = Cow<'t, str>>) -> Vec<D
         };
         let numbers: Vec<u64> = if rest.trim_end().ends_with('[') {
             let list = lines.by_ref().take_while(|line| !is_next_field(line));
-            list.filter_map(|line| last_number(&line)).collect()
+            list.filter_map(last_number).collect()
         } else {
             let list = rest.split(char::is_alphabetic).next().unwrap_or_default();
             let words = list.split(|char: char| !char.is_ascii_digit());

@@ -1,6 +1,6 @@
 //! The explanation of a dump, as data.
 
-use interlock_source::{LockClass, Mode, Span};
+use interlock_source::{BodyKind, LockClass, Mode, Span};
 
 use super::blocking::HangState;
 use super::deloxide::DetectedCycle;
@@ -80,6 +80,8 @@ pub struct HangParty {
 pub struct HangFrame {
     /// The path of the function.
     pub item: String,
+    /// The kind of the body, which is the function's own or one inside it.
+    pub kind: BodyKind,
     /// The frame's line, or the start of the function.
     pub span: Span,
     /// `true` if `span` is the frame's line.
@@ -110,6 +112,9 @@ pub struct HangWait {
     pub confidence: HangConfidence,
     /// The reasons why it is not certain.
     pub doubts: Vec<String>,
+    /// `true` if the wait has a time limit, is one of several of a task, or is for one of several
+    /// permits.
+    pub can_end: bool,
     /// The other locks that fit.
     pub alternatives: Vec<HangLock>,
     /// The parties that may keep the lock from this one.

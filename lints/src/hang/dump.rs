@@ -75,7 +75,7 @@ pub struct Dump {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Stack {
     pub(super) format: DumpFormat,
-    /// The number in the heading, or nothing if there is no heading.
+    /// The number in the heading. A stack without one gets its position, such as `#1`, at the end.
     pub(super) id: String,
     pub(super) name: Option<String>,
     /// The frames, innermost first.
@@ -117,17 +117,17 @@ impl Dump {
     /// # Errors
     /// Fails if the text has no stacks, or too many.
     pub fn parse(text: &str) -> Result<Dump, DumpError> {
-        let lines = || text.lines().flat_map(carriage_returned).filter_map(cleaned);
+        let text = cleaned(text);
         let mut reader = Reader::default();
-        for line in lines() {
-            reader.read(&line);
+        for line in text.lines() {
+            reader.read(line);
             if reader.stacks.len() > MAX_STACKS {
                 return Err(DumpError::TooManyStacks(MAX_STACKS));
             }
         }
         let mut stacks = reader.finish();
         // The last line may have lost digits of its line number.
-        if !text.ends_with(['\n', '\r'])
+        if !text.ends_with('\n')
             && let Some(stack) = stacks.last_mut().filter(|stack| stack.is_cut)
             && let Some(frame) = stack.frames.last_mut()
         {
@@ -138,11 +138,16 @@ impl Dump {
             stacks: Vec::new(),
             earlier: Vec::new(),
             n_others: 0,
-            detected: deloxide::cycles(lines()),
+            detected: deloxide::cycles(&text),
         };
         let (tasks, threads) = stacks.into_iter().partition(Stack::is_task);
         dump.add_latest(without_strays(threads));
         dump.add_latest(tasks);
+        for (position, stack) in (1..).zip(&mut dump.stacks) {
+            if stack.id.is_empty() {
+                stack.id = format!("#{position}");
+            }
+        }
         if dump.stacks.is_empty() && dump.detected.is_empty() {
             return Err(DumpError::NoStacks);
         }
@@ -167,10 +172,6 @@ impl Dump {
         self.stacks.extend(dumps.pop().unwrap_or_default());
         self.earlier.extend(dumps.pop().unwrap_or_default());
     }
-}
-
-fn carriage_returned(line: &str) -> impl Iterator<Item = &str> {
-    line.trim_end_matches('\r').split('\r')
 }
 
 /// Removes the backtraces of panics and errors, which a log has besides the dump.

@@ -58,10 +58,7 @@ pub(super) fn of_text(dump: &Dump, hang: &Hang) -> Vec<DumpGap> {
     if dump.n_others > 0 {
         gaps.push(gap(
             "several-dumps",
-            format!(
-                "the text has {} more dump(s); the last whole one is explained",
-                dump.n_others
-            ),
+            format!("the text has {} dumps; the last whole one is explained, and a lock is only certain if its thread has not moved since the one before", dump.n_others + 1),
             "to explain another, save it in a file of its own",
         ));
     }
@@ -104,23 +101,25 @@ pub(super) fn of_build(sightings: &[Sighting<'_, '_>], dump: &Dump) -> Vec<DumpG
             && sighting.frames.is_empty()
             && !sighting.stacks[0].is_cut
     };
-    match sightings.iter().find(is_rootless) {
-        Some(sighting) if sighting.is_task() => gaps.push(gap(
+    let rootless = sightings.iter().find(is_rootless);
+    if rootless.is_some_and(Sighting::is_task) {
+        gaps.push(gap(
             "inlined",
             "a task's trace has no frame of the workspace: tokio omits the functions that are inlined into a task's root",
             "build the workspace's crates with `opt-level = 0`",
-        )),
-        Some(_) => gaps.push(gap(
-            "inlined",
-            "a thread waits for a lock, and the function that wants it is inlined into a library's",
-            KEEP_LINES,
-        )),
-        None if own().next().is_none() => gaps.push(gap(
+        ));
+    } else if own().next().is_none() && (has_lines || rootless.is_none()) {
+        gaps.push(gap(
             "other-program",
             "no frame is in a function of this workspace",
             "name the program's workspace with `--manifest-path`; for a test or an example, add `--all-targets`",
-        )),
-        None => {}
+        ));
+    } else if rootless.is_some() {
+        gaps.push(gap(
+            "inlined",
+            "a thread waits for a lock, and the function that wants it is inlined into a library's",
+            KEEP_LINES,
+        ));
     }
     gaps
 }
@@ -153,7 +152,7 @@ pub(super) fn of_source(workspace: &Workspace, mismatches: &Mismatches) -> Vec<D
 }
 
 /// Returns the gaps that leave a wait unexplained.
-pub(super) fn of_waits(hang: &Hang) -> Vec<DumpGap> {
+pub(super) fn of_waits(hang: &Hang, dump: &Dump) -> Vec<DumpGap> {
     let mut gaps = Vec::new();
     let any = |is_wanted: &dyn Fn(&HangParty) -> bool| hang.parties.iter().any(is_wanted);
     if any(&|party| {
@@ -179,7 +178,7 @@ pub(super) fn of_waits(hang: &Hang) -> Vec<DumpGap> {
             "take tokio's task dump (`Handle::dump`), which needs a worker that is not blocked",
         ));
     }
-    if hang.cycles.is_empty() && waits().next().is_some() {
+    if hang.cycles.is_empty() && waits().next().is_some() && dump.earlier.is_empty() {
         gaps.push(gap(
             "no-cycle",
             "the waits for locks form no cycle, and one dump cannot tell a long wait from an endless one",

@@ -1,7 +1,5 @@
 //! Recognises the lines of a dump, behind whatever a log or a terminal has added to them.
 
-use std::borrow::Cow;
-
 /// The prompts of gdb's pager.
 const PAGERS: [&str; 3] = [
     "--Type <RET> for more, q to quit, c to continue without paging--",
@@ -98,28 +96,52 @@ impl Location {
     }
 }
 
-/// Returns the line without colours and the pager's prompt, or `None` if it was only a prompt.
-pub(super) fn cleaned(line: &str) -> Option<Cow<'_, str>> {
-    let line = without_escapes(line);
-    let Some(pager) = PAGERS.iter().find(|pager| line.contains(**pager)) else {
-        return Some(line);
-    };
-    let (before, after) = line.split_once(pager)?;
-    (!matches!(after.trim(), "" | "c" | "q")).then(|| format!("{before}{after}").into())
+/// Returns the text without colours and the pager's prompts, and with `\n` at the end of each line.
+pub(super) fn cleaned(text: &str) -> String {
+    let mut text = without_escapes(text);
+    for pager in PAGERS {
+        // A prompt may interrupt a line, which goes on after the answer.
+        let mut parts = text.split(pager);
+        let first = parts.next();
+        let rest = parts.map(|part| match part.split_once('\n') {
+            Some((answer, rest)) if matches!(answer.trim(), "" | "c") => {
+                rest.trim_start_matches('\r')
+            }
+            _ => part,
+        });
+        text = first.into_iter().chain(rest).collect();
+    }
+    // tokio prints the second root of a task on the last line of the first.
+    let mut parted = String::with_capacity(text.len());
+    for part in text.split_inclusive('╼') {
+        match part.strip_suffix('╼') {
+            Some(before)
+                if before.ends_with(|char: char| char.is_alphanumeric() || char == '>') =>
+            {
+                parted.extend([before, "\n╼"]);
+            }
+            _ => parted.push_str(part),
+        }
+    }
+    // tokio indents with no-break spaces, and so do web pages.
+    parted
+        .replace("\r\n", "\n")
+        .replace('\r', "\n")
+        .replace('\u{a0}', " ")
 }
 
-fn without_escapes(line: &str) -> Cow<'_, str> {
-    if !line.contains('\x1b') {
-        return line.into();
-    }
-    let mut parts = line.split('\x1b');
-    let first = parts.next().unwrap_or_default();
+fn without_escapes(text: &str) -> String {
+    let mut parts = text.split('\x1b');
+    let first = parts.next();
     let rest = parts.map(|part| {
-        let sequence = part.strip_prefix('[').unwrap_or(part);
-        let end = sequence.find(|char| ('@'..='~').contains(&char));
-        end.map_or("", |end| &sequence[end + 1..])
+        let Some(sequence) = part.strip_prefix('[') else {
+            return part;
+        };
+        let end = sequence.trim_start_matches(|char| (' '..='?').contains(&char));
+        end.strip_prefix(|char| ('@'..='~').contains(&char))
+            .unwrap_or(end)
     });
-    std::iter::once(first).chain(rest).collect()
+    first.into_iter().chain(rest).collect()
 }
 
 /// Returns the marker in a line, and the text before it.

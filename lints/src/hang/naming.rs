@@ -1,14 +1,30 @@
 //! Follows a lock outwards through the frames of a stack, whose arguments say which lock it is.
 
 use interlock_source::{
-    Acquisition, Body, ChainStep, Effect, LockClass, LockRef, Point, PointKind, Projection, Root,
-    Workspace,
+    Acquisition, Body, ChainStep, Effect, LockClass, LockRef, Node, NodeKind, Point, PointKind,
+    Projection, Root, Workspace,
 };
 
-use super::placing::At;
+use super::placing::{At, Code};
 
 /// The most calls through which a parameter is traced where the stack has no frames.
 const MAX_CALLERS: usize = 3;
+
+/// The most expressions through which a lock's value is traced within a function.
+const MAX_STEPS: usize = 12;
+
+/// Methods and functions whose result is one of several values.
+const CHOICES: [&str; 9] = [
+    "map_or",
+    "map_or_else",
+    "max",
+    "min",
+    "or",
+    "or_else",
+    "then_some",
+    "unwrap_or",
+    "unwrap_or_else",
+];
 
 /// The points that one frame may be at.
 #[derive(Clone)]
@@ -25,6 +41,8 @@ pub(super) struct Named {
     names: Vec<(usize, LockRef)>,
     /// `true` if the frames do not decide that it is this lock.
     pub(super) is_guessed: bool,
+    /// `true` if a branch or an assignment selects the lock. The analysis names only one choice.
+    pub(super) is_selected: bool,
 }
 
 /// The relation between two locks of one class on one stack.
@@ -40,22 +58,26 @@ impl Named {
     /// Returns the locks that an acquisition may be of. The frame at `level_idx` names it, and
     /// reaches it through `chain`.
     pub(super) fn all(
-        workspace: &Workspace,
+        code: &Code<'_>,
         levels: &[Level<'_>],
         level_idx: usize,
         acquisition: &Acquisition,
         chain: &[ChainStep],
     ) -> Vec<Named> {
+        let workspace = code.workspace;
+        let mut inner = levels[level_idx].points.first().map(|(body, _)| *body);
+        let start = chain.first().map_or(acquisition.span, |step| step.span);
+        let at = inner.and_then(|body| code.point(&body.item, start));
         let mut named = Named {
             names: vec![(level_idx, acquisition.lock.clone())],
             is_guessed: false,
+            is_selected: at.is_some_and(|at| selects(code, at, &acquisition.lock.class)),
         };
         let mut acquisition = acquisition.clone();
         let is_on_stack = |step: &ChainStep| {
             let mut points = levels.iter().flat_map(|level| &level.points);
             chain.contains(step) || points.any(|(_, point)| point.span == step.span)
         };
-        let mut inner = levels[level_idx].points.first().map(|(body, _)| *body);
         for (outer_idx, level) in levels.iter().enumerate().skip(level_idx + 1) {
             let path = acquisition.lock.path.as_ref();
             if !path.is_some_and(|path| matches!(path.root, Root::Param { .. })) {
@@ -72,7 +94,11 @@ impl Named {
             match &seen[..] {
                 [] => {}
                 [only] => {
-                    named.is_guessed |= !level.is_exact && only.lock.class != named.lock().class;
+                    if only.lock.class != named.lock().class {
+                        let mut points = level.points.iter();
+                        named.is_guessed |= !level.is_exact;
+                        named.is_selected |= points.any(|at| selects(code, *at, &only.lock.class));
+                    }
                     named.names.push((outer_idx, only.lock.clone()));
                     acquisition = only.clone();
                 }
@@ -93,6 +119,7 @@ impl Named {
         let guess = |lock| Named {
             names: [&self.names[..], &[(level_idx, lock)]].concat(),
             is_guessed: true,
+            is_selected: self.is_selected,
         };
         locks.map(guess).collect()
     }
@@ -144,6 +171,75 @@ pub(super) fn is_parameter(class: &LockClass) -> bool {
         LockClass::Element(of) => is_parameter(of),
         class => matches!(class, LockClass::Param { .. }),
     }
+}
+
+/// Returns `true` if the receiver of an acquisition, or an argument of a call, is one of several
+/// values.
+fn selects(code: &Code<'_>, (body, point): At<'_>, class: &LockClass) -> bool {
+    let Some(node) = code.trees.at(body.id, point) else {
+        return false;
+    };
+    let n_operands = match point.kind {
+        PointKind::Acquire(_) => 1,
+        _ => usize::MAX,
+    };
+    let mut operands = node.children().take(n_operands);
+    operands.any(|operand| is_selected(operand, class, MAX_STEPS))
+}
+
+fn is_selected(value: Node<'_>, class: &LockClass, n_steps: usize) -> bool {
+    let Some(n_steps) = n_steps.checked_sub(1) else {
+        return true;
+    };
+    let is_changed = |used: Node<'_>| {
+        used.parent().is_some_and(|parent| match parent.kind() {
+            NodeKind::Assign => parent.child(1) == Some(used) && !parent.text().starts_with('*'),
+            NodeKind::Call => ["swap", "replace"].contains(&parent.name()),
+            _ => false,
+        })
+    };
+    let source = match value.kind() {
+        // The field is the lock's class, whichever object it belongs to.
+        NodeKind::Field if matches!(class, LockClass::Field { field, .. } if *field == value.name()) =>
+        {
+            return false;
+        }
+        NodeKind::If | NodeKind::Match | NodeKind::Loop | NodeKind::Select => return true,
+        NodeKind::Call | NodeKind::MethodCall if CHOICES.contains(&value.name()) => return true,
+        NodeKind::Tuple => {
+            return value
+                .children()
+                .any(|part| is_selected(part, class, n_steps));
+        }
+        NodeKind::Variable
+            if value
+                .binding()
+                .is_some_and(|own| own.uses().any(is_changed)) =>
+        {
+            return true;
+        }
+        NodeKind::Variable if is_one_of_list(value) => return true,
+        NodeKind::Variable => value.definition(),
+        NodeKind::Block => value.last_child(),
+        NodeKind::Call if value.name() == "new" => None,
+        NodeKind::Await
+        | NodeKind::Call
+        | NodeKind::Field
+        | NodeKind::Index
+        | NodeKind::MethodCall
+        | NodeKind::Try => value.child(0),
+        _ => None,
+    };
+    source.is_some_and(|source| is_selected(source, class, n_steps))
+}
+
+/// Returns `true` for the variable of a loop such as `for lock in [&a, &b]`.
+fn is_one_of_list(variable: Node<'_>) -> bool {
+    let parent = variable.binding().and_then(Node::parent);
+    let list = parent
+        .filter(|parent| parent.kind() == NodeKind::For)
+        .and_then(|own| own.child(0));
+    list.is_some_and(|list| list.kind() == NodeKind::Tuple)
 }
 
 /// Returns an acquisition of the function `inner` as a caller's point names it.

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use interlock_source::{Body, BodyKind, FileId, Point, PointKind, Span, Wait, Workspace};
+use interlock_source::{Body, BodyKind, FileId, Point, PointKind, Span, Trees, Wait, Workspace};
 
 use super::blocking::is_known;
 use super::dump::Frame;
@@ -12,6 +12,7 @@ use super::symbol::Symbol;
 /// The bodies and files of a workspace, by the names that frames have for them.
 pub(super) struct Code<'w> {
     pub(super) workspace: &'w Workspace,
+    pub(super) trees: Trees<'w>,
     crates: BTreeSet<&'w str>,
     by_name: BTreeMap<&'w str, Vec<&'w Body>>,
     by_file: BTreeMap<FileId, Vec<&'w Body>>,
@@ -43,8 +44,8 @@ pub(super) enum Position {
     At(Line),
     /// The dump has no line, so the frame may also stand for functions inlined into it.
     Missing,
-    /// The line says nothing about the place in the function: it is in a macro or an attribute, or
-    /// its file is not identified.
+    /// The line says nothing about the place in the function: it is in a macro or an attribute, its
+    /// file is not identified, or the optimiser has removed it.
     Unusable,
     /// The line is not in the function.
     Moved(Line),
@@ -65,6 +66,7 @@ impl<'w> Code<'w> {
     pub(super) fn of(workspace: &'w Workspace) -> Code<'w> {
         let mut code = Code {
             workspace,
+            trees: workspace.trees(),
             crates: BTreeSet::new(),
             by_name: BTreeMap::new(),
             by_file: BTreeMap::new(),
@@ -83,11 +85,11 @@ impl<'w> Code<'w> {
     }
 
     /// Returns the point of the function `item` that has the given span.
-    pub(super) fn point(&self, item: &str, span: Span) -> Option<&'w Point> {
+    pub(super) fn point(&self, item: &str, span: Span) -> Option<At<'w>> {
         let bodies = self.by_name.get(item.rsplit("::").next()?)?.iter();
         bodies
-            .flat_map(|body| &body.points)
-            .find(|point| point.span == span)
+            .flat_map(|body| body.points.iter().map(move |point| (*body, point)))
+            .find(|(_, point)| point.span == span)
     }
 
     /// Returns the text of a line, without its indentation.
@@ -102,12 +104,17 @@ impl<'w> Code<'w> {
         let krate = frame.krate();
         let mut crates = krate.iter().chain(&symbol.trait_crate);
         let is_own_crate = crates.any(|name| self.crates.contains(name.as_str()));
-        if symbol.is_missing() || (krate.is_some() && !is_own_crate) {
+        if symbol.is_missing() || frame.is_library_macro() || (krate.is_some() && !is_own_crate) {
             return Placed::Library;
         }
 
         let mut named = self.named(symbol);
-        let Some(location) = &frame.location else {
+        // Some debuggers pair a function's name with the line of a library that is inlined into it.
+        let is_foreign =
+            |(package, _): (&str, &str)| !self.crates.contains(&*package.replace('-', "_"));
+        let location = frame.location.as_ref();
+        let Some(location) = location.filter(|_| !frame.in_library().is_some_and(is_foreign))
+        else {
             if named.iter().any(|body| is_in_modules(body, symbol)) {
                 named.retain(|body| is_in_modules(body, symbol));
             }
@@ -149,6 +156,12 @@ impl<'w> Code<'w> {
             [] if files.is_empty() || may_be_library => Placed::Library,
             [] => Placed::Unknown(None),
         }
+    }
+
+    /// Places a frame that has neither a path nor a line, and is known to be Rust. The optimiser
+    /// gives no line to code that it has merged from several.
+    pub(super) fn place_by_name(&self, symbol: &Symbol) -> Option<Placed<'w>> {
+        own(self.named(symbol), Position::Unusable)
     }
 
     fn place_at(&self, symbol: &Symbol, named: &[&'w Body], line: Line) -> Option<OwnFrame<'w>> {
@@ -269,6 +282,11 @@ impl<'w> OwnFrame<'w> {
             _ => false,
         }
     }
+}
+
+/// Returns `true` if the point calls a function of this name.
+pub(super) fn is_call_of(point: &Point, name: &str) -> bool {
+    matches!(&point.kind, PointKind::Call(call) if call.name.rsplit("::").next() == Some(name))
 }
 
 /// Returns the span whose start a frame shows while it waits at the point.

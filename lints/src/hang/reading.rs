@@ -4,12 +4,13 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use interlock_source::{
-    Acquisition, Body, Dispatch, Effect, Held, LockClass, LockFamily, Point, PointKind, Span, Wait,
+    Acquisition, Body, BodyId, Dispatch, Effect, Held, LockClass, LockFamily, Point, PointKind,
+    Span, Wait,
 };
 
 use super::blocking::HangState;
 use super::naming::{Level, Named, is_parameter};
-use super::placing::{At, Code, Line, OwnFrame, Position, shown_at};
+use super::placing::{At, Code, Line, OwnFrame, Position, is_call_of, shown_at};
 use super::sighting::{Called, Sighting};
 use crate::Place;
 
@@ -57,7 +58,7 @@ impl<'w> Evidence<'w> {
         let frames = sighting.frames.iter().enumerate();
         let inner = |frame_idx: usize| Some(&sighting.frames[frame_idx.checked_sub(1)?].own);
         let levels: Vec<Level<'w>> = frames
-            .map(|(frame_idx, frame)| level(frame, inner(frame_idx)))
+            .map(|(frame_idx, frame)| level(code, frame, inner(frame_idx)))
             .collect();
 
         let (level_idx, found, doubts) = match sighting.blocking.state {
@@ -94,7 +95,7 @@ impl<'w> Evidence<'w> {
 }
 
 /// Returns the points at which a frame may call the next inner one.
-fn level<'w>(frame: &Called<'_, 'w>, inner: Option<&OwnFrame<'w>>) -> Level<'w> {
+fn level<'w>(code: &Code<'w>, frame: &Called<'_, 'w>, inner: Option<&OwnFrame<'w>>) -> Level<'w> {
     let narrowed = |points: &[At<'w>]| {
         let having = |is_wanted: &dyn Fn(&Point) -> bool| {
             let wanted = points.iter().filter(|(_, point)| is_wanted(point));
@@ -111,14 +112,43 @@ fn level<'w>(frame: &Called<'_, 'w>, inner: Option<&OwnFrame<'w>>) -> Level<'w> 
         };
     }
     let all: Vec<At<'w>> = frame.own.points().collect();
+    let inlined = || {
+        let leads_there = |point: &Point| {
+            inner.is_some_and(|inner| inner.is_called_at(point)) || is_call_of(point, frame.callee)
+        };
+        let points = inlined_routes(code, &all, MAX_INLINED, &mut BTreeSet::new(), &leads_there);
+        (frame.own.position == Position::Missing && !points.is_empty()).then_some(points)
+    };
     Level {
-        points: narrowed(&all).unwrap_or(all),
+        points: narrowed(&all).or_else(inlined).unwrap_or(all),
         is_exact: false,
     }
 }
 
-fn is_call_of(point: &Point, name: &str) -> bool {
-    matches!(&point.kind, PointKind::Call(call) if call.name.rsplit("::").next() == Some(name))
+/// Returns the wanted points in the callees of `points`, and the calls that lead to them.
+fn inlined_routes<'w>(
+    code: &Code<'w>,
+    points: &[At<'w>],
+    depth: usize,
+    seen: &mut BTreeSet<BodyId>,
+    is_wanted: &dyn Fn(&Point) -> bool,
+) -> Vec<At<'w>> {
+    let mut routes = Vec::new();
+    for (body, point) in points {
+        if is_wanted(point) {
+            routes.push((*body, *point));
+        } else if let Some(target) = point.certain_target()
+            && depth > 0
+            && seen.insert(target)
+        {
+            let callee = code.workspace.body(target);
+            let inner: Vec<At<'w>> = callee.points.iter().map(|point| (callee, point)).collect();
+            let below = inlined_routes(code, &inner, depth - 1, seen, is_wanted);
+            routes.extend((!below.is_empty()).then_some((*body, *point)));
+            routes.extend(below);
+        }
+    }
+    routes
 }
 
 /// Returns the acquisitions that a stack in a lock's code may wait in, and the doubts about them.
@@ -130,8 +160,12 @@ fn acquisitions<'w>(
     let blocking = &sighting.blocking;
     let below = |points: Vec<At<'w>>, depth: usize| -> Vec<Found<'w>> {
         let is_wanted = |acquisition: &Acquisition, n_calls| {
-            let is_awaited = acquisition.wait == Wait::Task;
-            n_calls <= depth && blocking.fits(acquisition) && is_awaited == sighting.is_task()
+            let is_same_way = match acquisition.wait {
+                Wait::Task => sighting.is_task(),
+                Wait::Thread => !sighting.is_task(),
+                Wait::Never => true,
+            };
+            n_calls <= depth && is_same_way && blocking.fits(acquisition)
         };
         let effects = |(body, point): At<'w>| {
             let effects = code.workspace.effects_where(body, point, is_wanted);
@@ -152,7 +186,11 @@ fn acquisitions<'w>(
     let Some(frame) = sighting.frames.first() else {
         let is_whole = sighting.is_task() || !sighting.stacks[0].is_cut;
         doubts.push("the stack has no frame of the workspace");
-        let points = if is_whole { entries(code) } else { Vec::new() };
+        let points = if is_whole {
+            entries(code, sighting)
+        } else {
+            Vec::new()
+        };
         return (below(points, MAX_INLINED), doubts);
     };
     let (doubt, depth) = match frame.own.position {
@@ -161,12 +199,14 @@ fn acquisitions<'w>(
         Position::Unusable => ("the frame's line is not in the function's own text", 0),
         Position::At(line) => {
             let on_line = frame.own.points_on_line();
+            let mut found = below(on_line.clone(), 0);
             let is_unresolved = |(_, point): &At<'_>| {
-                matches!(&point.kind, PointKind::Call(call)
+                let is_found = found.iter().any(|((_, own), _)| own.span == point.span);
+                !is_found
+                    && matches!(&point.kind, PointKind::Call(call)
                     if call.targets.is_empty() && is_call_of(point, frame.callee))
             };
             let has_unresolved = on_line.iter().any(is_unresolved);
-            let mut found = below(on_line.clone(), 0);
             if !found.is_empty() {
                 // A tail call leaves no frame.
                 let calls = on_line.into_iter().filter(|(body, point)| {
@@ -244,8 +284,8 @@ fn is_merged(code: &Code<'_>, sighting: &Sighting<'_, '_>, levels: &[Level<'_>])
     outer.calls_own && level.is_exact && !is_called && points.any(locks)
 }
 
-/// Returns the points of the bodies that threads and tasks begin with.
-fn entries<'w>(code: &Code<'w>) -> Vec<At<'w>> {
+/// Returns the points of the bodies that the thread or task may have begun with.
+fn entries<'w>(code: &Code<'w>, sighting: &Sighting<'_, 'w>) -> Vec<At<'w>> {
     let bodies = code.workspace.bodies().iter();
     let points = bodies.clone().flat_map(|body| &body.points);
     let spawned: BTreeSet<_> = points
@@ -254,7 +294,12 @@ fn entries<'w>(code: &Code<'w>) -> Vec<At<'w>> {
             _ => None,
         })
         .collect();
-    let is_entry = |body: &&Body| spawned.contains(&body.id) || body.item.ends_with("::main");
+    let mut frames = sighting.stacks[0].frames.iter();
+    let is_main = frames.any(|frame| frame.symbol.name().starts_with("lang_start"));
+    let is_entry = |body: &&Body| match is_main {
+        true => body.item.ends_with("::main"),
+        false => spawned.contains(&body.id),
+    };
     bodies
         .filter(is_entry)
         .flat_map(|body| body.points.iter().map(move |point| (body, point)))
@@ -313,9 +358,13 @@ fn read<'w>(
         .map(|step| (step.item, step.span));
     let last = (effect.item, effect.acquisition.span);
     for (item, span) in inlined.chain((!effect.chain.is_empty()).then_some(last)) {
-        for held in code.point(&item, span).iter().flat_map(|point| &point.held) {
+        for held in code
+            .point(&item, span)
+            .iter()
+            .flat_map(|(_, point)| &point.held)
+        {
             let named = Named::all(
-                code.workspace,
+                code,
                 &levels[level_idx..=level_idx],
                 0,
                 &held.acquisition,
@@ -330,18 +379,14 @@ fn read<'w>(
     }
 
     let acquisition = &effect.acquisition;
-    let all = Named::all(
-        code.workspace,
-        &levels,
-        level_idx,
-        acquisition,
-        &effect.chain,
-    );
+    let all = Named::all(code, &levels, level_idx, acquisition, &effect.chain);
     let reading = |named: Named| {
         let mut doubts = doubts.to_vec();
         let class = &named.lock().class;
         if named.is_guessed || is_parameter(class) {
             doubts.push("the function locks a parameter, and no frame decides which lock that is");
+        } else if named.is_selected {
+            doubts.push("a branch or an assignment selects the lock, and the analysis names only one choice");
         } else if matches!(class, LockClass::Accessor(_)) {
             doubts.push("the analysis does not know where the lock is declared");
         }
@@ -387,7 +432,16 @@ fn guards_at(code: &Code<'_>, levels: &[Level<'_>], level_idx: usize) -> Vec<Gua
     for (body, point) in &level.points {
         for held in &point.held {
             let acquisition = &held.acquisition;
-            if acquisition.family == LockFamily::Cell || !seen.insert((acquisition, &held.chain)) {
+            // The frame of the callee lists the guards that it takes itself.
+            let is_callees = level.is_exact
+                && held
+                    .chain
+                    .first()
+                    .is_some_and(|call| call.span == point.span);
+            if acquisition.family == LockFamily::Cell
+                || is_callees
+                || !seen.insert((acquisition, &held.chain))
+            {
                 continue;
             }
             // A guard that is passed to the callee may have been dropped there.
@@ -399,9 +453,9 @@ fn guards_at(code: &Code<'_>, levels: &[Level<'_>], level_idx: usize) -> Vec<Gua
             };
             let mut points = level.points.iter();
             let is_sure = level.is_exact && points.all(|(_, point)| point.held.iter().any(is_kept));
-            for named in Named::all(code.workspace, levels, level_idx, acquisition, &held.chain) {
+            for named in Named::all(code, levels, level_idx, acquisition, &held.chain) {
                 guards.push(Guard {
-                    is_sure: is_sure && !named.is_guessed,
+                    is_sure: is_sure && !named.is_guessed && !named.is_selected,
                     ..Guard::new(held, &body.item, named)
                 });
             }

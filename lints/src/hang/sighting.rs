@@ -6,7 +6,7 @@ use interlock_source::{Dispatch, FileId, LockFamily, Point, PointKind, Wait};
 
 use super::blocking::{Blocking, HangState};
 use super::dump::{DumpError, Frame, Stack};
-use super::placing::{Code, Line, OwnFrame, Placed, Position};
+use super::placing::{Code, Line, OwnFrame, Placed, Position, is_call_of};
 
 /// The most different stacks that a dump may have.
 const MAX_KINDS: usize = 2_000;
@@ -50,7 +50,10 @@ pub(super) fn sightings<'d, 'w>(
         let (mut frames, mut written) = (Vec::new(), Vec::new());
         let (mut n_library, mut last_own) = (stack.frames.len(), None);
         for (frame_idx, frame) in stack.frames.iter().enumerate() {
-            match places.entry(frame).or_insert_with(|| code.place(frame)) {
+            let placed = places.entry(frame).or_insert_with(|| code.place(frame));
+            let by_name =
+                is_lineless_rust(stack, frame_idx).then(|| code.place_by_name(&frame.symbol));
+            match by_name.flatten().as_ref().unwrap_or(placed) {
                 Placed::Library => {}
                 // tokio prints a method of a task's future as the name of its type.
                 Placed::Unknown(_) if stack.is_task() && is_type(frame.symbol.name()) => {}
@@ -74,6 +77,7 @@ pub(super) fn sightings<'d, 'w>(
         }
 
         let mut blocking = Blocking::of(&stack.frames[..n_library]);
+        blocking.is_timed |= stack.is_branch;
         match blocking.state {
             HangState::Idle if !frames.is_empty() => blocking.state = HangState::Future,
             HangState::Running if stack.is_task() && n_library == 0 && frames.is_empty() => {
@@ -82,7 +86,7 @@ pub(super) fn sightings<'d, 'w>(
             HangState::Running if stack.is_task() => blocking.state = HangState::Future,
             _ => {}
         }
-        let key = (stack.is_task(), stack.is_branch, blocking.clone(), written);
+        let key = (stack.is_task(), blocking.clone(), written);
         let sighting_idx = *known.entry(key).or_insert(sightings.len());
         match sightings.get_mut(sighting_idx) {
             Some(sighting) => sighting.stacks.push(stack),
@@ -104,6 +108,22 @@ pub(super) fn sightings<'d, 'w>(
         }
     }
     Ok((sightings, mismatches))
+}
+
+/// Returns `true` if a frame has only a name, although the frames around it have lines of Rust.
+fn is_lineless_rust(stack: &Stack, frame_idx: usize) -> bool {
+    let is_rust = |frame_idx: usize| {
+        let location = stack
+            .frames
+            .get(frame_idx)
+            .and_then(|frame| frame.location.as_ref());
+        location.is_some_and(|location| location.file.ends_with(".rs"))
+    };
+    let frame = &stack.frames[frame_idx];
+    frame.location.is_none()
+        && frame.symbol.krate().is_none()
+        && frame_idx.checked_sub(1).is_some_and(is_rust)
+        && is_rust(frame_idx + 1)
 }
 
 fn is_type(name: &str) -> bool {
@@ -131,7 +151,10 @@ impl Sighting<'_, '_> {
             let (line, is_moved) = match frame.own.position {
                 Position::Moved(line) => (line, true),
                 Position::At(line) if code.text(line.file, line.number).contains('!') => continue,
-                Position::At(line) if frame_idx == 0 => (line, self.locks_elsewhere(code, line)),
+                Position::At(line) if frame_idx == 0 => (
+                    line,
+                    self.locks_elsewhere(code, line) || self.waits_elsewhere(code, line),
+                ),
                 Position::At(line) => {
                     let inner = &self.frames[frame_idx - 1].own;
                     (line, frame.calls_own && calls_elsewhere(code, frame, inner))
@@ -145,6 +168,19 @@ impl Sighting<'_, '_> {
     }
 
     /// Returns `true` if the innermost function calls the library's wait, but only on other lines.
+    fn waits_elsewhere(&self, code: &Code<'_>, line: Line) -> bool {
+        use HangState::{Channel, Join, Signal, Sleep};
+        let frame = &self.frames[0];
+        let is_wait = |point: &Point| is_call_of(point, frame.callee);
+        let text = code.text(line.file, line.number);
+        let is_implicit = self.is_task() || text.starts_with("for ") || begins_chain(code, line);
+        matches!(self.blocking.state, Channel | Join | Signal | Sleep)
+            && !is_implicit
+            && !text.contains(frame.callee)
+            && frame.own.points().any(|(_, point)| is_wait(point))
+    }
+
+    /// Returns `true` if the innermost function takes such a lock, but only on other lines.
     fn locks_elsewhere(&self, code: &Code<'_>, line: Line) -> bool {
         let (frame, blocking) = (&self.frames[0], &self.blocking);
         let text = code.text(line.file, line.number);

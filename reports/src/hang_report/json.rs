@@ -103,6 +103,7 @@ fn wait(wait: &HangWait, files: &dyn Files) -> Value {
         "lock": lock(&wait.lock, files),
         "confidence": confidence,
         "doubts": wait.doubts,
+        "can_end": wait.can_end,
         "alternatives": each(&wait.alternatives, |own| lock(own, files)),
         "blockers": blockers,
         "suspended": suspended,

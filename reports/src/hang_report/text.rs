@@ -6,9 +6,10 @@ use interlock_lints::{
     BlockerKind, Finding, Hang, HangBlocker, HangConfidence, HangCycle, HangFrame, HangLock,
     HangParty, HangState, HangWait,
 };
-use interlock_source::{LockClass, Mode, Span};
+use interlock_source::{BodyKind, LockClass, Mode, Span};
 
 use crate::class_name::short_name;
+use crate::explanation::{short, short_path};
 use crate::place::{Files, clipped, is_too_long};
 use crate::visible::visible_line;
 
@@ -165,7 +166,7 @@ impl Text<'_> {
                 }
             }
             (None, Some(suspension)) => {
-                let item = short_item(&suspension.since.item);
+                let item = short_path(&suspension.since.item);
                 format!("which a task that is suspended in `{item}` may hold")
             }
             (None, None) => "which no stack is known to hold".to_owned(),
@@ -183,7 +184,8 @@ impl Text<'_> {
             let place = text.location(finding.primary.span);
             format!(
                 "  {label}: {} at {place}: {}",
-                finding.lint.id, finding.message
+                finding.lint.id,
+                short(&finding.message)
             )
         };
         self.list(&hang.findings, "  ", |text, own| {
@@ -265,7 +267,7 @@ impl Text<'_> {
                 .push(format!("{} {verb} for {name} ({kind})", named(party)));
             let location = self.location(place.span);
             self.lines
-                .push(format!("  in `{}` at {location}", short_item(&place.item)));
+                .push(format!("  in `{}` at {location}", short_path(&place.item)));
             self.quote(place.span);
             let own = frames.iter().position(|frame| frame.item == place.item);
             frames = &frames[own.map_or(0, |own| own + 1)..];
@@ -308,11 +310,15 @@ impl Text<'_> {
         self.list(&wait.blockers, "  ", Text::blocker);
         self.list(&wait.suspended, "  ", |text, own| {
             let (since, awaits) = (text.location(own.since.span), text.location(own.awaits));
-            let item = short_item(&own.since.item);
+            let item = short_path(&own.since.item);
             format!("  perhaps blocked by a suspended task: `{item}` holds the lock from {since} across the await at {awaits}")
         });
         if wait.blockers.is_empty() && wait.suspended.is_empty() {
             let line = "  no stack is known to hold the lock: its guard may be stored, leaked, or on a stack that the dump lacks";
+            self.lines.push(line.to_owned());
+        }
+        if wait.can_end {
+            let line = "  the wait may also end by a timeout, another branch or another permit";
             self.lines.push(line.to_owned());
         }
         for doubt in &wait.doubts {
@@ -370,10 +376,15 @@ impl Text<'_> {
     }
 
     fn frame(&self, frame: &HangFrame) -> String {
-        let item = short_item(&frame.item);
+        let item = short_path(&frame.item);
+        let part = match frame.kind {
+            BodyKind::Closure => "a closure of ",
+            BodyKind::AsyncBlock => "an async block of ",
+            BodyKind::Function | BodyKind::AsyncFunction => "",
+        };
         match frame.has_line {
-            true => format!("in `{item}` at {}", self.location(frame.span)),
-            false => format!("in `{item}`"),
+            true => format!("in {part}`{item}` at {}", self.location(frame.span)),
+            false => format!("in {part}`{item}`"),
         }
     }
 
@@ -383,7 +394,7 @@ impl Text<'_> {
         } else {
             ""
         };
-        let (place, item) = (self.location(lock.place.span), short_item(&lock.place.item));
+        let (place, item) = (self.location(lock.place.span), short_path(&lock.place.item));
         format!("{reading}since {place} in `{item}`")
     }
 
@@ -470,12 +481,6 @@ fn mode(mode: Mode) -> &'static str {
         Mode::Shared => "shared",
         Mode::Exclusive => "exclusive",
     }
-}
-
-/// Returns the last two segments of a path.
-fn short_item(item: &str) -> &str {
-    let separator = item.rmatch_indices("::").nth(1);
-    separator.map_or(item, |(at, _)| &item[at + 2..])
 }
 
 fn listed(mut words: Vec<String>) -> String {
