@@ -113,6 +113,10 @@ fn colours_locals_and_the_pager_of_a_terminal_change_nothing() {
     let hang = Explained::named("bank-terminal-gdb");
     assert_eq!(hang.waits(), BANK[..2]);
     assert_eq!(hang.gaps(), [""; 0]);
+
+    let prompt = "--Type <RET> for more, q to quit, c to continue without paging--";
+    let paged = dump("bank-debug-gdb").replace("at src/bank", &format!("at src/b{prompt}\nank"));
+    assert_eq!(Explained::of(&package("paged"), paged).waits(), BANK);
 }
 
 #[test]
