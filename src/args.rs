@@ -22,8 +22,8 @@ pub(crate) use self::model::{
 };
 pub(crate) use self::model::{ModelOutputArgs, ModelReplayArgs, ModelRunArgs};
 
-const EXIT_CODES: &str = "Exit codes: 0 clean · 1 findings at or above the threshold, a failed model, a twin not caught · \
-2 usage or configuration · 3 a claim refuted · 4 a claim inconclusive, stale or not run, a model not explored as asked · \
+const EXIT_CODES: &str = "Exit codes: 0 clean · 1 findings at or above the threshold, a failed model, a twin not caught, a new cycle, a hang explained · \
+2 usage or configuration · 3 a claim refuted · 4 a claim inconclusive, stale or not run, a model not explored as asked, a hang not explained · \
 5 nothing analysed, no model found · 70 internal error · 101 could not complete";
 
 /// Finds and documents concurrency bugs in Rust workspaces. Only `model`, and audits that name a
