@@ -43,6 +43,7 @@ mod ir;
 mod lazy_statics;
 mod levels;
 mod library_models;
+mod line_coverage;
 mod locks;
 mod lookups;
 mod lower;
@@ -57,6 +58,7 @@ mod preconditions;
 mod project;
 mod prover;
 mod resolve;
+mod rewrites;
 mod sources;
 mod span;
 mod substitution;
@@ -90,6 +92,7 @@ pub use gates::Gate;
 pub use ir::{Directive, FileIr, Gap, Name, Outline};
 pub use lazy_statics::LazyStatic;
 pub use library_models::{ModelError, Unknown, UserModel, curated_models};
+pub use line_coverage::LineGap;
 pub use locks::{
     AccessPath, Acquisition, BodyId, Extent, LockClass, LockFamily, LockRef, Mode, Projection,
     Root, Wait,
@@ -98,6 +101,7 @@ pub use objects::Aliasing;
 pub use orders::{Breach, DeclaredOrder, Habit, OrderDoubt, OrderPaths, OrderStep};
 pub use project::{Edition, LoadError, LoadOptions, Membership};
 pub use prover::{Answer, Doubt, DoubtStep, Goal, LiveCall, Prover, Question, Subject};
+pub use rewrites::{Refusal, Rewrite, RewriteKind};
 pub use sources::{SourceFile, Sources, in_pool};
 pub use span::{FileId, LineCol, Span, TextRange};
 pub use symbols::SymbolPattern;

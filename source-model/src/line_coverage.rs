@@ -1,0 +1,107 @@
+//! The coverage of one line: the reasons for which the analysis skipped or could not resolve it.
+
+use crate::cfg::{CfgExpr, CfgSet};
+use crate::flow::function::build_function;
+use crate::flow::trace::{Form, trace_function};
+use crate::index::Index;
+use crate::ir::{Item, Name};
+use crate::sources::in_pool;
+use crate::span::{FileId, Span, TextRange};
+use crate::types::FnId;
+use crate::workspace::Workspace;
+
+/// A reason why the analysis knows nothing, or less than usual, about a line.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum LineGap {
+    /// The code could not be parsed, for the given reason.
+    Unparsed(String),
+    /// The given `cfg` predicate is false in this build.
+    Disabled(CfgExpr),
+    /// No analysed function, closure or async block contains the line.
+    NoFunction,
+    /// The line is test code, which the lints about waits and tasks skip.
+    Test,
+    /// The named macro is not expanded, and none of its arguments is read as code.
+    UnreadMacro(Name),
+    /// The named macro is not expanded. Only its arguments are analysed.
+    UnexpandedMacro(Name),
+    /// The target of the call at the span is unknown, for the given cause.
+    UnknownCall(Span, Name),
+}
+
+impl Workspace {
+    /// Returns the gaps in the analysis of a line. The list is empty if the line is fully analysed.
+    #[must_use]
+    pub fn gaps_at(&self, file: FileId, line: u32) -> Vec<LineGap> {
+        let has_line = |range: TextRange| (range.start.line..=range.end.line).contains(&line);
+        let is_here = |span: Span| span.file == file && has_line(span.range);
+        let outline = &self.file(file).outline;
+        if let Some(gap) = outline.gaps.iter().find(|gap| has_line(gap.range)) {
+            return vec![LineGap::Unparsed(gap.reason.clone())];
+        }
+
+        let bodies: Vec<_> = self.bodies.iter().filter(|own| is_here(own.span)).collect();
+        // The innermost function starts last.
+        let Some(body) = bodies.iter().max_by_key(|own| own.span.range.start) else {
+            return vec![
+                self.disabled_at(file, &has_line)
+                    .map_or(LineGap::NoFunction, LineGap::Disabled),
+            ];
+        };
+
+        in_pool(|| {
+            let build = || Box::new(Index::build(&self.sources));
+            let (index, function) = (self.index.get_or_init(build), FnId(body.id.function));
+            let (trace, _) = trace_function(index, function);
+            let mut gaps = Vec::new();
+            for traced in trace.exprs.iter().filter(|own| is_here(own.span)) {
+                let gap = match traced.form {
+                    Form::Off(ref predicate) => return vec![LineGap::Disabled(predicate.clone())],
+                    Form::Macro { name, .. } if !traced.children.is_empty() => {
+                        LineGap::UnexpandedMacro(name)
+                    }
+                    Form::Macro { name, .. } => LineGap::UnreadMacro(name),
+                    _ => continue,
+                };
+                gaps.extend((!gaps.contains(&gap)).then_some(gap));
+            }
+
+            let mut unknown = build_function(index, function).tally.unknown_calls;
+            unknown.retain(|(_, span)| span.file == file && span.range.start.line == line);
+            unknown.sort_by_key(|(_, span)| *span);
+            unknown.dedup();
+            let unknown = unknown.into_iter();
+            gaps.extend(unknown.map(|(cause, span)| LineGap::UnknownCall(span, cause)));
+            gaps.extend(body.is_test.then_some(LineGap::Test));
+            gaps
+        })
+    }
+
+    /// Returns the predicate that disables the line's file or item, if it is disabled in every
+    /// crate that includes the file.
+    fn disabled_at(&self, file: FileId, has_line: &dyn Fn(TextRange) -> bool) -> Option<CfgExpr> {
+        let source = self.file(file);
+        let items = in_pool(|| source.items());
+        let crates = self.sources.crates.iter().filter(|own| own.has_file(file));
+        let predicates = crates.map(|own| {
+            let whole = source.outline.cfg.iter().find(|cfg| !own.cfg.matches(cfg));
+            whole.or_else(|| false_predicate(&items, &own.cfg, has_line))
+        });
+        let predicates: Vec<&CfgExpr> = predicates.collect::<Option<_>>()?;
+        predicates.first().copied().cloned()
+    }
+}
+
+/// Returns the false predicate of the outermost item that contains the line.
+fn false_predicate<'a>(
+    items: &'a [Item],
+    cfg: &CfgSet,
+    has_line: &dyn Fn(TextRange) -> bool,
+) -> Option<&'a CfgExpr> {
+    let mut around = items.iter().filter(|item| has_line(item.range));
+    around.find_map(|item| {
+        let own = item.cfg.as_ref().filter(|own| !cfg.matches(own));
+        own.or_else(|| false_predicate(item.members(), cfg, has_line))
+    })
+}

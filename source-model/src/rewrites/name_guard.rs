@@ -1,0 +1,167 @@
+//! Names a guard that `_` drops at once, so that it is held to the end of its block.
+//!
+//! The guard then borrows its lock for longer, and the rest of the block runs under it. That code
+//! must be fully known, and must wait neither for the same lock nor for another task or thread.
+
+use std::collections::BTreeSet;
+
+use super::site::{Part, Site, root_of};
+use super::{Refusal, Rewrite};
+use crate::facts::{Dispatch, Held, Point, PointKind};
+use crate::flow::trace::Form;
+use crate::ir::{Expr, ExprKind, StmtKind};
+use crate::locks::BodyId;
+use crate::span::{Span, TextRange};
+use crate::typed::Operation;
+
+/// The beginnings of the names of the operations on channels, tasks and signals that never wait.
+const NEVER_WAIT: [&str; 12] = [
+    "abort",
+    "compare_",
+    "fetch_",
+    "is_",
+    "len",
+    "load",
+    "notify",
+    "store",
+    "subscribe",
+    "swap",
+    "try_",
+    "unbounded_",
+];
+
+pub(super) fn rewrite(
+    site: &Site<'_>,
+    guard: &Held,
+    origin: TextRange,
+) -> Result<Rewrite, Refusal> {
+    let path = site.plain_path_to(origin)?;
+    let at = path.iter().rposition(|part| matches!(part, Part::Stmt(_)));
+    let Some([Part::Block(block), Part::Stmt(stmt), inner @ ..]) = at.map(|at| &path[at - 1..])
+    else {
+        return Err(NO_WILDCARD);
+    };
+    let bytes = site.bytes(stmt.range);
+    let (wildcard, keyword) = match site.words(bytes.clone())[..] {
+        ["let", "_", "=" | ":", ..] => (1, ""),
+        ["_", "=", ..] => (0, "let "),
+        _ => return Err(NO_WILDCARD),
+    };
+
+    let rest = TextRange {
+        start: stmt.range.end,
+        end: block.range.end,
+    };
+    let is_assignment = matches!(stmt.kind, StmtKind::Expr(_));
+    check_borrows(site, guard, &inner[usize::from(is_assignment)..], rest)?;
+    check_rest(site, guard, rest)?;
+
+    let name = site.fresh_name("_guard");
+    Ok(site.rewrite(
+        site.tokens_in(bytes)[wildcard].clone(),
+        format!("{keyword}{name}"),
+        format!("named the guard `{name}`, which keeps it to the end of the block"),
+    ))
+}
+
+const NO_WILDCARD: Refusal = Refusal::Form("the statement is not `let _ = ..;` or `_ = ..;`");
+
+/// Checks that the guard borrows no temporary, and no variable that the code in `rest` needs.
+/// `chain` leads from the initialiser to the call that yields the guard.
+fn check_borrows(
+    site: &Site<'_>,
+    guard: &Held,
+    chain: &[Part<'_>],
+    rest: TextRange,
+) -> Result<(), Refusal> {
+    let passes_on = |pair: &[Part<'_>]| match pair[0].kind() {
+        Some(ExprKind::MethodCall { receiver, .. }) => pair[1].is(receiver),
+        other => matches!(other, Some(ExprKind::Await(_) | ExprKind::Try(_))),
+    };
+    let call = chain.last().and_then(|call| call.kind());
+    let operands = match call.filter(|_| chain.windows(2).all(passes_on)) {
+        Some(ExprKind::Call { args, .. }) => args.iter().collect(),
+        Some(call @ ExprKind::MethodCall { .. }) => crate::walk::operands(call),
+        _ => return Err(Refusal::Form("the guard is only a part of the value")),
+    };
+    if guard.chain.is_empty() && guard.acquisition.operation.ends_with("_owned") {
+        return Ok(());
+    }
+
+    let is_literal = |operand: &&Expr| matches!(operand.kind, ExprKind::Literal(_));
+    for operand in operands.into_iter().filter(|own| !is_literal(own)) {
+        let root = root_of(operand).ok_or(Refusal::Form(
+            "a named guard might outlive a temporary that it borrows",
+        ))?;
+        let name = site.source(root.range);
+        let is_copied = site.is_copy(site.type_of(operand));
+        if !is_copied && !site.is_shared(root) && site.mentions(site.bytes(rest), name) {
+            return Err(Refusal::WouldBorrow(name.to_owned()));
+        }
+    }
+    Ok(())
+}
+
+/// Checks that the code in `rest`, and everything that it calls, may run under the guard.
+fn check_rest(site: &Site<'_>, guard: &Held, rest: TextRange) -> Result<(), Refusal> {
+    let workspace = site.workspace;
+    let held = |what: &str, at: Span| {
+        let (file, line) = (&workspace.file(at.file).path, at.range.start.line);
+        Err(Refusal::WouldBeHeld(format!("{what} ({file}:{line})")))
+    };
+    if site.data.is_test {
+        return Err(Refusal::Form("the waits of test code are not analysed"));
+    }
+    for traced in site.traced_in(rest) {
+        match traced.form {
+            Form::Await if guard.acquisition.blocking_guard => {
+                return held("the task is suspended", traced.span);
+            }
+            Form::Off(_) | Form::Opaque | Form::Macro { is_read: false, .. } => {
+                return held("code runs that is not analysed", traced.span);
+            }
+            _ => {}
+        }
+    }
+
+    let mut reached: BTreeSet<BodyId> = BTreeSet::new();
+    let mut open: Vec<&Point> = site.points_in(rest).collect();
+    while let Some(point) = open.pop() {
+        match &point.kind {
+            PointKind::Acquire(wanted) if wanted.lock.class == guard.acquisition.lock.class => {
+                return held("the same lock is acquired", point.span);
+            }
+            PointKind::Await { at } if guard.acquisition.blocking_guard => {
+                return held("the task is suspended", *at);
+            }
+            PointKind::Call(call) if call.dispatch == Dispatch::Unknown => {
+                let what = format!("`{}` runs, whose target is unknown", call.name);
+                return held(&what, point.span);
+            }
+            PointKind::Call(call) => {
+                for target in call.targets.iter().chain(&call.handed) {
+                    let is_analysed = workspace.starts.contains_key(&target.function);
+                    if is_analysed && reached.insert(*target) {
+                        open.extend(&workspace.body(*target).points);
+                    }
+                }
+            }
+            _ => {}
+        }
+    }
+
+    let trees = workspace.trees();
+    let span_of = |operation: &Operation| trees.node(operation.node).span();
+    let wait = trees.operations().iter().find(|operation| {
+        let is_in_rest = || {
+            let span = span_of(operation);
+            span.file == site.file && rest.contains(span.range)
+        };
+        !NEVER_WAIT.iter().any(|own| operation.name.starts_with(own))
+            && (reached.contains(&operation.body) || is_in_rest())
+    });
+    wait.map_or(Ok(()), |wait| {
+        let what = format!("`{}` may wait for another task or thread", wait.name);
+        held(&what, span_of(wait))
+    })
+}
