@@ -2,6 +2,7 @@
 
 mod cargo_check;
 mod change;
+mod fix;
 mod formats;
 mod known;
 mod scope;
@@ -9,8 +10,9 @@ mod scope;
 use std::path::PathBuf;
 use std::time::Instant;
 
-use interlock_lints::{FindingWitnesses, Level, Report, join_places};
+use interlock_lints::{FindingWitnesses, Level, Report, join_places, may_have_fix};
 use interlock_reports::stats;
+use interlock_source::Workspace;
 
 use crate::args::CheckArgs;
 use crate::config::parse_level;
@@ -19,9 +21,11 @@ use crate::each_feature::Builds;
 use crate::exit_code::Outcome;
 use crate::levels::Levels;
 use crate::output::print_stderr;
+use fix::Fixer;
 use formats::{Checked, FORMATS, Format};
-use known::KnownFindings;
 use scope::Scope;
+
+pub(crate) use known::KnownFindings;
 
 /// Runs the lints and writes the requested documents.
 pub(crate) fn run(args: &CheckArgs, paths: &[PathBuf]) -> anyhow::Result<Outcome> {
@@ -38,13 +42,27 @@ pub(crate) fn run(args: &CheckArgs, paths: &[PathBuf]) -> anyhow::Result<Outcome
         settings.fail_on
     };
     let fail_on = fail_on.unwrap_or(threshold).max(Level::Note);
+    fix::check_version_control(&sources, &args.fix)?;
     let builds = Builds::of(sources, &args.workspace, &args.extent)?;
     let levels =
         Levels::of(&builds.first, &settings, &args.levels)?.reporting(&args.extent, &args.packages);
     let known = KnownFindings::of(&builds.first, &settings, &levels, args)?;
 
-    let (workspace, mut by_place, mut remarks) =
+    let (mut workspace, mut by_place, mut remarks) =
         builds.run(&settings, &levels, &args.workspace, start);
+    let fixer = args.fix.fix.then_some(Fixer {
+        args: &args.fix,
+        levels: &levels,
+        known: &known,
+        scope: &scope,
+    });
+    if let Some(fixer) = fixer
+        && let Some(edited) = fixer.apply(&workspace)?
+    {
+        workspace = edited;
+        by_place = levels.run_by_place(&workspace);
+        remarks = Vec::from_iter(levels.remove_external(&mut by_place, &workspace));
+    }
     remarks.extend(known.remove_from(&mut by_place.findings, &workspace, &levels));
     let mut report = join_places(&workspace, by_place);
     remarks.extend(scope.narrow(&mut report, &workspace));
@@ -54,6 +72,10 @@ pub(crate) fn run(args: &CheckArgs, paths: &[PathBuf]) -> anyhow::Result<Outcome
     } else {
         FindingWitnesses::default()
     };
+
+    if args.fix.dry_run {
+        return Ok(outcome(&report, fail_on));
+    }
 
     let is_for_editor = targets
         .iter()
@@ -67,7 +89,10 @@ pub(crate) fn run(args: &CheckArgs, paths: &[PathBuf]) -> anyhow::Result<Outcome
         Some(compiled) if !compiled.is_success => Outcome::Incomplete,
         _ => outcome(&report, fail_on),
     };
-    let advice = advice(&report, fail_on, &known);
+    let mut advice = advice(&report, fail_on, &known);
+    if !args.fix.fix {
+        advice.extend(fix_advice(&report, &workspace));
+    }
     let cargo_lines = compiled.map(|compiled| compiled.lines).unwrap_or_default();
     let checked = Checked {
         workspace: &workspace,
@@ -107,6 +132,19 @@ fn outcome(report: &Report, fail_on: Level) -> Outcome {
     } else {
         Outcome::Clean
     }
+}
+
+/// Returns a hint that counts the findings for which `--fix` has a rewrite to try.
+fn fix_advice(report: &Report, workspace: &Workspace) -> Option<String> {
+    let findings = report.findings.iter();
+    let findings = match findings.filter(|own| may_have_fix(workspace, own)).count() {
+        0 => return None,
+        1 => "1 finding".to_owned(),
+        n_findings => format!("{n_findings} findings"),
+    };
+    Some(format!(
+        "see whether a safe rewrite mends {findings}: --fix --dry-run"
+    ))
 }
 
 /// Returns hints on the commands that the user is likely to need next.

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 
 use interlock_lints::{Config, Finding, Level, Report, run_by_place};
 use interlock_lockgraph::LockGraph;
-use interlock_source::{Membership, Sources, Workspace};
+use interlock_source::{FileId, Membership, Sources, Workspace};
 
 use crate::args::{ExtentArgs, LevelArgs};
 use crate::baseline::places;
@@ -101,8 +101,13 @@ impl Levels {
 
     /// Returns the configuration of the package that contains a finding's primary location.
     pub(crate) fn config_of(&self, workspace: &Workspace, finding: &Finding) -> &Config {
+        self.config_in(workspace, finding.primary.span.file)
+    }
+
+    /// Returns the configuration of the package that contains a file.
+    pub(crate) fn config_in(&self, workspace: &Workspace, file: FileId) -> &Config {
         self.by_package
-            .get(workspace.owner_of(finding.primary.span.file).package)
+            .get(workspace.owner_of(file).package)
             .unwrap_or(&self.common)
     }
 

@@ -103,6 +103,14 @@ fn demote_if_unused(workspace: &Workspace, finding: Finding) -> Finding {
         return finding;
     }
 
+    match reason_if_unused(workspace, &finding) {
+        Some(reason) => finding.at_most(Level::Note).with_help(reason),
+        None => finding,
+    }
+}
+
+/// Returns a sentence that names the unused code or lock of a finding, if there is one.
+pub(crate) fn reason_if_unused(workspace: &Workspace, finding: &Finding) -> Option<String> {
     let is_single_threaded = SINGLE_THREAD_LINTS.contains(&finding.lint.id);
     let holder = finding
         .steps
@@ -120,7 +128,7 @@ fn demote_if_unused(workspace: &Workspace, finding: Finding) -> Finding {
         .iter()
         .filter_map(|lock| Some(lock.trim_end_matches("[]").rsplit_once("::")?.0));
 
-    let reason = if is_single_threaded {
+    if is_single_threaded {
         let owner = owners.find(|owner| workspace.is_made_by_nobody(owner));
         let unmade = owner.map(|owner| format!("nobody in this workspace makes a `{owner}`"));
         unmade.or_else(|| {
@@ -136,11 +144,6 @@ fn demote_if_unused(workspace: &Workspace, finding: Finding) -> Finding {
     } else {
         let owner = owners.find(|owner| workspace.is_made_by_no_program(owner));
         owner.map(|owner| format!("no program of this workspace makes a `{owner}`"))
-    };
-
-    match reason {
-        Some(reason) => finding.at_most(Level::Note).with_help(reason),
-        None => finding,
     }
 }
 

@@ -42,7 +42,16 @@ pub(crate) fn apply(workspace: &Workspace, config: &Config, findings: Vec<Findin
 
 /// Returns `true` if a comment suppresses `lint` at the span `at`.
 pub(crate) fn is_allowed(workspace: &Workspace, lint: &Lint, at: Span) -> bool {
-    in_file(workspace, at.file).any(|suppression| covers(&suppression, lint, at))
+    comment_for(workspace, lint, at).is_some()
+}
+
+/// Returns the first comment that suppresses `lint` at the span `at`.
+pub(crate) fn comment_for(workspace: &Workspace, lint: &Lint, at: Span) -> Option<Span> {
+    let found = in_file(workspace, at.file).find(|suppression| covers(suppression, lint, at))?;
+    Some(Span {
+        file: found.file,
+        range: found.directive.range,
+    })
 }
 
 fn all(workspace: &Workspace) -> Vec<Suppression<'_>> {

@@ -17,7 +17,7 @@ use crate::levels::Levels;
 const N_FIXED_MAX: usize = 10;
 
 /// The findings that are already known.
-pub(super) struct KnownFindings {
+pub(crate) struct KnownFindings {
     accepted: Option<Baseline>,
     /// The findings from before a change, with a description of that state.
     earlier: Option<(Baseline, String)>,
@@ -26,7 +26,7 @@ pub(super) struct KnownFindings {
 impl KnownFindings {
     /// Reads the baseline, and analyses the workspace as it was before the change, using the
     /// current configuration.
-    pub(super) fn of(
+    pub(crate) fn of(
         sources: &Sources,
         settings: &Settings,
         levels: &Levels,
@@ -71,13 +71,13 @@ impl KnownFindings {
         })
     }
 
-    pub(super) fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         self.accepted.is_none() && self.earlier.is_none()
     }
 
     /// Removes the findings that are already known and whose level has not risen. Returns remarks
     /// on what was omitted.
-    pub(super) fn remove_from(
+    pub(crate) fn remove_from(
         &self,
         findings: &mut Vec<Finding>,
         workspace: &Workspace,

@@ -6,11 +6,14 @@
 use std::path::{Path, PathBuf};
 
 use interlock_lints::{Finding, Report};
-use interlock_source::{LoadError, LoadOptions, Sources, Workspace};
+use interlock_source::{FileId, LoadError, LoadOptions, Sources, Workspace};
 
 use crate::args::CheckArgs;
 use crate::config::{self, Settings, suggestion};
 use crate::exit_code::UsageError;
+
+/// The name and directory of each package.
+type Packages = [(String, String)];
 
 /// The conditions that a finding must meet to be reported.
 pub(super) struct Scope<'a> {
@@ -85,29 +88,41 @@ impl<'a> Scope<'a> {
         ))
     }
 
-    fn has(&self, finding: &Finding, workspace: &Workspace, packages: &[(String, String)]) -> bool {
-        // The innermost package whose directory contains the file.
-        let owner = |file| {
-            let holding = packages
-                .iter()
-                .filter(|(_, folder)| Path::new(&workspace.file(file).path).starts_with(folder));
-            holding
-                .max_by_key(|(_, folder)| folder.len())
-                .map(|(name, _)| name)
-        };
+    /// Returns `true` if a file is in the selected packages and paths.
+    pub(super) fn has_file(&self, file: FileId, workspace: &Workspace) -> bool {
+        let packages = workspace.packages();
+        self.is_wanted(file, workspace, &packages) && self.is_named(file, workspace, &packages)
+    }
 
+    fn has(&self, finding: &Finding, workspace: &Workspace, packages: &Packages) -> bool {
+        let primary = finding.primary.span.file;
+        self.is_wanted(primary, workspace, packages)
+            && finding
+                .steps
+                .iter()
+                .map(|step| step.place.span.file)
+                .chain([primary])
+                .any(|file| self.is_named(file, workspace, packages))
+    }
+
+    /// Returns `true` if `--package` and `--exclude` select the file.
+    fn is_wanted(&self, file: FileId, workspace: &Workspace, packages: &Packages) -> bool {
         let CheckArgs {
             packages: wanted,
             exclude,
             whole_workspace,
             ..
         } = self.args;
-        let is_wanted = |name: &String| {
+        owner(file, workspace, packages).is_none_or(|name| {
             (*whole_workspace || wanted.is_empty() || wanted.contains(name))
                 && !exclude.contains(name)
-        };
-        let is_named = |file| match &self.member {
-            Some(member) => owner(file) == Some(member),
+        })
+    }
+
+    /// Returns `true` if the paths or the current directory select the file.
+    fn is_named(&self, file: FileId, workspace: &Workspace, packages: &Packages) -> bool {
+        match &self.member {
+            Some(member) => owner(file, workspace, packages) == Some(member),
             None => {
                 self.paths.is_empty()
                     || self
@@ -115,17 +130,18 @@ impl<'a> Scope<'a> {
                         .iter()
                         .any(|path| workspace.file(file).absolute.starts_with(path))
             }
-        };
-
-        let primary = finding.primary.span.file;
-        owner(primary).is_none_or(is_wanted)
-            && finding
-                .steps
-                .iter()
-                .map(|step| step.place.span.file)
-                .chain([primary])
-                .any(is_named)
+        }
     }
+}
+
+/// Returns the innermost package whose directory contains the file.
+fn owner<'p>(file: FileId, workspace: &Workspace, packages: &'p Packages) -> Option<&'p String> {
+    let holding = packages
+        .iter()
+        .filter(|(_, folder)| Path::new(&workspace.file(file).path).starts_with(folder));
+    holding
+        .max_by_key(|(_, folder)| folder.len())
+        .map(|(name, _)| name)
 }
 
 /// Canonicalises a path. A manifest is replaced by its directory.
