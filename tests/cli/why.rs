@@ -1,1 +1,346 @@
 //! Tests of `why` and `explain`.
+
+use crate::harness::{Scratch, interlock_in, root};
+
+const TWICE: &str = "use std::sync::Mutex;
+pub fn twice(n: &Mutex<u8>) -> u8 {
+    let first = n.lock().unwrap();
+    let second = n.lock().unwrap();
+    *first + *second
+}
+";
+
+impl Scratch {
+    /// Asks about the line of `src/lib.rs` that contains `code`, and returns the answer.
+    #[track_caller]
+    fn why(&self, code: &str, arguments: &[&str]) -> Answer {
+        let text = std::fs::read_to_string(self.0.join("src/lib.rs")).unwrap();
+        let line = text.lines().position(|line| line.contains(code)).unwrap() + 1;
+        let run = self.run(&[&["why", &format!("src/lib.rs:{line}")], arguments].concat());
+        run.assert_exit(0, "");
+        Answer(run.out)
+    }
+}
+
+struct Answer(String);
+
+impl Answer {
+    #[track_caller]
+    fn says(&self, text: &str) -> &Answer {
+        assert!(self.0.contains(text), "{text:?} is missing in:\n{}", self.0);
+        self
+    }
+
+    #[track_caller]
+    fn omits(&self, text: &str) -> &Answer {
+        assert!(!self.0.contains(text), "{text:?} is in:\n{}", self.0);
+        self
+    }
+}
+
+#[test]
+fn a_finding_is_reported_at_a_line_or_has_it_as_a_step_or_further_place() {
+    let scratch = Scratch::new("why-reported");
+    scratch.package(&TWICE.replace(
+        "    *first",
+        "    drop(second);\n    let third = n.lock().unwrap();\n    *first",
+    ));
+    let headline = "deny[reentrant-lock] at src/lib.rs:4:20";
+    scratch
+        .why("let second", &[])
+        .says(&format!("reported: {headline}"))
+        .omits("lowered")
+        .omits("no finding");
+    scratch
+        .why("let first", &[])
+        .says(&format!("step: {headline}"));
+    scratch
+        .why("let third", &[])
+        .says(&format!("merged: {headline}"));
+    scratch
+        .why("let second", &["recursive_read"])
+        .says("`recursive-read` does not find its pattern here")
+        .says("other lint: `reentrant-lock`")
+        .says("while `first` holds `sample::twice::n` (exclusive) from src/lib.rs:3:19");
+}
+
+#[test]
+fn a_comment_or_the_baseline_hides_a_finding() {
+    let scratch = Scratch::new("why-hidden");
+    let comment = "// interlock: allow(reentrant-lock): shows a \x1b[2Jhang\npub fn";
+    scratch.package(&TWICE.replace("pub fn", comment));
+    let answer = scratch.why("let second", &[]);
+    answer
+        .says("suppressed: deny[reentrant-lock]")
+        .says("by the comment at src/lib.rs:2:1: shows a ␛[2Jhang");
+
+    scratch.package(TWICE).run(&["baseline"]).assert_exit(0, "");
+    scratch
+        .why("let second", &[])
+        .says("in the baseline: deny[reentrant-lock]")
+        .omits("reported");
+    scratch
+        .why("let second", &["--no-baseline"])
+        .says("reported: deny");
+}
+
+#[test]
+fn a_level_is_traced_to_its_setting() {
+    let scratch = Scratch::new("why-level");
+    let sleeps = "pub async fn nap() { std::thread::sleep(std::time::Duration::from_secs(9)); }\n";
+    scratch.package(&format!("{TWICE}{sleeps}"));
+    scratch
+        .why("nap", &[])
+        .says("lint is off: [blocking-in-async]")
+        .says("`blocking-in-async` is `allow` by default");
+    scratch
+        .why("let first", &["blocking-in-async"])
+        .says("would not find its pattern");
+    scratch
+        .why("let second", &["-A", "reentrant-lock"])
+        .says("lint is off: [reentrant-lock]")
+        .says("is `allow` on the command line");
+
+    for (config, lint, origin) in [
+        (
+            "[lints]\nreentrant-lock = \"allow\"",
+            "reentrant-lock",
+            "`allow` in interlock.toml",
+        ),
+        (
+            "[package.sample.lints]\nreentrant-lock = \"note\"",
+            "reentrant-lock",
+            "`note` for the package `sample`",
+        ),
+        (
+            "lints-as-of = \"0.1\"",
+            "lost-wakeup",
+            "`note` because it is newer than `lints-as-of = \"0.1\"`",
+        ),
+        ("lints-as-of = \"0.1\"", "wait-cycle", "`allow` by default"),
+    ] {
+        scratch.write("interlock.toml", config);
+        scratch
+            .why("let second", &[lint])
+            .says(origin)
+            .omits("lowered");
+    }
+}
+
+#[test]
+fn a_lowered_finding_has_its_reason() {
+    let scratch = Scratch::new("why-lowered");
+    scratch
+        .package("")
+        .write("src/main.rs", format!("{TWICE}fn main() {{}}\n"));
+    scratch
+        .run(&["why", "src/main.rs:4"])
+        .assert_exit(0, "reported: note[reentrant-lock]")
+        .assert_exit(0, "lowered because nobody in this workspace runs it");
+
+    scratch.package(
+        &TWICE
+            .replace("&Mutex<u8>", "&[Mutex<u8>], i: usize")
+            .replace("n.lock", "n[i].lock"),
+    );
+    scratch
+        .why("let second", &[])
+        .says("lowered because it assumes");
+}
+
+#[test]
+fn a_condition_rules_a_finding_out() {
+    let scratch = Scratch::new("why-condition");
+    scratch.package(
+        "use std::sync::{Mutex, RwLock};
+async fn pause() {}
+pub struct Log { names: RwLock<Vec<u8>>, lines: Mutex<u8> }
+impl Log {
+    pub async fn show(&self) {
+        let _names = self.names.read().unwrap();
+        pause().await;
+    }
+    fn count(&self, is_locked: bool) {
+        if !is_locked { *self.lines.lock().unwrap() += 1; }
+    }
+    pub fn write(&self) {
+        let _lines = self.lines.lock().unwrap();
+        self.count(true);
+    }
+}
+",
+    );
+    scratch
+        .why("pause().await", &[])
+        .says("ruled out: [guard-across-await]")
+        .says("by the condition `opponents`")
+        .omits("`paths`");
+    scratch
+        .why("self.count(true)", &["reentrant-lock"])
+        .says("by the condition `paths`")
+        .omits("`opponents`");
+}
+
+#[test]
+fn code_that_is_not_analysed_says_so() {
+    let scratch = Scratch::new("why-skipped");
+    scratch.package(
+        "#[cfg(feature = \"extra\")] mod extra;
+#[cfg(test)] mod tests { fn in_tests() {} }
+pub struct NoCode;
+pub fn partly() {
+    #[cfg(target_os = \"none\")]
+    elsewhere();
+    quote::quote!(fn #name);
+}
+fn broken() -> {}
+",
+    );
+    let manifest =
+        "[package]\nname = \"sample\"\nedition = \"2021\"\n[features]\nextra = []\n[workspace]\n";
+    scratch.write("Cargo.toml", manifest);
+    for (code, reason) in [
+        ("in_tests", "`cfg(test)` is false"),
+        ("NoCode", "the line is in no function"),
+        ("elsewhere", "`cfg(target_os = \"none\")` is false"),
+        ("#name", "`quote!` is not expanded"),
+        ("broken", "the code could not be parsed"),
+    ] {
+        scratch
+            .why(code, &[])
+            .says(&format!("not analysed: {reason}"))
+            .omits("no finding");
+    }
+    scratch
+        .why("in_tests", &["--all-targets"])
+        .says("test code")
+        .omits("not analysed");
+
+    for (file, reason) in [
+        (
+            "src/extra.rs",
+            "a disabled feature; `--all-features` includes it",
+        ),
+        ("tests/all.rs", "or examples; `--all-targets` includes it"),
+        ("src/orphan.rs", "no target of `sample` includes the file"),
+    ] {
+        scratch
+            .write(file, TWICE)
+            .run(&["why", &format!("{file}:4")])
+            .assert_exit(0, reason);
+    }
+}
+
+#[test]
+fn an_unknown_receiver_has_the_cause_that_the_statistics_give() {
+    let scratch = Scratch::new("why-unknown");
+    scratch.package("pub fn f() {\n    let held = missing().lock();\n}\n");
+    let answer = scratch.why("let held", &[]);
+    let prefix = "unknown: the type of the receiver of `lock`: ";
+    let cause = answer
+        .says(prefix)
+        .0
+        .lines()
+        .find_map(|line| line.strip_prefix(prefix));
+    scratch
+        .run(&["--stats"])
+        .assert_exit(0, &format!("1 {} (src/lib.rs:2", cause.unwrap()));
+    answer.says("unknown: the target of the call at column 16");
+}
+
+#[test]
+fn a_place_is_found_from_anywhere_and_a_bad_one_is_named() {
+    let scratch = Scratch::new("why-place");
+    scratch.package(TWICE);
+    let absolute = format!("{}/src/lib.rs:4", scratch.0.display());
+    let inside = scratch.0.join("src");
+    for (folder, place) in [
+        (&*inside, "lib.rs:4"),
+        (&inside, "src/lib.rs:4:20:"),
+        (root(), &absolute),
+    ] {
+        interlock_in(folder, &["why", place]).assert_exit(0, "src/lib.rs:4\nreported");
+    }
+
+    for (place, message) in [
+        ("src/lib.rs", "is not FILE:LINE"),
+        (":4", "is not FILE:LINE"),
+        ("src/lib.rs:0", "lines count from 1"),
+        ("src/lib.rs:7", "ends at line 6"),
+        ("src/lib.rs:99999999999", "no file has that many lines"),
+        ("src/lob.rs:1", "src/lob.rs: No such file"),
+        ("src:1", "is not a file"),
+    ] {
+        scratch.run(&["why", place]).assert_exit(2, message);
+    }
+    scratch
+        .run(&["why", "src/lib.rs:4", "reentrant-look"])
+        .assert_exit(2, "`reentrant-lock`");
+}
+
+/// Returns the first example under a heading of `explain`.
+fn example<'a>(text: &'a str, heading: &str) -> &'a str {
+    let section = text
+        .split("\n## ")
+        .find(|own| own.starts_with(heading))
+        .unwrap();
+    let (_, code) = section
+        .split_once("```rust\n")
+        .unwrap_or_else(|| panic!("{text}"));
+    code.split_once("```").unwrap().0
+}
+
+#[test]
+fn explain_shows_examples_that_behave_as_it_says() {
+    let scratch = Scratch::new("explain-examples");
+    let mut fixable = Vec::new();
+    for lint in interlock_lints::lints() {
+        let text = interlock_in(root(), &["explain", lint.id]).out;
+        assert!(
+            !text.contains("```rust,") && !text.contains("//~"),
+            "{text}"
+        );
+        let (_, fix) = text.split_once("\n## Automatic fix\n").unwrap();
+        fixable.extend((!fix.contains("has no rewrite")).then_some(lint.id));
+
+        for (heading, fires) in [("Fires", true), ("Silent", false)] {
+            let code = example(&text, heading);
+            let config = code.lines().map_while(|line| line.strip_prefix("// "));
+            let config: Vec<&str> = config.filter(|_| code.starts_with("// [[")).collect();
+            assert_eq!(
+                text.contains("belongs in interlock.toml"),
+                !config.is_empty()
+            );
+            scratch
+                .write("example.rs", code)
+                .write("interlock.toml", config.join("\n"));
+            let run = scratch.run(&[
+                "check",
+                "example.rs",
+                "-W",
+                lint.id,
+                "--message-format",
+                "short",
+            ]);
+            let has_finding = run.out.contains(&format!("[{}]", lint.id));
+            assert_eq!(
+                has_finding, fires,
+                "{} under {heading}: {}{}",
+                lint.id, run.out, run.err
+            );
+        }
+    }
+    assert_eq!(
+        fixable,
+        [
+            "dashmap-guard-reentry",
+            "dashmap-mutation-in-iteration",
+            "guard-across-await",
+            "let-underscore-guard",
+            "lock-order-inversion",
+            "recursive-read",
+            "reentrant-lock",
+            "temporary-guard-extended",
+        ]
+    );
+}
