@@ -86,6 +86,10 @@ fn scope_of(path: &[Part<'_>], name: Name, origin: TextRange) -> Option<(usize, 
             {
                 let bound = Part::Expr(cond).descendants().into_iter();
                 let bound = named(bound.flat_map(Part::bindings).collect());
+                // A later `let` of a chain may borrow from the guard.
+                if bound.is_some() && !matches!(cond.kind, ExprKind::Let { .. }) {
+                    return None;
+                }
                 bound.map(|bound| (at + 1, cond.range, bound))
             }
             Some(ExprKind::Match { scrutinee, arms }) => {

@@ -65,16 +65,19 @@ impl Site<'_> {
             }
             Ty::Adt(_, args) if self.is_std(ty, &CONTAINERS) => all(args),
             Ty::Adt(_, args) if self.is_std(ty, &POINTERS) => {
-                all(args) || (matches!(args[..], [Ty::Dyn(_)]) && self.is_in_field(|own| own == ty))
+                all(args)
+                    || (matches!(args[..], [Ty::Dyn(_)])
+                        && self.is_in_field("dyn", |own| own == ty))
             }
             Ty::Adt(id, args) => {
                 let is_same = |own: &Ty| own.head() == Some(*id);
-                let is_error = self.index.type_data(*id).path == "std::io::Error";
-                all(args) && (is_error || stored.contains(&ty) || self.is_in_field(is_same))
+                let path = self.index.type_data(*id).path;
+                let is_error = path == "std::io::Error";
+                all(args) && (is_error || stored.contains(&ty) || self.is_in_field(&path, is_same))
             }
             Ty::Outside(path, args) => {
                 let is_same = |own: &Ty| matches!(own, Ty::Outside(other, _) if other == path);
-                all(args) && (stored.contains(&ty) || self.is_in_field(is_same))
+                all(args) && (stored.contains(&ty) || self.is_in_field(path, is_same))
             }
             Ty::Unknown(_) | Ty::Ref(_) | Ty::Future(_) | Ty::Callable(_) => false,
         }
@@ -163,14 +166,18 @@ impl Site<'_> {
     }
 
     /// Returns `true` if the workspace uses a matching type in a field that names no lifetime. A
-    /// field cannot elide a lifetime, so the type has none.
-    fn is_in_field(&self, is_wanted: impl Fn(&Ty) -> bool) -> bool {
+    /// field cannot elide a lifetime, so the type has none. The last segment of `path` must be
+    /// written there, because an alias can hide a lifetime.
+    fn is_in_field(&self, path: &str, is_wanted: impl Fn(&Ty) -> bool) -> bool {
+        let name = path.rsplit("::").next().unwrap_or_default();
         let ids = (0..self.index.types.len()).map(|at| TypeId(position(at)));
         ids.filter(|id| !self.index.is_model_type(*id)).any(|id| {
             let data = self.index.type_data(id);
             let fields = self.index.field_types(id);
             let mut parts = fields.iter().flat_map(|(_, ty)| parts_of(ty));
-            let names_no_lifetime = |tokens: String| !tokens.contains(" '");
+            let names_no_lifetime = |tokens: String| {
+                !tokens.contains(" '") && tokens.split(' ').any(|word| word == name)
+            };
             parts.any(&is_wanted)
                 && self
                     .declaration(data.module, data.range)

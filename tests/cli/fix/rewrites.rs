@@ -254,6 +254,8 @@ fn a_value_that_may_borrow_or_comes_too_late_is_not_bound() {
         "bind",
         r#"use std::sync::Mutex;
 pub struct Shelf(Vec<u8>);
+type Kept = other::Match<'static>;
+pub struct Cache(Kept);
 pub struct View<'a>(std::marker::PhantomData<&'a u8>);
 impl Shelf {
     fn view(&self) -> Option<View<'_>> { None }
@@ -366,6 +368,13 @@ pub async fn in_loop(m: &Mutex<Vec<u8>>) {
     loop {
         all.push(1);
         pause().await; //~ `all` is used
+    }
+}
+pub async fn chained(m: &Mutex<Vec<u8>>) {
+    if let Ok(all) = m.lock() && let Some(first) = all.first() {
+        assert!(!all.is_empty());
+        pause().await; //~ binds the guard
+        println!("{first}");
     }
 }
 pub async fn exclusive(m: &Mutex<()>) {
