@@ -127,11 +127,15 @@ impl Session<'_> {
         // The report merges the findings that share a place, or a function and its locks.
         let (mut places, mut causes) = (BTreeSet::new(), BTreeSet::new());
         for finding in findings {
+            let identity = Identity::of(finding);
+            if plans.iter().any(|plan| plan.key.0 == identity) {
+                continue;
+            }
             match self.plan_for(workspace, finding) {
                 Ok(plan) if plans.iter().any(|other| other.interferes_with(&plan)) => {}
                 Ok(plan) => plans.push(plan),
                 Err(_) if !places.insert((finding.primary.span, finding.lint.id)) => {}
-                Err(reason) if !causes.insert((Identity::of(finding), reason.clone())) => {}
+                Err(reason) if !causes.insert((identity, reason.clone())) => {}
                 Err(reason) => refused.push(RefusedFix {
                     lint: finding.lint,
                     span: finding.primary.span,
@@ -240,9 +244,7 @@ impl Plan {
     fn interferes_with(&self, other: &Plan) -> bool {
         let (own, theirs) = (&self.rewrite, &other.rewrite);
         let touches = own.bytes.start <= theirs.bytes.end && theirs.bytes.start <= own.bytes.end;
-        self.key.0 == other.key.0
-            || self.key.1 == other.key.1
-            || (own.file == theirs.file && touches)
+        self.key.1 == other.key.1 || (own.file == theirs.file && touches)
     }
 }
 
