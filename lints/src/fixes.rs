@@ -16,7 +16,7 @@ use census::{Census, Identity};
 pub use targets::{automatic_fix, may_have_fix};
 
 /// The maximum number of times that one run analyses the edited workspace.
-const MAX_ANALYSES: usize = 64;
+const MAX_ANALYSES: usize = 32;
 
 /// The decisions of the run that asks for fixes.
 pub trait FixRun {

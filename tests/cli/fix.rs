@@ -193,11 +193,11 @@ fn a_run_stops_at_the_limit_of_analyses_and_the_next_goes_on() {
         .unwrap();
     scratch.package(&format!(
         "{head}{}}}\n",
-        format!("    //{statement}").repeat(65)
+        format!("    //{statement}").repeat(33)
     ));
     scratch
         .fix(&[])
-        .assert_exit(1, "the limit of 64 analyses is reached")
-        .assert_exit(1, "fixed: 64, not fixed: 1");
+        .assert_exit(1, "the limit of 32 analyses is reached")
+        .assert_exit(1, "fixed: 32, not fixed: 1");
     scratch.fix(&[]).assert_exit(0, "fixed: 1, not fixed: 0");
 }

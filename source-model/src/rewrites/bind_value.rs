@@ -263,7 +263,7 @@ impl<'a> Operand<'a> {
         None
     }
 
-    /// Returns `true` if an earlier operand has no effect, and computing the value cannot change it.
+    /// Returns `true` if an earlier operand has no effect, and the value cannot change it.
     fn is_inert(&self, site: &Site<'_>, earlier: &Expr) -> bool {
         let Some(root) = root_of(earlier) else {
             return matches!(earlier.kind, ExprKind::Literal(_));
