@@ -45,6 +45,7 @@ mod lazy_statics;
 mod levels;
 mod library_models;
 mod lock_orders;
+mod line_coverage;
 mod locks;
 mod lookups;
 mod lower;
@@ -59,6 +60,7 @@ mod preconditions;
 mod project;
 mod prover;
 mod resolve;
+mod rewrites;
 mod sources;
 mod span;
 mod substitution;
@@ -95,6 +97,7 @@ pub use ir::{Directive, FileIr, Gap, Name, Outline};
 pub use lazy_statics::LazyStatic;
 pub use library_models::{ModelError, Unknown, UserModel, curated_models};
 pub use lock_orders::{ListedLock, LockOrder};
+pub use line_coverage::LineGap;
 pub use locks::{
     AccessPath, Acquisition, BodyId, Extent, LockClass, LockFamily, LockRef, Mode, Projection,
     Root, Wait,
@@ -103,6 +106,7 @@ pub use objects::Aliasing;
 pub use orders::{Breach, DeclaredOrder, Habit, OrderDoubt, OrderPaths, OrderStep};
 pub use project::{Edition, LoadError, LoadOptions, Membership};
 pub use prover::{Answer, Doubt, DoubtStep, Goal, LiveCall, Prover, Question, Subject};
+pub use rewrites::{Refusal, Rewrite, RewriteKind};
 pub use sources::{SourceFile, Sources, in_pool};
 pub use span::{FileId, LineCol, Span, TextRange};
 pub use symbols::SymbolPattern;
