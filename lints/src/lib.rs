@@ -50,13 +50,16 @@ pub use baseline::{Baseline, BaselineEntry, BaselineError};
 pub use config::Config;
 pub use context::LintContext;
 pub use finding::{Certainty, Finding, Level, Place, Step};
+pub use fixes::{AppliedFix, FixRun, Fixes, RefusedFix, automatic_fix, fix, may_have_fix};
+pub use hang::{
+    BlockerKind, DetectedCycle, Dump, DumpError, DumpFormat, DumpGap, Hang, HangBlocker,
+    HangConfidence, HangCycle, HangEdge, HangFrame, HangGuard, HangLock, HangParty, HangState,
+    HangSuspension, HangVerdict, HangWait, explain_hang,
+};
 pub use lint::{Lint, Subject};
+pub use lock_order::inverted_rings;
 pub use registry::{UnknownLint, find, latest_release, lints, lints_after, normalised_id, subject};
 pub use report::Report;
 pub use run::{join_places, run, run_by_place};
+pub use silence::{Fate, LineAnswer, LineQuestion, Lowering, WhyRun, why};
 pub use witness::{FindingWitness, FindingWitnesses, WitnessStep, WitnessVerdict, run_witnesses};
-
-pub use fixes::*;
-pub use hang::*;
-pub use lock_order::*;
-pub use silence::*;

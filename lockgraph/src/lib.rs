@@ -10,6 +10,8 @@ mod query;
 mod witnesses;
 
 pub use graph::{Cycle, Edge, LockGraph, Node};
+pub use order::{
+    ChangedCycle, DeclaredRanks, GraphChange, Listing, Nesting, OrderFault, OrderFaultKind,
+    Precedence, ProposedOrder, Revision,
+};
 pub use witnesses::{Witness, Witnesses};
-
-pub use order::*;

@@ -66,20 +66,27 @@ pub use audit_overview::{audit_diff_json, audit_diff_markdown, audit_overview};
 pub use audit_report::{AuditReport, claim_override, claim_reason};
 pub use audit_sarif::audit_sarif;
 pub use audit_summary::audit_github_summary;
+pub use drawing::{graph_mermaid, graph_svg};
 pub use fix_text::{fix_diff, fix_text};
 pub use github::{github, model_github};
 pub use gitlab::gitlab;
 pub use graph_dot::graph_dot;
 pub use graph_json::graph_json;
+pub use hang_report::{hang_json, hang_text};
 pub use human::{HumanStyle, human};
 pub use json::{json, json_with_witnesses};
 pub use junit::junit;
+pub use lock_order::{
+    GraphChangeReport, graph_change_json, graph_change_text, held_at_json, held_at_text,
+    lock_order_markdown, lock_order_table, lock_order_tables,
+};
 pub use markdown::{markdown, markdown_with_witnesses};
 pub use model_json::model_json;
 pub use model_junit::model_junit;
 pub use model_markdown::model_markdown;
 pub use model_text::{ModelTextStyle, model_steps_text, model_text};
 pub use overview::{overview, overview_with_witnesses, short};
+pub use page::{graph_html, html};
 pub use place::{Files, RepositoryFiles};
 pub use proposals::{order_table, proposals};
 pub use rustc_json::rustc_json;
@@ -87,12 +94,7 @@ pub use sarif::sarif;
 pub use stats_text::stats;
 pub use steps_table::{steps_table, steps_table_with_witnesses};
 pub use visible::visible;
-
-pub use drawing::*;
-pub use hang_report::*;
-pub use lock_order::*;
-pub use page::*;
-pub use why_text::*;
+pub use why_text::{LevelSetting, why_text, why_unloaded_text};
 
 /// The metadata of the run, shown in a document's header.
 #[derive(Clone, Copy, Debug)]

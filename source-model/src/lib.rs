@@ -44,8 +44,8 @@ mod ir;
 mod lazy_statics;
 mod levels;
 mod library_models;
-mod lock_orders;
 mod line_coverage;
+mod lock_orders;
 mod locks;
 mod lookups;
 mod lower;
@@ -96,8 +96,8 @@ pub use held_at::{HeldAt, HeldAtError, HeldAtGap, HeldByCaller};
 pub use ir::{Directive, FileIr, Gap, Name, Outline};
 pub use lazy_statics::LazyStatic;
 pub use library_models::{ModelError, Unknown, UserModel, curated_models};
-pub use lock_orders::{ListedLock, LockOrder};
 pub use line_coverage::LineGap;
+pub use lock_orders::{ListedLock, LockOrder};
 pub use locks::{
     AccessPath, Acquisition, BodyId, Extent, LockClass, LockFamily, LockRef, Mode, Projection,
     Root, Wait,
