@@ -135,6 +135,9 @@ struct Metadata {
     interlock: Option<RawConfig>,
 }
 
+/// The tables of a manifest whose `metadata.interlock` may hold the configuration.
+const SECTIONS: [&str; 2] = ["workspace", "package"];
+
 const KEYS: [&str; 8] = [
     "lints",
     "fail-on",
@@ -160,12 +163,12 @@ const MODEL_KEYS: [&str; 3] = ["crate", "source", "files"];
 /// Reads the configuration of a workspace. An unknown key, lint or attribute is an error with a
 /// suggestion.
 pub(crate) fn load(root: &Path) -> anyhow::Result<Settings> {
-    let own = file_in(root);
+    let (own, manifest) = (file_in(root), root.join("Cargo.toml"));
     if let Some(text) = read_optional(&own)? {
+        lock_orders::refuse_hidden(&manifest, &SECTIONS, "interlock.toml")?;
         return settings(&text, &own);
     }
 
-    let manifest = root.join("Cargo.toml");
     let text = std::fs::read_to_string(&manifest).unwrap_or_default();
     let table: toml::Table = text.parse().unwrap_or_default();
     let section = |name: &str| {
@@ -182,6 +185,9 @@ pub(crate) fn load(root: &Path) -> anyhow::Result<Settings> {
         });
     };
 
+    if section("workspace").is_some() {
+        lock_orders::refuse_hidden(&manifest, &["package"], "`workspace.metadata.interlock`")?;
+    }
     check_keys(written, &manifest)?;
     let parsed: Manifest =
         toml::from_str(&text).map_err(|error| bad(&manifest, &error.to_string()))?;
@@ -247,9 +253,11 @@ fn check_keys(table: &toml::Table, file: &Path) -> Result<(), UsageError> {
 
 fn settings_from_raw(written: RawConfig, text: &str, file: &Path) -> anyhow::Result<Settings> {
     let mut levels = levels_of(&written.lints, file)?;
+    // Declaring an order asks for its lint, so an upgrade cannot bring that as a surprise.
+    let asked_for = (!written.lock_orders.is_empty()).then_some(lock_orders::LINT_ID);
     let as_of = written
         .as_of
-        .map(|release| lower_newer_lints(release, &mut levels, file))
+        .map(|release| lower_newer_lints(release, asked_for, &mut levels, file))
         .transpose()?;
     let packages = written
         .package
@@ -326,9 +334,11 @@ fn levels_of(
     Ok(levels)
 }
 
-/// Lowers the lints that were added after `release` to notes, unless they have an explicit level.
+/// Lowers the lints that were added after `release` to notes, except `asked_for` and those with an
+/// explicit level.
 fn lower_newer_lints(
     release: String,
+    asked_for: Option<&str>,
     levels: &mut BTreeMap<String, Level>,
     file: &Path,
 ) -> Result<(String, Vec<&'static str>), UsageError> {
@@ -346,7 +356,7 @@ fn lower_newer_lints(
     };
 
     let newer: Vec<_> = lints_after((major, minor))
-        .filter(|lint| !levels.contains_key(lint.id))
+        .filter(|lint| !levels.contains_key(lint.id) && Some(lint.id) != asked_for)
         .collect();
     levels.extend(
         newer

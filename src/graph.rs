@@ -14,9 +14,10 @@ pub(crate) use self::formats::GraphFormat;
 pub(crate) use self::held_at::Position;
 pub(crate) use self::order_faults::refuse_order_faults;
 use crate::args::GraphArgs;
+use crate::config::lock_orders::manifest_has_settings;
 use crate::config::suggestion;
 use crate::exit_code::{Outcome, UsageError};
-use crate::output::print;
+use crate::output::{print, print_stderr};
 
 /// The form of a proposed lock order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
@@ -58,6 +59,12 @@ pub(crate) fn run(args: &GraphArgs) -> anyhow::Result<Outcome> {
     };
     if position.is_some() || args.propose.is_some() {
         crate::run::note_gaps(&workspace);
+    }
+    if args.propose.is_some() && manifest_has_settings(workspace.root()) {
+        print_stderr(
+            "warning: the settings in Cargo.toml are not read while an interlock.toml exists: \
+             keep all settings in one of the two",
+        );
     }
     print(&text)?;
     Ok(Outcome::Clean)

@@ -6,10 +6,14 @@ use interlock_source::{ListedLock, LockOrder};
 use serde::Deserialize;
 use toml::Spanned;
 
-use super::locks_page;
+use super::{SECTIONS, file_in, locks_page};
 use crate::exit_code::UsageError;
 use crate::input::read_optional;
 
+/// The lint that checks the declared orders.
+pub(super) const LINT_ID: &str = "lock-order-violation";
+
+const KEY: &str = "lock-order";
 pub(super) const KEYS: [&str; 2] = ["locks", "file"];
 
 /// A `[[lock-order]]` table: a list of locks, or a file with such lists.
@@ -62,25 +66,60 @@ pub(super) fn read(
     Ok(orders)
 }
 
-/// Fails if a member's manifest declares a lock order, because nothing would read it there.
+/// Fails if a member declares a lock order, in its manifest or in an `interlock.toml` next to it,
+/// because nothing would read it there.
 pub(crate) fn refuse_in_member(manifest: &Path) -> Result<(), UsageError> {
-    let text = std::fs::read_to_string(manifest).ok();
-    let text = text.filter(|text| text.contains("lock-order"));
-    let table: toml::Table = text.and_then(|text| text.parse().ok()).unwrap_or_default();
-    let declared = || {
-        table
-            .get("package")?
-            .get("metadata")?
-            .get("interlock")?
-            .get("lock-order")
+    let own = file_in(&manifest.with_file_name(""));
+    let file = if declares_in(manifest, &["package"]) {
+        manifest
+    } else if table_with(&own, KEY).contains_key(KEY) {
+        &own
+    } else {
+        return Ok(());
     };
-    match declared() {
-        None => Ok(()),
-        Some(_) => Err(UsageError(format!(
-            "{}: a member cannot declare a lock order: move it to the workspace's configuration",
-            manifest.display()
-        ))),
+    Err(UsageError(format!(
+        "{}: a member cannot declare a lock order: move it to the workspace's configuration",
+        file.display()
+    )))
+}
+
+/// Fails if one of the manifest's `sections` declares a lock order, because `winner` is read
+/// instead.
+pub(super) fn refuse_hidden(
+    manifest: &Path,
+    sections: &[&str],
+    winner: &str,
+) -> Result<(), UsageError> {
+    if !declares_in(manifest, sections) {
+        return Ok(());
     }
+    Err(UsageError(format!(
+        "{}: its lock order is not read, because the configuration is in {winner}: move it there",
+        manifest.display()
+    )))
+}
+
+/// Returns `true` if the workspace's manifest has settings, which an `interlock.toml` would hide.
+pub(crate) fn manifest_has_settings(root: &Path) -> bool {
+    let table = table_with(&root.join("Cargo.toml"), "interlock");
+    SECTIONS.iter().any(|it| settings_in(&table, it).is_some())
+}
+
+fn declares_in(manifest: &Path, sections: &[&str]) -> bool {
+    let table = table_with(manifest, KEY);
+    let mut all = sections.iter().filter_map(|it| settings_in(&table, it));
+    all.any(|settings| settings.get(KEY).is_some())
+}
+
+fn settings_in<'a>(manifest: &'a toml::Table, section: &str) -> Option<&'a toml::Value> {
+    manifest.get(section)?.get("metadata")?.get("interlock")
+}
+
+/// Parses a TOML file. The table is empty if the file is unreadable or lacks `word`.
+fn table_with(file: &Path, word: &str) -> toml::Table {
+    let text = read_optional(file).ok().flatten();
+    let text = text.filter(|text| text.contains(word));
+    text.and_then(|text| text.parse().ok()).unwrap_or_default()
 }
 
 /// The offsets of a text's line breaks.

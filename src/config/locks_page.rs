@@ -9,7 +9,10 @@ use super::lock_orders::Lines;
 const HEADINGS: [&str; 3] = ["order", "lock order", "locking order"];
 
 /// The words that may stand between the names of one entry.
-const SEPARATORS: [&str; 3] = ["", "and", "or"];
+const SEPARATORS: [&str; 5] = ["", "and", "or", "&", "+"];
+
+/// The signs that may lead from an entry's names to a description that starts with code.
+const DESCRIPTION_SIGNS: [char; 7] = [':', '.', '(', '-', '–', '—', ' '];
 
 /// A list: the names of each entry.
 type List = Vec<Vec<ListedLock>>;
@@ -17,9 +20,20 @@ type List = Vec<Vec<ListedLock>>;
 /// Returns the lists of a page, or the line and description of its first fault.
 pub(super) fn parse(text: &str) -> Result<Vec<List>, (u32, &'static str)> {
     let lines = Lines::of(text);
-    let mut events = Parser::new(text)
-        .into_offset_iter()
-        .map(|(event, range)| (event, lines.at(range.start)));
+    let events = Parser::new(text).into_offset_iter();
+    let events: Vec<_> = events
+        .map(|(event, range)| (event, lines.at(range.start)))
+        .collect();
+    let strays = stray_entries(&events);
+    let refuse_stray = |line: u32| match strays.binary_search(&line) {
+        Ok(_) => Err((
+            line,
+            "Markdown does not read this line as an entry: check the spaces around its number, \
+             and put a blank line before a list",
+        )),
+        Err(_) => Ok(()),
+    };
+    let mut events = events.into_iter();
 
     let mut lists: Vec<List> = Vec::new();
     let mut section: Option<HeadingLevel> = None;
@@ -38,12 +52,14 @@ pub(super) fn parse(text: &str) -> Result<Vec<List>, (u32, &'static str)> {
                 let Some(number) = number.filter(|_| section.is_some()) else {
                     continue;
                 };
+                items.iter().try_for_each(|(_, line)| refuse_stray(*line))?;
                 // Text between two entries splits a list, but the numbers go on.
                 match lists.last_mut().filter(|_| number > 1) {
                     Some(list) => list.extend(entries(items)?),
                     None => lists.push(entries(items)?),
                 }
             }
+            _ if section.is_some() => refuse_stray(line)?,
             _ => {}
         }
     }
@@ -56,6 +72,23 @@ pub(super) fn parse(text: &str) -> Result<Vec<List>, (u32, &'static str)> {
         Some(line) if lists.is_empty() => Err((line, "this section has no numbered list of locks")),
         Some(_) => Ok(lists),
     }
+}
+
+/// Returns the lines that start with a number and a name like an entry, but are plain text.
+fn stray_entries(events: &[(Event<'_>, u32)]) -> Vec<u32> {
+    let is_number = |text: &str| {
+        let digits = text.trim().strip_suffix(['.', ')']);
+        digits.is_some_and(|digits| digits.parse::<u32>().is_ok())
+    };
+    let strays = events.windows(3).filter_map(|three| match three {
+        [
+            (Event::SoftBreak | Event::HardBreak | Event::Start(Tag::Paragraph), _),
+            (Event::Text(text), line),
+            (Event::Code(_), _),
+        ] if is_number(text) => Some(*line),
+        _ => None,
+    });
+    strays.collect()
 }
 
 /// Takes the events up to the end of the element that has just started.
@@ -84,7 +117,7 @@ fn is_order_heading(events: &[(Event<'_>, u32)]) -> bool {
 fn entries(items: Vec<(Event<'_>, u32)>) -> Result<List, (u32, &'static str)> {
     let (mut events, mut list) = (items.into_iter(), Vec::new());
     while let Some((_, line)) = events.next() {
-        let names = leading_names(&inside(&mut events));
+        let names = leading_names(&inside(&mut events))?;
         if names.is_empty() {
             return Err((
                 line,
@@ -97,19 +130,41 @@ fn entries(items: Vec<(Event<'_>, u32)>) -> Result<List, (u32, &'static str)> {
 }
 
 /// Returns the names in backticks that start an entry. The rest of the entry is a description.
-fn leading_names(events: &[(Event<'_>, u32)]) -> Vec<ListedLock> {
+fn leading_names(events: &[(Event<'_>, u32)]) -> Result<Vec<ListedLock>, (u32, &'static str)> {
     let mut names = Vec::new();
-    for (event, line) in events {
+    for (at, (event, line)) in events.iter().enumerate() {
         match event {
             Event::Code(name) => names.push(ListedLock::new(name, *line)),
             Event::Text(text) if SEPARATORS.contains(&text.trim_matches([' ', ',', '/'])) => {}
             Event::Start(Tag::Paragraph | Tag::Emphasis | Tag::Strong | Tag::Link { .. })
             | Event::End(TagEnd::Emphasis | TagEnd::Strong | TagEnd::Link)
             | Event::SoftBreak => {}
+            _ if !names.is_empty() && starts_with_link_to_name(&events[at..]) => {
+                return Err((
+                    *line,
+                    "give each lock its own entry, or put commas between names that share a rank",
+                ));
+            }
             _ => break,
         }
     }
-    names
+    Ok(names)
+}
+
+/// Returns `true` if only a sign such as `->` or `<` stands before the next name.
+fn starts_with_link_to_name(events: &[(Event<'_>, u32)]) -> bool {
+    let mut between = String::new();
+    for (event, _) in events {
+        match event {
+            Event::Text(text) => between.push_str(text),
+            Event::Code(_) => {
+                let sign = between.trim_matches(DESCRIPTION_SIGNS);
+                return !sign.is_empty() && !sign.contains(char::is_alphanumeric);
+            }
+            _ => break,
+        }
+    }
+    false
 }
 
 #[cfg(test)]
@@ -148,6 +203,26 @@ mod tests {
         assert_eq!(read("\n# Order\n- `a`\n- `b`\n"), Err(2));
         assert_eq!(read("# Order\n1. `a`\n2. the `b` lock\n"), Err(3));
         assert_eq!(read("# Order\n1. `a`\n2.\n"), Err(3));
+    }
+
+    #[test]
+    fn a_name_that_looks_listed_is_never_skipped() {
+        assert_eq!(read("# Order\n1. `a` & `b` - `c`\n").unwrap(), "a@2=b@2");
+        for rest in [
+            "2. `b` -> `c`",
+            "2. `b` < `c`",
+            "2. `b`; `c`",
+            "2.`b`",
+            "    2. `b`",
+        ] {
+            assert_eq!(
+                read(&format!("# Order\n1. `a`\n{rest}\n")),
+                Err(3),
+                "{rest}"
+            );
+        }
+        assert_eq!(read("# Order\n1. `a`\n\nLeaves:\n2. `b`\n"), Err(5));
+        assert!(read("Old:\n2. `x`\n# Order\n1. `a`\n").is_ok());
     }
 
     /// Writes lists in random styles, reads them back, and then reads every prefix.

@@ -196,3 +196,47 @@ fn a_pasted_proposal_reports_only_the_listed_places() {
         assert_eq!(found(&scratch, UNDECLARED), [""; 0]);
     }
 }
+
+#[test]
+fn a_declared_order_fails_the_check_whatever_release_is_pinned() {
+    let scratch = Scratch::new("locks-as-of");
+    scratch.package(&source(&nested("ba")));
+    let config = format!("lints-as-of = '0.1'\n{}", table("S::a S::b"));
+    scratch.write("interlock.toml", config);
+    assert_eq!(found(&scratch, VIOLATION), ["3 deny"]);
+}
+
+#[test]
+fn an_order_that_nothing_would_read_is_refused() {
+    let scratch = Scratch::new("locks-unread");
+    scratch.package(&source(&nested("ba")));
+    let root = "[package]\nname = 'sample'\n[workspace]\nmembers = ['one']\n";
+    let order = |section: &str| {
+        table("S::a S::b").replace("[[", &format!("[[{section}.metadata.interlock."))
+    };
+    scratch
+        .write("one/Cargo.toml", "[package]\nname = 'one'\n")
+        .write("one/src/lib.rs", "");
+
+    let settings = "[workspace.metadata.interlock]\nfail-on = 'warn'\n";
+    scratch.write(
+        "Cargo.toml",
+        format!("{root}{settings}{}", order("package")),
+    );
+    scratch.run(&["check"]).assert_exit(2, "is not read");
+
+    scratch.write("Cargo.toml", format!("{root}{}", order("workspace")));
+    scratch.run(&["check"]).assert_exit(1, "against the order");
+    scratch
+        .run(&["graph", "--propose"])
+        .assert_exit(0, "not read while an interlock.toml exists");
+    scratch.write("interlock.toml", "");
+    scratch.run(&["check"]).assert_exit(2, "is not read");
+
+    scratch
+        .write("Cargo.toml", root)
+        .write("one/interlock.toml", table("S::a S::b"));
+    scratch
+        .run(&["check"])
+        .assert_exit(2, "interlock.toml: a member cannot declare");
+}
