@@ -2,8 +2,10 @@
 
 use std::path::{Path, PathBuf};
 
+use crate::index::Index;
 use crate::ir::Name;
-use crate::sources::Sources;
+use crate::locks::LockClass;
+use crate::sources::{Sources, in_pool};
 use crate::workspace::Workspace;
 
 /// A list of locks. A thread that holds one of them must not wait for an earlier one.
@@ -56,6 +58,29 @@ impl Workspace {
     #[must_use]
     pub fn lock_orders(&self) -> &[LockOrder] {
         &self.sources.lock_orders
+    }
+
+    /// Returns `true` if the lock is a field or static that the workspace declares, whether or not
+    /// any code acquires it.
+    #[must_use]
+    pub fn declares(&self, class: &LockClass) -> bool {
+        let index = || {
+            in_pool(|| {
+                self.index
+                    .get_or_init(|| Box::new(Index::build(&self.sources)))
+            })
+        };
+        match class {
+            LockClass::Field { owner, field } => {
+                let owners = index().types.iter().filter(|own| own.path == *owner);
+                owners
+                    .flat_map(|own| own.fields())
+                    .any(|own| own.name == *field)
+            }
+            LockClass::Static(path) => index().statics.iter().any(|own| own.path == *path),
+            LockClass::Element(collection) => self.declares(collection),
+            LockClass::Local { .. } | LockClass::Param { .. } | LockClass::Accessor(_) => false,
+        }
     }
 
     /// Returns the names of the crates of the innermost package that contains `folder`.

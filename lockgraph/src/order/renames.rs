@@ -13,6 +13,14 @@ const N_KEYS: usize = 6;
 /// first key that they share with each other and with no other unpaired lock.
 pub(super) fn paired(before: &Revision<'_>, after: &Revision<'_>) -> BTreeMap<usize, usize> {
     let (mut old, mut new) = (keys(before), keys(after));
+    // Code that turns from one lock to another, both of which stay, has renamed nothing.
+    let are_distinct = |old: usize, new: usize| {
+        let (old, new) = (
+            &before.graph.nodes[old].class,
+            &after.graph.nodes[new].class,
+        );
+        old != new && after.workspace.declares(old) && before.workspace.declares(new)
+    };
     let mut pairs = BTreeMap::new();
     for key_idx in 0..N_KEYS {
         let mut by_key: BTreeMap<&str, [Vec<usize>; 2]> = BTreeMap::new();
@@ -25,7 +33,7 @@ pub(super) fn paired(before: &Revision<'_>, after: &Revision<'_>) -> BTreeMap<us
         let unique = by_key
             .values()
             .filter_map(|[old, new]| match (&old[..], &new[..]) {
-                ([old], [new]) => Some((*old, *new)),
+                ([old], [new]) if !are_distinct(*old, *new) => Some((*old, *new)),
                 _ => None,
             });
         for (from, to) in unique.collect::<Vec<_>>() {

@@ -53,6 +53,11 @@ fn a_renamed_lock_keeps_its_cycle() {
 }
 
 #[test]
+fn turning_to_another_existing_lock_is_no_rename() {
+    changed("turned", "ab ba", "ac ca").assert_exit(1, "2 edges added, 2 removed");
+}
+
+#[test]
 fn a_cycle_counts_once_its_threads_can_block() {
     changed("readers", "ad", "ad da").assert_exit(0, "not counted: ");
     changed("writer", "ad da", "aD da").assert_exit(1, "its edges are old");
