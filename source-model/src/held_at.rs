@@ -128,7 +128,7 @@ impl Workspace {
             let found = innermost(found.collect())?;
             Ok(found
                 .into_iter()
-                .map(|own| callers::add(self, own))
+                .map(|own| callers::add(self, index, own))
                 .collect())
         })
     }

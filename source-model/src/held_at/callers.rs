@@ -2,10 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use super::marks::OwnGuards;
+use super::marks::{OwnGuards, guards_at};
 use super::{HeldAt, HeldAtGap, HeldByCaller};
 use crate::facts::{Body, Call, ChainStep, Dispatch, Held, Point, PointKind};
+use crate::index::Index;
 use crate::locks::BodyId;
+use crate::span::{Span, TextRange};
 use crate::workspace::Workspace;
 
 /// A call that may run `callee`.
@@ -18,7 +20,7 @@ struct CallSite<'a> {
 }
 
 /// Completes an answer with the guards of the callers.
-pub(super) fn add(workspace: &Workspace, own: OwnGuards) -> HeldAt {
+pub(super) fn add(workspace: &Workspace, index: &Index, own: OwnGuards) -> HeldAt {
     let body = workspace.body(own.held_at.body);
     let sites = call_sites(workspace);
     let calls_of = |id: BodyId| sites.get(&id).map(Vec::as_slice).unwrap_or_default();
@@ -43,9 +45,11 @@ pub(super) fn add(workspace: &Workspace, own: OwnGuards) -> HeldAt {
 
         for held in site.guards() {
             let chain = std::iter::successors(Some(site), |it| next.get(&it.callee.id).copied());
+            let chain: Vec<_> = chain.collect();
             let key = (site.caller.id, &held.acquisition, &held.chain);
             if !seen.contains(&key)
-                && let Some(guard) = held_through(&own, held, &chain.collect::<Vec<_>>())
+                && !is_released_on_the_way(workspace, index, held, &chain)
+                && let Some(guard) = held_through(&own, held, &chain)
             {
                 seen.insert(key);
                 found.push(guard);
@@ -90,6 +94,29 @@ fn call_sites(workspace: &Workspace) -> BTreeMap<BodyId, Vec<CallSite<'_>>> {
         }
     }
     sites
+}
+
+/// Returns `true` if the guard moves into the first callee of `chain`, which no longer has it when
+/// it makes the next call.
+fn is_released_on_the_way(
+    workspace: &Workspace,
+    index: &Index,
+    held: &Held,
+    chain: &[CallSite<'_>],
+) -> bool {
+    let (Some(param), [_, next, ..]) = (held.argument, chain) else {
+        return false;
+    };
+    let start = next.point.span.range.start;
+    let at = Span {
+        range: TextRange { start, end: start },
+        ..next.point.span
+    };
+    guards_at(workspace, index, next.caller, at).is_ok_and(|there| {
+        there.held_at.body == next.caller.id
+            && there.guard_params.contains(&param)
+            && there.held_at.given.iter().all(|given| given.param != param)
+    })
 }
 
 /// Returns the entry for a guard that is held at the first call of `chain`. Returns `None` if the

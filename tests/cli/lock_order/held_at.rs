@@ -140,8 +140,17 @@ fn a_passed_guard_is_held_until_the_callee_drops_it() {
         "pub fn top(&self) { self.take(self.a.lock().unwrap()) }
 fn take(&self, guard: std::sync::MutexGuard<'_, u8>) {
     let _n = 1;                                     //= given ^a
+    self.early();
     drop(guard);
     let _n = 2;                                     //=
+    self.late();
+}
+fn early(&self) {}                                  //= ^a~
+fn late(&self) {}                                   //=
+pub fn relay(&self) { self.hand_on(self.b.lock().unwrap()) }
+fn hand_on(&self, guard: std::sync::MutexGuard<'_, u8>) { self.last(guard) }
+fn last(&self, _guard: std::sync::MutexGuard<'_, u8>) {
+    let _n = 1;                                     //= given ^b~
 }
 pub fn pair(&self) { Self::both(&self.b, &self.c) }
 fn both(one: &Mutex<u8>, other: &Mutex<u8>) {
