@@ -7,11 +7,12 @@ mod code;
 mod findings;
 mod graph_data;
 mod graph_view;
+mod order_findings;
 mod witness;
 
 use base64::prelude::{BASE64_STANDARD, Engine};
 use interlock_lints::{FindingWitnesses, Report};
-use interlock_lockgraph::{Cycle, LockGraph};
+use interlock_lockgraph::LockGraph;
 use sha2::{Digest, Sha256};
 
 use self::code::{Excerpts, prose};
@@ -48,24 +49,27 @@ struct Section {
     content: String,
 }
 
-/// Renders the report and the graph as a page that needs no other file.
+/// Renders the report and the graph as a page that needs no other file. `remarks` say which
+/// findings were removed from the report.
 #[must_use]
 pub fn html(
     report: &Report,
+    remarks: &[String],
     witnesses: &FindingWitnesses,
     graph: &LockGraph,
     heading: Heading<'_>,
     files: &dyn Files,
 ) -> String {
-    let cycles = graph.cycles();
+    let cycles = order_findings::cycles(graph, report);
     let diagram = Diagram::new(graph, &cycles, svg::LIMITS);
     let excerpts = Excerpts::new(files);
     let listed = findings::Listed::new(report, witnesses, &diagram, &excerpts);
+    let remark = |remark: &String| format!("<p class=\"remark\">Note: {}</p>\n", prose(remark));
     let sections = [
         Section {
             id: "findings",
             title: "Findings",
-            content: listed.markup,
+            content: remarks.iter().map(remark).collect::<String>() + &listed.markup,
         },
         graph_section(graph_view::markup(
             &diagram,
@@ -81,15 +85,16 @@ pub fn html(
     document(heading, &verdict(report), &sections)
 }
 
-/// Renders the graph as a page that needs no other file. `cycles` must belong to this graph.
+/// Renders `graph`, which is `whole` or a part of it, as a page that needs no other file.
 #[must_use]
 pub fn graph_html(
     graph: &LockGraph,
-    cycles: &[Cycle],
+    whole: &LockGraph,
     heading: Heading<'_>,
     files: &dyn Files,
 ) -> String {
-    let diagram = Diagram::new(graph, cycles, svg::LIMITS);
+    let cycles = graph.cycles();
+    let diagram = Diagram::new(graph, &cycles, svg::LIMITS).within(whole);
     let section = graph_section(graph_view::markup(&diagram, None, &Excerpts::new(files)));
     document(heading, "the order in which locks are acquired", &[section])
 }
@@ -175,7 +180,14 @@ mod tests {
     use crate::sample_graph::{graph, random_graph};
 
     fn page(report: &Report) -> String {
-        html(report, &FindingWitnesses::new(), &graph(), HEADING, &Sample)
+        html(
+            report,
+            &[],
+            &FindingWitnesses::new(),
+            &graph(),
+            HEADING,
+            &Sample,
+        )
     }
 
     #[test]
@@ -204,7 +216,8 @@ mod tests {
         assert!(page(&report).contains("\"finding\":null"));
 
         report.findings[1].lint = interlock_lints::find("lock-order-inversion").unwrap();
-        assert!(page(&report).contains("\"finding\":{\"id\":\"finding-2\",\"level\":\"warn\"}"));
+        assert!(page(&report).contains("\"finding\":{\"id\":\"finding-2\",\"level\":\"warn\","));
+        assert!(page(&report).contains("\"has_other_locks\":true"));
 
         report.findings[1].locks.remove(0);
         assert!(page(&report).contains("\"finding\":null"));
@@ -226,7 +239,7 @@ mod tests {
     #[test]
     fn three_thousand_locks_give_a_small_page_that_says_what_it_omits() {
         let graph = random_graph(7, 3_000, 6_000);
-        let page = graph_html(&graph, &graph.cycles(), HEADING, &Sample);
+        let page = graph_html(&graph, &graph, HEADING, &Sample);
         assert!(page.len() < 2 << 20, "{}", page.len());
         assert!(page.contains("Left out to stay within 400 locks"));
         assert!(page.contains("<code>graph --focus LOCK</code>"));

@@ -122,7 +122,8 @@ impl Checked<'_> {
                 workspace,
             ),
             Format::Html => reports::html(
-                &self.with_remarks(),
+                report,
+                &self.remarks,
                 witnesses,
                 &LockGraph::build(workspace),
                 heading,

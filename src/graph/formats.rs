@@ -22,16 +22,17 @@ pub(crate) enum GraphFormat {
 
 /// Renders the graph with its cycles.
 pub(super) fn render(format: GraphFormat, graph: &LockGraph, workspace: &Workspace) -> String {
-    let cycles = graph.cycles();
+    // A drawing counts the parts that `--focus`, `--from` and `--to` removed.
+    let whole = || LockGraph::build(workspace);
     let heading = Heading {
         workspace: workspace.name(),
         version: env!("CARGO_PKG_VERSION"),
     };
     match format {
-        GraphFormat::Dot => graph_dot(graph, &cycles, workspace),
-        GraphFormat::Json => graph_json(graph, &cycles, heading, workspace),
-        GraphFormat::Html => graph_html(graph, &cycles, heading, workspace),
-        GraphFormat::Svg => graph_svg(graph, &cycles, heading),
-        GraphFormat::Mermaid => graph_mermaid(graph, &cycles),
+        GraphFormat::Dot => graph_dot(graph, &graph.cycles(), workspace),
+        GraphFormat::Json => graph_json(graph, &graph.cycles(), heading, workspace),
+        GraphFormat::Html => graph_html(graph, &whole(), heading, workspace),
+        GraphFormat::Svg => graph_svg(graph, &whole(), heading),
+        GraphFormat::Mermaid => graph_mermaid(graph, &whole()),
     }
 }

@@ -5,7 +5,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use std::ops::Range;
 
-use interlock_lockgraph::{Cycle, LockGraph};
+use interlock_lockgraph::{Cycle, Edge, LockGraph};
 
 use crate::class_name::node_names;
 use crate::coverage_text::counted;
@@ -13,6 +13,12 @@ use crate::graph_dot::is_certain;
 
 /// The number of arrows up to which a drawing also shows the implied ones.
 const N_ARROWS_FEW: usize = 24;
+
+/// The sentences that explain a loop of arrows which are not red.
+const UNCOUNTED_LOOPS: [&str; 2] = [
+    "A loop is not red if its shortest form meets in two reads, or has a common outer lock.",
+    "Two reads can still deadlock behind a writer: the page of `check` shows a reported loop in red.",
+];
 
 /// The size of the largest drawing in some format.
 #[derive(Clone, Copy, Debug)]
@@ -94,10 +100,7 @@ impl<'a> Diagram<'a> {
             );
         }
         if arrows.iter().any(|arrow| arrow.in_ring && !arrow.in_cycle) {
-            omissions.push(
-                "A loop is not counted as a cycle if it meets in two reads, or has a common outer lock."
-                    .to_owned(),
-            );
+            omissions.extend(UNCOUNTED_LOOPS.map(str::to_owned));
         }
         if n_connected < graph.nodes.len() {
             let unconnected = counted(graph.nodes.len() - n_connected, "lock");
@@ -112,6 +115,30 @@ impl<'a> Diagram<'a> {
             cycles,
             omissions,
         }
+    }
+
+    /// Counts the parts of `whole` that the graph lacks, if the graph was selected from it.
+    pub(crate) fn within(mut self, whole: &LockGraph) -> Diagram<'a> {
+        let selected: BTreeSet<_> = self.graph.nodes.iter().map(|node| &node.class).collect();
+        let is_outside = |lock: usize| !selected.contains(&whole.nodes[lock].class);
+        let n_locks = (0..whole.nodes.len()).filter(|it| is_outside(*it)).count();
+        if n_locks == 0 {
+            return self;
+        }
+
+        let leaves = |edge: &&Edge| is_outside(edge.from) || is_outside(edge.to);
+        let outside = whole.edges.iter().filter(leaves);
+        let arrows: BTreeSet<_> = outside.map(|edge| (edge.from, edge.to)).collect();
+        let mut cycles = whole.cycles();
+        cycles.retain(|it| it.edges.iter().any(|at| is_outside(whole.edges[*at].from)));
+        let sentence = format!(
+            "This is a part of the graph. Not selected: {}, {}, {}.",
+            counted(n_locks, "lock"),
+            counted(arrows.len(), "arrow"),
+            counted(cycles.len(), "cycle"),
+        );
+        self.omissions.insert(0, sentence);
+        self
     }
 
     /// Returns the numbers of locks, arrows and cycles as a phrase.
@@ -136,7 +163,7 @@ impl<'a> Diagram<'a> {
             self.size()
         )];
         if self.arrows.iter().any(|arrow| arrow.in_cycle) {
-            lines.push("Red: a cycle. `check` decides whether it can deadlock.".to_owned());
+            lines.push("Red: the shortest cycle through an arrow. `check` decides whether it can deadlock.".to_owned());
         }
         if self.arrows.iter().any(|arrow| !arrow.is_certain) {
             lines.push("Dashed: held on some paths only, or assumed.".to_owned());

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use interlock_lockgraph::{Cycle, LockGraph};
+use interlock_lockgraph::LockGraph;
 
 use super::diagram::{Diagram, Limits};
 use super::markup::abridged;
@@ -20,14 +20,15 @@ const N_LABEL_CHARS_MAX: usize = 56;
 
 const RED: &str = "stroke:#d1242f,stroke-width:2px";
 
-/// Renders the graph as a Mermaid flowchart. `cycles` must belong to this graph.
+/// Renders `graph`, which is `whole` or a part of it, as a Mermaid flowchart.
 #[must_use]
-pub fn graph_mermaid(graph: &LockGraph, cycles: &[Cycle]) -> String {
+pub fn graph_mermaid(graph: &LockGraph, whole: &LockGraph) -> String {
     let limits = Limits {
         n_locks: N_LOCKS_MAX,
         n_arrows: N_ARROWS_MAX,
     };
-    let diagram = Diagram::new(graph, cycles, limits);
+    let cycles = graph.cycles();
+    let diagram = Diagram::new(graph, &cycles, limits).within(whole);
     let caption = diagram.caption().join("<br>").replace('`', "");
     let mut text = format!("flowchart LR\n  caption[\"{caption}\"]\n");
     text += "  style caption fill:none,stroke:none\n";
@@ -78,11 +79,11 @@ mod tests {
 
     use super::*;
     use crate::sample::check_document;
-    use crate::sample_graph::{cycles, graph, random_graph};
+    use crate::sample_graph::{graph, random_graph};
 
     #[test]
     fn a_chart_reads_like_this() {
-        let text = graph_mermaid(&graph(), &cycles());
+        let text = graph_mermaid(&graph(), &graph());
         check_document(&text, include_str!("../expected/graph.mmd"));
     }
 
@@ -99,7 +100,7 @@ mod tests {
         for node in &mut graph.nodes {
             node.class = LockClass::Static("{".repeat(200).as_str().into());
         }
-        let text = graph_mermaid(&graph, &graph.cycles());
+        let text = graph_mermaid(&graph, &graph);
         assert!((400..=500).contains(&text.matches("-> n").count()));
         assert!(text.len() < 50_000, "{}", text.len());
     }

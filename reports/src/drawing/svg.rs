@@ -52,10 +52,11 @@ struct Label {
     name: String,
 }
 
-/// Renders the graph as an SVG file. `cycles` must belong to this graph.
+/// Renders `graph`, which is `whole` or a part of it, as an SVG file.
 #[must_use]
-pub fn graph_svg(graph: &LockGraph, cycles: &[Cycle], heading: Heading<'_>) -> String {
-    let diagram = Diagram::new(graph, cycles, LIMITS);
+pub fn graph_svg(graph: &LockGraph, whole: &LockGraph, heading: Heading<'_>) -> String {
+    let cycles = graph.cycles();
+    let diagram = Diagram::new(graph, &cycles, LIMITS).within(whole);
     let picture = picture(&diagram, |arrow| !arrow.is_implied);
     let title = escaped(&format!(
         "Lock order of {}",
@@ -236,11 +237,11 @@ fn path(points: &[Point]) -> String {
 mod tests {
     use super::*;
     use crate::sample::HEADING;
-    use crate::sample_graph::{cycles, graph, graph_of};
+    use crate::sample_graph::{graph, graph_of};
 
     #[test]
     fn the_arrows_of_a_cycle_point_in_opposite_directions() {
-        let svg = graph_svg(&graph(), &cycles(), HEADING);
+        let svg = graph_svg(&graph(), &graph(), HEADING);
         let red: Vec<&str> = svg
             .lines()
             .filter(|it| it.contains("\"arrow cycle"))
@@ -253,7 +254,8 @@ mod tests {
     #[test]
     fn implied_arrows_are_hidden_and_counted() {
         let pairs = (0..10).flat_map(|from| (from + 1..10).map(move |to| (from, to)));
-        let svg = graph_svg(&graph_of(10, pairs), &[], HEADING);
+        let graph = graph_of(10, pairs);
+        let svg = graph_svg(&graph, &graph, HEADING);
         assert_eq!(svg.matches("data-arrow").count(), 9);
         assert!(svg.contains("Hidden: 36 arrows that a longer path implies."));
     }
@@ -261,7 +263,7 @@ mod tests {
     #[test]
     fn a_large_picture_starts_with_its_cycles() {
         let n_red_first = |graph: LockGraph| {
-            let svg = graph_svg(&graph, &graph.cycles(), HEADING);
+            let svg = graph_svg(&graph, &graph, HEADING);
             let (first, _) = svg.split_once("including the cycles").unwrap();
             assert!(!first.contains("\"lock\""));
             first.matches("\"lock cycle\"").count()
@@ -275,7 +277,7 @@ mod tests {
 
     #[test]
     fn an_empty_graph_says_so() {
-        let svg = graph_svg(&LockGraph::default(), &[], HEADING);
+        let svg = graph_svg(&LockGraph::default(), &LockGraph::default(), HEADING);
         assert!(svg.contains("0 locks, 0 arrows, 0 cycles."));
     }
 }

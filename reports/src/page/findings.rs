@@ -18,8 +18,16 @@ const N_BYTES_MAX: usize = 4_000_000;
 /// The list of findings.
 pub(super) struct Listed<'a> {
     pub(super) markup: String,
-    /// All findings, most severe first, each with its element's id unless it was left out.
-    pub(super) findings: Vec<(&'a Finding, Option<String>)>,
+    /// All findings, most severe first, and then the suppressed ones.
+    pub(super) findings: Vec<Entry<'a>>,
+}
+
+/// A finding and its place on the page.
+pub(super) struct Entry<'a> {
+    pub(super) finding: &'a Finding,
+    /// The id of the element that shows the finding, unless it was left out.
+    pub(super) id: Option<String>,
+    pub(super) is_suppressed: bool,
 }
 
 impl<'a> Listed<'a> {
@@ -30,14 +38,19 @@ impl<'a> Listed<'a> {
         diagram: &Diagram<'_>,
         excerpts: &Excerpts<'_>,
     ) -> Listed<'a> {
-        let mut findings: Vec<_> = report.findings.iter().map(|it| (it, None)).collect();
-        findings.sort_by_key(|(finding, _)| Reverse(finding.level));
+        let entry = |finding| Entry {
+            finding,
+            id: None,
+            is_suppressed: false,
+        };
+        let mut findings: Vec<_> = report.findings.iter().map(entry).collect();
+        findings.sort_by_key(|entry| Reverse(entry.finding.level));
         let class = |lock: &usize| (diagram.graph.nodes[*lock].class.to_string(), *lock);
         let drawn: BTreeMap<String, usize> = diagram.locks.iter().map(class).collect();
 
         let mut markup = introduction(report, witnesses);
         let mut n_listed = 0;
-        for (finding, id) in &mut findings {
+        for Entry { finding, id, .. } in &mut findings {
             if markup.len() > N_BYTES_MAX {
                 break;
             }
@@ -57,18 +70,32 @@ impl<'a> Listed<'a> {
         }
         markup += &left_out(findings.len() - n_listed, "more finding");
         markup += &suppressed(&report.suppressed, excerpts);
+        for (at, (finding, _)) in report.suppressed.iter().enumerate() {
+            findings.push(Entry {
+                finding,
+                id: (at < N_ENTRIES_MAX).then(|| "suppressed".to_owned()),
+                is_suppressed: true,
+            });
+        }
         Listed { markup, findings }
     }
 }
 
 fn introduction(report: &Report, witnesses: &FindingWitnesses) -> String {
     if report.findings.is_empty() {
-        return "<p class=\"empty\">No findings. <a href=\"#coverage\">Coverage</a> says which code \
-                was analysed.</p>\n"
-            .to_owned();
+        let result = match report.coverage.n_bodies {
+            0 => "Nothing was analysed",
+            _ => "No findings to show",
+        };
+        return format!(
+            "<p class=\"empty\">{result}. <a href=\"#coverage\">Coverage</a> says which code \
+             was read.</p>\n"
+        );
     }
     let mut markup = include_str!("findings_tools.html").to_owned();
-    if witnesses.is_empty() {
+    // The search leaves its counts in a note, even if no finding has a witness.
+    let notes = &report.coverage.notes;
+    if witnesses.is_empty() && !notes.iter().any(|note| note.starts_with("witnesses:")) {
         markup += "<p class=\"remark\">This page has no witnesses. For findings of deadlocks, \
                    <code>check --witness</code> searches for an interleaving that gets stuck.</p>\n";
     }
@@ -172,7 +199,7 @@ fn suppressed(suppressed: &[(Finding, String)], excerpts: &Excerpts<'_>) -> Stri
         return String::new();
     }
     let mut markup = format!(
-        "<details class=\"suppressed\"><summary>{}</summary>\n<ul>\n",
+        "<details id=\"suppressed\"><summary>{}</summary>\n<ul>\n",
         counted(suppressed.len(), "suppressed finding")
     );
     for (finding, reason) in suppressed.iter().take(N_ENTRIES_MAX) {

@@ -5,13 +5,13 @@
 
 use std::collections::BTreeMap;
 
-use interlock_lints::Finding;
 use interlock_lockgraph::{Cycle, Edge};
 use interlock_source::{ChainStep, Span};
 use serde::Serialize;
 
-use super::N_ENTRIES_MAX;
 use super::code::{Excerpts, prose};
+use super::findings::Entry;
+use super::{N_ENTRIES_MAX, order_findings};
 use crate::drawing::diagram::Diagram;
 use crate::drawing::markup::abridged;
 use crate::drawing::svg::N_NAME_CHARS_MAX;
@@ -20,9 +20,6 @@ use crate::visible::visible_line;
 
 /// The size of the steps' markup, in bytes, after which no further call chain is stored.
 const N_BYTES_MAX: usize = 4_000_000;
-
-/// The lint that decides which cycles can deadlock.
-const ORDER_LINT: &str = "lock-order-inversion";
 
 #[derive(Serialize)]
 struct Data<'a> {
@@ -74,7 +71,10 @@ struct CycleData<'a> {
 #[derive(Serialize)]
 struct FindingData<'a> {
     id: Option<&'a str>,
+    /// The finding's level, or `suppressed`.
     level: String,
+    /// `true` if the finding also names locks outside the cycle, and so may be about another one.
+    has_other_locks: bool,
 }
 
 /// The distinct steps of all call chains.
@@ -87,7 +87,7 @@ struct Steps {
 /// Returns the template of steps and the JSON data.
 pub(super) fn markup(
     diagram: &Diagram<'_>,
-    findings: Option<&[(&Finding, Option<String>)]>,
+    findings: Option<&[Entry<'_>]>,
     excerpts: &Excerpts<'_>,
 ) -> String {
     let mut steps = Steps::default();
@@ -191,20 +191,25 @@ fn chain(edge: &Edge) -> Vec<(Span, String, String)> {
     steps
 }
 
-/// Returns the most severe finding of a contradicting order that names all locks of the cycle.
+/// Returns the finding of a contradicting order that names all locks of the cycle. It prefers one
+/// that is not suppressed, then one that names no other lock, then the most severe.
 fn finding<'a>(
     diagram: &Diagram<'_>,
     cycle: &Cycle,
-    findings: &'a [(&Finding, Option<String>)],
+    findings: &'a [Entry<'_>],
 ) -> Option<FindingData<'a>> {
-    let graph = diagram.graph;
-    let class = |edge: &usize| graph.nodes[graph.edges[*edge].from].class.to_string();
-    let locks: Vec<String> = cycle.edges.iter().map(class).collect();
-    let (finding, id) = findings.iter().find(|(finding, _)| {
-        finding.lint.id == ORDER_LINT && locks.iter().all(|lock| finding.locks.contains(lock))
-    })?;
+    let locks = order_findings::locks(diagram.graph, cycle);
+    let has_other_locks = |entry: &Entry<'_>| entry.finding.locks.len() > locks.len();
+    let entry = findings
+        .iter()
+        .filter(|entry| order_findings::names_all(entry.finding, &locks))
+        .min_by_key(|entry| (entry.is_suppressed, has_other_locks(entry)))?;
     Some(FindingData {
-        id: id.as_deref(),
-        level: finding.level.to_string(),
+        id: entry.id.as_deref(),
+        level: match entry.is_suppressed {
+            true => "suppressed".to_owned(),
+            false => entry.finding.level.to_string(),
+        },
+        has_other_locks: has_other_locks(entry),
     })
 }

@@ -1,8 +1,7 @@
 //! The page's section for the lock graph: the picture, its controls, and the data behind it.
 
-use interlock_lints::Finding;
-
 use super::code::{Excerpts, prose};
+use super::findings::Entry;
 use super::graph_data;
 use crate::drawing::diagram::Diagram;
 use crate::drawing::svg::{Picture, picture};
@@ -10,13 +9,13 @@ use crate::drawing::svg::{Picture, picture};
 /// Returns the section's content. `findings` is `None` if no lint ran.
 pub(super) fn markup(
     diagram: &Diagram<'_>,
-    findings: Option<&[(&Finding, Option<String>)]>,
+    findings: Option<&[Entry<'_>]>,
     excerpts: &Excerpts<'_>,
 ) -> String {
     let omissions = prose(&diagram.omissions.join(" "));
     if diagram.arrows.is_empty() {
         return format!(
-            "<p class=\"empty\">This graph has no edges. An edge would show that one lock is \
+            "<p class=\"empty\">There are no edges to draw. An edge would show that one lock is \
              acquired while another is held. {omissions}</p>\n"
         );
     }
@@ -40,7 +39,8 @@ pub(super) fn markup(
          <g id=\"close-up\"></g></g></svg>\n</div>\n\
          <aside id=\"panel\" class=\"scripted\" tabindex=\"-1\" aria-label=\"Details\"></aside>\n</div>\n\
          <p class=\"remark legend\">{}. A → B: B is acquired while A is held. \
-         <span class=\"deny\">Red</span>: a cycle. Dashed: held on some paths only, or assumed.\
+         <span class=\"deny\">Red</span>: the shortest cycle through an arrow. \
+         Dashed: held on some paths only, or assumed.\
          {implied} {omissions}</p>\n{}",
         include_str!("graph_tools.html"),
         diagram.size(),

@@ -5,7 +5,7 @@ let explorer;
 function followAddress() {
   const section = showTab();
   const id = location.hash.slice(1);
-  if (byId(id)?.matches(".finding")) revealFinding(byId(id));
+  if (byId(id)?.matches(".finding, #suppressed")) revealFinding(byId(id));
 
   // The graph can be measured only once it is visible.
   if (section.id !== "graph" || !byId("graph-data")) return;

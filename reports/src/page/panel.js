@@ -93,12 +93,14 @@ class Panel {
     if (!this.data.is_checked) {
       return remark(`${caution} `, element("code", "", "cargo interlock check"), " examines that.");
     }
-    if (!finding) return remark(`No finding on this page reports these locks' order. ${caution}`);
-    const link = element(
-      finding.id ? "a" : "span",
-      "",
-      "A finding reports the order of these locks",
-    );
+    if (!finding) {
+      const filters = "A baseline, or an option that selects packages, lints or changes, can hide one.";
+      return remark(`No finding on this page reports these locks' order. ${filters} ${caution}`);
+    }
+    const claim = finding.has_other_locks
+      ? "A finding about lock order names these locks, among others"
+      : "A finding reports the order of these locks";
+    const link = element(finding.id ? "a" : "span", "", claim);
     if (finding.id) link.href = `#${finding.id}`;
     return element("p", "", element("span", `level ${finding.level}`, finding.level), " ", link);
   }

@@ -40,6 +40,7 @@ pub(super) fn markup(witness: &FindingWitness, excerpts: &Excerpts<'_>) -> Strin
 
 fn row(witness: &FindingWitness, step_idx: usize, excerpts: &Excerpts<'_>) -> String {
     let step = &witness.steps[step_idx];
+    // A task can block another without holding anything, for example as a queued writer.
     let holders = step.held_by.iter().map(|&holder_idx| {
         let holder = task(witness, witness.steps[holder_idx].task_idx);
         format!("{holder} at step {}", holder_idx + 1)
@@ -47,8 +48,8 @@ fn row(witness: &FindingWitness, step_idx: usize, excerpts: &Excerpts<'_>) -> St
     let holders = holders.collect::<Vec<_>>().join("; ");
     let remark = match (step.is_stuck, holders.is_empty()) {
         (true, true) => "<small><b>stuck</b></small>".to_owned(),
-        (true, false) => format!("<small><b>stuck</b>: held by {holders}</small>"),
-        (false, false) => format!("<small>held by {holders}</small>"),
+        (true, false) => format!("<small><b>stuck</b>: blocked by {holders}</small>"),
+        (false, false) => format!("<small>blocked by {holders}</small>"),
         (false, true) => String::new(),
     };
     let location = excerpts.location(step.place.span);
@@ -120,7 +121,7 @@ mod tests {
     #[test]
     fn a_stuck_step_names_its_holder() {
         let row = row(&witness(), 2, &Excerpts::new(&Sample));
-        assert!(without_tags(&row).contains("&lt;a&gt;stuck: held by &lt;pong&gt; at step 2"));
+        assert!(without_tags(&row).contains("&lt;a&gt;stuck: blocked by &lt;pong&gt; at step 2"));
     }
 
     #[test]
