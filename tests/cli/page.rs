@@ -62,6 +62,23 @@ impl Pair {
 }
 ";
 
+/// A loop of readers that deadlocks behind a writer, and a cycle whose finding is suppressed.
+const READERS: &str = "\
+use std::sync::{Mutex, RwLock};
+pub struct S { a: RwLock<u8>, b: Mutex<u8>, c: Mutex<u8>, d: Mutex<u8> }
+impl S {
+    pub fn ab(&self) { let _a = self.a.read(); let _b = self.b.lock(); }
+    pub fn ba(&self) { let _b = self.b.lock(); let _a = self.a.read(); }
+    pub fn a(&self) { let _a = self.a.write(); }
+    pub fn cd(&self) {
+        let _c = self.c.lock();
+        // interlock: allow(lock-order-inversion): known
+        let _d = self.d.lock();
+    }
+    pub fn dc(&self) { let _d = self.d.lock(); let _c = self.c.lock(); }
+}
+";
+
 /// Writes the bank, with hostile text in its source and, where possible, in its file's name.
 fn bank(name: &str) -> Scratch {
     let file = if cfg!(unix) {
@@ -100,6 +117,69 @@ fn a_focus_narrows_the_drawing() {
     bank("focus")
         .run(&["graph", "--format", "svg", "--focus", "Bank::rates"])
         .assert_exit(0, "2 locks, 1 arrow, 0 cycles");
+}
+
+#[test]
+fn a_part_of_the_graph_counts_the_rest() {
+    let scratch = bank("part");
+    for format in ["html", "svg", "mermaid"] {
+        scratch
+            .run(&["graph", "--format", format, "--focus", "Bank::rates"])
+            .assert_exit(0, "Not selected: 5 locks, 4 arrows, 2 cycles.");
+        let whole = scratch.run(&["graph", "--format", format]);
+        assert!(!whole.out.contains("Not selected"));
+    }
+}
+
+#[test]
+fn a_reported_loop_of_readers_is_a_cycle_on_the_page() {
+    let scratch = Scratch::new("page-readers");
+    scratch
+        .package(READERS)
+        .run(&["check", "--witness", "--message-format", "html"])
+        .assert_exit(0, "4 locks, 4 arrows, 2 cycles")
+        .assert_exit(
+            0,
+            r#""id":"finding-1","level":"warn","has_other_locks":false"#,
+        )
+        .assert_exit(0, r#""id":"suppressed","level":"suppressed""#);
+    scratch
+        .run(&["graph", "--format", "svg"])
+        .assert_exit(0, "Two reads can still deadlock behind a writer");
+
+    scratch
+        .package(&READERS.replace(".write()", ".read()"))
+        .run(&["check", "--message-format", "html"])
+        .assert_exit(0, "4 locks, 4 arrows, 1 cycle");
+}
+
+#[test]
+fn the_list_of_findings_says_that_a_baseline_hides_some() {
+    let scratch = bank("baseline");
+    scratch.run(&["baseline"]);
+    let page = scratch.run(&["check", "--message-format", "html"]).out;
+    let (findings, _) = page.split_once("</section>").unwrap();
+    assert!(findings.contains("the baseline hides findings"));
+}
+
+#[test]
+fn a_page_without_analysed_code_does_not_look_clean() {
+    let scratch = Scratch::new("page-empty");
+    let run = scratch
+        .package("")
+        .run(&["check", "--message-format", "html"]);
+    assert!(run.out.contains("\"empty\">Nothing was analysed."));
+}
+
+#[test]
+fn the_page_suggests_witnesses_only_if_none_were_searched() {
+    let scratch = Scratch::new("page-hint");
+    scratch.package("// interlock: allow(no-such-lint): why\npub fn f() {}\n");
+    let plain = scratch.run(&["check", "--message-format", "html"]).out;
+    assert!(plain.contains("check --witness"));
+    let searched = scratch.run(&["check", "--witness", "--message-format", "html"]);
+    assert!(searched.out.contains("class=\"finding\""));
+    assert!(!searched.out.contains("check --witness"));
 }
 
 #[test]

@@ -201,6 +201,14 @@ impl Chromium {
         }
     }
 
+    /// Turns the wheel at a point, and waits until the page has handled it.
+    pub(super) fn scroll(&mut self, (x, y): (f64, f64), delta_y: f64) {
+        self.await_next("wheel");
+        let event = json!({"type": "mouseWheel", "x": x, "y": y, "deltaX": 0, "deltaY": delta_y});
+        self.call("Input.dispatchMouseEvent", event);
+        self.eval("awaited");
+    }
+
     pub(super) fn click(&mut self, selector: &str) {
         let middle = self.middle(selector);
         self.drag(middle, middle);
@@ -208,14 +216,19 @@ impl Chromium {
 
     /// Clicks a link within the page, and waits until the page has followed it.
     pub(super) fn follow(&mut self, selector: &str) {
-        self.eval(
-            "void (window.followed = new Promise((done, fail) => {
-                addEventListener('hashchange', () => done());
-                setTimeout(fail, 60000);
-            }))",
-        );
+        self.await_next("hashchange");
         self.click(selector);
-        self.eval("followed");
+        self.eval("awaited");
+    }
+
+    /// Sets `awaited` to a promise of the window's next event with the given name.
+    fn await_next(&mut self, event: &str) {
+        self.eval(&format!(
+            "void (window.awaited = new Promise((done, fail) => {{
+                addEventListener({event:?}, () => done());
+                setTimeout(fail, 60000);
+            }}))"
+        ));
     }
 
     /// Returns the parameters of the events with the given name.

@@ -3,7 +3,7 @@
 use serde_json::json;
 
 use super::chromium::Chromium;
-use super::{HOSTILE, bank};
+use super::{HOSTILE, READERS, bank};
 
 #[test]
 fn the_page_works_in_a_browser() {
@@ -18,6 +18,7 @@ fn the_page_works_in_a_browser() {
     browser.open(&scratch.0.join("page.html"));
     browser.follow("nav a[href='#graph']");
     the_mouse_pans_and_opens_an_arrow(&mut browser);
+    the_wheel_zooms_around_the_pointer(&mut browser);
     keys_zoom_and_filter(&mut browser);
     keys_find_a_cycle_and_open_its_chain(&mut browser);
     a_cycle_leads_to_its_finding(&mut browser);
@@ -25,6 +26,13 @@ fn the_page_works_in_a_browser() {
     findings_are_searched(&mut browser);
     assert_eq!(browser.eval("document.querySelectorAll('img').length"), 0);
     assert_eq!(browser.eval("document.scripts.length"), 2);
+
+    let readers = scratch
+        .package(READERS)
+        .run(&["check", "--message-format", "html"]);
+    scratch.write("readers.html", &readers.out);
+    browser.open(&scratch.0.join("readers.html"));
+    a_cycle_leads_to_its_suppression(&mut browser);
 
     browser.open(&scratch.0.join("graph.svg"));
     assert_eq!(browser.texts("parsererror"), [""; 0]);
@@ -45,7 +53,10 @@ fn the_page_works_in_a_browser() {
         .iter()
         .map(|it| it["request"]["url"].as_str().unwrap());
     let files: Vec<&str> = urls.filter_map(|url| url.rsplit('/').next()).collect();
-    assert_eq!(files, ["page.html", "graph.svg", "page.html"]);
+    assert_eq!(
+        files,
+        ["page.html", "readers.html", "graph.svg", "page.html"]
+    );
     for complaint in ["Runtime.exceptionThrown", "Log.entryAdded"] {
         assert_eq!(json!(browser.events(complaint)), json!([]));
     }
@@ -68,6 +79,17 @@ fn the_mouse_pans_and_opens_an_arrow(browser: &mut Chromium) {
     browser.press(&["Escape"]);
 }
 
+fn the_wheel_zooms_around_the_pointer(browser: &mut Chromium) {
+    let width = "document.querySelector('#scene').getBoundingClientRect().width";
+    let before = browser.eval(width).as_f64().unwrap();
+    let pointer = browser.middle(".lock");
+    browser.scroll(pointer, -120.0);
+    assert!(browser.eval(width).as_f64().unwrap() > before * 1.1);
+    let (x, y) = browser.middle(".lock");
+    assert!((x - pointer.0).hypot(y - pointer.1) < 2.0, "{x}, {y}");
+    browser.press(&["0"]);
+}
+
 fn keys_zoom_and_filter(browser: &mut Chromium) {
     let width = "document.querySelector('#scene').getBoundingClientRect().width";
     let before = browser.eval(width).as_f64().unwrap();
@@ -83,12 +105,16 @@ fn keys_find_a_cycle_and_open_its_chain(browser: &mut Chromium) {
     // The two objects of this cycle never meet, so it has no finding.
     browser.press(&["/", "l", "e", "f", "t", "Enter"]);
     browser.assert_shows("#panel", "No finding on this page");
+    browser.assert_shows("#panel", "A baseline, or an option");
 
     browser.press(&["/", "J", "o", "u", "r"]);
     assert_eq!(browser.texts("#panel h4"), ["Cycles 1", "Locks 1"]);
     browser.press(&["Enter"]);
     browser.assert_shows("#panel h3", "A cycle of 2 locks");
     assert_eq!(browser.texts(".lock.lit").len(), 2);
+    let faded = "getComputedStyle(document.querySelector('.lock:not(.lit, :hover)'))";
+    let opacities = browser.eval(&format!("[{faded}.fillOpacity, {faded}.opacity]"));
+    assert_eq!(opacities, json!(["0.3", "1"]), "faded without a layer");
 
     browser.press(&["ArrowDown", "Enter"]);
     let chain = [
@@ -112,6 +138,14 @@ fn a_cycle_leads_to_its_finding(browser: &mut Chromium) {
     assert!(left.0 < right.0 && left.1 == right.1, "side by side");
 }
 
+fn a_cycle_leads_to_its_suppression(browser: &mut Chromium) {
+    browser.follow("nav a[href='#graph']");
+    browser.press(&["/", ":", "d", "Enter"]);
+    browser.assert_shows("#panel .level", "SUPPRESSED");
+    browser.follow("#panel a");
+    browser.assert_shows("#suppressed li", "Reason: known");
+}
+
 fn a_witness_is_stepped_through(browser: &mut Chromium) {
     let n_steps = browser.texts(".trace li").len();
     browser.assert_shows(".stepper output", &format!("Step 1 of {n_steps}"));
@@ -130,7 +164,7 @@ fn a_witness_is_stepped_through(browser: &mut Chromium) {
     assert_eq!(browser.texts(".moment pre").len(), 1);
     browser.assert_shows(".state li", "holds Bank::accounts and is stuck");
     browser.assert_shows(".state li", "holds Bank::journal and is stuck");
-    browser.assert_shows(".trace [aria-current]", "held by");
+    browser.assert_shows(".trace [aria-current]", "blocked by");
 }
 
 fn findings_are_searched(browser: &mut Chromium) {
