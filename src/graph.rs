@@ -54,8 +54,9 @@ pub(crate) fn run(args: &GraphArgs) -> anyhow::Result<Outcome> {
     } else if let Some(format) = args.propose {
         proposal(&workspace, format)
     } else {
-        let graph = selected(LockGraph::build(&workspace), &workspace, args)?;
-        formats::render(args.format.unwrap_or_default(), &graph, &workspace)
+        let whole = LockGraph::build(&workspace);
+        let graph = selected(whole.clone(), &workspace, args)?;
+        formats::render(args.format.unwrap_or_default(), &graph, &whole, &workspace)
     };
     if position.is_some() || args.propose.is_some() {
         crate::run::note_gaps(&workspace);

@@ -29,18 +29,19 @@ fn time<T>(n_rounds: usize, run: impl Fn() -> T) -> Duration {
 }
 
 fn main() {
-    // Shuttle reports each deadlock as a panic.
+    // Shuttle reports each deadlock as a panic and on stderr, so the table is printed last.
     std::panic::set_hook(Box::new(|_| {}));
 
     let (mut searches, mut samples) = (Vec::new(), Vec::new());
+    let mut table = String::new();
     for known in known::all() {
         let program = &known.program;
         let search = time(101, || program.search(usize::MAX));
         let sample = time(3, || on_shuttle::gets_stuck(program, 100));
         let answer = if known.gets_stuck { "stuck" } else { "ends" };
         let n_states = program.search(usize::MAX).n_states;
-        println!(
-            "{:<44} {answer:<5} {n_states:>4} states {search:>9.1?} {sample:>9.1?}",
+        table += &format!(
+            "{:<44} {answer:<5} {n_states:>4} states {search:>9.1?} {sample:>9.1?}\n",
             known.name
         );
         searches.push(search);
@@ -49,5 +50,5 @@ fn main() {
 
     let (search, sample) = (median(searches), median(samples));
     let ratio = search.as_secs_f64() / sample.as_secs_f64();
-    println!("median: search {search:.1?}, shuttle {sample:.1?}, ratio {ratio:.3}");
+    println!("{table}median: search {search:.1?}, shuttle {sample:.1?}, ratio {ratio:.3}");
 }

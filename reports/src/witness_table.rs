@@ -48,8 +48,13 @@ pub(crate) fn witness_markdown(
 
 fn rows(finding: &Finding, witness: &FindingWitness, files: &dyn Files) -> Vec<[String; 5]> {
     let holder = |step_idx: &usize| {
-        let task = &witness.tasks[witness.steps[*step_idx].task_idx];
-        format!("{task}, step {}", step_idx + 1)
+        let step = &witness.steps[*step_idx];
+        let behind = if step.is_stuck { "behind " } else { "" };
+        format!(
+            "{behind}{}, step {}",
+            witness.tasks[step.task_idx],
+            step_idx + 1
+        )
     };
     let row = |(position, step): (usize, &WitnessStep)| {
         let span = step.place.span;

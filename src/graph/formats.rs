@@ -2,7 +2,7 @@
 
 use clap::ValueEnum;
 use interlock_lockgraph::LockGraph;
-use interlock_reports::{Heading, graph_dot, graph_html, graph_json, graph_mermaid, graph_svg};
+use interlock_reports::{graph_dot, graph_html, graph_json, graph_mermaid, graph_svg};
 use interlock_source::Workspace;
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
@@ -20,19 +20,19 @@ pub(crate) enum GraphFormat {
     Mermaid,
 }
 
-/// Renders the graph with its cycles.
-pub(super) fn render(format: GraphFormat, graph: &LockGraph, workspace: &Workspace) -> String {
-    // A drawing counts the parts that `--focus`, `--from` and `--to` removed.
-    let whole = || LockGraph::build(workspace);
-    let heading = Heading {
-        workspace: workspace.name(),
-        version: env!("CARGO_PKG_VERSION"),
-    };
+/// Renders `graph`, the selected part of `whole`. A drawing counts the rest.
+pub(super) fn render(
+    format: GraphFormat,
+    graph: &LockGraph,
+    whole: &LockGraph,
+    workspace: &Workspace,
+) -> String {
+    let heading = super::heading(workspace);
     match format {
         GraphFormat::Dot => graph_dot(graph, &graph.cycles(), workspace),
         GraphFormat::Json => graph_json(graph, &graph.cycles(), heading, workspace),
-        GraphFormat::Html => graph_html(graph, &whole(), heading, workspace),
-        GraphFormat::Svg => graph_svg(graph, &whole(), heading),
-        GraphFormat::Mermaid => graph_mermaid(graph, &whole()),
+        GraphFormat::Html => graph_html(graph, whole, heading, workspace),
+        GraphFormat::Svg => graph_svg(graph, whole, heading),
+        GraphFormat::Mermaid => graph_mermaid(graph, whole),
     }
 }
