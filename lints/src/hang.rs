@@ -6,6 +6,7 @@
 
 mod blockers;
 mod blocking;
+mod columns;
 mod deloxide;
 mod diagnosis;
 mod dump;
@@ -76,12 +77,20 @@ pub fn explain_hang(workspace: &Workspace, dump: &Dump) -> Result<Hang, DumpErro
         }
     }
     let n_stacks: Vec<usize> = sightings.iter().map(|own| own.stacks.len()).collect();
-    let chosen = blockers::choose(workspace, &evidence, &n_stacks, &findings);
+    let mut chosen = blockers::choose(workspace, &evidence, &n_stacks, &findings);
+    let is_cut = gaps::is_cut(dump, &sightings);
+    if !is_cut && dump.stacks.len() > 1 {
+        blockers::doubt_free_locks(workspace, dump, &mut chosen);
+    }
+    if !mismatches.moved.is_empty() {
+        let guards = chosen.iter_mut().flat_map(|own| &mut own.guards);
+        guards.for_each(|guard| guard.is_sure = false);
+    }
 
     let mut parties: Vec<HangParty> = (0..sightings.len())
         .map(|party_idx| party(workspace, &sightings[party_idx], &chosen, party_idx))
         .collect();
-    if gaps::is_cut(dump) || !mismatches.moved.is_empty() {
+    if is_cut || !mismatches.moved.is_empty() {
         let waits = parties.iter_mut().filter_map(|party| party.wait.as_mut());
         for blocker in waits.flat_map(|wait| &mut wait.blockers) {
             blocker.is_certain &=
@@ -111,7 +120,7 @@ pub fn explain_hang(workspace: &Workspace, dump: &Dump) -> Result<Hang, DumpErro
     hang.gaps = [
         gaps::of_build(&sightings, dump),
         gaps::of_source(workspace, &mismatches),
-        gaps::of_text(dump, &hang),
+        gaps::of_text(&sightings, dump, &hang),
         gaps::of_waits(&hang, dump),
     ]
     .concat();

@@ -237,6 +237,28 @@ fn no_lock_is_certain_once_lines_have_moved() {
 }
 
 #[test]
+fn one_frame_that_contradicts_the_source_takes_all_certainty() {
+    let scratch = package("contradiction");
+    for (name, right, wrong) in [
+        // An indentation, the middle of a word, a field, and another method.
+        ("bank-debug-gdb", "bank.rs:23", "bank.rs:23:1"),
+        ("bank-debug-gdb", "bank.rs:23", "bank.rs:23:23"),
+        ("bank-debug-gdb", "bank.rs:23", "bank.rs:23:14"),
+        ("bank-debug-gdb", "bank.rs:23", "bank.rs:23:29"),
+        // No `await`, and an `await` of another kind of lock.
+        ("tasks-debug-tokio", "tasks.rs:21:38", "tasks.rs:22:5"),
+        ("tasks-debug-tokio", "tasks.rs:31:42", "tasks.rs:29:46"),
+    ] {
+        let hang = Explained::of(&scratch, dump(name).replace(right, wrong));
+        let text = &hang.run.out;
+        assert!(hang.gaps().contains(&"other-build"), "{wrong}: {text}");
+        assert!(!text.contains("certainly") && !text.contains("  holds"));
+    }
+    let fitting = dump("bank-debug-gdb").replace("bank.rs:23", "bank.rs:23:22");
+    assert_eq!(Explained::of(&scratch, fitting).waits(), BANK);
+}
+
+#[test]
 fn a_renamed_function_and_another_program_are_noticed() {
     let scratch = package("renamed");
     scratch.write(
@@ -272,6 +294,8 @@ fn the_dress_of_a_dump_changes_nothing() {
                 .encode_utf16()
                 .flat_map(u16::to_le_bytes)
                 .collect(),
+            text.replace('\n', "  \n").into_bytes(),
+            text.replace('\n', "\r\r\n").into_bytes(),
             [b"caf\xe9\n", remapped.as_bytes()].concat(),
         ] {
             assert_eq!(Explained::of(&scratch, dressed).run.out, expected, "{name}");
@@ -293,6 +317,34 @@ fn a_cut_dump_says_so_and_no_holder_is_certain() {
     }
     let one = &text[text.find("Thread 3 ").unwrap()..text.find("Thread 2 ").unwrap()];
     Explained::of(&scratch, one).says(1, &["no stack is known to hold", "only one thread"]);
+}
+
+#[test]
+fn a_cut_within_a_frame_is_blamed_on_nothing_else() {
+    let scratch = package("cut-frame");
+    for (name, frame) in [
+        ("shapes-lines-gdb", " at src/shapes.rs:"),
+        ("detected-lines-parking-lot", "/src/cache.rs:"),
+        ("tasks-debug-tokio", "/src/tasks.rs:42"),
+    ] {
+        let text = dump(name);
+        let start = text.find(frame).unwrap();
+        for end in [0, 4, frame.len(), frame.len() + 1].map(|n_bytes| start + n_bytes) {
+            let hang = Explained::of(&scratch, &text[..end]);
+            let mut gaps = hang.gaps();
+            gaps.retain(|gap| *gap != "no-cycle");
+            assert_eq!(gaps, ["cut-off"], "{name} at {end}");
+            assert!(!hang.run.out.contains("inside"), "{}", hang.run.out);
+        }
+    }
+}
+
+#[test]
+fn a_log_line_or_a_name_is_no_task() {
+    let text = dump("bank-debug-gdb").replace("\"hung\"", "\"a╼b\"");
+    let hang = Explained::of(&package("no-task"), format!("starting task 7:\n{text}"));
+    assert_eq!(hang.waits(), BANK);
+    assert_eq!(hang.json["formats"], serde_json::json!(["gdb"]));
 }
 
 #[test]
@@ -331,6 +383,7 @@ pub fn first(two: &Two) { take(&two.a); }
 pub fn print(two: &Two) { println!(\"{:?}\", two.a.lock()); }
 pub fn merged(two: &Two) { plain_b(two); }
 fn plain_b(two: &Two) { drop(two.b.lock()); }
+pub fn wide(two: &Two) { /* äöü */ drop(two.b.lock()); }
 ";
 
 /// Explains one thread of [`TWO`] with the given frames, innermost first.
@@ -351,7 +404,11 @@ fn a_lock_is_certain_only_if_nothing_else_fits() {
     const SLOW: &str = "std::sys::sync::mutex::futex::Mutex::lock_contended";
     let scratch = Scratch::new("hang-certain");
     scratch.package(TWO);
-    let cases: [(&[&str], &str); 11] = [
+    let cases: [(&[&str], &str); 12] = [
+        (
+            &[SLOW, "std::sync::mutex::Mutex::lock", "wide@13:50"],
+            "1 certain Two::b:13",
+        ),
         (&[SLOW, "plain@3"], "1 certain Two::a:3"),
         (&[SLOW, "take@7", "first@9"], "1 certain Two::a:7"),
         (
@@ -379,6 +436,60 @@ fn a_lock_is_certain_only_if_nothing_else_fits() {
             expected,
             "{frames:?}"
         );
+    }
+}
+
+const STEPS: &str = "use std::sync::Mutex;
+pub struct Two { a: Mutex<u8>, b: Mutex<u8>, slots: tokio::sync::Semaphore }
+pub fn both(two: &Two) {
+    drop(two.a.lock());
+    // Only one lock is held at a time.
+    if !done() { drop(two.b.lock()); }
+    if !done() { done(); }
+}
+pub fn keep(two: &Two) {
+    let _slot = two.slots.try_acquire().unwrap();
+    let _b = two.b.lock();
+    std::thread::park();
+}
+pub fn start(two: &Two) { both(two); }
+fn done() -> bool { false }
+";
+
+/// Explains a thread of [`STEPS`] that waits in `both`, and one that holds `b`.
+fn in_steps(scratch: &Scratch, function: &str, line: u32) -> Explained {
+    let text = format!(
+        "Thread 2 (LWP 2):
+#0  std::sys::sync::mutex::futex::Mutex::lock_contended ()
+#1  {function} () at src/lib.rs:{line}
+#2  sample::start () at src/lib.rs:14
+#3  start_thread ()
+
+Thread 1 (LWP 1):
+#0  std::thread::park ()
+#1  sample::keep () at src/lib.rs:12
+#2  start_thread ()
+"
+    );
+    Explained::of(scratch.package(STEPS), text)
+}
+
+#[test]
+fn a_lock_that_nothing_holds_in_a_whole_dump_is_not_certain() {
+    let scratch = Scratch::new("hang-free");
+    let held = in_steps(&scratch, "sample::both", 6);
+    assert_eq!(held.waits(), ["2 certain Two::b:6"]);
+    held.says(1, &["holds a permit of `Two::slots` since"]);
+    let free = in_steps(&scratch, "sample::both", 4);
+    assert_eq!(free.waits(), ["2 probable Two::a:4"]);
+}
+
+#[test]
+fn a_comment_a_negation_and_a_bare_name_do_not_hide_another_build() {
+    let scratch = Scratch::new("hang-hidden");
+    for (function, line) in [("sample::both", 5), ("sample::both", 7), ("both", 15)] {
+        let hang = in_steps(&scratch, function, line);
+        assert!(hang.gaps().contains(&"other-build"), "{}", hang.run.out);
     }
 }
 

@@ -9,6 +9,7 @@ use interlock_source::{
 use super::diagnosis::{
     BlockerKind, HangBlocker, HangConfidence, HangCycle, HangLock, HangParty, HangSuspension,
 };
+use super::dump::{Dump, Stack};
 use super::naming::{Named, Sameness};
 use super::reading::{Evidence, Guard, Reading};
 use crate::{Finding, Place};
@@ -85,6 +86,28 @@ pub(super) fn choose(
     chosen.collect()
 }
 
+/// Takes the certainty from each wait for a lock that nothing holds. In a whole dump, that is a sign
+/// that the frame's line meant another lock when the program was built.
+pub(super) fn doubt_free_locks(workspace: &Workspace, dump: &Dump, all: &mut [Chosen]) {
+    let lacks_tasks = !dump.stacks.iter().any(Stack::is_task);
+    let guards = all.iter().flat_map(|own| &own.guards);
+    let held: BTreeSet<LockRef> = guards.map(|guard| guard.named.lock().clone()).collect();
+    for own in all {
+        let is_certain = own.confidence == HangConfidence::Certain;
+        let Some(wanted) = own.best.first_mut().filter(|_| is_certain) else {
+            continue;
+        };
+        let is_wanted = |lock| may_be_one(workspace, lock, wanted.named.lock());
+        let may_be_held = held.iter().any(is_wanted)
+            || (lacks_tasks && !suspensions(workspace, wanted).is_empty());
+        if !may_be_held {
+            let doubt = "no stack is known to hold the lock, so the dump may be of another build";
+            wanted.doubts.push(doubt);
+            own.confidence = HangConfidence::Probable;
+        }
+    }
+}
+
 /// Returns `true` if a step of the finding begins at the place.
 pub(super) fn names(finding: &Finding, place: &Place) -> bool {
     let steps = finding.steps.iter().map(|step| &step.place);
@@ -150,6 +173,7 @@ pub(super) fn described(
         class,
         lock_type: acquisition.lock_type.to_string(),
         mode: acquisition.mode,
+        is_permit: acquisition.family == LockFamily::Semaphore,
         place: place.clone(),
     }
 }

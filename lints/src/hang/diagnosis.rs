@@ -99,6 +99,8 @@ pub struct HangLock {
     pub lock_type: String,
     /// Shared or exclusive access.
     pub mode: Mode,
+    /// `true` if the lock is a semaphore, of which the acquisition takes permits.
+    pub is_permit: bool,
     /// The acquisition.
     pub place: Place,
 }

@@ -109,6 +109,8 @@ struct Reader {
     previous: String,
     /// The frames from the root of the current task to the last line, with their indentation.
     branch: Vec<(usize, Frame)>,
+    /// `true` if a blank line follows the last frame of a task. It ends the task before a root.
+    is_after_blank: bool,
 }
 
 impl Dump {
@@ -118,6 +120,11 @@ impl Dump {
     /// Fails if the text has no stacks, or too many.
     pub fn parse(text: &str) -> Result<Dump, DumpError> {
         let text = cleaned(text);
+        // A cut before a column leaves its colon.
+        let text = text
+            .strip_suffix(':')
+            .filter(|rest| Location::at_end(rest).is_some())
+            .unwrap_or(&text);
         let mut reader = Reader::default();
         for line in text.lines() {
             reader.read(line);
@@ -126,19 +133,22 @@ impl Dump {
             }
         }
         let mut stacks = reader.finish();
-        // The last line may have lost digits of its line number.
-        if !text.ends_with('\n')
-            && let Some(stack) = stacks.last_mut().filter(|stack| stack.is_cut)
-            && let Some(frame) = stack.frames.last_mut()
+        // A log may have lines such as `starting task 7:`.
+        if !stacks
+            .iter()
+            .any(|own| own.is_task() && !own.frames.is_empty())
         {
-            frame.location = None;
+            stacks.retain(|own| !own.is_task());
+        }
+        if let Some(stack) = stacks.last_mut() {
+            stack.end_with(text.rsplit('\n').next().unwrap_or_default());
         }
 
         let mut dump = Dump {
             stacks: Vec::new(),
             earlier: Vec::new(),
             n_others: 0,
-            detected: deloxide::cycles(&text),
+            detected: deloxide::cycles(text),
         };
         let (tasks, threads) = stacks.into_iter().partition(Stack::is_task);
         dump.add_latest(without_strays(threads));
@@ -233,6 +243,39 @@ impl Stack {
         self.frames.iter().any(|frame| frame.symbol.name() == name)
     }
 
+    /// Discards what a cut may have damaged in the last stack of a text. `rest` follows the last
+    /// line break.
+    fn end_with(&mut self, rest: &str) {
+        let n_frames = self.frames.len();
+        let last_idx = match self.is_task() {
+            true => 0,
+            false => n_frames.saturating_sub(1),
+        };
+        let has_lines = self.frames.iter().any(|frame| frame.location.is_some());
+        let is_task = self.is_task();
+        let Some(last) = self.frames.get_mut(last_idx) else {
+            return;
+        };
+        // The trace of a task ends in a function of tokio.
+        let is_leaf = last.krate().is_none_or(|krate| krate == "tokio");
+        self.is_cut |= is_task && has_lines && !is_leaf;
+
+        let Some(location) = &mut last.location else {
+            let is_unfinished = marker(rest).is_some();
+            let lacks_second_line = self.format == DumpFormat::Backtrace && has_lines;
+            self.is_cut |= (is_unfinished || lacks_second_line) && rest.contains(" at ");
+            self.is_cut |= is_unfinished && is_task && has_lines;
+            if self.is_cut && (is_unfinished || lacks_second_line) {
+                self.frames.remove(last_idx);
+            }
+            return;
+        };
+        let rest = Location::parse(rest);
+        if rest.is_some_and(|rest| (rest.line, rest.column) == (location.line, location.column)) {
+            location.is_open = location.column.take().is_none();
+        }
+    }
+
     fn push(&mut self, frame: Frame) {
         if self.frames.len() < MAX_FRAMES {
             self.frames.push(frame);
@@ -292,13 +335,19 @@ impl Reader {
 
     fn read_plain(&mut self, line: &str) {
         let own = self.prefix.strip(line);
+        if own.trim().is_empty() && !self.branch.is_empty() {
+            self.is_after_blank = true;
+            return;
+        }
         let format = self.stacks.last().map(|stack| stack.format);
         if format == Some(DumpFormat::Backtrace) {
             self.close_frame();
             if let Some(location) = own.trim().strip_prefix("at ").and_then(Location::parse) {
                 return self.locate_last_frame(location);
             }
-            own.trim().clone_into(&mut self.previous);
+            if !own.trim().is_empty() {
+                own.trim().clone_into(&mut self.previous);
+            }
         } else if let Some((text, n_lines)) = &mut self.open
             && *n_lines < MAX_WRAPPED_LINES
             && let Some(rest) = continuation(text, own)
@@ -356,6 +405,9 @@ impl Reader {
     }
 
     fn read_task_frame(&mut self, indent: usize, text: &str) {
+        if std::mem::take(&mut self.is_after_blank) && indent == 0 {
+            self.close_task();
+        }
         let last = self.stacks.last();
         let has_heading = last.is_some_and(|last| last.is_task() && last.frames.is_empty());
         if self.branch.is_empty() && !has_heading {

@@ -35,23 +35,30 @@ fn lacks_threads(dump: &Dump) -> bool {
 }
 
 /// Returns `true` if stacks or frames are missing.
-pub(super) fn is_cut(dump: &Dump) -> bool {
-    lacks_threads(dump) || dump.stacks.iter().any(|stack| stack.is_cut)
+pub(super) fn is_cut(dump: &Dump, sightings: &[Sighting<'_, '_>]) -> bool {
+    let mut frames = sightings.iter().flat_map(|sighting| &sighting.frames);
+    lacks_threads(dump)
+        || dump.stacks.iter().any(|stack| stack.is_cut)
+        || frames.any(|frame| frame.own.position == Position::Cut)
 }
 
 /// Returns the gaps in the text of the dump.
-pub(super) fn of_text(dump: &Dump, hang: &Hang) -> Vec<DumpGap> {
+pub(super) fn of_text(sightings: &[Sighting<'_, '_>], dump: &Dump, hang: &Hang) -> Vec<DumpGap> {
     let mut gaps = Vec::new();
     let cut: Vec<&Stack> = dump.stacks.iter().filter(|stack| stack.is_cut).collect();
-    if is_cut(dump) {
+    if is_cut(dump, sightings) {
         let message = match cut.len() {
-            0 => "the dump is cut off: it ends before thread 1".to_owned(),
+            0 if lacks_threads(dump) => "the dump is cut off: it ends before thread 1".to_owned(),
+            0 => "the dump is cut off: it ends in the number of a line".to_owned(),
             1 => "the dump is cut off: 1 stack lacks frames".to_owned(),
             n_cut => format!("the dump is cut off: {n_cut} stacks lack frames"),
         };
-        gaps.push(gap("cut-off", message, ALL_THREADS));
-    }
-    if matches!(&dump.stacks[..], [only] if !only.is_task()) && hang.cycles.is_empty() {
+        let help = match cut.iter().any(|stack| stack.is_task()) {
+            true => "print the traces of all tasks, and pass the whole output",
+            false => ALL_THREADS,
+        };
+        gaps.push(gap("cut-off", message, help));
+    } else if matches!(&dump.stacks[..], [only] if !only.is_task()) && hang.cycles.is_empty() {
         let message = "the dump has only one thread; if the process has more, they are missing";
         gaps.push(gap("one-thread", message, ALL_THREADS));
     }
@@ -84,14 +91,18 @@ pub(super) fn of_build(sightings: &[Sighting<'_, '_>], dump: &Dump) -> Vec<DumpG
         location.is_some_and(|location| location.file.ends_with(".rs"))
     });
 
-    if dump.stacks.is_empty() {
+    // The frames that a cut has left say nothing about those that it has taken.
+    let is_cut = is_cut(dump, sightings);
+    if dump.stacks.is_empty() || (is_cut && frames().next().is_none()) {
         return gaps;
     }
     if own().next().is_none() && !is_rust && is_nameless {
         let message = "the dump has no symbols: the program is stripped, or the debugger did not find its file";
         return vec![gap("no-symbols", message, KEEP_LINES)];
     }
-    if own().any(|frame| frame.own.position == Position::Missing) || !has_lines {
+    if own().any(|frame| frame.own.position == Position::Missing)
+        || (!has_lines && (is_rust || !is_cut))
+    {
         let message = "the frames have no lines, and inlined functions have no frames: locks are inferred from the names of functions";
         gaps.push(gap("no-lines", message, KEEP_LINES));
     }
@@ -108,7 +119,7 @@ pub(super) fn of_build(sightings: &[Sighting<'_, '_>], dump: &Dump) -> Vec<DumpG
             "a task's trace has no frame of the workspace: tokio omits the functions that are inlined into a task's root",
             "build the workspace's crates with `opt-level = 0`",
         ));
-    } else if own().next().is_none() && (has_lines || rootless.is_none()) {
+    } else if own().next().is_none() && !is_cut && (has_lines || rootless.is_none()) {
         gaps.push(gap(
             "other-program",
             "no frame is in a function of this workspace",

@@ -7,6 +7,9 @@ const PAGERS: [&str; 3] = [
     "--More--",
 ];
 
+/// The sign before each frame of a tokio task.
+const BRANCH: &str = "╼ ";
+
 /// The most words that a log may put before a line.
 const MAX_PREFIX_WORDS: usize = 24;
 
@@ -39,6 +42,8 @@ pub(super) struct Location {
     pub(super) file: String,
     pub(super) line: u32,
     pub(super) column: Option<u32>,
+    /// `true` if the text ends with the line's number, which may have lost digits.
+    pub(super) is_open: bool,
 }
 
 impl Prefix {
@@ -87,6 +92,7 @@ impl Location {
             file: file.replace('\\', "/"),
             line,
             column,
+            is_open: false,
         })
     }
 
@@ -111,23 +117,21 @@ pub(super) fn cleaned(text: &str) -> String {
         });
         text = first.into_iter().chain(rest).collect();
     }
+    // tokio indents with no-break spaces, and so do web pages.
+    let text = text.replace('\u{a0}', " ");
     // tokio prints the second root of a task on the last line of the first.
     let mut parted = String::with_capacity(text.len());
-    for part in text.split_inclusive('╼') {
-        match part.strip_suffix('╼') {
+    for part in text.split_inclusive(BRANCH) {
+        match part.strip_suffix(BRANCH) {
             Some(before)
                 if before.ends_with(|char: char| char.is_alphanumeric() || char == '>') =>
             {
-                parted.extend([before, "\n╼"]);
+                parted.extend([before, "\n", BRANCH]);
             }
             _ => parted.push_str(part),
         }
     }
-    // tokio indents with no-break spaces, and so do web pages.
-    parted
-        .replace("\r\n", "\n")
-        .replace('\r', "\n")
-        .replace('\u{a0}', " ")
+    parted.replace("\r\n", "\n").replace('\r', "\n")
 }
 
 fn without_escapes(text: &str) -> String {
@@ -146,7 +150,7 @@ fn without_escapes(text: &str) -> String {
 
 /// Returns the marker in a line, and the text before it.
 pub(super) fn marker(line: &str) -> Option<(&str, Marker<'_>)> {
-    if let Some((before, text)) = line.split_once('╼') {
+    if let Some((before, text)) = line.split_once(BRANCH) {
         let prefix = before.trim_end_matches([' ', '│', '└', '├']);
         let indent = match before.ends_with(['└', '├']) {
             true => before[prefix.len()..].chars().count(),
@@ -197,12 +201,12 @@ fn frame(text: &str) -> Option<Marker<'_>> {
         let padding = if number.len() == 1 { "  " } else { " " };
         let is_frame = rest.starts_with(padding) || rest.contains("0x") || rest.contains(") at ");
         let (number, text) = (number.parse().ok()?, rest.strip_prefix(' ')?.trim_start());
-        return is_frame.then_some(Marker::GdbFrame { number, text });
+        return (is_frame && !text.is_empty()).then_some(Marker::GdbFrame { number, text });
     }
     let (number, rest) = digits(text)?;
     let (number, text) = (number.parse().ok()?, rest.strip_prefix(": ")?.trim());
     let is_frame = text.starts_with("0x") || text.contains("::") || !text.contains(' ');
-    is_frame.then_some(Marker::RustFrame { number, text })
+    (is_frame && !text.is_empty()).then_some(Marker::RustFrame { number, text })
 }
 
 /// Splits off the digits that `text` begins with.

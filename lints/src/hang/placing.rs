@@ -47,6 +47,8 @@ pub(super) enum Position {
     /// The line says nothing about the place in the function: it is in a macro or an attribute, its
     /// file is not identified, or the optimiser has removed it.
     Unusable,
+    /// The text ends in the line's number, and a longer number is in the function.
+    Cut,
     /// The line is not in the function.
     Moved(Line),
 }
@@ -94,9 +96,13 @@ impl<'w> Code<'w> {
 
     /// Returns the text of a line, without its indentation.
     pub(super) fn text(&self, file: FileId, number: u32) -> &'w str {
+        self.indented_text(file, number).trim()
+    }
+
+    pub(super) fn indented_text(&self, file: FileId, number: u32) -> &'w str {
         let mut lines = self.workspace.file(file).text().lines();
         let line = lines.nth((number as usize).wrapping_sub(1));
-        line.unwrap_or_default().trim()
+        line.unwrap_or_default().trim_start_matches('\u{feff}')
     }
 
     pub(super) fn place(&self, frame: &Frame) -> Placed<'w> {
@@ -125,6 +131,11 @@ impl<'w> Code<'w> {
             };
         };
         let files = self.files_for(location);
+        if location.is_open
+            && let Some(placed) = self.place_cut(symbol, &named, &files, location.line)
+        {
+            return placed;
+        }
         let lines = files.iter().map(|file| Line {
             file: *file,
             number: location.line,
@@ -158,19 +169,76 @@ impl<'w> Code<'w> {
         }
     }
 
+    /// Places a frame that may be a library's, if the caller's line calls a function of its name in
+    /// its file.
+    pub(super) fn place_by_caller(
+        &self,
+        frame: &Frame,
+        caller: &OwnFrame<'w>,
+    ) -> Option<Placed<'w>> {
+        let location = frame
+            .location
+            .as_ref()
+            .filter(|_| frame.krate().is_none())?;
+        let named = self.named(&frame.symbol);
+        let files = self.files_for(location).into_iter();
+        let mut placed = files.filter_map(|file| {
+            let (number, column) = (location.line, location.column);
+            self.place_at(
+                &frame.symbol,
+                &named,
+                Line {
+                    file,
+                    number,
+                    column,
+                },
+            )
+        });
+        let is_called = |own: &OwnFrame<'w>| {
+            let mut points = caller.points_on_line().into_iter();
+            points
+                .any(|(_, point)| is_call_of(point, frame.symbol.name()) && own.is_called_at(point))
+        };
+        placed.find(is_called).map(Placed::Own)
+    }
+
     /// Places a frame that has neither a path nor a line, and is known to be Rust. The optimiser
     /// gives no line to code that it has merged from several.
     pub(super) fn place_by_name(&self, symbol: &Symbol) -> Option<Placed<'w>> {
         own(self.named(symbol), Position::Unusable)
     }
 
+    /// Places a frame whose function has a line that begins with the digits of `number`.
+    fn place_cut(
+        &self,
+        symbol: &Symbol,
+        named: &[&'w Body],
+        files: &[FileId],
+        number: u32,
+    ) -> Option<Placed<'w>> {
+        let has_longer = |body: &&Body| {
+            let lines = body.span.range.start.line..=body.span.range.end.line;
+            let mut shortened = lines.flat_map(|line| [line / 10, line / 100, line / 1_000]);
+            files.contains(&body.span.file) && shortened.any(|own| own == number)
+        };
+        let all = files
+            .iter()
+            .flat_map(|file| self.candidates(symbol, named, *file));
+        own(all.filter(has_longer).collect(), Position::Cut)
+    }
+
+    /// Returns the bodies that a frame in the file may run. A closure may have no name.
+    fn candidates(&self, symbol: &Symbol, named: &[&'w Body], file: FileId) -> Vec<&'w Body> {
+        let in_file = self.by_file.get(&file).into_iter().flatten().copied();
+        match symbol.name() {
+            "" => in_file.filter(|body| has_kind(body, symbol)).collect(),
+            _ => named.to_vec(),
+        }
+    }
+
     fn place_at(&self, symbol: &Symbol, named: &[&'w Body], line: Line) -> Option<OwnFrame<'w>> {
         let in_file = self.by_file.get(&line.file).map_or(&[][..], Vec::as_slice);
-        let closures = || in_file.iter().filter(|body| has_kind(body, symbol));
-        let candidates: Vec<&Body> = match symbol.name() {
-            "" => closures().copied().collect(),
-            _ => named.to_vec(),
-        };
+        let candidates = self.candidates(symbol, named, line.file);
         let frame = |position, is_wanted: &dyn Fn(&Body) -> bool| {
             let bodies = candidates.iter().copied().filter(|body| is_wanted(body));
             let bodies: Vec<&Body> = bodies.collect();

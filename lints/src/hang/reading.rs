@@ -9,6 +9,7 @@ use interlock_source::{
 };
 
 use super::blocking::HangState;
+use super::columns::in_chars;
 use super::naming::{Level, Named, is_parameter};
 use super::placing::{At, Code, Line, OwnFrame, Position, is_call_of, shown_at};
 use super::sighting::{Called, Sighting};
@@ -196,6 +197,7 @@ fn acquisitions<'w>(
     let (doubt, depth) = match frame.own.position {
         Position::Missing => ("the frame has no line", MAX_INLINED),
         Position::Moved(_) => ("the lines of this file are those of another build", 0),
+        Position::Cut => ("the dump ends in the number of the frame's line", 0),
         Position::Unusable => ("the frame's line is not in the function's own text", 0),
         Position::At(line) => {
             let on_line = frame.own.points_on_line();
@@ -218,7 +220,7 @@ fn acquisitions<'w>(
                 if has_unresolved || has_other_lock(&found, &rivals) {
                     doubts.push("another call on the line may lock, too");
                 }
-                doubts.extend(narrow_by_column(&mut found, line));
+                doubts.extend(narrow_by_column(code, &mut found, line));
                 doubts.extend(is_merged(code, sighting, levels).then_some(
                     "the caller's line calls another function, which may have the same code",
                 ));
@@ -242,11 +244,18 @@ fn has_other_lock(found: &[Found<'_>], others: &[Found<'_>]) -> bool {
 }
 
 /// Keeps the acquisitions at the frame's column, and returns the doubt that is left.
-fn narrow_by_column(found: &mut Vec<Found<'_>>, line: Line) -> Option<&'static str> {
+fn narrow_by_column(
+    code: &Code<'_>,
+    found: &mut Vec<Found<'_>>,
+    line: Line,
+) -> Option<&'static str> {
+    let text = code.indented_text(line.file, line.number);
     let is_at_column = |((body, point), effect): &Found<'_>| {
         let shown = shown_at(body, point).range.start;
         // A call of a path is shown at its start, and an `await` at the word or the dot.
-        let is_near = |column: u32| column.abs_diff(shown.column) <= 1;
+        let is_near = |column: u32| {
+            in_chars(text, column).any(|own| own.abs_diff(shown.column as usize) <= 1)
+        };
         let is_unwritten =
             effect.acquisition.in_macro.is_some() || effect.acquisition.family == LockFamily::Map;
         is_unwritten || line.column.is_none_or(is_near)

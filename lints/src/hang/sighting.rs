@@ -2,9 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use interlock_source::{Dispatch, FileId, LockFamily, Point, PointKind, Wait};
+use interlock_source::{
+    Acquisition, BodyKind, Dispatch, FileId, LockFamily, Point, PointKind, Wait,
+};
 
 use super::blocking::{Blocking, HangState};
+use super::columns::{awaits_at, has_macro, is_without_code, may_call_at};
 use super::dump::{DumpError, Frame, Stack};
 use super::placing::{Code, Line, OwnFrame, Placed, Position, is_call_of};
 
@@ -49,11 +52,9 @@ pub(super) fn sightings<'d, 'w>(
     for stack in stacks {
         let (mut frames, mut written) = (Vec::new(), Vec::new());
         let (mut n_library, mut last_own) = (stack.frames.len(), None);
-        for (frame_idx, frame) in stack.frames.iter().enumerate() {
-            let placed = places.entry(frame).or_insert_with(|| code.place(frame));
-            let by_name =
-                is_lineless_rust(stack, frame_idx).then(|| code.place_by_name(&frame.symbol));
-            match by_name.flatten().as_ref().unwrap_or(placed) {
+        let placed = place_frames(code, stack, &mut places);
+        for (frame_idx, (frame, placed)) in stack.frames.iter().zip(&placed).enumerate() {
+            match placed {
                 Placed::Library => {}
                 // tokio prints a method of a task's future as the name of its type.
                 Placed::Unknown(_) if stack.is_task() && is_type(frame.symbol.name()) => {}
@@ -110,6 +111,26 @@ pub(super) fn sightings<'d, 'w>(
     Ok((sightings, mismatches))
 }
 
+/// Places the frames of a stack, innermost first. `places` has the results for single frames.
+fn place_frames<'d, 'w>(
+    code: &Code<'w>,
+    stack: &'d Stack,
+    places: &mut BTreeMap<&'d Frame, Placed<'w>>,
+) -> Vec<Placed<'w>> {
+    let mut all: Vec<Placed<'w>> = Vec::new();
+    for (frame_idx, frame) in stack.frames.iter().enumerate().rev() {
+        let alone = places.entry(frame).or_insert_with(|| code.place(frame));
+        let in_context = match (&*alone, all.last()) {
+            _ if is_lineless_rust(stack, frame_idx) => code.place_by_name(&frame.symbol),
+            (Placed::Library, Some(Placed::Own(caller))) => code.place_by_caller(frame, caller),
+            _ => None,
+        };
+        all.push(in_context.unwrap_or_else(|| alone.clone()));
+    }
+    all.reverse();
+    all
+}
+
 /// Returns `true` if a frame has only a name, although the frames around it have lines of Rust.
 fn is_lineless_rust(stack: &Stack, frame_idx: usize) -> bool {
     let is_rust = |frame_idx: usize| {
@@ -150,7 +171,9 @@ impl Sighting<'_, '_> {
         for (frame_idx, frame) in self.frames.iter().enumerate() {
             let (line, is_moved) = match frame.own.position {
                 Position::Moved(line) => (line, true),
-                Position::At(line) if code.text(line.file, line.number).contains('!') => continue,
+                Position::At(line) if self.is_beside_code(code, frame_idx, line) => (line, true),
+                Position::At(line) if has_macro(code.text(line.file, line.number)) => continue,
+                Position::At(line) if self.lacks_await(code, frame_idx, line) => (line, true),
                 Position::At(line) if frame_idx == 0 => (
                     line,
                     self.locks_elsewhere(code, line) || self.waits_elsewhere(code, line),
@@ -159,12 +182,36 @@ impl Sighting<'_, '_> {
                     let inner = &self.frames[frame_idx - 1].own;
                     (line, frame.calls_own && calls_elsewhere(code, frame, inner))
                 }
-                Position::Missing | Position::Unusable => continue,
+                Position::Missing | Position::Unusable | Position::Cut => continue,
             };
             if is_moved {
                 mismatches.add(line, frame.own.bodies[0].item.to_string());
             }
         }
+    }
+
+    /// Returns `true` if no call can be at the frame's line and column.
+    fn is_beside_code(&self, code: &Code<'_>, frame_idx: usize, line: Line) -> bool {
+        let (text, callee) = (
+            code.indented_text(line.file, line.number),
+            self.frames[frame_idx].callee,
+        );
+        // A frame that calls nothing may be at any instruction, such as the return after a brace.
+        let column = line.column.filter(|_| !callee.is_empty());
+        is_without_code(text) || column.is_some_and(|column| !may_call_at(text, column, callee))
+    }
+
+    /// Returns `true` if an async function of a suspended task is not at an `await`.
+    fn lacks_await(&self, code: &Code<'_>, frame_idx: usize, line: Line) -> bool {
+        let bodies = &self.frames[frame_idx].own.bodies;
+        let mut kinds = bodies.iter().map(|body| body.kind);
+        // An attribute may wrap the function in an async block, and await that at any of its tokens.
+        let inner = frame_idx.checked_sub(1).map(|idx| &self.frames[idx].own);
+        let is_wrapper = inner.is_some_and(|inner| inner.bodies[0].item == bodies[0].item);
+        self.is_task()
+            && !is_wrapper
+            && kinds.all(|kind| matches!(kind, BodyKind::AsyncFunction | BodyKind::AsyncBlock))
+            && !awaits_at(code.indented_text(line.file, line.number), line.column)
     }
 
     /// Returns `true` if the innermost function calls the library's wait, but only on other lines.
@@ -180,12 +227,25 @@ impl Sighting<'_, '_> {
             && frame.own.points().any(|(_, point)| is_wait(point))
     }
 
-    /// Returns `true` if the innermost function takes such a lock, but only on other lines.
+    /// Returns `true` if the innermost line takes no such lock, although another line of the function
+    /// does, or although it takes another kind of lock of the same library.
     fn locks_elsewhere(&self, code: &Code<'_>, line: Line) -> bool {
         let (frame, blocking) = (&self.frames[0], &self.blocking);
-        let text = code.text(line.file, line.number);
+        let on_line = frame.own.points_on_line();
+        let taken: Vec<&Acquisition> = on_line
+            .iter()
+            .filter_map(|(_, point)| acquisition(point))
+            .collect();
+        let n_awaited = taken.iter().filter(|own| own.wait == Wait::Task).count();
+        let mut all = frame
+            .own
+            .points()
+            .filter_map(|(_, point)| acquisition(point));
         // An iterator or a future may wait far from the line that creates it.
-        let is_lazy = blocking.family == Some(LockFamily::Map) || text.contains("await");
+        let is_lazy = match blocking.family {
+            Some(LockFamily::Map) => !all.any(|own| own.operation == frame.callee),
+            _ => code.text(line.file, line.number).matches("await").count() > n_awaited,
+        };
         if blocking.state != HangState::Lock || blocking.inside.is_some() || is_lazy {
             return false;
         }
@@ -195,14 +255,23 @@ impl Sighting<'_, '_> {
         };
         let may_lock = |point: &Point| match &point.kind {
             PointKind::Call(call) => {
-                call.name == frame.callee || call.dispatch == Dispatch::Unknown
+                is_call_of(point, frame.callee) || call.dispatch == Dispatch::Unknown
             }
             _ => locks(point),
         };
-        let on_line = frame.own.points_on_line();
-        frame.own.points().any(|(_, point)| locks(point))
+        let is_other_kind = |own: &&Acquisition| {
+            own.lock_type.split("::").next() == blocking.library && own.operation != frame.callee
+        };
+        (frame.own.points().any(|(_, point)| locks(point)) || taken.iter().any(is_other_kind))
             && !on_line.iter().any(|(_, point)| may_lock(point))
             && !begins_chain(code, line)
+    }
+}
+
+fn acquisition(point: &Point) -> Option<&Acquisition> {
+    match &point.kind {
+        PointKind::Acquire(acquisition) => Some(acquisition),
+        _ => None,
     }
 }
 

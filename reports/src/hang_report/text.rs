@@ -262,7 +262,7 @@ impl Text<'_> {
         if let Some(wait) = &party.wait {
             let (lock, place) = (&wait.lock, &wait.lock.place);
             let (name, verb) = (self.lock(lock), waits(party, wait));
-            let kind = format!("{}, {}", lock.lock_type, mode(lock.mode));
+            let kind = format!("{}, {}", lock.lock_type, mode(lock));
             self.lines
                 .push(format!("{} {verb} for {name} ({kind})", named(party)));
             let location = self.location(place.span);
@@ -298,8 +298,13 @@ impl Text<'_> {
             } else {
                 "may hold".to_owned()
             };
+            let part = if guard.lock.is_permit {
+                "a permit of "
+            } else {
+                ""
+            };
             format!(
-                "  {verb} {} {}",
+                "  {verb} {part}{} {}",
                 text.lock(&guard.lock),
                 text.since(&guard.lock)
             )
@@ -389,7 +394,7 @@ impl Text<'_> {
     }
 
     fn since(&self, lock: &HangLock) -> String {
-        let reading = if lock.mode == Mode::Shared {
+        let reading = if lock.mode == Mode::Shared && !lock.is_permit {
             "for reading "
         } else {
             ""
@@ -476,8 +481,9 @@ fn activity(party: &HangParty) -> String {
     })
 }
 
-fn mode(mode: Mode) -> &'static str {
-    match mode {
+fn mode(lock: &HangLock) -> &'static str {
+    match lock.mode {
+        _ if lock.is_permit => "a permit",
         Mode::Shared => "shared",
         Mode::Exclusive => "exclusive",
     }
