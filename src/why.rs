@@ -177,8 +177,8 @@ fn why_not_loaded(sources: &Sources, options: &LoadOptions, absolute: &Path) -> 
     match wider.iter().find(|(.., options)| has_file(options)) {
         Some((owner, flags, _)) => format!("the file belongs to {owner}; `{flags}` includes it"),
         None => format!(
-            "no target of `{}` includes the file on this platform, even with `--all-targets \
-             --all-features`; build scripts are never analysed",
+            "no target of `{}` includes the file, even with `--all-targets --all-features`: no \
+             `mod` declares it, a `cfg` on its `mod` is false, or it is part of a build script",
             sources.project.name
         ),
     }

@@ -41,13 +41,15 @@ impl Workspace {
             return vec![LineGap::Unparsed(gap.reason.clone())];
         }
 
-        let bodies: Vec<_> = self.bodies.iter().filter(|own| is_here(own.span)).collect();
+        let mut bodies: Vec<_> = self.bodies.iter().filter(|own| is_here(own.span)).collect();
+        let disabled = self.disabled_at(file, &has_line);
+        if let Some((_, item)) = disabled {
+            // A function does not contain the code of a disabled item that it declares.
+            bodies.retain(|own| !own.span.range.contains(item));
+        }
         // The innermost function starts last.
         let Some(body) = bodies.iter().max_by_key(|own| own.span.range.start) else {
-            return vec![
-                self.disabled_at(file, &has_line)
-                    .map_or(LineGap::NoFunction, LineGap::Disabled),
-            ];
+            return vec![disabled.map_or(LineGap::NoFunction, |own| LineGap::Disabled(own.0))];
         };
 
         in_pool(|| {
@@ -79,29 +81,37 @@ impl Workspace {
     }
 
     /// Returns the predicate that disables the line's file or item, if it is disabled in every
-    /// crate that includes the file.
-    fn disabled_at(&self, file: FileId, has_line: &dyn Fn(TextRange) -> bool) -> Option<CfgExpr> {
+    /// crate that includes the file. The range is that of the item, and is empty for a file.
+    fn disabled_at(
+        &self,
+        file: FileId,
+        has_line: &dyn Fn(TextRange) -> bool,
+    ) -> Option<(CfgExpr, TextRange)> {
         let source = self.file(file);
         let items = in_pool(|| source.items());
         let crates = self.sources.crates.iter().filter(|own| own.has_file(file));
         let predicates = crates.map(|own| {
             let whole = source.outline.cfg.iter().find(|cfg| !own.cfg.matches(cfg));
+            let whole = whole.map(|cfg| (cfg, TextRange::default()));
             whole.or_else(|| false_predicate(&items, &own.cfg, has_line))
         });
-        let predicates: Vec<&CfgExpr> = predicates.collect::<Option<_>>()?;
-        predicates.first().copied().cloned()
+        let predicates: Vec<_> = predicates.collect::<Option<_>>()?;
+        predicates
+            .first()
+            .map(|(cfg, item)| ((*cfg).clone(), *item))
     }
 }
 
-/// Returns the false predicate of the outermost item that contains the line.
+/// Returns the false predicate and the range of the outermost item that contains the line.
 fn false_predicate<'a>(
     items: &'a [Item],
     cfg: &CfgSet,
     has_line: &dyn Fn(TextRange) -> bool,
-) -> Option<&'a CfgExpr> {
+) -> Option<(&'a CfgExpr, TextRange)> {
     let mut around = items.iter().filter(|item| has_line(item.range));
     around.find_map(|item| {
         let own = item.cfg.as_ref().filter(|own| !cfg.matches(own));
+        let own = own.map(|own| (own, item.range));
         own.or_else(|| false_predicate(item.members(), cfg, has_line))
     })
 }

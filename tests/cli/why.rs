@@ -187,10 +187,15 @@ fn code_that_is_not_analysed_says_so() {
     scratch.package(
         "#[cfg(feature = \"extra\")] mod extra;
 #[cfg(test)] mod tests { fn in_tests() {} }
+#[cfg(custom)] mod flagged;
 pub struct NoCode;
 pub fn partly() {
     #[cfg(target_os = \"none\")]
     elsewhere();
+    #[cfg(target_os = \"redox\")]
+    fn inner() {
+        nested();
+    }
     quote::quote!(fn #name);
 }
 fn broken() -> {}
@@ -203,6 +208,7 @@ fn broken() -> {}
         ("in_tests", "`cfg(test)` is false"),
         ("NoCode", "the line is in no function"),
         ("elsewhere", "`cfg(target_os = \"none\")` is false"),
+        ("nested", "`cfg(target_os = \"redox\")` is false"),
         ("#name", "`quote!` is not expanded"),
         ("broken", "the code could not be parsed"),
     ] {
@@ -223,6 +229,7 @@ fn broken() -> {}
         ),
         ("tests/all.rs", "or examples; `--all-targets` includes it"),
         ("src/orphan.rs", "no target of `sample` includes the file"),
+        ("src/flagged.rs", "a `cfg` on its `mod` is false"),
     ] {
         scratch
             .write(file, TWICE)
