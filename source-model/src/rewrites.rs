@@ -4,6 +4,7 @@
 mod bind_value;
 mod defer_removal;
 mod drop_guard;
+mod exact_types;
 mod layout;
 mod name_guard;
 mod site;

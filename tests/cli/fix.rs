@@ -1,5 +1,6 @@
 //! Tests of `check --fix`: the files that it may edit, and its report. `rewrites` tests the edits.
 
+mod hazards;
 mod rewrites;
 
 use std::os::unix::fs::PermissionsExt;

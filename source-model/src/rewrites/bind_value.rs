@@ -129,9 +129,17 @@ impl<'a> Operand<'a> {
             self.expr.kind,
             ExprKind::Field { .. } | ExprKind::Deref(_) | ExprKind::Index { .. }
         );
+        let may_be_slice = matches!(&self.expr.kind, ExprKind::Index { index, .. }
+            if !matches!(site.type_of(index), Ty::Scalar | Ty::Ref(_)));
         let ty = site.type_of(self.expr);
-        if !site.is_detached(self.expr) || (is_place && (is_ref || !site.is_copy(ty))) {
+        let is_copied = !is_ref && !may_be_slice && site.is_copy(ty);
+        if !site.is_detached(self.expr) || (is_place && !is_copied) {
             return Err(Refusal::MayBorrow(site.quoted(self.expr.range)));
+        }
+
+        self.check_context(site, usage)?;
+        if let (Usage::Matched(construct), true) = (usage, is_ref) {
+            self.check_result(site, construct)?;
         }
 
         let name = self.name(site, usage);
@@ -146,7 +154,10 @@ impl<'a> Operand<'a> {
             }
             Usage::Matched(construct) | Usage::Iterated(construct) => {
                 let is_moved = matches!(usage, Usage::Iterated(_)) || self.is_moved(site);
-                let may_outlive = |at: &usize| is_moved || site.is_plain(ty) || self.is_last(*at);
+                let may_outlive = |at: &usize| {
+                    let ends_in_time = self.is_last(*at) && !self.has_condition(*at..construct);
+                    is_moved || site.is_plain(ty) || ends_in_time
+                };
                 match statement.filter(may_outlive) {
                     Some(statement) => self.before(site, statement, (&pattern, &name)),
                     None => self.in_block(site, construct, (&pattern, &name))?,
@@ -166,6 +177,46 @@ impl<'a> Operand<'a> {
         Ok(site.rewrite(bytes, text, format!("bound `{quoted}` to `{name}` first")))
     }
 
+    /// Checks that the value means the same in a `let` as in its old position.
+    fn check_context(&self, site: &Site<'_>, usage: Usage<'_>) -> Result<(), Refusal> {
+        let has_own_type = root_of(self.expr).is_some()
+            || matches!(
+                self.expr.kind,
+                ExprKind::MethodCall { .. } | ExprKind::Await(_) | ExprKind::Try(_)
+            );
+        match usage {
+            Usage::Argument | Usage::Tail
+                if !has_own_type && site.may_coerce(site.type_of(self.expr)) =>
+            {
+                Err(Refusal::Form("the value's type may depend on its position"))
+            }
+            Usage::Repeated(_, _, body) if body.scope.is_some() => Err(Refusal::Form(
+                "an item of the loop's body may shadow a name in its condition",
+            )),
+            _ => Ok(()),
+        }
+    }
+
+    /// Checks that the result of the construct at `position` does not borrow from the value.
+    fn check_result(&self, site: &Site<'_>, position: usize) -> Result<(), Refusal> {
+        let is_statement = matches!(self.path[position - 1], Part::Stmt(_));
+        match self.path[position].expr() {
+            Some(own) if !is_statement && !site.is_detached(own) => Err(Refusal::Form(
+                "the result may borrow from the value through a `ref` pattern",
+            )),
+            _ => Ok(()),
+        }
+    }
+
+    /// Returns `true` if one of the parts at `positions` drops the temporaries of its condition
+    /// before the statement ends.
+    fn has_condition(&self, positions: Range<usize>) -> bool {
+        self.path[positions].iter().any(|part| match part.kind() {
+            Some(ExprKind::Binary { op, .. }) => matches!(op, BinaryOp::And | BinaryOp::Or),
+            other => matches!(other, Some(ExprKind::If { .. })),
+        })
+    }
+
     /// Returns the patterns that the value is matched against.
     fn patterns(&self) -> Vec<&'a Pat> {
         match self.path[self.path.len() - 2].kind() {
@@ -177,19 +228,18 @@ impl<'a> Operand<'a> {
 
     /// Returns `true` if every pattern that can match moves the whole value into its bindings.
     fn is_moved(&self, site: &Site<'_>) -> bool {
-        let is_variable = |pat: &Pat| {
-            matches!(
-                pat,
-                Pat::Bind {
-                    by_ref: false,
-                    sub: None,
-                    ..
-                }
-            )
+        // A pattern only copies from a type with a destructor, and a constant binds nothing.
+        let is_variable = |pat: &Pat| match pat {
+            Pat::Bind {
+                name, by_ref, sub, ..
+            } => !by_ref && sub.is_none() && !name.starts_with(char::is_uppercase),
+            _ => false,
         };
+        let is_wrapper = site.is_std(site.type_of(self.expr), &["Option", "Result"]);
         let moves = |pat: &Pat| match pat {
-            Pat::TupleStruct { elems, .. } => elems.iter().all(is_variable),
-            other => is_variable(other) || matches!(other, Pat::Path(_)),
+            Pat::TupleStruct { elems, .. } => is_wrapper && elems.iter().all(is_variable),
+            Pat::Bind { name, .. } if *name == "None" => is_wrapper,
+            other => is_variable(other),
         };
         match self.path[self.path.len() - 2].kind() {
             Some(ExprKind::Let { pat, .. }) => {
@@ -420,7 +470,13 @@ impl Operand<'_> {
             false => name.to_owned(),
         };
         let (bytes, text) = self.before(site, statement, (&pattern, name));
-        if site.is_plain(site.type_of(self.expr)) || self.is_last(statement) {
+        let is_plain = site.is_plain(site.type_of(self.expr));
+        if !is_plain && self.has_condition(statement..self.path.len() - 1) {
+            return Err(Refusal::Form(
+                "the value's destructor would run after the branch, and not before it",
+            ));
+        }
+        if is_plain || self.is_last(statement) {
             return Ok((bytes, text));
         }
         let end = site.bytes(self.path[statement].range()).end;

@@ -70,6 +70,10 @@ pub(super) fn rewrite(
         return Err(Refusal::Form("the loop is not a plain statement"));
     }
 
+    if site.words(site.bytes(body.range)).contains(&"#") {
+        return Err(Refusal::Form("an attribute in the loop may disable code"));
+    }
+
     let removals = removals(site, guard, body)?;
     let [first, ..] = &removals[..] else {
         return Err(OTHER_USE);
@@ -83,7 +87,20 @@ pub(super) fn rewrite(
         .collect();
     let is_outer = |root: &Expr| bound.iter().all(|own| own.name != site.source(root.range));
     let is_same = |own: &Removal<'_>| site.source(own.map.range) == map;
-    if !root_of(first.map).is_some_and(is_outer) || !removals.iter().all(is_same) {
+    let assigns_map = |part: Part<'_>| match part.kind() {
+        Some(ExprKind::Assign { left, .. }) => {
+            let assigned = site.words(site.bytes(left.range));
+            let named = site.words(site.bytes(first.map.range));
+            assigned
+                .iter()
+                .all(|own| *own == "*" || named.contains(own))
+        }
+        _ => false,
+    };
+    if !root_of(first.map).is_some_and(is_outer)
+        || !removals.iter().all(is_same)
+        || whole.descendants().into_iter().any(assigns_map)
+    {
         return Err(Refusal::Form(
             "the map has no name that is valid after the loop",
         ));
@@ -246,6 +263,12 @@ fn owned_key(site: &Site<'_>, key: &Expr) -> Result<String, Refusal> {
     };
     let code = site.source(operand.range);
     Ok(match operand.kind {
+        // A borrowed temporary is moved.
+        ExprKind::MethodCall { .. } | ExprKind::Call { .. } if deref.is_empty() => code.to_owned(),
+        ExprKind::Binary { .. } | ExprKind::Cast { .. } if deref.is_empty() => {
+            let inner = code.strip_prefix('(').and_then(|own| own.strip_suffix(')'));
+            inner.unwrap_or(code).to_owned()
+        }
         _ if site.is_copy(ty) => format!("{deref}{code}"),
         ExprKind::Path(_) | ExprKind::Field { .. } | ExprKind::MethodCall { .. } => {
             format!("{code}.clone()")

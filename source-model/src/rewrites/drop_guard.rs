@@ -7,12 +7,14 @@
 use std::ops::Range;
 
 use super::site::{Binding, Part, Site, bindings_of};
+use super::value_types::parts_of;
 use super::{Refusal, Rewrite};
 use crate::facts::Held;
 use crate::flow::trace::{Form, Traced};
 use crate::ir::{Expr, ExprKind, Name, StmtKind};
 use crate::span::{LineCol, TextRange};
 use crate::tokens::tokens;
+use crate::types::Ty;
 
 /// The guard and the variables that may borrow from it.
 struct Borrowers<'a> {
@@ -41,9 +43,11 @@ pub(super) fn rewrite(
         return Err(Refusal::Form("`unsafe` code may rely on the lock"));
     }
 
+    // An async function moves its parameters into variables, whose lifetimes are inferred.
+    let parameters = site.parameters().into_iter().filter(|own| own.is_mutable);
     let mut borrowers = Borrowers {
         site,
-        locals: site.locals(),
+        locals: parameters.chain(site.locals()).collect(),
         names: vec![name],
         is_used: false,
     };
@@ -51,6 +55,11 @@ pub(super) fn rewrite(
     if !borrowers.is_used || name.starts_with('_') {
         return Err(Refusal::OnlyExcludes(name.to_string()));
     }
+    let before_await = TextRange {
+        start: origin.end,
+        end: at.start,
+    };
+    check_uses(site, name, before_await)?;
 
     // The call follows the previous statement, so that a comment stays with the next one.
     let previous = site.token_before(statement).end;
@@ -72,6 +81,38 @@ pub(super) fn rewrite(
 const UNBOUND: Refusal = Refusal::Form(
     "no `let`, `if let` or arm around the await binds the guard where it is acquired",
 );
+
+/// Checks that within `range` the variable holds only a guard of some data, and is not moved.
+fn check_uses(site: &Site<'_>, name: Name, range: TextRange) -> Result<(), Refusal> {
+    let is_use = |own: &&Traced| own.form == Form::Variable(name);
+    for traced in site.traced_in(range).filter(is_use) {
+        let ty = &traced.value.ty;
+        let guards_nothing = |own: &Ty| {
+            site.index.is_guard(own) && matches!(own.args(), [Ty::Tuple(data)] if data.is_empty())
+        };
+        if parts_of(ty).into_iter().any(guards_nothing) {
+            return Err(Refusal::OnlyExcludes(name.to_string()));
+        }
+
+        let has_other_parts = match ty {
+            Ty::Adt(id, _) if !site.index.is_model_type(*id) => {
+                site.index.field_types(*id).len() > 1
+            }
+            other => matches!(other, Ty::Tuple(_) | Ty::Slice(_) | Ty::Ref(_)),
+        };
+        if has_other_parts {
+            return Err(Refusal::Form("the variable holds more than the guard"));
+        }
+        let parent = traced.parent.map(|at| &site.trace.exprs[at].form);
+        if matches!(
+            parent,
+            Some(Form::Statement(_) | Form::Try | Form::Macro { .. })
+        ) {
+            return Err(Refusal::Form("earlier code may move the guard"));
+        }
+    }
+    Ok(())
+}
 
 /// Returns the position in `path` of the block in which `name` is the guard acquired at `origin`,
 /// and the binding.
@@ -187,6 +228,9 @@ impl Borrowers<'_> {
             return Ok(());
         }
         self.is_used = true;
+        if site.may_clone_reference(part.range()) {
+            return Err(Refusal::MayBorrow(site.quoted(part.range())));
+        }
 
         let mut older = self.locals.iter().filter(|own| {
             own.range.end <= part.range().start
@@ -222,7 +266,8 @@ impl Borrowers<'_> {
         // A borrowed temporary lives as long as the variable, and may have a destructor.
         let words = site.words(site.bytes(init.range));
         let may_extend = words.contains(&"&") || bound.iter().any(|own| own.is_ref);
-        if !site.is_plain(site.type_of(init)) || (may_extend && words.contains(&"(")) {
+        let is_plain = site.is_plain(site.type_of(init)) && !site.words(bytes).contains(&"dyn");
+        if !is_plain || (may_extend && words.contains(&"(")) {
             return Err(Refusal::MayBorrow(first.name.to_string()));
         }
         self.names.extend(bound.iter().map(|own| own.name));
@@ -235,9 +280,11 @@ impl Borrowers<'_> {
         let is_use = |own: &&Traced| own.form == Form::Variable(variable.name);
         let is_harmless = |own: &Traced| {
             let parent = own.parent.map(|at| &site.trace.exprs[at].form);
-            let ty = &own.value.ty;
-            parent == Some(&Form::Formatted)
-                || site.is_owned(if variable.is_mutable { ty } else { ty.peeled() })
+            let writable = match &own.value.ty {
+                Ty::Ref(target) if !variable.is_mutable => &**target,
+                other => other,
+            };
+            parent == Some(&Form::Formatted) || site.is_owned(writable)
         };
         let uses: Vec<&Traced> = site.traced_in(range).filter(is_use).collect();
         let is_unread = uses.is_empty() && site.words(site.bytes(range)).contains(&&*variable.name);

@@ -6,13 +6,16 @@
 use std::collections::BTreeSet;
 
 use super::site::{Part, Site, root_of};
+use super::value_types::parts_of;
 use super::{Refusal, Rewrite};
 use crate::facts::{Dispatch, Held, Point, PointKind};
-use crate::flow::trace::Form;
+use crate::flow::trace::{Called, Form, Traced};
 use crate::ir::{Expr, ExprKind, StmtKind};
 use crate::locks::BodyId;
 use crate::span::{Span, TextRange};
+use crate::tokens::code_tokens;
 use crate::typed::Operation;
+use crate::types::Ty;
 
 /// The beginnings of the names of the operations on channels, tasks and signals that never wait.
 const NEVER_WAIT: [&str; 12] = [
@@ -94,12 +97,81 @@ fn check_borrows(
             "a named guard might outlive a temporary that it borrows",
         ))?;
         let name = site.source(root.range);
-        let is_copied = site.is_copy(site.type_of(operand));
-        if !is_copied && !site.is_shared(root) && site.mentions(site.bytes(rest), name) {
-            return Err(Refusal::WouldBorrow(name.to_owned()));
+        if site.is_copy(site.type_of(operand)) || site.is_shared(root) {
+            continue;
+        }
+        let borrowed = match site.is_owned(site.type_of(root)) {
+            true => vec![name],
+            false => with_lenders(site, name, root.range),
+        };
+        let is_needed = |own: &&str| site.mentions(site.bytes(rest), own);
+        if let Some(needed) = borrowed.into_iter().find(is_needed) {
+            return Err(Refusal::WouldBorrow(needed.to_owned()));
         }
     }
     Ok(())
+}
+
+/// Returns `name` and the variables from which it may borrow at `at`, directly or through others.
+fn with_lenders<'a>(site: &Site<'_>, name: &'a str, at: TextRange) -> Vec<&'a str> {
+    let variables = site.parameters().into_iter().chain(site.locals());
+    let variables = variables.map(|own| own.name.as_str()).chain(["self"]);
+    let mut others: Vec<&str> = variables
+        .filter(|own| *own != name && !site.is_shared_parameter(own))
+        .collect();
+
+    let (parts, end) = (site.parts(), site.bytes(at).start);
+    let (mut found, mut open) = (Vec::new(), vec![name]);
+    while let Some(borrower) = open.pop() {
+        found.push(borrower);
+        for part in &parts {
+            for bound in part.bindings().iter().filter(|own| own.name == borrower) {
+                // A mutable variable may receive a borrow after its declaration.
+                let declared = site.bytes(part.range());
+                let source = match bound.is_mutable {
+                    true => declared.start..end,
+                    false => declared.start..declared.end.min(end),
+                };
+                open.extend(others.extract_if(.., |own| site.mentions(source.clone(), own)));
+            }
+        }
+    }
+    found
+}
+
+/// Returns the bodies that another crate can call through traits, if `call` passes values to it.
+fn callbacks(site: &Site<'_>, call: &Traced) -> Vec<BodyId> {
+    let is_own = matches!(call.callee, Some(Called::Function { function, .. })
+        if !site.index.fn_data(function).is_model);
+    if is_own || !matches!(call.form, Form::Method(_) | Form::Call(_)) {
+        return Vec::new();
+    }
+    let operands = call.children.iter().map(|at| &site.trace.exprs[*at]);
+    let types = operands.flat_map(|own| parts_of(own.value.ty.peeled()));
+    let types = types.filter_map(Ty::head);
+    let impls = types
+        .filter(|id| !site.index.is_model_type(*id))
+        .flat_map(|id| site.index.impls_of_type(id));
+    let functions = impls
+        .filter(|data| data.trait_name().is_some())
+        .flat_map(|data| data.fns.values());
+    let bodies = functions.flat_map(|function| site.workspace.bodies_of(function.0));
+    bodies.map(|body| body.id).collect()
+}
+
+/// Returns `true` for a static whose initialiser may run at its first use.
+fn is_lazy(site: &Site<'_>, traced: &Traced) -> bool {
+    let path = match &traced.value.ty {
+        Ty::Adt(id, _) => site.index.type_data(*id).path,
+        Ty::Outside(path, _) => *path,
+        _ => return false,
+    };
+    matches!(traced.form, Form::Static(_)) && path.contains("::Lazy")
+}
+
+/// Returns `true` if the code has a loop that may poll for another task or thread, or never end.
+fn has_open_loop(code: &str) -> bool {
+    code_tokens(code).any(|token| matches!(&code[token.bytes()], "loop" | "while"))
 }
 
 /// Checks that the code in `rest`, and everything that it calls, may run under the guard.
@@ -120,12 +192,17 @@ fn check_rest(site: &Site<'_>, guard: &Held, rest: TextRange) -> Result<(), Refu
             Form::Off(_) | Form::Opaque | Form::Macro { is_read: false, .. } => {
                 return held("code runs that is not analysed", traced.span);
             }
+            _ if is_lazy(site, traced) => {
+                return held("the initialiser of a static may run", traced.span);
+            }
             _ => {}
         }
     }
 
-    let mut reached: BTreeSet<BodyId> = BTreeSet::new();
-    let mut open: Vec<&Point> = site.points_in(rest).collect();
+    let calls = site.traced_in(rest);
+    let mut reached: BTreeSet<BodyId> = calls.flat_map(|own| callbacks(site, own)).collect();
+    let called_back = reached.iter().flat_map(|id| &workspace.body(*id).points);
+    let mut open: Vec<&Point> = called_back.chain(site.points_in(rest)).collect();
     while let Some(point) = open.pop() {
         match &point.kind {
             PointKind::Acquire(wanted) if wanted.lock.class == guard.acquisition.lock.class => {
@@ -147,6 +224,18 @@ fn check_rest(site: &Site<'_>, guard: &Held, rest: TextRange) -> Result<(), Refu
                 }
             }
             _ => {}
+        }
+    }
+
+    let own = Span {
+        file: site.file,
+        range: rest,
+    };
+    let called = reached.iter().map(|id| workspace.body(*id).span);
+    for span in std::iter::once(own).chain(called) {
+        let file = workspace.file(span.file);
+        if has_open_loop(&file.text()[file.bytes(span.range)]) {
+            return held("a loop runs that may wait or never end", span);
         }
     }
 

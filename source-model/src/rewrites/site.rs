@@ -149,19 +149,27 @@ impl<'a> Site<'a> {
 
     /// Returns the variables that the function's patterns bind, without its parameters.
     pub(super) fn locals(&self) -> Vec<Binding> {
-        let parts = Part::Block(&self.code).descendants();
-        parts.into_iter().flat_map(Part::bindings).collect()
+        self.parts().into_iter().flat_map(Part::bindings).collect()
+    }
+
+    /// Returns the variables of the function's parameters, without `self`.
+    pub(super) fn parameters(&self) -> Vec<Binding> {
+        let parameters = self.data.def.params.iter();
+        parameters.flat_map(|own| bindings_of(&own.pat)).collect()
+    }
+
+    /// Returns the function's block and all parts within it.
+    pub(super) fn parts(&self) -> Vec<Part<'_>> {
+        Part::Block(&self.code).descendants()
     }
 
     /// Returns `true` for a static, or a parameter that is a shared reference.
     pub(super) fn is_shared(&self, root: &Expr) -> bool {
-        let name = self.source(root.range);
-        if matches!(
-            self.traced(root).map(|own| &own.form),
-            Some(Form::Static(_))
-        ) {
-            return true;
-        }
+        let form = self.traced(root).map(|own| &own.form);
+        matches!(form, Some(Form::Static(_))) || self.is_shared_parameter(self.source(root.range))
+    }
+
+    pub(super) fn is_shared_parameter(&self, name: &str) -> bool {
         if name == "self" {
             let own = self.data.def.self_param.as_ref();
             return own.is_some_and(|own| own.by_ref && !own.mutable);
@@ -267,9 +275,7 @@ impl<'a> Site<'a> {
         let is_own = |data: &FnData| {
             data.name == "drop" && !data.is_model && matches!(data.owner, Owner::Module)
         };
-        let parameters = self.data.def.params.iter();
-        let parameters = parameters.flat_map(|param| bindings_of(&param.pat));
-        let mut variables = parameters.chain(self.locals());
+        let mut variables = self.parameters().into_iter().chain(self.locals());
         if self.index.fns.iter().any(is_own) || variables.any(|own| own.name == "drop") {
             "::core::mem::drop"
         } else {

@@ -2,6 +2,7 @@
 //! declarations show the property.
 
 use super::site::Site;
+use crate::flow::trace::{Called, Form, Traced};
 use crate::index::{ModuleId, position};
 use crate::ir::Expr;
 use crate::span::TextRange;
@@ -39,8 +40,69 @@ impl Site<'_> {
         // The data in a lock is older than the guard, so its type cannot name the guard's lifetime.
         let types = self.traced_in(expr.range).map(|own| own.value.ty.peeled());
         let guards = types.filter(|ty| self.index.is_guard(ty));
-        let stored: Vec<&Ty> = guards.flat_map(Ty::args).flat_map(parts_of).collect();
-        self.is_owned_given(self.type_of(expr), &stored)
+        let mut stored: Vec<&Ty> = guards.flat_map(Ty::args).flat_map(parts_of).collect();
+
+        // A function can build a value of the same type with a shorter lifetime.
+        for call in self.traced_in(expr.range).filter(|own| self.may_build(own)) {
+            let built = parts_of(match &call.value.ty {
+                Ty::Future(future) => &future.output,
+                other => other,
+            });
+            if !built.iter().any(|own| self.index.is_guard(own)) {
+                stored.retain(|own| !built.contains(own));
+            }
+        }
+        self.is_typed_exactly(expr)
+            && !self.may_clone_reference(expr.range)
+            && self.is_owned_given(self.type_of(expr), &stored)
+    }
+
+    /// Returns `true` for a call of anything but a method of a library model.
+    fn may_build(&self, call: &Traced) -> bool {
+        match (&call.form, &call.callee) {
+            (Form::Method(_), Some(Called::Function { function, .. })) => {
+                !self.index.fn_data(*function).is_model
+            }
+            (form, _) => matches!(form, Form::Call(_)),
+        }
+    }
+
+    /// Returns `true` if a `clone` or `to_owned` within `range` may copy a reference. Inference
+    /// gives such a call the type behind the reference.
+    pub(super) fn may_clone_reference(&self, range: TextRange) -> bool {
+        self.traced_in(range).any(|call| {
+            let receiver = call.children.first();
+            let receiver = receiver.map(|at| &self.trace.exprs[*at].value.ty);
+            let (Form::Method(name), Some(Ty::Ref(target))) = (&call.form, receiver) else {
+                return false;
+            };
+            match (name.as_str(), &**target) {
+                ("clone" | "to_owned", Ty::Ref(_)) | ("clone", Ty::Str | Ty::Slice(_)) => true,
+                ("clone" | "to_owned", other) => self.may_lack_clone(other),
+                _ => false,
+            }
+        })
+    }
+
+    /// Returns `true` if the type has a part whose declaration shows no `Clone`. A type of another
+    /// crate has no declaration here, and is taken to be `Clone`.
+    fn may_lack_clone(&self, ty: &Ty) -> bool {
+        let any = |parts: &[Ty]| parts.iter().any(|part| self.may_lack_clone(part));
+        match ty {
+            Ty::Tuple(parts) => any(parts),
+            Ty::Slice(item) => self.may_lack_clone(item),
+            Ty::Param(..) => !self.is_clone(ty),
+            Ty::Dyn(_) => true,
+            Ty::Adt(id, _) if !self.index.is_model_type(*id) => !self.implements(*id, "Clone"),
+            Ty::Adt(_, args) if self.is_std(ty, &CONTAINERS) => any(args),
+            _ => self.index.is_guard(ty) || self.index.is_lock(ty),
+        }
+    }
+
+    /// Returns `true` if the type contains a pointer that an expected type can coerce to `dyn`.
+    pub(super) fn may_coerce(&self, ty: &Ty) -> bool {
+        let is_pointer = |own: &Ty| self.is_std(own, &POINTERS) || self.is_std(own, &["Box"]);
+        parts_of(ty).into_iter().any(is_pointer)
     }
 
     /// Returns `true` if the type has no lifetime.
@@ -186,7 +248,7 @@ impl Site<'_> {
     }
 
     /// Returns the tokens of a declaration, unless a macro produces it.
-    fn declaration(&self, module: ModuleId, range: TextRange) -> Option<String> {
+    pub(super) fn declaration(&self, module: ModuleId, range: TextRange) -> Option<String> {
         let is_written = range.start.origin() == 0 && range.end.origin() == 0;
         let file = self.workspace.file(self.index.module(module).file);
         is_written.then(|| normalised_tokens(file.text(), range))
@@ -194,7 +256,7 @@ impl Site<'_> {
 }
 
 /// Returns the type and all types in its arguments, except those behind a reference.
-fn parts_of(ty: &Ty) -> Vec<&Ty> {
+pub(super) fn parts_of(ty: &Ty) -> Vec<&Ty> {
     let inner: &[Ty] = match ty {
         Ty::Tuple(parts) => parts,
         Ty::Slice(item) => std::slice::from_ref(&**item),

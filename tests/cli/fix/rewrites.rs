@@ -52,7 +52,7 @@ fn succeeds(scratch: &Scratch, program: &str, arguments: &[&str]) {
 
 /// Checks the fixed text, then that it compiles without warnings, is formatted, and runs.
 #[track_caller]
-fn fixes(name: &str, program: &str) {
+pub(super) fn fixes(name: &str, program: &str) {
     let scratch = Scratch::new(&format!("rewrite-{name}"));
     scratch
         .package(&side(program, '+'))
@@ -92,7 +92,7 @@ fn fixes(name: &str, program: &str) {
 
 /// Checks that nothing is edited. A line that ends in `//~ REASON` must be refused for that reason.
 #[track_caller]
-fn refuses(name: &str, program: &str) {
+pub(super) fn refuses(name: &str, program: &str) {
     let scratch = Scratch::new(&format!("refusal-{name}"));
     scratch.package(program).write("Cargo.toml", MANIFEST);
     let run = scratch.fix(&[]);
