@@ -144,7 +144,7 @@ fn fix_advice(report: &Report, workspace: &Workspace) -> Option<String> {
         n_findings => format!("{n_findings} findings"),
     };
     Some(format!(
-        "see whether a safe rewrite mends {findings}: --fix --dry-run"
+        "see whether a rewrite mends {findings}: --fix --dry-run"
     ))
 }
 

@@ -208,9 +208,7 @@ impl<'a> Run<'a> {
             args,
             all_levels: Levels::of(&sources, settings, &flags)?,
             known: KnownFindings::of(&sources, settings, &levels, &check)?,
-            sources: sources
-                .with_models(settings.models.clone())
-                .with_orders(settings.orders.clone()),
+            sources: settings.apply_to(sources),
             workspace,
             levels,
         })

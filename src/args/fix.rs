@@ -9,7 +9,7 @@ use super::{LevelArgs, WorkspaceArgs};
 /// The options that let `check` edit the source.
 #[derive(Args, Clone, Debug, Default)]
 pub(crate) struct FixArgs {
-    /// Edit the source to remove the findings that have a safe rewrite, then report the rest
+    /// Edit the source to remove the findings that a known rewrite mends, then report the rest
     #[arg(long, conflicts_with_all = ["propose", "each_feature"])]
     pub(crate) fix: bool,
     /// With --fix: print the edits as a unified diff instead of the report, and change no file

@@ -351,3 +351,22 @@ fn explain_shows_examples_that_behave_as_it_says() {
         ]
     );
 }
+
+#[test]
+fn a_violation_of_the_declared_lock_order_is_reported() {
+    let scratch = Scratch::new("why-lock-order");
+    scratch
+        .package(
+            "use std::sync::Mutex; pub struct S { a: Mutex<u8>, b: Mutex<u8> }
+pub fn back(s: &S) { let _b = s.b.lock();
+    let _a = s.a.lock(); }",
+        )
+        .write(
+            "interlock.toml",
+            "[[lock-order]]\nlocks = [\"S::a\", \"S::b\"]\n",
+        );
+    scratch
+        .why("s.a.lock()", &["lock-order-violation"])
+        .says("reported")
+        .omits("ruled out");
+}
