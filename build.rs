@@ -15,7 +15,7 @@ fn main() -> io::Result<()> {
     let mut code = format!(
         "const MANIFEST: &str = include_str!({manifest:?});\nconst FILES: &[(&str, &[u8])] = &[\n"
     );
-    for part in ["sync", "loom-models"] {
+    for part in ["sync", "loom-models", "scheduler"] {
         println!("cargo::rerun-if-changed={}", library.join(part).display());
         for file in files_below(&library.join(part))? {
             let name = file
@@ -26,6 +26,7 @@ fn main() -> io::Result<()> {
             code += &format!(
                 "({:?}, include_bytes!({file:?})),\n",
                 name.replace("manifest.toml", "Cargo.toml")
+                    .replace("versions.toml", "Cargo.lock")
             );
         }
     }

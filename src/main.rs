@@ -33,6 +33,9 @@ use crate::args::{Cli, Command};
 use crate::exit_code::{Outcome, of_error};
 
 fn main() -> ExitCode {
+    if let Some(code) = model_overlay::wrap_compiler() {
+        return code;
+    }
     // A panic is a bug in this tool, so exit with the code for an internal error.
     let outcome = std::panic::catch_unwind(|| run(&arguments()));
     match outcome {

@@ -1,10 +1,17 @@
 //! `model --overlay`: runs the ordinary tests of an unchanged crate as models.
 
+use std::path::Path;
+use std::process::ExitCode;
+use std::time::Duration;
+
+use anyhow::Context;
 use interlock_model_runner::{
-    BuildOptions, ModelKind, OverlayError, OverlayLibrary, OverlayRequest, Suite, discover, overlay,
+    BuildOptions, InstrumentError, Instrumentation, ModelKind, Overlay, OverlayError,
+    OverlayLibrary, OverlayRequest, Suite, can_instrument, discover, instrument, overlay,
+    run_as_compiler,
 };
 
-use crate::args::ModelBuildArgs;
+use crate::args::{ModelBuildArgs, OverlaySearchArgs};
 use crate::exit_code::UsageError;
 use crate::model::{Built, usage};
 use crate::output::print_stderr;
@@ -12,8 +19,30 @@ use crate::output::print_stderr;
 // Defines `MANIFEST` and `FILES`.
 include!(concat!(env!("OUT_DIR"), "/overlay_library.rs"));
 
-/// Generates a workspace that builds the user's unchanged crate against the model checker's
-/// libraries. Then builds it and discovers its tests.
+/// The directory of the scheduler among the embedded files.
+const SCHEDULER: &str = "scheduler/";
+
+/// The default of `--max-delay`. It stays below the 10 ms for which tests commonly sleep in order to
+/// let another thread go first.
+const MAX_DELAY: Duration = Duration::from_millis(5);
+
+/// Runs the compiler and returns its exit code, if cargo started this process as an overlay's
+/// compiler wrapper.
+pub(crate) fn wrap_compiler() -> Option<ExitCode> {
+    let arguments: Vec<_> = std::env::args_os().skip(1).collect();
+    Some(match run_as_compiler(&arguments)? {
+        Ok(status) => status
+            .code()
+            .and_then(|code| u8::try_from(code).ok())
+            .map_or(ExitCode::FAILURE, ExitCode::from),
+        Err(error) => {
+            print_stderr(&format!("error: failed to run the compiler: {error}"));
+            ExitCode::FAILURE
+        }
+    })
+}
+
+/// Builds the user's unchanged crate for the checker, and discovers its tests.
 pub(crate) fn build(
     args: &ModelBuildArgs,
     suite: &Suite,
@@ -26,22 +55,7 @@ pub(crate) fn build(
         features: suite.features.clone(),
         keeps_std: args.keep_std,
     };
-    let waits = || print_stderr("waiting for another run, which has the overlay's folder");
-    let created = overlay(
-        args.manifest_path.as_deref(),
-        &request,
-        &library(),
-        options,
-        &waits,
-    )
-    .map_err(|error| match error {
-        OverlayError::Suite(error) => usage(error),
-        OverlayError::NoDependency(_)
-        | OverlayError::NoTest(_)
-        | OverlayError::SameName(_)
-        | OverlayError::WhosePackage => UsageError(error.to_string()).into(),
-        OverlayError::File { .. } | OverlayError::Library(_) => error.into(),
-    })?;
+    let created = create(args, &request, options)?;
 
     let mut suite = suite.clone();
     if suite.tests.is_empty() && !suite.lib {
@@ -60,11 +74,66 @@ pub(crate) fn build(
     )
 }
 
-/// Returns the embedded sources of the model checker's replacement libraries, which `--overlay`
-/// builds the user's crate against.
+/// Prepares the overlay: an instrumented one where the platform and the options allow it, and
+/// otherwise one of stand-ins.
+fn create(
+    args: &ModelBuildArgs,
+    request: &OverlayRequest,
+    options: BuildOptions,
+) -> anyhow::Result<Overlay> {
+    let waits = || print_stderr("waiting for another run, which has the overlay's folder");
+    let manifest = args.manifest_path.as_deref();
+    let folder = manifest
+        .and_then(Path::parent)
+        .filter(|folder| folder.is_dir());
+    if args.stand_ins || args.keep_std || !can_instrument(folder.unwrap_or(Path::new("."))) {
+        if args.search != OverlaySearchArgs::default() {
+            return Err(UsageError(
+                "the options of an overlay's search need x86-64 Linux".to_owned(),
+            )
+            .into());
+        }
+        let mut created =
+            overlay(manifest, request, &library(), options, &waits).map_err(overlay_error)?;
+        created.notes.push("the checker's stand-ins were used: wake-ups through dependencies and atomics of `core` were not explored".to_owned());
+        return Ok(created);
+    }
+
+    let scheduler = FILES.iter().filter_map(|(path, bytes)| {
+        Some((path.strip_prefix(SCHEDULER)?.to_owned(), bytes.to_vec()))
+    });
+    let tools = Instrumentation {
+        wrapper: std::env::current_exe().context("failed to find this command's own file")?,
+        scheduler: scheduler.collect(),
+        no_default_features: args.no_default_features,
+        schedules: args.search.schedules,
+        preemptions: args.search.preemptions,
+        max_delay: args.search.max_delay.unwrap_or(MAX_DELAY),
+        keeps_runtime: args.search.keep_runtime,
+    };
+    instrument(manifest, request, tools, options, &waits).map_err(|error| match error {
+        InstrumentError::Overlay(error) => overlay_error(error),
+        InstrumentError::NoDependency(_) => UsageError(error.to_string()).into(),
+    })
+}
+
+/// Converts an error. One that the command line caused is a usage error.
+fn overlay_error(error: OverlayError) -> anyhow::Error {
+    match error {
+        OverlayError::Suite(error) => usage(error),
+        OverlayError::NoDependency(_)
+        | OverlayError::NoTest(_)
+        | OverlayError::SameName(_)
+        | OverlayError::WhosePackage => UsageError(error.to_string()).into(),
+        OverlayError::File { .. } | OverlayError::Library(_) => error.into(),
+    }
+}
+
+/// Returns the embedded sources of the stand-ins.
 fn library() -> OverlayLibrary {
     let files = FILES
         .iter()
+        .filter(|(path, _)| !path.starts_with(SCHEDULER))
         .map(|(path, bytes)| ((*path).to_owned(), bytes.to_vec()))
         .collect();
     OverlayLibrary {

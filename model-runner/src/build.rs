@@ -71,6 +71,9 @@ pub(crate) fn build(
 ) -> Result<Vec<TestBinary>, BuildError> {
     let package = workspace.package(&suite.package)?;
     let mut command = command(workspace, package, suite, options);
+    if let Some(instrumented) = &workspace.instrumented {
+        instrumented.prepare(&mut command, &workspace.target, options)?;
+    }
     let mut child = command
         .stdin(Stdio::null())
         .stdout(Stdio::piped())
@@ -129,10 +132,11 @@ fn command(
     command
         .arg("--target-dir")
         .arg(target_directory(workspace, suite));
-    if !has_profile(workspace) {
-        command.args(PROFILE.iter().flat_map(|setting| ["--config", setting]));
+    let instrumented = workspace.instrumented.as_ref();
+    if instrumented.is_none() {
+        select_model_build(&mut command, workspace, suite);
     }
-    command.args(["--profile", "interlock-model"]);
+    let is_mirrored = instrumented.is_some_and(|instrumented| instrumented.is_mirrored);
 
     if !suite.features.is_empty() {
         command.args(["--features", &suite.features.join(",")]);
@@ -141,7 +145,7 @@ fn command(
         (suite.no_default_features, "--no-default-features"),
         (suite.lib, "--lib"),
         (!suite.lib && suite.tests.is_empty(), "--tests"),
-        (options.locked, "--locked"),
+        (options.locked && !is_mirrored, "--locked"),
         (options.offline, "--offline"),
         (options.quiet, "--quiet"),
     ] {
@@ -152,14 +156,21 @@ fn command(
     for test in &suite.tests {
         command.args(["--test", test]);
     }
+    command
+}
 
+/// Adds the profile, the environment and the compiler flags of models.
+fn select_model_build(command: &mut Command, workspace: &ModelWorkspace, suite: &Suite) {
+    if !has_profile(workspace) {
+        command.args(PROFILE.iter().flat_map(|setting| ["--config", setting]));
+    }
+    command.args(["--profile", "interlock-model"]);
     command.env(BUILD_VARIABLE, "1");
     if !suite.cfgs.is_empty() || suite.overlaid.is_some() {
         command
             .env("CARGO_ENCODED_RUSTFLAGS", rust_flags(suite))
             .env_remove("RUSTFLAGS");
     }
-    command
 }
 
 /// Returns `true` if the workspace defines its own profile for models. An unreadable manifest is

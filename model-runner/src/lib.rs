@@ -12,6 +12,7 @@ mod child;
 mod concern;
 mod deprecated;
 mod discover;
+mod instrument;
 mod merge;
 mod model_report;
 mod model_run;
@@ -32,6 +33,9 @@ pub use build::{BuildError, BuildOptions};
 pub use concern::{ConcernOptions, Concerns};
 pub use deprecated::*;
 pub use discover::{Discovery, EmptyBinary, FoundModel, ModelId, discover, matching};
+pub use instrument::{
+    InstrumentError, Instrumentation, can_instrument, instrument, run_as_compiler,
+};
 pub use merge::merge;
 pub use model_report::{ModelCommand, ModelCounts, ModelReport};
 pub use model_run::ModelRun;

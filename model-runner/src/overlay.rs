@@ -1,4 +1,4 @@
-//! Overlays. A crate that was not written for model checking is built from its unchanged source
+//! Overlays of stand-ins, for the platforms that `instrument` does not support. A crate that was not written for model checking is built from its unchanged source
 //! with replaced dependencies, so that its locks, threads, tasks and tests run under the checker.
 //!
 //! An overlay is a separate workspace in the target directory. Its packages use the source files of
@@ -20,6 +20,7 @@ use cargo_metadata::{Metadata, MetadataCommand, Package, PackageId, Target, Targ
 
 pub use library::OverlayLibrary;
 use manifest::Overlaid;
+pub(crate) use manifest::{is_library, test_name};
 
 use crate::build::BuildOptions;
 use crate::suite::{ModelKind, ModelWorkspace, Suite, SuiteError, has_targets};
@@ -386,14 +387,14 @@ fn also<'a>(metadata: &'a Metadata, names: &[String]) -> Result<Vec<&'a Package>
     Ok(found)
 }
 
-fn is_macro(package: &Package) -> bool {
+pub(crate) fn is_macro(package: &Package) -> bool {
     package
         .targets
         .iter()
         .any(|target| target.kind.contains(&TargetKind::ProcMacro))
 }
 
-fn folder(package: &Package) -> PathBuf {
+pub(crate) fn folder(package: &Package) -> PathBuf {
     package
         .manifest_path
         .parent()
@@ -428,7 +429,7 @@ fn from(
 }
 
 /// Checks that no additional test file has the same name as an existing test.
-fn check_unique_test_names(
+pub(crate) fn check_unique_test_names(
     metadata: &Metadata,
     asked: &BTreeSet<PackageId>,
     tests: &[PathBuf],
@@ -449,7 +450,7 @@ fn check_unique_test_names(
     twice.map_or(Ok(()), |name| Err(OverlayError::SameName(name)))
 }
 
-fn existing(tests: &[PathBuf]) -> Result<Vec<PathBuf>, OverlayError> {
+pub(crate) fn existing(tests: &[PathBuf]) -> Result<Vec<PathBuf>, OverlayError> {
     let absolute = |path: &PathBuf| {
         path.canonicalize()
             .map_err(|_| OverlayError::NoTest(path.display().to_string()))
@@ -476,7 +477,7 @@ fn copy_lock(workspace: &Path, root: &Path) -> Result<(), OverlayError> {
 }
 
 /// Locks the overlay's directory, waiting until no other run uses it.
-fn lock(root: &Path, waits: &dyn Fn()) -> Result<File, OverlayError> {
+pub(crate) fn lock(root: &Path, waits: &dyn Fn()) -> Result<File, OverlayError> {
     let path = root.join("lock");
     let fail = |error| OverlayError::File {
         path: path.display().to_string(),

@@ -7,13 +7,13 @@ pub(crate) const WATCHES_MEMORY: bool = cfg!(target_os = "linux");
 /// architecture.
 const TICKS_PER_SECOND: u64 = 100;
 
-/// Returns the number of bytes that a process has resident or in swap.
+/// Returns the number of bytes that a process and its descendants have resident or in swap.
 pub(crate) fn memory_bytes(id: u32) -> Option<u64> {
     if !WATCHES_MEMORY {
         return None;
     }
     let status = std::fs::read_to_string(format!("/proc/{id}/status")).ok()?;
-    memory_of_status(&status)
+    Some(memory_of_status(&status)? + children(id).filter_map(memory_bytes).sum::<u64>())
 }
 
 fn memory_of_status(status: &str) -> Option<u64> {
@@ -24,13 +24,21 @@ fn memory_of_status(status: &str) -> Option<u64> {
     Some((kilobytes("VmRSS:")? + kilobytes("VmSwap:").unwrap_or(0)) * 1024)
 }
 
-/// Returns the CPU time that a process has used, in milliseconds.
+/// Returns the CPU time that a process and its living descendants have used, in milliseconds.
 pub(crate) fn cpu_ms(id: u32) -> Option<u64> {
     if !WATCHES_MEMORY {
         return None;
     }
     let stat = std::fs::read_to_string(format!("/proc/{id}/stat")).ok()?;
-    cpu_ms_of_stat(&stat)
+    Some(cpu_ms_of_stat(&stat)? + children(id).filter_map(cpu_ms).sum::<u64>())
+}
+
+/// Returns the processes that the first thread of a process has started.
+fn children(id: u32) -> impl Iterator<Item = u32> {
+    let list =
+        std::fs::read_to_string(format!("/proc/{id}/task/{id}/children")).unwrap_or_default();
+    let ids: Vec<u32> = list.split_whitespace().flat_map(str::parse).collect();
+    ids.into_iter()
 }
 
 fn cpu_ms_of_stat(stat: &str) -> Option<u64> {

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 
 use cargo_metadata::{DependencyKind, Metadata, MetadataCommand, Package, TargetKind};
 
+use crate::instrument::Instrumented;
 use crate::overlay::OverlaidFrom;
 
 /// The features with which a package marks its tests as models.
@@ -108,6 +109,8 @@ pub struct ModelWorkspace {
     /// The original location of each package, by name, if this workspace was generated to rebuild
     /// them for the model checker.
     pub(crate) overlaid: BTreeMap<String, OverlaidFrom>,
+    /// The instrumentation of every build, if this is an instrumented overlay.
+    pub(crate) instrumented: Option<Instrumented>,
     name: String,
 }
 
@@ -134,6 +137,7 @@ impl ModelWorkspace {
             target,
             packages: metadata.packages,
             overlaid: BTreeMap::new(),
+            instrumented: None,
         })
     }
 

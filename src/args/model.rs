@@ -51,18 +51,23 @@ pub(crate) struct ModelBuildArgs {
     /// Treat every test as a model of loom, shuttle or another library, which sets its own bound
     #[arg(long)]
     pub(crate) own_tests: bool,
-    /// Run the ordinary tests of a crate as models: its unchanged source is built with the
-    /// checker's threads, locks and tasks
+    /// Run the ordinary tests of an unchanged crate under many schedules
     #[arg(long, conflicts_with_all = ["own_tests", "cfgs"])]
     pub(crate) overlay: bool,
     /// With --overlay: an additional test file that is not part of the crate
     #[arg(long, value_name = "FILE", requires = "overlay")]
     pub(crate) add_test: Vec<PathBuf>,
-    /// With --overlay: overlay a dependency from crates.io, too
+    /// With --overlay: treat a dependency, NAME or NAME@VERSION, as code under test, and show its steps
     #[arg(long, value_name = "PACKAGE", requires = "overlay")]
     pub(crate) also: Vec<String>,
-    /// With --overlay: keep the standard library's real threads and locks
-    #[arg(long, requires = "overlay")]
+    #[command(flatten)]
+    pub(crate) search: OverlaySearchArgs,
+    /// With --overlay: build against shuttle's stand-ins for std and tokio, as on systems other than
+    /// x86-64 Linux
+    #[arg(long, requires = "overlay", conflicts_with = "OverlaySearchArgs")]
+    pub(crate) stand_ins: bool,
+    /// With --overlay: like --stand-ins, but keep the standard library's real threads and locks
+    #[arg(long, requires = "overlay", conflicts_with = "OverlaySearchArgs")]
     pub(crate) keep_std: bool,
     /// Same as cargo's `--locked`
     #[arg(long)]
@@ -73,6 +78,29 @@ pub(crate) struct ModelBuildArgs {
     /// Do not print progress to stderr
     #[arg(long, short)]
     pub(crate) quiet: bool,
+}
+
+/// The options that bound the search of an overlay. A replay token makes them unnecessary.
+#[derive(Args, Clone, Debug, Default, PartialEq, Eq)]
+#[group(requires = "overlay")]
+pub(crate) struct OverlaySearchArgs {
+    /// With --overlay: the number of sampled schedules per test [default: 1000]
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
+    pub(crate) schedules: Option<u64>,
+    /// With --overlay: do not sample, but run every schedule with at most this many preemptions
+    #[arg(long, value_name = "N", conflicts_with = "schedules")]
+    pub(crate) preemptions: Option<u32>,
+    /// With --overlay: the longest time by which the clock may run ahead of a thread [default: 5ms]
+    #[arg(long, value_name = "TIME", conflicts_with = "preemptions", value_parser = delay)]
+    pub(crate) max_delay: Option<Duration>,
+    /// With --overlay: do not run the tasks of a test's current-thread runtime in parallel
+    #[arg(long)]
+    pub(crate) keep_runtime: bool,
+}
+
+/// Parses a duration that may be zero.
+fn delay(text: &str) -> Result<Duration, String> {
+    humantime::parse_duration(text).map_err(|error| error.to_string())
 }
 
 impl ModelBuildArgs {
@@ -105,6 +133,7 @@ impl ModelBuildArgs {
             ("--lib", self.lib),
             ("--own-tests", self.own_tests),
             ("--overlay", self.overlay),
+            ("--stand-ins", self.stand_ins),
             ("--keep-std", self.keep_std),
         ];
         let flags = flags

@@ -212,7 +212,7 @@ fn head(package: &Package) -> Table {
 }
 
 /// Returns `true` if a target is a library other than a procedural macro.
-pub(super) fn is_library(target: &Target) -> bool {
+pub(crate) fn is_library(target: &Target) -> bool {
     let is_one = |kind: &TargetKind| {
         matches!(
             kind,
@@ -239,7 +239,7 @@ fn target(target: &Target) -> Table {
 }
 
 /// Returns the target name for a test file.
-pub(super) fn test_name(path: &Path) -> String {
+pub(crate) fn test_name(path: &Path) -> String {
     path.file_stem()
         .unwrap_or_default()
         .to_string_lossy()

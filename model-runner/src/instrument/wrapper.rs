@@ -1,0 +1,129 @@
+//! The compiler wrapper of an instrumented overlay.
+
+use std::ffi::OsString;
+use std::io;
+use std::path::{Path, PathBuf};
+use std::process::{Command, ExitStatus};
+
+use super::{digest, tokio_patch};
+
+/// The environment variable that makes the command act as the wrapper. It names the overlay's target
+/// directory.
+pub(super) const FOLDER_VARIABLE: &str = "INTERLOCK_INSTRUMENT_IN";
+
+/// The flags for every crate under test. They come last, so they override a profile's.
+pub(super) const FLAGS: [&str; 7] = [
+    // LLVM's pass turns atomic instructions, function entries and function exits into calls.
+    "-Cpasses=tsan",
+    "-Cllvm-args=-tsan-handle-cxx-exceptions=0",
+    // The scheduler recognises a library's operations by their frames, which inlining would remove.
+    "-Copt-level=0",
+    "-Clto=off",
+    // It reads their names and lines from the test binary.
+    "-Cdebuginfo=line-tables-only",
+    "-Csplit-debuginfo=off",
+    "-Cstrip=none",
+];
+
+/// Runs the compiler if cargo started this process as an overlay's wrapper, and otherwise returns
+/// `None`. `arguments` excludes the program's own name.
+pub fn run_as_compiler(arguments: &[OsString]) -> Option<io::Result<ExitStatus>> {
+    let folder = PathBuf::from(std::env::var_os(FOLDER_VARIABLE)?);
+    let (compiler, arguments) = arguments
+        .split_first()
+        .filter(|(first, _)| *first != "interlock")?;
+    Some(
+        instrumented(arguments, &folder)
+            .and_then(|arguments| Command::new(compiler).args(arguments).status()),
+    )
+}
+
+/// Returns the compiler's arguments, with the instrumentation added for a crate under test.
+fn instrumented(given: &[OsString], folder: &Path) -> io::Result<Vec<OsString>> {
+    let mut arguments = given.to_vec();
+    let has = |word: &str| given.iter().any(|argument| argument == word);
+    let has_pair = |first: &str, second: &str| {
+        given
+            .windows(2)
+            .any(|pair| pair[0] == first && pair[1] == second)
+    };
+    if !has("--target") || has("-") {
+        return Ok(arguments);
+    }
+
+    arguments.extend(FLAGS.map(OsString::from));
+    if has("--test")
+        || ["bin", "cdylib", "dylib"]
+            .iter()
+            .any(|kind| has_pair("--crate-type", kind))
+    {
+        let with_folder = |start: &str| OsString::from_iter([start.as_ref(), folder.as_os_str()]);
+        arguments.extend([
+            with_folder("-Lnative="),
+            "-ldylib=interlock_scheduler".into(),
+        ]);
+        arguments.extend([
+            "-Clink-args=-Xlinker -rpath -Xlinker".into(),
+            with_folder("-Clink-arg="),
+        ]);
+    }
+    // A tokio by path may be edited later, which cargo would not notice in the copy.
+    let is_dependency = has_pair("--cap-lints", "allow") || has_pair("--cap-lints", "warn");
+    if has_pair("--crate-name", "tokio") && has_pair("--cfg", "feature=\"rt\"") && is_dependency {
+        patch_tokio(&mut arguments, folder)?;
+    }
+    Ok(arguments)
+}
+
+/// Makes the arguments compile an edited copy of tokio, with its multi-thread runtime.
+fn patch_tokio(arguments: &mut Vec<OsString>, folder: &Path) -> io::Result<()> {
+    let Some(root) = arguments
+        .iter_mut()
+        .find(|argument| Path::new(argument).ends_with("src/lib.rs"))
+    else {
+        return Ok(());
+    };
+    let source = Path::new(root)
+        .parent()
+        .map(Path::to_owned)
+        .unwrap_or_default();
+    let copy = folder.join("tokio").join(digest(&source));
+    if tokio_patch::write(&source, &copy)? {
+        *root = copy.join("lib.rs").into();
+        let remap = [
+            "--remap-path-prefix=".as_ref(),
+            copy.as_os_str(),
+            "=".as_ref(),
+            source.as_os_str(),
+        ];
+        arguments.extend([
+            OsString::from_iter(remap),
+            "--cfg=feature=\"rt-multi-thread\"".into(),
+        ]);
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn added(line: &str) -> String {
+        let given: Vec<OsString> = line.split(' ').map(OsString::from).collect();
+        let all = instrumented(&given, Path::new("/t")).unwrap();
+        all[given.len()..].join(" ".as_ref()).into_string().unwrap()
+    }
+
+    #[test]
+    fn only_crates_under_test_are_instrumented_and_only_programs_linked() {
+        assert_eq!(
+            added("--crate-name build_script_build --crate-type bin"),
+            ""
+        );
+        assert_eq!(
+            added("--crate-name a --crate-type lib --target x"),
+            FLAGS.join(" ")
+        );
+        assert!(added("--crate-name a --test --target x").contains("-Lnative=/t -ldylib"));
+    }
+}

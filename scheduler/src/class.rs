@@ -1,0 +1,338 @@
+//! The classification of functions by their names.
+//!
+//! An operation of a *trusted library*, such as `Mutex::lock` or `Sender::send`, is one step in most
+//! executions. In all other code, each atomic access is a step.
+
+/// The crates whose operations are single steps, unless they are under test.
+const TRUSTED: [&str; 5] = [
+    "tokio",
+    "mio",
+    "parking_lot",
+    "parking_lot_core",
+    "lock_api",
+];
+/// The crates whose atomics only filter log events, and are no steps.
+const LOGGERS: [&str; 3] = ["log", "tracing", "tracing_core"];
+const STANDARD: [&str; 3] = ["core", "alloc", "std"];
+/// The modules of the standard library that synchronise.
+const STANDARD_SYNC: [&str; 5] = [
+    "std::sync::",
+    "std::thread::",
+    "std::sys::sync::",
+    "alloc::sync::",
+    "alloc::task::",
+];
+/// The functions whose result depends on the moment at which a lock or an `Arc` is released.
+const PROBES: [&str; 12] = [
+    "try_lock",
+    "try_read",
+    "try_write",
+    "try_upgra",
+    "is_locked",
+    "strong_count",
+    "weak_count",
+    "upgrade",
+    "try_unwrap",
+    "into_inner",
+    "get_mut",
+    "make_mut",
+];
+
+/// The meaning of a function to the scheduler.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Class {
+    pub(crate) owner: Owner,
+    pub(crate) role: Role,
+}
+
+/// The kind of code that a function belongs to.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) enum Owner {
+    /// General code, such as an iterator or drop glue, which counts as part of its caller.
+    #[default]
+    Caller,
+    /// The code under test, with its dependencies.
+    User,
+    /// A trusted library.
+    Library,
+}
+
+/// The special meaning of a function.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) enum Role {
+    #[default]
+    None,
+    /// The test's own function.
+    Test,
+    /// A logger's function, which is no step.
+    Logs,
+    /// An unlock, or the clone of an `Arc`. Only a probe can tell when it happened.
+    Commutes,
+    Probes,
+    /// An operation that begins in precompiled code, so its step is taken on entry.
+    Opaque,
+    /// An atomic access that the compiler's pass does not replace.
+    Atomic,
+    PollsTask,
+    EndsTask,
+    Yields,
+    PausesTime,
+    UsesTime,
+    Draws,
+    SeedsHasher,
+    StartsProcess,
+}
+
+/// A demangled name without generic arguments.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) struct Name {
+    /// The path of the function. For a method of a trait, it is that of the implementing type.
+    pub(crate) path: String,
+    /// The path of the implemented trait, or nothing.
+    implemented: String,
+}
+
+impl Name {
+    /// Parses `a::f<T>`, `<a::B<T>>::f` or `<a::B as c::D>::f`.
+    pub(crate) fn parse(demangled: &str) -> Name {
+        let (mut path, mut implemented) = (String::new(), String::new());
+        let (rest, mut is_qualified) = match demangled.strip_prefix('<') {
+            Some(rest) => (rest, true),
+            None => (demangled, false),
+        };
+        let (mut depth, mut is_trait, mut before) = (0_u32, false, ' ');
+        for char in rest.chars() {
+            match char {
+                '<' => depth += 1,
+                '>' if before == '-' => {}
+                '>' if depth > 0 => depth -= 1,
+                '>' => (is_qualified, is_trait) = (false, false),
+                _ if depth > 0 => {}
+                _ if is_trait => implemented.push(char),
+                _ => path.push(char),
+            }
+            if is_qualified && !is_trait && path.ends_with(" as ") {
+                path.truncate(path.len() - " as ".len());
+                is_trait = true;
+            }
+            before = char;
+        }
+        let path = path
+            .trim_start_matches(['&', '*', '[', '('])
+            .replace("::::", "::");
+        let bare = ["mut ", "const ", "dyn "]
+            .iter()
+            .fold(path.as_str(), |path, word| path.trim_start_matches(word));
+        Name {
+            path: bare.trim_end_matches("::").to_owned(),
+            implemented,
+        }
+    }
+
+    /// Returns the segments of the path, from the last, without closures.
+    pub(crate) fn segments(&self) -> impl Iterator<Item = &str> {
+        self.path
+            .rsplit("::")
+            .filter(|segment| !segment.starts_with('{'))
+    }
+
+    /// Returns the function's own name.
+    pub(crate) fn function(&self) -> &str {
+        self.segments().next().unwrap_or_default()
+    }
+
+    /// Returns the name of the type or module that contains the function.
+    pub(crate) fn parent(&self) -> &str {
+        self.segments().nth(1).unwrap_or_default()
+    }
+
+    /// Returns `true` if the function releases a lock.
+    pub(crate) fn is_unlock(&self) -> bool {
+        self.function() == "drop" && self.parent().ends_with("Guard")
+    }
+
+    /// Returns the function's owner. `tested` lists the crates that are never trusted.
+    pub(crate) fn owner(&self, tested: &[String]) -> Owner {
+        let of = |path: &str| match path.split_once("::") {
+            None => Owner::Caller,
+            Some((name, _)) if tested.iter().any(|tested| tested == name) => Owner::User,
+            Some((name, _)) if TRUSTED.contains(&name) || LOGGERS.contains(&name) => Owner::Library,
+            Some((name, _)) if STANDARD.contains(&name) => standard_owner(path),
+            Some(_) => Owner::User,
+        };
+        // The type of `<T as Trait>::f` or `<u8 as Trait>::f` names no crate.
+        let has_crate = self.implemented.is_empty()
+            || self.path.matches("::").count() > 1 + self.path.matches("::{").count();
+        match (
+            if has_crate {
+                of(&self.path)
+            } else {
+                Owner::Caller
+            },
+            of(&self.implemented),
+        ) {
+            (Owner::User, _) | (_, Owner::User) => Owner::User,
+            (Owner::Library, _) | (_, Owner::Library) => Owner::Library,
+            (Owner::Caller, Owner::Caller) => Owner::Caller,
+        }
+    }
+
+    /// Returns the function's class. `test` is the test's path in its crate.
+    pub(crate) fn class(&self, tested: &[String], test: &str) -> Class {
+        let owner = self.owner(tested);
+        let role = match self.path.split_once("::") {
+            Some((_, rest)) if owner == Owner::User && rest == test => Role::Test,
+            Some((name, _)) if owner == Owner::Library && LOGGERS.contains(&name) => Role::Logs,
+            Some(("tokio", rest)) => tokio_role(rest).unwrap_or_else(|| self.library_role()),
+            _ if owner == Owner::Library => self.library_role(),
+            _ => self.general_role(),
+        };
+        Class { owner, role }
+    }
+
+    fn library_role(&self) -> Role {
+        let (parent, function) = (self.parent(), self.function());
+        let is_counted = matches!(parent, "Arc" | "Weak");
+        let is_blocking = self.path.starts_with("std::") || self.path.starts_with("lock_api::");
+        if (is_counted && function == "clone") || (is_blocking && self.is_unlock()) {
+            Role::Commutes
+        } else if parent == "Condvar" && function.starts_with("wait") {
+            Role::Opaque
+        } else if PROBES.iter().any(|probe| function.starts_with(probe))
+            && (is_counted || function.starts_with("try_") || function.starts_with("is_"))
+        {
+            Role::Probes
+        } else {
+            Role::None
+        }
+    }
+
+    fn general_role(&self) -> Role {
+        match (self.parent(), self.function()) {
+            ("atomic", "atomic_max" | "atomic_min" | "atomic_umax" | "atomic_umin") => Role::Atomic,
+            ("RandomState", "new") => Role::SeedsHasher,
+            ("Command", "new") if self.path.starts_with("std::") => Role::StartsProcess,
+            ("random", "gen_index") => Role::Draws,
+            _ => Role::None,
+        }
+    }
+}
+
+fn tokio_role(path: &str) -> Option<Role> {
+    Some(match path {
+        "runtime::task::LocalNotified::run" | "runtime::task::Notified::run" => Role::PollsTask,
+        "runtime::task::harness::Harness::complete" => Role::EndsTask,
+        "task::yield_now::yield_now" => Role::Yields,
+        "time::clock::pause" => Role::PausesTime,
+        "macros::support::thread_rng_n" => Role::Draws,
+        _ if path.starts_with("time::") => Role::UsesTime,
+        _ => return None,
+    })
+}
+
+fn standard_owner(path: &str) -> Owner {
+    let is_sync = STANDARD_SYNC.iter().any(|module| path.starts_with(module));
+    match is_sync && !path.starts_with("std::thread::local::") {
+        true => Owner::Library,
+        false => Owner::Caller,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::random::Random;
+
+    #[track_caller]
+    fn check(name: &str, owner: Owner, role: Role) {
+        assert_eq!(
+            Name::parse(name).class(&["mio".to_owned()], "tests::it"),
+            Class { owner, role }
+        );
+    }
+
+    #[test]
+    fn both_manglings_give_one_path() {
+        for name in [
+            "std::sync::Mutex<T>::lock",
+            "<std::sync::Mutex<fn() -> u8>>::lock",
+            "<std::sync::Mutex<a::B>>::lock::<c::D>",
+            "<&mut std::sync::Mutex<T> as a::Lock<U>>::lock",
+        ] {
+            assert_eq!(Name::parse(name).path, "std::sync::Mutex::lock", "{name}");
+        }
+    }
+
+    #[test]
+    fn a_function_belongs_to_the_crate_that_wrote_it() {
+        check("pool::get::{{closure}}", Owner::User, Role::None);
+        check("pool::tests::it", Owner::User, Role::Test);
+        check(
+            "core::ptr::drop_in_place<pool::Pool>",
+            Owner::Caller,
+            Role::None,
+        );
+        check(
+            "<alloc::sync::Arc<T> as pool::Manage>::get",
+            Owner::User,
+            Role::None,
+        );
+        check(
+            "<T as core::convert::Into<U>>::into",
+            Owner::Caller,
+            Role::None,
+        );
+        check(
+            "<F as core::future::IntoFuture>::into_future::{{closure}}",
+            Owner::Caller,
+            Role::None,
+        );
+        check("<T as pool::Manage>::get", Owner::User, Role::None);
+        check(
+            "tokio::sync::notify::Notify::notify_one",
+            Owner::Library,
+            Role::None,
+        );
+        check("mio::poll::Poll::poll", Owner::User, Role::None);
+        check("main", Owner::Caller, Role::None);
+    }
+
+    #[test]
+    fn only_blocking_unlocks_commute() {
+        let drop = |guard: &str| format!("<{guard}<T> as core::ops::drop::Drop>::drop");
+        check(
+            &drop("std::sync::MutexGuard"),
+            Owner::Library,
+            Role::Commutes,
+        );
+        check(&drop("tokio::sync::MutexGuard"), Owner::Library, Role::None);
+        check(&drop("alloc::sync::Arc"), Owner::Library, Role::None);
+        check(
+            "alloc::sync::Weak<T,A>::upgrade",
+            Owner::Library,
+            Role::Probes,
+        );
+        check(
+            "lock_api::Mutex<R,T>::try_lock_for",
+            Owner::Library,
+            Role::Probes,
+        );
+        check("lock_api::Mutex<R,T>::get_mut", Owner::Library, Role::None);
+    }
+
+    #[test]
+    fn any_text_is_classified_and_no_path_keeps_a_bracket() {
+        let parts = [
+            "<", ">", "::", " as ", "->", "&", "tokio", "std", "{", "é", "T",
+        ];
+        let mut random = Random(1);
+        for _ in 0..5_000 {
+            let text: String = (0..random.below(12))
+                .map(|_| random.among(&parts))
+                .collect();
+            let name = Name::parse(&text);
+            name.class(&[], "");
+            assert!(!name.path.contains(['<', '>']), "{text}");
+        }
+    }
+}

@@ -1,0 +1,181 @@
+//! Virtual time. It jumps to the next timer when no thread can run, creeps forward at each step, and
+//! runs ahead where a decision holds the threads back.
+
+use super::Execution;
+use super::threads::State;
+use crate::kernel;
+use crate::random::mix;
+use crate::shared::{EventKind, Seen};
+
+/// The time that each step and each reading of the clock takes.
+const STEP_NS: u64 = 20;
+/// The number of steps without a pause after which time speeds up, so that a loop that polls for a
+/// timer's effect ends.
+const BUSY_STEPS: u64 = 3_000;
+/// The number of readings of the clock after which a loop that polls it yields.
+const READS_PER_YIELD: u64 = 64;
+
+/// The clock of one execution.
+pub(crate) struct Clock {
+    pub(crate) now_ns: u64,
+    /// The number of steps since the clock last waited for a timer, and of those among them that
+    /// yielded or read the clock.
+    n_busy_steps: u64,
+    n_waiting_steps: u64,
+    /// The time that was gained by speeding up although the threads did not seem to wait.
+    hurried_ns: u64,
+    n_reads: u64,
+    /// The armed timer descriptors, each with its deadline and period.
+    alarms: Vec<(i32, u64, u64)>,
+}
+
+impl Clock {
+    pub(super) fn new(seed: u64) -> Clock {
+        Clock {
+            // Timers are rounded to milliseconds, so the start within one matters.
+            now_ns: mix(seed, 2) % 1_000_000,
+            n_busy_steps: 0,
+            n_waiting_steps: 0,
+            hurried_ns: 0,
+            n_reads: 0,
+            alarms: Vec::new(),
+        }
+    }
+
+    /// Notes a step by which a thread waits actively.
+    pub(super) fn count_wait(&mut self) {
+        self.n_waiting_steps += 1;
+    }
+
+    /// Arms a timer descriptor with a deadline and a period, or disarms it.
+    pub(crate) fn set_alarm(&mut self, descriptor: i32, times_ns: Option<(u64, u64)>) {
+        self.alarms.retain(|(known, ..)| *known != descriptor);
+        self.alarms
+            .extend(times_ns.map(|(deadline, period)| (descriptor, deadline, period)));
+    }
+
+    /// Makes the timer descriptors readable whose deadline has passed.
+    fn ring_alarms(&mut self) {
+        let now_ns = self.now_ns;
+        self.alarms
+            .retain_mut(|(descriptor, deadline_ns, period_ns)| {
+                if *deadline_ns > now_ns {
+                    return true;
+                }
+                let long_ago = [0_usize, 0, 0, 1];
+                let arguments = [
+                    *descriptor as usize,
+                    libc::TFD_TIMER_ABSTIME as usize,
+                    long_ago.as_ptr() as usize,
+                    0,
+                    0,
+                    0,
+                ];
+                // SAFETY: the array has the layout of an `itimerspec`.
+                if unsafe { kernel::call(libc::SYS_timerfd_settime, arguments) } == 0 {
+                    kernel::poll(&mut [kernel::readable(*descriptor)], 100);
+                }
+                *deadline_ns = now_ns.saturating_add(*period_ns);
+                *period_ns > 0
+            });
+    }
+}
+
+impl Execution {
+    /// Returns the earliest deadline.
+    pub(super) fn next_deadline_ns(&self) -> Option<u64> {
+        let of_threads = self.threads.iter().filter_map(|thread| match thread.state {
+            State::Blocked { deadline_ns, .. } => deadline_ns,
+            State::Runnable | State::Finished => None,
+        });
+        of_threads
+            .chain(
+                self.clock
+                    .alarms
+                    .iter()
+                    .map(|(_, deadline_ns, _)| *deadline_ns),
+            )
+            .min()
+    }
+
+    /// Lets the time of one step pass.
+    pub(super) fn tick(&mut self, me: usize) {
+        let Some(deadline_ns) = self.next_deadline_ns() else {
+            self.clock.now_ns += STEP_NS;
+            return;
+        };
+        self.saw(Seen::TIME);
+        let left_ns = deadline_ns.saturating_sub(self.clock.now_ns);
+        let passes_ns = self.hold_back(me, Some(left_ns)) + self.busy_step_ns();
+        self.advance_to(self.clock.now_ns + passes_ns.min(left_ns.max(STEP_NS)));
+    }
+
+    /// Returns the time, and `true` if the reader polls the clock and should yield.
+    pub(crate) fn read_clock(&mut self, me: usize) -> (u64, bool) {
+        let frame = self.top(me);
+        let mut passes_ns = STEP_NS;
+        if frame.has_user {
+            self.clock.count_wait();
+            passes_ns = self.hold_back(me, None) + self.busy_step_ns();
+        }
+        if frame.is_user {
+            self.saw(Seen::TIME);
+            self.clock.n_reads += 1;
+        }
+        self.advance_to(self.clock.now_ns.saturating_add(passes_ns));
+        (
+            self.clock.now_ns,
+            frame.is_user && self.clock.n_reads.is_multiple_of(READS_PER_YIELD),
+        )
+    }
+
+    fn hold_back(&mut self, me: usize, next_timer_ns: Option<u64>) -> u64 {
+        let delay_ns = self.decide_delay(me, next_timer_ns);
+        if delay_ns > 0 {
+            self.shared.outcome.delay_ns = self.shared.outcome.delay_ns.saturating_add(delay_ns);
+            self.record(me, EventKind::Delay, delay_ns);
+        }
+        delay_ns
+    }
+
+    /// Returns the time of a step, which grows while the threads are busy.
+    fn busy_step_ns(&mut self) -> u64 {
+        let clock = &mut self.clock;
+        clock.n_busy_steps += 1;
+        let is_waiting =
+            clock.n_waiting_steps * 16 > clock.n_busy_steps || self.n_quiet_steps > BUSY_STEPS / 2;
+        let extra_ns =
+            clock.n_busy_steps.saturating_sub(BUSY_STEPS) * if is_waiting { 10 } else { 1 };
+        clock.hurried_ns += if is_waiting { 0 } else { extra_ns };
+        STEP_NS + extra_ns
+    }
+
+    /// Jumps to a deadline, because no thread can run before it.
+    pub(super) fn sleep_until(&mut self, deadline_ns: u64) {
+        (self.clock.n_busy_steps, self.clock.n_waiting_steps) = (0, 0);
+        self.advance_to(deadline_ns);
+    }
+
+    /// Sets the clock, and ends the waits whose deadline has passed.
+    fn advance_to(&mut self, time_ns: u64) {
+        self.clock.now_ns = self.clock.now_ns.max(time_ns);
+        let now_ns = self.clock.now_ns;
+        if self
+            .next_deadline_ns()
+            .is_none_or(|deadline_ns| deadline_ns > now_ns)
+        {
+            return;
+        }
+        if self.clock.hurried_ns > 1_000_000 {
+            self.saw(Seen::HURRIED);
+        }
+        self.clock.ring_alarms();
+        for thread in 0..self.threads.len() {
+            if matches!(self.threads[thread].state, State::Blocked { deadline_ns: Some(deadline_ns), .. } if deadline_ns <= now_ns)
+            {
+                self.wake(thread);
+                self.threads[thread].has_timed_out = true;
+            }
+        }
+    }
+}

@@ -1,0 +1,48 @@
+//! The recording of events with their stack traces, for the table of steps of a failure.
+
+use super::{Access, Execution};
+use crate::shared::{EVENTS_MAX, EventKind, FRAMES_MAX};
+
+impl Execution {
+    /// Records an event of the calling thread if the plan asks for that, and returns its index.
+    pub(super) fn record(&mut self, me: usize, kind: EventKind, value: u64) -> Option<usize> {
+        if self.shared.outcome.n_steps < self.shared.plan.records_from {
+            return None;
+        }
+        let frame = self.top(me);
+        let has_place = !matches!(kind, EventKind::Ends | EventKind::Suspends);
+        if has_place && !frame.has_user && kind != EventKind::Delay {
+            return None;
+        }
+        let index = self.shared.outcome.n_events % EVENTS_MAX;
+        self.shared.outcome.n_events += 1;
+        let event = &mut self.shared.events[index];
+        (event.kind, event.thread, event.task, event.value) = (kind, me, frame.task, value);
+        event.n_frames = 0;
+        if has_place {
+            // SAFETY: no other thread runs. The synchronised variant would take a lock of `std`.
+            unsafe {
+                backtrace::trace_unsynchronized(|frame| {
+                    event.frames[event.n_frames] = frame.ip() as usize;
+                    event.n_frames += 1;
+                    event.n_frames < FRAMES_MAX
+                });
+            }
+        }
+        Some(index)
+    }
+
+    /// Stores the object of the current operation: the first address that it writes, or else the
+    /// first that it reads.
+    pub(super) fn locate_object(&mut self, me: usize, address: usize, kind: Access) {
+        let operation = &mut self.threads[me].operation;
+        let Some(index) = operation.event else { return };
+        let event = &mut self.shared.events[index];
+        if kind == Access::Write || event.value == 0 {
+            event.value = address as u64;
+        }
+        if kind == Access::Write {
+            operation.event = None;
+        }
+    }
+}

@@ -1,0 +1,297 @@
+//! Each thread's stack of instrumented functions. It tells where an operation of a trusted library
+//! begins and ends, and so at which atomic accesses a step is due.
+
+use super::threads::{Pause, step, yield_now};
+use super::{Execution, N_PROCESSORS, switch, with};
+use crate::class::{Class, Owner, Role};
+use crate::shared::{EventKind, Grain, Seen, Stop};
+
+/// The number of atomic accesses after which an operation is taken to be spinning.
+const ACCESSES_MAX: u32 = 2_000;
+
+/// A running function.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Frame {
+    /// The stack pointer, by which frames that a panic unwound are recognised.
+    stack: usize,
+    /// A hash of the call sites that lead here.
+    pub(super) site: u64,
+    /// `true` if this is the code under test, or general code that it called.
+    pub(super) is_user: bool,
+    /// `true` if this function or a caller is code under test.
+    pub(super) has_user: bool,
+    /// `true` if the innermost function of the code under test is the test itself.
+    is_in_test: bool,
+    /// The tokio task that is being polled, counted from 1, or 0.
+    pub(super) task: usize,
+    role: Role,
+}
+
+/// The state of a thread's current operation of a trusted library.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Operation {
+    /// `true` if the operation has not had its step yet.
+    pub(super) is_due: bool,
+    /// `true` if that step is only recorded, because the operation commutes.
+    pub(super) commutes: bool,
+    pub(super) has_stepped: bool,
+    pub(super) n_accesses: u32,
+    pub(super) n_yields: u32,
+    /// The operation's event, until the address of its object is known.
+    pub(super) event: Option<usize>,
+    /// `true` if the next access is to the header of the task that is being polled.
+    pub(super) names_task: bool,
+}
+
+/// The kind of an atomic access.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Access {
+    Read,
+    Write,
+}
+
+/// The action that a hook takes after it has updated the stack.
+enum Then {
+    GoOn,
+    Step,
+    /// A switch that is no operation of its own.
+    Switch,
+    Yield,
+    Access,
+}
+
+impl Then {
+    #[inline]
+    fn run(then: Option<Then>) {
+        match then {
+            None | Some(Then::GoOn) => {}
+            Some(Then::Step) => step(),
+            Some(Then::Switch) => switch(Pause::Step),
+            Some(Then::Yield) => yield_now(),
+            Some(Then::Access) => access(0, Access::Write, || ((), true)),
+        }
+    }
+}
+
+/// Handles the entry of the function that contains `address`, which was called from `caller`.
+#[inline]
+pub(crate) fn enter(caller: usize, address: usize, stack: usize) {
+    Then::run(with(|execution, me| {
+        execution.enter(me, caller, address, stack)
+    }));
+}
+
+/// Handles the return of the function whose stack pointer is `stack`.
+#[inline]
+pub(crate) fn leave(stack: usize) {
+    Then::run(with(|execution, me| execution.leave(me, stack)));
+}
+
+/// Performs an atomic access, with the steps that are due around it. `perform` returns its result,
+/// and `true` if it changed the value.
+#[inline]
+pub(crate) fn access<T>(address: usize, kind: Access, perform: impl FnOnce() -> (T, bool)) -> T {
+    Then::run(with(|execution, me| execution.before_access(me)));
+    let (result, has_changed) = perform();
+    Then::run(with(|execution, me| {
+        execution.after_access(me, address, kind, has_changed)
+    }));
+    result
+}
+
+impl Execution {
+    /// Returns the innermost frame of a thread.
+    pub(super) fn top(&self, thread: usize) -> Frame {
+        self.threads[thread]
+            .frames
+            .last()
+            .copied()
+            .unwrap_or_default()
+    }
+
+    /// Returns `true` if the thread runs on behalf of the code under test.
+    pub(crate) fn is_under_test(&self, thread: usize) -> bool {
+        self.top(thread).has_user
+    }
+
+    /// Removes the frames below `stack`.
+    #[inline]
+    fn unwind(&mut self, me: usize, stack: usize) {
+        let frames = &mut self.threads[me].frames;
+        while frames.last().is_some_and(|frame| frame.stack < stack) {
+            frames.pop();
+        }
+    }
+
+    #[inline]
+    fn enter(&mut self, me: usize, caller: usize, address: usize, stack: usize) -> Then {
+        self.unwind(me, stack + 1);
+        let (class, parent) = (self.symbols.class(address), self.top(me));
+        let is_user = class.owner == Owner::User;
+        // The first caller is in the C library, whose address differs between machines.
+        let offset = if parent.stack == 0 {
+            0
+        } else {
+            caller.wrapping_sub(self.symbols.start)
+        };
+        self.threads[me].frames.push(Frame {
+            stack,
+            site: (parent.site.rotate_left(5) ^ offset as u64).wrapping_mul(0x517c_c1b7_2722_0a95),
+            is_user: is_user || (class.owner == Owner::Caller && parent.is_user),
+            has_user: is_user || parent.has_user,
+            is_in_test: if is_user {
+                class.role == Role::Test
+            } else {
+                parent.is_in_test
+            },
+            task: parent.task,
+            role: class.role,
+        });
+
+        if class.owner == Owner::Library && parent.is_user {
+            self.threads[me].operation = Operation {
+                is_due: class.role != Role::Logs,
+                commutes: class.role == Role::Commutes && self.shared.plan.grain == Grain::Reduced,
+                ..Operation::default()
+            };
+        }
+        if is_user && !parent.has_user {
+            self.saw(Seen::TEST);
+            if self.shared.plan.grain == Grain::Around {
+                return Then::Switch;
+            }
+        }
+        match class.role {
+            Role::None => Then::GoOn,
+            _ => self.enter_special(me, class, parent),
+        }
+    }
+
+    fn enter_special(&mut self, me: usize, class: Class, parent: Frame) -> Then {
+        match class.role {
+            Role::Opaque if parent.is_user => return Then::Step,
+            Role::Atomic => return Then::Access,
+            Role::PollsTask => {
+                if parent.has_user {
+                    self.saw(Seen::LOCAL_TASKS);
+                }
+                self.threads[me].operation = Operation {
+                    names_task: true,
+                    ..Operation::default()
+                };
+                return Then::Switch;
+            }
+            Role::EndsTask if parent.task > 0 => {
+                self.tasks[parent.task - 1] = 0;
+                self.record(me, EventKind::Ends, 0);
+            }
+            Role::Yields => {
+                self.threads[me].operation.is_due = false;
+                return Then::Yield;
+            }
+            Role::PausesTime if self.has_seen(Seen::MADE_PARALLEL) => {
+                self.stop(Stop::NeedsCurrentThread)
+            }
+            Role::Probes if parent.is_user => self.saw(Seen::PROBE),
+            Role::UsesTime if parent.is_user => self.saw(Seen::TIME),
+            Role::Draws if parent.is_user => self.saw(Seen::RANDOM),
+            Role::SeedsHasher if parent.is_user => self.saw(Seen::HASHER),
+            Role::StartsProcess => {
+                self.saw(Seen::PROCESS);
+                crate::hooks::allow_processor_clock();
+            }
+            _ => {}
+        }
+        Then::GoOn
+    }
+
+    #[inline]
+    fn leave(&mut self, me: usize, stack: usize) -> Then {
+        self.unwind(me, stack);
+        let frame = self.top(me);
+        if frame.role == Role::PollsTask {
+            self.record(me, EventKind::Suspends, 0);
+        }
+        self.unwind(me, stack + 1);
+        match (frame.is_user, self.top(me).is_user) {
+            (true, false) => {
+                self.threads[me].operation = Operation {
+                    is_due: true,
+                    ..Operation::default()
+                };
+                Then::GoOn
+            }
+            (false, true)
+                if self.shared.plan.grain == Grain::Around
+                    && self.threads[me].operation.has_stepped =>
+            {
+                Then::Switch
+            }
+            _ => Then::GoOn,
+        }
+    }
+
+    #[inline]
+    fn before_access(&mut self, me: usize) -> Then {
+        let frame = self.top(me);
+        let operation = &mut self.threads[me].operation;
+        if frame.is_user {
+            *operation = Operation::default();
+            return Then::Step;
+        }
+        operation.n_accesses += 1;
+        if operation.is_due {
+            Then::Step
+        } else if operation.n_accesses.is_multiple_of(ACCESSES_MAX) && frame.has_user {
+            Then::Yield
+        } else if self.shared.plan.grain == Grain::Inside && frame.has_user && !operation.names_task
+        {
+            Then::Switch
+        } else {
+            Then::GoOn
+        }
+    }
+
+    #[inline]
+    fn after_access(&mut self, me: usize, address: usize, kind: Access, has_changed: bool) -> Then {
+        if has_changed {
+            self.n_quiet_steps = 0;
+        }
+        if std::mem::take(&mut self.threads[me].operation.names_task) {
+            self.name_task(me, address);
+        }
+        self.locate_object(me, address, kind);
+        match self.shared.plan.grain == Grain::Around && self.top(me).is_user {
+            true => Then::Switch,
+            false => Then::GoOn,
+        }
+    }
+
+    /// Marks the frames of the current poll with the task whose header is at `address`.
+    fn name_task(&mut self, me: usize, address: usize) {
+        let known = self.tasks.iter().rposition(|task| *task == address);
+        let index = known.unwrap_or_else(|| {
+            self.tasks.push(address);
+            self.tasks.len() - 1
+        });
+        if self.tasks.len() >= N_PROCESSORS || !self.has_seen(Seen::MADE_PARALLEL) {
+            self.saw(Seen::QUEUED_TASKS);
+        }
+        for frame in self.threads[me].frames.iter_mut().rev() {
+            frame.task = index + 1;
+            if frame.role == Role::PollsTask {
+                break;
+            }
+        }
+    }
+
+    /// Returns the number of workers for a current-thread runtime that is being built, or 0 to leave
+    /// it as it is. Only the test's own runtime is changed, because a library may rely on its kind.
+    pub(crate) fn workers_for_runtime(&mut self, me: usize) -> usize {
+        if !self.shared.plan.is_parallel || !self.top(me).is_in_test {
+            return 0;
+        }
+        self.saw(Seen::MADE_PARALLEL);
+        N_PROCESSORS
+    }
+}

@@ -1,0 +1,167 @@
+//! One execution of the test: its threads, of which one runs at a time, and its virtual clock.
+//!
+//! The running thread owns the [`Execution`]. It borrows it only inside [`with`], and never while it
+//! hands its turn to another thread.
+
+mod clock;
+mod decisions;
+mod events;
+mod frames;
+mod sampler;
+mod threads;
+mod waits;
+
+use std::cell::{Cell, UnsafeCell};
+
+use clock::Clock;
+pub(crate) use frames::{Access, access, enter, leave};
+use sampler::Sampler;
+use threads::{Pause, Thread};
+pub(crate) use threads::{Wait, step_if_due, yield_now};
+
+use crate::kernel::{self, Turn};
+use crate::random::{Random, mix};
+use crate::shared::{EventKind, Seen, Shared, Stop, THREADS_MAX};
+use crate::symbols::Symbols;
+
+/// The number of processors that the test sees, and of the workers that a current-thread runtime is
+/// given.
+pub(crate) const N_PROCESSORS: usize = 4;
+
+/// The state of the execution.
+pub(crate) struct Execution {
+    pub(crate) shared: &'static mut Shared,
+    pub(crate) symbols: Symbols,
+    threads: Vec<Thread>,
+    /// The thread that the last decision picked.
+    last: usize,
+    /// The number of steps for which that thread has run while another could have.
+    streak: u32,
+    /// The thread that has yielded since that decision.
+    yielding: Option<usize>,
+    /// The number of steps since an atomic access last changed a value.
+    n_quiet_steps: u64,
+    /// The addresses of tokio's tasks, or 0 for those that have ended.
+    tasks: Vec<usize>,
+    /// A reusable buffer for the threads among which a decision picks.
+    options: Vec<usize>,
+    n_waits: u64,
+    patience: waits::Patience,
+    pub(crate) clock: Clock,
+    sampler: Sampler,
+    /// The random numbers that the test gets from the system.
+    pub(crate) entropy: Random,
+}
+
+struct Global(UnsafeCell<Option<Execution>>);
+
+// SAFETY: only the thread that has the turn touches the value, and `Turn` orders the accesses.
+unsafe impl Sync for Global {}
+
+static EXECUTION: Global = Global(UnsafeCell::new(None));
+static TURNS: [Turn; THREADS_MAX] = [const { Turn::new() }; THREADS_MAX];
+
+thread_local! {
+    /// The index of this thread, if it is scheduled and not inside `with`.
+    static ME: Cell<Option<usize>> = const { Cell::new(None) };
+}
+
+/// Makes this process an execution, with the calling thread as its first.
+pub(crate) fn begin(shared: &'static mut Shared, symbols: Symbols) {
+    shared.outcome.test_thread = usize::from(symbols.has_harness);
+    let (plan, end_of_code) = (shared.plan, symbols.end());
+    let mut execution = Execution {
+        shared,
+        symbols,
+        threads: Vec::new(),
+        last: 0,
+        streak: 0,
+        yielding: None,
+        n_quiet_steps: 0,
+        tasks: Vec::new(),
+        options: Vec::new(),
+        n_waits: 0,
+        patience: waits::Patience::default(),
+        clock: Clock::new(plan.seed),
+        sampler: Sampler::new(&plan),
+        entropy: Random(mix(plan.seed, 1)),
+    };
+    execution.add_thread();
+    // SAFETY: there is only one thread, and no hook looks at the value before `ME` is set.
+    unsafe { *EXECUTION.0.get() = Some(execution) };
+    crate::hooks::install(end_of_code);
+    ME.set(Some(0));
+}
+
+/// Calls `action` with the execution and the calling thread's index. Returns `None` if the thread
+/// is not scheduled. Hooks that `action` reaches, or that a signal handler does, have no effect.
+#[inline]
+pub(crate) fn with<T>(action: impl FnOnce(&mut Execution, usize) -> T) -> Option<T> {
+    ME.with(|cell| {
+        let me = cell.take()?;
+        // SAFETY: a thread whose index is set has the turn, and the index is unset during the borrow.
+        let execution = unsafe { (*EXECUTION.0.get()).as_mut() }?;
+        let result = action(execution, me);
+        cell.set(Some(me));
+        Some(result)
+    })
+}
+
+/// Lets the scheduler pick the next thread. Returns when it is the calling thread's turn again.
+fn switch(pause: Pause) {
+    let Some((me, next)) = with(|execution, me| (me, execution.pick(me, pause))) else {
+        return;
+    };
+    if next != me {
+        ME.set(None);
+        TURNS[next].give();
+        wait_for_turn(me);
+    }
+}
+
+/// Blocks the calling thread until it is picked.
+pub(crate) fn wait_for_turn(me: usize) {
+    TURNS[me].wait();
+    ME.set(Some(me));
+}
+
+/// Stops scheduling the calling thread, which is the only one of a process that the test forked.
+pub(crate) extern "C" fn leave_execution() {
+    ME.set(None);
+}
+
+/// Blocks the calling thread until its wait ends or the clock reaches `deadline_ns`. Returns `false`
+/// in the second case.
+pub(crate) fn block(wait: Wait, deadline_ns: Option<u64>) -> bool {
+    with(|execution, me| execution.start_wait(me, wait, deadline_ns));
+    switch(Pause::Blocks);
+    with(Execution::end_wait).unwrap_or(true)
+}
+
+/// Ends the calling thread. The real thread stays blocked, because its last instructions would
+/// otherwise run beside the next thread's.
+pub(crate) fn end_thread() {
+    with(|execution, me| execution.finish(me));
+    switch(Pause::Blocks);
+}
+
+impl Execution {
+    pub(crate) fn saw(&mut self, seen: Seen) {
+        self.shared.outcome.seen.add(seen);
+    }
+
+    fn has_seen(&self, seen: Seen) -> bool {
+        self.shared.outcome.seen.has(seen)
+    }
+
+    /// Ends the process.
+    fn stop(&mut self, stop: Stop) -> ! {
+        self.shared.outcome.stop = stop;
+        kernel::exit(0)
+    }
+
+    /// Notes that a thread starts to unwind.
+    pub(crate) fn panics(&mut self, me: usize) {
+        self.record(me, EventKind::Panics, 0);
+    }
+}

@@ -1,0 +1,251 @@
+//! The threads of an execution, and the choice of the next one to run.
+
+use super::frames::{Frame, Operation};
+use super::{Execution, switch, with};
+use crate::random::mix;
+use crate::shared::{Choice, EventKind, Seen, Stop, THREADS_MAX};
+
+/// The number of steps with a choice after which an execution is cut off, and the number of all
+/// steps.
+const CHOICES_MAX: u64 = 200_000;
+const STEPS_MAX: u64 = 10_000_000;
+/// The number of steps after which a thread must give way to the others.
+const STREAK_MAX: u32 = 1_000;
+/// The same, if no value changes during these steps.
+const QUIET_STREAK_MAX: u32 = 48;
+/// The number of yields that an operation of a trusted library makes before one has an effect. Locks
+/// yield a few times before they block, and no other thread is in the middle of an operation.
+const IDLE_YIELDS: u32 = 32;
+
+/// A thread of the test.
+#[derive(Default)]
+pub(super) struct Thread {
+    pub(super) state: State,
+    pub(super) frames: Vec<Frame>,
+    pub(super) operation: Operation,
+    /// `true` if the thread runs next without a decision, because it has only a library's
+    /// housekeeping to do before its next step: starting up, or looking for a task.
+    pub(super) is_eager: bool,
+    pub(super) has_timed_out: bool,
+    pub(super) n_decisions: [u32; 3],
+    pub(super) handle: libc::pthread_t,
+    /// The value that the thread's start function returned.
+    pub(super) result: usize,
+}
+
+/// The state of a thread.
+#[derive(Default)]
+pub(super) enum State {
+    #[default]
+    Runnable,
+    Blocked {
+        wait: Wait,
+        deadline_ns: Option<u64>,
+        /// The position of this wait among all of the execution's.
+        order: u64,
+    },
+    Finished,
+}
+
+/// The event that a blocked thread waits for.
+pub(crate) enum Wait {
+    Futex(usize),
+    Thread(usize),
+    Descriptors(Vec<libc::pollfd>),
+    Time,
+}
+
+/// The reason why a thread lets the scheduler pick.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Pause {
+    Step,
+    Yields,
+    Blocks,
+}
+
+/// Takes the step before an operation, and records the operation.
+pub(super) fn step() {
+    let commutes = with(|execution, me| {
+        let operation = &mut execution.threads[me].operation;
+        (operation.is_due, operation.has_stepped) = (false, true);
+        operation.commutes
+    });
+    if commutes == Some(false) {
+        switch(Pause::Step);
+    }
+    with(|execution, me| {
+        execution.threads[me].operation.event = execution.record(me, EventKind::Operation, 0)
+    });
+}
+
+/// Takes the step before a call of the system, unless that is part of an operation which had one.
+pub(crate) fn step_if_due() {
+    let is_due = with(|execution, me| {
+        if execution.top(me).is_user {
+            execution.threads[me].operation = Operation {
+                is_due: true,
+                ..Operation::default()
+            };
+        }
+        execution.threads[me].operation.is_due
+    });
+    if is_due == Some(true) {
+        step();
+    }
+}
+
+/// Lets the other threads run.
+pub(crate) fn yield_now() {
+    switch(Pause::Yields);
+}
+
+impl Execution {
+    /// Adds a thread that has not started yet, and returns its index.
+    pub(crate) fn add_thread(&mut self) -> usize {
+        if self.threads.len() == THREADS_MAX {
+            self.stop(Stop::Threads);
+        }
+        let (frames, is_eager) = (Vec::with_capacity(128), !self.threads.is_empty());
+        self.shared.names[self.threads.len()] = [0; 16];
+        self.threads.push(Thread {
+            frames,
+            is_eager,
+            ..Thread::default()
+        });
+        self.sampler.add_thread();
+        self.threads.len() - 1
+    }
+
+    /// Stores the handle of a thread, or `None` if the system could not start it.
+    pub(crate) fn started(&mut self, thread: usize, handle: Option<libc::pthread_t>) {
+        match handle {
+            Some(handle) => self.threads[thread].handle = handle,
+            None => self.threads[thread].state = State::Finished,
+        }
+    }
+
+    /// Returns the index of the thread with this handle.
+    pub(crate) fn thread_of(&self, handle: libc::pthread_t) -> Option<usize> {
+        self.threads
+            .iter()
+            .position(|thread| thread.handle == handle)
+    }
+
+    pub(crate) fn set_result(&mut self, me: usize, result: usize) {
+        self.threads[me].result = result;
+    }
+
+    /// Returns the result of a thread that has finished.
+    pub(crate) fn result(&self, thread: usize) -> Option<usize> {
+        let thread = &self.threads[thread];
+        matches!(thread.state, State::Finished).then_some(thread.result)
+    }
+
+    /// Returns `true` if a yield of this thread lets others run.
+    pub(crate) fn counts_yield(&mut self, me: usize) -> bool {
+        let is_user = self.top(me).is_user;
+        let operation = &mut self.threads[me].operation;
+        operation.n_yields += 1;
+        is_user || operation.n_yields > IDLE_YIELDS
+    }
+
+    /// Goes without the step that is due for the thread's current operation.
+    pub(crate) fn skip_step(&mut self, me: usize) {
+        self.threads[me].operation.is_due = false;
+    }
+
+    fn is_runnable(&self, thread: usize) -> bool {
+        matches!(self.threads[thread].state, State::Runnable)
+    }
+
+    /// Returns the thread that runs next. Ends the process if there is none.
+    pub(super) fn pick(&mut self, me: usize, pause: Pause) -> usize {
+        self.threads[me].is_eager = false;
+        self.count_step(me, pause);
+        loop {
+            self.wake_readers();
+            let all = 0..self.threads.len();
+            if let Some(eager) = all
+                .clone()
+                .find(|thread| self.threads[*thread].is_eager && self.is_runnable(*thread))
+            {
+                return eager;
+            }
+            let mut options = std::mem::take(&mut self.options);
+            options.clear();
+            options.extend(all.filter(|thread| self.is_runnable(*thread)));
+            let picked = (!options.is_empty()).then(|| self.pick_among(&mut options));
+            self.options = options;
+            match picked {
+                Some(thread) => return thread,
+                None => self.idle(),
+            }
+        }
+    }
+
+    fn count_step(&mut self, me: usize, pause: Pause) {
+        let site = self.top(me).site;
+        let outcome = &mut self.shared.outcome;
+        outcome.n_steps += 1;
+        outcome.digest = mix(outcome.digest ^ site, me as u64);
+        if outcome.n_choices > CHOICES_MAX || outcome.n_steps > STEPS_MAX {
+            self.stop(Stop::Steps);
+        }
+        self.n_quiet_steps += 1;
+        if pause == Pause::Yields {
+            self.yielding = Some(me);
+            self.clock.count_wait();
+        }
+        if pause != Pause::Blocks {
+            self.sampler.reaches(me, site);
+            self.tick(me);
+        }
+    }
+
+    /// Decides among the runnable threads. By default, the last one goes on; if it cannot or has
+    /// yielded, the next one in round-robin order does.
+    fn pick_among(&mut self, options: &mut Vec<usize>) -> usize {
+        let mut yielding = self.yielding.take();
+        if options.len() == 1 {
+            (self.last, self.streak) = (options[0], 0);
+            return self.last;
+        }
+
+        self.shared.outcome.n_choices += 1;
+        let is_spinning =
+            self.streak >= QUIET_STREAK_MAX && self.n_quiet_steps >= u64::from(QUIET_STREAK_MAX);
+        if yielding.is_none() && (is_spinning || self.streak >= STREAK_MAX) {
+            self.saw(Seen::PRUNED);
+            yielding = Some(self.last);
+        }
+        // A yield is only a hint, so a thread may go on after it, though not for long.
+        let may_stay = self.streak < QUIET_STREAK_MAX;
+        if let Some(thread) = yielding {
+            self.sampler.yields(thread);
+            options.retain(|option| *option != thread || may_stay);
+        }
+
+        let last = self.last;
+        let goes_on = options.contains(&last) && yielding != Some(last);
+        let others = || {
+            options
+                .iter()
+                .copied()
+                .filter(|option| Some(*option) != yielding)
+        };
+        let next = others()
+            .find(|option| *option > last)
+            .or_else(|| others().next());
+        let default = if goes_on {
+            last
+        } else {
+            next.unwrap_or(options[0])
+        };
+        let is_costly = goes_on || yielding.is_some();
+        let picked = self.decide(Choice::Run, last, options, default, is_costly);
+        self.shared.outcome.n_preemptions += u32::from(is_costly && picked != default);
+        self.streak = if picked == last { self.streak + 1 } else { 0 };
+        self.last = picked;
+        picked
+    }
+}

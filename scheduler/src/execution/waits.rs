@@ -1,0 +1,173 @@
+//! The blocking and waking of threads, and the state in which none can run.
+
+use super::Execution;
+use super::threads::{State, Wait};
+use crate::kernel;
+use crate::shared::{Choice, EventKind, Seen, Stop};
+
+/// The virtual time for which the test's thread may wait while timers keep firing, and the number
+/// of timers after which that counts as a hang.
+const WAIT_MAX_NS: u64 = 60 * 1_000_000_000;
+const TIMERS_MAX: u32 = 1_000;
+/// The virtual time beyond which a timer is taken never to fire: one day.
+const NEVER_NS: u64 = 86_400 * 1_000_000_000;
+/// The real time for which an execution waits for the world outside before it gives up.
+const OUTSIDE_WAIT_MS: i32 = 3_000;
+
+/// The progress of the test's own thread.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Patience {
+    /// The time at which the thread last ran the code under test.
+    since_ns: u64,
+    /// The number of timers that were waited for since then.
+    n_timers: u32,
+}
+
+impl Execution {
+    pub(super) fn start_wait(&mut self, me: usize, wait: Wait, deadline_ns: Option<u64>) {
+        let address = if let Wait::Futex(address) = wait {
+            address
+        } else {
+            0
+        };
+        self.record(me, EventKind::Blocks, address as u64);
+        self.n_waits += 1;
+        let thread = &mut self.threads[me];
+        thread.has_timed_out = false;
+        thread.state = State::Blocked {
+            wait,
+            deadline_ns,
+            order: self.n_waits,
+        };
+    }
+
+    /// Returns `false` if the wait timed out.
+    pub(super) fn end_wait(&mut self, me: usize) -> bool {
+        let has_timed_out = self.threads[me].has_timed_out;
+        self.record(
+            me,
+            if has_timed_out {
+                EventKind::TimesOut
+            } else {
+                EventKind::Resumes
+            },
+            0,
+        );
+        if me == self.shared.outcome.test_thread {
+            self.patience = Patience {
+                since_ns: self.clock.now_ns,
+                n_timers: 0,
+            };
+        }
+        !has_timed_out
+    }
+
+    pub(super) fn wake(&mut self, thread: usize) {
+        self.threads[thread].is_eager = !self.top(thread).has_user;
+        self.threads[thread].state = State::Runnable;
+    }
+
+    /// Ends a thread, and wakes those that join it.
+    pub(super) fn finish(&mut self, me: usize) {
+        self.record(me, EventKind::Ends, 0);
+        self.threads[me].state = State::Finished;
+        for joiner in self.waiters(|wait| matches!(wait, Wait::Thread(thread) if *thread == me)) {
+            self.wake(joiner);
+        }
+    }
+
+    /// Wakes at most `n` waiters of a futex, and returns their number. The kernel promises no order,
+    /// so the choice among waiters in the code under test is a decision.
+    pub(crate) fn wake_futex(&mut self, me: usize, address: usize, n: usize) -> usize {
+        let mut waiters =
+            self.waiters(|wait| matches!(wait, Wait::Futex(known) if *known == address));
+        if n == 1 && waiters.len() > 1 && waiters.iter().all(|waiter| self.top(*waiter).has_user) {
+            waiters = vec![self.decide(Choice::Wake, me, &waiters, waiters[0], false)];
+        }
+        waiters.truncate(n);
+        for waiter in &waiters {
+            self.wake(*waiter);
+        }
+        waiters.len()
+    }
+
+    /// Returns the threads with a matching wait, the longest waiting first.
+    fn waiters(&self, matches: impl Fn(&Wait) -> bool) -> Vec<usize> {
+        let waiting = self
+            .threads
+            .iter()
+            .enumerate()
+            .filter_map(|(index, thread)| match &thread.state {
+                State::Blocked { wait, order, .. } if matches(wait) => Some((*order, index)),
+                _ => None,
+            });
+        let mut waiting: Vec<(u64, usize)> = waiting.collect();
+        waiting.sort_unstable();
+        waiting.into_iter().map(|(_, index)| index).collect()
+    }
+
+    /// Wakes the threads whose descriptors are ready.
+    pub(super) fn wake_readers(&mut self) {
+        for thread in 0..self.threads.len() {
+            if let State::Blocked {
+                wait: Wait::Descriptors(descriptors),
+                ..
+            } = &mut self.threads[thread].state
+                && kernel::poll(descriptors, 0) > 0
+            {
+                self.wake(thread);
+            }
+        }
+    }
+
+    /// Waits until a thread may be able to run again. Ends the process if none ever will.
+    pub(super) fn idle(&mut self) {
+        let now_ns = self.clock.now_ns;
+        let deadline_ns = self
+            .next_deadline_ns()
+            .filter(|deadline_ns| deadline_ns.saturating_sub(now_ns) <= NEVER_NS);
+        let waited_ns = now_ns - self.patience.since_ns;
+        let is_hopeless = (self.patience.n_timers >= TIMERS_MAX && waited_ns >= WAIT_MAX_NS)
+            || waited_ns > 7 * NEVER_NS;
+        let is_open = self
+            .shared
+            .outcome
+            .seen
+            .has_any(&[Seen::PROCESS, Seen::FOREIGN_THREAD]);
+
+        // Data on a loopback socket arrives at once or nearly so, but a process takes real time.
+        let patience_ms = match deadline_ns {
+            Some(deadline_ns) if is_open => {
+                (deadline_ns.saturating_sub(now_ns) / 1_000_000).min(OUTSIDE_WAIT_MS as u64) as i32
+            }
+            None if is_open => OUTSIDE_WAIT_MS,
+            None if self.has_seen(Seen::SOCKET) => 250,
+            _ => 0,
+        };
+        if patience_ms > 0 && self.wait_outside(patience_ms) {
+            return;
+        }
+        match deadline_ns.filter(|_| !is_hopeless) {
+            Some(deadline_ns) => {
+                self.patience.n_timers += 1;
+                self.sleep_until(deadline_ns);
+            }
+            None if is_open => self.stop(Stop::WaitsOutside),
+            None if is_hopeless => self.stop(Stop::OnlyTimers),
+            None => self.stop(Stop::Deadlock),
+        }
+    }
+
+    /// Waits in real time for any descriptor that a thread waits for. Returns `true` if one is ready.
+    fn wait_outside(&mut self, timeout_ms: i32) -> bool {
+        let all = self.threads.iter().flat_map(|thread| match &thread.state {
+            State::Blocked {
+                wait: Wait::Descriptors(descriptors),
+                ..
+            } => descriptors.as_slice(),
+            _ => &[],
+        });
+        let mut all: Vec<libc::pollfd> = all.copied().collect();
+        !all.is_empty() && kernel::poll(&mut all, timeout_ms) != 0
+    }
+}

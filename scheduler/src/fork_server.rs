@@ -1,0 +1,178 @@
+//! The process that forks once per execution. It never allocates, so every execution starts from the
+//! same memory.
+
+use std::fs::File;
+use std::io::{Read, Seek, Write};
+use std::os::fd::{AsRawFd, FromRawFd};
+use std::os::unix::net::UnixStream;
+use std::os::unix::process::{CommandExt, ExitStatusExt};
+use std::process::{Command, ExitStatus};
+
+use crate::kernel;
+use crate::settings::Settings;
+use crate::shared::Shared;
+
+/// The number of bytes that are read from the end of an execution's output.
+const OUTPUT_BYTES_MAX: u64 = 64 << 10;
+
+/// The part that a process plays after the forks.
+pub(crate) enum Role {
+    Search(ForkServer),
+    Execution(&'static mut Shared),
+}
+
+/// The search's connection to the fork server.
+pub(crate) struct ForkServer {
+    shared: *mut Shared,
+    socket: UnixStream,
+    /// The standard output and error of the last execution.
+    output: File,
+}
+
+/// Restarts the program without address randomisation, if the system allows that. Code that hashes
+/// or orders addresses then replays in another process.
+pub(crate) fn fix_addresses() {
+    let fixed = libc::ADDR_NO_RANDOMIZE;
+    // SAFETY: `personality` only reads and sets flags of this process.
+    let is_changed = unsafe {
+        let before = libc::personality(0xffff_ffff);
+        before >= 0
+            && before & fixed == 0
+            && libc::personality((before | fixed) as libc::c_ulong) >= 0
+            && libc::personality(0xffff_ffff) & fixed != 0
+    };
+    if let (true, Ok(program)) = (is_changed, std::env::current_exe()) {
+        // If this fails, the search goes on with random addresses.
+        let _ = Command::new(program)
+            .args(std::env::args_os().skip(1))
+            .exec();
+    }
+}
+
+/// Forks the server. Returns once in this process, and once in each execution.
+pub(crate) fn start() -> Result<Role, String> {
+    let failed = |call: &str| format!("{call}: {}", std::io::Error::last_os_error());
+    let (socket, theirs) = UnixStream::pair().map_err(|_| failed("socketpair"))?;
+    let (access, flags) = (
+        libc::PROT_READ | libc::PROT_WRITE,
+        libc::MAP_SHARED | libc::MAP_ANONYMOUS,
+    );
+    // SAFETY: the mapping and the descriptor are new. Before `main`, there is only one thread.
+    unsafe {
+        Settings::hide_from_test();
+        let shared = libc::mmap(
+            std::ptr::null_mut(),
+            size_of::<Shared>(),
+            access,
+            flags,
+            -1,
+            0,
+        );
+        let output = libc::memfd_create(c"output".as_ptr(), libc::MFD_CLOEXEC);
+        if shared == libc::MAP_FAILED || output < 0 {
+            return Err(failed("shared memory"));
+        }
+        libc::fcntl(output, libc::F_SETFL, libc::O_APPEND);
+        let (shared, output) = (shared.cast::<Shared>(), File::from_raw_fd(output));
+        match libc::fork() {
+            ..0 => Err(failed("fork")),
+            0 => {
+                drop(socket);
+                serve(theirs, &output);
+                Ok(Role::Execution(&mut *shared))
+            }
+            1.. => Ok(Role::Search(ForkServer {
+                shared,
+                socket,
+                output,
+            })),
+        }
+    }
+}
+
+/// Forks an execution for each byte received, and answers with its exit status. Returns only in the
+/// executions.
+fn serve(mut socket: UnixStream, output: &File) {
+    // SAFETY: these calls take no pointers except to local variables, and there is only one thread.
+    unsafe {
+        libc::prctl(libc::PR_SET_PDEATHSIG, libc::SIGKILL);
+        libc::setrlimit(
+            libc::RLIMIT_CORE,
+            &libc::rlimit {
+                rlim_cur: 0,
+                rlim_max: 0,
+            },
+        );
+        // Only one thread runs at a time, and an arena per thread is slow to set up.
+        libc::mallopt(libc::M_ARENA_MAX, 1);
+        libc::dup2(output.as_raw_fd(), 1);
+        libc::dup2(output.as_raw_fd(), 2);
+        while socket.read_exact(&mut [0]).is_ok() {
+            let mut status = libc::SIGKILL;
+            match libc::fork() {
+                ..0 => {}
+                0 => {
+                    libc::prctl(libc::PR_SET_PDEATHSIG, libc::SIGKILL);
+                    return stay_on_one_processor();
+                }
+                child => while libc::waitpid(child, &raw mut status, 0) < 0 {},
+            }
+            if socket.write_all(&status.to_ne_bytes()).is_err() {
+                break;
+            }
+        }
+    }
+    kernel::exit(0)
+}
+
+/// Keeps the threads on the current processor, where a switch between them is several times as fast.
+fn stay_on_one_processor() {
+    // SAFETY: the set is a local variable, for which zero bytes are valid.
+    unsafe {
+        let mut set: libc::cpu_set_t = std::mem::zeroed();
+        if let Ok(current @ ..1_024) = usize::try_from(libc::sched_getcpu()) {
+            libc::CPU_SET(current, &mut set);
+            libc::sched_setaffinity(0, size_of_val(&set), &raw const set);
+        }
+    }
+}
+
+impl ForkServer {
+    /// Returns the shared memory. No execution may be running.
+    pub(crate) fn shared(&mut self) -> &mut Shared {
+        // SAFETY: the mapping is never removed, and `run` returns only after the execution ended or
+        // just before the search does.
+        unsafe { &mut *self.shared }
+    }
+
+    /// Runs one execution. While it lasts, `waits` is called twice a second with its number of
+    /// steps. Returns `None` if `waits` returned `false`, or if the server has died.
+    pub(crate) fn run(&mut self, mut waits: impl FnMut(u64) -> bool) -> Option<ExitStatus> {
+        self.output.set_len(0).ok()?;
+        self.socket.write_all(&[0]).ok()?;
+        let timeout_ms = 500;
+        while kernel::poll(&mut [kernel::readable(self.socket.as_raw_fd())], timeout_ms) <= 0 {
+            // SAFETY: the counter is aligned and mapped. A stale value does no harm.
+            let n_steps = unsafe { (&raw const (*self.shared).outcome.n_steps).read_volatile() };
+            if !waits(n_steps) {
+                return None;
+            }
+        }
+        let mut status = [0; 4];
+        self.socket.read_exact(&mut status).ok()?;
+        Some(ExitStatus::from_raw(i32::from_ne_bytes(status)))
+    }
+
+    /// Returns the end of the last execution's output.
+    pub(crate) fn output(&mut self) -> String {
+        let length = self.output.metadata().map_or(0, |file| file.len());
+        let mut bytes = Vec::new();
+        let start = std::io::SeekFrom::Start(length.saturating_sub(OUTPUT_BYTES_MAX));
+        // The output only adds detail to a failure, which stands without it.
+        let _ = self
+            .output
+            .seek(start)
+            .and_then(|_| self.output.read_to_end(&mut bytes));
+        String::from_utf8_lossy(&bytes).into_owned()
+    }
+}

@@ -1,0 +1,16 @@
+//! The functions that the test binary calls in place of atomic instructions and of the C library.
+
+mod atomics;
+mod c_library;
+mod calls;
+mod system_calls;
+mod threads;
+mod traps;
+
+pub(crate) use traps::allow_processor_clock;
+
+/// Prepares the first thread of an execution. `end_of_code` is the end of the test binary's code.
+pub(crate) fn install(end_of_code: usize) {
+    threads::install();
+    traps::install(end_of_code);
+}

@@ -1,0 +1,296 @@
+//! The system calls that a scheduled thread does not make as they are: those that block, and those
+//! whose result would differ between two executions.
+
+use libc::{c_int, pollfd, timespec};
+
+use crate::execution::{self, N_PROCESSORS, Wait, step_if_due, with};
+use crate::kernel::{self, Arguments};
+use crate::shared::Seen;
+
+const SECOND_NS: u64 = 1_000_000_000;
+/// The reading of the monotonic clocks at the start of an execution.
+const MONOTONIC_START_NS: u64 = 1_000_000 * SECOND_NS;
+/// The number of random bytes with which `std` seeds its hash maps.
+const HASH_KEY_BYTES: usize = 16;
+
+/// Makes a system call, or imitates it on the virtual clock. An error is returned as its negated
+/// number.
+///
+/// # Safety
+/// The arguments must be valid for the call.
+pub(super) unsafe fn make(number: i64, arguments: Arguments) -> isize {
+    let [a, b, c, d, ..] = arguments;
+    // SAFETY: each function below uses the arguments as the kernel would.
+    unsafe {
+        if with(|_, _| ()).is_none() {
+            return kernel::call(number, arguments);
+        }
+        match number {
+            libc::SYS_futex => futex(arguments),
+            libc::SYS_clock_gettime => read_clock(a as c_int, &mut *(b as *mut timespec)),
+            libc::SYS_nanosleep => sleep(after(a)),
+            libc::SYS_clock_nanosleep if b as c_int & libc::TIMER_ABSTIME == 0 => sleep(after(c)),
+            libc::SYS_clock_nanosleep => sleep(at(a as c_int, c)),
+            libc::SYS_sched_yield => yield_now(),
+            libc::SYS_getrandom => fill_random(a as *mut u8, b),
+            libc::SYS_sched_getaffinity => set_processors(b, c as *mut u8),
+            libc::SYS_timerfd_settime => set_alarm(arguments),
+            libc::SYS_epoll_wait | libc::SYS_epoll_pwait => epoll(arguments, after_ms(d as c_int)),
+            libc::SYS_epoll_pwait2 => epoll(arguments, after(d)),
+            libc::SYS_poll => poll(a as *mut pollfd, b, after_ms(c as c_int)),
+            libc::SYS_ppoll => poll(a as *mut pollfd, b, after(c)),
+            libc::SYS_recvfrom if d as c_int & libc::MSG_DONTWAIT != 0 => {
+                kernel::call(number, arguments)
+            }
+            libc::SYS_read | libc::SYS_recvfrom | libc::SYS_accept4 => {
+                match wait_for_input(a as c_int) {
+                    true => kernel::call(number, arguments),
+                    false => -libc::EAGAIN as isize,
+                }
+            }
+            libc::SYS_socket => {
+                with(|execution, _| execution.saw(Seen::SOCKET));
+                kernel::call(number, arguments)
+            }
+            _ => kernel::call(number, arguments),
+        }
+    }
+}
+
+fn now_ns() -> u64 {
+    with(|execution, _| execution.clock.now_ns).unwrap_or(0)
+}
+
+/// Returns a clock's reading at the start of the execution.
+fn start_ns(clock: c_int) -> u64 {
+    match clock {
+        libc::CLOCK_REALTIME | libc::CLOCK_REALTIME_COARSE => {
+            with(|execution, _| execution.shared.epoch_s * SECOND_NS).unwrap_or(0)
+        }
+        _ => MONOTONIC_START_NS,
+    }
+}
+
+/// Returns the nanoseconds of the `timespec` at `time`, or `None` for a null pointer.
+unsafe fn nanoseconds(time: usize) -> Option<u64> {
+    // SAFETY: the caller passes null or a valid pointer.
+    let time = unsafe { (time as *const timespec).as_ref() }?;
+    Some(
+        (time.tv_sec.max(0) as u64)
+            .saturating_mul(SECOND_NS)
+            .saturating_add(time.tv_nsec as u64),
+    )
+}
+
+/// Returns the deadline of a relative timeout.
+unsafe fn after(time: usize) -> Option<u64> {
+    // SAFETY: the caller passes null or a valid pointer.
+    Some(now_ns().saturating_add(unsafe { nanoseconds(time) }?))
+}
+
+/// Returns the deadline of an absolute timeout.
+unsafe fn at(clock: c_int, time: usize) -> Option<u64> {
+    // SAFETY: the caller passes null or a valid pointer.
+    Some(unsafe { nanoseconds(time) }?.saturating_sub(start_ns(clock)))
+}
+
+fn after_ms(timeout_ms: c_int) -> Option<u64> {
+    Some(now_ns() + u64::try_from(timeout_ms).ok()? * 1_000_000)
+}
+
+fn has_passed(deadline_ns: Option<u64>) -> bool {
+    deadline_ns.is_some_and(|deadline_ns| deadline_ns <= now_ns())
+}
+
+/// Returns the virtual time since the start of the execution.
+pub(super) fn read_time_ns() -> Option<u64> {
+    let (now_ns, polls) = with(|execution, me| execution.read_clock(me))?;
+    if polls {
+        execution::yield_now();
+    }
+    Some(now_ns)
+}
+
+fn read_clock(clock: c_int, time: &mut timespec) -> isize {
+    let reading_ns = start_ns(clock).saturating_add(read_time_ns().unwrap_or(0));
+    (time.tv_sec, time.tv_nsec) = (
+        (reading_ns / SECOND_NS) as i64,
+        (reading_ns % SECOND_NS) as i64,
+    );
+    0
+}
+
+fn sleep(deadline_ns: Option<u64>) -> isize {
+    execution::block(Wait::Time, deadline_ns);
+    0
+}
+
+fn yield_now() -> isize {
+    if with(|execution, me| execution.counts_yield(me)) == Some(true) {
+        execution::yield_now();
+    }
+    0
+}
+
+unsafe fn futex(arguments: Arguments) -> isize {
+    let [address, operation, value, timeout, ..] = arguments;
+    let operation = operation as c_int;
+    let is_real_time = operation & libc::FUTEX_CLOCK_REALTIME != 0;
+    let clock = if is_real_time {
+        libc::CLOCK_REALTIME
+    } else {
+        libc::CLOCK_MONOTONIC
+    };
+    // SAFETY: the caller vouches for the futex and the timeout.
+    unsafe {
+        let deadline_ns = match operation & libc::FUTEX_CMD_MASK {
+            libc::FUTEX_WAIT => after(timeout),
+            libc::FUTEX_WAIT_BITSET => at(clock, timeout),
+            libc::FUTEX_WAKE | libc::FUTEX_WAKE_BITSET => return wake(arguments),
+            _ => return kernel::call(libc::SYS_futex, arguments),
+        };
+        if (address as *const u32).read_volatile() != value as u32 {
+            return -libc::EAGAIN as isize;
+        }
+        match execution::block(Wait::Futex(address), deadline_ns) {
+            true => 0,
+            false => -libc::ETIMEDOUT as isize,
+        }
+    }
+}
+
+unsafe fn wake(arguments: Arguments) -> isize {
+    let [address, _, n, ..] = arguments;
+    step_if_due();
+    let woken = with(|execution, me| {
+        let n_woken = execution.wake_futex(me, address, n as u32 as usize);
+        (
+            n_woken,
+            execution.shared.outcome.seen.has(Seen::FOREIGN_THREAD),
+        )
+    });
+    let (n_woken, has_foreign_thread) = woken.unwrap_or_default();
+    if has_foreign_thread {
+        // SAFETY: the caller vouches for the futex.
+        unsafe { kernel::call(libc::SYS_futex, arguments) };
+    }
+    n_woken as isize
+}
+
+unsafe fn fill_random(buffer: *mut u8, length: usize) -> isize {
+    with(|execution, me| {
+        if length != HASH_KEY_BYTES && execution.is_under_test(me) {
+            execution.saw(Seen::HASHER);
+        }
+        for at in 0..length {
+            // SAFETY: the caller passes a buffer of this length.
+            unsafe { buffer.add(at).write(execution.entropy.next() as u8) };
+        }
+    });
+    length as isize
+}
+
+unsafe fn set_processors(size: usize, set: *mut u8) -> isize {
+    if size == 0 {
+        return -libc::EINVAL as isize;
+    }
+    // SAFETY: the caller passes a set of this size.
+    unsafe {
+        set.write_bytes(0, size);
+        set.write((1 << N_PROCESSORS) - 1);
+    }
+    size as isize
+}
+
+unsafe fn set_alarm([descriptor, flags, times, before, ..]: Arguments) -> isize {
+    let (disarmed, value) = ([0_usize; 4], times + size_of::<timespec>());
+    // SAFETY: the caller passes an `itimerspec`, which is the period followed by the first expiry.
+    unsafe {
+        let deadline_ns = match flags as c_int & libc::TFD_TIMER_ABSTIME {
+            0 => after(value),
+            _ => at(libc::CLOCK_MONOTONIC, value),
+        };
+        let times_ns = deadline_ns
+            .zip(nanoseconds(times))
+            .filter(|_| nanoseconds(value) != Some(0));
+        with(|execution, _| execution.clock.set_alarm(descriptor as c_int, times_ns));
+        kernel::call(
+            libc::SYS_timerfd_settime,
+            [descriptor, 0, disarmed.as_ptr() as usize, before, 0, 0],
+        )
+    }
+}
+
+/// Repeats `attempt` whenever one of the descriptors is ready, until it returns something other than
+/// 0 or the deadline passes.
+fn retry(
+    descriptors: &[pollfd],
+    deadline_ns: Option<u64>,
+    mut attempt: impl FnMut() -> isize,
+) -> isize {
+    loop {
+        let result = attempt();
+        if result != 0 || has_passed(deadline_ns) {
+            return result;
+        }
+        execution::block(Wait::Descriptors(descriptors.to_vec()), deadline_ns);
+    }
+}
+
+unsafe fn epoll([descriptor, events, n_events, ..]: Arguments, deadline_ns: Option<u64>) -> isize {
+    // SAFETY: the caller vouches for the buffer.
+    let attempt = || unsafe {
+        kernel::call(
+            libc::SYS_epoll_wait,
+            [descriptor, events, n_events, 0, 0, 0],
+        )
+    };
+    retry(
+        &[kernel::readable(descriptor as c_int)],
+        deadline_ns,
+        attempt,
+    )
+}
+
+unsafe fn poll(start: *mut pollfd, length: usize, deadline_ns: Option<u64>) -> isize {
+    if length == 0 {
+        return sleep(deadline_ns);
+    }
+    // SAFETY: the caller passes an array of this length.
+    let descriptors = unsafe { std::slice::from_raw_parts_mut(start, length) };
+    let requested = descriptors.to_vec();
+    retry(&requested, deadline_ns, || kernel::poll(descriptors, 0))
+}
+
+/// Blocks until reading the descriptor would not. Returns `false` if a socket's timeout has passed.
+fn wait_for_input(descriptor: c_int) -> bool {
+    let mut request = [kernel::readable(descriptor)];
+    // SAFETY: `F_GETFL` takes no pointer. It fails for a bad descriptor, which sets every bit.
+    if kernel::poll(&mut request, 0) != 0
+        || unsafe { libc::fcntl(descriptor, libc::F_GETFL) } & libc::O_NONBLOCK != 0
+    {
+        return true;
+    }
+    let mut timeout = libc::timeval {
+        tv_sec: 0,
+        tv_usec: 0,
+    };
+    let mut size = size_of_val(&timeout) as libc::socklen_t;
+    // SAFETY: both pointers are to local variables. The call fails for anything but a socket.
+    unsafe {
+        libc::getsockopt(
+            descriptor,
+            libc::SOL_SOCKET,
+            libc::SO_RCVTIMEO,
+            (&raw mut timeout).cast(),
+            &raw mut size,
+        )
+    };
+    let timeout_ns = (timeout.tv_sec as u64)
+        .saturating_mul(SECOND_NS)
+        .saturating_add(timeout.tv_usec as u64 * 1_000);
+    let deadline_ns = (timeout_ns > 0).then(|| now_ns().saturating_add(timeout_ns));
+    retry(&request.clone(), deadline_ns, || {
+        kernel::poll(&mut request, 0)
+    }) != 0
+}

@@ -1,0 +1,151 @@
+//! The hooks that start, name and join threads.
+
+use std::ffi::{CStr, c_char, c_int, c_void};
+use std::sync::OnceLock;
+
+use libc::{pthread_attr_t, pthread_t};
+
+use super::traps;
+use crate::execution::{self, Wait, step_if_due, with};
+use crate::kernel::Original;
+use crate::shared::Seen;
+
+type StartFunction = unsafe extern "C" fn(*mut c_void) -> *mut c_void;
+
+/// The number of rounds in which the C library runs the destructors of thread-specific values.
+const DESTRUCTOR_ROUNDS: usize = 4;
+
+/// The key of the thread-specific value whose destructor ends a thread.
+static END_KEY: OnceLock<libc::pthread_key_t> = OnceLock::new();
+
+/// The argument of [`run_thread`].
+struct Start {
+    thread: usize,
+    function: StartFunction,
+    argument: *mut c_void,
+}
+
+/// Registers the handlers for the end of a thread and for a fork.
+pub(super) fn install() {
+    let mut key = 0;
+    // SAFETY: the key is a local variable, and the handlers have the required signatures.
+    unsafe {
+        libc::pthread_key_create(&raw mut key, Some(count_round));
+        libc::pthread_atfork(None, None, Some(execution::leave_execution));
+    }
+    END_KEY.get_or_init(|| key);
+}
+
+fn set_round(round: usize) {
+    if let Some(key) = END_KEY.get() {
+        // SAFETY: the value is a number, and is never dereferenced.
+        unsafe { libc::pthread_setspecific(*key, round as *const c_void) };
+    }
+}
+
+/// Ends the thread in the last round of destructors, when all its thread-local values are dropped.
+extern "C" fn count_round(round: *mut c_void) {
+    match round as usize {
+        DESTRUCTOR_ROUNDS.. => execution::end_thread(),
+        round => set_round(round + 1),
+    }
+}
+
+unsafe extern "C" fn run_thread(start: *mut c_void) -> *mut c_void {
+    // SAFETY: `pthread_create` passed a leaked `Start`.
+    let start = unsafe { &*start.cast::<Start>() };
+    execution::wait_for_turn(start.thread);
+    set_round(1);
+    traps::trap_system_calls();
+    // SAFETY: the creator of the thread vouches for the function and its argument.
+    let result = unsafe { (start.function)(start.argument) };
+    with(|execution, me| execution.set_result(me, result as usize));
+    result
+}
+
+#[unsafe(no_mangle)]
+unsafe extern "C" fn pthread_create(
+    handle: *mut pthread_t,
+    attributes: *const pthread_attr_t,
+    function: StartFunction,
+    argument: *mut c_void,
+) -> c_int {
+    type Create = unsafe extern "C" fn(
+        *mut pthread_t,
+        *const pthread_attr_t,
+        StartFunction,
+        *mut c_void,
+    ) -> c_int;
+    static ORIGINAL: Original = Original::new(c"pthread_create");
+    step_if_due();
+    let thread = with(|execution, _| {
+        if execution.symbols.starts_rust_thread(function as usize) {
+            return Some(execution.add_thread());
+        }
+        // Foreign code blocks on locks that have no hooks, so its threads must run freely.
+        execution.saw(Seen::FOREIGN_THREAD);
+        execution.shared.outcome.foreign_start = function as usize;
+        None
+    });
+    // SAFETY: the original has this signature, and the caller vouches for the arguments.
+    unsafe {
+        let create = ORIGINAL.get::<Create>();
+        let Some(thread) = thread.flatten() else {
+            return create(handle, attributes, function, argument);
+        };
+        let start = Box::into_raw(Box::new(Start {
+            thread,
+            function,
+            argument,
+        }));
+        let error = create(handle, attributes, run_thread, start.cast());
+        with(|execution, _| execution.started(thread, (error == 0).then(|| *handle)));
+        error
+    }
+}
+
+#[unsafe(no_mangle)]
+unsafe extern "C" fn pthread_join(handle: pthread_t, result: *mut usize) -> c_int {
+    static ORIGINAL: Original = Original::new(c"pthread_join");
+    let Some((Some(thread), me)) = with(|execution, me| (execution.thread_of(handle), me)) else {
+        // SAFETY: the original has this signature, and the caller vouches for the arguments.
+        return unsafe {
+            ORIGINAL.get::<unsafe extern "C" fn(pthread_t, *mut usize) -> c_int>()(handle, result)
+        };
+    };
+    if thread == me {
+        return libc::EDEADLK;
+    }
+    // A join only waits, so the other threads need no turn before it.
+    with(|execution, me| execution.skip_step(me));
+    let value = loop {
+        match with(|execution, _| execution.result(thread)).flatten() {
+            Some(value) => break value,
+            None => execution::block(Wait::Thread(thread), None),
+        };
+    };
+    // SAFETY: the caller passes null or a place for the result.
+    if let Some(result) = unsafe { result.as_mut() } {
+        *result = value;
+    }
+    0
+}
+
+/// Stores the name for the table of steps. `std` names only the calling thread.
+#[unsafe(no_mangle)]
+unsafe extern "C" fn pthread_setname_np(handle: pthread_t, name: *const c_char) -> c_int {
+    static ORIGINAL: Original = Original::new(c"pthread_setname_np");
+    // SAFETY: the caller passes a C string.
+    let bytes = unsafe { CStr::from_ptr(name) }.to_bytes();
+    with(|execution, _| {
+        if let Some(thread) = execution.thread_of(handle) {
+            for (stored, byte) in execution.shared.names[thread].iter_mut().zip(bytes) {
+                *stored = *byte;
+            }
+        }
+    });
+    // SAFETY: the original has this signature, and the caller vouches for the arguments.
+    unsafe {
+        ORIGINAL.get::<unsafe extern "C" fn(pthread_t, *const c_char) -> c_int>()(handle, name)
+    }
+}

@@ -1,0 +1,60 @@
+//! The scheduler of overlays: a shared library that runs an ordinary test binary under many
+//! schedules.
+//!
+//! The binary is compiled with LLVM's `tsan` pass, which turns each atomic access, function entry
+//! and function exit into a call of [`hooks`]. The library also replaces the C library's threads,
+//! futexes, clocks and waits. The test's threads are real, but only one runs at a time.
+//!
+//! Three processes take part, all forked before `main`:
+//!
+//! - the [`search`] plans executions and speaks the model protocol;
+//! - the [`fork_server`] stays as it was at the start, and forks once per execution;
+//! - the [`execution`] returns into `main`, and runs the test once.
+//!
+//! Each execution therefore starts with fresh statics. The processes exchange the plan and its
+//! result through [`shared`] memory. Without a request of the model protocol, the hooks do what the
+//! originals do.
+
+#![cfg(all(target_arch = "x86_64", target_os = "linux", target_env = "gnu"))]
+
+mod class;
+mod execution;
+mod fork_server;
+mod hooks;
+mod kernel;
+mod random;
+mod search;
+mod settings;
+mod shared;
+mod symbols;
+
+/// The entry that makes the dynamic loader call [`start`] before the test binary's `main`.
+#[cfg(not(test))]
+#[used]
+#[unsafe(link_section = ".init_array")]
+static START: extern "C" fn() = start;
+
+/// Starts the search if the model runner asks for one. Returns only in an execution, or if there is
+/// no request.
+#[cfg_attr(test, expect(dead_code, reason = "unit tests are not scheduled"))]
+extern "C" fn start() {
+    let Some(settings) = settings::Settings::from_environment() else {
+        return;
+    };
+    fork_server::fix_addresses();
+    let started = settings.and_then(|settings| {
+        let symbols = symbols::Symbols::of_executable(&settings)?;
+        Ok((settings, symbols, fork_server::start()?))
+    });
+    match started {
+        Ok((_, symbols, fork_server::Role::Execution(shared))) => execution::begin(shared, symbols),
+        Ok((settings, _, fork_server::Role::Search(server))) => {
+            search::answer(&settings, server);
+            kernel::exit(0)
+        }
+        Err(error) => {
+            eprintln!("failed to start the scheduler: {error}");
+            kernel::exit(101)
+        }
+    }
+}

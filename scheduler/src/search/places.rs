@@ -1,0 +1,176 @@
+//! The reading of an event's stack trace: where in the source it happened, and in which operation.
+//! The search has the addresses of its executions, because they are its forks.
+
+use std::collections::BTreeMap;
+use std::ffi::c_void;
+use std::path::Path;
+
+use crate::class::{Name, Owner};
+use crate::settings::Settings;
+
+/// A function on a stack.
+struct Symbol {
+    name: Name,
+    owner: Owner,
+    /// The file and line, if they are in the source that steps show.
+    place: Option<(String, u32)>,
+}
+
+/// The call that an event belongs to.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(super) struct Call {
+    /// The innermost position in the source that steps show.
+    pub(super) place: (String, u32),
+    /// The function that is called there.
+    pub(super) operation: String,
+    pub(super) effect: Effect,
+}
+
+/// The effect of a call on a lock.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(super) enum Effect {
+    #[default]
+    None,
+    Locks,
+    Unlocks,
+    /// The call waits on a condition variable, and meanwhile releases the last lock.
+    Waits,
+    /// The call only counts the owners of an `Arc`.
+    Counts,
+    /// The call is the work of an executor, between two polls.
+    Drives,
+}
+
+/// The symbols of the addresses seen so far.
+pub(super) struct Places<'a> {
+    settings: &'a Settings,
+    /// The functions at each address, inlined ones first.
+    known: BTreeMap<usize, Vec<Symbol>>,
+}
+
+impl<'a> Places<'a> {
+    pub(super) fn new(settings: &'a Settings) -> Places<'a> {
+        Places {
+            settings,
+            known: BTreeMap::new(),
+        }
+    }
+
+    /// Returns the call of a stack, or `None` if it has no frame in the source that steps show.
+    pub(super) fn call(&mut self, frames: &[usize]) -> Option<Call> {
+        for address in frames {
+            self.known
+                .entry(*address)
+                .or_insert_with(|| resolve(*address, self.settings));
+        }
+        let stack: Vec<&Symbol> = frames
+            .iter()
+            .flat_map(|address| &self.known[address])
+            .collect();
+        let at = stack.iter().position(|symbol| symbol.place.is_some())?;
+        let inner = || stack[..at].iter().rev().copied();
+        let is_atomic = |symbol: &&Symbol| symbol.name.path.starts_with("core::sync::atomic");
+        let called = inner().find(|symbol| symbol.owner != Owner::Caller || is_atomic(symbol));
+        let called = called.map(|symbol| &symbol.name);
+        let primitive = inner()
+            .find(|symbol| symbol.owner == Owner::Library)
+            .map(|symbol| &symbol.name);
+
+        let operation = match called.map(|name| (name.parent(), name.function())) {
+            Some((parent, function @ ("drop" | "poll" | "poll_next" | "clone"))) => {
+                format!("{parent}::{function}")
+            }
+            Some((_, function)) => function.to_owned(),
+            None => String::new(),
+        };
+        let effect = match operation.as_str() {
+            "block_on" => Effect::Drives,
+            _ => primitive.map_or(Effect::None, effect),
+        };
+        Some(Call {
+            place: stack[at].place.clone()?,
+            operation,
+            effect,
+        })
+    }
+}
+
+fn effect(name: &Name) -> Effect {
+    let is_blocking = name.path.starts_with("std::") || name.path.starts_with("lock_api::");
+    let (parent, function) = (name.parent(), name.function());
+    let is_lock = parent.ends_with("Mutex") || parent.ends_with("RwLock");
+    if is_blocking && name.is_unlock() {
+        Effect::Unlocks
+    } else if is_blocking
+        && is_lock
+        && ["lock", "read", "write", "upgradable"]
+            .iter()
+            .any(|verb| function.starts_with(verb))
+    {
+        Effect::Locks
+    } else if parent == "Condvar" && function.starts_with("wait") {
+        Effect::Waits
+    } else if matches!(
+        (parent, function),
+        ("Arc" | "Weak", "clone" | "drop" | "downgrade")
+    ) {
+        Effect::Counts
+    } else {
+        Effect::None
+    }
+}
+
+fn resolve(address: usize, settings: &Settings) -> Vec<Symbol> {
+    let mut symbols = Vec::new();
+    backtrace::resolve(address as *mut c_void, |symbol| {
+        let name = Name::parse(
+            &symbol
+                .name()
+                .map(|name| format!("{name:#}"))
+                .unwrap_or_default(),
+        );
+        let is_ours = name.path.starts_with(env!("CARGO_CRATE_NAME")) || !name.path.contains("::");
+        let owner = if is_ours {
+            Owner::Caller
+        } else {
+            name.owner(&settings.tested_crates)
+        };
+        let file = symbol
+            .filename()
+            .filter(|_| !is_ours)
+            .and_then(|file| shown(file, settings));
+        symbols.push(Symbol {
+            name,
+            owner,
+            place: file.zip(symbol.lineno()),
+        });
+    });
+    symbols
+}
+
+/// Returns the name of a file in the source that steps show.
+fn shown(file: &Path, settings: &Settings) -> Option<String> {
+    let file = file.canonicalize().ok()?;
+    let within = settings
+        .sources
+        .iter()
+        .filter(|(folder, _)| file.starts_with(folder));
+    let (folder, prefix) = within.max_by_key(|(folder, _)| folder.components().count())?;
+    let prefix = prefix.as_ref()?;
+    Some(format!(
+        "{prefix}{}",
+        file.strip_prefix(folder).ok()?.display()
+    ))
+}
+
+/// Returns the name of the function that starts at `address`.
+pub(super) fn function_at(address: usize) -> String {
+    let mut name = "?".to_owned();
+    // Addresses are looked up as return addresses, one byte earlier.
+    backtrace::resolve((address + 1) as *mut c_void, |symbol| {
+        name = symbol
+            .name()
+            .map_or(name.clone(), |name| format!("{name:#}"));
+    });
+    name
+}

@@ -1,0 +1,53 @@
+//! The lines of the model protocol (`docs/model-protocol.md`).
+
+use std::io::Write;
+use std::time::Instant;
+
+use serde_json::{Value, json};
+
+use super::runs::Runs;
+use crate::kernel;
+use crate::settings::Settings;
+
+/// Appends a line. Ends the process if that fails, because the runner could not be told anything.
+pub(super) fn write(settings: &Settings, line: &Value) {
+    let file = std::fs::File::options()
+        .create(true)
+        .append(true)
+        .open(&settings.out);
+    if let Err(error) = file.and_then(|mut file| file.write_all(format!("{line}\n").as_bytes())) {
+        eprintln!("failed to write {}: {error}", settings.out.display());
+        kernel::exit(101);
+    }
+}
+
+pub(super) fn describe(settings: &Settings) {
+    let search = match settings.preemptions {
+        Some(preemptions) => json!({"kind": "bounded", "preemptions": preemptions}),
+        None => json!({"kind": "portfolio", "schedules": settings.n_schedules}),
+    };
+    let line = json!({
+        "line": "model", "protocol": 1, "name": settings.test, "engine": "interlock", "search": search,
+        "question": "does the test pass under each schedule?",
+        "property": "the test passes and ends",
+    });
+    write(settings, &line);
+}
+
+pub(super) fn progress(settings: &Settings, n_executions: u64, started: Instant) {
+    let line =
+        json!({"line": "progress", "executions": n_executions, "elapsed_ms": elapsed_ms(started)});
+    write(settings, &line);
+}
+
+pub(super) fn end(runs: &Runs<'_>, verdict: &Value, notes: &[String]) {
+    let line = json!({
+        "line": "end", "verdict": verdict, "executions": runs.n_executions, "notes": notes,
+        "elapsed_ms": elapsed_ms(runs.started),
+    });
+    write(runs.settings, &line);
+}
+
+fn elapsed_ms(started: Instant) -> u64 {
+    started.elapsed().as_millis() as u64
+}

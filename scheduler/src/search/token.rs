@@ -1,0 +1,137 @@
+//! Schedules, and their text: `is1:<grain><runtime>:<seed>:<deviation>,..`. A deviation is a letter
+//! for its kind, then its thread, index and value, separated by dots.
+
+use crate::shared::{Choice, Deviation, Grain, Key, Plan};
+
+const VERSION: &str = "is1";
+const GRAINS: [(Grain, char); 4] = [
+    (Grain::Reduced, 'r'),
+    (Grain::Operations, 'o'),
+    (Grain::Around, 'a'),
+    (Grain::Inside, 'i'),
+];
+const KINDS: [(Choice, char); 3] = [
+    (Choice::Run, 'r'),
+    (Choice::Wake, 'w'),
+    (Choice::Delay, 'd'),
+];
+
+/// A plan with the decisions that it prescribes.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(super) struct Schedule {
+    pub(super) plan: Plan,
+    pub(super) deviations: Vec<Deviation>,
+}
+
+impl Schedule {
+    /// Returns the schedule that prescribes nothing.
+    pub(super) fn of(plan: Plan) -> Schedule {
+        Schedule {
+            plan,
+            deviations: Vec::new(),
+        }
+    }
+
+    pub(super) fn token(&self) -> String {
+        let Plan {
+            seed,
+            grain,
+            is_parallel,
+            ..
+        } = self.plan;
+        let text = |Deviation { key, value }: &Deviation| {
+            format!(
+                "{}{}.{}.{value}",
+                KINDS[key.kind as usize].1, key.thread, key.index
+            )
+        };
+        let deviations: Vec<String> = self.deviations.iter().map(text).collect();
+        let runtime = if is_parallel { 'p' } else { 'k' };
+        format!(
+            "{VERSION}:{}{runtime}:{seed:x}:{}",
+            GRAINS[grain as usize].1,
+            deviations.join(",")
+        )
+    }
+
+    pub(super) fn parse(token: &str) -> Option<Schedule> {
+        let [VERSION, mode, seed, deviations] = token.trim().split(':').collect::<Vec<_>>()[..]
+        else {
+            return None;
+        };
+        let (grain, runtime) = letter(&GRAINS, mode)?;
+        let (is_parallel, "") = letter(&[(true, 'p'), (false, 'k')], runtime)? else {
+            return None;
+        };
+        let plan = Plan {
+            seed: u64::from_str_radix(seed, 16).ok()?,
+            grain,
+            is_parallel,
+            ..Plan::default()
+        };
+        let deviations = deviations
+            .split_terminator(',')
+            .map(deviation)
+            .collect::<Option<_>>()?;
+        Some(Schedule { plan, deviations })
+    }
+}
+
+/// Returns the value of the text's first letter, and the rest of the text.
+fn letter<'a, T: Copy>(letters: &[(T, char)], text: &'a str) -> Option<(T, &'a str)> {
+    letters
+        .iter()
+        .find_map(|(value, letter)| Some((*value, text.strip_prefix(*letter)?)))
+}
+
+fn deviation(text: &str) -> Option<Deviation> {
+    let (kind, numbers) = letter(&KINDS, text)?;
+    let [thread, index, value] = numbers.split('.').collect::<Vec<_>>()[..] else {
+        return None;
+    };
+    let key = Key {
+        kind,
+        thread: thread.parse().ok()?,
+        index: index.parse().ok()?,
+    };
+    Some(Deviation {
+        key,
+        value: value.parse().ok()?,
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::random::Random;
+
+    #[test]
+    fn a_token_gives_its_schedule_back_and_a_damaged_one_another_or_none() {
+        let mut random = Random(7);
+        for _ in 0..2_000 {
+            let plan = Plan {
+                seed: random.next(),
+                grain: random.among(&GRAINS).0,
+                is_parallel: random.one_in(2),
+                ..Plan::default()
+            };
+            let n = random.below(4);
+            let deviation = |_| Deviation {
+                key: Key {
+                    kind: random.among(&KINDS).0,
+                    thread: random.next() as u16,
+                    index: random.next() as u32,
+                },
+                value: random.next(),
+            };
+            let schedule = Schedule {
+                plan,
+                deviations: (0..n).map(deviation).collect(),
+            };
+            let mut token = schedule.token();
+            assert_eq!(Schedule::parse(&token).as_ref(), Some(&schedule));
+            token.remove(random.below(token.len()));
+            assert_ne!(Schedule::parse(&token), Some(schedule), "{token}");
+        }
+    }
+}

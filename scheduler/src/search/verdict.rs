@@ -1,0 +1,158 @@
+//! The verdict of a search without a failure, and the notes on what it left out.
+
+use std::time::Duration;
+
+use serde_json::json;
+
+use super::runs::Runs;
+use super::systematic::Searched;
+use super::{places, protocol};
+use crate::shared::Seen;
+
+/// The note by which the runner recognises a test that passed and has only one schedule.
+const NO_CHOICE: &str = "there was no step at which two tasks could go on, and nothing was chosen";
+
+/// The things that a systematic search does not vary.
+const NOT_VARIED: [Seen; 7] = [
+    Seen::TIME,
+    Seen::RANDOM,
+    Seen::HASHER,
+    Seen::QUEUED_TASKS,
+    Seen::SOCKET,
+    Seen::PROCESS,
+    Seen::FOREIGN_THREAD,
+];
+
+/// The part of a test's behaviour that a search has covered.
+#[derive(Debug, Default)]
+pub(super) struct Coverage {
+    pub(super) seen: Seen,
+    pub(super) has_native_code: bool,
+    pub(super) has_choice: bool,
+    /// `true` if two threads could ever run at the same step.
+    pub(super) has_switched: bool,
+    pub(super) n_sampled: u64,
+    pub(super) searched: Searched,
+    /// `true` if the systematic search was not offered every choice.
+    pub(super) is_pruned: bool,
+    /// `true` if one schedule gave two different executions.
+    pub(super) is_erratic: bool,
+    /// The note on a failure that needs a longer delay than is allowed.
+    pub(super) late_failure: Option<String>,
+    /// The start function of a thread that foreign code started, or 0.
+    pub(super) foreign_start: usize,
+}
+
+impl Coverage {
+    pub(super) fn is_complete(&self) -> bool {
+        self.searched == Searched::All
+            && !self.has_native_code
+            && !self.is_pruned
+            && !self.is_erratic
+            && !self.seen.has_any(&NOT_VARIED)
+    }
+}
+
+/// Describes the source of wake-ups that the scheduler does not control.
+pub(super) fn gap(coverage: &Coverage) -> String {
+    let source = match coverage.foreign_start {
+        0 => "another process".to_owned(),
+        start => format!("the foreign thread `{}`", places::function_at(start)),
+    };
+    format!("wake-ups through {source} were not explored")
+}
+
+/// Ends a search that did all that was asked.
+pub(super) fn passed(runs: &Runs<'_>, coverage: &Coverage) {
+    let seen = coverage.seen;
+    if seen.has(Seen::FOREIGN_THREAD) {
+        return cut_off(runs, coverage, &gap(coverage));
+    }
+    if seen.has(Seen::LOCAL_TASKS) && !coverage.has_switched {
+        return cut_off(
+            runs,
+            coverage,
+            "the order of tasks on one thread was not explored",
+        );
+    }
+    let mut notes = notes(runs, coverage);
+    let verdict = match (runs.settings.preemptions, coverage.searched) {
+        _ if !coverage.has_choice => {
+            notes.push(NO_CHOICE.to_owned());
+            json!({"kind": "nothing-explored"})
+        }
+        _ if coverage.is_complete() => json!({"kind": "complete"}),
+        (None, _) => json!({"kind": "sampled", "schedules": coverage.n_sampled}),
+        (Some(_), _) if coverage.is_erratic => {
+            json!({"kind": "not-deterministic", "cause": ERRATIC})
+        }
+        (Some(bound), Searched::All) => json!({"kind": "complete-up-to", "preemptions": bound}),
+        (Some(bound), Searched::UpTo(done)) if done >= bound => {
+            json!({"kind": "complete-up-to", "preemptions": bound})
+        }
+        (Some(_), _) => return cut_off(runs, coverage, "executions"),
+    };
+    protocol::end(runs, &verdict, &notes);
+}
+
+/// Ends a search that did less than was asked.
+pub(super) fn cut_off(runs: &Runs<'_>, coverage: &Coverage, reason: &str) {
+    let done = match coverage.searched {
+        Searched::UpTo(done) if runs.settings.preemptions.is_some() && !coverage.is_erratic => {
+            Some(done)
+        }
+        _ => None,
+    };
+    let verdict = json!({"kind": "cut-off", "reason": reason, "preemptions_done": done});
+    protocol::end(runs, &verdict, &notes(runs, coverage));
+}
+
+const ERRATIC: &str = "one schedule gave two different executions, so the test depends on something outside, such as files";
+
+fn notes(runs: &Runs<'_>, coverage: &Coverage) -> Vec<String> {
+    let (seen, is_bounded) = (coverage.seen, runs.settings.preemptions.is_some());
+    let delays = format!(
+        "time ran ahead of a thread by at most {:?} (--max-delay)",
+        Duration::from_nanos(runs.settings.max_delay_ns)
+    );
+    let notes = [
+        (
+            seen.has(Seen::TIME) && !is_bounded && coverage.late_failure.is_none(),
+            delays.as_str(),
+        ),
+        (
+            seen.has(Seen::TIME) && is_bounded,
+            "time did not run ahead: what a slow thread meets was not explored",
+        ),
+        (
+            seen.has_any(&[Seen::RANDOM, Seen::HASHER]) && is_bounded,
+            "random numbers came from one fixed stream",
+        ),
+        (
+            seen.has(Seen::QUEUED_TASKS) && is_bounded,
+            "tasks that waited for a worker ran in tokio's order",
+        ),
+        (
+            coverage.is_pruned && is_bounded,
+            "some schedules were left out, such as those in which a thread keeps spinning",
+        ),
+        (
+            seen.has(Seen::LOCAL_TASKS),
+            "tasks of a current-thread runtime or a `LocalSet` ran in tokio's order",
+        ),
+        (
+            seen.has(Seen::SOCKET),
+            "sockets are real: delays and partial reads on them were not explored",
+        ),
+        (
+            seen.has(Seen::PROCESS),
+            "other processes ran outside the scheduler",
+        ),
+        (coverage.is_erratic, ERRATIC),
+    ];
+    let notes = notes
+        .into_iter()
+        .filter(|(applies, _)| *applies)
+        .map(|(_, note)| note.to_owned());
+    notes.chain(coverage.late_failure.clone()).collect()
+}

@@ -1,0 +1,233 @@
+//! The memory through which the search plans an execution and reads its result. The execution
+//! writes as it goes, so the result survives a crash. All zero bytes are a valid value of each type.
+
+/// The number of decisions that one execution can be given, and can report.
+pub(crate) const DECISIONS_MAX: usize = 1 << 19;
+/// The number of events that are kept, counted from the end of an execution.
+pub(crate) const EVENTS_MAX: usize = 1 << 13;
+/// The number of stack frames that an event keeps, counted from the innermost.
+pub(crate) const FRAMES_MAX: usize = 160;
+/// The number of threads that one execution may start.
+pub(crate) const THREADS_MAX: usize = 1_024;
+
+/// The whole shared memory.
+pub(crate) struct Shared {
+    pub(crate) plan: Plan,
+    pub(crate) outcome: Outcome,
+    /// The wall-clock time at which every execution starts, in seconds since 1970.
+    pub(crate) epoch_s: u64,
+    /// The decisions to make instead of the default ones, sorted by key.
+    pub(crate) given: [Deviation; DECISIONS_MAX],
+    pub(crate) decisions: [Decision; DECISIONS_MAX],
+    /// A ring of the last events.
+    pub(crate) events: [Event; EVENTS_MAX],
+    /// The names of the threads, padded with null bytes.
+    pub(crate) names: [[u8; 16]; THREADS_MAX],
+}
+
+/// The plan of one execution.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Plan {
+    /// The seed of the sampler, and of the random numbers that the test gets.
+    pub(crate) seed: u64,
+    pub(crate) strategy: Strategy,
+    pub(crate) grain: Grain,
+    /// `true` if tokio's tasks run in parallel, even on a current-thread runtime.
+    pub(crate) is_parallel: bool,
+    /// The total time for which a sampler may hold threads back.
+    pub(crate) max_delay_ns: u64,
+    /// The expected number of choices between threads.
+    pub(crate) n_choices: u64,
+    pub(crate) n_given: usize,
+    /// The step from which on events are recorded.
+    pub(crate) records_from: u64,
+}
+
+/// The source of an execution's decisions.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[repr(u8)]
+pub(crate) enum Strategy {
+    /// The given deviations, and otherwise the default decisions.
+    #[default]
+    Given,
+    /// Like `Given`, but every decision is reported with its alternatives.
+    Systematic,
+    /// A random walk.
+    Random,
+    /// Priorities that change at a few random steps (Burckhardt et al., ASPLOS 2010).
+    Pct,
+    /// A new random priority for each operation (Yuan et al., CAV 2018).
+    Pos,
+    /// Priorities that change at a few random call sites, however rarely these run.
+    Sites,
+}
+
+/// The places at which an execution may switch threads.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+#[repr(u8)]
+pub(crate) enum Grain {
+    /// Like `Operations`, except before unlocking and before cloning an `Arc`.
+    #[default]
+    Reduced,
+    /// Before each atomic access, and before each operation of a trusted library.
+    Operations,
+    /// Like `Operations`, but also after each, and at the start of a thread.
+    Around,
+    /// Like `Operations`, but also at each atomic access inside trusted libraries.
+    Inside,
+}
+
+/// The result of one execution.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Outcome {
+    pub(crate) stop: Stop,
+    pub(crate) seen: Seen,
+    pub(crate) n_steps: u64,
+    /// The number of steps at which more than one thread could run.
+    pub(crate) n_choices: u64,
+    pub(crate) n_preemptions: u32,
+    pub(crate) n_decisions: usize,
+    /// The number of given deviations that were applied.
+    pub(crate) n_applied: usize,
+    pub(crate) n_events: usize,
+    /// A hash of the threads and call sites of all steps.
+    pub(crate) digest: u64,
+    /// The time for which runnable threads were held back.
+    pub(crate) delay_ns: u64,
+    /// The thread that runs the test's function.
+    pub(crate) test_thread: usize,
+    /// The start function of a thread that foreign code started.
+    pub(crate) foreign_start: usize,
+}
+
+/// The reason why the scheduler ended an execution.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[repr(u8)]
+pub(crate) enum Stop {
+    /// The scheduler did not end it.
+    #[default]
+    None,
+    /// No thread can run, and no timer is pending.
+    Deadlock,
+    /// Timers keep firing, but the test does not go on.
+    OnlyTimers,
+    /// No thread can run, but something outside the process might end the wait.
+    WaitsOutside,
+    Steps,
+    Threads,
+    /// The test pauses tokio's clock, which needs a current-thread runtime.
+    NeedsCurrentThread,
+}
+
+/// The things that an execution did which qualify a verdict.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Seen(u32);
+
+impl Seen {
+    /// The test's code ran.
+    pub(crate) const TEST: Seen = Seen(1);
+    /// The test read the clock, or a timer was pending while a thread ran.
+    pub(crate) const TIME: Seen = Seen(1 << 1);
+    pub(crate) const RANDOM: Seen = Seen(1 << 2);
+    /// A hash map was seeded at random.
+    pub(crate) const HASHER: Seen = Seen(1 << 3);
+    /// The test asked whether a lock is held, or how many owners an `Arc` has.
+    pub(crate) const PROBE: Seen = Seen(1 << 4);
+    /// A tokio runtime was built.
+    pub(crate) const RUNTIME: Seen = Seen(1 << 5);
+    /// A current-thread runtime was given worker threads.
+    pub(crate) const MADE_PARALLEL: Seen = Seen(1 << 6);
+    /// Tasks ran on a current-thread runtime or a `LocalSet`.
+    pub(crate) const LOCAL_TASKS: Seen = Seen(1 << 7);
+    /// Tasks may have had to wait for a worker thread.
+    pub(crate) const QUEUED_TASKS: Seen = Seen(1 << 8);
+    pub(crate) const SOCKET: Seen = Seen(1 << 9);
+    pub(crate) const PROCESS: Seen = Seen(1 << 10);
+    pub(crate) const FOREIGN_THREAD: Seen = Seen(1 << 11);
+    /// Some choices were not offered, for the sake of fairness or because of a limit.
+    pub(crate) const PRUNED: Seen = Seen(1 << 12);
+    /// Time was sped up during a long computation, and a timer fired.
+    pub(crate) const HURRIED: Seen = Seen(1 << 13);
+
+    pub(crate) fn add(&mut self, other: Seen) {
+        self.0 |= other.0;
+    }
+
+    pub(crate) fn has(self, other: Seen) -> bool {
+        self.0 & other.0 != 0
+    }
+
+    pub(crate) fn has_any(self, others: &[Seen]) -> bool {
+        others.iter().any(|other| self.has(*other))
+    }
+}
+
+/// The identity of a decision: its kind, a thread, and the number of earlier decisions of that kind
+/// and thread. It stays valid when other threads' decisions change.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Key {
+    pub(crate) kind: Choice,
+    pub(crate) thread: u16,
+    pub(crate) index: u32,
+}
+
+/// The kind of a decision.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+#[repr(u8)]
+pub(crate) enum Choice {
+    /// The thread that runs next.
+    #[default]
+    Run,
+    /// The waiter that a futex wakes.
+    Wake,
+    /// The nanoseconds by which the clock jumps.
+    Delay,
+}
+
+/// A decision other than the default one.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Deviation {
+    pub(crate) key: Key,
+    pub(crate) value: u64,
+}
+
+/// A decision that an execution made.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Decision {
+    pub(crate) key: Key,
+    pub(crate) value: u64,
+    pub(crate) is_default: bool,
+    /// The threads that could have been picked instead, as bits.
+    pub(crate) others: u64,
+    /// `true` if picking another thread would have been a preemption.
+    pub(crate) would_preempt: bool,
+}
+
+/// An event for the table of steps.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Event {
+    pub(crate) kind: EventKind,
+    pub(crate) thread: usize,
+    /// The tokio task that the thread was polling, counted from 1, or 0.
+    pub(crate) task: usize,
+    /// The address of the object, or the nanoseconds of a delay.
+    pub(crate) value: u64,
+    pub(crate) n_frames: usize,
+    pub(crate) frames: [usize; FRAMES_MAX],
+}
+
+/// The kind of an event.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[repr(u8)]
+pub(crate) enum EventKind {
+    Operation,
+    Blocks,
+    Resumes,
+    TimesOut,
+    Delay,
+    Panics,
+    /// The task's poll returned.
+    Suspends,
+    /// The thread or task ended.
+    Ends,
+}
