@@ -20,7 +20,7 @@ pub(crate) use self::levels::LevelArgs;
 pub(crate) use self::model::{
     ModelArgs, ModelBuildArgs, ModelCommand, ModelLimitArgs, ModelListArgs,
 };
-pub(crate) use self::model::{ModelOutputArgs, ModelReplayArgs, ModelRunArgs};
+pub(crate) use self::model::{ModelOutputArgs, ModelReplayArgs, ModelRunArgs, OverlaySearchArgs};
 
 const EXIT_CODES: &str = "Exit codes: 0 clean · 1 findings at or above the threshold, a failed model, a twin not caught, a new cycle, a hang explained · \
 2 usage or configuration · 3 a claim refuted · 4 a claim inconclusive, stale or not run, a model not explored as asked, a hang not explained · \

@@ -171,7 +171,12 @@ fn replay_failure(args: &ModelReplayArgs) -> anyhow::Result<Outcome> {
         || UsageError("this is no replay token: it has the form NAME=.. or NAME+BUG=..".to_owned());
     let token = ReplayToken::parse(&text).ok_or_else(unread)?;
 
-    let built = build(&args.build)?;
+    // A token of `interlock-models` can only come from an overlay of stand-ins.
+    let stand_ins = args.build.stand_ins || (args.build.overlay && token.token.starts_with("im1:"));
+    let built = build(&ModelBuildArgs {
+        stand_ins,
+        ..args.build.clone()
+    })?;
     let found = matching(&built.discovery.models, &token.name);
     let model = match found.as_slice() {
         [model] => model,

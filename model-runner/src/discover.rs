@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use crate::build::{BuildError, BuildOptions, TestBinary, build};
 use crate::child::{self, Limits, Liveness, Termination};
+use crate::instrument::OPTIONS_VARIABLE;
 use crate::suite::{ModelKind, ModelWorkspace, Suite};
 
 /// The suffix of the path of a test that implements the model protocol.
@@ -62,6 +63,8 @@ pub struct FoundModel {
     pub(crate) executable: PathBuf,
     pub(crate) folder: PathBuf,
     pub(crate) package_version: String,
+    /// The scheduler's options, if the test is instrumented.
+    pub(crate) scheduler_options: Option<String>,
     /// The directories of the code under test, if the crate was built with replaced dependencies
     /// (an overlay).
     pub(crate) sources: Vec<PathBuf>,
@@ -90,6 +93,11 @@ impl FoundModel {
         {
             command.env(SOURCES_VARIABLE, sources);
         }
+        command.envs(
+            self.scheduler_options
+                .iter()
+                .map(|options| (OPTIONS_VARIABLE, options)),
+        );
         if self.is_partly_real {
             command.env(PARTLY_REAL_VARIABLE, "1");
         }
@@ -213,6 +221,10 @@ fn list_models(
             executable: binary.executable.clone(),
             folder: folder.clone(),
             package_version: package.version.to_string(),
+            scheduler_options: workspace
+                .instrumented
+                .as_ref()
+                .map(|build| build.options.clone()),
             sources: suite
                 .overlaid
                 .as_ref()
@@ -306,6 +318,7 @@ mod tests {
             executable: PathBuf::new(),
             folder: PathBuf::new(),
             package_version: String::new(),
+            scheduler_options: None,
             sources: Vec::new(),
             is_partly_real: false,
         }

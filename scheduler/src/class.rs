@@ -77,7 +77,8 @@ pub(crate) enum Role {
     EndsTask,
     Yields,
     PausesTime,
-    UsesTime,
+    Sleeps,
+    ReadsClock,
     Draws,
     SeedsHasher,
     StartsProcess,
@@ -225,7 +226,8 @@ fn tokio_role(path: &str) -> Option<Role> {
         "task::yield_now::yield_now" => Role::Yields,
         "time::clock::pause" => Role::PausesTime,
         "macros::support::thread_rng_n" => Role::Draws,
-        _ if path.starts_with("time::") => Role::UsesTime,
+        _ if path.starts_with("time::sleep::") => Role::Sleeps,
+        _ if path.starts_with("time::instant::") => Role::ReadsClock,
         _ => return None,
     })
 }

@@ -104,7 +104,21 @@ impl Execution {
             self.clock.now_ns += STEP_NS;
             return;
         };
-        self.saw(Seen::TIME);
+        // The idle threads of a library's pool have timeouts too, which do not concern the test.
+        let has_timer = |thread: usize| {
+            matches!(
+                self.threads[thread].state,
+                State::Blocked {
+                    deadline_ns: Some(_),
+                    ..
+                }
+            )
+        };
+        let is_timed =
+            (0..self.threads.len()).any(|thread| has_timer(thread) && self.is_under_test(thread));
+        if is_timed || !self.clock.alarms.is_empty() {
+            self.saw(Seen::TIME);
+        }
         let left_ns = deadline_ns.saturating_sub(self.clock.now_ns);
         let passes_ns = self.hold_back(me, Some(left_ns)) + self.busy_step_ns();
         self.advance_to(self.clock.now_ns + passes_ns.min(left_ns.max(STEP_NS)));

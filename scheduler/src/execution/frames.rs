@@ -193,7 +193,8 @@ impl Execution {
                 self.stop(Stop::NeedsCurrentThread)
             }
             Role::Probes if parent.is_user => self.saw(Seen::PROBE),
-            Role::UsesTime if parent.is_user => self.saw(Seen::TIME),
+            Role::Sleeps => self.saw(Seen::TIME),
+            Role::ReadsClock if parent.is_user => self.saw(Seen::TIME),
             Role::Draws if parent.is_user => self.saw(Seen::RANDOM),
             Role::SeedsHasher if parent.is_user => self.saw(Seen::HASHER),
             Role::StartsProcess => {

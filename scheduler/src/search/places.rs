@@ -7,6 +7,7 @@ use std::path::Path;
 
 use crate::class::{Name, Owner};
 use crate::settings::Settings;
+use crate::symbols::Functions;
 
 /// A function on a stack.
 struct Symbol {
@@ -44,6 +45,7 @@ pub(super) enum Effect {
 /// The symbols of the addresses seen so far.
 pub(super) struct Places<'a> {
     settings: &'a Settings,
+    functions: Option<Functions>,
     /// The functions at each address, inlined ones first.
     known: BTreeMap<usize, Vec<Symbol>>,
 }
@@ -52,6 +54,7 @@ impl<'a> Places<'a> {
     pub(super) fn new(settings: &'a Settings) -> Places<'a> {
         Places {
             settings,
+            functions: Functions::of_executable().ok(),
             known: BTreeMap::new(),
         }
     }
@@ -61,7 +64,7 @@ impl<'a> Places<'a> {
         for address in frames {
             self.known
                 .entry(*address)
-                .or_insert_with(|| resolve(*address, self.settings));
+                .or_insert_with(|| resolve(*address, self.functions.as_ref(), self.settings));
         }
         let stack: Vec<&Symbol> = frames
             .iter()
@@ -80,7 +83,7 @@ impl<'a> Places<'a> {
             Some((parent, function @ ("drop" | "poll" | "poll_next" | "clone"))) => {
                 format!("{parent}::{function}")
             }
-            Some((_, function)) => function.to_owned(),
+            Some((_, function)) => function.trim_start_matches("atomic_").to_owned(),
             None => String::new(),
         };
         let effect = match operation.as_str() {
@@ -120,32 +123,33 @@ fn effect(name: &Name) -> Effect {
     }
 }
 
-fn resolve(address: usize, settings: &Settings) -> Vec<Symbol> {
-    let mut symbols = Vec::new();
+/// Returns the functions at a return address, inlined ones first. Line tables give an inlined
+/// function no path, so it counts as part of its caller.
+fn resolve(address: usize, functions: Option<&Functions>, settings: &Settings) -> Vec<Symbol> {
+    let Some(name) = functions.and_then(|functions| functions.name_at(address.wrapping_sub(1)))
+    else {
+        return Vec::new();
+    };
+    let inlined = |place| Symbol {
+        name: Name::parse(""),
+        owner: Owner::Caller,
+        place,
+    };
+    let mut places = Vec::new();
     backtrace::resolve(address as *mut c_void, |symbol| {
-        let name = Name::parse(
-            &symbol
-                .name()
-                .map(|name| format!("{name:#}"))
-                .unwrap_or_default(),
+        places.push(
+            symbol
+                .filename()
+                .and_then(|file| shown(file, settings))
+                .zip(symbol.lineno()),
         );
-        let is_ours = name.path.starts_with(env!("CARGO_CRATE_NAME")) || !name.path.contains("::");
-        let owner = if is_ours {
-            Owner::Caller
-        } else {
-            name.owner(&settings.tested_crates)
-        };
-        let file = symbol
-            .filename()
-            .filter(|_| !is_ours)
-            .and_then(|file| shown(file, settings));
-        symbols.push(Symbol {
-            name,
-            owner,
-            place: file.zip(symbol.lineno()),
-        });
     });
-    symbols
+    let own = Symbol {
+        owner: name.owner(&settings.tested_crates),
+        name,
+        place: places.pop().flatten(),
+    };
+    places.into_iter().map(inlined).chain([own]).collect()
 }
 
 /// Returns the name of a file in the source that steps show.
