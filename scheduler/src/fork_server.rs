@@ -23,6 +23,7 @@ pub(crate) enum Role {
 
 /// The search's connection to the fork server.
 pub(crate) struct ForkServer {
+    process: libc::pid_t,
     shared: *mut Shared,
     socket: UnixStream,
     /// The standard output and error of the last execution.
@@ -81,7 +82,8 @@ pub(crate) fn start() -> Result<Role, String> {
                 serve(theirs, &output);
                 Ok(Role::Execution(&mut *shared))
             }
-            1.. => Ok(Role::Search(ForkServer {
+            process @ 1.. => Ok(Role::Search(ForkServer {
+                process,
                 shared,
                 socket,
                 output,
@@ -174,5 +176,16 @@ impl ForkServer {
             .seek(start)
             .and_then(|_| self.output.read_to_end(&mut bytes));
         String::from_utf8_lossy(&bytes).into_owned()
+    }
+}
+
+impl Drop for ForkServer {
+    /// Ends the server, and with it an execution that is still running.
+    fn drop(&mut self) {
+        // SAFETY: the process is a child of this one, and has not been waited for.
+        unsafe {
+            libc::kill(self.process, libc::SIGKILL);
+            libc::waitpid(self.process, std::ptr::null_mut(), 0);
+        }
     }
 }

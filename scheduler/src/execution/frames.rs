@@ -25,6 +25,8 @@ pub(super) struct Frame {
     /// The tokio task that is being polled, counted from 1, or 0.
     pub(super) task: usize,
     role: Role,
+    /// The number of operations that the thread had performed when the function was entered.
+    n_operations: u32,
 }
 
 /// The state of a thread's current operation of a trusted library.
@@ -134,7 +136,9 @@ impl Execution {
         } else {
             caller.wrapping_sub(self.symbols.start)
         };
+        let n_operations = self.threads[me].n_operations;
         self.threads[me].frames.push(Frame {
+            n_operations,
             stack,
             site: (parent.site.rotate_left(5) ^ offset as u64).wrapping_mul(0x517c_c1b7_2722_0a95),
             is_user: is_user || (class.owner == Owner::Caller && parent.is_user),
@@ -215,7 +219,11 @@ impl Execution {
         }
         self.unwind(me, stack + 1);
         match (frame.is_user, self.top(me).is_user) {
-            (true, false) => {
+            // After a callback that took steps, the rest of the library's work is a new operation.
+            (true, false)
+                if frame.n_operations != self.threads[me].n_operations
+                    || self.shared.plan.grain == Grain::Around =>
+            {
                 self.threads[me].operation = Operation {
                     is_due: true,
                     ..Operation::default()

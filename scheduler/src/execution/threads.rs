@@ -23,6 +23,7 @@ pub(super) struct Thread {
     pub(super) state: State,
     pub(super) frames: Vec<Frame>,
     pub(super) operation: Operation,
+    pub(super) n_operations: u32,
     /// `true` if the thread runs next without a decision, because it has only a library's
     /// housekeeping to do before its next step: starting up, or looking for a task.
     pub(super) is_eager: bool,
@@ -66,7 +67,12 @@ pub(super) enum Pause {
 /// Takes the step before an operation, and records the operation.
 pub(super) fn step() {
     let commutes = with(|execution, me| {
-        let operation = &mut execution.threads[me].operation;
+        let Thread {
+            operation,
+            n_operations,
+            ..
+        } = &mut execution.threads[me];
+        *n_operations = n_operations.wrapping_add(1);
         (operation.is_due, operation.has_stepped) = (false, true);
         operation.commutes
     });

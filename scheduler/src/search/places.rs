@@ -25,6 +25,17 @@ pub(super) struct Call {
     /// The function that is called there.
     pub(super) operation: String,
     pub(super) effect: Effect,
+    /// `true` if the lock is implemented by code under test, so that one call has several steps.
+    pub(super) is_custom: bool,
+    /// `true` if the step itself is an operation of a trusted library, and no bare atomic access.
+    pub(super) is_in_library: bool,
+}
+
+impl Call {
+    /// Returns `true` if both calls have the same effect in the same line.
+    pub(super) fn is_at(&self, other: &Call) -> bool {
+        (&self.place, self.effect) == (&other.place, other.effect)
+    }
 }
 
 /// The effect of a call on a lock.
@@ -75,9 +86,20 @@ impl<'a> Places<'a> {
         let is_atomic = |symbol: &&Symbol| symbol.name.path.starts_with("core::sync::atomic");
         let called = inner().find(|symbol| symbol.owner != Owner::Caller || is_atomic(symbol));
         let called = called.map(|symbol| &symbol.name);
-        let primitive = inner()
-            .find(|symbol| symbol.owner == Owner::Library)
-            .map(|symbol| &symbol.name);
+        let is_primitive = |symbol: &&Symbol| symbol.owner == Owner::Library;
+        let mut effects = inner()
+            .filter(is_primitive)
+            .map(|symbol| effect(&symbol.name));
+        // The last owner of an `Arc` drops its content, which may unlock something.
+        let effect = match effects.next() {
+            Some(Effect::Counts) => effects
+                .find(|effect| *effect == Effect::Unlocks)
+                .unwrap_or(Effect::Counts),
+            first => first.unwrap_or_default(),
+        };
+        let is_custom = inner()
+            .skip_while(|symbol| !is_primitive(symbol))
+            .any(|symbol| symbol.owner == Owner::User);
 
         let operation = match called.map(|name| (name.parent(), name.function())) {
             Some((parent, function @ ("drop" | "poll" | "poll_next" | "clone"))) => {
@@ -86,14 +108,19 @@ impl<'a> Places<'a> {
             Some((_, function)) => function.trim_start_matches("atomic_").to_owned(),
             None => String::new(),
         };
-        let effect = match operation.as_str() {
-            "block_on" => Effect::Drives,
-            _ => primitive.map_or(Effect::None, effect),
+        let effect = if operation == "block_on" {
+            Effect::Drives
+        } else {
+            effect
         };
         Some(Call {
             place: stack[at].place.clone()?,
             operation,
             effect,
+            is_custom,
+            is_in_library: inner()
+                .rfind(|symbol| symbol.owner != Owner::Caller)
+                .is_some_and(|symbol| is_primitive(&symbol)),
         })
     }
 }
@@ -111,6 +138,8 @@ fn effect(name: &Name) -> Effect {
             .any(|verb| function.starts_with(verb))
     {
         Effect::Locks
+    } else if name.path.starts_with("tokio::runtime::builder") {
+        Effect::Drives
     } else if parent == "Condvar" && function.starts_with("wait") {
         Effect::Waits
     } else if matches!(

@@ -144,7 +144,12 @@ impl Rows {
 
     fn operation(&mut self, actor: Actor, call: Call, address: u64) {
         let is_repeated = |row: &Row| row.actor == actor && row.what == "does" && row.call == call;
+        let last = self.last.get(&actor).map(|row| &self.rows[*row]);
+        let continues = last.is_some_and(|last| {
+            last.call.is_at(&call) && (call.is_in_library || last.lock == Some(address))
+        });
         match call.effect {
+            Effect::Locks | Effect::Unlocks if call.is_custom && continues => {}
             Effect::Locks => self.push(actor, "takes", call, Some(address)),
             Effect::Unlocks => {
                 let holders = self.holders(Some(address));
@@ -164,6 +169,16 @@ impl Rows {
                 );
             }
             _ if self.rows.last().is_some_and(is_repeated) => {}
+            // A function that ends in a system call leaves no frame. Only a wake-up is such a step.
+            _ if call.operation.is_empty() => self.push(
+                actor,
+                "does",
+                Call {
+                    operation: "wake".to_owned(),
+                    ..call
+                },
+                None,
+            ),
             _ => self.push(actor, "does", call, None),
         }
     }
@@ -181,11 +196,12 @@ impl Rows {
     }
 
     fn block(&mut self, actor: Actor, call: Call) {
-        let is_same = |row: &usize| self.rows[*row].call == call && self.rows[*row].what != "waits";
+        let is_same =
+            |row: &usize| self.rows[*row].call.is_at(&call) && self.rows[*row].what != "waits";
         match self.last.get(&actor).copied().filter(is_same) {
             Some(row) => {
                 self.held.retain(|held| *held != row);
-                self.rows[row].what = "waits";
+                (self.rows[row].what, self.rows[row].call) = ("waits", call.clone());
                 self.rows[row].holders = self.holders(self.rows[row].lock);
             }
             None => self.push(actor, "waits", call.clone(), None),
