@@ -75,7 +75,7 @@ fn mutation(id: &str) -> Mutation {
 /// Returns all scenario ids, in the order of the table.
 fn ids() -> Vec<String> {
     let mut ids = Vec::new();
-    for number in (1..=114).chain(120..=128) {
+    for number in (1..=114).chain(120..=129) {
         ids.push(format!("S-{number:02}"));
         if number == 45 {
             ids.extend(('b'..='i').map(|letter| format!("S-45{letter}")));

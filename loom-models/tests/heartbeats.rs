@@ -1,5 +1,8 @@
 //! Models of heartbeats (`engine/src/heartbeat`). The scan for timed-out partitions races with
-//! incoming heartbeats. Elections race with the loop that holds the raft node's lock.
+//! incoming heartbeats, and those with each other. Elections race with the loop that holds the raft
+//! node's lock.
+
+mod bodies;
 
 use std::collections::BTreeSet;
 use std::future::Future;
@@ -94,6 +97,39 @@ interlock_models::model! {
                 assert!(is_covered, "{known} is neither watched nor triggered");
             }
         });
+    }
+}
+
+interlock_models::model! {
+    /// Does the newer time stay when two connections record frames of one partition?
+    mod two_refreshers = Model {
+        property: "a partition's time only grows, and the partition is new exactly once",
+        search: Search::Bounded { preemptions: 3 },
+        twins: &[Twin { bug: "M-130", symptom: "the time went back", found_within: 0 }],
+        pinned: Some(300),
+        arm: Some(enable_bug),
+    };
+    fn body() {
+        bodies::heartbeats::two_refreshers();
+    }
+}
+
+interlock_models::model! {
+    /// Does a partition stay watched, with its newest time, when a sweep races with two of its
+    /// frames?
+    mod sweep_races_two_refreshers = Model {
+        property: "a partition's time only grows, and who was heard of is watched",
+        search: Search::Bounded { preemptions: 2 },
+        full: Some(Search::Bounded { preemptions: 3 }),
+        twins: &[
+            Twin { bug: "M-104", symptom: "heard of, and not watched", found_within: 1 },
+            Twin { bug: "M-130", symptom: "the time went back", found_within: 0 },
+        ],
+        pinned: Some(383),
+        arm: Some(enable_bug),
+    };
+    fn body() {
+        bodies::heartbeats::sweep_and_two_refreshers();
     }
 }
 

@@ -1,5 +1,5 @@
-//! A loom model of the scan for timed-out heartbeats. One thread iterates over the heartbeat table
-//! while another updates it.
+//! Loom models of the heartbeat table. One thread updates the table while another iterates over it
+//! or updates it too.
 
 mod bodies;
 
@@ -20,5 +20,19 @@ interlock_models::model! {
     };
     fn body() {
         bodies::heartbeats::one_sweep();
+    }
+}
+
+interlock_models::model! {
+    /// Does the newer time stay when two connections record frames of one partition?
+    mod loom_two_refreshers = Model {
+        property: "a partition's time only grows, and the partition is new exactly once",
+        search: Search::Loom { preemptions: Some(3) },
+        twins: &[Twin { bug: "M-130", symptom: "the time went back", found_within: 1 }],
+        pinned: Some(345),
+        arm: Some(enable_bug),
+    };
+    fn body() {
+        bodies::heartbeats::two_refreshers();
     }
 }

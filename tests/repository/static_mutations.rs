@@ -107,7 +107,7 @@ fn with_lists(page: &str, lists: &str) -> String {
 fn every_bug_has_a_form_and_the_page_lists_them() {
     let bugs: Vec<String> = catalogue().into_iter().map(|(_, id)| id).collect();
     let (at_run_time, manifest) = (at_run_time(), controls());
-    assert_eq!(bugs.len(), 109);
+    assert_eq!(bugs.len(), 110);
     let static_ids = manifest.claims.iter().map(|claim| claim.id.clone());
     let with_a_form: BTreeSet<String> = at_run_time.iter().cloned().chain(static_ids).collect();
     assert_eq!(

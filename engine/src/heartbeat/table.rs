@@ -30,8 +30,9 @@ impl Table {
     pub fn refresh(&self, partition: &Partition, now: Instant) -> Option<usize> {
         let is_new = match self.seen.entry(partition.clone()) {
             Entry::Occupied(mut seen) => {
-                let newest = now.max(*seen.get());
-                seen.insert(newest);
+                if now > *seen.get() || crate::mutant!(RefreshOverwritesNewerTime) {
+                    seen.insert(now);
+                }
                 false
             }
             Entry::Vacant(unseen) => {

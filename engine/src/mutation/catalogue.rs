@@ -169,6 +169,7 @@ catalogue! {
     SnapshotCarriesLatestMembers "M-127" "S-126" "a snapshot carries the latest members, not those at its index"
     SendBeforeTermIsDurable "M-128" "S-127" "a sole voter sends entries before its new term is durable"
     TransportReportsNothing "M-129" "S-128" "raft hears of no dropped message and of no snapshot that has arrived"
+    RefreshOverwritesNewerTime "M-130" "S-129" "a refresh replaces a newer time with its own"
 }
 
 impl fmt::Display for Mutation {

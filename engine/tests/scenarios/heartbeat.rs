@@ -1,4 +1,4 @@
-//! S-89 to S-97: the heartbeat table, its monitor, and the election worker.
+//! S-89 to S-97 and S-129: the heartbeat table, its monitor, and the election worker.
 
 use std::future::Future;
 use std::pin::Pin;
@@ -395,4 +395,18 @@ scenario!(s_97_two_triggers_at_once_are_one_election, "S-97", [NonAtomicCheckAnd
     sleep(Duration::from_secs(1)).await;
     expect(elector.n_elections() == 1, format!("{} elections of one partition", elector.n_elections()))?;
     expect(worker.n_running() == 1, "the running election is not marked")
+});
+
+// ---- S-129 ----
+
+scenario!(s_129_an_overtaken_frame_leaves_the_newer_time, "S-129", [RefreshOverwritesNewerTime => "a live partition is found silent"], async {
+    let (table, partition) = (Arc::new(Table::default()), Partition::new("t", 0));
+    let (sender, _queue) = triggers(8);
+    let monitor = TimeoutMonitor::new(table.clone(), sender, Timing::default());
+    let overtaken = Instant::now();
+    sleep(Timing::default().silence).await;
+    table.refresh(&partition, Instant::now());
+    table.refresh(&partition, overtaken);
+    monitor.scan(Instant::now()).await;
+    expect(monitor.status().n_queued == 0, "a live partition is found silent")
 });
