@@ -25,6 +25,7 @@ mod code;
 mod comparisons;
 mod conditions;
 mod coverage;
+mod declared_tests;
 mod deprecated;
 mod drops;
 mod edit;
@@ -82,6 +83,9 @@ pub use callers_order::Keys;
 pub use cfg::{CfgExpr, CfgSet};
 pub use conditions::Condition;
 pub use coverage::{Cause, Coverage, Receiver, ReceiverKind, Unparsed};
+pub use declared_tests::{
+    CfgValue, DeclaredModel, DeclaredSearch, DeclaredTest, DeclaredTwin, Unsettled, declared_tests,
+};
 pub use deprecated::*;
 pub use edit::{Edit, EditError};
 pub use elements::KeyComparisons;

@@ -45,7 +45,7 @@ pub(crate) fn path_attr(attrs: &[Attribute]) -> Option<String> {
     attrs.iter().find_map(|attr| path_of(&attr.meta))
 }
 
-fn path_of(meta: &Meta) -> Option<String> {
+pub(crate) fn path_of(meta: &Meta) -> Option<String> {
     match meta {
         Meta::NameValue(pair) if pair.path.is_ident("path") => match &pair.value {
             syn::Expr::Lit(syn::ExprLit {
@@ -67,7 +67,7 @@ pub(crate) fn conditional_paths(attrs: &[Attribute]) -> Vec<(CfgExpr, String)> {
         .collect()
 }
 
-fn conditional_metas(input: ParseStream<'_>) -> syn::Result<(CfgExpr, Vec<Meta>)> {
+pub(crate) fn conditional_metas(input: ParseStream<'_>) -> syn::Result<(CfgExpr, Vec<Meta>)> {
     let predicate = parse_predicate(input)?;
     let _: syn::Token![,] = input.parse()?;
     Ok((

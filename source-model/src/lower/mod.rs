@@ -85,15 +85,18 @@ pub(crate) fn parse_predicate(text: &str) -> Option<CfgExpr> {
 
 /// Returns the line and message of the syntax error, if the text is not a valid Rust file.
 pub(crate) fn syntax_error(text: &str) -> Option<(usize, String)> {
-    let text = without_preamble(text);
-    if let Some(reason) = nesting::too_deep(&text) {
-        return Some((1, reason));
-    }
-    let error = syn::parse_file(&text)
-        .err()
-        .map(|error| (error.span().start().line, error.to_string()));
+    let error = syntax_tree(text).err();
     proc_macro2::extra::invalidate_current_thread_spans();
     error
+}
+
+/// Parses a file without recovery. The error is the line and message of the first syntax error.
+pub(crate) fn syntax_tree(text: &str) -> Result<syn::File, (usize, String)> {
+    let text = without_preamble(text);
+    if let Some(reason) = nesting::too_deep(&text) {
+        return Err((1, reason));
+    }
+    syn::parse_file(&text).map_err(|error| (error.span().start().line, error.to_string()))
 }
 
 fn lower_text(text: &str, macros: FileMacros) -> FileIr {
