@@ -5,10 +5,10 @@ use std::path::Path;
 
 use anyhow::Context;
 use interlock_model_runner::{
-    BuildOptions, Discovery, FoundModel, ModelCommand as Done, ModelKind, ModelReport,
-    ModelWorkspace, ReplayToken, RunEvent, RunOptions, Shard, ShardResults, Suite, SuiteError,
-    SuiteRequest, Verdict, describe_all, discover, matching, merge, replay, run_all, suites,
-    watches_memory,
+    BuildError, BuildOptions, Discovery, FoundModel, ListEvent, ModelCommand as Done, ModelKind,
+    ModelReport, ModelWorkspace, ReplayToken, RunEvent, RunOptions, Shard, ShardResults, Suite,
+    SuiteError, SuiteRequest, Verdict, describe_all, discover, matching, merge, replay, run_all,
+    suites, watches_memory,
 };
 use interlock_reports::{
     Heading, ModelTextStyle, model_github, model_json, model_junit, model_markdown, model_text,
@@ -24,11 +24,19 @@ use crate::exit_code::{Outcome, UsageError};
 use crate::model_failures::Failures;
 use crate::model_overlay;
 use crate::model_progress::{ModelProgress, explain_no_models};
-use crate::output::wants_color;
+use crate::output::{progress, wants_color};
 
 /// The subdirectory of the target directory in which each model's process writes its results as
 /// JSON lines.
 const LINES_FOLDER: &str = "lines";
+
+/// The note on a list of test functions that was read from the source.
+const READ_FROM_SOURCE: &str = "the tests were read from the source: any that a derive macro or an \
+    attribute on a type generates are missing; `--build` asks the test binaries";
+
+/// A way to find the models of suites: by building them, or from their source.
+pub(crate) type FindModels<'a> =
+    &'a mut dyn FnMut(&ModelWorkspace, &[Suite], BuildOptions) -> Result<Discovery, BuildError>;
 
 #[derive(Clone, Copy)]
 enum Format {
@@ -73,7 +81,10 @@ pub(crate) struct Built {
 
 fn list(args: &ModelListArgs) -> anyhow::Result<Outcome> {
     let documents = Documents::of(&args.output)?;
-    let built = build(&args.build)?;
+    let built = match args.builds_all {
+        true => build(&args.build)?,
+        false => read(&args.build)?,
+    };
     let limits = ModelLimitArgs::default();
     let options = options(&built, &limits, None, Shard::WHOLE);
     let runs = describe_all(&built.discovery.models, &options, &mut |_| ());
@@ -91,6 +102,11 @@ fn run_models(args: &ModelRunArgs) -> anyhow::Result<Outcome> {
     };
     let mut built = build(&args.build)?;
     built.discovery.models = chosen(&built.discovery, &args.names)?;
+    for model in &mut built.discovery.models {
+        if args.include_ignored || args.names.iter().any(|name| model.is_called(name)) {
+            model.include_ignored();
+        }
+    }
     if !args.names.is_empty() && !built.discovery.models.is_empty() {
         // The requested models exist, so binaries without models are not an error.
         built.discovery.empty.clear();
@@ -227,13 +243,39 @@ pub(crate) fn usage(error: SuiteError) -> anyhow::Error {
 
 /// Builds the requested suites and discovers their models.
 fn build(args: &ModelBuildArgs) -> anyhow::Result<Built> {
+    find_models(args, &mut discover)
+}
+
+/// Reads the models of the requested suites from their source, and builds only the targets whose
+/// source does not settle them.
+fn read(args: &ModelBuildArgs) -> anyhow::Result<Built> {
+    let mut is_any_read = false;
+    let mut on_event = |event: ListEvent<'_>| match event {
+        ListEvent::Builds { target, reason } => {
+            progress(
+                args.quiet,
+                &format!("building `{target}` to list it: {reason}"),
+            );
+        }
+        _ => is_any_read = true,
+    };
+    let mut built = find_models(args, &mut |workspace, suites, options| {
+        interlock_model_runner::list(workspace, suites, options, &scale(), &mut on_event)
+    })?;
+    if is_any_read && built.kind != ModelKind::Interlock {
+        built.notes.push(READ_FROM_SOURCE.to_owned());
+    }
+    Ok(built)
+}
+
+fn find_models(args: &ModelBuildArgs, find: FindModels<'_>) -> anyhow::Result<Built> {
     let options = BuildOptions {
         locked: args.locked,
         offline: args.offline,
         quiet: args.quiet,
     };
     if args.overlay {
-        return model_overlay::build(args, &explicit(args), options);
+        return model_overlay::build(args, &explicit(args), options, find);
     }
 
     let workspace = ModelWorkspace::load(args.manifest_path.as_deref()).map_err(usage)?;
@@ -244,7 +286,7 @@ fn build(args: &ModelBuildArgs) -> anyhow::Result<Built> {
     };
     let suites = suites(&workspace, &request, &settings.suites).map_err(usage)?;
 
-    let discovery = discover(&workspace, &suites, options)?;
+    let discovery = find(&workspace, &suites, options)?;
     Ok(Built {
         settings: Some(settings),
         ..Built::new(
@@ -308,19 +350,34 @@ fn explicit(args: &ModelBuildArgs) -> Suite {
 
 fn options(built: &Built, limits: &ModelLimitArgs, jobs: Option<u16>, shard: Shard) -> RunOptions {
     let available = || std::thread::available_parallelism().map_or(1, std::num::NonZero::get);
-    let scale = std::env::var("INTERLOCK_SCALE")
-        .ok()
-        .filter(|scale| scale == "full");
     RunOptions {
         budget: limits.budget,
         silence: limits.hang_after,
         memory_bytes: limits.memory,
         jobs: jobs.map_or_else(available, usize::from),
         shard,
-        scale: scale.unwrap_or_else(|| "ci".to_owned()),
+        scale: scale(),
         folder: built.workspace.target.join(LINES_FOLDER),
         root: built.workspace.root.clone(),
     }
+}
+
+/// Returns the size of the searches that the environment asks for.
+fn scale() -> String {
+    let scale = std::env::var("INTERLOCK_SCALE").ok();
+    let full = scale.filter(|scale| scale == "full");
+    full.unwrap_or_else(|| "ci".to_owned())
+}
+
+/// Returns the features that any build of `suite` enables: its own, and those that its test targets
+/// require. They decide which optional dependencies an overlay has to cover.
+pub(crate) fn all_features(args: &ModelBuildArgs, suite: &Suite) -> anyhow::Result<Vec<String>> {
+    let mut features = suite.features.clone();
+    if !suite.tests.is_empty() {
+        let workspace = ModelWorkspace::load(args.manifest_path.as_deref()).map_err(usage)?;
+        features.extend(workspace.required_features(&args.packages, &suite.tests));
+    }
+    Ok(features)
 }
 
 /// Creates a report that has no runs yet.

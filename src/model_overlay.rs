@@ -1,12 +1,12 @@
 //! `model --overlay`: runs the ordinary tests of an unchanged crate as models.
 
 use interlock_model_runner::{
-    BuildOptions, ModelKind, OverlayError, OverlayLibrary, OverlayRequest, Suite, discover, overlay,
+    BuildOptions, ModelKind, OverlayError, OverlayLibrary, OverlayRequest, Suite, overlay,
 };
 
 use crate::args::ModelBuildArgs;
 use crate::exit_code::UsageError;
-use crate::model::{Built, usage};
+use crate::model::{Built, FindModels, all_features, usage};
 use crate::output::print_stderr;
 
 // Defines `MANIFEST` and `FILES`.
@@ -18,12 +18,13 @@ pub(crate) fn build(
     args: &ModelBuildArgs,
     suite: &Suite,
     options: BuildOptions,
+    find: FindModels<'_>,
 ) -> anyhow::Result<Built> {
     let request = OverlayRequest {
         packages: args.packages.clone(),
         tests: args.add_test.clone(),
         also: args.also.clone(),
-        features: suite.features.clone(),
+        features: all_features(args, suite)?,
         keeps_std: args.keep_std,
     };
     let waits = || print_stderr("waiting for another run, which has the overlay's folder");
@@ -50,7 +51,7 @@ pub(crate) fn build(
     }
 
     let suites = created.suites(&suite);
-    let discovery = discover(&created.workspace, &suites, options)?;
+    let discovery = find(&created.workspace, &suites, options)?;
     Built::new(
         created.workspace,
         discovery,

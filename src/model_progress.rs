@@ -86,16 +86,18 @@ impl ModelProgress {
             .map(|twin| format!("+{}", twin.bug))
             .unwrap_or_default();
         let name = format!("{}{bug}", run.name);
-        let shown = run.judgement().map_or_else(
-            || run.verdict.to_string(),
-            |judgement| judgement.to_string(),
-        );
+        let shown = match (run.judgement(), run.set_aside()) {
+            (Some(judgement), _) => judgement.to_string(),
+            (None, Some(reason)) => reason.to_string(),
+            (None, None) => run.verdict.to_string(),
+        };
         self.clear();
-        let (executions, ms) = (run.executions, run.elapsed_ms);
-        progress(
-            self.quiet,
-            &format!("{name}: {shown}, {executions} executions in {ms} ms"),
-        );
+        let counted = match run.counts_executions() {
+            true => format!(", {} executions", run.executions),
+            false => String::new(),
+        };
+        let ms = run.elapsed_ms;
+        progress(self.quiet, &format!("{name}: {shown}{counted} in {ms} ms"));
         self.running.remove(&name);
     }
 

@@ -1,15 +1,20 @@
 //! Discovers models by listing the tests of the test binaries.
 
+use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::process::Command;
 use std::time::Duration;
 
+use cargo_metadata::Package;
+
 use crate::build::{BuildError, BuildOptions, TestBinary, build};
 use crate::child::{self, Limits, Liveness, Termination};
+use crate::features::with_required_features;
+use crate::protocol::Description;
 use crate::suite::{ModelKind, ModelWorkspace, Suite};
 
 /// The suffix of the path of a test that implements the model protocol.
-const MODEL_SUFFIX: &str = "::interlock_model";
+pub(crate) const MODEL_SUFFIX: &str = "::interlock_model";
 /// The environment variable that lists the directories of the code under test. A test built with
 /// replaced dependencies uses the list to find that code in stack traces.
 const SOURCES_VARIABLE: &str = "INTERLOCK_OVERLAY_SOURCES";
@@ -67,9 +72,26 @@ pub struct FoundModel {
     pub(crate) sources: Vec<PathBuf>,
     /// `true` if the checker does not control all of the source under test.
     pub(crate) is_partly_real: bool,
+    /// `true` if the test is marked `#[ignore]`.
+    pub(crate) is_ignored: bool,
+    /// `true` if the test is run even though it is ignored.
+    pub(crate) is_included: bool,
+    /// The model's description, if it was read from the source.
+    pub(crate) declared: Option<Description>,
 }
 
 impl FoundModel {
+    /// Makes the test run even if it is marked `#[ignore]`.
+    pub fn include_ignored(&mut self) {
+        self.is_included = true;
+    }
+
+    /// Returns `true` if `name` is the model's whole name, path or id.
+    #[must_use]
+    pub fn is_called(&self, name: &str) -> bool {
+        self.name == name || self.id.path == name || self.id.to_string() == name
+    }
+
     /// Returns the command that runs only this model, as `cargo test` would.
     pub(crate) fn command(&self) -> Command {
         let path = match self.kind {
@@ -79,6 +101,7 @@ impl FoundModel {
         let mut command = Command::new(&self.executable);
         command
             .args(["--exact", &path, "--nocapture", "--test-threads=1"])
+            .args(self.is_ignored.then_some("--include-ignored"))
             .current_dir(&self.folder);
         command
             .env("CARGO_MANIFEST_DIR", &self.folder)
@@ -121,7 +144,25 @@ pub struct EmptyBinary {
     pub cause: String,
 }
 
-/// Builds the suites and lists their models.
+/// The tests of one test target.
+pub(crate) struct Listed {
+    /// The target's name.
+    pub(crate) binary: String,
+    /// The test binary. The path is empty if the tests were read from the source.
+    pub(crate) executable: PathBuf,
+    /// The tests, or the reason why the binary did not list them.
+    pub(crate) tests: Result<Vec<ListedTest>, String>,
+}
+
+/// One test of a test target.
+pub(crate) struct ListedTest {
+    pub(crate) path: String,
+    pub(crate) is_ignored: bool,
+    /// The description of the test's model, if it was read from the source.
+    pub(crate) description: Option<Description>,
+}
+
+/// Builds the suites, with the features that their test targets require, and lists their models.
 ///
 /// # Errors
 /// A suite cannot be built.
@@ -132,109 +173,136 @@ pub fn discover(
 ) -> Result<Discovery, BuildError> {
     let mut discovery = Discovery::default();
     for suite in suites {
-        for binary in build(workspace, suite, options)? {
-            list_models(&mut discovery, workspace, suite, &binary)?;
+        let package = workspace.package(&suite.package)?;
+        for suite in &with_required_features(package, suite) {
+            for binary in build(workspace, suite, options)? {
+                discovery.add(package, suite, list_binary(package, suite, &binary));
+            }
         }
     }
-    discovery.models.sort_by(|a, b| a.id.cmp(&b.id));
-    discovery.models.dedup_by(|a, b| a.id == b.id);
-    name_models(&mut discovery.models);
-    Ok(discovery)
+    Ok(discovery.sorted_and_named())
 }
 
-fn list_models(
-    discovery: &mut Discovery,
-    workspace: &ModelWorkspace,
-    suite: &Suite,
-    binary: &TestBinary,
-) -> Result<(), BuildError> {
-    discovery.n_binaries += 1;
-    let package = workspace.package(&suite.package)?;
-    let own_folder = || {
-        package
-            .manifest_path
-            .parent()
-            .map(|folder| folder.as_std_path().to_owned())
-            .unwrap_or_default()
-    };
-    let folder = suite
-        .overlaid
-        .as_ref()
-        .map_or_else(own_folder, |from| from.folder.clone());
-
-    let mut command = Command::new(&binary.executable);
-    command
-        .args(["--list", "--format", "terse"])
-        .current_dir(&folder);
-    let ended = child::run(
-        &mut command,
-        None,
-        LIST_LIMITS,
-        Liveness::Lines,
-        &mut |_| (),
-    );
-    let is_listed = matches!(ended.ending, Termination::Ended(status) if status.success());
-    let text = if is_listed {
-        ended.stdout_text()
-    } else {
-        String::new()
-    };
-
-    let paths = listed(&text, suite.kind);
-    let n_tests = text.lines().filter(|line| line.ends_with(": test")).count();
-    if paths.is_empty() && (suite.expects(&binary.name, n_tests) || !is_listed) {
-        let cause = match (&ended.ending, n_tests) {
-            (Termination::Ended(_), 0) if is_listed => "it lists no test".to_owned(),
-            (Termination::Ended(_), n) if is_listed => {
-                format!("none of its {n} tests ends in `{MODEL_SUFFIX}`")
-            }
-            (Termination::Ended(status), _) => format!("it does not list its tests: {status}"),
-            (ending, _) => format!("it does not list its tests: {ending:?}"),
-        };
-        let (package, suite, binary) = (suite.package.clone(), suite.label(), binary.name.clone());
-        discovery.empty.push(EmptyBinary {
-            package,
-            suite,
-            binary,
-            cause,
-        });
-    }
-
-    discovery.models.extend(paths.into_iter().map(|path| {
-        FoundModel {
-            id: ModelId {
+impl Discovery {
+    /// Adds the models among a target's tests, or the reason why it has none.
+    pub(crate) fn add(&mut self, package: &Package, suite: &Suite, listed: Listed) {
+        self.n_binaries += 1;
+        if let Some(cause) = cause_of_emptiness(suite, &listed) {
+            self.empty.push(EmptyBinary {
                 package: suite.package.clone(),
                 suite: suite.label(),
-                binary: binary.name.clone(),
-                path,
-            },
-            name: String::new(),
-            kind: suite.kind,
-            executable: binary.executable.clone(),
-            folder: folder.clone(),
-            package_version: package.version.to_string(),
-            sources: suite
-                .overlaid
-                .as_ref()
-                .map(|from| from.sources.clone())
-                .unwrap_or_default(),
-            is_partly_real: suite
-                .overlaid
-                .as_ref()
-                .is_some_and(|from| from.is_partly_real),
+                binary: listed.binary.clone(),
+                cause,
+            });
         }
-    }));
-    Ok(())
+
+        let overlaid = suite.overlaid.clone().unwrap_or_default();
+        let model = |test: ListedTest| {
+            Some(FoundModel {
+                id: ModelId {
+                    package: suite.package.clone(),
+                    suite: suite.label(),
+                    binary: listed.binary.clone(),
+                    path: model_path(&test.path, suite.kind)?.to_owned(),
+                },
+                name: String::new(),
+                kind: suite.kind,
+                executable: listed.executable.clone(),
+                folder: folder(package, suite),
+                package_version: package.version.to_string(),
+                sources: overlaid.sources.clone(),
+                is_partly_real: overlaid.is_partly_real,
+                is_ignored: test.is_ignored,
+                is_included: false,
+                declared: test.description,
+            })
+        };
+        let tests = listed.tests.unwrap_or_default();
+        self.models.extend(tests.into_iter().filter_map(model));
+    }
+
+    pub(crate) fn sorted_and_named(mut self) -> Discovery {
+        self.models.sort_by(|a, b| a.id.cmp(&b.id));
+        self.models.dedup_by(|a, b| a.id == b.id);
+        name_models(&mut self.models);
+        self
+    }
 }
 
-/// Extracts the models' paths from `path: test` lines.
-fn listed(text: &str, kind: ModelKind) -> Vec<String> {
-    let tests = text.lines().filter_map(|line| line.strip_suffix(": test"));
-    let model = |path: &str| match kind {
-        ModelKind::Interlock => path.strip_suffix(MODEL_SUFFIX).map(str::to_owned),
-        ModelKind::OwnTest | ModelKind::Overlaid => Some(path.to_owned()),
+/// Returns the reason why a target that should contain a model contains none.
+fn cause_of_emptiness(suite: &Suite, listed: &Listed) -> Option<String> {
+    let tests = match &listed.tests {
+        Ok(tests) => tests,
+        Err(ending) => return Some(format!("it does not list its tests: {ending}")),
     };
-    tests.filter_map(model).collect()
+    let is_model = |test: &ListedTest| model_path(&test.path, suite.kind).is_some();
+    match tests.len() {
+        n if tests.iter().any(is_model) || !suite.expects(&listed.binary, n) => None,
+        0 => Some("it lists no test".to_owned()),
+        n => Some(format!("none of its {n} tests ends in `{MODEL_SUFFIX}`")),
+    }
+}
+
+/// Returns the working directory of a suite's tests.
+fn folder(package: &Package, suite: &Suite) -> PathBuf {
+    match (&suite.overlaid, package.manifest_path.parent()) {
+        (Some(from), _) => from.folder.clone(),
+        (None, own) => own.map(PathBuf::from).unwrap_or_default(),
+    }
+}
+
+/// Asks a test binary for its tests.
+pub(crate) fn list_binary(package: &Package, suite: &Suite, binary: &TestBinary) -> Listed {
+    let ask = |filter: Option<&str>| {
+        let mut command = Command::new(&binary.executable);
+        command
+            .args(["--list", "--format", "terse"])
+            .args(filter)
+            .current_dir(folder(package, suite));
+        let ended = child::run(
+            &mut command,
+            None,
+            LIST_LIMITS,
+            Liveness::Lines,
+            &mut |_| (),
+        );
+        match &ended.ending {
+            Termination::Ended(status) if status.success() => Ok(test_paths(&ended.stdout_text())),
+            Termination::Ended(status) => Err(status.to_string()),
+            ending => Err(format!("{ending:?}")),
+        }
+    };
+
+    let tests = ask(None).map(|paths| {
+        // A harness that does not know the option has no ignored tests.
+        let ignored = (!paths.is_empty()).then(|| ask(Some("--ignored")));
+        let ignored = ignored.and_then(Result::ok).unwrap_or_default();
+        let test = |path| ListedTest {
+            is_ignored: ignored.contains(&path),
+            path,
+            description: None,
+        };
+        paths.into_iter().map(test).collect()
+    });
+    Listed {
+        binary: binary.name.clone(),
+        executable: binary.executable.clone(),
+        tests,
+    }
+}
+
+/// Extracts the tests' paths from `path: test` lines.
+fn test_paths(text: &str) -> BTreeSet<String> {
+    let tests = text.lines().filter_map(|line| line.strip_suffix(": test"));
+    tests.map(str::to_owned).collect()
+}
+
+/// Returns the path of the model that a test is, if it is one.
+fn model_path(test: &str, kind: ModelKind) -> Option<&str> {
+    match kind {
+        ModelKind::Interlock => test.strip_suffix(MODEL_SUFFIX),
+        ModelKind::OwnTest | ModelKind::Overlaid => Some(test),
+    }
 }
 
 /// Gives each model its shortest unique name.
@@ -273,9 +341,7 @@ fn possible_names(model: &FoundModel) -> [String; 4] {
 /// it.
 #[must_use]
 pub fn matching<'a>(models: &'a [FoundModel], name: &str) -> Vec<&'a FoundModel> {
-    let exact = |model: &&FoundModel| {
-        model.name == name || model.id.path == name || model.id.to_string() == name
-    };
+    let exact = |model: &&FoundModel| model.is_called(name);
     let found: Vec<&FoundModel> = models.iter().filter(exact).collect();
     if found.is_empty() {
         return models
@@ -308,7 +374,16 @@ mod tests {
             package_version: String::new(),
             sources: Vec::new(),
             is_partly_real: false,
+            is_ignored: false,
+            is_included: false,
+            declared: None,
         }
+    }
+
+    fn listed(text: &str, kind: ModelKind) -> Vec<String> {
+        let tests = test_paths(text);
+        let models = tests.iter().filter_map(|test| model_path(test, kind));
+        models.map(str::to_owned).collect()
     }
 
     #[test]

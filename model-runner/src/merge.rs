@@ -61,6 +61,7 @@ pub fn merge(parts: &[ShardResults]) -> ModelReport {
         runs: joined,
         empty: union(parts.iter().flat_map(|part| part.empty.clone())),
         problems,
+        notes: union(parts.iter().flat_map(|part| part.notes.clone())),
         ..ModelReport::default()
     }
 }
@@ -147,9 +148,11 @@ fn problems_of_files(parts: &[ShardResults]) -> Vec<String> {
 /// and one run for each known bug that a model declares.
 fn expected_runs(parts: &[ShardResults]) -> BTreeSet<Key> {
     let mut expected_runs = BTreeSet::new();
+    // The twins of an ignored model are not run either.
+    let has_twins = |run: &&ModelRun| run.twin.is_none() && run.set_aside().is_none();
     for part in parts {
         expected_runs.extend(part.elsewhere.iter().cloned());
-        for run in part.runs.iter().filter(|run| run.twin.is_none()) {
+        for run in part.runs.iter().filter(has_twins) {
             let twins = run
                 .description
                 .iter()

@@ -2,8 +2,9 @@
 
 use crate::discover::{EmptyBinary, ModelId};
 use crate::model_run::ModelRun;
+use crate::set_aside::SetAside;
 use crate::shard::Shard;
-use crate::verdict::Judgement;
+use crate::verdict::{Judgement, Verdict};
 
 /// The `model` subcommand that produced a report.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -63,7 +64,7 @@ pub struct ModelReport {
 /// The totals of a report.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct ModelCounts {
-    /// The number of models that were run or listed.
+    /// The number of models that were run or listed, without the tests that are set aside.
     pub models: usize,
     /// The number of models that were explored as far as requested.
     pub models_fine: usize,
@@ -85,6 +86,7 @@ impl ModelReport {
         for run in &self.runs {
             counts.executions += run.executions;
             match (&run.twin, run.is_fine()) {
+                (None, _) if run.set_aside().is_some() => {}
                 (None, is_fine) => {
                     counts.models += 1;
                     counts.models_fine += usize::from(is_fine);
@@ -98,10 +100,25 @@ impl ModelReport {
         counts
     }
 
+    /// Returns the number of tests that are set aside for this reason.
+    #[must_use]
+    pub fn n_set_aside(&self, reason: SetAside) -> usize {
+        let runs = self.runs.iter();
+        runs.filter(|run| run.set_aside() == Some(reason)).count()
+    }
+
+    /// Returns `true` if a whole run has tests, and explored none of them. A single shard cannot
+    /// tell.
+    #[must_use]
+    pub fn explored_nothing(&self) -> bool {
+        let is_unexplored = |run: &ModelRun| matches!(run.verdict, Verdict::NothingExplored(_));
+        self.shard.is_whole() && !self.runs.is_empty() && self.runs.iter().all(is_unexplored)
+    }
+
     /// Returns the first exit code that applies. It is 5 if nothing was found to run. It is 1 if a
-    /// model failed or missed a known bug. It is 4 if a search did less than requested or shards
-    /// are missing. Otherwise it is 0. A replay returns 1 if the failure recurred, and 4 if it did
-    /// not.
+    /// model failed or missed a known bug. It is 4 if a search did less than requested, shards are
+    /// missing, or all tests are set aside. Otherwise it is 0. A replay returns 1 if the failure
+    /// recurred, and 4 if it did not.
     #[must_use]
     pub fn exit_code(&self) -> u8 {
         if !self.empty.is_empty() || (self.runs.is_empty() && self.elsewhere.is_empty()) {
@@ -117,7 +134,9 @@ impl ModelReport {
         if self.runs.iter().any(ModelRun::is_failure) {
             return 1;
         }
-        let is_open = !self.problems.is_empty() || self.runs.iter().any(|run| !run.is_fine());
+        let is_open = !self.problems.is_empty()
+            || self.explored_nothing()
+            || self.runs.iter().any(ModelRun::needs_attention);
         if is_open { 4 } else { 0 }
     }
 }
@@ -127,7 +146,6 @@ mod tests {
     use super::*;
     use crate::bound::Bound;
     use crate::protocol::{Description, SearchPlan, Twin};
-    use crate::verdict::Verdict;
 
     fn model(verdict: Verdict) -> ModelRun {
         let search = SearchPlan::Bounded { preemptions: 2 };

@@ -5,12 +5,17 @@ use crate::bound::BoundDone;
 use crate::child::{Ended, Stop, Termination};
 use crate::discover::{FoundModel, ModelId};
 use crate::protocol::{Description, End, Failure, Line, PROTOCOL, SearchPlan, Twin};
+use crate::set_aside::SetAside;
 use crate::shard::Shard;
 use crate::suite::ModelKind;
 use crate::verdict::{Judgement, Verdict};
 
 /// The amount of output, in bytes, above which a run gets a note.
 const MUCH_OUTPUT_BYTES: u64 = 1 << 20;
+
+/// The cause of the verdict of a test that was built for the model checker but ran without it.
+pub(crate) const NOT_OVERLAID: &str =
+    "the checker did not run it: it has to panic, or has a harness of its own";
 
 /// The result of one run of a model, with or without a known bug switched on.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -230,16 +235,24 @@ impl Transcript {
             ModelKind::OwnTest => own_verdict(ended, budget_ms),
         };
 
-        (run.executions, run.prefixes) = match self.end {
+        (run.executions, run.prefixes) = match &self.end {
             Some(end) => {
-                run.notes.extend(end.notes);
+                run.notes.extend(end.notes.iter().cloned());
                 (end.executions, end.prefixes)
             }
-            None => (self.executions, 0),
+            None => (self.executions_so_far(), 0),
         };
         run.failure = self.failure.or_else(|| own_failure(run, ended));
         (run.checked, run.bounds) = (self.checked, self.bounds);
         run.description = self.description.or(run.description.take());
+    }
+
+    /// Returns the number of executions that a process reported before it died. Progress lines come
+    /// only once a second, so a completed bound or a failure may tell of more.
+    fn executions_so_far(&self) -> u64 {
+        let of_bounds = self.bounds.iter().map(|done| done.executions).sum();
+        let of_failure = self.failure.as_ref().map_or(0, |failure| failure.execution);
+        self.executions.max(of_bounds).max(of_failure)
     }
 
     fn verdict(&self, ended: &Ended, shard: Shard) -> Verdict {
@@ -260,6 +273,10 @@ impl Transcript {
             return self.verdict_without_end(ended);
         };
 
+        let has_no_choice = end
+            .notes
+            .iter()
+            .any(|note| SetAside::NoChoice.is_told_by(note));
         match (end.verdict.clone().verdict(), &ended.ending) {
             (Verdict::Failed, _) if self.failure.is_none() => {
                 Verdict::Unknown("it says `failed` without a failure".to_owned())
@@ -274,7 +291,7 @@ impl Transcript {
             // A process that crashes after its last line did not succeed, and its reported verdict
             // cannot be trusted.
             (verdict, Termination::Ended(status))
-                if verdict.claims_completion() && !status.success() =>
+                if (verdict.claims_completion() || has_no_choice) && !status.success() =>
             {
                 Verdict::Crashed(format!("{status}, after it had said `{verdict}`"))
             }
@@ -347,9 +364,7 @@ fn stopped(stop: Stop, bounds: &[BoundDone]) -> Verdict {
 /// pass or failure says nothing about schedules, so it becomes `NothingExplored`.
 fn not_overlaid(verdict: Verdict) -> Verdict {
     match verdict {
-        Verdict::Passed | Verdict::Failed => Verdict::NothingExplored(
-            "the checker did not run it: it has to panic, or has a harness of its own".to_owned(),
-        ),
+        Verdict::Passed | Verdict::Failed => Verdict::NothingExplored(NOT_OVERLAID.to_owned()),
         other => other,
     }
 }
@@ -499,6 +514,35 @@ mod tests {
             said(&[end]).fill(&mut run, &ended(ending), 1000);
             assert_eq!(run.verdict.kind(), expected);
         }
+    }
+
+    #[test]
+    #[cfg(unix)]
+    fn a_test_without_a_choice_is_set_aside_only_if_it_ended_well() {
+        use std::os::unix::process::ExitStatusExt;
+
+        let note = SetAside::NoChoice.note();
+        let end = format!(
+            r#"{{"line":"end","verdict":{{"kind":"nothing-explored"}},"executions":1,"notes":["{note}"]}}"#
+        );
+        for (status, expected) in [(0, Some(SetAside::NoChoice)), (101 << 8, None)] {
+            let mut run = ModelRun {
+                kind: ModelKind::Overlaid,
+                ..ModelRun::default()
+            };
+            let ending = Termination::Ended(std::process::ExitStatus::from_raw(status));
+            said(&[r#"{"line":"model","protocol":1}"#, &end]).fill(&mut run, &ended(ending), 1000);
+            assert_eq!(run.set_aside(), expected);
+        }
+    }
+
+    #[test]
+    fn a_death_before_the_first_progress_line_keeps_its_executions() {
+        let mut run = ModelRun::default();
+        let stopped = ended(Termination::Stopped(Stop::TooManyLines));
+        said(&[r#"{"line":"failure","message":"stuck","execution":7}"#])
+            .fill(&mut run, &stopped, 1000);
+        assert_eq!(run.executions, 7);
     }
 
     #[test]

@@ -25,6 +25,7 @@ pub struct ShardResults {
     pub(crate) runs: Vec<ModelRun>,
     pub(crate) elsewhere: Vec<(ModelId, Option<String>)>,
     pub(crate) empty: Vec<EmptyBinary>,
+    pub(crate) notes: Vec<String>,
     /// `true` if the file has its final `end` line.
     pub(crate) is_whole: bool,
 }
@@ -45,7 +46,10 @@ enum PartLine {
     Twin(Box<RunLine>),
     Elsewhere(Elsewhere),
     Empty(Empty),
-    End {},
+    End {
+        #[serde(default)]
+        notes: Vec<String>,
+    },
     #[serde(other)]
     Unknown,
 }
@@ -163,7 +167,7 @@ impl ShardResults {
                     cause,
                 });
             }
-            PartLine::End {} => self.is_whole = true,
+            PartLine::End { notes } => (self.notes, self.is_whole) = (notes, true),
             PartLine::Unknown => {}
         }
     }

@@ -11,6 +11,7 @@ use crate::child::{self, Limits, Liveness};
 use crate::discover::{FoundModel, ModelId};
 use crate::model_run::{ModelRun, Transcript};
 use crate::protocol::{Line, OUT_VARIABLE, REQUEST_VARIABLE, Request, RequestKind, Twin};
+use crate::set_aside::SetAside;
 use crate::shard::Shard;
 use crate::suite::ModelKind;
 use crate::verdict::Verdict;
@@ -103,18 +104,29 @@ pub fn describe_all(
     options: &RunOptions,
     on_event: &mut dyn FnMut(RunEvent<'_>),
 ) -> Vec<ModelRun> {
-    let speaking = models
+    let is_asked =
+        |model: &FoundModel| model.kind == ModelKind::Interlock && model.declared.is_none();
+    let jobs = models
         .iter()
-        .filter(|model| model.kind == ModelKind::Interlock);
-    let jobs = speaking.map(|model| Job {
-        model,
-        run: ModelRun::of(model, None, Shard::WHOLE),
-        ask: RequestKind::Describe,
-    });
+        .filter(|model| is_asked(model))
+        .map(|model| Job {
+            model,
+            run: ModelRun::of(model, None, Shard::WHOLE),
+            ask: RequestKind::Describe,
+        });
     let mut described = perform(jobs.collect(), options, on_event).into_iter();
-    let each = models.iter().map(|model| match model.kind {
-        ModelKind::Interlock => described.next().unwrap_or_default(),
-        ModelKind::OwnTest | ModelKind::Overlaid => ModelRun::of(model, None, Shard::WHOLE),
+    let each = models.iter().map(|model| {
+        let mut run = match is_asked(model) {
+            true => described.next().unwrap_or_default(),
+            false => ModelRun {
+                description: model.declared.clone(),
+                ..ModelRun::of(model, None, Shard::WHOLE)
+            },
+        };
+        if model.is_ignored && !model.is_included {
+            run.notes.push(SetAside::Ignored.note().to_owned());
+        }
+        run
     });
     each.collect()
 }
@@ -147,11 +159,14 @@ fn run_some(
     let mut result = Runs::default();
     let (mut jobs, mut silent) = (Vec::new(), Vec::new());
 
-    for (model, described) in models.iter().zip(described) {
+    for (model, mut described) in models.iter().zip(described) {
+        if described.set_aside() == Some(SetAside::Ignored) {
+            described.verdict = Verdict::NothingExplored(String::new());
+        }
         let shard = shard_of(&described, options.shard);
         let key = model.id.to_string();
         if described.verdict != Verdict::NotRun {
-            // The model could not even describe itself, so running it would reveal nothing more.
+            // The model is ignored, or could not even describe itself, so it is not run.
             match options.shard.has(&key) {
                 true => silent.push(described),
                 false => result.elsewhere.push((model.id.clone(), None)),

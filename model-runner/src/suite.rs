@@ -275,7 +275,7 @@ pub(crate) fn has_targets(workspace: &ModelWorkspace, suite: &Suite) -> bool {
     suite.tests.iter().all(has_test) && (!suite.lib || has_lib)
 }
 
-fn is_library(kinds: &[TargetKind]) -> bool {
+pub(crate) fn is_library(kinds: &[TargetKind]) -> bool {
     kinds.iter().any(|kind| {
         matches!(
             kind,

@@ -58,7 +58,7 @@ pub fn github(report: &Report, files: &dyn Files) -> String {
 #[must_use]
 pub fn model_github(report: &ModelReport) -> String {
     let mut text = String::new();
-    for run in report.runs.iter().filter(|run| !run.is_fine()) {
+    for run in report.runs.iter().filter(|run| run.needs_attention()) {
         let mut steps = run
             .failure
             .iter()
@@ -83,6 +83,9 @@ pub fn model_github(report: &ModelReport) -> String {
         .iter()
         .chain(report.empty.iter().map(|empty| &empty.cause));
     text.extend(problems.map(|problem| format!("::error title=models::{}\n", data(problem))));
+    if report.explored_nothing() {
+        text += "::error title=models::no test was explored\n";
+    }
     text + &visible_line(&summary(report)) + "\n"
 }
 

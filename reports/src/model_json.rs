@@ -8,7 +8,7 @@
 //! | `elsewhere` | model or twin that is whole in another shard | `package`, `suite`, `binary`, `path`, `twin` (its bug, or null) |
 //! | `empty` | test binary that should hold a model and holds none | `package`, `suite`, `binary`, `cause` |
 //! | `problem` | reason why joined shards are not the whole | `message` |
-//! | `end` | run, last | `models`, `models_fine`, `twins`, `twins_caught`, `executions`, `exit_code`, `notes` |
+//! | `end` | run, last | `models`, `models_fine`, `twins`, `twins_caught`, `executions`, `exit_code`, `notes`, `ignored`, `without_choice` |
 //!
 //! A run has `package`, `suite` (features and cfgs), `binary`, `path`, `name`, `kind` (`interlock`,
 //! `own-test`, `overlaid`), `shard` (that of the model: `[0,1]` if it is not split), `twin` (`bug`,
@@ -20,7 +20,8 @@
 //! (`message`, `execution`, `preemptions`, `delays` if they are counted, `scheduler`, `token`,
 //! `steps`, `steps_total`, `steps_quiet`, `steps_file`, `classes`, `lints`; or null), `replay` (the
 //! full replay token, or null) and `notes`. For a long execution, `steps` holds the 2,000 most
-//! relevant steps and `steps_file` has all of them.
+//! relevant steps and `steps_file` has all of them. A test that does not count among `models` also
+//! has `set_aside` (`ignored` or `no-choice`).
 //!
 //! Within a schema version, fields and reasons are only added. A reader must ignore those that it
 //! does not know.
@@ -29,7 +30,7 @@ use crate::visible::json_text;
 
 use interlock_model_runner::{
     Bound, BoundDone, Description, Failure, FailureStep, HolderAt, LintConcerned, ModelId,
-    ModelKind, ModelReport, ModelRun, SearchPlan, Twin, Verdict,
+    ModelKind, ModelReport, ModelRun, SearchPlan, SetAside, Twin, Verdict,
 };
 use serde::Serialize;
 
@@ -107,6 +108,8 @@ struct RunLine<'a> {
     failure: Option<FailureObject<'a>>,
     replay: Option<String>,
     notes: &'a [String],
+    #[serde(skip_serializing_if = "Option::is_none")]
+    set_aside: Option<&'static str>,
 }
 
 #[derive(Serialize)]
@@ -233,6 +236,8 @@ struct EndLine<'a> {
     executions: u64,
     exit_code: u8,
     notes: &'a [String],
+    ignored: usize,
+    without_choice: usize,
 }
 
 /// Renders model results as JSON lines.
@@ -313,6 +318,8 @@ fn end_line(report: &ModelReport) -> EndLine<'_> {
         executions: counts.executions,
         exit_code: report.exit_code(),
         notes: &report.notes,
+        ignored: report.n_set_aside(SetAside::Ignored),
+        without_choice: report.n_set_aside(SetAside::NoChoice),
     }
 }
 
@@ -358,6 +365,7 @@ fn run_line(run: &ModelRun) -> RunLine<'_> {
         failure: run.failure.as_ref().map(failure_object),
         replay: run.replay_token(),
         notes: &run.notes,
+        set_aside: run.set_aside().map(SetAside::word),
     }
 }
 

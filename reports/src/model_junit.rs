@@ -10,7 +10,8 @@ use crate::visible::visible;
 #[must_use]
 pub fn model_junit(report: &ModelReport) -> String {
     let groups: Vec<&[ModelRun]> = report.runs.chunk_by(|a, b| a.id == b.id).collect();
-    let n_broken = report.empty.len() + report.problems.len();
+    let broken = coverage_errors(report);
+    let n_broken = broken.len();
     let (failures, errors) = (
         count(&report.runs, CaseOutcome::Failure),
         count(&report.runs, CaseOutcome::Error) + n_broken,
@@ -25,7 +26,7 @@ pub fn model_junit(report: &ModelReport) -> String {
     for runs in groups {
         push_suite(&mut text, runs);
     }
-    push_coverage_errors(&mut text, report);
+    push_coverage_errors(&mut text, broken);
     text.push_str("</testsuites>\n");
     text
 }
@@ -44,6 +45,7 @@ enum CaseOutcome {
 fn case_outcome(run: &ModelRun) -> CaseOutcome {
     match (run.is_failure(), run.is_fine()) {
         (true, _) => CaseOutcome::Failure,
+        _ if run.set_aside().is_some() => CaseOutcome::Skipped,
         (false, false) => CaseOutcome::Error,
         (false, true) if run.verdict == interlock_model_runner::Verdict::NotRun => {
             CaseOutcome::Skipped
@@ -103,6 +105,11 @@ fn push_case(text: &mut String, run: &ModelRun) {
                 "      <error message=\"{message}\" type=\"{kind}\">{body}</error>\n"
             ));
         }
+        CaseOutcome::Skipped if run.set_aside().is_some() => {
+            text.push_str(&format!(
+                "      <skipped message=\"{message}\">{body}</skipped>\n"
+            ));
+        }
         CaseOutcome::Skipped => text.push_str("      <skipped message=\"listed only\"/>\n"),
     }
 
@@ -140,9 +147,10 @@ pub(crate) fn details(run: &ModelRun) -> String {
     lines.join("\n")
 }
 
-/// Appends an error for each test binary that has no model, and for each missing shard of a split
-/// run. The report would otherwise look successful.
-fn push_coverage_errors(text: &mut String, report: &ModelReport) {
+/// Returns the name, type and message of an error for each test binary that has no model, for each
+/// missing shard of a split run, and for a run that explored no test. The report would otherwise
+/// look successful.
+fn coverage_errors(report: &ModelReport) -> Vec<(String, String, String)> {
     let empty = report.empty.iter().map(|empty| {
         (
             format!("{}::{}", empty.package, empty.binary),
@@ -157,7 +165,17 @@ fn push_coverage_errors(text: &mut String, report: &ModelReport) {
             what.clone(),
         )
     });
-    let broken: Vec<_> = empty.chain(problems).collect();
+    let unexplored = report.explored_nothing().then(|| {
+        (
+            "all tests".to_owned(),
+            "nothing explored".to_owned(),
+            "no test was explored".to_owned(),
+        )
+    });
+    empty.chain(problems).chain(unexplored).collect()
+}
+
+fn push_coverage_errors(text: &mut String, broken: Vec<(String, String, String)>) {
     if broken.is_empty() {
         return;
     }

@@ -34,14 +34,15 @@ pub fn model_markdown(report: &ModelReport, heading: Heading<'_>) -> String {
         push_row(&mut text, run);
     }
 
-    for run in report
-        .runs
-        .iter()
-        .filter(|run| !run.is_fine() || run.failure.is_some())
-    {
+    for run in report.runs.iter().filter(|run| has_details(run)) {
         push_details(&mut text, run);
     }
     text
+}
+
+fn has_details(run: &ModelRun) -> bool {
+    let is_qualified = run.set_aside().is_some() && !remarks(run).is_empty();
+    run.needs_attention() || run.failure.is_some() || is_qualified
 }
 
 /// Appends what the run missed: test binaries without a model, and missing shards. These come
@@ -76,10 +77,10 @@ fn push_row(text: &mut String, run: &ModelRun) {
     };
 
     let (verdict, time) = (cell(&shown(run)), seconds(run.elapsed_ms));
-    let verdict = if run.is_fine() {
-        verdict
-    } else {
+    let verdict = if run.needs_attention() {
         format!("**{verdict}**")
+    } else {
+        verdict
     };
     text.push_str(&format!(
         "| {name} | {asked} | {verdict} | {executions} | {time} |\n"

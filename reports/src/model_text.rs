@@ -158,6 +158,7 @@ fn listing(report: &ModelReport) -> String {
             .map(|twin| twin.bug.clone())
             .collect();
         let question = match &run.verdict {
+            Verdict::NotRun if run.set_aside().is_some() => shown(run),
             Verdict::NotRun => description
                 .question
                 .split_whitespace()

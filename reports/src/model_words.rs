@@ -2,7 +2,8 @@
 //! step table.
 
 use interlock_model_runner::{
-    Bound, Failure, LintConcerned, ModelCommand, ModelReport, ModelRun, SearchPlan, StepRow, Twin,
+    Bound, Failure, LintConcerned, ModelCommand, ModelReport, ModelRun, SearchPlan, SetAside,
+    StepRow, Twin,
 };
 
 use crate::coverage_text::{counted, counted_as};
@@ -33,9 +34,10 @@ pub(crate) fn twin_expectation(twin: &Twin, search: &SearchPlan) -> String {
 /// Returns the result of a run as text. For a model, this is its verdict. For a rerun with a known
 /// bug put back, it says if the bug was caught.
 pub(crate) fn shown(run: &ModelRun) -> String {
-    match run.judgement() {
-        Some(judgement) => judgement.to_string(),
-        None => run.verdict.to_string(),
+    match (run.judgement(), run.set_aside()) {
+        (Some(judgement), _) => judgement.to_string(),
+        (None, Some(reason)) => reason.to_string(),
+        (None, None) => run.verdict.to_string(),
     }
 }
 
@@ -99,7 +101,9 @@ pub(crate) fn remarks(run: &ModelRun) -> Vec<String> {
             failure.map(|m| format!(": {m}")).unwrap_or_default()
         ));
     }
-    remarks.extend(run.notes.iter().cloned());
+    // The verdict of a test that is set aside already gives the reason.
+    let is_news = |note: &&String| run.set_aside().is_none_or(|reason| *note != reason.note());
+    remarks.extend(run.notes.iter().filter(is_news).cloned());
     remarks
 }
 
@@ -239,16 +243,23 @@ pub(crate) fn summary(report: &ModelReport) -> String {
         let twins: usize = report
             .runs
             .iter()
+            .filter(|run| run.set_aside().is_none())
             .filter_map(|run| run.description.as_ref())
             .map(|d| d.twins.len())
             .sum();
-        return format!("{models}, {}", counted(twins, "twin"));
+        let mut parts = vec![format!("{models}, {}", counted(twins, "twin"))];
+        parts.extend(set_aside(report));
+        return parts.join("; ");
     }
 
     let mut parts = match counts.models_fine == counts.models {
+        _ if counts.models == 0 && report.explored_nothing() => Vec::new(),
         true => vec![format!("{models} as asked")],
         false => vec![format!("{models}, {} as asked", counts.models_fine)],
     };
+    if report.explored_nothing() {
+        parts.insert(0, "no test was explored".to_owned());
+    }
     if counts.twins > 0 {
         parts.push(format!(
             "{}, {} caught",
@@ -256,11 +267,8 @@ pub(crate) fn summary(report: &ModelReport) -> String {
             counts.twins_caught
         ));
     }
-    parts.push(format!(
-        "{} execution{}",
-        counts.executions,
-        if counts.executions == 1 { "" } else { "s" }
-    ));
+    parts.extend(set_aside(report));
+    parts.push(executions(report));
     if !report.empty.is_empty() {
         parts.push(format!(
             "{} without models",
@@ -272,4 +280,28 @@ pub(crate) fn summary(report: &ModelReport) -> String {
     }
 
     parts.join("; ")
+}
+
+/// Returns the numbers of tests that do not count as models, for each reason that occurs.
+fn set_aside(report: &ModelReport) -> impl Iterator<Item = String> {
+    let reasons = [
+        (SetAside::NoChoice, "without a choice"),
+        (SetAside::Ignored, "ignored"),
+    ];
+    reasons.into_iter().filter_map(|(reason, words)| {
+        let n_tests = report.n_set_aside(reason);
+        (n_tests > 0).then(|| format!("{} {words}", counted(n_tests, "test")))
+    })
+}
+
+/// Returns the total of executions. Tests of other libraries do not report theirs.
+fn executions(report: &ModelReport) -> String {
+    let total = report.counts().executions;
+    let known = format!("{total} execution{}", if total == 1 { "" } else { "s" });
+    let is_uncounted = |run: &&ModelRun| !run.counts_executions() && run.set_aside().is_none();
+    match report.runs.iter().filter(is_uncounted).count() {
+        0 => known,
+        _ if total == 0 => "executions not counted".to_owned(),
+        n_tests => format!("{known}, and those of {}", counted(n_tests, "own test")),
+    }
 }

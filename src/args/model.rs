@@ -16,7 +16,7 @@ pub(crate) struct ModelArgs {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum ModelCommand {
-    /// Build the models, and print each one's question and search strategy
+    /// Print each model's question and search strategy, from its source where possible
     List(ModelListArgs),
     /// Run models and their twins, each in its own process, or merge the shards of such a run
     Run(ModelRunArgs),
@@ -167,6 +167,9 @@ impl Default for ModelLimitArgs {
 
 #[derive(Args, Debug)]
 pub(crate) struct ModelListArgs {
+    /// Build every test target and ask it for its models, instead of reading its source
+    #[arg(long = "build")]
+    pub(crate) builds_all: bool,
     #[command(flatten)]
     pub(crate) build: ModelBuildArgs,
     #[command(flatten)]
@@ -181,6 +184,9 @@ pub(crate) struct ModelRunArgs {
     /// Run all models (the default if no name is given)
     #[arg(long, conflicts_with = "names")]
     pub(crate) all: bool,
+    /// Also run the tests marked `#[ignore]`; one that is named in full always runs
+    #[arg(long, conflicts_with = "merge")]
+    pub(crate) include_ignored: bool,
     /// Run only shard I of N, counted from 0
     #[arg(long, value_name = "I/N")]
     pub(crate) shard: Option<Shard>,

@@ -6,4 +6,6 @@ mod audits;
 mod model;
 mod model_command;
 mod model_failures;
+mod model_list;
+mod model_set_aside;
 mod overlay;

@@ -256,6 +256,23 @@ fn exit_codes_tell_failures_from_open_questions() {
 }
 
 #[test]
+fn named_test_targets_get_the_features_that_each_requires() {
+    let targets = ["--test", "faults", "--test", "whole"];
+    let names = ["completes", "cannot_be_split", "--message-format", "json"];
+    let both = run(&[targets, names].concat());
+    assert_eq!(both.code, 0, "{}{}", both.out, both.err);
+    let lines = lines(&both.out);
+    assert_eq!(line_of(&lines, "completes", None)["suite"], "model-shuttle");
+    assert_eq!(
+        line_of(&lines, "cannot_be_split", None)["suite"],
+        "model-loom"
+    );
+
+    let replay = model(&[["replay", "fails=b1.FAILS", "--test", "faults"], FIXTURE].concat());
+    assert_eq!(replay.code, 1, "{}{}", replay.out, replay.err);
+}
+
+#[test]
 fn a_failure_is_printed_as_a_table_and_replayed_by_its_token() {
     let first = run(&["fails"]);
     for part in [
@@ -320,7 +337,7 @@ fn tests_of_other_libraries_are_run_in_their_own_cfg_and_never_called_complete()
     says("passes ", "passed (its own bound, not known to us)");
     says("fails ", "failed");
     says("aborts ", "crashed");
-    says("is_ignored ", "nothing explored");
+    says("is_ignored ", " ignored ");
     if cfg!(target_os = "linux") {
         says("waits_for_ever ", "hung");
     }

@@ -1,0 +1,106 @@
+//! The `cfg` options of a suite whose values are known without building it.
+
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+
+use cargo_metadata::{Package, Target};
+use interlock_source::{CfgExpr, CfgSet};
+
+use crate::features;
+use crate::suite::{ModelWorkspace, Suite};
+
+/// The options that describe the platform, which is this one, since the tests run here.
+const PLATFORM: [&str; 7] = [
+    "unix",
+    "windows",
+    "target_arch",
+    "target_endian",
+    "target_family",
+    "target_os",
+    "target_pointer_width",
+];
+/// The options that only other tools set.
+const OF_OTHER_TOOLS: [&str; 4] = ["clippy", "doc", "doctest", "miri"];
+/// The prefixes of the remaining options that the compiler derives from its settings.
+const OF_COMPILER: [&str; 6] = [
+    "debug_assertions",
+    "overflow_checks",
+    "panic",
+    "proc_macro",
+    "sanitize",
+    "target_",
+];
+
+/// The settings that decide a suite's `cfg` options.
+pub(crate) struct KnownCfg {
+    /// The options that are certainly set.
+    set: CfgSet,
+    /// `true` if a dependency of the package depends on the package, and may enable its features.
+    has_dependents: bool,
+    has_build_script: bool,
+    /// The compiler flags of the environment and cargo's configuration files, as plain text.
+    flags: String,
+}
+
+impl KnownCfg {
+    pub(crate) fn of(workspace: &ModelWorkspace, package: &Package, suite: &Suite) -> KnownCfg {
+        let mut set = CfgSet::host().with_flag("test");
+        for feature in features::enabled(package, suite) {
+            set = set.with_feature(&feature);
+        }
+        for cfg in &suite.cfgs {
+            set = set.with_flag(cfg);
+        }
+
+        KnownCfg {
+            set,
+            has_dependents: has_dependents(workspace, package),
+            has_build_script: package.targets.iter().any(Target::is_custom_build),
+            flags: flags(&workspace.root),
+        }
+    }
+
+    /// Returns the value of a single option, or `None` if only a build can tell.
+    pub(crate) fn value(&self, option: &CfgExpr) -> Option<bool> {
+        let (CfgExpr::Flag(name) | CfgExpr::KeyValue(name, _)) = option else {
+            return None;
+        };
+        let is_set = self.set.matches(option);
+        let is_known = match name.as_str() {
+            name if PLATFORM.contains(&name) || OF_OTHER_TOOLS.contains(&name) => true,
+            name if OF_COMPILER.iter().any(|prefix| name.starts_with(prefix)) => false,
+            _ if is_set => true,
+            "feature" => !self.has_dependents && !self.flags.contains("feature=\""),
+            name => !self.has_build_script && !self.flags.contains(name),
+        };
+        is_known.then_some(is_set)
+    }
+}
+
+fn has_dependents(workspace: &ModelWorkspace, package: &Package) -> bool {
+    let built: BTreeSet<PathBuf> = workspace.source_folders(&package.name);
+    let is_built = |other: &&Package| {
+        let folder = other.manifest_path.parent();
+        folder.is_some_and(|folder| built.contains(folder.as_std_path()))
+    };
+    let others = workspace.packages.iter().filter(is_built);
+    others
+        .flat_map(|other| &other.dependencies)
+        .any(|dependency| dependency.name == *package.name && dependency.path.is_some())
+}
+
+/// Returns all text from which cargo may take compiler flags when it runs in `root`.
+fn flags(root: &Path) -> String {
+    let variables = std::env::vars_os()
+        .filter(|(name, _)| name.to_string_lossy().ends_with("RUSTFLAGS"))
+        .map(|(_, value)| value.to_string_lossy().into_owned());
+
+    let home = std::env::var_os("CARGO_HOME").map(PathBuf::from);
+    let home = home.or_else(|| Some(std::env::home_dir()?.join(".cargo")));
+    let folders = root.ancestors().map(|above| above.join(".cargo"));
+    let files = folders
+        .chain(home)
+        .flat_map(|folder| ["config", "config.toml"].map(|name| folder.join(name)))
+        .filter_map(|file| std::fs::read_to_string(file).ok());
+    variables.chain(files).collect::<Vec<_>>().join("\n")
+}
