@@ -17,6 +17,7 @@ const PUBLISHED: &[(&str, u64, &str)] = &[
     ("held-at-1.json", 1, "01ff21fb04632173ebc55801f3d58a75"),
     ("hang-1.json", 1, "bd03249d179b72cd5e039cf1629a89a6"),
     ("model-1.json", 1, "8a764f19d5416a636f498605584ec599"),
+    ("model-1.json", 2, "5314d2b3d23971ae7a2f5c2b8992ed43"),
 ];
 
 pub(super) const SOURCE: &str = "
