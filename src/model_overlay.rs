@@ -7,13 +7,12 @@ use std::time::Duration;
 use anyhow::Context;
 use interlock_model_runner::{
     BuildOptions, InstrumentError, Instrumentation, ModelKind, Overlay, OverlayError,
-    OverlayLibrary, OverlayRequest, Suite, can_instrument, discover, instrument, overlay,
-    run_as_compiler,
+    OverlayLibrary, OverlayRequest, Suite, can_instrument, instrument, overlay, run_as_compiler,
 };
 
 use crate::args::{ModelBuildArgs, OverlaySearchArgs};
 use crate::exit_code::UsageError;
-use crate::model::{Built, usage};
+use crate::model::{Built, FindModels, all_features, usage};
 use crate::output::print_stderr;
 
 // Defines `MANIFEST` and `FILES`.
@@ -47,12 +46,13 @@ pub(crate) fn build(
     args: &ModelBuildArgs,
     suite: &Suite,
     options: BuildOptions,
+    find: FindModels<'_>,
 ) -> anyhow::Result<Built> {
     let request = OverlayRequest {
         packages: args.packages.clone(),
         tests: args.add_test.clone(),
         also: args.also.clone(),
-        features: suite.features.clone(),
+        features: all_features(args, suite)?,
         keeps_std: args.keep_std,
     };
     let created = create(args, &request, options)?;
@@ -64,7 +64,7 @@ pub(crate) fn build(
     }
 
     let suites = created.suites(&suite);
-    let discovery = discover(&created.workspace, &suites, options)?;
+    let discovery = find(&created.workspace, &suites, options)?;
     Built::new(
         created.workspace,
         discovery,

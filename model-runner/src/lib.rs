@@ -12,7 +12,10 @@ mod child;
 mod concern;
 mod deprecated;
 mod discover;
+mod features;
 mod instrument;
+mod known_cfg;
+mod listing;
 mod merge;
 mod model_report;
 mod model_run;
@@ -22,7 +25,9 @@ mod process;
 mod protocol;
 mod replay_token;
 mod run;
+mod set_aside;
 mod shard;
+mod source_digest;
 mod steps;
 mod suite;
 mod test_run;
@@ -36,6 +41,7 @@ pub use discover::{Discovery, EmptyBinary, FoundModel, ModelId, discover, matchi
 pub use instrument::{
     InstrumentError, Instrumentation, can_instrument, instrument, run_as_compiler,
 };
+pub use listing::{ListEvent, list};
 pub use merge::merge;
 pub use model_report::{ModelCommand, ModelCounts, ModelReport};
 pub use model_run::ModelRun;
@@ -46,6 +52,7 @@ pub use protocol::{
 };
 pub use replay_token::ReplayToken;
 pub use run::{RunEvent, RunOptions, Runs, describe_all, replay, run_all, run_without_twins};
+pub use set_aside::SetAside;
 pub use shard::Shard;
 pub use steps::StepRow;
 pub use suite::{ModelKind, ModelWorkspace, Suite, SuiteError, SuiteRequest, suites};
