@@ -94,6 +94,7 @@ impl Turn {
 /// The original of a function that a hook replaces.
 pub(crate) struct Original {
     name: &'static CStr,
+    version: Option<&'static CStr>,
     address: AtomicUsize,
 }
 
@@ -101,7 +102,16 @@ impl Original {
     pub(crate) const fn new(name: &'static CStr) -> Original {
         Original {
             name,
+            version: None,
             address: AtomicUsize::new(0),
+        }
+    }
+
+    /// Names a function of condition variables, of which the C library also keeps an older version.
+    pub(crate) const fn of_condition(name: &'static CStr) -> Original {
+        Original {
+            version: Some(c"GLIBC_2.3.2"),
+            ..Original::new(name)
         }
     }
 
@@ -113,7 +123,14 @@ impl Original {
         let mut address = self.address.load(Ordering::Acquire);
         if address == 0 {
             // SAFETY: the name ends in a null byte.
-            address = unsafe { libc::dlsym(libc::RTLD_NEXT, self.name.as_ptr()) } as usize;
+            address = unsafe {
+                match self.version {
+                    Some(version) => {
+                        libc::dlvsym(libc::RTLD_NEXT, self.name.as_ptr(), version.as_ptr())
+                    }
+                    None => libc::dlsym(libc::RTLD_NEXT, self.name.as_ptr()),
+                }
+            } as usize;
             assert!(address != 0, "no library defines {:?}", self.name);
             self.address.store(address, Ordering::Release);
         }

@@ -20,7 +20,10 @@ impl Execution {
             .map(|value| value as usize)
             .filter(|value| options.contains(value));
         self.shared.outcome.n_applied += usize::from(given.is_some());
-        let picked = given.unwrap_or_else(|| self.sampler.pick(kind, options, default));
+        let picked = match given {
+            None if !self.is_long() => self.sampler.pick(kind, options, default),
+            _ => given.unwrap_or(default),
+        };
 
         let is_systematic = self.shared.plan.strategy == Strategy::Systematic;
         if is_systematic && options.iter().any(|option| *option >= u64::BITS as usize) {

@@ -150,7 +150,7 @@ impl Execution {
         self.shared.outcome.seen.add(seen);
     }
 
-    fn has_seen(&self, seen: Seen) -> bool {
+    pub(crate) fn has_seen(&self, seen: Seen) -> bool {
         self.shared.outcome.seen.has(seen)
     }
 

@@ -9,6 +9,9 @@ use crate::shared::{Choice, EventKind, Seen, Stop, THREADS_MAX};
 /// steps.
 const CHOICES_MAX: u64 = 200_000;
 const STEPS_MAX: u64 = 10_000_000;
+/// The number of choices after which the default becomes a random walk. Any fixed order can starve a
+/// thread that waits for an unfair lock, which would look like a livelock.
+const LONG_CHOICES: u64 = 10_000;
 /// The number of steps after which a thread must give way to the others.
 const STREAK_MAX: u32 = 1_000;
 /// The same, if no value changes during these steps.
@@ -164,6 +167,10 @@ impl Execution {
         matches!(self.threads[thread].state, State::Runnable)
     }
 
+    pub(super) fn is_long(&self) -> bool {
+        self.shared.outcome.n_choices > LONG_CHOICES
+    }
+
     /// Returns the thread that runs next. Ends the process if there is none.
     pub(super) fn pick(&mut self, me: usize, pause: Pause) -> usize {
         self.threads[me].is_eager = false;
@@ -246,6 +253,13 @@ impl Execution {
             last
         } else {
             next.unwrap_or(options[0])
+        };
+        let walk = mix(self.shared.plan.seed, self.shared.outcome.n_choices) as usize;
+        let walks = self.is_long() && walk.is_multiple_of(8);
+        let default = if walks {
+            options[walk / 8 % options.len()]
+        } else {
+            default
         };
         let is_costly = goes_on || yielding.is_some();
         let picked = self.decide(Choice::Run, last, options, default, is_costly);

@@ -3,6 +3,7 @@
 mod atomics;
 mod c_library;
 mod calls;
+mod pthread_locks;
 mod system_calls;
 mod threads;
 mod traps;

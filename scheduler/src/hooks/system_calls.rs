@@ -94,6 +94,23 @@ unsafe fn at(clock: c_int, time: usize) -> Option<u64> {
     Some(unsafe { nanoseconds(time) }?.saturating_sub(start_ns(clock)))
 }
 
+/// Returns the deadline of an absolute timeout whose clock is not stated. The clocks are decades
+/// apart.
+pub(super) unsafe fn deadline_on_either_clock(time: usize) -> Option<u64> {
+    // SAFETY: the caller passes null or a valid pointer.
+    unsafe {
+        let is_real_time = nanoseconds(time)? > start_ns(libc::CLOCK_REALTIME) / 2;
+        at(
+            if is_real_time {
+                libc::CLOCK_REALTIME
+            } else {
+                libc::CLOCK_MONOTONIC
+            },
+            time,
+        )
+    }
+}
+
 fn after_ms(timeout_ms: c_int) -> Option<u64> {
     Some(now_ns() + u64::try_from(timeout_ms).ok()? * 1_000_000)
 }
@@ -265,10 +282,9 @@ unsafe fn poll(start: *mut pollfd, length: usize, deadline_ns: Option<u64>) -> i
 /// Blocks until reading the descriptor would not. Returns `false` if a socket's timeout has passed.
 fn wait_for_input(descriptor: c_int) -> bool {
     let mut request = [kernel::readable(descriptor)];
-    // SAFETY: `F_GETFL` takes no pointer. It fails for a bad descriptor, which sets every bit.
-    if kernel::poll(&mut request, 0) != 0
-        || unsafe { libc::fcntl(descriptor, libc::F_GETFL) } & libc::O_NONBLOCK != 0
-    {
+    // SAFETY: `F_GETFL` takes no pointer.
+    let flags = || unsafe { libc::fcntl(descriptor, libc::F_GETFL) };
+    if kernel::poll(&mut request, 0) != 0 || flags() & libc::O_NONBLOCK != 0 {
         return true;
     }
     let mut timeout = libc::timeval {
