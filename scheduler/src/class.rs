@@ -210,7 +210,9 @@ impl Name {
 
     fn general_role(&self) -> Role {
         match (self.parent(), self.function()) {
-            ("atomic", "atomic_max" | "atomic_min" | "atomic_umax" | "atomic_umin") => Role::Atomic,
+            (_, "fetch_max" | "fetch_min") if self.path.starts_with("core::sync::atomic") => {
+                Role::Atomic
+            }
             ("RandomState", "new") => Role::SeedsHasher,
             ("Command", "new") if self.path.starts_with("std::") => Role::StartsProcess,
             ("random", "gen_index") => Role::Draws,

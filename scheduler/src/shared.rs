@@ -3,7 +3,7 @@
 
 /// The number of decisions that one execution can be given, and can report.
 pub(crate) const DECISIONS_MAX: usize = 1 << 19;
-/// The number of events that are kept, counted from the end of an execution.
+/// The number of events that can be recorded.
 pub(crate) const EVENTS_MAX: usize = 1 << 13;
 /// The number of stack frames that an event keeps, counted from the innermost.
 pub(crate) const FRAMES_MAX: usize = 160;
@@ -19,7 +19,10 @@ pub(crate) struct Shared {
     /// The decisions to make instead of the default ones, sorted by key.
     pub(crate) given: [Deviation; DECISIONS_MAX],
     pub(crate) decisions: [Decision; DECISIONS_MAX],
-    /// A ring of the last events.
+    /// The number of events so far, in all and of each thread and task.
+    pub(crate) tally: Tally,
+    /// The final tally of the execution that is being repeated.
+    pub(crate) totals: Tally,
     pub(crate) events: [Event; EVENTS_MAX],
     /// The names of the threads, padded with null bytes.
     pub(crate) names: [[u8; 16]; THREADS_MAX],
@@ -39,8 +42,33 @@ pub(crate) struct Plan {
     /// The expected number of choices between threads.
     pub(crate) n_choices: u64,
     pub(crate) n_given: usize,
-    /// The step from which on events are recorded.
-    pub(crate) records_from: u64,
+    pub(crate) recording: Recording,
+}
+
+/// The treatment of events. A stack trace is slow, so only the last events are recorded, and an
+/// execution must be counted first.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[repr(u8)]
+pub(crate) enum Recording {
+    #[default]
+    Off,
+    Counts,
+    Records,
+}
+
+/// The numbers of an execution's events.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Tally {
+    pub(crate) all: usize,
+    /// The events of each thread, followed by those of each task.
+    pub(crate) each: [usize; 2 * THREADS_MAX],
+}
+
+impl Tally {
+    pub(crate) const ZERO: Tally = Tally {
+        all: 0,
+        each: [0; 2 * THREADS_MAX],
+    };
 }
 
 /// The source of an execution's decisions.
@@ -124,8 +152,6 @@ pub(crate) enum Stop {
 pub(crate) struct Seen(u32);
 
 impl Seen {
-    /// The test's code ran.
-    pub(crate) const TEST: Seen = Seen(1);
     /// The test read the clock, or a timer was pending while a thread ran.
     pub(crate) const TIME: Seen = Seen(1 << 1);
     pub(crate) const RANDOM: Seen = Seen(1 << 2);
@@ -148,6 +174,8 @@ impl Seen {
     pub(crate) const PRUNED: Seen = Seen(1 << 12);
     /// Time was sped up during a long computation, and a timer fired.
     pub(crate) const HURRIED: Seen = Seen(1 << 13);
+    /// The code under test ran on a thread other than the test's.
+    pub(crate) const THREADS: Seen = Seen(1);
 
     pub(crate) fn add(&mut self, other: Seen) {
         self.0 |= other.0;

@@ -8,4 +8,5 @@ mod model_command;
 mod model_failures;
 mod model_list;
 mod model_set_aside;
+#[cfg(all(target_arch = "x86_64", target_os = "linux", target_env = "gnu"))]
 mod overlay;

@@ -12,8 +12,8 @@ fn scratch() -> PathBuf {
     Path::new(env!("CARGO_TARGET_TMPDIR")).join("overlay")
 }
 
-/// Runs the fixture's tests. Cargo may access the registry, because the overlay's replacement
-/// crates, unlike the fixture's own dependencies, are in none of our lock files.
+/// Runs the fixture's tests. Cargo may access the registry for the dependencies of the fixture and
+/// of the scheduler.
 fn run(arguments: &[&str]) -> (i32, String, String) {
     let of_the_fixture = [
         "run",
@@ -31,9 +31,7 @@ fn command_with(arguments: &[&str]) -> (i32, String, String) {
         .args(arguments)
         .current_dir(env!("CARGO_MANIFEST_DIR"))
         .env("NO_COLOR", "1")
-        // Two hundred packages are built for a few thousand executions, so optimising would cost
-        // more than it saves.
-        .env("RUSTFLAGS", "-Copt-level=0")
+        .env("INTERLOCK_SCHEDULER_DIR", scratch().join("scheduler"))
         .env("CARGO_TARGET_DIR", scratch())
         .output()
         .unwrap();
@@ -49,21 +47,26 @@ fn command_with(arguments: &[&str]) -> (i32, String, String) {
 fn lines() -> &'static [Value] {
     static LINES: OnceLock<Vec<Value>> = OnceLock::new();
     LINES.get_or_init(|| {
-        let (code, out, err) = run(&[
-            "--package",
-            "stock",
-            "--package",
-            "names",
-            "--also",
-            "parking",
-            "--message-format",
-            "json",
-        ]);
-        assert_eq!(code, 1, "{out}\n{err}");
-        out.lines()
-            .map(|line| serde_json::from_str(line).unwrap())
-            .collect()
+        let (code, lines) = run_as_json(&["--locked", "--schedules", "200"]);
+        assert_eq!(code, 1);
+        lines
     })
+}
+
+fn run_as_json(arguments: &[&str]) -> (i32, Vec<Value>) {
+    let (code, out, err) = run(&[arguments, &["--message-format", "json"]].concat());
+    assert!(!out.is_empty(), "{err}");
+    let lines = out.lines().map(|line| serde_json::from_str(line).unwrap());
+    (code, lines.collect())
+}
+
+/// Runs one test with further options, and returns the exit code and the test's line.
+fn run_one(name: &str, options: &[&str]) -> (i32, Value) {
+    let (code, lines) = run_as_json(&[&[name, "--package", "stock"], options].concat());
+    (
+        code,
+        lines.into_iter().find(|line| line["name"] == name).unwrap(),
+    )
 }
 
 #[track_caller]
@@ -114,29 +117,33 @@ fn check_found(name: &str, message: &str, last: &[[&str; 4]]) {
 }
 
 #[track_caller]
-fn check_complete(name: &str) {
-    let line = line_of(name);
-    assert_eq!(line["verdict"]["kind"], "complete", "{line}");
+fn check_verdict(kind: &str, names: &[&str]) {
+    for name in names {
+        let line = line_of(name);
+        assert_eq!(line["verdict"]["kind"], kind, "{line}");
+    }
+}
+
+#[track_caller]
+fn check_note(name: &str, text: &str) {
+    let notes = line_of(name)["notes"].to_string();
+    assert!(notes.contains(text), "{notes}");
 }
 
 #[test]
 fn locks_of_std_in_two_orders_deadlock() {
-    check_found(
-        "tests::shelves_in_two_orders",
-        "deadlock!",
-        &[
-            ["main", "src/lib.rs:27", "STUCK", "lock #2"],
-            ["task 1", "src/lib.rs:34", "STUCK", "lock #1"],
-        ],
-    );
-    let steps = line_of("tests::shelves_in_two_orders")["failure"]["steps"]
-        .as_array()
-        .unwrap();
+    let name = "tests::shelves_in_two_orders";
+    let last = [
+        ["main", "src/lib.rs:27", "STUCK", "lock #1"],
+        ["task 1", "src/lib.rs:35", "STUCK", "lock #2"],
+    ];
+    check_found(name, "deadlock!", &last);
+    let steps = line_of(name)["failure"]["steps"].as_array().unwrap();
     assert_eq!(
         steps[steps.len() - 1]["held_by"],
         "main, since src/lib.rs:26"
     );
-    check_complete("tests::shelves_in_one_order");
+    check_verdict("complete", &["tests::shelves_in_one_order"]);
 }
 
 #[test]
@@ -146,104 +153,146 @@ fn a_lock_of_parking_lot_that_is_read_twice_deadlocks() {
         ["other", "src/lib.rs:72", "STUCK", "read #1"],
     ];
     check_found("a_mean_that_reads_twice", "deadlock!", &last);
-    check_complete("a_mean");
+    check_verdict("complete", &["a_mean"]);
 }
 
 #[test]
 fn a_map_of_dashmap_that_is_changed_while_it_is_read_deadlocks() {
-    let last = [["other", "src/lib.rs:90", "STUCK", "remove"]];
-    check_found("a_sweep_in_place", "it already holds", &last);
-    check_complete("a_sweep");
+    check_found(
+        "a_sweep_in_place",
+        "deadlock!",
+        &[["other", "src/lib.rs:90", "STUCK", "remove #1"]],
+    );
+    // The shards of the keys depend on the hasher's seed.
+    check_verdict("sampled", &["a_sweep"]);
 }
 
 #[test]
 fn a_notification_of_tokio_is_lost() {
+    let last = [["task 1", "src/lib.rs:120", "STUCK", "Notified::poll"]];
+    check_found("a_door_that_opens_now", "deadlock!", &last);
+    let (_, line) = run_one("a_door", &[]);
+    assert_eq!(line["verdict"]["kind"], "complete", "{line}");
+}
+
+#[test]
+fn a_test_that_returns_an_error_fails_and_a_package_by_path_has_steps() {
+    let last = [["main", "names/src/lib.rs:14", "frees", "#1"]];
     check_found(
-        "a_door_that_opens_now",
-        "deadlock!",
-        &[["task 1", "src/lib.rs:120", "STUCK", "behind notified"]],
+        "a_name_in_two_holds",
+        "returned an error: \"two have one name\"",
+        &last,
     );
-    check_complete("a_door");
+    check_verdict("complete", &["a_name"]);
 }
 
 #[test]
-fn a_test_that_returns_an_error_fails_and_a_package_by_path_is_overlaid_too() {
-    check_found("a_name_in_two_holds", "the test returned an error", &[]);
-    let steps = line_of("a_name_in_two_holds")["failure"]["steps"]
-        .as_array()
-        .unwrap();
+fn a_wake_up_is_lost_between_atomics_of_core_and_of_a_dependency() {
+    let last = [["main", "tests/gaps.rs:24", "STUCK", "register"]];
+    check_found("a_waker_that_is_registered_late", "deadlock!", &last);
+    check_verdict("sampled", &["a_waker_and_a_second_look"]);
+    check_verdict(
+        "complete",
+        &["a_customer_who_is_called", "a_door_on_a_thread"],
+    );
+}
+
+#[test]
+fn also_shows_the_steps_inside_a_dependency() {
+    let (_, line) = run_one(
+        "a_waker_that_is_registered_late",
+        &["--also", "atomic-waker@1"],
+    );
+    let steps = line["failure"]["steps"].as_array().unwrap();
+    let is_inside = |step: &&Value| step["file"] == "atomic-waker-1.1.2/src/lib.rs";
     assert!(
-        steps.iter().any(|step| step["file"] == "names/src/lib.rs"),
-        "{steps:?}"
-    );
-    check_complete("a_name");
-}
-
-#[test]
-fn condition_variables_are_the_checkers() {
-    check_complete("a_door_on_a_thread");
-    // A parked thread may wake spuriously any number of times, so the search cannot be complete.
-    for name in ["a_first_price_is_told", "a_first_price_that_nobody_tells"] {
-        let line = line_of(name);
-        assert_eq!(line["verdict"]["kind"], "sampled", "{line}");
-    }
-}
-
-#[test]
-fn time_goes_on_when_nobody_else_can() {
-    for name in [
-        "a_wait_that_ends_in_time",
-        "a_time_out_of_a_door_that_stays_shut",
-    ] {
-        let line = line_of(name);
-        assert!(
-            ["sampled", "nothing-explored"].contains(&line["verdict"]["kind"].as_str().unwrap()),
-            "{line}"
-        );
-    }
-    let notes = line_of("a_first_price_is_told")["notes"].to_string();
-    assert!(
-        notes.contains("time went on only where nobody else could"),
-        "{notes}"
-    );
-}
-
-#[test]
-fn what_fails_only_behind_other_executions_is_no_finding() {
-    let verdict = &line_of("a_static_that_lives_on")["verdict"];
-    assert_eq!(verdict["kind"], "not-deterministic", "{verdict}");
-    assert!(
-        verdict["cause"]
-            .as_str()
-            .unwrap()
-            .contains("run alone in a process, does not fail"),
-        "{verdict}"
-    );
-}
-
-#[test]
-fn nothing_is_complete_where_a_static_lives_on_and_a_note_names_it() {
-    let verdict = &line_of("a_test_beside_it")["verdict"];
-    assert_eq!(verdict["kind"], "sampled", "{verdict}");
-    let notes: Vec<&Value> = lines()
-        .iter()
-        .filter_map(|line| line.get("notes"))
-        .collect();
-    let says = |note: &&Value| {
-        note.to_string()
-            .contains("tests/rounds.rs:9: a `static` outlives an execution")
-    };
-    assert!(notes.iter().any(says), "{notes:?}");
-}
-
-#[test]
-fn a_panic_that_is_caught_is_no_failure_and_hides_none() {
-    let line = line_of("a_panic_that_is_caught");
-    assert_eq!(
-        (line["verdict"]["kind"].as_str(), &line["failure"]),
-        (Some("complete"), &Value::Null),
+        steps
+            .iter()
+            .filter(is_inside)
+            .any(|step| step["object"] == "compare_exchange"),
         "{line}"
     );
+}
+
+#[test]
+fn threads_switch_after_an_operation_and_at_every_kind_of_atomic() {
+    check_found(
+        "a_plain_read_behind_an_unlock",
+        "another thread has written",
+        &[],
+    );
+    check_found("a_maximum_that_is_expected_to_stay", "it has risen", &[]);
+    check_found(
+        "a_weak_that_is_counted_first",
+        "it was alive a moment ago",
+        &[],
+    );
+    check_verdict("complete", &["a_weak"]);
+}
+
+#[test]
+fn time_runs_ahead_by_no_more_than_is_allowed() {
+    check_found("a_branch_for_slow_threads", "the slow branch ran", &[]);
+    assert_eq!(
+        run_one(
+            "a_branch_for_slow_threads",
+            &["--max-delay", "0s", "--schedules", "200"]
+        )
+        .0,
+        0
+    );
+
+    let sleeps = "a_sleep_that_lets_another_thread_go_first";
+    check_verdict("sampled", &[sleeps]);
+    check_note(sleeps, "--max-delay 20ms counts it");
+    assert_eq!(run_one(sleeps, &["--max-delay", "20ms"]).0, 1);
+}
+
+#[test]
+fn time_jumps_when_nobody_can_run() {
+    let waits = [
+        "a_wait_that_ends_in_time",
+        "a_time_out_of_a_door_that_stays_shut",
+        "a_first_price_is_told",
+    ];
+    check_verdict("sampled", &waits);
+    assert_eq!(
+        line_of("a_channel_that_times_out")["set_aside"],
+        "no-choice"
+    );
+}
+
+#[test]
+fn a_test_that_never_ends_fails_and_one_that_only_spins_does_not() {
+    let last = [["main", "tests/gaps.rs:140", "STUCK", "load"]];
+    check_found(
+        "a_spin_that_can_miss_its_value",
+        "the test never ends",
+        &last,
+    );
+    check_found(
+        "a_wait_beside_a_ticker",
+        "it waits while only timers fire",
+        &[],
+    );
+    check_verdict(
+        "sampled",
+        &["a_spin_on_a_sleeper", "a_spin_under_an_unfair_lock"],
+    );
+}
+
+#[test]
+fn each_execution_has_fresh_statics() {
+    check_verdict("complete", &["a_static_that_lives_on", "a_static_lock"]);
+}
+
+#[test]
+fn a_panic_that_the_test_expects_is_no_failure_and_hides_none() {
+    check_verdict(
+        "complete",
+        &["a_panic_that_is_caught", "a_thread_that_panics_on_purpose"],
+    );
+    check_verdict("sampled", &["a_task_that_has_to_panic"]);
     check_found(
         "a_name_in_two_holds_behind_a_panic_that_is_caught",
         "two have one name",
@@ -252,82 +301,105 @@ fn a_panic_that_is_caught_is_no_failure_and_hides_none() {
 }
 
 #[test]
-fn what_the_checker_did_not_run_is_no_success() {
-    let has_to = ["a_test_that_has_to_panic", "a_task_that_has_to_panic"];
-    for name in has_to {
-        let verdict = &line_of(name)["verdict"];
-        assert!(
-            verdict["cause"]
-                .as_str()
-                .unwrap()
-                .contains("it has to panic"),
-            "{verdict}"
-        );
-    }
+fn a_test_without_a_choice_is_no_model() {
     for name in [
         "a_test_that_has_to_panic",
         "tests::one_thread_alone",
         "what_a_build_script_and_a_feature_say",
     ] {
-        let line = line_of(name);
-        assert_eq!(line["verdict"]["kind"], "nothing-explored", "{line}");
+        assert_eq!(line_of(name)["set_aside"], "no-choice", "{name}");
     }
+    assert_eq!(run_one("tests::one_thread_alone", &[]).0, 4);
+}
+
+#[test]
+fn tokio_is_the_real_one_and_its_tasks_run_in_parallel_unless_refused() {
+    check_verdict("sampled", &["the_blocking_parts_of_tokio"]);
+    let relies = "tasks_that_rely_on_their_order";
+    check_found(relies, "another order", &[]);
+    check_note(relies, "--keep-runtime");
+    let (code, line) = run_one(relies, &["--keep-runtime"]);
+    assert_eq!((code, &line["failure"]), (4, &Value::Null), "{line}");
+}
+
+#[test]
+fn a_gap_is_named() {
+    let reason = |name| {
+        line_of(name)["verdict"]["reason"]
+            .as_str()
+            .unwrap_or_default()
+    };
+    assert_eq!(
+        reason("tasks_on_a_paused_clock"),
+        "the order of tasks on one thread was not explored"
+    );
+    assert!(reason("a_foreign_thread").starts_with("wake-ups through the foreign thread"));
+    assert_eq!(run_one("a_foreign_thread", &[]).0, 4);
+    check_verdict("sampled", &["a_blocking_socket"]);
+    check_note("a_blocking_socket", "sockets are real");
+}
+
+#[test]
+fn two_threads_of_one_name_are_told_apart() {
+    let last = [
+        ["clerk", "tests/gaps.rs:167", "STUCK", "lock #1"],
+        ["clerk (2)", "tests/gaps.rs:167", "STUCK", "lock #1"],
+    ];
+    check_found("two_threads_of_one_name", "[main, clerk, clerk (2)]", &last);
+}
+
+#[test]
+fn a_bound_on_preemptions_is_searched_whole_and_no_further() {
+    let (code, line) = run_one("a_weak_that_is_counted_first", &["--preemptions", "0"]);
+    assert_eq!(
+        (code, &line["verdict"]["kind"]),
+        (0, &Value::from("complete-up-to")),
+        "{line}"
+    );
+    assert_eq!(
+        run_one("a_weak_that_is_counted_first", &["--preemptions", "1"]).0,
+        1
+    );
 }
 
 #[test]
 fn a_test_file_from_elsewhere_is_run_alone() {
-    let add = [
+    let (code, lines) = run_as_json(&[
         "--package",
         "stock",
-        "--also",
-        "parking",
         "--add-test",
         "fixtures/overlaid/more/elsewhere.rs",
-        "--message-format",
-        "json",
-    ];
-    let (code, out, err) = run(&add);
-    assert_eq!(code, 0, "{out}\n{err}");
-    let names: Vec<Value> = out
-        .lines()
-        .filter_map(|line| {
-            serde_json::from_str::<Value>(line)
-                .unwrap()
-                .get("name")
-                .cloned()
-        })
-        .collect();
-    assert_eq!(names, ["two_writers_and_a_reader"]);
+    ]);
+    let names: Vec<&Value> = lines.iter().filter_map(|line| line.get("name")).collect();
+    assert_eq!(
+        (code, names),
+        (0, vec![&Value::from("two_writers_and_a_reader")])
+    );
 }
 
 #[test]
-fn a_dependency_of_the_registry_can_be_overlaid_and_hangs_where_it_is_not() {
-    check_complete("a_customer_who_is_called");
-    let alone = [
-        "a_customer_who_is_called",
-        "--package",
-        "stock",
-        "--hang-after",
-        "2s",
-    ];
-    let (code, out, _) = run(&alone);
-    assert_eq!(code, 4, "{out}");
-    assert!(out.contains("hung"), "{out}");
-    assert!(
-        out.contains("parking 2.") && out.contains("(--also parking overlays it)"),
-        "{out}"
+fn a_library_for_benchmarks_is_not_built() {
+    lines();
+    let folders = std::fs::read_dir(scratch().join("interlock"))
+        .unwrap()
+        .flatten();
+    let built: Vec<String> = folders
+        .flat_map(|folder| {
+            std::fs::read_dir(folder.path().join("x86_64-unknown-linux-gnu/debug/deps"))
+        })
+        .flatten()
+        .map(|file| file.unwrap().file_name().into_string().unwrap())
+        .collect();
+    let is_built = |name| built.iter().any(|file| file.starts_with(name));
+    assert_eq!(
+        (is_built("libatomic_waker"), is_built("libstopwatch")),
+        (true, false)
     );
 }
 
 #[test]
 fn the_printed_command_replays_a_failure() {
-    let (code, out, _) = run(&[
-        "a_mean_that_reads_twice",
-        "--package",
-        "stock",
-        "--also",
-        "parking",
-    ]);
+    let (code, out, _) = run(&["a_door_that_opens_now", "--package", "stock"]);
     assert_eq!(code, 1, "{out}");
 
     let command = out
@@ -338,14 +410,39 @@ fn the_printed_command_replays_a_failure() {
         .split(' ')
         .map(|word| word.trim_matches('\''))
         .collect();
-    let again = command_with(&words);
-    assert_eq!(
-        (again.0, again.1.contains("deadlock!")),
-        (1, true),
-        "{}\n{}",
-        again.1,
-        again.2
+    let (code, out, err) = command_with(&words);
+    assert_eq!((code, out.contains("deadlock!")), (1, true), "{out}\n{err}");
+}
+
+/// The stand-ins take minutes to build, so only the full scale replays their tokens.
+#[test]
+fn a_token_of_the_stand_ins_selects_them() {
+    let token = "OLDTOKEN";
+    let is_full = std::env::var("INTERLOCK_SCALE").is_ok_and(|scale| scale == "full");
+    let replay = [
+        "replay",
+        token,
+        "--overlay",
+        "--manifest-path",
+        "fixtures/overlaid/Cargo.toml",
+    ];
+    let (code, _, err) = command_with(
+        &[
+            &replay[..],
+            &["--package", "stock", "--also", "parking-lots"],
+        ]
+        .concat(),
     );
+    assert_eq!(
+        (code, err.contains("is no dependency from crates.io")),
+        (2, true),
+        "{err}"
+    );
+    if is_full {
+        let (code, out, err) =
+            command_with(&[&replay[..], &["--package", "stock", "--test", "stock"]].concat());
+        assert_eq!((code, out.contains("deadlock!")), (1, true), "{out}\n{err}");
+    }
 }
 
 #[test]
@@ -369,11 +466,12 @@ fn a_wrong_request_says_what_is_wrong() {
     ];
     wrong(&same, "the package has a test file called `stock` already");
     wrong(
-        &["--package", "stock", "--also", "parking-lots"],
-        "`parking-lots` is no dependency from crates.io",
+        &["--package", "stock", "--also", "parking@3"],
+        "`parking@3` is no dependency",
     );
     wrong(
         &["--add-test", "fixtures/overlaid/more/elsewhere.rs"],
         "name it with --package",
     );
+    wrong(&["--stand-ins", "--schedules", "5"], "cannot be used with");
 }

@@ -12,10 +12,14 @@ use super::{digest, tokio_patch};
 pub(super) const FOLDER_VARIABLE: &str = "INTERLOCK_INSTRUMENT_IN";
 
 /// The flags for every crate under test. They come last, so they override a profile's.
-pub(super) const FLAGS: [&str; 7] = [
-    // LLVM's pass turns atomic instructions, function entries and function exits into calls.
-    "-Cpasses=tsan",
+pub(super) const FLAGS: [&str; 9] = [
+    // LLVM's `tsan` turns atomic instructions, function entries and function exits into calls.
+    "-Cpasses=sancov-module tsan",
     "-Cllvm-args=-tsan-handle-cxx-exceptions=0",
+    // It skips `fetch_max` and `fetch_min`, and functions without a call. The coverage pass adds a
+    // call to each function, so that the scheduler sees those two being entered.
+    "-Cllvm-args=-sanitizer-coverage-level=1",
+    "-Cllvm-args=-sanitizer-coverage-trace-pc",
     // The scheduler recognises a library's operations by their frames, which inlining would remove.
     "-Copt-level=0",
     "-Clto=off",
@@ -52,6 +56,13 @@ fn instrumented(given: &[OsString], folder: &Path) -> io::Result<Vec<OsString>> 
     }
 
     arguments.extend(FLAGS.map(OsString::from));
+    // A lint that a newer compiler has added should not keep the tests from running.
+    if !given
+        .iter()
+        .any(|argument| argument.as_encoded_bytes().starts_with(b"--cap-lints"))
+    {
+        arguments.push("--cap-lints=warn".into());
+    }
     if has("--test")
         || ["bin", "cdylib", "dylib"]
             .iter()
@@ -121,7 +132,7 @@ mod tests {
             ""
         );
         assert_eq!(
-            added("--crate-name a --crate-type lib --target x"),
+            added("--crate-name a --crate-type lib --target x --cap-lints allow"),
             FLAGS.join(" ")
         );
         assert!(added("--crate-name a --test --target x").contains("-Lnative=/t -ldylib"));

@@ -1,12 +1,17 @@
 //! The recording of events with their stack traces, for the table of steps of a failure.
 
 use super::{Access, Execution};
-use crate::shared::{EVENTS_MAX, EventKind, FRAMES_MAX};
+use crate::shared::{EVENTS_MAX, EventKind, FRAMES_MAX, Recording, Shared, THREADS_MAX};
+
+/// The number of events that are recorded at the end of an execution, and at the end of each thread
+/// and task, which may have been stuck for long.
+const LAST_EVENTS: usize = EVENTS_MAX / 2;
+const LAST_OWN_EVENTS: usize = 24;
 
 impl Execution {
     /// Records an event of the calling thread if the plan asks for that, and returns its index.
     pub(super) fn record(&mut self, me: usize, kind: EventKind, value: u64) -> Option<usize> {
-        if self.shared.outcome.n_steps < self.shared.plan.records_from {
+        if self.shared.plan.recording == Recording::Off {
             return None;
         }
         let frame = self.top(me);
@@ -14,7 +19,30 @@ impl Execution {
         if has_place && !frame.has_user && kind != EventKind::Delay {
             return None;
         }
-        let index = self.shared.outcome.n_events % EVENTS_MAX;
+        let actor = if frame.task > 0 {
+            THREADS_MAX + frame.task % THREADS_MAX
+        } else {
+            me
+        };
+        let Shared {
+            tally,
+            totals,
+            plan,
+            outcome,
+            ..
+        } = &mut *self.shared;
+        tally.all += 1;
+        tally.each[actor] += 1;
+        let index = outcome.n_events;
+        let is_late = tally.all + LAST_EVENTS > totals.all;
+        let is_actors_last = tally.each[actor] + LAST_OWN_EVENTS > totals.each[actor]
+            && index < EVENTS_MAX - LAST_EVENTS;
+        if plan.recording == Recording::Counts
+            || !(is_late || is_actors_last)
+            || index == EVENTS_MAX
+        {
+            return None;
+        }
         self.shared.outcome.n_events += 1;
         let event = &mut self.shared.events[index];
         (event.kind, event.thread, event.task, event.value) = (kind, me, frame.task, value);

@@ -160,7 +160,9 @@ impl Execution {
             };
         }
         if is_user && !parent.has_user {
-            self.saw(Seen::TEST);
+            if me != self.shared.outcome.test_thread {
+                self.saw(Seen::THREADS);
+            }
             if self.shared.plan.grain == Grain::Around {
                 return Then::Switch;
             }

@@ -8,7 +8,7 @@ use crate::shared::{Choice, EventKind, Seen, Stop, THREADS_MAX};
 /// The number of steps with a choice after which an execution is cut off, and the number of all
 /// steps.
 const CHOICES_MAX: u64 = 200_000;
-const STEPS_MAX: u64 = 10_000_000;
+const STEPS_MAX: u64 = 2_000_000;
 /// The number of choices after which the default becomes a random walk. Any fixed order can starve a
 /// thread that waits for an unfair lock, which would look like a livelock.
 const LONG_CHOICES: u64 = 10_000;
@@ -70,6 +70,7 @@ pub(super) enum Pause {
 /// Takes the step before an operation, and records the operation.
 pub(super) fn step() {
     let commutes = with(|execution, me| {
+        execution.note_progress(me);
         let Thread {
             operation,
             n_operations,
@@ -211,6 +212,8 @@ impl Execution {
         }
         if pause != Pause::Blocks {
             self.sampler.reaches(me, site);
+        }
+        if (0..self.threads.len()).any(|thread| self.is_runnable(thread)) {
             self.tick(me);
         }
     }

@@ -11,6 +11,8 @@ const WAIT_MAX_NS: u64 = 60 * 1_000_000_000;
 const TIMERS_MAX: u32 = 1_000;
 /// The virtual time beyond which a timer is taken never to fire: one day.
 const NEVER_NS: u64 = 86_400 * 1_000_000_000;
+/// The number of steps that a wait for a timer counts as, because it takes about as long.
+const TIMER_STEPS: u64 = 50;
 /// The real time for which an execution waits for the world outside before it gives up.
 const OUTSIDE_WAIT_MS: i32 = 3_000;
 
@@ -53,13 +55,21 @@ impl Execution {
             },
             0,
         );
-        if me == self.shared.outcome.test_thread {
+        if self.top(me).is_user {
+            self.note_progress(me);
+        }
+        !has_timed_out
+    }
+
+    /// Notes that a thread runs the code under test. Only the test's own function counts, and not a
+    /// task that shares its thread.
+    pub(super) fn note_progress(&mut self, me: usize) {
+        if me == self.shared.outcome.test_thread && self.top(me).task == 0 {
             self.patience = Patience {
                 since_ns: self.clock.now_ns,
                 n_timers: 0,
             };
         }
-        !has_timed_out
     }
 
     pub(super) fn wake(&mut self, thread: usize) {
@@ -150,6 +160,7 @@ impl Execution {
         match deadline_ns.filter(|_| !is_hopeless) {
             Some(deadline_ns) => {
                 self.patience.n_timers += 1;
+                self.shared.outcome.n_steps += TIMER_STEPS;
                 self.sleep_until(deadline_ns);
             }
             None if is_open => self.stop(Stop::WaitsOutside),

@@ -26,6 +26,10 @@ extern "C" fn left(stack: usize) {
     execution::leave(stack);
 }
 
+/// Does nothing. The call only keeps the compiler from leaving out the two hooks above.
+#[unsafe(no_mangle)]
+extern "C" fn __sanitizer_cov_trace_pc() {}
+
 /// Returns the number of workers to give to a current-thread runtime, or 0.
 #[unsafe(no_mangle)]
 extern "C" fn __interlock_tokio_workers() -> usize {

@@ -7,7 +7,7 @@ use serde_json::json;
 use super::runs::{Ending, Run, Runs};
 use super::token::Schedule;
 use super::{protocol, steps};
-use crate::shared::{EVENTS_MAX, Seen};
+use crate::shared::Seen;
 
 /// The time and the number of executions that are spent on simplifying a failure.
 const SIMPLIFY_TIME: Duration = Duration::from_secs(5);
@@ -25,7 +25,10 @@ pub(super) fn report(runs: &mut Runs<'_>, run: Run) {
     let schedule = simple
         .as_ref()
         .map_or(&run.schedule, |simple| &simple.schedule);
-    match record(runs, schedule).filter(|again| again.ending == run.ending) {
+    match runs
+        .record(schedule)
+        .filter(|again| again.ending == run.ending)
+    {
         Some(again) => write(runs, &again),
         None => {
             let cause = format!(
@@ -48,7 +51,7 @@ pub(super) fn replay(runs: &mut Runs<'_>, token: &str) {
         return protocol::write(runs.settings, &json!({"line": "refused", "reason": reason}));
     };
     runs.n_executions = 1;
-    let run = record(runs, &schedule);
+    let run = runs.record(&schedule);
     eprint!("{}", runs.server.output());
     let verdict = match run {
         None => json!({"kind": "cut-off", "reason": "budget"}),
@@ -88,12 +91,6 @@ pub(super) fn late(runs: &mut Runs<'_>, run: &Run) -> String {
     format!(
         "a failure that needs a thread to be {delay_ms} ms late is not counted (--max-delay {delay_ms}ms counts it): {summary}"
     )
-}
-
-/// Runs a schedule twice: to learn its length, and to record its last events.
-fn record(runs: &mut Runs<'_>, schedule: &Schedule) -> Option<Run> {
-    let n_steps = runs.run(schedule)?.outcome.n_steps;
-    runs.run_recording(schedule, n_steps.saturating_sub(EVENTS_MAX as u64))
 }
 
 /// Removes deviations from a failing schedule, in ever smaller chunks, while it fails alike. Returns

@@ -81,8 +81,11 @@ pub(crate) fn answer(settings: &Settings, server: ForkServer) {
 impl Search<'_> {
     fn explore(&mut self) -> Result<(), Halt> {
         let first = self.first_run()?;
-        let depends_on_chance = first.outcome.seen.has_any(&[Seen::TIME, Seen::RANDOM]);
-        self.coverage.has_choice = first.outcome.n_choices > 0 || depends_on_chance;
+        let may_vary = first
+            .outcome
+            .seen
+            .has_any(&[Seen::TIME, Seen::RANDOM, Seen::THREADS]);
+        self.coverage.has_choice = first.outcome.n_choices > 0 || may_vary;
         if !self.coverage.has_choice {
             return Ok(());
         }
@@ -112,6 +115,7 @@ impl Search<'_> {
         let run = self.judge(&Schedule::of(plan))?;
         self.is_parallel &= run.outcome.seen.has(Seen::RUNTIME);
         if !self.is_parallel {
+            self.coverage.seen = run.outcome.seen;
             return Ok(run);
         }
         self.coverage.seen = Seen::default();

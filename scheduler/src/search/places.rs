@@ -47,7 +47,7 @@ pub(super) enum Effect {
     Unlocks,
     /// The call waits on a condition variable, and meanwhile releases the last lock.
     Waits,
-    /// The call only counts the owners of an `Arc`.
+    /// The call only counts the owners of an `Arc` or a waker.
     Counts,
     /// The call is the work of an executor, between two polls.
     Drives,
@@ -102,6 +102,7 @@ impl<'a> Places<'a> {
             .any(|symbol| symbol.owner == Owner::User);
 
         let operation = match called.map(|name| (name.parent(), name.function())) {
+            Some(("_", function)) => function.to_owned(),
             Some((parent, function @ ("drop" | "poll" | "poll_next" | "clone"))) => {
                 format!("{parent}::{function}")
             }
@@ -140,6 +141,8 @@ fn effect(name: &Name) -> Effect {
         Effect::Locks
     } else if name.path.starts_with("tokio::runtime::builder") {
         Effect::Drives
+    } else if matches!(function, "clone_waker" | "drop_waker") {
+        Effect::Counts
     } else if parent == "Condvar" && function.starts_with("wait") {
         Effect::Waits
     } else if matches!(

@@ -7,7 +7,9 @@ use super::protocol;
 use super::token::Schedule;
 use crate::fork_server::ForkServer;
 use crate::settings::Settings;
-use crate::shared::{DECISIONS_MAX, Decision, Deviation, Outcome, Plan, Stop, Strategy};
+use crate::shared::{
+    DECISIONS_MAX, Decision, Deviation, Outcome, Plan, Recording, Stop, Strategy, Tally,
+};
 
 /// The executions of one test, with their time budget.
 pub(super) struct Runs<'a> {
@@ -66,11 +68,19 @@ impl<'a> Runs<'a> {
 
     /// Runs a schedule. Returns `None` if the budget is spent.
     pub(super) fn run(&mut self, schedule: &Schedule) -> Option<Run> {
-        self.run_recording(schedule, u64::MAX)
+        self.execute(schedule, Recording::Off)
     }
 
-    /// Runs a schedule, and records its events from the step `first` on.
-    pub(super) fn run_recording(&mut self, schedule: &Schedule, first: u64) -> Option<Run> {
+    /// Runs a schedule twice: to count its events, and to record the last ones.
+    pub(super) fn record(&mut self, schedule: &Schedule) -> Option<Run> {
+        self.server.shared().tally = Tally::ZERO;
+        self.execute(schedule, Recording::Counts)?;
+        let shared = self.server.shared();
+        shared.totals = std::mem::replace(&mut shared.tally, Tally::ZERO);
+        self.execute(schedule, Recording::Records)
+    }
+
+    fn execute(&mut self, schedule: &Schedule, recording: Recording) -> Option<Run> {
         if self.is_abandoned || Instant::now() >= self.deadline {
             return None;
         }
@@ -80,7 +90,7 @@ impl<'a> Runs<'a> {
         shared.given[..n_given].sort_unstable();
         shared.plan = Plan {
             n_given,
-            records_from: first,
+            recording,
             ..schedule.plan
         };
         shared.outcome = Outcome::default();

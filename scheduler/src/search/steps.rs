@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use super::places::{Call, Effect, Places};
 use super::runs::Ending;
 use crate::settings::Settings;
-use crate::shared::{EVENTS_MAX, Event, EventKind, Shared};
+use crate::shared::{Event, EventKind, Shared};
 
 /// A finished table.
 pub(super) struct Table {
@@ -55,8 +55,7 @@ pub(super) fn table(shared: &Shared, settings: &Settings, ending: Ending) -> Tab
     let n_events = shared.outcome.n_events;
     let mut places = Places::new(settings);
     let mut rows = Rows::default();
-    for index in n_events.saturating_sub(EVENTS_MAX)..n_events {
-        let event = &shared.events[index % EVENTS_MAX];
+    for event in &shared.events[..n_events] {
         rows.add(event, places.call(&event.frames[..event.n_frames]));
     }
 
@@ -76,7 +75,7 @@ pub(super) fn table(shared: &Shared, settings: &Settings, ending: Ending) -> Tab
     Table {
         stuck: stuck.map(|row| names[&row.actor].clone()).collect(),
         rows: render(&rows.rows, &names),
-        is_partial: n_events > EVENTS_MAX || shared.plan.records_from > 0,
+        is_partial: n_events < shared.tally.all,
     }
 }
 
