@@ -292,7 +292,7 @@ fn a_panic_that_the_test_expects_is_no_failure_and_hides_none() {
         "complete",
         &["a_panic_that_is_caught", "a_thread_that_panics_on_purpose"],
     );
-    check_verdict("sampled", &["a_task_that_has_to_panic"]);
+    check_verdict("complete", &["a_task_that_has_to_panic"]);
     check_found(
         "a_name_in_two_holds_behind_a_panic_that_is_caught",
         "two have one name",
@@ -414,33 +414,35 @@ fn the_printed_command_replays_a_failure() {
     assert_eq!((code, out.contains("deadlock!")), (1, true), "{out}\n{err}");
 }
 
-/// The stand-ins take minutes to build, so only the full scale replays their tokens.
+/// The stand-ins take minutes to build, so only the full scale runs them.
 #[test]
 fn a_token_of_the_stand_ins_selects_them() {
-    let token = "OLDTOKEN";
-    let is_full = std::env::var("INTERLOCK_SCALE").is_ok_and(|scale| scale == "full");
-    let replay = [
-        "replay",
-        token,
-        "--overlay",
-        "--manifest-path",
-        "fixtures/overlaid/Cargo.toml",
-    ];
-    let (code, _, err) = command_with(
-        &[
-            &replay[..],
-            &["--package", "stock", "--also", "parking-lots"],
-        ]
-        .concat(),
-    );
+    let replay = |token: &str, options: &[&str]| {
+        let of_the_fixture = [
+            "replay",
+            token,
+            "--overlay",
+            "--manifest-path",
+            "fixtures/overlaid/Cargo.toml",
+        ];
+        command_with(&[&of_the_fixture, options].concat())
+    };
+    let (code, _, err) = replay("a_mean=im1:", &["--also", "names"]);
     assert_eq!(
         (code, err.contains("is no dependency from crates.io")),
         (2, true),
         "{err}"
     );
-    if is_full {
-        let (code, out, err) =
-            command_with(&[&replay[..], &["--package", "stock", "--test", "stock"]].concat());
+
+    if std::env::var("INTERLOCK_SCALE").is_ok_and(|scale| scale == "full") {
+        let options = ["--package", "stock", "--test", "stock"];
+        let (_, out, _) =
+            run(&[&["a_mean_that_reads_twice", "--stand-ins"], &options[..]].concat());
+        let token = out
+            .split('\'')
+            .find(|part| part.contains("=im1:shuttle"))
+            .unwrap();
+        let (code, out, err) = replay(token, &options);
         assert_eq!((code, out.contains("deadlock!")), (1, true), "{out}\n{err}");
     }
 }
