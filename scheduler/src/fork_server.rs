@@ -148,15 +148,15 @@ impl ForkServer {
     }
 
     /// Runs one execution. While it lasts, `waits` is called twice a second with its number of
-    /// steps. Returns `None` if `waits` returned `false`, or if the server has died.
+    /// calls. Returns `None` if `waits` returned `false`, or if the server has died.
     pub(crate) fn run(&mut self, mut waits: impl FnMut(u64) -> bool) -> Option<ExitStatus> {
         self.output.set_len(0).ok()?;
         self.socket.write_all(&[0]).ok()?;
         let timeout_ms = 500;
         while kernel::poll(&mut [kernel::readable(self.socket.as_raw_fd())], timeout_ms) <= 0 {
             // SAFETY: the counter is aligned and mapped. A stale value does no harm.
-            let n_steps = unsafe { (&raw const (*self.shared).outcome.n_steps).read_volatile() };
-            if !waits(n_steps) {
+            let n_calls = unsafe { (&raw const (*self.shared).outcome.n_calls).read_volatile() };
+            if !waits(n_calls) {
                 return None;
             }
         }

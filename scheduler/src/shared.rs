@@ -111,6 +111,8 @@ pub(crate) struct Outcome {
     pub(crate) stop: Stop,
     pub(crate) seen: Seen,
     pub(crate) n_steps: u64,
+    /// The number of function calls, which shows that a long computation is still running.
+    pub(crate) n_calls: u64,
     /// The number of steps at which more than one thread could run.
     pub(crate) n_choices: u64,
     pub(crate) n_preemptions: u32,

@@ -7,8 +7,11 @@ use crate::kernel;
 use crate::random::mix;
 use crate::shared::{EventKind, Seen};
 
-/// The time that each step and each reading of the clock takes.
+/// The time that each step takes.
 const STEP_NS: u64 = 20;
+/// The time that the code under test takes to read the clock. Tests expect that what they measure
+/// lasts a microsecond at least.
+const READ_NS: u64 = 1_000;
 /// The number of steps without a pause after which time speeds up, so that a loop that polls for a
 /// timer's effect ends.
 const BUSY_STEPS: u64 = 3_000;
@@ -135,6 +138,7 @@ impl Execution {
         if frame.is_user {
             self.saw(Seen::TIME);
             self.clock.n_reads += 1;
+            passes_ns += READ_NS;
         }
         self.advance_to(self.clock.now_ns.saturating_add(passes_ns));
         (

@@ -128,6 +128,7 @@ impl Execution {
     #[inline]
     fn enter(&mut self, me: usize, caller: usize, address: usize, stack: usize) -> Then {
         self.unwind(me, stack + 1);
+        self.shared.outcome.n_calls += 1;
         let (class, parent) = (self.symbols.class(address), self.top(me));
         let is_user = class.owner == Owner::User;
         // The first caller is in the C library, whose address differs between machines.

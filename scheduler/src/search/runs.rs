@@ -95,16 +95,16 @@ impl<'a> Runs<'a> {
         };
         shared.outcome = Outcome::default();
 
-        // An execution that takes no steps writes no lines, so that the runner sees it hang.
+        // An execution that calls no function writes no lines, so that the runner sees it hang.
         let (settings, n_executions, started, deadline) = (
             self.settings,
             self.n_executions,
             self.started,
             self.deadline,
         );
-        let mut n_steps_before = 0;
-        let status = self.server.run(|n_steps| {
-            let is_alive = std::mem::replace(&mut n_steps_before, n_steps) != n_steps;
+        let mut n_calls_before = 0;
+        let status = self.server.run(|n_calls| {
+            let is_alive = std::mem::replace(&mut n_calls_before, n_calls) != n_calls;
             if is_alive {
                 protocol::progress(settings, n_executions, started);
             }
