@@ -6,6 +6,7 @@ mod graph;
 mod hang;
 mod levels;
 mod model;
+mod prove;
 
 use std::path::PathBuf;
 
@@ -21,13 +22,14 @@ pub(crate) use self::model::{
     ModelArgs, ModelBuildArgs, ModelCommand, ModelLimitArgs, ModelListArgs,
 };
 pub(crate) use self::model::{ModelOutputArgs, ModelReplayArgs, ModelRunArgs};
+pub(crate) use self::prove::ProveArgs;
 
-const EXIT_CODES: &str = "Exit codes: 0 clean · 1 findings at or above the threshold, a failed model, a twin not caught, a new cycle, a hang explained · \
-2 usage or configuration · 3 a claim refuted · 4 a claim inconclusive, stale or not run, a model not explored as asked, a hang not explained · \
+const EXIT_CODES: &str = "Exit codes: 0 clean · 1 findings at or above the threshold, a failed model, a twin not caught, a new cycle, a hang explained, a finding proven · \
+2 usage or configuration · 3 a claim refuted · 4 a claim inconclusive, stale or not run, a model not explored as asked, a hang not explained, a finding not proven · \
 5 nothing analysed, no model found · 70 internal error · 101 could not complete";
 
-/// Finds and documents concurrency bugs in Rust workspaces. Only `model`, and audits that name a
-/// model or test, compile and run them.
+/// Finds and documents concurrency bugs in Rust workspaces. Only `model`, `prove`, and audits that
+/// name a model or test, compile and run them.
 #[derive(Debug, Parser)]
 #[command(name = "cargo interlock", bin_name = "cargo interlock", version, about, after_help = EXIT_CODES)]
 #[command(args_conflicts_with_subcommands = true)]
@@ -56,6 +58,9 @@ pub(crate) enum Command {
     Graph(GraphArgs),
     /// Read the backtraces of a hung process, and name the locks that its threads wait for
     Hang(HangArgs),
+    /// Write a test of a finding, and show it hang under the overlay: this runs code of the
+    /// workspace with made-up arguments
+    Prove(ProveArgs),
     /// Say why a lint reports nothing at a line
     Why(WhyArgs),
     /// Verify the claims of audit manifests, and put each bug back to confirm that the checks fail:

@@ -5,7 +5,7 @@ mod diff;
 mod manifests;
 mod new;
 mod provenance;
-mod tree_copy;
+pub(crate) mod tree_copy;
 mod write;
 
 use interlock_claims::{Audit, NotRunPolicy, Record, Verdict};

@@ -21,6 +21,7 @@ use crate::each_feature::Builds;
 use crate::exit_code::Outcome;
 use crate::levels::Levels;
 use crate::output::print_stderr;
+use crate::prove::records::Records;
 use fix::Fixer;
 use formats::{Checked, FORMATS, Format};
 use scope::Scope;
@@ -47,6 +48,7 @@ pub(crate) fn run(args: &CheckArgs, paths: &[PathBuf]) -> anyhow::Result<Outcome
     let levels =
         Levels::of(&builds.first, &settings, &args.levels)?.reporting(&args.extent, &args.packages);
     let known = KnownFindings::of(&builds.first, &settings, &levels, args)?;
+    let proofs = Records::of(&builds.first);
 
     let (mut workspace, mut by_place, mut remarks) =
         builds.run(&settings, &levels, &args.workspace, start);
@@ -73,6 +75,8 @@ pub(crate) fn run(args: &CheckArgs, paths: &[PathBuf]) -> anyhow::Result<Outcome
     } else {
         FindingWitnesses::default()
     };
+
+    remarks.extend(proofs.mark(&mut report.findings));
 
     if args.fix.dry_run {
         return Ok(outcome(&report, fail_on));

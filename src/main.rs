@@ -21,6 +21,7 @@ mod model_overlay;
 mod model_progress;
 mod output;
 mod propose;
+mod prove;
 mod run;
 mod setup;
 mod why;
@@ -71,6 +72,7 @@ fn run(arguments: &[std::ffi::OsString]) -> Outcome {
         Some(Command::Baseline(args)) => baseline::run(&args),
         Some(Command::Graph(args)) => graph::run(&args),
         Some(Command::Hang(args)) => hang::run(&args),
+        Some(Command::Prove(args)) => prove::run(&args),
         Some(Command::Why(args)) => why::run(&args),
         Some(Command::Audit(args)) => audit::run(&args),
         Some(Command::Model(args)) => model::run(&args),

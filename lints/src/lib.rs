@@ -27,6 +27,7 @@ mod looping_tasks;
 mod opponents;
 mod polled;
 mod pools;
+mod proof;
 mod registry;
 mod report;
 mod retries;
@@ -58,6 +59,7 @@ pub use hang::{
 };
 pub use lint::{Lint, Subject};
 pub use lock_order::inverted_rings;
+pub use proof::{ProofGoal, ProofRecord, StuckAt};
 pub use registry::{UnknownLint, find, latest_release, lints, lints_after, normalised_id, subject};
 pub use report::Report;
 pub use run::{join_places, run, run_by_place};

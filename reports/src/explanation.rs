@@ -122,7 +122,7 @@ pub(crate) fn further(finding: &Finding, files: &dyn Files) -> Option<String> {
 /// Returns the message, the steps and the help as plain lines, for formats with a single text per
 /// finding.
 pub(crate) fn plain_explanation(finding: &Finding, files: &dyn Files) -> String {
-    let mut lines = vec![short(&finding.message)];
+    let mut lines = vec![headline(finding)];
     let steps: Vec<Numbered<'_>> = (1..).zip(finding.story().0).collect();
     lines.extend(shown(&steps).iter().map(|(number, step)| {
         format!(
@@ -140,6 +140,19 @@ pub(crate) fn plain_explanation(finding: &Finding, files: &dyn Files) -> String 
             .map(|help| format!("help: {}", short(help))),
     );
     lines.join("\n")
+}
+
+/// Returns the message for formats without a field for the certainty, marked if it is proven.
+pub(crate) fn headline(finding: &Finding) -> String {
+    format!("{}{}", proven_mark(finding), short(&finding.message))
+}
+
+/// Returns the words that precede the message of a proven finding, and otherwise nothing.
+pub(crate) fn proven_mark(finding: &Finding) -> &'static str {
+    match finding.certainty {
+        Certainty::Proven => "proven: ",
+        Certainty::Derived | Certainty::Assumed(_) => "",
+    }
 }
 
 /// Returns the sentence that states an assumed finding's assumption.

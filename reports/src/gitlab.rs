@@ -3,7 +3,7 @@
 use interlock_lints::{Finding, Level, Report};
 use serde_json::{Value, json};
 
-use crate::explanation::short;
+use crate::explanation::headline;
 use crate::place::Files;
 use crate::visible::json_text;
 
@@ -29,7 +29,7 @@ fn issue(finding: &Finding, files: &dyn Files) -> Value {
     };
     json!({
         "check_name": finding.lint.id,
-        "description": short(&finding.message),
+        "description": headline(finding),
         "fingerprint": finding.fingerprint,
         "severity": severity,
         "location": {

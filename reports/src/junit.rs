@@ -4,7 +4,7 @@ use interlock_lints::{Finding, Level, Report};
 
 use crate::Heading;
 use crate::coverage_text::{coverage_lines, verdict};
-use crate::explanation::{plain_explanation, short};
+use crate::explanation::{headline, plain_explanation};
 use crate::model_junit::escaped;
 use crate::place::{Files, format_location};
 
@@ -53,7 +53,7 @@ fn of_finding(finding: &Finding, files: &dyn Files, fail_on: Level) -> String {
     let message = escaped(&format!(
         "{}: {}",
         format_location(finding.primary.span, files),
-        short(&finding.message)
+        headline(finding)
     ));
     let story = escaped(&plain_explanation(finding, files));
     let result = match finding.level >= fail_on {

@@ -39,6 +39,7 @@ mod model_words;
 mod overview;
 mod page;
 mod place;
+mod proof_report;
 mod proposals;
 mod rustc_json;
 #[cfg(test)]
@@ -88,6 +89,7 @@ pub use model_text::{ModelTextStyle, model_steps_text, model_text};
 pub use overview::{overview, overview_with_witnesses, short};
 pub use page::{graph_html, html};
 pub use place::{Files, RepositoryFiles};
+pub use proof_report::{ProofReport, proof_json, proof_text, provable_text};
 pub use proposals::{order_table, proposals};
 pub use rustc_json::rustc_json;
 pub use sarif::sarif;

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use interlock_lints::{Finding, FindingWitnesses, Level, Report, WitnessVerdict};
 
 use crate::coverage_text::{LEVELS, coverage_lines, verdict};
-use crate::explanation::short as short_names;
+use crate::explanation::{proven_mark, short as short_names};
 use crate::human::{HumanStyle, push_finding, push_wrapped};
 use crate::model_text::table;
 use crate::place::{Files, format_location};
@@ -96,7 +96,7 @@ fn line(finding: &Finding, files: &dyn Files, width: usize) -> String {
         finding.lint.id
     );
     let (message, room) = (
-        short_names(&finding.message),
+        format!("{}{}", proven_mark(finding), short_names(&finding.message)),
         width.saturating_sub(head.chars().count() + 2),
     );
     match message.chars().count() {

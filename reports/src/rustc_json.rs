@@ -4,7 +4,7 @@ use interlock_lints::{Finding, Report};
 use interlock_source::{FileId, Span, Workspace};
 use serde_json::{Value, json};
 
-use crate::explanation::{assumption, short};
+use crate::explanation::{assumption, headline, short};
 use crate::human::{HumanStyle, push_finding};
 use crate::place::{Files, excerpt_lines, is_too_long};
 use crate::sarif::severity;
@@ -60,7 +60,7 @@ fn diagnostic(finding: &Finding, workspace: &Workspace, style: HumanStyle) -> Va
     push_finding(&mut rendered, finding, workspace, style);
     json!({
         "$message_type": "diagnostic",
-        "message": short(&finding.message),
+        "message": headline(finding),
         "code": { "code": format!("interlock::{}", finding.lint.id), "explanation": null },
         "level": severity(finding.level),
         "spans": [span(finding.primary.span, workspace)],

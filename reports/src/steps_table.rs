@@ -4,7 +4,7 @@
 use interlock_lints::{Finding, FindingWitnesses, Report, Step};
 
 use crate::coverage_text::verdict;
-use crate::explanation::{Part, further, parts, short};
+use crate::explanation::{Part, further, headline, parts, short};
 use crate::human::{HumanStyle, push_wrapped};
 use crate::model_text::table;
 use crate::place::{Files, format_location};
@@ -41,7 +41,7 @@ pub fn steps_table_with_witnesses(
 fn push_finding(text: &mut String, finding: &Finding, files: &dyn Files, style: HumanStyle) {
     let place = format_location(finding.primary.span, files);
     text.push_str(&format!("{}[{}] {place}\n", finding.level, finding.lint.id));
-    push_wrapped(text, "  ", &short(&finding.message), style);
+    push_wrapped(text, "  ", &headline(finding), style);
     text.push('\n');
 
     let mut rows = vec![["step", "who", "where", "what", "held by"].map(str::to_owned)];

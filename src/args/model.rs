@@ -226,7 +226,7 @@ fn amount<'a>(text: &'a str, units: &[(&'a str, u64)]) -> Option<u64> {
     number.checked_mul(factor).filter(|amount| *amount > 0)
 }
 
-fn duration(text: &str) -> Result<Duration, String> {
+pub(super) fn duration(text: &str) -> Result<Duration, String> {
     let ms = amount(
         text,
         &[

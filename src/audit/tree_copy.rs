@@ -37,7 +37,7 @@ pub(super) struct Snapshot {
 }
 
 /// A copy of a target, which is only made once a control needs it.
-pub(super) struct TreeCopy {
+pub(crate) struct TreeCopy {
     /// The directory that contains the workspace and its path dependencies.
     top: PathBuf,
     /// The workspace's directory below `top`.
@@ -84,7 +84,7 @@ impl Snapshot {
 }
 
 impl TreeCopy {
-    pub(super) fn of_workspace(workspace: &Workspace, build: &Build) -> TreeCopy {
+    pub(crate) fn of_workspace(workspace: &Workspace, build: &Build) -> TreeCopy {
         let real = |path: PathBuf| path.canonicalize().unwrap_or(path);
         let root = real(workspace.root().to_owned());
         let folders = workspace.packages().into_iter();

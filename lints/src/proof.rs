@@ -1,0 +1,166 @@
+//! Proofs of findings: the calls that a test must make, and the places at which it must get stuck.
+
+mod record;
+
+use std::ops::RangeInclusive;
+
+use interlock_source::{FileId, PointKind, Span, TrialPlan, TrialSchedule, Workspace};
+
+pub use self::record::ProofRecord;
+use crate::rules::{
+    dashmap_guard_reentry, dashmap_mutation_in_iteration, guard_across_await, lock_order_inversion,
+    recursive_read, reentrant_lock,
+};
+use crate::{Finding, Step};
+
+/// The hang that proves a finding.
+#[derive(Clone, Debug)]
+pub struct ProofGoal {
+    plan: TrialPlan,
+    waits: Vec<Site>,
+}
+
+/// A thread or task that never goes on, and the innermost line of the workspace on its stack.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct StuckAt {
+    /// The file, relative to the workspace root.
+    pub file: String,
+    /// The line in `file`.
+    pub line: u32,
+}
+
+/// The lines at which a stack shows one acquisition. A macro gives it several.
+#[derive(Clone, Debug)]
+struct Site(Vec<(FileId, RangeInclusive<u32>)>);
+
+impl ProofGoal {
+    /// Returns the goal of a finding.
+    ///
+    /// # Errors
+    /// Fails with the reason if the finding describes no threads that wait for locks.
+    pub fn of(workspace: &Workspace, finding: &Finding) -> Result<ProofGoal, String> {
+        let is_opponent =
+            |step: &&Step| finding.raised_by.as_ref() == Some(*step) || step.queues_readers();
+        let (opponents, mut own): (Vec<&Step>, Vec<&Step>) =
+            finding.story().0.into_iter().partition(is_opponent);
+        own.retain(|step| !step.is_in_macro() && !step.only_marks_primary());
+        let reentries = [
+            &reentrant_lock::LINT,
+            &recursive_read::LINT,
+            &dashmap_guard_reentry::LINT,
+            &dashmap_mutation_in_iteration::LINT,
+        ];
+
+        // Each party is the step at which it starts, and the step at which it waits, if it does.
+        let mut parties: Vec<(&Step, Option<&Step>)> = Vec::new();
+        let mut schedule = TrialSchedule::Threads;
+        if reentries.contains(&finding.lint) {
+            parties.extend(own.first().map(|first| (*first, own.last().copied())));
+        } else if *finding.lint == lock_order_inversion::LINT {
+            let threads = own.split_inclusive(|step| step.ends_thread());
+            parties.extend(threads.map(|steps| (steps[0], steps.last().copied())));
+            if let [only] = parties[..] {
+                parties.push(only);
+            }
+        } else if *finding.lint == guard_across_await::LINT {
+            schedule = TrialSchedule::OneThread;
+            if let Some(first) = own.first() {
+                parties.push((first, None));
+                let acquisition = own.iter().copied().find(|step| !step.calls());
+                parties.extend(opponents.is_empty().then_some((*first, acquisition)));
+            }
+        } else {
+            let lint = finding.lint.id;
+            return Err(format!("findings of `{lint}` cannot be proven"));
+        }
+        if parties.is_empty() {
+            return Err("the finding names no acquisition".to_owned());
+        }
+        parties.extend(opponents.iter().map(|step| (*step, Some(*step))));
+
+        let starts = parties.iter().map(|(start, _)| &start.place);
+        let starts = starts.map(|place| (place.item.clone(), place.span));
+        let mut plan = TrialPlan::new(starts.collect(), schedule);
+        plan.locks.clone_from(&finding.locks);
+        plan.goals = own.iter().map(|step| step.place.span).collect();
+        let waits = parties.iter().filter_map(|(_, wait)| *wait);
+        Ok(ProofGoal {
+            plan,
+            waits: waits
+                .map(|step| Site::of(workspace, step.place.span))
+                .collect(),
+        })
+    }
+
+    /// Returns the calls that a test must make.
+    #[must_use]
+    pub fn plan(&self) -> &TrialPlan {
+        &self.plan
+    }
+
+    /// Decides whether the stuck threads and tasks of a run are the finding's.
+    ///
+    /// Each wait of the finding needs a thread of its own. No thread may be stuck at another
+    /// acquisition, because the finding's threads could then be the victims of another deadlock.
+    ///
+    /// # Errors
+    /// Fails with a description of the run if it proves nothing.
+    pub fn judge(&self, workspace: &Workspace, stuck: &[StuckAt]) -> Result<(), String> {
+        let is_wanted = |at: &&StuckAt| self.waits.iter().any(|own| own.has(workspace, at));
+        let mut elsewhere = stuck.iter().filter(|at| !is_wanted(at));
+        if let Some(StuckAt { file, line }) = elsewhere.find(|at| is_acquisition(workspace, at)) {
+            return Err(format!("got stuck elsewhere, at {file}:{line}"));
+        }
+
+        let mut unmatched: Vec<&StuckAt> = stuck.iter().collect();
+        for wait in &self.waits {
+            let Some(at) = unmatched.iter().position(|at| wait.has(workspace, at)) else {
+                let (file, lines) = &wait.0[0];
+                let (file, line) = (&workspace.file(*file).path, lines.start());
+                return Err(format!("never ended, but nothing waits at {file}:{line}"));
+            };
+            unmatched.swap_remove(at);
+        }
+        Ok(())
+    }
+}
+
+impl Site {
+    fn of(workspace: &Workspace, span: Span) -> Site {
+        let in_macros = acquisitions(workspace).filter(|(own, _)| *own == span);
+        let spans = [span].into_iter().chain(in_macros.filter_map(|own| own.1));
+        Site(spans.map(|own| (own.file, lines(workspace, own))).collect())
+    }
+
+    fn has(&self, workspace: &Workspace, at: &StuckAt) -> bool {
+        let mut all = self.0.iter();
+        all.any(|(file, lines)| workspace.file(*file).path == at.file && lines.contains(&at.line))
+    }
+}
+
+/// Iterates over the location of each acquisition, with that in a macro's definition.
+fn acquisitions(workspace: &Workspace) -> impl Iterator<Item = (Span, Option<Span>)> {
+    let points = workspace.bodies().iter().flat_map(|body| &body.points);
+    points.filter_map(|point| match &point.kind {
+        PointKind::Acquire(own) => Some((own.span, own.in_macro)),
+        _ => None,
+    })
+}
+
+fn is_acquisition(workspace: &Workspace, at: &StuckAt) -> bool {
+    let spans = acquisitions(workspace).flat_map(|(span, in_macro)| [Some(span), in_macro]);
+    let mut in_file = spans
+        .flatten()
+        .filter(|own| workspace.file(own.file).path == at.file);
+    in_file.any(|span| lines(workspace, span).contains(&at.line))
+}
+
+/// Returns the lines of an acquisition, up to that of its `.await`.
+fn lines(workspace: &Workspace, span: Span) -> RangeInclusive<u32> {
+    let file = workspace.file(span.file);
+    let after = file.text().get(file.bytes(span.range).end..);
+    let gap = after.and_then(|after| Some(after.split_once(".await")?.0));
+    let gap = gap.filter(|gap| gap.trim().is_empty()).unwrap_or_default();
+    let n_more = u32::try_from(gap.matches('\n').count()).unwrap_or(0);
+    span.range.start.line..=span.range.end.line + n_more
+}

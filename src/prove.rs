@@ -1,0 +1,331 @@
+//! `cargo interlock prove`.
+
+mod bench;
+mod compile_errors;
+pub(crate) mod records;
+
+use std::path::Path;
+use std::time::Instant;
+
+use interlock_lints::{Finding, ProofGoal, StuckAt, join_places};
+use interlock_model_runner::{Failure, ModelRun, Verdict};
+use interlock_reports::{Heading, ProofReport, proof_json, proof_text, provable_text};
+use interlock_source::{FileId, Sources, Trials, Workspace};
+
+use self::bench::{Bench, Ran};
+use self::records::Records;
+use crate::args::ProveArgs;
+use crate::documents::targets;
+use crate::exit_code::{Outcome, UsageError};
+use crate::levels::Levels;
+use crate::output::{print, print_stderr, progress, write_file};
+
+/// The beginning of the line of a test file that names the file to which it is appended.
+const APPENDED_TO: &str = "// Appended to:";
+
+/// The number of generated tests that run before the first look at the results. Each further round
+/// has twice as many.
+const N_FIRST_TRIALS: usize = 2;
+
+#[derive(Clone, Copy)]
+enum Format {
+    Human,
+    Json,
+}
+
+const FORMATS: [(&str, Format); 2] = [("human", Format::Human), ("json", Format::Json)];
+
+/// One finding, and the means to run tests of it.
+struct Attempt<'a> {
+    args: &'a ProveArgs,
+    sources: &'a Sources,
+    workspace: &'a Workspace,
+    finding: &'a Finding,
+    goal: ProofGoal,
+}
+
+/// Runs tests of one finding under the overlay, and records the proof if one hangs as it describes.
+pub(crate) fn run(args: &ProveArgs) -> anyhow::Result<Outcome> {
+    let start = Instant::now();
+    let targets = targets(&args.message_format, &FORMATS)?;
+    let own_test = args.with_test.as_deref().map(read_test).transpose()?;
+    let (sources, settings) = crate::run::read(&args.workspace.options())?;
+    let levels = Levels::of(&sources, &settings, &args.levels)?;
+    let workspace = crate::run::analyse(sources.clone(), &settings, &args.workspace, start);
+    crate::run::note_gaps(&workspace);
+    let mut findings = join_places(&workspace, levels.run_by_place(&workspace)).findings;
+    let records = Records::of(&sources);
+
+    let Some(prefix) = &args.fingerprint else {
+        records.mark(&mut findings);
+        return list(&findings, &workspace);
+    };
+    let finding = chosen(&findings, prefix)?;
+    // The files are read first, so that an edit during the run makes the proof stale.
+    let record = records.of_present(finding, &workspace);
+    let mut report = ProofReport::default();
+    match ProofGoal::of(&workspace, finding) {
+        Err(reason) => report.obstacles.push(reason),
+        Ok(goal) => {
+            let attempt = Attempt {
+                args,
+                sources: &sources,
+                workspace: &workspace,
+                finding,
+                goal,
+            };
+            match &own_test {
+                Some(text) => attempt.run_own(text, &mut report)?,
+                None => attempt.run_generated(&mut report)?,
+            }
+        }
+    }
+    if args.no_run && report.file.is_some() {
+        report
+            .obstacles
+            .iter()
+            .for_each(|own| print_stderr(&format!("note: {own}")));
+        return Ok(Outcome::Clean);
+    }
+
+    if report.proof.is_some() {
+        records.store(finding, &record)?;
+    }
+    let heading = Heading {
+        workspace: workspace.name(),
+        version: env!("CARGO_PKG_VERSION"),
+    };
+    for target in &targets {
+        target.write(&match target.format {
+            Format::Human => proof_text(&report, finding, &workspace),
+            Format::Json => proof_json(&report, finding, heading, &workspace),
+        })?;
+    }
+    Ok(match report.proof {
+        Some(_) => Outcome::Findings,
+        None => Outcome::Undecided,
+    })
+}
+
+fn read_test(path: &Path) -> anyhow::Result<String> {
+    let missing = || UsageError(format!("{}: no such file", path.display()));
+    Ok(crate::input::read_optional(path)?.ok_or_else(missing)?)
+}
+
+fn list(findings: &[Finding], workspace: &Workspace) -> anyhow::Result<Outcome> {
+    if workspace.coverage().n_bodies == 0 {
+        print_stderr("error: the workspace has no function to analyse");
+        return Ok(Outcome::NothingAnalysed);
+    }
+    let has_goal = |finding: &&Finding| ProofGoal::of(workspace, finding).is_ok();
+    let provable: Vec<&Finding> = findings.iter().filter(has_goal).collect();
+    if provable.is_empty() {
+        print_stderr("no finding can be proven");
+    }
+    print(&provable_text(&provable, workspace))?;
+    Ok(Outcome::Clean)
+}
+
+/// Returns the only finding whose fingerprint starts with `prefix`.
+fn chosen<'a>(findings: &'a [Finding], prefix: &str) -> Result<&'a Finding, UsageError> {
+    let wanted = prefix.trim().to_ascii_lowercase();
+    let fits = |own: &&Finding| !wanted.is_empty() && own.fingerprint.starts_with(&wanted);
+    let problem = match findings.iter().filter(fits).collect::<Vec<_>>()[..] {
+        [only] => return Ok(only),
+        [] => format!("no finding's fingerprint starts with `{prefix}`"),
+        ref several => format!("{} fingerprints start with `{prefix}`", several.len()),
+    };
+    Err(UsageError(format!(
+        "{problem}\nhelp: `cargo interlock prove` lists the fingerprints; pass it the features and \
+         levels that `check` had"
+    )))
+}
+
+impl Attempt<'_> {
+    /// Runs the tests of a user's file.
+    fn run_own(&self, text: &str, report: &mut ProofReport) -> anyhow::Result<()> {
+        let mut lines = text.lines();
+        let file = match lines.find_map(|line| line.trim().strip_prefix(APPENDED_TO)) {
+            Some(path) => self.file_at(path.trim())?,
+            None => self.goal.plan().parties[0].1.file,
+        };
+        report.file = Some(self.workspace.file(file).path.clone());
+
+        let mut bench = Bench::new(self.args, self.sources, self.workspace, file)?;
+        match bench.run(text, &[])? {
+            Ran::Tests(runs) => self.judge(runs, report),
+            Ran::Errors(errors) => {
+                let path = self
+                    .args
+                    .with_test
+                    .as_deref()
+                    .unwrap_or(Path::new(""))
+                    .display();
+                let errors = errors
+                    .iter()
+                    .map(|(line, error)| format!("\n{path}:{line}: {error}"));
+                anyhow::bail!("the test does not compile:{}", errors.collect::<String>());
+            }
+        }
+        Ok(())
+    }
+
+    fn file_at(&self, path: &str) -> Result<FileId, UsageError> {
+        let mut files = (0..).zip(self.workspace.files());
+        let found = files.find(|(_, file)| file.path == path.replace('\\', "/"));
+        found.map(|(at, _)| FileId(at)).ok_or_else(|| {
+            UsageError(format!(
+                "the test is appended to `{path}`, which is no source file of the workspace"
+            ))
+        })
+    }
+
+    /// Writes tests, drops those that do not compile, and runs the others until one proves.
+    fn run_generated(&self, report: &mut ProofReport) -> anyhow::Result<()> {
+        let Some(trials) = self.workspace.trials(self.goal.plan()) else {
+            let reason = "a party of the finding is not in a function";
+            report.obstacles.push(reason.to_owned());
+            return Ok(());
+        };
+        report.file = Some(self.workspace.file(trials.file).path.clone());
+        report.obstacles.clone_from(&trials.obstacles);
+
+        let mut kept: Vec<usize> = (0..trials.bodies.len()).collect();
+        if !self.args.no_run && !kept.is_empty() {
+            let first = self.run_trials(&trials, &mut kept, report)?;
+            kept = vec![first];
+        }
+        if let Some(path) = &self.args.export_test {
+            let mut text = trials.module(&self.heading(trials.file), &kept).text;
+            if kept.is_empty() {
+                let parties = self.goal.plan().parties.iter();
+                let calls: String = parties
+                    .map(|own| format!("    // Call `{}`.\n", own.0))
+                    .collect();
+                text += &format!("\n#[test]\nfn trial() {{\n{calls}}}\n");
+            }
+            write_file(path, &text)?;
+        }
+        Ok(())
+    }
+
+    /// Returns the index of the trial that proves the finding, or else of the most promising one.
+    fn run_trials(
+        &self,
+        trials: &Trials,
+        kept: &mut Vec<usize>,
+        report: &mut ProofReport,
+    ) -> anyhow::Result<usize> {
+        let mut bench = Bench::new(self.args, self.sources, self.workspace, trials.file)?;
+        let (heading, mut n_run) = (self.heading(trials.file), 0);
+        while n_run < kept.len() && report.proof.is_none() {
+            let round = &kept[n_run..kept.len().min(2 * n_run + N_FIRST_TRIALS)];
+            let names: Vec<String> = round.iter().map(|at| Trials::name(*at)).collect();
+            let (last, n_kept) = (n_run + names.len(), kept.len());
+            let message = format!("running tests {} to {last} of {n_kept}", n_run + 1);
+            progress(self.args.workspace.quiet, &message);
+
+            let module = trials.module(&heading, kept);
+            match bench.run(&module.text, &names)? {
+                Ran::Tests(runs) => {
+                    self.judge(runs, report);
+                    n_run = last;
+                }
+                Ran::Errors(errors) => {
+                    let mut lines = module.lines.iter();
+                    kept.retain(|at| {
+                        let lines = lines.next();
+                        let is_own = |line| lines.is_some_and(|lines| lines.contains(line));
+                        let error = errors.iter().find(|(line, _)| is_own(line));
+                        let miss = error.map(|own| format!("did not compile: {}", own.1));
+                        report
+                            .misses
+                            .extend(miss.map(|miss| (Trials::name(*at), miss)));
+                        error.is_none()
+                    });
+                    if let (true, Some((_, error))) = (kept.len() == n_kept, errors.first()) {
+                        report
+                            .obstacles
+                            .push(format!("the tests' module did not compile: {error}"));
+                        break;
+                    }
+                }
+            }
+        }
+
+        report.misses.sort();
+        let is_proof = |at: &&usize| {
+            report
+                .proof
+                .as_ref()
+                .is_some_and(|own| own.0 == Trials::name(**at))
+        };
+        let proving = kept.iter().find(is_proof);
+        report.statements = proving
+            .map(|at| trials.bodies[*at].clone())
+            .unwrap_or_default();
+        Ok(proving.or(kept.first()).copied().unwrap_or(0))
+    }
+
+    fn heading(&self, file: FileId) -> String {
+        let (finding, path) = (self.finding, &self.workspace.file(file).path);
+        let mut heading = format!(
+            "// A test of a finding of `{}`. It runs as a module at the end of the file below, with\n\
+             // cargo interlock prove {} --with-test FILE\n{APPENDED_TO} {path}\n",
+            finding.lint.id, finding.fingerprint
+        );
+        if self.workspace.owner_of(file).edition == "2015" {
+            heading += "\nuse std;";
+        }
+        heading
+    }
+
+    /// Adds the first run that proves the finding to the report, and the runs before it.
+    fn judge(&self, runs: Vec<ModelRun>, report: &mut ProofReport) {
+        for run in runs {
+            let name = bench::test_name(&run).to_owned();
+            match self.hang_of(run) {
+                Ok(failure) => return report.proof = Some((name, failure)),
+                Err(result) => report.misses.push((name, result)),
+            }
+        }
+    }
+
+    /// Returns the hang of a run if it is the finding's, and otherwise a description of the run.
+    fn hang_of(&self, run: ModelRun) -> Result<Failure, String> {
+        let failure = match (&run.verdict, run.failure) {
+            (Verdict::Failed, Some(failure)) => failure,
+            (
+                Verdict::Complete
+                | Verdict::CompleteUpTo { .. }
+                | Verdict::Sampled(_)
+                | Verdict::Passed,
+                _,
+            ) => {
+                return Err("did not get stuck".to_owned());
+            }
+            (Verdict::CutOff { .. }, _) => {
+                return Err("did not get stuck within the budget".to_owned());
+            }
+            (verdict, _) => {
+                let cause = verdict.cause().and_then(|cause| cause.lines().next());
+                let cause = cause.map(|cause| format!(": {cause}")).unwrap_or_default();
+                return Err(format!("ended as `{}`{cause}", verdict.kind()));
+            }
+        };
+        let hangs = ["deadlock!", "the test never ends"];
+        if !hangs.iter().any(|start| failure.message.starts_with(start)) {
+            let message = failure.message.lines().next().unwrap_or_default();
+            return Err(format!("panicked: {message}"));
+        }
+
+        let stuck = failure.steps.iter().filter(|step| step.what == "STUCK");
+        let stuck = stuck.filter_map(|step| {
+            let (file, line) = (step.file.clone()?, step.line?);
+            Some(StuckAt { file, line })
+        });
+        self.goal
+            .judge(self.workspace, &stuck.collect::<Vec<_>>())?;
+        Ok(failure)
+    }
+}

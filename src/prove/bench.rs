@@ -1,0 +1,198 @@
+//! A copy of the workspace in which tests are appended to one file, and run under the overlay.
+
+use std::fs::File;
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+
+use anyhow::{Context, anyhow, bail};
+use interlock_claims::{Build, Copies, TreeChange};
+use interlock_model_runner::{ModelRun, ShardResults, merge};
+use interlock_source::{FileId, Sources, Workspace};
+use tempfile::TempDir;
+
+use super::compile_errors::errors_in;
+use crate::args::ProveArgs;
+use crate::audit::tree_copy::TreeCopy;
+use crate::exit_code::UsageError;
+use crate::output::print_stderr;
+
+/// The name of the appended module.
+const MODULE: &str = "interlock_proof";
+
+/// A copy of a workspace, and the options with which it is built.
+pub(super) struct Bench<'a> {
+    args: &'a ProveArgs,
+    sources: &'a Sources,
+    workspace: &'a Workspace,
+    file: FileId,
+    copy: TreeCopy,
+    /// The root of the copy, and the tests that it has, once it is made.
+    made: Option<(PathBuf, String)>,
+    /// The directory for the results, and the temporary directory of the tests.
+    scratch: TempDir,
+    /// The target directory. The copy must not share the workspace's, in which cargo would take the
+    /// copy's artifacts for fresh.
+    target: PathBuf,
+    /// Keeps other proofs out of `target`.
+    _lock: File,
+}
+
+/// The result of building and running tests.
+pub(super) enum Ran {
+    Tests(Vec<ModelRun>),
+    /// The compiler's errors in the tests, each with its line in their text.
+    Errors(Vec<(usize, String)>),
+}
+
+impl<'a> Bench<'a> {
+    pub(super) fn new(
+        args: &'a ProveArgs,
+        sources: &'a Sources,
+        workspace: &'a Workspace,
+        file: FileId,
+    ) -> anyhow::Result<Bench<'a>> {
+        let target = sources
+            .project
+            .target_directory
+            .join("interlock")
+            .join("prove");
+        let lock = std::fs::create_dir_all(&target)
+            .and_then(|()| File::create(target.join("lock")))
+            .with_context(|| format!("failed to write to {}", target.display()))?;
+        if lock.try_lock().is_err() {
+            print_stderr("waiting for another proof in this workspace");
+            lock.lock().context("failed to lock the target directory")?;
+        }
+
+        let scratch = tempfile::Builder::new().prefix("interlock-proof").tempdir();
+        Ok(Bench {
+            args,
+            sources,
+            workspace,
+            file,
+            copy: TreeCopy::of_workspace(workspace, &Build::default()),
+            made: None,
+            scratch: scratch.context("failed to make a temporary folder")?,
+            target,
+            _lock: lock,
+        })
+    }
+
+    /// Appends `tests` as a module, and runs those with the given names, or else all.
+    pub(super) fn run(&mut self, tests: &str, names: &[String]) -> anyhow::Result<Ran> {
+        let file = self.workspace.file(self.file);
+        let above = format!(
+            "{}\n#[cfg(test)]\n#[allow(warnings, unused)]\nmod {MODULE} {{\n",
+            file.text()
+        );
+        let root = match self.made.take() {
+            Some((root, known)) if known == tests => root,
+            _ => {
+                let edited = [(file.absolute.clone(), format!("{above}{tests}\n}}\n"))];
+                let copy = self.copy.change(TreeChange::Files(&edited));
+                copy.map_err(|reason| anyhow!("failed to copy the workspace: {reason}"))?
+                    .root
+            }
+        };
+        self.made = Some((root.clone(), tests.to_owned()));
+
+        let diagnostics = match self.run_overlay(&root, names)? {
+            Ok(runs) => return Ok(Ran::Tests(runs)),
+            Err(diagnostics) => diagnostics,
+        };
+        let n_above = above.lines().count();
+        let errors = errors_in(&diagnostics, &file.path).into_iter();
+        let errors = errors.filter_map(|(lines, message)| {
+            let line = lines.into_iter().find(|line| *line > n_above)?;
+            Some((line - n_above, message.to_owned()))
+        });
+        match Vec::from_iter(errors) {
+            errors if !errors.is_empty() => Ok(Ran::Errors(errors)),
+            _ if diagnostics.contains("no model is called") => Err(UsageError(format!(
+                "no `#[test]` function was built at the end of {}",
+                file.path
+            ))
+            .into()),
+            _ => {
+                print_stderr(diagnostics.trim_end());
+                let package = self.workspace.owner_of(self.file).package;
+                bail!("failed to build the unit tests of `{package}` under the overlay")
+            }
+        }
+    }
+
+    /// Runs `model run --overlay` on the copy. Returns its runs, or else its diagnostics.
+    ///
+    /// It is a process of its own, because the compiler's errors must be read, and the tests need
+    /// their own temporary directory.
+    fn run_overlay(
+        &self,
+        root: &Path,
+        names: &[String],
+    ) -> anyhow::Result<Result<Vec<ModelRun>, String>> {
+        let mut command = Command::new(std::env::current_exe()?);
+        command.args([
+            "model",
+            "run",
+            "--overlay",
+            "--quiet",
+            "--message-format",
+            "json",
+        ]);
+        command.arg("--manifest-path").arg(root.join("Cargo.toml"));
+        command.args(self.build_options());
+        command.arg(format!("--budget={}ms", self.args.budget.as_millis()));
+        command.args(names.iter().map(|name| format!("{MODULE}::{name}")));
+        command.args(names.is_empty().then(|| format!("{MODULE}::")));
+
+        command.current_dir(root).stdin(Stdio::null());
+        command.env("CARGO_TARGET_DIR", &self.target);
+        command.env("CARGO_TERM_COLOR", "never");
+        command.envs(["TMPDIR", "TMP", "TEMP"].map(|name| (name, self.scratch.path())));
+        if !self.args.workspace.cfgs.is_empty() {
+            let cfgs = self
+                .args
+                .workspace
+                .cfgs
+                .iter()
+                .map(|cfg| format!("--cfg={cfg}"));
+            let flags = Vec::from_iter(self.sources.project.rustflags.iter().cloned().chain(cfgs));
+            command.env("CARGO_ENCODED_RUSTFLAGS", flags.join("\x1f"));
+        }
+
+        let output = command.output().context("failed to start the overlay")?;
+        let results = ShardResults::read("", &String::from_utf8_lossy(&output.stdout));
+        let mut runs = results.map(|own| merge(&[own]).runs).unwrap_or_default();
+        runs.sort_by(|a, b| a.name.cmp(&b.name));
+        Ok(match runs.is_empty() {
+            true => Err(String::from_utf8_lossy(&output.stderr).into_owned()),
+            false => Ok(runs),
+        })
+    }
+
+    /// Returns the options that build the file's target with the features that were analysed.
+    fn build_options(&self) -> Vec<String> {
+        let (owner, given) = (self.workspace.owner_of(self.file), &self.args.workspace);
+        let mut options = vec![format!("--package={}", owner.package)];
+        let mut packages = self.sources.project.packages.iter();
+        if let Some(package) = packages.find(|own| own.name == owner.package) {
+            let features = package.features.intersection(&package.declared_features);
+            options.extend(features.map(|feature| format!("--features={feature}")));
+        }
+        let flags = [
+            ("--lib", owner.kind == "lib"),
+            ("--no-default-features", given.no_default_features),
+            ("--locked", given.locked),
+            ("--offline", given.offline),
+        ];
+        let flags = flags.into_iter().filter(|(_, is_on)| *is_on);
+        options.extend(flags.map(|(flag, _)| flag.to_owned()));
+        options
+    }
+}
+
+/// Returns the name of a run's test within the appended module.
+pub(super) fn test_name(run: &ModelRun) -> &str {
+    let within = run.name.rsplit_once(&format!("{MODULE}::"));
+    within.map_or(&run.name, |(_, name)| name)
+}
