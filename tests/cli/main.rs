@@ -21,6 +21,7 @@ mod limits;
 mod lock_order;
 mod orders;
 mod page;
+mod prove;
 #[cfg(unix)]
 mod recipes;
 mod robustness;

@@ -16,6 +16,7 @@ const PUBLISHED: &[(&str, u64, &str)] = &[
     ("graph-change-1.json", 1, "f2e56ef1f6dffd41cddd4c48951a8ef1"),
     ("held-at-1.json", 1, "01ff21fb04632173ebc55801f3d58a75"),
     ("hang-1.json", 1, "bd03249d179b72cd5e039cf1629a89a6"),
+    ("prove-1.json", 1, "81db71f48ee41a5b6cec746c68787608"),
     ("model-1.json", 1, "8a764f19d5416a636f498605584ec599"),
 ];
 

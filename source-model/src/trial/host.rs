@@ -28,6 +28,9 @@ const OUTWARD: [&str; 10] = [
     "tokio::process::",
 ];
 
+/// The beginnings of the paths of functions that delete files.
+const DELETING: [&str; 2] = ["std::fs::remove_", "tokio::fs::remove_"];
+
 /// The module of a file, to which the trials' module is appended.
 pub(super) struct Host<'a> {
     pub(super) workspace: &'a Workspace,
@@ -131,6 +134,15 @@ impl<'a> Host<'a> {
 
     /// Returns `true` if a function is known to use the network, or to start or end a process.
     pub(super) fn reaches_outward(&self, function: FnId) -> bool {
+        self.reaches(function, &OUTWARD)
+    }
+
+    /// Returns `true` if a function is known to delete files.
+    pub(super) fn deletes_files(&self, function: FnId) -> bool {
+        self.reaches(function, &DELETING)
+    }
+
+    fn reaches(&self, function: FnId, path_starts: &[&str]) -> bool {
         let mut open = vec![function.0];
         let mut seen = std::collections::BTreeSet::from([function.0]);
         while let Some(function) = open.pop() {
@@ -139,7 +151,7 @@ impl<'a> Host<'a> {
                 let targets: &[BodyId] = match &point.kind {
                     PointKind::Call(call) => {
                         let path = call.path.unwrap_or_default();
-                        if OUTWARD.iter().any(|start| path.starts_with(start)) {
+                        if path_starts.iter().any(|start| path.starts_with(start)) {
                             return true;
                         }
                         &call.targets

@@ -133,7 +133,8 @@ impl Writer<'_> {
             for (caller, _) in own.into_iter().flat_map(|own| workspace.calls_of(own.id)) {
                 let caller = FnId(caller.id.function);
                 let is_main = self.host.index.fn_data(caller).name == "main";
-                if !is_main && !entries.contains(&caller) && entries.len() < N_ENTRIES_MAX {
+                let is_new = !entries.contains(&caller) && entries.len() < N_ENTRIES_MAX;
+                if is_new && !is_main && !self.host.deletes_files(caller) {
                     entries.push(caller);
                 }
             }
@@ -146,6 +147,8 @@ impl Writer<'_> {
     fn preparations(&mut self, parties: &[FnId]) -> Vec<String> {
         let mut methods = self.changing_methods();
         methods.retain(|own| !parties.contains(&own.function));
+        // A default configuration may name a directory that is not temporary.
+        methods.retain(|own| !self.host.deletes_files(own.function));
         methods.sort_by_key(|own| {
             let data = self.host.index.fn_data(own.function);
             (data.def.params.is_empty(), own.rank)

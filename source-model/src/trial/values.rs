@@ -227,8 +227,8 @@ impl<'a> Writer<'a> {
         })
     }
 
-    /// Lists the ways to make a type, most promising first. A literal comes last, because it may
-    /// break the type's invariants.
+    /// Lists the ways to make a type, most promising first. A literal follows the type's own
+    /// constructors, because it may break invariants.
     fn ways(&self, id: TypeId) -> Vec<Way<'a>> {
         let (host, data) = (self.host, self.host.index.type_data(id));
         let makers = host.makers.get(&id).into_iter().flatten();
@@ -251,12 +251,12 @@ impl<'a> Writer<'a> {
                 let rank = match is_own {
                     true if data.name == "new" => 3,
                     true => 5,
-                    false => 6,
+                    false => 7,
                 };
                 (rank, data.def.params.len())
             }
             Way::Default => (4, 0),
-            Way::Literal => (7, 0),
+            Way::Literal => (6, 0),
         });
         ways
     }
@@ -271,6 +271,7 @@ impl<'a> Writer<'a> {
                 Err(_) => "Default::default()".to_owned(),
             },
             Way::Literal => path()? + &self.fields(id, args, data.fields())?,
+            Way::Variant(unit) if unit.fields.is_empty() => format!("{}::{}", path()?, unit.name),
             Way::Variant(variant) => {
                 let fields = self.fields(id, args, variant.fields.iter())?;
                 format!("{}::{}{fields}", path()?, variant.name)
@@ -339,6 +340,13 @@ impl Host<'_> {
     /// Returns the path of a type as an expression has it, such as `Pool::<u32>`.
     pub(super) fn expression_path(&self, id: TypeId, args: &[Kind]) -> Written {
         let name = self.index.type_data(id).path;
+        for argument in args {
+            if let Kind::Unknown(what) = argument {
+                return Err(format!(
+                    "its type argument must be {what}, and none is known"
+                ));
+            }
+        }
         let unseen = || format!("the test cannot name `{name}`");
         let path = self.type_path(id).ok_or_else(unseen)?;
         Ok(match args {

@@ -1,0 +1,224 @@
+//! Tests `cargo interlock prove`, and the certainty that `check` shows afterwards.
+
+use serde_json::Value;
+
+use super::harness::{Run, Scratch, findings};
+use super::schemas::{closed, validate};
+
+/// A double lock that needs a constructor with arguments, an entry in the map and the right variant.
+const DEPOT: &str = r#"
+use std::collections::HashMap;
+use std::sync::{Arc, Mutex};
+pub enum Order { Count, Restock(u32) }
+pub struct Limits { pub n_shelves: usize }
+pub struct Depot { shelves: Mutex<HashMap<String, u32>>, _limits: Limits }
+impl Depot {
+    pub fn open(limits: Limits) -> Result<Arc<Depot>, String> {
+        Ok(Arc::new(Depot { shelves: Mutex::default(), _limits: limits }))
+    }
+    pub fn add(&self, name: &str) { self.shelves.lock().unwrap().insert(name.to_owned(), 0); }
+    fn serve(&self, name: &str, order: Order) {
+        let shelves = self.shelves.lock().unwrap();
+        if let (true, Order::Restock(_)) = (shelves.contains_key(name), order) {
+            self.shelves.lock().unwrap().clear();
+        }
+    }
+    pub fn restock(&self) { self.serve("", Order::Count) }
+}
+"#;
+
+/// An inversion of two locks. `GATE` stands for the condition under which `audit` takes both.
+const BANK: &str = "
+use std::sync::Mutex;
+#[derive(Default)]
+pub struct Bank { accounts: Mutex<u32>, journal: Mutex<u32> }
+impl Bank {
+    pub fn deposit(&self) {
+        let _accounts = self.accounts.lock().unwrap();
+        let _journal = self.journal.lock().unwrap();
+    }
+    pub fn audit(&self, year: u32) {
+        if GATE {
+            let _journal = self.journal.lock().unwrap();
+            let _accounts = self.accounts.lock().unwrap();
+        }
+    }
+}
+";
+
+fn package(name: &str, source: &str) -> Scratch {
+    let scratch = Scratch::new(&format!("prove-{name}"));
+    scratch.package(source);
+    scratch
+}
+
+/// Returns the first finding of `check`.
+fn finding(scratch: &Scratch) -> Value {
+    findings(&scratch.run(&["check", "--message-format", "json"])).remove(0)
+}
+
+/// Runs `prove` on the first finding.
+fn prove(scratch: &Scratch, options: &[&str]) -> Run {
+    let finding = finding(scratch);
+    let prefix = &finding["fingerprint"].as_str().unwrap()[..8];
+    scratch.run(&[&["prove", prefix], options].concat())
+}
+
+fn read(scratch: &Scratch, path: &str) -> String {
+    std::fs::read_to_string(scratch.0.join(path)).unwrap()
+}
+
+#[test]
+fn a_proof_shows_in_every_format_until_the_source_changes() {
+    let scratch = package("depot", DEPOT);
+    let formats = "human full short steps json rustc-json sarif github gitlab junit markdown html";
+    let n_mentions = |format| {
+        let run = scratch.run(&["check", "--message-format", format]);
+        run.out.matches("proven").count()
+    };
+    let before: Vec<usize> = formats.split(' ').map(n_mentions).collect();
+
+    let documents = ["--message-format=human", "--message-format=json=proof.json"];
+    prove(
+        &scratch,
+        &[&documents[..], &["--export-test=test.rs"]].concat(),
+    )
+    .assert_exit(1, "hangs at the finding's acquisitions")
+    .assert_exit(1, "src/lib.rs:15");
+    validate(closed("prove-1.json"), &read(&scratch, "proof.json")).unwrap();
+    assert_eq!(read(&scratch, "src/lib.rs"), DEPOT);
+    assert!(!scratch.0.join("Cargo.lock").exists());
+    for (format, before) in formats.split(' ').zip(before) {
+        assert!(n_mentions(format) > before, "{format}");
+    }
+
+    scratch.package(&DEPOT.replace(", 0)", ", 1)"));
+    assert_eq!(finding(&scratch)["certainty"], "derived");
+    scratch.run(&["check"]).assert_exit(1, "a proof is stale");
+
+    prove(&scratch, &["--with-test=test.rs"]).assert_exit(1, "proven: trial_");
+    assert_eq!(finding(&scratch)["certainty"], "proven");
+}
+
+#[test]
+fn an_inversion_is_proven_only_by_a_test_that_reaches_it() {
+    let scratch = package("bank", &BANK.replace("GATE", "year == 1999"));
+    prove(&scratch, &["--export-test=test.rs"]).assert_exit(4, "did not get stuck");
+    assert_ne!(finding(&scratch)["certainty"], "proven");
+
+    let test = read(&scratch, "test.rs").replace("audit(1)", "audit(1999)");
+    // An editor's byte order mark and line endings change nothing.
+    scratch.write("test.rs", format!("\u{feff}{}", test.replace('\n', "\r\n")));
+    prove(&scratch, &["--with-test=test.rs"])
+        .assert_exit(1, "src/lib.rs:8")
+        .assert_exit(1, "src/lib.rs:13");
+    assert_eq!(finding(&scratch)["certainty"], "proven");
+}
+
+#[test]
+fn a_panic_or_another_hang_proves_nothing() {
+    let scratch = package("elsewhere", &BANK.replace("GATE", "year > 0"));
+    scratch.write(
+        "test.rs",
+        "use super::*;
+        #[test] fn panics() { panic!(\"deadlock! or so\") }
+        #[test] fn waits() { let (_tx, rx) = std::sync::mpsc::channel::<u8>(); rx.recv().unwrap(); }
+        #[test] fn first_lock() { let b = Bank::default(); let _own = b.accounts.lock(); b.deposit() }
+        #[test] fn one_party() { let b = Bank::default(); let _own = b.journal.lock(); b.deposit() }",
+    );
+    prove(&scratch, &["--with-test=test.rs"])
+        .assert_exit(4, "first_lock: got stuck elsewhere, at src/lib.rs:7")
+        .assert_exit(
+            4,
+            "one_party: never ended, but nothing waits at src/lib.rs:13",
+        )
+        .assert_exit(4, "not proven");
+    assert_ne!(finding(&scratch)["certainty"], "proven");
+
+    scratch.write("test.rs", "#[test]\nfn broken() { missing() }");
+    prove(&scratch, &["--with-test=test.rs"]).assert_exit(101, "test.rs:2: cannot find function");
+    scratch.write("test.rs", "");
+    prove(&scratch, &["--with-test=test.rs"]).assert_exit(2, "no `#[test]` function");
+}
+
+#[test]
+fn tests_that_do_not_compile_are_dropped() {
+    let source = "
+        use std::sync::Mutex;
+        pub struct Log { lines: Mutex<u32> }
+        impl Log {
+            pub fn new(_file: std::fs::File) -> Log { Log::empty() }
+            pub fn empty() -> Log { Log { lines: Mutex::new(0) } }
+            pub async fn flush(&self) { let _a = self.lines.lock(); let _b = self.lines.lock(); }
+        }";
+    prove(&package("dropped", source), &["--message-format=json"])
+        .assert_exit(1, "did not compile: the trait bound `File: Default`")
+        .assert_exit(1, "Log::empty()");
+}
+
+#[test]
+fn a_type_that_cannot_be_made_is_named_and_nothing_is_built() {
+    let source = "
+        pub mod peer {
+            pub struct Peer(std::net::TcpStream);
+            pub fn dial() -> Peer { Peer(std::net::TcpStream::connect(\"127.0.0.1:0\").unwrap()) }
+        }
+        pub fn send(_to: &peer::Peer, log: &std::sync::Mutex<u8>) {
+            let _a = log.lock();
+            let _b = log.lock();
+        }";
+    let scratch = package("obstacle", source);
+    prove(&scratch, &["--export-test=test.rs"])
+        .assert_exit(4, "no `Peer` can be made: `dial` uses the network");
+    assert!(read(&scratch, "test.rs").contains("// Call `sample::send`."));
+    assert!(!scratch.0.join("target/interlock/prove").exists());
+}
+
+#[test]
+fn made_up_arguments_are_local_and_nothing_is_deleted() {
+    let source = "
+        use std::{net::SocketAddr, path::Path, sync::Mutex};
+        pub struct Node(Mutex<u8>);
+        impl Node {
+            pub fn new(_dir: &Path, _at: SocketAddr, _url: &str, _port: u16) -> Node { Node(0.into()) }
+            pub fn wipe(&mut self) { let _ = std::fs::remove_dir_all(\"data\"); }
+            pub fn reset(&mut self) {}
+            pub fn tick(&self) { let _a = self.0.lock(); let _b = self.0.lock(); }
+        }";
+    let scratch = package("arguments", source);
+    prove(&scratch, &["--export-test=test.rs", "--no-run"]).assert_exit(0, "");
+    let test = read(&scratch, "test.rs");
+    let call =
+        "Node::new(&temp_path(), SocketAddr::from(([127, 0, 0, 1], 0)), \"http://127.0.0.1:0\", 0)";
+    assert!(test.contains(call), "{test}");
+    assert!(test.contains(".reset()"), "{test}");
+    assert!(!test.contains(".wipe()"), "{test}");
+    assert!(!scratch.0.join("target/interlock/prove").exists());
+}
+
+#[test]
+fn a_fingerprint_must_name_one_finding_with_a_hang() {
+    let scratch = package("usage", DEPOT);
+    let fingerprint = finding(&scratch)["fingerprint"]
+        .as_str()
+        .unwrap()
+        .to_owned();
+    scratch.run(&["prove"]).assert_exit(0, &fingerprint[..12]);
+    let upper = fingerprint.to_uppercase();
+    let export = ["prove", &upper, "--export-test=test.rs", "--no-run"];
+    scratch.run(&export).assert_exit(0, "");
+    prove(&scratch, &["--with-test=absent.rs"]).assert_exit(2, "absent.rs: no such file");
+    scratch.write("test.rs", "// Appended to: ../other.rs");
+    prove(&scratch, &["--with-test=test.rs"]).assert_exit(2, "no source file of the workspace");
+
+    let fixed = DEPOT.replace("self.shelves.lock().unwrap().clear()", "drop(shelves)");
+    scratch.package(&fixed);
+    for gone in [fingerprint.as_str(), ""] {
+        scratch
+            .run(&["prove", gone])
+            .assert_exit(2, "no finding's fingerprint");
+    }
+
+    scratch.package("async fn step() {}\npub fn start() { step(); }");
+    prove(&scratch, &[]).assert_exit(4, "findings of `unawaited-future` cannot be proven");
+}
