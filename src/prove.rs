@@ -7,8 +7,8 @@ pub(crate) mod records;
 use std::path::Path;
 use std::time::Instant;
 
-use interlock_lints::{Finding, ProofGoal, StuckAt, join_places};
-use interlock_model_runner::{Failure, ModelRun, Verdict};
+use interlock_lints::{Finding, ProofGoal, StuckTask, TaskAt, join_places};
+use interlock_model_runner::{Failure, FailureStep, HolderAt, ModelRun, Verdict};
 use interlock_reports::{Heading, ProofReport, proof_json, proof_text, provable_text};
 use interlock_source::{FileId, Sources, Trials, Workspace};
 
@@ -313,19 +313,45 @@ impl Attempt<'_> {
                 return Err(format!("ended as `{}`{cause}", verdict.kind()));
             }
         };
-        let hangs = ["deadlock!", "the test never ends"];
-        if !hangs.iter().any(|start| failure.message.starts_with(start)) {
+        let stuck = Vec::from_iter(failure.steps.iter().filter(|step| step.what == "STUCK"));
+        let mut hangs = ["deadlock!", "the test never ends"].iter();
+        if stuck.is_empty() || !hangs.any(|start| failure.message.starts_with(start)) {
             let message = failure.message.lines().next().unwrap_or_default();
-            return Err(format!("panicked: {message}"));
+            return Err(format!("failed without a hang: {message}"));
         }
 
-        let stuck = failure.steps.iter().filter(|step| step.what == "STUCK");
-        let stuck = stuck.filter_map(|step| {
-            let (file, line) = (step.file.clone()?, step.line?);
-            Some(StuckAt { file, line })
-        });
-        self.goal
-            .judge(self.workspace, &stuck.collect::<Vec<_>>())?;
+        let stuck = Vec::from_iter(stuck.into_iter().filter_map(stuck_task));
+        self.goal.judge(self.workspace, &stuck)?;
         Ok(failure)
     }
+}
+
+/// Returns the task of a step, unless it is stuck outside the workspace's code.
+fn stuck_task(step: &FailureStep) -> Option<StuckTask> {
+    let holder = |own: &HolderAt| TaskAt {
+        task: own.task.clone(),
+        file: own.file.clone(),
+        line: own.line,
+    };
+    let at = TaskAt {
+        task: step.task.clone(),
+        file: step.file.clone()?,
+        line: step.line?,
+    };
+    let mut holders = Vec::from_iter(step.holders.iter().map(holder));
+    if let (true, Some(text)) = (holders.is_empty(), &step.held_by) {
+        holders.extend(text.split("; ").filter_map(holder_in));
+    }
+    Some(StuckTask { at, holders })
+}
+
+/// Reads a holder that a step gives only as text: `main, since src/lib.rs:7`.
+fn holder_in(text: &str) -> Option<TaskAt> {
+    let (task, place) = text.split_once(", since ")?;
+    let (file, line) = place.rsplit_once(':')?;
+    Some(TaskAt {
+        task: task.to_owned(),
+        file: file.to_owned(),
+        line: line.parse().ok()?,
+    })
 }

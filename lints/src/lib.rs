@@ -59,7 +59,7 @@ pub use hang::{
 };
 pub use lint::{Lint, Subject};
 pub use lock_order::inverted_rings;
-pub use proof::{ProofGoal, ProofRecord, StuckAt};
+pub use proof::{ProofGoal, ProofRecord, StuckTask, TaskAt};
 pub use registry::{UnknownLint, find, latest_release, lints, lints_after, normalised_id, subject};
 pub use report::Report;
 pub use run::{join_places, run, run_by_place};

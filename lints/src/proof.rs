@@ -18,15 +18,28 @@ use crate::{Finding, Step};
 pub struct ProofGoal {
     plan: TrialPlan,
     waits: Vec<Site>,
+    /// The locations of all steps, which include those of the guards.
+    steps: Vec<Site>,
 }
 
-/// A thread or task that never goes on, and the innermost line of the workspace on its stack.
+/// A thread or task of a run, and the innermost line of the workspace on its stack.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct StuckAt {
+pub struct TaskAt {
+    /// The name of the thread or task.
+    pub task: String,
     /// The file, relative to the workspace root.
     pub file: String,
     /// The line in `file`.
     pub line: u32,
+}
+
+/// A thread or task that never goes on.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct StuckTask {
+    /// The place at which it waits.
+    pub at: TaskAt,
+    /// The acquisitions by the holders of the lock that it waits for, as far as the run shows them.
+    pub holders: Vec<TaskAt>,
 }
 
 /// The lines at which a stack shows one acquisition. A macro gives it several.
@@ -84,11 +97,11 @@ impl ProofGoal {
         plan.locks.clone_from(&finding.locks);
         plan.goals = own.iter().map(|step| step.place.span).collect();
         let waits = parties.iter().filter_map(|(_, wait)| *wait);
+        let site = |step: &Step| Site::of(workspace, step.place.span);
         Ok(ProofGoal {
             plan,
-            waits: waits
-                .map(|step| Site::of(workspace, step.place.span))
-                .collect(),
+            waits: waits.map(site).collect(),
+            steps: finding.steps.iter().map(site).collect(),
         })
     }
 
@@ -100,26 +113,45 @@ impl ProofGoal {
 
     /// Decides whether the stuck threads and tasks of a run are the finding's.
     ///
-    /// Each wait of the finding needs a thread of its own. No thread may be stuck at another
-    /// acquisition, because the finding's threads could then be the victims of another deadlock.
+    /// Each wait of the finding needs a thread of its own, which waits for one of the finding's guards.
+    /// No thread may be stuck at another acquisition, because the finding's threads could then be the
+    /// victims of another deadlock.
     ///
     /// # Errors
     /// Fails with a description of the run if it proves nothing.
-    pub fn judge(&self, workspace: &Workspace, stuck: &[StuckAt]) -> Result<(), String> {
-        let is_wanted = |at: &&StuckAt| self.waits.iter().any(|own| own.has(workspace, at));
-        let mut elsewhere = stuck.iter().filter(|at| !is_wanted(at));
-        if let Some(StuckAt { file, line }) = elsewhere.find(|at| is_acquisition(workspace, at)) {
+    pub fn judge(&self, workspace: &Workspace, stuck: &[StuckTask]) -> Result<(), String> {
+        let is_among = |sites: &[Site], at| sites.iter().any(|own| own.has(workspace, at));
+        let (parties, others): (Vec<&StuckTask>, Vec<&StuckTask>) =
+            stuck.iter().partition(|own| is_among(&self.waits, &own.at));
+        if let Some(other) = others.iter().find(|own| is_acquisition(workspace, &own.at)) {
+            let TaskAt { file, line, .. } = &other.at;
             return Err(format!("got stuck elsewhere, at {file}:{line}"));
         }
 
-        let mut unmatched: Vec<&StuckAt> = stuck.iter().collect();
+        // On one thread the holder is suspended. Otherwise it waits at the finding, too.
+        let is_party = |holder: &TaskAt| {
+            self.plan.schedule == TrialSchedule::OneThread
+                || parties.iter().any(|own| own.at.task == holder.task)
+        };
+        let mut unmatched = parties.clone();
         for wait in &self.waits {
-            let Some(at) = unmatched.iter().position(|at| wait.has(workspace, at)) else {
+            let Some(at) = unmatched
+                .iter()
+                .position(|own| wait.has(workspace, &own.at))
+            else {
                 let (file, lines) = &wait.0[0];
                 let (file, line) = (&workspace.file(*file).path, lines.start());
                 return Err(format!("never ended, but nothing waits at {file}:{line}"));
             };
-            unmatched.swap_remove(at);
+            let holders = &unmatched.remove(at).holders;
+            let mut at_steps = holders.iter().filter(|own| is_among(&self.steps, own));
+            if let (false, Some(TaskAt { task, file, line })) =
+                (at_steps.any(is_party), holders.first())
+            {
+                return Err(format!(
+                    "got stuck behind another guard, which {task} took at {file}:{line}"
+                ));
+            }
         }
         Ok(())
     }
@@ -132,7 +164,7 @@ impl Site {
         Site(spans.map(|own| (own.file, lines(workspace, own))).collect())
     }
 
-    fn has(&self, workspace: &Workspace, at: &StuckAt) -> bool {
+    fn has(&self, workspace: &Workspace, at: &TaskAt) -> bool {
         let mut all = self.0.iter();
         all.any(|(file, lines)| workspace.file(*file).path == at.file && lines.contains(&at.line))
     }
@@ -147,7 +179,7 @@ fn acquisitions(workspace: &Workspace) -> impl Iterator<Item = (Span, Option<Spa
     })
 }
 
-fn is_acquisition(workspace: &Workspace, at: &StuckAt) -> bool {
+fn is_acquisition(workspace: &Workspace, at: &TaskAt) -> bool {
     let spans = acquisitions(workspace).flat_map(|(span, in_macro)| [Some(span), in_macro]);
     let mut in_file = spans
         .flatten()

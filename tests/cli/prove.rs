@@ -127,6 +127,7 @@ fn a_panic_or_another_hang_proves_nothing() {
         #[test] fn one_party() { let b = Bank::default(); let _own = b.journal.lock(); b.deposit() }",
     );
     prove(&scratch, &["--with-test=test.rs"])
+        .assert_exit(4, "panics: failed without a hang")
         .assert_exit(4, "first_lock: got stuck elsewhere, at src/lib.rs:7")
         .assert_exit(
             4,
@@ -139,6 +140,36 @@ fn a_panic_or_another_hang_proves_nothing() {
     prove(&scratch, &["--with-test=test.rs"]).assert_exit(101, "test.rs:2: cannot find function");
     scratch.write("test.rs", "");
     prove(&scratch, &["--with-test=test.rs"]).assert_exit(2, "no `#[test]` function");
+}
+
+#[test]
+fn a_wait_at_the_right_line_for_another_guard_proves_nothing() {
+    let source = "
+        use std::sync::Mutex;
+        pub fn inner(log: &Mutex<u8>) { let _b = log.lock(); }
+        pub fn outer(log: &Mutex<u8>) {
+            let _a = log.lock();
+            inner(log);
+        }";
+    let scratch = package("holder", source);
+    let test = "#[test] fn own() { let log = 0.into(); let _own = std::sync::Mutex::lock(&log); super::inner(&log) }";
+    scratch.write("test.rs", test);
+    prove(&scratch, &["--with-test=test.rs"]).assert_exit(4, "stuck behind another guard");
+    prove(&scratch, &[]).assert_exit(1, "proven: trial_01");
+}
+
+#[test]
+fn a_guard_across_an_await_is_proven_without_a_runtime() {
+    let source = "
+        use std::sync::Mutex;
+        static CONFIG: Mutex<u8> = Mutex::new(0);
+        pub async fn reload() {
+            let mut config = CONFIG.lock().unwrap();
+            std::future::pending::<()>().await;
+            *config += 1;
+        }
+        pub async fn serve() -> u8 { *CONFIG.lock().unwrap() }";
+    prove(&package("await", source), &[]).assert_exit(1, "in_turns");
 }
 
 #[test]

@@ -157,11 +157,16 @@ impl Writer<'_> {
                 Pat::Bind { name, .. } => *name,
                 _ => Name::new("_"),
             };
-            let is_mutable = ['(', ',']
-                .iter()
-                .any(|before| signature.contains(&format!("{before}{}:&mut", self.label)));
+            let label = self.label;
+            let starts_with = |start: &str| {
+                let mut declarations = ['(', ','].iter().map(|own| format!("{own}{label}:{start}"));
+                declarations.any(|own| signature.contains(&own))
+            };
             arguments.push(match self.host.kind(scope, &param.ty) {
-                Kind::Ref(inner) if is_mutable => format!("&mut {}", self.referent(&inner)?),
+                Kind::Ref(inner) if starts_with("&mut") => {
+                    format!("&mut {}", self.referent(&inner)?)
+                }
+                _ if starts_with("Option<&mut") => "None".to_owned(),
                 kind => self.value(&kind)?,
             });
         }
