@@ -21,7 +21,7 @@ pub(crate) use self::levels::LevelArgs;
 pub(crate) use self::model::{
     ModelArgs, ModelBuildArgs, ModelCommand, ModelLimitArgs, ModelListArgs,
 };
-pub(crate) use self::model::{ModelOutputArgs, ModelReplayArgs, ModelRunArgs};
+pub(crate) use self::model::{ModelOutputArgs, ModelReplayArgs, ModelRunArgs, OverlaySearchArgs};
 pub(crate) use self::prove::ProveArgs;
 
 const EXIT_CODES: &str = "Exit codes: 0 clean · 1 findings at or above the threshold, a failed model, a twin not caught, a new cycle, a hang explained, a finding proven · \
