@@ -3,17 +3,19 @@
 mod bench;
 mod compile_errors;
 pub(crate) mod records;
+mod steps;
 
 use std::path::Path;
 use std::time::Instant;
 
-use interlock_lints::{Finding, ProofGoal, StuckTask, TaskAt, join_places};
-use interlock_model_runner::{Failure, FailureStep, HolderAt, ModelRun, Verdict};
+use interlock_lints::{Finding, ProofGoal, join_places};
+use interlock_model_runner::{Failure, ModelRun, Verdict};
 use interlock_reports::{Heading, ProofReport, proof_json, proof_text, provable_text};
 use interlock_source::{FileId, Sources, Trials, Workspace};
 
 use self::bench::{Bench, Ran};
 use self::records::Records;
+use self::steps::{TEST, is_stuck, stuck_tasks, task_at};
 use crate::args::ProveArgs;
 use crate::documents::targets;
 use crate::exit_code::{Outcome, UsageError};
@@ -227,7 +229,11 @@ impl Attempt<'_> {
 
             let module = trials.module(&heading, kept);
             match bench.run(&module.text, &names)? {
-                Ran::Tests(runs) => {
+                Ran::Tests(mut runs) => {
+                    // Lines are counted from the first statement of each test.
+                    for (run, lines) in runs.iter_mut().zip(&module.lines[n_run..]) {
+                        steps::move_lines(run, (TEST, lines.start() + 1));
+                    }
                     self.judge(runs, report);
                     n_run = last;
                 }
@@ -313,45 +319,17 @@ impl Attempt<'_> {
                 return Err(format!("ended as `{}`{cause}", verdict.kind()));
             }
         };
-        let stuck = Vec::from_iter(failure.steps.iter().filter(|step| step.what == "STUCK"));
         let mut hangs = ["deadlock!", "the test never ends"].iter();
-        if stuck.is_empty() || !hangs.any(|start| failure.message.starts_with(start)) {
+        if !failure.steps.iter().any(is_stuck)
+            || !hangs.any(|start| failure.message.starts_with(start))
+        {
             let message = failure.message.lines().next().unwrap_or_default();
             return Err(format!("failed without a hang: {message}"));
         }
 
-        let stuck = Vec::from_iter(stuck.into_iter().filter_map(stuck_task));
-        self.goal.judge(self.workspace, &stuck)?;
+        let stuck = stuck_tasks(&failure.steps);
+        let all = Vec::from_iter(failure.steps.iter().filter_map(task_at));
+        self.goal.judge(self.workspace, &stuck, &all)?;
         Ok(failure)
     }
-}
-
-/// Returns the task of a step, unless it is stuck outside the workspace's code.
-fn stuck_task(step: &FailureStep) -> Option<StuckTask> {
-    let holder = |own: &HolderAt| TaskAt {
-        task: own.task.clone(),
-        file: own.file.clone(),
-        line: own.line,
-    };
-    let at = TaskAt {
-        task: step.task.clone(),
-        file: step.file.clone()?,
-        line: step.line?,
-    };
-    let mut holders = Vec::from_iter(step.holders.iter().map(holder));
-    if let (true, Some(text)) = (holders.is_empty(), &step.held_by) {
-        holders.extend(text.split("; ").filter_map(holder_in));
-    }
-    Some(StuckTask { at, holders })
-}
-
-/// Reads a holder that a step gives only as text: `main, since src/lib.rs:7`.
-fn holder_in(text: &str) -> Option<TaskAt> {
-    let (task, place) = text.split_once(", since ")?;
-    let (file, line) = place.rsplit_once(':')?;
-    Some(TaskAt {
-        task: task.to_owned(),
-        file: file.to_owned(),
-        line: line.parse().ok()?,
-    })
 }

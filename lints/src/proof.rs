@@ -18,6 +18,8 @@ use crate::{Finding, Step};
 pub struct ProofGoal {
     plan: TrialPlan,
     waits: Vec<Site>,
+    /// The acquisitions of the guards that the parties hold.
+    guards: Vec<Site>,
     /// The locations of all steps, which include those of the guards.
     steps: Vec<Site>,
 }
@@ -97,10 +99,13 @@ impl ProofGoal {
         plan.locks.clone_from(&finding.locks);
         plan.goals = own.iter().map(|step| step.place.span).collect();
         let waits = parties.iter().filter_map(|(_, wait)| *wait);
+        let threads = own.split_inclusive(|step| step.ends_thread());
+        let guards = threads.filter_map(|steps| steps.iter().copied().find(|step| !step.calls()));
         let site = |step: &Step| Site::of(workspace, step.place.span);
         Ok(ProofGoal {
             plan,
             waits: waits.map(site).collect(),
+            guards: guards.map(site).collect(),
             steps: finding.steps.iter().map(site).collect(),
         })
     }
@@ -115,11 +120,17 @@ impl ProofGoal {
     ///
     /// Each wait of the finding needs a thread of its own, which waits for one of the finding's guards.
     /// No thread may be stuck at another acquisition, because the finding's threads could then be the
-    /// victims of another deadlock.
+    /// victims of another deadlock. If the run does not show a lock's holders, its `steps` must show
+    /// that the parties took their guards.
     ///
     /// # Errors
     /// Fails with a description of the run if it proves nothing.
-    pub fn judge(&self, workspace: &Workspace, stuck: &[StuckTask]) -> Result<(), String> {
+    pub fn judge(
+        &self,
+        workspace: &Workspace,
+        stuck: &[StuckTask],
+        steps: &[TaskAt],
+    ) -> Result<(), String> {
         let is_among = |sites: &[Site], at| sites.iter().any(|own| own.has(workspace, at));
         let (parties, others): (Vec<&StuckTask>, Vec<&StuckTask>) =
             stuck.iter().partition(|own| is_among(&self.waits, &own.at));
@@ -139,9 +150,8 @@ impl ProofGoal {
                 .iter()
                 .position(|own| wait.has(workspace, &own.at))
             else {
-                let (file, lines) = &wait.0[0];
-                let (file, line) = (&workspace.file(*file).path, lines.start());
-                return Err(format!("never ended, but nothing waits at {file}:{line}"));
+                let place = wait.shown(workspace);
+                return Err(format!("never ended, but nothing waits at {place}"));
             };
             let holders = &unmatched.remove(at).holders;
             let mut at_steps = holders.iter().filter(|own| is_among(&self.steps, own));
@@ -153,7 +163,19 @@ impl ProofGoal {
                 ));
             }
         }
-        Ok(())
+
+        let is_taken = |guard: &&Site| {
+            steps
+                .iter()
+                .any(|at| guard.has(workspace, at) && is_party(at))
+        };
+        match self.guards.iter().find(|guard| !is_taken(guard)) {
+            Some(guard) if parties.iter().any(|own| own.holders.is_empty()) => Err(format!(
+                "got stuck without taking the guard at {}",
+                guard.shown(workspace)
+            )),
+            _ => Ok(()),
+        }
     }
 }
 
@@ -162,6 +184,11 @@ impl Site {
         let in_macros = acquisitions(workspace).filter(|(own, _)| *own == span);
         let spans = [span].into_iter().chain(in_macros.filter_map(|own| own.1));
         Site(spans.map(|own| (own.file, lines(workspace, own))).collect())
+    }
+
+    fn shown(&self, workspace: &Workspace) -> String {
+        let (file, lines) = &self.0[0];
+        format!("{}:{}", workspace.file(*file).path, lines.start())
     }
 
     fn has(&self, workspace: &Workspace, at: &TaskAt) -> bool {

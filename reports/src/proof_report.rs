@@ -73,9 +73,8 @@ pub fn proof_text(report: &ProofReport, finding: &Finding, files: &dyn Files) ->
         lines.extend(report.statements.iter().map(|own| format!("    {own}")));
         lines.push(String::new());
     }
-    let n_left_out = failure.steps.len().saturating_sub(N_STEPS_MAX);
     let mut rows = vec![["step", "task", "place", "what", "held by"].map(str::to_owned)];
-    rows.extend(failure.steps[n_left_out..].iter().map(row));
+    rows.extend(shown(&failure.steps).into_iter().map(row));
     lines.extend(table(&rows, &[0]).iter().map(|own| format!("  {own}")));
     lines.push(format!(
         "\nproven: {name} hangs at the finding's acquisitions"
@@ -132,6 +131,16 @@ pub fn provable_text(findings: &[&Finding], files: &dyn Files) -> String {
     let rows: Vec<[String; 4]> = findings.iter().map(row).collect();
     let lines = table(&rows, &[]).into_iter();
     lines.map(|line| line + "\n").collect()
+}
+
+/// Returns the last steps. Of a task's consecutive steps on one line, only the last two are kept.
+fn shown(steps: &[FailureStep]) -> Vec<&FailureStep> {
+    let on_one_line =
+        steps.chunk_by(|a, b| (&a.task, &a.file, a.line) == (&b.task, &b.file, b.line));
+    let mut kept: Vec<&FailureStep> = on_one_line
+        .flat_map(|own| &own[own.len().saturating_sub(2)..])
+        .collect();
+    kept.split_off(kept.len().saturating_sub(N_STEPS_MAX))
 }
 
 fn row(step: &FailureStep) -> [String; 5] {

@@ -6,11 +6,12 @@ use std::process::{Command, Stdio};
 
 use anyhow::{Context, anyhow, bail};
 use interlock_claims::{Build, Copies, TreeChange};
-use interlock_model_runner::{ModelRun, ShardResults, merge};
+use interlock_model_runner::{ModelRun, ShardResults, can_instrument, merge};
 use interlock_source::{FileId, Sources, Workspace};
 use tempfile::TempDir;
 
 use super::compile_errors::errors_in;
+use super::steps::move_lines;
 use crate::args::ProveArgs;
 use crate::audit::tree_copy::TreeCopy;
 use crate::exit_code::UsageError;
@@ -18,6 +19,9 @@ use crate::output::print_stderr;
 
 /// The name of the appended module.
 const MODULE: &str = "interlock_proof";
+
+/// The exit code of `model run` for a build without any test.
+const NO_MODEL: i32 = 5;
 
 /// A copy of a workspace, and the options with which it is built.
 pub(super) struct Bench<'a> {
@@ -96,11 +100,22 @@ impl<'a> Bench<'a> {
         };
         self.made = Some((root.clone(), tests.to_owned()));
 
+        let n_above = above.lines().count();
         let diagnostics = match self.run_overlay(&root, names)? {
-            Ok(runs) => return Ok(Ran::Tests(runs)),
+            Ok(mut runs) if !runs.is_empty() => {
+                runs.iter_mut()
+                    .for_each(|run| move_lines(run, (&file.path, n_above)));
+                return Ok(Ran::Tests(runs));
+            }
+            Ok(_) => {
+                let problem = format!(
+                    "no `#[test]` function was built at the end of {}",
+                    file.path
+                );
+                return Err(UsageError(problem).into());
+            }
             Err(diagnostics) => diagnostics,
         };
-        let n_above = above.lines().count();
         let errors = errors_in(&diagnostics, &file.path).into_iter();
         let errors = errors.filter_map(|(lines, message)| {
             let line = lines.into_iter().find(|line| *line > n_above)?;
@@ -108,11 +123,6 @@ impl<'a> Bench<'a> {
         });
         match Vec::from_iter(errors) {
             errors if !errors.is_empty() => Ok(Ran::Errors(errors)),
-            _ if diagnostics.contains("no model is called") => Err(UsageError(format!(
-                "no `#[test]` function was built at the end of {}",
-                file.path
-            ))
-            .into()),
             _ => {
                 print_stderr(diagnostics.trim_end());
                 let package = self.workspace.owner_of(self.file).package;
@@ -141,6 +151,8 @@ impl<'a> Bench<'a> {
         ]);
         command.arg("--manifest-path").arg(root.join("Cargo.toml"));
         command.args(self.build_options());
+        // Tasks that share one thread must not run in parallel, or the hang could be the overlay's.
+        command.args(can_instrument(root).then_some("--keep-runtime"));
         command.arg(format!("--budget={}ms", self.args.budget.as_millis()));
         command.args(names.iter().map(|name| format!("{MODULE}::{name}")));
         command.args(names.is_empty().then(|| format!("{MODULE}::")));
@@ -164,8 +176,11 @@ impl<'a> Bench<'a> {
         let results = ShardResults::read("", &String::from_utf8_lossy(&output.stdout));
         let mut runs = results.map(|own| merge(&[own]).runs).unwrap_or_default();
         runs.sort_by(|a, b| a.name.cmp(&b.name));
-        Ok(match runs.is_empty() {
-            true => Err(String::from_utf8_lossy(&output.stderr).into_owned()),
+        let diagnostics = String::from_utf8_lossy(&output.stderr);
+        let has_no_test =
+            output.status.code() == Some(NO_MODEL) || diagnostics.contains("no model is called");
+        Ok(match runs.is_empty() && !has_no_test {
+            true => Err(diagnostics.into_owned()),
             false => Ok(runs),
         })
     }

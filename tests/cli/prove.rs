@@ -129,10 +129,8 @@ fn a_panic_or_another_hang_proves_nothing() {
     prove(&scratch, &["--with-test=test.rs"])
         .assert_exit(4, "panics: failed without a hang")
         .assert_exit(4, "first_lock: got stuck elsewhere, at src/lib.rs:7")
-        .assert_exit(
-            4,
-            "one_party: never ended, but nothing waits at src/lib.rs:13",
-        )
+        .assert_exit(4, "one_party: got stuck behind another guard")
+        .assert_exit(4, "waits: never ended, but nothing waits at src/lib.rs:8")
         .assert_exit(4, "not proven");
     assert_ne!(finding(&scratch)["certainty"], "proven");
 
@@ -154,7 +152,7 @@ fn a_wait_at_the_right_line_for_another_guard_proves_nothing() {
     let scratch = package("holder", source);
     let test = "#[test] fn own() { let log = 0.into(); let _own = std::sync::Mutex::lock(&log); super::inner(&log) }";
     scratch.write("test.rs", test);
-    prove(&scratch, &["--with-test=test.rs"]).assert_exit(4, "stuck behind another guard");
+    prove(&scratch, &["--with-test=test.rs"]).assert_exit(4, "guard, which main took at test:1");
     prove(&scratch, &[]).assert_exit(1, "proven: trial_01");
 }
 
