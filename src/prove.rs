@@ -249,7 +249,9 @@ impl Attempt<'_> {
                             .extend(miss.map(|miss| (Trials::name(*at), miss)));
                         error.is_none()
                     });
-                    if let (true, Some((_, error))) = (kept.len() == n_kept, errors.first()) {
+                    if kept.len() == n_kept
+                        && let Some((_, error)) = errors.first()
+                    {
                         report
                             .obstacles
                             .push(format!("the tests' module did not compile: {error}"));
@@ -291,7 +293,10 @@ impl Attempt<'_> {
         for run in runs {
             let name = bench::test_name(&run).to_owned();
             match self.hang_of(run) {
-                Ok(failure) => return report.proof = Some((name, failure)),
+                Ok(failure) => {
+                    report.proof = Some((name, failure));
+                    return;
+                }
                 Err(result) => report.misses.push((name, result)),
             }
         }

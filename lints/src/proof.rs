@@ -155,8 +155,8 @@ impl ProofGoal {
             };
             let holders = &unmatched.remove(at).holders;
             let mut at_steps = holders.iter().filter(|own| is_among(&self.steps, own));
-            if let (false, Some(TaskAt { task, file, line })) =
-                (at_steps.any(is_party), holders.first())
+            if !at_steps.any(is_party)
+                && let Some(TaskAt { task, file, line }) = holders.first()
             {
                 return Err(format!(
                     "got stuck behind another guard, which {task} took at {file}:{line}"

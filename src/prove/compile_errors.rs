@@ -10,7 +10,7 @@ pub(super) fn errors_in<'a>(diagnostics: &'a str, file: &str) -> Vec<(Vec<usize>
             is_in_error = line.starts_with("error");
             let message = line.split_once(": ").map_or(line, |(_, message)| message);
             errors.extend(is_in_error.then_some((Vec::new(), message)));
-        } else if let (true, Some((lines, _))) = (is_in_error, errors.last_mut()) {
+        } else if is_in_error && let Some((lines, _)) = errors.last_mut() {
             lines.extend(line_in(line, file));
         }
     }

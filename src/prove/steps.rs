@@ -59,7 +59,9 @@ pub(super) fn move_lines(run: &mut ModelRun, (file, n_lines): (&str, usize)) {
         if let (Some(own), Some(line)) = (&mut step.file, &mut step.line) {
             move_line(own, line);
         }
-        if let (true, Some(text)) = (step.holders.is_empty(), &step.held_by) {
+        if step.holders.is_empty()
+            && let Some(text) = &step.held_by
+        {
             step.holders.extend(text.split("; ").filter_map(holder_in));
         }
 

@@ -226,6 +226,17 @@ fn made_up_arguments_are_local_and_nothing_is_deleted() {
 }
 
 #[test]
+fn a_method_of_a_trait_is_called_although_the_type_has_one_of_that_name() {
+    let source = "
+        #[derive(Default)]
+        pub struct Log(std::sync::Mutex<u8>);
+        impl Log { pub fn flush(&self) {} }
+        pub trait Sink { fn flush(&self); }
+        impl Sink for Log { fn flush(&self) { let _a = self.0.lock(); let _b = self.0.lock(); } }";
+    prove(&package("hidden", source), &[]).assert_exit(1, "<Log as Sink>::flush(&the_log)");
+}
+
+#[test]
 fn a_fingerprint_must_name_one_finding_with_a_hang() {
     let scratch = package("usage", DEPOT);
     let fingerprint = finding(&scratch)["fingerprint"]

@@ -87,6 +87,23 @@ impl Writer<'_> {
         });
         let is_drop = host.impl_of(data).and_then(|own| own.trait_name()) == Some("Drop".into());
 
+        // A method call would run the type's own method of the same name.
+        if let (Some(receiver), Some(own @ Kind::Own(id, _)), Some(path)) =
+            (&receiver, own, &import)
+            && let Some(param) = &data.def.self_param
+            && (host.index.impls_of_type(*id))
+                .any(|own| own.def.of_trait.is_none() && own.fns.contains_key(&name))
+        {
+            let borrow = match (param.by_ref, param.mutable) {
+                (true, true) => "&mut ",
+                (true, false) => "&",
+                (false, _) => "",
+            };
+            let arguments = format!("{borrow}{receiver}, {arguments}");
+            let (own, arguments) = (host.spelled(own), arguments.trim_end_matches(", "));
+            return Ok(format!("<{own} as {path}>::{name}({arguments})"));
+        }
+
         let call = match (receiver, own) {
             (Some(receiver), _) if is_drop => format!("drop({receiver})"),
             (Some(receiver), _) => format!("{receiver}.{name}({arguments})"),

@@ -113,7 +113,9 @@ impl Writer<'_> {
                 }
                 writer.call(*entry, Bindings::new(), None)
             });
-            if let (Err(reason), true) = (&call, *entry == function) {
+            if let Err(reason) = &call
+                && *entry == function
+            {
                 let obstacle = format!("`{}` cannot be called: {reason}", data.path);
                 if !self.obstacles.contains(&obstacle) {
                     self.obstacles.push(obstacle);
