@@ -315,6 +315,9 @@ impl Attempt<'_> {
             ) => {
                 return Err("did not get stuck".to_owned());
             }
+            (Verdict::NothingExplored(cause), _) if cause.is_empty() => {
+                return Err("did not get stuck".to_owned());
+            }
             (Verdict::CutOff { .. }, _) => {
                 return Err("did not get stuck within the budget".to_owned());
             }

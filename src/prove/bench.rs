@@ -86,7 +86,7 @@ impl<'a> Bench<'a> {
     pub(super) fn run(&mut self, tests: &str, names: &[String]) -> anyhow::Result<Ran> {
         let file = self.workspace.file(self.file);
         let above = format!(
-            "{}\n#[cfg(test)]\n#[allow(warnings, unused)]\nmod {MODULE} {{\n",
+            "{}\n#[cfg(test)]\n#[allow(warnings, unused, let_underscore_lock)]\nmod {MODULE} {{\n",
             file.text()
         );
         let root = match self.made.take() {
