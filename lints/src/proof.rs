@@ -1,0 +1,225 @@
+//! Proofs of findings: the calls that a test must make, and the places at which it must get stuck.
+
+mod record;
+
+use std::ops::RangeInclusive;
+
+use interlock_source::{FileId, PointKind, Span, TrialPlan, TrialSchedule, Workspace};
+
+pub use self::record::ProofRecord;
+use crate::rules::{
+    dashmap_guard_reentry, dashmap_mutation_in_iteration, guard_across_await, lock_order_inversion,
+    recursive_read, reentrant_lock,
+};
+use crate::{Finding, Step};
+
+/// The hang that proves a finding.
+#[derive(Clone, Debug)]
+pub struct ProofGoal {
+    plan: TrialPlan,
+    waits: Vec<Site>,
+    /// The acquisitions of the guards that the parties hold.
+    guards: Vec<Site>,
+    /// The locations of all steps, which include those of the guards.
+    steps: Vec<Site>,
+}
+
+/// A thread or task of a run, and the innermost line of the workspace on its stack.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct TaskAt {
+    /// The name of the thread or task.
+    pub task: String,
+    /// The file, relative to the workspace root.
+    pub file: String,
+    /// The line in `file`.
+    pub line: u32,
+}
+
+/// A thread or task that never goes on.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct StuckTask {
+    /// The place at which it waits.
+    pub at: TaskAt,
+    /// The acquisitions by the holders of the lock that it waits for, as far as the run shows them.
+    pub holders: Vec<TaskAt>,
+}
+
+/// The lines at which a stack shows one acquisition. A macro gives it several.
+#[derive(Clone, Debug)]
+struct Site(Vec<(FileId, RangeInclusive<u32>)>);
+
+impl ProofGoal {
+    /// Returns the goal of a finding.
+    ///
+    /// # Errors
+    /// Fails with the reason if the finding describes no threads that wait for locks.
+    pub fn of(workspace: &Workspace, finding: &Finding) -> Result<ProofGoal, String> {
+        let is_opponent =
+            |step: &&Step| finding.raised_by.as_ref() == Some(*step) || step.queues_readers();
+        let (opponents, mut own): (Vec<&Step>, Vec<&Step>) =
+            finding.story().0.into_iter().partition(is_opponent);
+        own.retain(|step| !step.is_in_macro() && !step.only_marks_primary());
+        let reentries = [
+            &reentrant_lock::LINT,
+            &recursive_read::LINT,
+            &dashmap_guard_reentry::LINT,
+            &dashmap_mutation_in_iteration::LINT,
+        ];
+
+        // Each party is the step at which it starts, and the step at which it waits, if it does.
+        let mut parties: Vec<(&Step, Option<&Step>)> = Vec::new();
+        let mut schedule = TrialSchedule::Threads;
+        if reentries.contains(&finding.lint) {
+            parties.extend(own.first().map(|first| (*first, own.last().copied())));
+        } else if *finding.lint == lock_order_inversion::LINT {
+            let threads = own.split_inclusive(|step| step.ends_thread());
+            parties.extend(threads.map(|steps| (steps[0], steps.last().copied())));
+            if let [only] = parties[..] {
+                parties.push(only);
+            }
+        } else if *finding.lint == guard_across_await::LINT {
+            schedule = TrialSchedule::OneThread;
+            if let Some(first) = own.first() {
+                parties.push((first, None));
+                let acquisition = own.iter().copied().find(|step| !step.calls());
+                parties.extend(opponents.is_empty().then_some((*first, acquisition)));
+            }
+        } else {
+            let lint = finding.lint.id;
+            return Err(format!("findings of `{lint}` cannot be proven"));
+        }
+        if parties.is_empty() {
+            return Err("the finding names no acquisition".to_owned());
+        }
+        parties.extend(opponents.iter().map(|step| (*step, Some(*step))));
+
+        let starts = parties.iter().map(|(start, _)| &start.place);
+        let starts = starts.map(|place| (place.item.clone(), place.span));
+        let mut plan = TrialPlan::new(starts.collect(), schedule);
+        plan.locks.clone_from(&finding.locks);
+        plan.goals = own.iter().map(|step| step.place.span).collect();
+        let waits = parties.iter().filter_map(|(_, wait)| *wait);
+        let threads = own.split_inclusive(|step| step.ends_thread());
+        let guards = threads.filter_map(|steps| steps.iter().copied().find(|step| !step.calls()));
+        let site = |step: &Step| Site::of(workspace, step.place.span);
+        Ok(ProofGoal {
+            plan,
+            waits: waits.map(site).collect(),
+            guards: guards.map(site).collect(),
+            steps: finding.steps.iter().map(site).collect(),
+        })
+    }
+
+    /// Returns the calls that a test must make.
+    #[must_use]
+    pub fn plan(&self) -> &TrialPlan {
+        &self.plan
+    }
+
+    /// Decides whether the stuck threads and tasks of a run are the finding's.
+    ///
+    /// Each wait of the finding needs a thread of its own, which waits for one of the finding's guards.
+    /// No thread may be stuck at another acquisition, because the finding's threads could then be the
+    /// victims of another deadlock. If the run does not show a lock's holders, its `steps` must show
+    /// that the parties took their guards.
+    ///
+    /// # Errors
+    /// Fails with a description of the run if it proves nothing.
+    pub fn judge(
+        &self,
+        workspace: &Workspace,
+        stuck: &[StuckTask],
+        steps: &[TaskAt],
+    ) -> Result<(), String> {
+        let is_among = |sites: &[Site], at| sites.iter().any(|own| own.has(workspace, at));
+        let (parties, others): (Vec<&StuckTask>, Vec<&StuckTask>) =
+            stuck.iter().partition(|own| is_among(&self.waits, &own.at));
+        if let Some(other) = others.iter().find(|own| is_acquisition(workspace, &own.at)) {
+            let TaskAt { file, line, .. } = &other.at;
+            return Err(format!("got stuck elsewhere, at {file}:{line}"));
+        }
+
+        // On one thread the holder is suspended. Otherwise it waits at the finding, too.
+        let is_party = |holder: &TaskAt| {
+            self.plan.schedule == TrialSchedule::OneThread
+                || parties.iter().any(|own| own.at.task == holder.task)
+        };
+        let mut unmatched = parties.clone();
+        for wait in &self.waits {
+            let Some(at) = unmatched
+                .iter()
+                .position(|own| wait.has(workspace, &own.at))
+            else {
+                let place = wait.shown(workspace);
+                return Err(format!("never ended, but nothing waits at {place}"));
+            };
+            let holders = &unmatched.remove(at).holders;
+            let mut at_steps = holders.iter().filter(|own| is_among(&self.steps, own));
+            if !at_steps.any(is_party)
+                && let Some(TaskAt { task, file, line }) = holders.first()
+            {
+                return Err(format!(
+                    "got stuck behind another guard, which {task} took at {file}:{line}"
+                ));
+            }
+        }
+
+        let is_taken = |guard: &&Site| {
+            steps
+                .iter()
+                .any(|at| guard.has(workspace, at) && is_party(at))
+        };
+        match self.guards.iter().find(|guard| !is_taken(guard)) {
+            Some(guard) if parties.iter().any(|own| own.holders.is_empty()) => Err(format!(
+                "got stuck without taking the guard at {}",
+                guard.shown(workspace)
+            )),
+            _ => Ok(()),
+        }
+    }
+}
+
+impl Site {
+    fn of(workspace: &Workspace, span: Span) -> Site {
+        let in_macros = acquisitions(workspace).filter(|(own, _)| *own == span);
+        let spans = [span].into_iter().chain(in_macros.filter_map(|own| own.1));
+        Site(spans.map(|own| (own.file, lines(workspace, own))).collect())
+    }
+
+    fn shown(&self, workspace: &Workspace) -> String {
+        let (file, lines) = &self.0[0];
+        format!("{}:{}", workspace.file(*file).path, lines.start())
+    }
+
+    fn has(&self, workspace: &Workspace, at: &TaskAt) -> bool {
+        let mut all = self.0.iter();
+        all.any(|(file, lines)| workspace.file(*file).path == at.file && lines.contains(&at.line))
+    }
+}
+
+/// Iterates over the location of each acquisition, with that in a macro's definition.
+fn acquisitions(workspace: &Workspace) -> impl Iterator<Item = (Span, Option<Span>)> {
+    let points = workspace.bodies().iter().flat_map(|body| &body.points);
+    points.filter_map(|point| match &point.kind {
+        PointKind::Acquire(own) => Some((own.span, own.in_macro)),
+        _ => None,
+    })
+}
+
+fn is_acquisition(workspace: &Workspace, at: &TaskAt) -> bool {
+    let spans = acquisitions(workspace).flat_map(|(span, in_macro)| [Some(span), in_macro]);
+    let mut in_file = spans
+        .flatten()
+        .filter(|own| workspace.file(own.file).path == at.file);
+    in_file.any(|span| lines(workspace, span).contains(&at.line))
+}
+
+/// Returns the lines of an acquisition, up to that of its `.await`.
+fn lines(workspace: &Workspace, span: Span) -> RangeInclusive<u32> {
+    let file = workspace.file(span.file);
+    let after = file.text().get(file.bytes(span.range).end..);
+    let gap = after.and_then(|after| Some(after.split_once(".await")?.0));
+    let gap = gap.filter(|gap| gap.trim().is_empty()).unwrap_or_default();
+    let n_more = u32::try_from(gap.matches('\n').count()).unwrap_or(0);
+    span.range.start.line..=span.range.end.line + n_more
+}
