@@ -6,6 +6,7 @@ use std::process::{Command, Stdio};
 
 use cargo_metadata::{Message, Package};
 
+use crate::instrument::environment::{self, Environment};
 use crate::suite::{ModelWorkspace, Suite, SuiteError};
 
 /// The environment variable that marks a build as intended for model checking. `interlock-sync`
@@ -60,6 +61,8 @@ pub(crate) struct TestBinary {
     /// The target's name.
     pub(crate) name: String,
     pub(crate) executable: PathBuf,
+    /// The variables that cargo sets for the test, if it is instrumented.
+    pub(crate) environment: Environment,
 }
 
 /// Builds a suite and returns its test binaries, sorted by name. Cargo's diagnostics go straight to
@@ -82,13 +85,18 @@ pub(crate) fn build(
     let mut binaries = Vec::new();
     if let Some(stdout) = child.stdout.take() {
         for message in Message::parse_stream(BufReader::new(stdout)) {
-            if let Message::CompilerArtifact(artifact) = message? {
-                let is_test = artifact.profile.test && artifact.package_id == package.id;
-                let executable = artifact.executable.filter(|_| is_test);
-                binaries.extend(executable.map(|path| TestBinary {
-                    name: artifact.target.name,
-                    executable: path.into(),
-                }));
+            match message? {
+                Message::CompilerArtifact(artifact) => {
+                    let is_test = artifact.profile.test && artifact.package_id == package.id;
+                    let executable = artifact.executable.filter(|_| is_test);
+                    binaries.extend(executable.map(|path| TestBinary {
+                        name: artifact.target.name,
+                        executable: path.into(),
+                        environment: Environment::new(),
+                    }));
+                }
+                Message::TextLine(line) => add_environment(&mut binaries, &line),
+                _ => {}
             }
         }
     }
@@ -112,6 +120,17 @@ pub(crate) fn build(
     Ok(binaries)
 }
 
+/// Stores the environment that a line of cargo's output reports for one of the binaries.
+fn add_environment(binaries: &mut [TestBinary], line: &str) {
+    if let Some((name, variables)) = environment::parse(line)
+        && let Some(binary) = binaries
+            .iter_mut()
+            .find(|binary| binary.executable.ends_with(&name))
+    {
+        binary.environment = variables;
+    }
+}
+
 fn command(
     workspace: &ModelWorkspace,
     package: &Package,
@@ -120,11 +139,9 @@ fn command(
 ) -> Command {
     let mut command = Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
     // Cargo reads its configuration from the working directory and its ancestors.
-    command.current_dir(&workspace.root).args([
-        "test",
-        "--no-run",
-        "--message-format=json-render-diagnostics",
-    ]);
+    command
+        .current_dir(&workspace.root)
+        .args(["test", "--message-format=json-render-diagnostics"]);
     command
         .arg("--manifest-path")
         .arg(&package.manifest_path)
@@ -134,6 +151,7 @@ fn command(
         .arg(target_directory(workspace, suite));
     let instrumented = workspace.instrumented.as_ref();
     if instrumented.is_none() {
+        command.arg("--no-run");
         select_model_build(&mut command, workspace, suite);
     }
     let is_mirrored = instrumented.is_some_and(|instrumented| instrumented.is_mirrored);

@@ -10,7 +10,7 @@ use cargo_metadata::Package;
 use crate::build::{BuildError, BuildOptions, TestBinary, build};
 use crate::child::{self, Limits, Liveness, Termination};
 use crate::features::with_required_features;
-use crate::instrument::OPTIONS_VARIABLE;
+use crate::instrument::environment::Environment;
 use crate::protocol::Description;
 use crate::suite::{ModelKind, ModelWorkspace, Suite};
 
@@ -68,8 +68,8 @@ pub struct FoundModel {
     pub(crate) executable: PathBuf,
     pub(crate) folder: PathBuf,
     pub(crate) package_version: String,
-    /// The scheduler's options, if the test is instrumented.
-    pub(crate) scheduler_options: Option<String>,
+    /// Further variables of the test's process.
+    pub(crate) environment: Environment,
     /// The directories of the code under test, if the crate was built with replaced dependencies
     /// (an overlay).
     pub(crate) sources: Vec<PathBuf>,
@@ -107,6 +107,7 @@ impl FoundModel {
             .args(self.is_ignored.then_some("--include-ignored"))
             .current_dir(&self.folder);
         command
+            .envs(&self.environment)
             .env("CARGO_MANIFEST_DIR", &self.folder)
             .env("CARGO_PKG_NAME", &self.id.package);
         command.env("CARGO_PKG_VERSION", &self.package_version);
@@ -116,11 +117,6 @@ impl FoundModel {
         {
             command.env(SOURCES_VARIABLE, sources);
         }
-        command.envs(
-            self.scheduler_options
-                .iter()
-                .map(|options| (OPTIONS_VARIABLE, options)),
-        );
         if self.is_partly_real {
             command.env(PARTLY_REAL_VARIABLE, "1");
         }
@@ -158,6 +154,7 @@ pub(crate) struct Listed {
     pub(crate) binary: String,
     /// The test binary. The path is empty if the tests were read from the source.
     pub(crate) executable: PathBuf,
+    pub(crate) environment: Environment,
     /// The tests, or the reason why the binary did not list them.
     pub(crate) tests: Result<Vec<ListedTest>, String>,
 }
@@ -187,12 +184,6 @@ pub fn discover(
                 discovery.add(package, suite, list_binary(package, suite, &binary));
             }
         }
-    }
-    for model in &mut discovery.models {
-        model.scheduler_options = workspace
-            .instrumented
-            .as_ref()
-            .map(|build| build.options.clone());
     }
     Ok(discovery.sorted_and_named())
 }
@@ -224,7 +215,7 @@ impl Discovery {
                 executable: listed.executable.clone(),
                 folder: folder(package, suite),
                 package_version: package.version.to_string(),
-                scheduler_options: None,
+                environment: listed.environment.clone(),
                 sources: overlaid.sources.clone(),
                 is_partly_real: overlaid.is_partly_real,
                 is_ignored: test.is_ignored,
@@ -273,6 +264,7 @@ pub(crate) fn list_binary(package: &Package, suite: &Suite, binary: &TestBinary)
         command
             .args(["--list", "--format", "terse"])
             .args(filter)
+            .envs(&binary.environment)
             .current_dir(folder(package, suite));
         let ended = child::run(
             &mut command,
@@ -302,6 +294,7 @@ pub(crate) fn list_binary(package: &Package, suite: &Suite, binary: &TestBinary)
     Listed {
         binary: binary.name.clone(),
         executable: binary.executable.clone(),
+        environment: binary.environment.clone(),
         tests,
     }
 }
@@ -387,7 +380,7 @@ mod tests {
             executable: PathBuf::new(),
             folder: PathBuf::new(),
             package_version: String::new(),
-            scheduler_options: None,
+            environment: Environment::new(),
             sources: Vec::new(),
             is_partly_real: false,
             is_ignored: false,

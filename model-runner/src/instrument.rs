@@ -2,6 +2,7 @@
 //! through a compiler wrapper. The wrapper instruments every crate and links the scheduler
 //! (`scheduler/`), which runs a test under many schedules.
 
+pub(crate) mod environment;
 mod graph;
 mod mirror;
 mod scheduler;
@@ -25,8 +26,8 @@ use crate::suite::{ModelWorkspace, SuiteError};
 /// The only platform whose system calls the scheduler imitates.
 const PLATFORM: &str = "x86_64-unknown-linux-gnu";
 
-/// The environment variable with the scheduler's options.
-pub(crate) const OPTIONS_VARIABLE: &str = "INTERLOCK_OVERLAY";
+/// The environment variable with the scheduler's options. Cargo passes it on to the tests.
+const OPTIONS_VARIABLE: &str = "INTERLOCK_OVERLAY";
 
 /// The tools and search options of an instrumented overlay.
 #[derive(Clone, Debug, Default)]
@@ -63,7 +64,7 @@ pub enum InstrumentError {
 pub(crate) struct Instrumented {
     tools: Instrumentation,
     /// The value of [`OPTIONS_VARIABLE`].
-    pub(crate) options: String,
+    options: String,
     /// `true` if cargo builds a mirror of the workspace, whose lock file may lose entries.
     pub(crate) is_mirrored: bool,
 }
@@ -131,7 +132,15 @@ pub fn instrument(
         .target
         .join("mirrors")
         .join(digest(&workspace.root));
-    let mirrored = mirror::create(&metadata, &asked, &tests, &folder)?;
+    let mut mirrored = mirror::create(&metadata, &asked, &tests, &folder)?;
+    // A mirror that only saves time is given up if cargo rejects it, as it does for absolute paths.
+    let unlocked = BuildOptions {
+        locked: false,
+        ..options
+    };
+    mirrored.take_if(|manifest| {
+        tests.is_empty() && self::metadata(Some(manifest), request, &tools, unlocked).is_err()
+    });
     if let Some(manifest) = &mirrored {
         workspace.packages = ModelWorkspace::load(Some(manifest))
             .map_err(OverlayError::from)?
@@ -176,8 +185,17 @@ impl Instrumented {
     ) -> std::io::Result<()> {
         scheduler::install(&self.tools.scheduler, target, options)?;
         // With `--target`, the wrapper can tell build scripts and macros from the code under test.
+        let runner = [
+            self.tools.wrapper.display().to_string(),
+            environment::RUNNER_ARGUMENT.to_owned(),
+        ];
         cargo
-            .args(["--target", PLATFORM])
+            .args(["--target", PLATFORM, "--config"])
+            .arg(format!(
+                "target.{PLATFORM}.runner={}",
+                toml::Value::from(runner.to_vec())
+            ))
+            .env(OPTIONS_VARIABLE, &self.options)
             .env("RUSTC_WRAPPER", &self.tools.wrapper)
             .env(wrapper::FOLDER_VARIABLE, target);
         Ok(())

@@ -173,6 +173,7 @@ impl TargetReader<'_> {
             .map_err(|at| format!("{}:{}: {}", self.shown(&at.file), at.line, at.reason))?;
         let tests: Result<_, String> = tests.into_iter().map(|test| self.test(test)).collect();
         Ok(Listed {
+            environment: Default::default(),
             binary: target.name.clone(),
             executable: PathBuf::new(),
             tests: Ok(tests?),

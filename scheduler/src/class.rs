@@ -22,22 +22,6 @@ const STANDARD_SYNC: [&str; 5] = [
     "alloc::sync::",
     "alloc::task::",
 ];
-/// The functions whose result depends on the moment at which a lock or an `Arc` is released.
-const PROBES: [&str; 12] = [
-    "try_lock",
-    "try_read",
-    "try_write",
-    "try_upgra",
-    "is_locked",
-    "strong_count",
-    "weak_count",
-    "upgrade",
-    "try_unwrap",
-    "into_inner",
-    "get_mut",
-    "make_mut",
-];
-
 /// The meaning of a function to the scheduler.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Class {
@@ -62,13 +46,12 @@ pub(crate) enum Owner {
 pub(crate) enum Role {
     #[default]
     None,
-    /// The test's own function.
+    /// The test's own function, or a closure or async block in it.
     Test,
     /// A logger's function, which is no step.
     Logs,
-    /// An unlock, or the clone of an `Arc`. Only a probe can tell when it happened.
+    /// An unlock, or the clone of an `Arc`. Few programs can tell when it happened.
     Commutes,
-    Probes,
     /// An operation that begins in precompiled code, so its step is taken on entry.
     Opaque,
     /// An atomic access that the compiler's pass does not replace.
@@ -81,7 +64,15 @@ pub(crate) enum Role {
     ReadsClock,
     Draws,
     SeedsHasher,
-    StartsProcess,
+    /// The start of a runtime's workers, each of which is a blocking task.
+    StartsWorkers,
+    RunsWorker,
+    SpawnsBlockingTask,
+    RunsBlockingTask,
+    /// A call that reads the environment.
+    ReadsOutside,
+    /// A call that uses files or pipes, or changes the environment.
+    UsesOutside,
 }
 
 /// A demangled name without generic arguments.
@@ -182,7 +173,9 @@ impl Name {
     pub(crate) fn class(&self, tested: &[String], test: &str) -> Class {
         let owner = self.owner(tested);
         let role = match self.path.split_once("::") {
-            Some((_, rest)) if owner == Owner::User && rest == test => Role::Test,
+            Some((_, rest)) if owner == Owner::User && rest.split("::{").next() == Some(test) => {
+                Role::Test
+            }
             Some((name, _)) if owner == Owner::Library && LOGGERS.contains(&name) => Role::Logs,
             Some(("tokio", rest)) => tokio_role(rest).unwrap_or_else(|| self.library_role()),
             _ if owner == Owner::Library => self.library_role(),
@@ -199,10 +192,6 @@ impl Name {
             Role::Commutes
         } else if parent == "Condvar" && function.starts_with("wait") {
             Role::Opaque
-        } else if PROBES.iter().any(|probe| function.starts_with(probe))
-            && (is_counted || function.starts_with("try_") || function.starts_with("is_"))
-        {
-            Role::Probes
         } else {
             Role::None
         }
@@ -214,7 +203,14 @@ impl Name {
                 Role::Atomic
             }
             ("RandomState", "new") => Role::SeedsHasher,
-            ("Command", "new") if self.path.starts_with("std::") => Role::StartsProcess,
+            ("env", "var" | "var_os") if self.path.starts_with("std::") => Role::ReadsOutside,
+            ("env", "set_var" | "remove_var" | "set_current_dir")
+            | ("fs" | "File", _)
+            | ("OpenOptions", "open")
+                if self.path.starts_with("std::") =>
+            {
+                Role::UsesOutside
+            }
             ("random", "gen_index") => Role::Draws,
             _ => Role::None,
         }
@@ -228,7 +224,11 @@ fn tokio_role(path: &str) -> Option<Role> {
         "task::yield_now::yield_now" => Role::Yields,
         "time::clock::pause" => Role::PausesTime,
         "macros::support::thread_rng_n" => Role::Draws,
-        _ if path.starts_with("time::sleep::") => Role::Sleeps,
+        "runtime::task::UnownedTask::run" => Role::RunsBlockingTask,
+        "runtime::handle::Handle::spawn_blocking" => Role::SpawnsBlockingTask,
+        _ if path.ends_with("::worker::Launch::launch") => Role::StartsWorkers,
+        _ if path.ends_with("::worker::run") => Role::RunsWorker,
+        _ if path.starts_with("time::") && path.contains("::sleep::") => Role::Sleeps,
         _ if path.starts_with("time::instant::") => Role::ReadsClock,
         _ => return None,
     })
@@ -311,16 +311,6 @@ mod tests {
         );
         check(&drop("tokio::sync::MutexGuard"), Owner::Library, Role::None);
         check(&drop("alloc::sync::Arc"), Owner::Library, Role::None);
-        check(
-            "alloc::sync::Weak<T,A>::upgrade",
-            Owner::Library,
-            Role::Probes,
-        );
-        check(
-            "lock_api::Mutex<R,T>::try_lock_for",
-            Owner::Library,
-            Role::Probes,
-        );
         check("lock_api::Mutex<R,T>::get_mut", Owner::Library, Role::None);
     }
 

@@ -1,11 +1,14 @@
 //! The process that forks once per execution. It never allocates, so every execution starts from the
 //! same memory.
 
+use std::ffi::{CString, OsString};
 use std::fs::File;
 use std::io::{Read, Seek, Write};
 use std::os::fd::{AsRawFd, FromRawFd};
+use std::os::unix::ffi::OsStringExt;
 use std::os::unix::net::UnixStream;
 use std::os::unix::process::{CommandExt, ExitStatusExt};
+use std::path::PathBuf;
 use std::process::{Command, ExitStatus};
 
 use crate::kernel;
@@ -28,6 +31,9 @@ pub(crate) struct ForkServer {
     socket: UnixStream,
     /// The standard output and error of the last execution.
     output: File,
+    /// The executions' directory for temporary files. They get the same random numbers, and may be
+    /// killed, so it is emptied for each.
+    temporary: PathBuf,
 }
 
 /// Restarts the program without address randomisation, if the system allows that. Code that hashes
@@ -54,6 +60,7 @@ pub(crate) fn fix_addresses() {
 pub(crate) fn start() -> Result<Role, String> {
     let failed = |call: &str| format!("{call}: {}", std::io::Error::last_os_error());
     let (socket, theirs) = UnixStream::pair().map_err(|_| failed("socketpair"))?;
+    let temporary = new_directory().ok_or_else(|| failed("a temporary directory"))?;
     let (access, flags) = (
         libc::PROT_READ | libc::PROT_WRITE,
         libc::MAP_SHARED | libc::MAP_ANONYMOUS,
@@ -61,6 +68,7 @@ pub(crate) fn start() -> Result<Role, String> {
     // SAFETY: the mapping and the descriptor are new. Before `main`, there is only one thread.
     unsafe {
         Settings::hide_from_test();
+        std::env::set_var("TMPDIR", &temporary);
         let shared = libc::mmap(
             std::ptr::null_mut(),
             size_of::<Shared>(),
@@ -87,9 +95,22 @@ pub(crate) fn start() -> Result<Role, String> {
                 shared,
                 socket,
                 output,
+                temporary,
             })),
         }
     }
+}
+
+/// Creates a private directory among the system's temporary files.
+fn new_directory() -> Option<PathBuf> {
+    let pattern = std::env::temp_dir().join("interlock-XXXXXX");
+    let mut bytes = CString::new(pattern.into_os_string().into_vec())
+        .ok()?
+        .into_bytes_with_nul();
+    // SAFETY: the bytes are a C string, which the call rewrites in place.
+    unsafe { libc::mkdtemp(bytes.as_mut_ptr().cast()).as_ref() }?;
+    bytes.pop();
+    Some(OsString::from_vec(bytes).into())
 }
 
 /// Forks an execution for each byte received, and answers with its exit status. Returns only in the
@@ -97,7 +118,9 @@ pub(crate) fn start() -> Result<Role, String> {
 fn serve(mut socket: UnixStream, output: &File) {
     // SAFETY: these calls take no pointers except to local variables, and there is only one thread.
     unsafe {
-        libc::prctl(libc::PR_SET_PDEATHSIG, libc::SIGKILL);
+        libc::setpgid(0, 0);
+        libc::signal(libc::SIGTERM, end_group as extern "C" fn(i32) as usize);
+        libc::prctl(libc::PR_SET_PDEATHSIG, libc::SIGTERM);
         libc::setrlimit(
             libc::RLIMIT_CORE,
             &libc::rlimit {
@@ -114,7 +137,7 @@ fn serve(mut socket: UnixStream, output: &File) {
             match libc::fork() {
                 ..0 => {}
                 0 => {
-                    libc::prctl(libc::PR_SET_PDEATHSIG, libc::SIGKILL);
+                    libc::signal(libc::SIGTERM, libc::SIG_DFL);
                     return stay_on_one_processor();
                 }
                 child => while libc::waitpid(child, &raw mut status, 0) < 0 {},
@@ -124,7 +147,14 @@ fn serve(mut socket: UnixStream, output: &File) {
             }
         }
     }
+    end_group(0);
     kernel::exit(0)
+}
+
+/// Kills the server, its execution, and the processes that executions have left behind.
+extern "C" fn end_group(_: i32) {
+    // SAFETY: the server leads the group of this number, or else there is no such group.
+    unsafe { libc::kill(-libc::getpid(), libc::SIGKILL) };
 }
 
 /// Keeps the threads on the current processor, where a switch between them is several times as fast.
@@ -151,6 +181,15 @@ impl ForkServer {
     /// calls. Returns `None` if `waits` returned `false`, or if the server has died.
     pub(crate) fn run(&mut self, mut waits: impl FnMut(u64) -> bool) -> Option<ExitStatus> {
         self.output.set_len(0).ok()?;
+        for entry in std::fs::read_dir(&self.temporary)
+            .into_iter()
+            .flatten()
+            .flatten()
+        {
+            // The test may cope with a file that cannot be removed.
+            let _ = std::fs::remove_file(entry.path())
+                .or_else(|_| std::fs::remove_dir_all(entry.path()));
+        }
         self.socket.write_all(&[0]).ok()?;
         let timeout_ms = 500;
         while kernel::poll(&mut [kernel::readable(self.socket.as_raw_fd())], timeout_ms) <= 0 {
@@ -184,8 +223,10 @@ impl Drop for ForkServer {
     fn drop(&mut self) {
         // SAFETY: the process is a child of this one, and has not been waited for.
         unsafe {
-            libc::kill(self.process, libc::SIGKILL);
+            libc::kill(self.process, libc::SIGTERM);
             libc::waitpid(self.process, std::ptr::null_mut(), 0);
         }
+        // There is nobody to tell of a failure.
+        let _ = std::fs::remove_dir_all(&self.temporary);
     }
 }

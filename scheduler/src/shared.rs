@@ -157,17 +157,17 @@ impl Seen {
     /// The test read the clock, or a timer was pending while a thread ran.
     pub(crate) const TIME: Seen = Seen(1 << 1);
     pub(crate) const RANDOM: Seen = Seen(1 << 2);
-    /// A hash map was seeded at random.
+    /// A hash map was seeded at random, or as many random bytes were drawn as that takes.
     pub(crate) const HASHER: Seen = Seen(1 << 3);
-    /// The test asked whether a lock is held, or how many owners an `Arc` has.
-    pub(crate) const PROBE: Seen = Seen(1 << 4);
+    /// The test used files or pipes, or changed its environment.
+    pub(crate) const OUTSIDE: Seen = Seen(1 << 4);
     /// A tokio runtime was built.
     pub(crate) const RUNTIME: Seen = Seen(1 << 5);
     /// A current-thread runtime was given worker threads.
     pub(crate) const MADE_PARALLEL: Seen = Seen(1 << 6);
     /// Tasks ran on a current-thread runtime or a `LocalSet`.
     pub(crate) const LOCAL_TASKS: Seen = Seen(1 << 7);
-    /// Tasks may have had to wait for a worker thread.
+    /// Every worker was busy, so a task may have had to wait for one.
     pub(crate) const QUEUED_TASKS: Seen = Seen(1 << 8);
     pub(crate) const SOCKET: Seen = Seen(1 << 9);
     pub(crate) const PROCESS: Seen = Seen(1 << 10);
@@ -176,6 +176,9 @@ impl Seen {
     pub(crate) const PRUNED: Seen = Seen(1 << 12);
     /// Time was sped up during a long computation, and a timer fired.
     pub(crate) const HURRIED: Seen = Seen(1 << 13);
+    /// A task of tokio was polled.
+    pub(crate) const TASKS: Seen = Seen(1 << 14);
+    pub(crate) const BLOCKING_TASKS: Seen = Seen(1 << 15);
     /// The code under test ran on a thread other than the test's.
     pub(crate) const THREADS: Seen = Seen(1);
 
@@ -238,7 +241,7 @@ pub(crate) struct Decision {
 pub(crate) struct Event {
     pub(crate) kind: EventKind,
     pub(crate) thread: usize,
-    /// The tokio task that the thread was polling, counted from 1, or 0.
+    /// The tokio task that the thread was polling, or 0.
     pub(crate) task: usize,
     /// The address of the object, or the nanoseconds of a delay.
     pub(crate) value: u64,

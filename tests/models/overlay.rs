@@ -125,6 +125,14 @@ fn check_verdict(kind: &str, names: &[&str]) {
 }
 
 #[track_caller]
+fn check_passes(names: &[&str]) {
+    for line in names.iter().map(|name| line_of(name)) {
+        let kind = line["verdict"]["kind"].as_str();
+        assert!(matches!(kind, Some("complete" | "sampled")), "{line}");
+    }
+}
+
+#[track_caller]
 fn check_note(name: &str, text: &str) {
     let notes = line_of(name)["notes"].to_string();
     assert!(notes.contains(text), "{notes}");
@@ -143,7 +151,7 @@ fn locks_of_std_in_two_orders_deadlock() {
         steps[steps.len() - 1]["held_by"],
         "main, since src/lib.rs:26"
     );
-    check_verdict("complete", &["tests::shelves_in_one_order"]);
+    check_passes(&["tests::shelves_in_one_order"]);
 }
 
 #[test]
@@ -153,7 +161,7 @@ fn a_lock_of_parking_lot_that_is_read_twice_deadlocks() {
         ["other", "src/lib.rs:72", "STUCK", "read #1"],
     ];
     check_found("a_mean_that_reads_twice", "deadlock!", &last);
-    check_verdict("complete", &["a_mean"]);
+    check_passes(&["a_mean"]);
 }
 
 #[test]
@@ -171,8 +179,7 @@ fn a_map_of_dashmap_that_is_changed_while_it_is_read_deadlocks() {
 fn a_notification_of_tokio_is_lost() {
     let last = [["task 1", "src/lib.rs:120", "STUCK", "Notified::poll"]];
     check_found("a_door_that_opens_now", "deadlock!", &last);
-    let (_, line) = run_one("a_door", &[]);
-    assert_eq!(line["verdict"]["kind"], "complete", "{line}");
+    check_passes(&["a_door"]);
 }
 
 #[test]
@@ -183,7 +190,7 @@ fn a_test_that_returns_an_error_fails_and_a_package_by_path_has_steps() {
         "returned an error: \"two have one name\"",
         &last,
     );
-    check_verdict("complete", &["a_name"]);
+    check_passes(&["a_name"]);
 }
 
 #[test]
@@ -191,10 +198,7 @@ fn a_wake_up_is_lost_between_atomics_of_core_and_of_a_dependency() {
     let last = [["main", "tests/gaps.rs:24", "STUCK", "register"]];
     check_found("a_waker_that_is_registered_late", "deadlock!", &last);
     check_verdict("sampled", &["a_waker_and_a_second_look"]);
-    check_verdict(
-        "complete",
-        &["a_customer_who_is_called", "a_door_on_a_thread"],
-    );
+    check_passes(&["a_customer_who_is_called", "a_door_on_a_thread"]);
 }
 
 #[test]
@@ -227,7 +231,7 @@ fn threads_switch_after_an_operation_and_at_every_kind_of_atomic() {
         "it was alive a moment ago",
         &[],
     );
-    check_verdict("complete", &["a_weak"]);
+    check_passes(&["a_weak"]);
 }
 
 #[test]
@@ -282,17 +286,24 @@ fn a_test_that_never_ends_fails_and_one_that_only_spins_does_not() {
 }
 
 #[test]
+fn only_a_search_that_ran_every_schedule_is_complete() {
+    check_verdict("complete", &["a_weak", "a_thread_that_panics_on_purpose"]);
+    check_verdict("sampled", &["a_name"]);
+    assert_eq!(
+        run_one("a_name", &["--schedules", "2000"]).1["verdict"]["kind"],
+        "complete"
+    );
+}
+
+#[test]
 fn each_execution_has_fresh_statics() {
-    check_verdict("complete", &["a_static_that_lives_on", "a_static_lock"]);
+    check_passes(&["a_static_that_lives_on", "a_static_lock"]);
 }
 
 #[test]
 fn a_panic_that_the_test_expects_is_no_failure_and_hides_none() {
-    check_verdict(
-        "complete",
-        &["a_panic_that_is_caught", "a_thread_that_panics_on_purpose"],
-    );
-    check_verdict("complete", &["a_task_that_has_to_panic"]);
+    check_passes(&["a_panic_that_is_caught", "a_thread_that_panics_on_purpose"]);
+    check_passes(&["a_task_that_has_to_panic"]);
     check_found(
         "a_name_in_two_holds_behind_a_panic_that_is_caught",
         "two have one name",
@@ -320,6 +331,37 @@ fn tokio_is_the_real_one_and_its_tasks_run_in_parallel_unless_refused() {
     check_note(relies, "--keep-runtime");
     let (code, line) = run_one(relies, &["--keep-runtime"]);
     assert_eq!((code, &line["failure"]), (4, &Value::Null), "{line}");
+}
+
+#[test]
+fn a_blocking_task_can_be_queued_and_a_tests_yield_keeps_its_meaning() {
+    check_found(
+        "a_blocking_task_that_is_aborted_before_it_starts",
+        "it had started",
+        &[],
+    );
+    check_passes(&["a_yield_that_lets_a_task_go_first"]);
+}
+
+#[test]
+fn files_hash_seeds_and_processes_are_part_of_an_execution() {
+    check_found("a_counter_in_a_file", "a count is lost", &[]);
+    check_found("two_keys_of_one_shard", "deadlock!", &[]);
+    check_note(
+        "a_process_that_is_started_on_another_thread",
+        "other processes ran outside",
+    );
+    check_verdict("sampled", &["a_process_that_is_started_on_another_thread"]);
+}
+
+#[test]
+fn a_systematic_search_switches_wherever_a_sample_does() {
+    for name in [
+        "a_notification_without_the_lock",
+        "a_plain_read_behind_an_unlock",
+    ] {
+        assert_eq!(run_one(name, &["--preemptions", "2"]).0, 1, "{name}");
+    }
 }
 
 #[test]

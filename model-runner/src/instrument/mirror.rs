@@ -10,6 +10,9 @@ use toml::{Table, Value};
 
 use crate::overlay::{OverlayError, folder, test_name};
 
+/// The file that names the original, in each directory of a mirror that is not a link.
+const ORIGINAL: &str = ".interlock-original";
+
 /// Creates the mirror in `mirror` and returns its root manifest, or `None` if no manifest differs.
 pub(super) fn create(
     metadata: &Metadata,
@@ -43,6 +46,11 @@ pub(super) fn create(
             .all(|package| package.manifest_path.starts_with(top))
     };
     let top = root.ancestors().find(contains_all).unwrap_or(root);
+    // A build script may read any file of the repository.
+    let top = top
+        .ancestors()
+        .find(|folder| folder.join(".git").exists())
+        .unwrap_or(top);
     if mirror.exists() {
         std::fs::remove_dir_all(mirror).map_err(failed)?;
     }
@@ -54,6 +62,13 @@ pub(super) fn create(
     ))
 }
 
+/// Returns the directory that a directory of a mirror stands for.
+pub(super) fn original(folder: &Path) -> Option<PathBuf> {
+    std::fs::read_to_string(folder.join(ORIGINAL))
+        .ok()
+        .map(PathBuf::from)
+}
+
 /// Mirrors the directory `from`, with the content of `files` replaced and without `target`.
 fn link(
     from: &Path,
@@ -62,6 +77,7 @@ fn link(
     target: &Path,
 ) -> io::Result<()> {
     std::fs::create_dir_all(to)?;
+    std::fs::write(to.join(ORIGINAL), from.display().to_string())?;
     for entry in std::fs::read_dir(from)? {
         let entry = entry?;
         let (from, to) = (entry.path(), to.join(entry.file_name()));
@@ -117,16 +133,18 @@ fn edited_manifest(package: &Package, tests: &[PathBuf]) -> io::Result<Option<St
                 .collect(),
         )
     });
+    if !manifest.contains_key("test")
+        && let Some(Value::Table(head)) = manifest.get_mut("package")
+    {
+        // In the edition 2015, a list of tests would turn their discovery off.
+        head.entry("autotests").or_insert(true.into());
+    }
     if let Value::Array(known) = manifest
         .entry("test")
         .or_insert_with(|| Value::Array(Vec::new()))
     {
         known.extend(added);
     }
-    // In the edition 2015, even an empty list turns the discovery of tests off.
-    manifest.retain(|key, value| {
-        key != "test" || value.as_array().is_none_or(|tests| !tests.is_empty())
-    });
     Ok(Some(manifest.to_string()))
 }
 
@@ -172,6 +190,10 @@ fn only_for_benchmarks(package: &Package, tests: &[PathBuf]) -> Vec<String> {
         text.push_str(&String::from_utf8_lossy(
             &std::fs::read(file).unwrap_or_default(),
         ));
+    }
+    // A test can include an example as a module.
+    if used.contains("examples/") || used.contains("benches/") {
+        return Vec::new();
     }
     used.extend(
         package

@@ -5,7 +5,8 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::process::{Command, ExitStatus};
 
-use super::{digest, tokio_patch};
+use super::environment::{self, RUNNER_ARGUMENT};
+use super::{digest, mirror, tokio_patch};
 
 /// The environment variable that makes the command act as the wrapper. It names the overlay's target
 /// directory.
@@ -30,16 +31,28 @@ pub(super) const FLAGS: [&str; 9] = [
 ];
 
 /// Runs the compiler if cargo started this process as an overlay's wrapper, and otherwise returns
-/// `None`. `arguments` excludes the program's own name.
+/// `None`. As cargo's test runner, it reports the test's environment instead.
+/// `arguments` excludes the program's own name.
 pub fn run_as_compiler(arguments: &[OsString]) -> Option<io::Result<ExitStatus>> {
     let folder = PathBuf::from(std::env::var_os(FOLDER_VARIABLE)?);
     let (compiler, arguments) = arguments
         .split_first()
         .filter(|(first, _)| *first != "interlock")?;
-    Some(
-        instrumented(arguments, &folder)
-            .and_then(|arguments| Command::new(compiler).args(arguments).status()),
-    )
+    if compiler == RUNNER_ARGUMENT {
+        return Some(environment::print(arguments.first()?).map(|()| ExitStatus::default()));
+    }
+    Some(instrumented(arguments, &folder).and_then(|arguments| {
+        Command::new(compiler)
+            .args(arguments)
+            .envs(real_manifest_folder())
+            .status()
+    }))
+}
+
+/// Returns `CARGO_MANIFEST_DIR` as it is without the mirror, if the package is a mirrored one.
+fn real_manifest_folder() -> Option<(&'static str, PathBuf)> {
+    let name = "CARGO_MANIFEST_DIR";
+    Some((name, mirror::original(Path::new(&std::env::var_os(name)?))?))
 }
 
 /// Returns the compiler's arguments, with the instrumentation added for a crate under test.
@@ -55,7 +68,19 @@ fn instrumented(given: &[OsString], folder: &Path) -> io::Result<Vec<OsString>> 
         return Ok(arguments);
     }
 
+    // The scheduler is a shared library.
+    for argument in &mut arguments {
+        if let Some(text) = argument
+            .to_str()
+            .filter(|text| text.contains("+crt-static"))
+        {
+            *argument = text.replace("+crt-static", "-crt-static").into();
+        }
+    }
     arguments.extend(FLAGS.map(OsString::from));
+    // Debug information names the working directory, and outlasts a mirror.
+    let current = std::env::current_dir()?;
+    arguments.extend(mirror::original(&current).map(|original| remap(&current, &original)));
     // A lint that a newer compiler has added should not keep the tests from running.
     if !given
         .iter()
@@ -63,7 +88,8 @@ fn instrumented(given: &[OsString], folder: &Path) -> io::Result<Vec<OsString>> 
     {
         arguments.push("--cap-lints=warn".into());
     }
-    if has("--test")
+    // A test has no crate type.
+    if !has("--crate-type")
         || ["bin", "cdylib", "dylib"]
             .iter()
             .any(|kind| has_pair("--crate-type", kind))
@@ -101,18 +127,21 @@ fn patch_tokio(arguments: &mut Vec<OsString>, folder: &Path) -> io::Result<()> {
     let copy = folder.join("tokio").join(digest(&source));
     if tokio_patch::write(&source, &copy)? {
         *root = copy.join("lib.rs").into();
-        let remap = [
-            "--remap-path-prefix=".as_ref(),
-            copy.as_os_str(),
-            "=".as_ref(),
-            source.as_os_str(),
-        ];
         arguments.extend([
-            OsString::from_iter(remap),
+            remap(&copy, &source),
             "--cfg=feature=\"rt-multi-thread\"".into(),
         ]);
     }
     Ok(())
+}
+
+fn remap(from: &Path, to: &Path) -> OsString {
+    OsString::from_iter([
+        "--remap-path-prefix=".as_ref(),
+        from.as_os_str(),
+        "=".as_ref(),
+        to.as_os_str(),
+    ])
 }
 
 #[cfg(test)]
@@ -135,6 +164,6 @@ mod tests {
             added("--crate-name a --crate-type lib --target x --cap-lints allow"),
             FLAGS.join(" ")
         );
-        assert!(added("--crate-name a --test --target x").contains("-Lnative=/t -ldylib"));
+        assert!(added("--crate-name a --cfg test --target x").contains("-Lnative=/t -ldylib"));
     }
 }

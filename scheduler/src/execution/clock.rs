@@ -28,6 +28,8 @@ pub(crate) struct Clock {
     /// The time that was gained by speeding up although the threads did not seem to wait.
     hurried_ns: u64,
     n_reads: u64,
+    /// The last reading of the processor's clock.
+    pub(crate) ticks: u64,
     /// The armed timer descriptors, each with its deadline and period.
     alarms: Vec<(i32, u64, u64)>,
 }
@@ -41,6 +43,7 @@ impl Clock {
             n_waiting_steps: 0,
             hurried_ns: 0,
             n_reads: 0,
+            ticks: 0,
             alarms: Vec::new(),
         }
     }

@@ -1,8 +1,8 @@
 //! Each thread's stack of instrumented functions. It tells where an operation of a trusted library
 //! begins and ends, and so at which atomic accesses a step is due.
 
-use super::threads::{Pause, step, yield_now};
-use super::{Execution, N_PROCESSORS, switch, with};
+use super::threads::{Pause, Wait, step, yield_now};
+use super::{Execution, N_PROCESSORS, block, switch, with};
 use crate::class::{Class, Owner, Role};
 use crate::shared::{EventKind, Grain, Seen, Stop};
 
@@ -22,7 +22,9 @@ pub(super) struct Frame {
     pub(super) has_user: bool,
     /// `true` if the innermost function of the code under test is the test itself.
     is_in_test: bool,
-    /// The tokio task that is being polled, counted from 1, or 0.
+    /// `true` on a worker thread of tokio.
+    is_in_worker: bool,
+    /// The tokio task that is being polled, or 0.
     pub(super) task: usize,
     role: Role,
     /// The number of operations that the thread had performed when the function was entered.
@@ -41,8 +43,8 @@ pub(super) struct Operation {
     pub(super) n_yields: u32,
     /// The operation's event, until the address of its object is known.
     pub(super) event: Option<usize>,
-    /// `true` if the next access is to the header of the task that is being polled.
-    pub(super) names_task: bool,
+    /// The number of the poll, if the next access is to the header of the polled task.
+    pub(super) names_task: Option<usize>,
 }
 
 /// The kind of an atomic access.
@@ -59,6 +61,9 @@ enum Then {
     /// A switch that is no operation of its own.
     Switch,
     Yield,
+    /// A wait until no other thread can run. That is what a test on a current-thread runtime expects
+    /// of its own `yield_now`.
+    Settle,
     Access,
 }
 
@@ -69,6 +74,7 @@ impl Then {
             None | Some(Then::GoOn) => {}
             Some(Then::Step) => step(),
             Some(Then::Switch) => switch(Pause::Step),
+            Some(Then::Settle) => _ = block(Wait::Others, None),
             Some(Then::Yield) => yield_now(),
             Some(Then::Access) => access(0, Access::Write, || ((), true)),
         }
@@ -116,6 +122,11 @@ impl Execution {
         self.top(thread).has_user
     }
 
+    /// Returns `true` if the thread runs the code under test itself, and no trusted library.
+    pub(crate) fn is_in_user_code(&self, thread: usize) -> bool {
+        self.top(thread).is_user
+    }
+
     /// Removes the frames below `stack`.
     #[inline]
     fn unwind(&mut self, me: usize, stack: usize) {
@@ -149,6 +160,7 @@ impl Execution {
             } else {
                 parent.is_in_test
             },
+            is_in_worker: parent.is_in_worker || class.role == Role::RunsWorker,
             task: parent.task,
             role: class.role,
         });
@@ -160,7 +172,8 @@ impl Execution {
                 ..Operation::default()
             };
         }
-        if is_user && !parent.has_user {
+        // A worker also calls tokio's own dependencies, and has had a step before each poll.
+        if is_user && !parent.has_user && !parent.is_in_worker {
             if me != self.shared.outcome.test_thread {
                 self.saw(Seen::THREADS);
             }
@@ -176,38 +189,61 @@ impl Execution {
 
     fn enter_special(&mut self, me: usize, class: Class, parent: Frame) -> Then {
         match class.role {
-            Role::Opaque if parent.is_user => return Then::Step,
+            Role::Opaque if self.threads[me].operation.is_due => return Then::Step,
+            Role::ReadsOutside | Role::UsesOutside
+                if parent.is_user && parent.role != Role::UsesOutside =>
+            {
+                if class.role == Role::UsesOutside {
+                    self.saw(Seen::OUTSIDE);
+                }
+                self.threads[me].operation = Operation::default();
+                return Then::Step;
+            }
+            Role::SpawnsBlockingTask
+                if self.threads[me]
+                    .frames
+                    .iter()
+                    .all(|frame| frame.role != Role::StartsWorkers) =>
+            {
+                self.saw(Seen::BLOCKING_TASKS);
+            }
+            Role::RunsBlockingTask if self.has_seen(Seen::BLOCKING_TASKS) => return Then::Switch,
             Role::Atomic => return Then::Access,
             Role::PollsTask => {
-                if parent.has_user {
-                    self.saw(Seen::LOCAL_TASKS);
-                }
+                self.saw(Seen::TASKS);
+                self.saw(if parent.has_user {
+                    Seen::LOCAL_TASKS
+                } else {
+                    Seen::THREADS
+                });
+                self.n_polls += 1;
                 self.threads[me].operation = Operation {
-                    names_task: true,
+                    names_task: Some(self.n_polls),
                     ..Operation::default()
                 };
                 return Then::Switch;
             }
             Role::EndsTask if parent.task > 0 => {
-                self.tasks[parent.task - 1] = 0;
+                self.tasks.retain(|_, task| *task != parent.task);
                 self.record(me, EventKind::Ends, 0);
             }
             Role::Yields => {
                 self.threads[me].operation.is_due = false;
-                return Then::Yield;
+                let orders_tasks =
+                    self.has_seen(Seen::MADE_PARALLEL) && self.runs_test_function(me);
+                return if orders_tasks {
+                    Then::Settle
+                } else {
+                    Then::Yield
+                };
             }
             Role::PausesTime if self.has_seen(Seen::MADE_PARALLEL) => {
                 self.stop(Stop::NeedsCurrentThread)
             }
-            Role::Probes if parent.is_user => self.saw(Seen::PROBE),
             Role::Sleeps => self.saw(Seen::TIME),
             Role::ReadsClock if parent.is_user => self.saw(Seen::TIME),
             Role::Draws if parent.is_user => self.saw(Seen::RANDOM),
             Role::SeedsHasher if parent.is_user => self.saw(Seen::HASHER),
-            Role::StartsProcess => {
-                self.saw(Seen::PROCESS);
-                crate::hooks::allow_processor_clock();
-            }
             _ => {}
         }
         Then::GoOn
@@ -256,7 +292,9 @@ impl Execution {
             Then::Step
         } else if operation.n_accesses.is_multiple_of(ACCESSES_MAX) && frame.has_user {
             Then::Yield
-        } else if self.shared.plan.grain == Grain::Inside && frame.has_user && !operation.names_task
+        } else if self.shared.plan.grain == Grain::Inside
+            && frame.has_user
+            && operation.names_task.is_none()
         {
             Then::Switch
         } else {
@@ -269,8 +307,8 @@ impl Execution {
         if has_changed {
             self.n_quiet_steps = 0;
         }
-        if std::mem::take(&mut self.threads[me].operation.names_task) {
-            self.name_task(me, address);
+        if let Some(poll) = self.threads[me].operation.names_task.take() {
+            self.name_task(me, address, poll);
         }
         self.locate_object(me, address, kind);
         match self.shared.plan.grain == Grain::Around && self.top(me).is_user {
@@ -280,27 +318,34 @@ impl Execution {
     }
 
     /// Marks the frames of the current poll with the task whose header is at `address`.
-    fn name_task(&mut self, me: usize, address: usize) {
-        let known = self.tasks.iter().rposition(|task| *task == address);
-        let index = known.unwrap_or_else(|| {
-            self.tasks.push(address);
-            self.tasks.len() - 1
-        });
-        if self.tasks.len() >= N_PROCESSORS || !self.has_seen(Seen::MADE_PARALLEL) {
+    /// A task is numbered by its first poll, so tasks are in the order in which they were spawned.
+    fn name_task(&mut self, me: usize, address: usize, poll: usize) {
+        let task = *self.tasks.entry(address).or_insert(poll);
+        let is_idle = |thread: usize| {
+            let frames = &self.threads[thread].frames;
+            self.top(thread).is_in_worker
+                && frames.iter().all(|frame| frame.role != Role::PollsTask)
+        };
+        if self.top(me).is_in_worker && !(0..self.threads.len()).any(is_idle) {
             self.saw(Seen::QUEUED_TASKS);
         }
         for frame in self.threads[me].frames.iter_mut().rev() {
-            frame.task = index + 1;
+            frame.task = task;
             if frame.role == Role::PollsTask {
                 break;
             }
         }
     }
 
+    fn runs_test_function(&self, me: usize) -> bool {
+        let frame = self.top(me);
+        me == self.shared.outcome.test_thread && frame.task == 0 && frame.is_in_test
+    }
+
     /// Returns the number of workers for a current-thread runtime that is being built, or 0 to leave
     /// it as it is. Only the test's own runtime is changed, because a library may rely on its kind.
     pub(crate) fn workers_for_runtime(&mut self, me: usize) -> usize {
-        if !self.shared.plan.is_parallel || !self.top(me).is_in_test {
+        if !self.shared.plan.is_parallel || !self.runs_test_function(me) {
             return 0;
         }
         self.saw(Seen::MADE_PARALLEL);

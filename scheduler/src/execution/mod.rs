@@ -12,12 +12,13 @@ mod threads;
 mod waits;
 
 use std::cell::{Cell, UnsafeCell};
+use std::collections::BTreeMap;
 
 use clock::Clock;
 pub(crate) use frames::{Access, access, enter, leave};
 use sampler::Sampler;
 use threads::{Pause, Thread};
-pub(crate) use threads::{Wait, step_if_due, yield_now};
+pub(crate) use threads::{Wait, step_if_due, step_outside, yield_now};
 
 use crate::kernel::{self, Turn};
 use crate::random::{Random, mix};
@@ -41,8 +42,11 @@ pub(crate) struct Execution {
     yielding: Option<usize>,
     /// The number of steps since an atomic access last changed a value.
     n_quiet_steps: u64,
-    /// The addresses of tokio's tasks, or 0 for those that have ended.
-    tasks: Vec<usize>,
+    /// The numbers of tokio's tasks that have not ended, by address.
+    tasks: BTreeMap<usize, usize>,
+    n_polls: usize,
+    /// The descriptors of the sockets that the test has opened.
+    pub(crate) sockets: Vec<i32>,
     /// A reusable buffer for the threads among which a decision picks.
     options: Vec<usize>,
     n_waits: u64,
@@ -78,7 +82,9 @@ pub(crate) fn begin(shared: &'static mut Shared, symbols: Symbols) {
         streak: 0,
         yielding: None,
         n_quiet_steps: 0,
-        tasks: Vec::new(),
+        tasks: BTreeMap::new(),
+        n_polls: 0,
+        sockets: Vec::new(),
         options: Vec::new(),
         n_waits: 0,
         patience: waits::Patience::default(),

@@ -57,6 +57,8 @@ pub(crate) enum Wait {
     Thread(usize),
     Descriptors(Vec<libc::pollfd>),
     Time,
+    /// A moment at which no other thread can run, or one of them yields.
+    Others,
 }
 
 /// The reason why a thread lets the scheduler pick.
@@ -101,6 +103,14 @@ pub(crate) fn step_if_due() {
     });
     if is_due == Some(true) {
         step();
+    }
+}
+
+/// Takes a step if the code under test itself reads or writes a file, pipe or socket.
+pub(crate) fn step_outside() {
+    if with(|execution, me| execution.top(me).is_user) == Some(true) {
+        with(|execution, _| execution.saw(Seen::OUTSIDE));
+        step_if_due();
     }
 }
 
@@ -209,6 +219,16 @@ impl Execution {
         if pause == Pause::Yields {
             self.yielding = Some(me);
             self.clock.count_wait();
+        }
+        // Tasks that spin would otherwise keep the waiter from ever going on.
+        if pause == Pause::Yields
+            || self
+                .shared
+                .outcome
+                .n_steps
+                .is_multiple_of(u64::from(STREAK_MAX))
+        {
+            self.wake_settled();
         }
         if pause != Pause::Blocks {
             self.sampler.reaches(me, site);

@@ -14,7 +14,8 @@ const NEVER_NS: u64 = 86_400 * 1_000_000_000;
 /// The number of steps that a wait for a timer counts as, because it takes about as long.
 const TIMER_STEPS: u64 = 50;
 /// The real time for which an execution waits for the world outside before it gives up.
-const OUTSIDE_WAIT_MS: i32 = 3_000;
+const OUTSIDE_WAIT_MS: u64 = 3_000;
+const SOCKET_WAIT_MS: u64 = 250;
 
 /// The progress of the test's own thread.
 #[derive(Clone, Copy, Debug, Default)]
@@ -116,6 +117,12 @@ impl Execution {
         waiting.into_iter().map(|(_, index)| index).collect()
     }
 
+    /// Wakes the thread that waits for the others to settle. Returns `true` if there is one.
+    pub(super) fn wake_settled(&mut self) -> bool {
+        let waiter = self.waiters(|wait| matches!(wait, Wait::Others)).pop();
+        waiter.inspect(|waiter| self.wake(*waiter)).is_some()
+    }
+
     /// Wakes the threads whose descriptors are ready.
     pub(super) fn wake_readers(&mut self) {
         for thread in 0..self.threads.len() {
@@ -132,6 +139,9 @@ impl Execution {
 
     /// Waits until a thread may be able to run again. Ends the process if none ever will.
     pub(super) fn idle(&mut self) {
+        if self.wake_settled() {
+            return;
+        }
         let now_ns = self.clock.now_ns;
         let deadline_ns = self
             .next_deadline_ns()
@@ -145,16 +155,23 @@ impl Execution {
             .seen
             .has_any(&[Seen::PROCESS, Seen::FOREIGN_THREAD]);
 
-        // Data on a loopback socket arrives at once or nearly so, but a process takes real time.
-        let patience_ms = match deadline_ns {
-            Some(deadline_ns) if is_open => {
-                (deadline_ns.saturating_sub(now_ns) / 1_000_000).min(OUTSIDE_WAIT_MS as u64) as i32
-            }
-            None if is_open => OUTSIDE_WAIT_MS,
-            None if self.has_seen(Seen::SOCKET) => 250,
-            _ => 0,
+        // A process takes real time. Data on a loopback socket arrives at once, unless the kernel
+        // holds it back to fill a packet.
+        let until_ms = deadline_ns.map_or(u64::MAX, |deadline_ns| {
+            deadline_ns.saturating_sub(now_ns).div_ceil(1_000_000)
+        });
+        let patience_ms = if is_open {
+            until_ms.min(OUTSIDE_WAIT_MS)
+        } else if self
+            .sockets
+            .iter()
+            .any(|socket| deadline_ns.is_none() || has_unsent_data(*socket))
+        {
+            until_ms.min(SOCKET_WAIT_MS)
+        } else {
+            0
         };
-        if patience_ms > 0 && self.wait_outside(patience_ms) {
+        if patience_ms > 0 && self.wait_outside(patience_ms as i32) {
             return;
         }
         match deadline_ns.filter(|_| !is_hopeless) {
@@ -179,6 +196,13 @@ impl Execution {
             _ => &[],
         });
         let mut all: Vec<libc::pollfd> = all.copied().collect();
-        !all.is_empty() && kernel::poll(&mut all, timeout_ms) != 0
+        kernel::poll(&mut all, timeout_ms) != 0
     }
+}
+
+fn has_unsent_data(socket: i32) -> bool {
+    let mut n_bytes: i32 = 0;
+    // SAFETY: the request writes one integer, or fails if this is no TCP socket.
+    unsafe { libc::ioctl(socket, libc::SIOCOUTQNSD, &raw mut n_bytes) };
+    n_bytes > 0
 }

@@ -1,4 +1,4 @@
-//! The functions of the C library that wait, or that read the clock or random numbers. Each is the
+//! The functions of the C library that wait, transfer data, or read the clock or random numbers. Each is the
 //! system call of its name, so it goes through [`system_calls`].
 
 use super::system_calls;
@@ -28,20 +28,44 @@ system_calls! {
     accept4 => SYS_accept4,
     clock_gettime => SYS_clock_gettime,
     epoll_wait => SYS_epoll_wait,
+    flock => SYS_flock,
     getrandom => SYS_getrandom,
     nanosleep => SYS_nanosleep,
     poll => SYS_poll,
     read => SYS_read,
+    readv => SYS_readv,
     recvfrom => SYS_recvfrom,
+    recvmsg => SYS_recvmsg,
     sched_yield => SYS_sched_yield,
+    sendto => SYS_sendto,
     socket => SYS_socket,
     timerfd_settime => SYS_timerfd_settime,
+    write => SYS_write,
+    writev => SYS_writev,
 }
 
 #[unsafe(no_mangle)]
 unsafe extern "C" fn recv(socket: usize, buffer: usize, length: usize, flags: usize) -> isize {
     // SAFETY: the caller vouches for the arguments.
     unsafe { recvfrom(socket, buffer, length, flags, 0, 0) }
+}
+
+#[unsafe(no_mangle)]
+unsafe extern "C" fn send(socket: usize, buffer: usize, length: usize, flags: usize) -> isize {
+    // SAFETY: the caller vouches for the arguments.
+    unsafe { sendto(socket, buffer, length, flags, 0, 0) }
+}
+
+#[unsafe(no_mangle)]
+unsafe extern "C" fn waitpid(process: usize, status: usize, options: usize) -> isize {
+    // SAFETY: the caller vouches for the arguments.
+    with_errno(unsafe { system_calls::make(libc::SYS_wait4, [process, status, options, 0, 0, 0]) })
+}
+
+#[unsafe(no_mangle)]
+unsafe extern "C" fn waitid(kind: usize, id: usize, status: usize, options: usize) -> isize {
+    // SAFETY: the caller vouches for the arguments.
+    with_errno(unsafe { system_calls::make(libc::SYS_waitid, [kind, id, status, options, 0, 0]) })
 }
 
 /// Sleeps. Unlike the others, this function returns the error's number.

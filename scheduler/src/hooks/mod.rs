@@ -8,8 +8,6 @@ mod system_calls;
 mod threads;
 mod traps;
 
-pub(crate) use traps::allow_processor_clock;
-
 /// Prepares the first thread of an execution. `end_of_code` is the end of the test binary's code.
 pub(crate) fn install(end_of_code: usize) {
     threads::install();

@@ -3,7 +3,7 @@
 
 use libc::{c_int, pollfd, timespec};
 
-use crate::execution::{self, N_PROCESSORS, Wait, step_if_due, with};
+use crate::execution::{self, N_PROCESSORS, Wait, step_if_due, step_outside, with};
 use crate::kernel::{self, Arguments};
 use crate::shared::Seen;
 
@@ -42,15 +42,34 @@ pub(super) unsafe fn make(number: i64, arguments: Arguments) -> isize {
             libc::SYS_recvfrom if d as c_int & libc::MSG_DONTWAIT != 0 => {
                 kernel::call(number, arguments)
             }
-            libc::SYS_read | libc::SYS_recvfrom | libc::SYS_accept4 => {
-                match wait_for_input(a as c_int) {
-                    true => kernel::call(number, arguments),
-                    false => -libc::EAGAIN as isize,
-                }
-            }
-            libc::SYS_socket => {
-                with(|execution, _| execution.saw(Seen::SOCKET));
+            libc::SYS_recvmsg if c as c_int & libc::MSG_DONTWAIT != 0 => {
                 kernel::call(number, arguments)
+            }
+            libc::SYS_read | libc::SYS_readv | libc::SYS_recvfrom | libc::SYS_recvmsg => {
+                receive(number, arguments)
+            }
+            libc::SYS_accept4 => opened(receive(number, arguments)),
+            libc::SYS_socket => opened(kernel::call(number, arguments)),
+            libc::SYS_write | libc::SYS_writev | libc::SYS_sendto
+                if a as c_int > libc::STDERR_FILENO =>
+            {
+                step_outside();
+                kernel::call(number, arguments)
+            }
+            libc::SYS_flock if b as c_int & libc::LOCK_NB == 0 => {
+                step_outside();
+                let attempt = || kernel::call(number, [a, b | libc::LOCK_NB as usize, 0, 0, 0, 0]);
+                repeat_while(-libc::EWOULDBLOCK as isize, attempt)
+            }
+            libc::SYS_wait4 if c as c_int & libc::WNOHANG == 0 => repeat_while(0, || {
+                kernel::call(number, [a, b, c | libc::WNOHANG as usize, d, 0, 0])
+            }),
+            libc::SYS_waitid if d as c_int & libc::WNOHANG == 0 && c != 0 => {
+                repeat_while(1, || {
+                    let result = kernel::call(number, [a, b, c, d | libc::WNOHANG as usize, 0, 0]);
+                    let is_running = result == 0 && (*(c as *const libc::siginfo_t)).si_pid() == 0;
+                    if is_running { 1 } else { result }
+                })
             }
             _ => kernel::call(number, arguments),
         }
@@ -120,12 +139,28 @@ fn has_passed(deadline_ns: Option<u64>) -> bool {
 }
 
 /// Returns the virtual time since the start of the execution.
-pub(super) fn read_time_ns() -> Option<u64> {
+fn read_time_ns() -> Option<u64> {
     let (now_ns, polls) = with(|execution, me| execution.read_clock(me))?;
     if polls {
         execution::yield_now();
     }
     Some(now_ns)
+}
+
+/// Returns the processor's clock, which counts virtual nanoseconds. A reading takes no time unless it
+/// would repeat the last one, so that a calibration against the system's clock is exact.
+pub(super) fn read_ticks() -> Option<u64> {
+    let (now_ns, last) = with(|execution, _| (execution.clock.now_ns, execution.clock.ticks))?;
+    let ticks = if now_ns == last {
+        read_time_ns()?
+    } else {
+        now_ns
+    };
+    with(|execution, _| {
+        execution.saw(Seen::TIME);
+        execution.clock.ticks = ticks;
+    });
+    Some(ticks)
 }
 
 fn read_clock(clock: c_int, time: &mut timespec) -> isize {
@@ -196,8 +231,12 @@ unsafe fn wake(arguments: Arguments) -> isize {
 
 unsafe fn fill_random(buffer: *mut u8, length: usize) -> isize {
     with(|execution, me| {
-        if length != HASH_KEY_BYTES && execution.is_under_test(me) {
-            execution.saw(Seen::HASHER);
+        if execution.is_in_user_code(me) {
+            execution.saw(if length == HASH_KEY_BYTES {
+                Seen::HASHER
+            } else {
+                Seen::RANDOM
+            });
         }
         for at in 0..length {
             // SAFETY: the caller passes a buffer of this length.
@@ -279,12 +318,42 @@ unsafe fn poll(start: *mut pollfd, length: usize, deadline_ns: Option<u64>) -> i
     retry(&requested, deadline_ns, || kernel::poll(descriptors, 0))
 }
 
+/// Repeats an attempt, which no descriptor can be polled for, while it returns `pending`.
+fn repeat_while(pending: isize, attempt: impl Fn() -> isize) -> isize {
+    loop {
+        match attempt() {
+            result if result == pending => sleep(after_ms(2)),
+            result => return result,
+        };
+    }
+}
+
+/// Notes a new socket, given the result of the call that opened it.
+fn opened(result: isize) -> isize {
+    with(|execution, _| {
+        execution.saw(Seen::SOCKET);
+        execution
+            .sockets
+            .extend(c_int::try_from(result).ok().filter(|socket| *socket >= 0));
+    });
+    result
+}
+
+unsafe fn receive(number: i64, arguments: Arguments) -> isize {
+    step_outside();
+    match wait_for_input(arguments[0] as c_int) {
+        // SAFETY: the caller vouches for the arguments.
+        true => unsafe { kernel::call(number, arguments) },
+        false => -libc::EAGAIN as isize,
+    }
+}
+
 /// Blocks until reading the descriptor would not. Returns `false` if a socket's timeout has passed.
 fn wait_for_input(descriptor: c_int) -> bool {
     let mut request = [kernel::readable(descriptor)];
     // SAFETY: `F_GETFL` takes no pointer.
     let flags = || unsafe { libc::fcntl(descriptor, libc::F_GETFL) };
-    if kernel::poll(&mut request, 0) != 0 || flags() & libc::O_NONBLOCK != 0 {
+    if kernel::poll(&mut request, 0) != 0 || flags() & (libc::O_NONBLOCK | libc::O_WRONLY) != 0 {
         return true;
     }
     let mut timeout = libc::timeval {

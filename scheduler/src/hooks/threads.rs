@@ -1,4 +1,4 @@
-//! The hooks that start, name and join threads.
+//! The hooks that start, name and join threads, and that start processes.
 
 use std::ffi::{CStr, c_char, c_int, c_void};
 use std::sync::OnceLock;
@@ -31,7 +31,11 @@ pub(super) fn install() {
     // SAFETY: the key is a local variable, and the handlers have the required signatures.
     unsafe {
         libc::pthread_key_create(&raw mut key, Some(count_round));
-        libc::pthread_atfork(None, None, Some(execution::leave_execution));
+        libc::pthread_atfork(
+            Some(prepare_process),
+            None,
+            Some(execution::leave_execution),
+        );
     }
     END_KEY.get_or_init(|| key);
 }
@@ -148,4 +152,30 @@ unsafe extern "C" fn pthread_setname_np(handle: pthread_t, name: *const c_char) 
     unsafe {
         ORIGINAL.get::<unsafe extern "C" fn(pthread_t, *const c_char) -> c_int>()(handle, name)
     }
+}
+
+/// Lifts the restrictions of the calling thread that a new process would inherit.
+extern "C" fn prepare_process() {
+    if with(|execution, _| execution.saw(Seen::PROCESS)).is_some() {
+        traps::allow_processor_clock();
+        let all = [u64::MAX; 16];
+        // SAFETY: the array has the size of a `cpu_set_t`.
+        unsafe { libc::sched_setaffinity(0, size_of_val(&all), all.as_ptr().cast()) };
+    }
+}
+
+#[unsafe(no_mangle)]
+unsafe extern "C" fn posix_spawnp(
+    a: usize,
+    b: usize,
+    c: usize,
+    d: usize,
+    e: usize,
+    f: usize,
+) -> c_int {
+    type Spawn = unsafe extern "C" fn(usize, usize, usize, usize, usize, usize) -> c_int;
+    static ORIGINAL: Original = Original::new(c"posix_spawnp");
+    prepare_process();
+    // SAFETY: the original takes six pointers, for which the caller vouches.
+    unsafe { ORIGINAL.get::<Spawn>()(a, b, c, d, e, f) }
 }

@@ -38,7 +38,7 @@ pub(super) fn trap_system_calls() {
 
 /// Lets the calling thread read the processor's clock. A program that it starts inherits the trap
 /// but not the handler, and would crash.
-pub(crate) fn allow_processor_clock() {
+pub(super) fn allow_processor_clock() {
     // SAFETY: the call takes no pointer.
     unsafe { libc::prctl(libc::PR_SET_TSC, libc::PR_TSC_ENABLE) };
 }
@@ -87,7 +87,7 @@ unsafe extern "C" fn on_fault(signal: c_int, cause: *mut libc::siginfo_t, contex
             libc::raise(signal);
             return;
         };
-        let Some(time_ns) = system_calls::read_time_ns() else {
+        let Some(time_ns) = system_calls::read_ticks() else {
             return allow_processor_clock();
         };
         registers[REG_RAX as usize] = (time_ns & 0xffff_ffff) as i64;

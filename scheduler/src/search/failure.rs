@@ -33,7 +33,7 @@ pub(super) fn report(runs: &mut Runs<'_>, run: Run) {
         None => {
             let cause = format!(
                 "an execution failed, but not when its schedule was repeated: {}",
-                message(&run, &first_output)
+                message(&run, &first_output, &runs.settings.test)
             );
             protocol::end(
                 runs,
@@ -79,7 +79,7 @@ pub(super) fn replay(runs: &mut Runs<'_>, token: &str) {
 
 /// Returns the note on a failure that needs a longer delay than is allowed.
 pub(super) fn late(runs: &mut Runs<'_>, run: &Run) -> String {
-    let message = message(run, &runs.server.output());
+    let message = message(run, &runs.server.output(), &runs.settings.test);
     let simple = simplify(runs, run);
     let delay_ms = simple
         .as_ref()
@@ -126,7 +126,7 @@ fn simplify(runs: &mut Runs<'_>, run: &Run) -> Option<Run> {
 
 /// Writes the failure of the last execution, which was recorded, and the verdict.
 fn write(runs: &mut Runs<'_>, run: &Run) {
-    let mut message = message(run, &runs.server.output());
+    let mut message = message(run, &runs.server.output(), &runs.settings.test);
     let table = steps::table(runs.server.shared(), runs.settings, run.ending);
     if run.ending == Ending::Deadlock {
         message = message.replacen(
@@ -143,7 +143,8 @@ fn write(runs: &mut Runs<'_>, run: &Run) {
     protocol::write(runs.settings, &line);
 
     let mut notes = Vec::new();
-    if run.outcome.seen.has(Seen::MADE_PARALLEL) {
+    let seen = run.outcome.seen;
+    if seen.has(Seen::MADE_PARALLEL) && seen.has(Seen::TASKS) {
         notes.push("tasks ran in parallel, though the test asks for a current-thread runtime; if it relies on their order, pass --keep-runtime".to_owned());
     }
     if run.outcome.delay_ns > 0 {
@@ -152,6 +153,12 @@ fn write(runs: &mut Runs<'_>, run: &Run) {
             "time ran ahead of a thread by {delay:?}, as on a busy machine; --max-delay limits that"
         ));
     }
+    if seen.has(Seen::TIME) && seen.has_any(&[Seen::OUTSIDE, Seen::SOCKET, Seen::PROCESS]) {
+        notes.push(
+            "the test's clock is virtual, but files, sockets and other processes keep real time"
+                .to_owned(),
+        );
+    }
     if table.is_partial {
         notes.push("only the last steps were recorded".to_owned());
     }
@@ -159,8 +166,8 @@ fn write(runs: &mut Runs<'_>, run: &Run) {
 }
 
 /// Describes a failure, given the output of its execution.
-fn message(run: &Run, output: &str) -> String {
-    let panics = panics(output);
+pub(super) fn message(run: &Run, output: &str, test: &str) -> String {
+    let panics = panics(output, test);
     let returned = |(before, rest): &(&str, &str)| {
         !rest.contains(PANIC) && (before.ends_with('\n') || before.ends_with("... "))
     };
@@ -213,8 +220,9 @@ fn signal_name(signal: i32) -> String {
 /// The words that introduce the location of a panic.
 const PANIC: &str = " panicked at ";
 
-/// Returns the message of each panic in a test's output, with its location.
-fn panics(output: &str) -> Vec<String> {
+/// Returns the message of each panic in a test's output, with its location. Panics after the last
+/// one of the thread called `test` are left out, because they only follow from it.
+fn panics(output: &str, test: &str) -> Vec<String> {
     let parse = |report: &str| {
         let (place, rest) = report.split_once(":\n")?;
         let place = place
@@ -228,7 +236,14 @@ fn panics(output: &str) -> Vec<String> {
         let text: Vec<&str> = rest.lines().take_while(is_text).collect();
         Some(format!("{} ({place})", text.join("\n").trim_end()))
     };
-    output.split(PANIC).skip(1).filter_map(parse).collect()
+    let last_own = output.rfind(&format!("thread '{test}' "));
+    let n = last_own.map_or(usize::MAX, |at| output[..at].matches(PANIC).count() + 1);
+    output
+        .split(PANIC)
+        .skip(1)
+        .take(n)
+        .filter_map(parse)
+        .collect()
 }
 
 #[cfg(test)]
@@ -238,9 +253,9 @@ mod tests {
     #[test]
     fn each_panic_is_read_with_its_place() {
         let output = "test it ... \nthread 'a' (7) panicked at src/lib.rs:3:9:\nleft\nright\nnote: run with `RUST_BACKTRACE=1`\n\n\
-                      thread 'it' (6) panicked at tests/it.rs:8:1:\nit: failed\nFAILED\n\nfailures:\n";
+                      thread 'it' (6) panicked at tests/it.rs:8:1:\nit: failed\n\nthread 'b' (8) panicked at src/lib.rs:5:1:\nlate\nFAILED\n\nfailures:\n";
         assert_eq!(
-            panics(output),
+            panics(output, "it"),
             ["left\nright (src/lib.rs:3)", "it: failed (tests/it.rs:8)"]
         );
     }

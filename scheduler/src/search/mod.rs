@@ -12,7 +12,7 @@ mod verdict;
 use std::time::Instant;
 
 use runs::{Ending, Run, Runs};
-use systematic::Frontier;
+use systematic::{Frontier, Searched};
 use token::Schedule;
 use verdict::Coverage;
 
@@ -23,6 +23,8 @@ use crate::shared::{Grain, Plan, Seen, Strategy};
 
 /// The number of schedules that are sampled before the systematic search, whatever that covers.
 const N_FIRST_SAMPLES: u64 = 200;
+/// The number of executions of a test that varies only by the seeds of its hash maps.
+const N_HASH_SEEDS: u64 = 100;
 /// The time for which threads are held back in the executions that probe beyond `--max-delay`.
 const PROBED_DELAYS_NS: [u64; 3] = [50_000_000, 2_000_000_000, 100_000_000_000];
 /// The factor by which an endless execution must outlast all others to count as a livelock.
@@ -31,6 +33,8 @@ const LIVELOCK_FACTOR: u64 = 20;
 /// The reason why a search ends early.
 enum Halt {
     Failed(Box<Run>),
+    /// A schedule that had passed failed when it was repeated.
+    FailedAgain(Box<Run>),
     /// A limit was reached, or the test cannot be explored further, for this reason.
     CutOff(String),
 }
@@ -74,6 +78,10 @@ pub(crate) fn answer(settings: &Settings, server: ForkServer) {
     match search.explore() {
         Ok(()) => verdict::passed(&search.runs, &search.coverage),
         Err(Halt::CutOff(reason)) => verdict::cut_off(&search.runs, &search.coverage, &reason),
+        Err(Halt::FailedAgain(run)) => {
+            let message = failure::message(&run, &search.runs.server.output(), &settings.test);
+            verdict::not_repeatable(&search.runs, &message);
+        }
         Err(Halt::Failed(run)) => failure::report(&mut search.runs, *run),
     }
 }
@@ -81,23 +89,43 @@ pub(crate) fn answer(settings: &Settings, server: ForkServer) {
 impl Search<'_> {
     fn explore(&mut self) -> Result<(), Halt> {
         let first = self.first_run()?;
-        let may_vary = first
-            .outcome
-            .seen
-            .has_any(&[Seen::TIME, Seen::RANDOM, Seen::THREADS]);
+        let (seen, settings) = (first.outcome.seen, self.runs.settings);
+        let may_vary = seen.has_any(&[Seen::TIME, Seen::RANDOM, Seen::THREADS]);
         self.coverage.has_choice = first.outcome.n_choices > 0 || may_vary;
         if !self.coverage.has_choice {
-            return Ok(());
+            let n_seeds = if seen.has(Seen::HASHER) {
+                N_HASH_SEEDS
+            } else {
+                0
+            };
+            return self.sample(settings.n_schedules.min(n_seeds));
         }
-        let again = self.judge(&first.schedule)?;
+        let again = self.judge(&first.schedule).map_err(|halt| match halt {
+            Halt::Failed(run) => Halt::FailedAgain(run),
+            other => other,
+        })?;
         self.coverage.is_erratic = again.outcome.digest != first.outcome.digest;
 
-        let settings = self.runs.settings;
+        let with_grain = |grain| Plan {
+            strategy: Strategy::Systematic,
+            grain,
+            ..first.schedule.plan
+        };
         if let Some(bound) = settings.preemptions {
-            return self.systematic(first.schedule.plan, bound, u64::MAX);
+            return self.systematic(with_grain(Grain::Around), bound, u64::MAX);
         }
         self.sample(settings.n_schedules.min(N_FIRST_SAMPLES))?;
-        self.systematic(first.schedule.plan, u32::MAX, settings.n_schedules / 2)?;
+        // The coarse search gets further, but only the fine one can be complete.
+        self.systematic(
+            with_grain(Grain::Reduced),
+            u32::MAX,
+            settings.n_schedules / 2,
+        )?;
+        let is_small = self.coverage.is_complete();
+        self.coverage.searched = Searched::Part;
+        if is_small {
+            self.systematic(with_grain(Grain::Around), u32::MAX, settings.n_schedules)?;
+        }
         if !self.coverage.is_complete() {
             self.sample(settings.n_schedules)?;
         }
@@ -164,18 +192,7 @@ impl Search<'_> {
     }
 
     /// Runs at most `n` schedules with at most `bound` preemptions, those with fewer first.
-    fn systematic(&mut self, first: Plan, bound: u32, n: u64) -> Result<(), Halt> {
-        let is_probed = self.coverage.seen.has(Seen::PROBE);
-        let grain = if is_probed {
-            Grain::Operations
-        } else {
-            Grain::Reduced
-        };
-        let plan = Plan {
-            strategy: Strategy::Systematic,
-            grain,
-            ..first
-        };
+    fn systematic(&mut self, plan: Plan, bound: u32, n: u64) -> Result<(), Halt> {
         // An unbounded search leaves time for the remaining samples.
         let left = self.runs.deadline.saturating_duration_since(Instant::now());
         let until = (n < u64::MAX).then(|| Instant::now() + left / 4);
@@ -184,14 +201,13 @@ impl Search<'_> {
         self.coverage.is_pruned = false;
         while let Some(deviations) = frontier.next() {
             let run = self.judge(&Schedule { plan, deviations })?;
-            if !is_probed && run.outcome.seen.has(Seen::PROBE) {
-                return self.systematic(first, bound, n);
-            }
             self.coverage.is_erratic |= run.outcome.n_applied != run.schedule.deviations.len();
             self.coverage.is_pruned |= run.outcome.seen.has_any(&[Seen::PRUNED, Seen::LOCAL_TASKS]);
             frontier.extend(&run.decisions);
             self.coverage.searched = frontier.searched();
-            if until.is_some_and(|until| Instant::now() > until) {
+            // The samples cover the fine grain better than a part of its search would.
+            let is_pointless = plan.grain == Grain::Around && frontier.is_overfull();
+            if is_pointless || until.is_some_and(|until| Instant::now() > until) {
                 break;
             }
         }
@@ -209,7 +225,6 @@ impl Search<'_> {
             self.coverage.seen.add(run.outcome.seen);
         }
         self.coverage.foreign_start = self.coverage.foreign_start.max(run.outcome.foreign_start);
-        self.coverage.has_switched |= run.outcome.n_choices > 0;
         let is_late = run.outcome.delay_ns > self.runs.settings.max_delay_ns;
         let is_endless = self
             .longest

@@ -27,6 +27,8 @@ pub(super) struct Call {
     pub(super) effect: Effect,
     /// `true` if the lock is implemented by code under test, so that one call has several steps.
     pub(super) is_custom: bool,
+    /// `true` if equal steps in a row are shown once: those inside a dependency, and those of a spin.
+    pub(super) is_repeating: bool,
     /// `true` if the step itself is an operation of a trusted library, and no bare atomic access.
     pub(super) is_in_library: bool,
 }
@@ -83,8 +85,20 @@ impl<'a> Places<'a> {
             .collect();
         let at = stack.iter().position(|symbol| symbol.place.is_some())?;
         let inner = || stack[..at].iter().rev().copied();
-        let is_atomic = |symbol: &&Symbol| symbol.name.path.starts_with("core::sync::atomic");
-        let called = inner().find(|symbol| symbol.owner != Owner::Caller || is_atomic(symbol));
+        let is_named = |symbol: &&Symbol| {
+            [
+                "core::sync::atomic",
+                "std::fs::",
+                "std::env::",
+                "std::io::",
+                "std::net::",
+            ]
+            .iter()
+            .any(|module| symbol.name.path.starts_with(module))
+        };
+        let called = inner().find(|symbol| symbol.owner != Owner::Caller || is_named(symbol));
+        let is_repeating = called
+            .is_none_or(|symbol| symbol.owner == Owner::User || symbol.name.function() == "load");
         let called = called.map(|symbol| &symbol.name);
         let is_primitive = |symbol: &&Symbol| symbol.owner == Owner::Library;
         let mut effects = inner()
@@ -119,6 +133,7 @@ impl<'a> Places<'a> {
             operation,
             effect,
             is_custom,
+            is_repeating,
             is_in_library: inner()
                 .rfind(|symbol| symbol.owner != Owner::Caller)
                 .is_some_and(|symbol| is_primitive(&symbol)),

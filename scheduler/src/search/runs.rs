@@ -54,7 +54,7 @@ impl<'a> Runs<'a> {
         let started = Instant::now();
         server.shared().epoch_s = SystemTime::UNIX_EPOCH
             .elapsed()
-            .map_or(0, |time| time.as_secs());
+            .map_or(0, |time| time.as_secs() + 1);
         Runs {
             settings,
             server,

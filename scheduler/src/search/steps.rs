@@ -1,6 +1,6 @@
 //! The table of steps of a failure, built from the events of its execution.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use serde_json::{Value, json};
@@ -61,9 +61,13 @@ pub(super) fn table(shared: &Shared, settings: &Settings, ending: Ending) -> Tab
 
     match ending {
         Ending::Deadlock | Ending::OnlyTimers | Ending::Steps => rows.add_stuck(),
-        // The steps after the last panic only unwind.
+        // The steps after the test's last panic only unwind.
         _ => {
-            let last = rows.rows.iter().rposition(|row| row.what == "panics");
+            let main = Actor::Thread(shared.outcome.test_thread);
+            let last = rows
+                .rows
+                .iter()
+                .rposition(|row| row.what == "panics" && row.actor == main);
             rows.rows.truncate(
                 last.filter(|_| matches!(ending, Ending::Failed(_)))
                     .map_or(usize::MAX, |last| last + 1),
@@ -142,7 +146,9 @@ impl Rows {
     }
 
     fn operation(&mut self, actor: Actor, call: Call, address: u64) {
-        let is_repeated = |row: &Row| row.actor == actor && row.what == "does" && row.call == call;
+        let is_repeated = |row: &Row| {
+            row.actor == actor && row.what == "does" && row.call == call && call.is_repeating
+        };
         let last = self.last.get(&actor).map(|row| &self.rows[*row]);
         let continues = last.is_some_and(|last| {
             last.call.is_at(&call) && (call.is_in_library || last.lock == Some(address))
@@ -245,13 +251,17 @@ impl Rows {
 }
 
 /// Names the actors. Those without a name of their own are numbered in the order in which they
-/// appear, and so are those that share one.
+/// were started, and so are those that share one.
 fn names(rows: &[Row], shared: &Shared) -> BTreeMap<Actor, String> {
     let mut names: BTreeMap<Actor, String> = BTreeMap::new();
     let mut counts: BTreeMap<String, usize> = BTreeMap::new();
-    for row in rows {
-        names.entry(row.actor).or_insert_with(|| {
-            let own = match row.actor {
+    for actor in rows
+        .iter()
+        .map(|row| row.actor)
+        .collect::<BTreeSet<Actor>>()
+    {
+        names.entry(actor).or_insert_with(|| {
+            let own = match actor {
                 Actor::Clock => "clock".into(),
                 Actor::Thread(thread) if thread == shared.outcome.test_thread => "main".into(),
                 Actor::Thread(thread) => String::from_utf8_lossy(&shared.names[thread]),

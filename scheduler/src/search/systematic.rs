@@ -103,6 +103,11 @@ impl Frontier {
         }
     }
 
+    /// Returns `true` if more schedules are known than may still be run.
+    pub(super) fn is_overfull(&self) -> bool {
+        self.waiting.iter().map(VecDeque::len).sum::<usize>() as u64 > self.n_left
+    }
+
     /// Returns the extent of the search, if every schedule that was handed out has been run.
     pub(super) fn searched(&self) -> Searched {
         let waiting = self

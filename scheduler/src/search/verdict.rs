@@ -13,7 +13,9 @@ use crate::shared::Seen;
 const NO_CHOICE: &str = "there was no step at which two tasks could go on, and nothing was chosen";
 
 /// The things that a systematic search does not vary.
-const NOT_VARIED: [Seen; 7] = [
+const NOT_VARIED: [Seen; 9] = [
+    Seen::OUTSIDE,
+    Seen::BLOCKING_TASKS,
     Seen::TIME,
     Seen::RANDOM,
     Seen::HASHER,
@@ -29,8 +31,6 @@ pub(super) struct Coverage {
     pub(super) seen: Seen,
     pub(super) has_native_code: bool,
     pub(super) has_choice: bool,
-    /// `true` if two threads could ever run at the same step.
-    pub(super) has_switched: bool,
     pub(super) n_sampled: u64,
     pub(super) searched: Searched,
     /// `true` if the systematic search was not offered every choice.
@@ -68,7 +68,7 @@ pub(super) fn passed(runs: &Runs<'_>, coverage: &Coverage) {
     if seen.has(Seen::FOREIGN_THREAD) {
         return cut_off(runs, coverage, &gap(coverage));
     }
-    if seen.has(Seen::LOCAL_TASKS) && !coverage.has_switched {
+    if seen.has(Seen::LOCAL_TASKS) && !seen.has(Seen::THREADS) {
         return cut_off(
             runs,
             coverage,
@@ -107,6 +107,18 @@ pub(super) fn cut_off(runs: &Runs<'_>, coverage: &Coverage, reason: &str) {
     protocol::end(runs, &verdict, &notes(runs, coverage));
 }
 
+/// Ends a search whose first schedule passed, and then failed.
+pub(super) fn not_repeatable(runs: &Runs<'_>, failure: &str) {
+    let cause = format!(
+        "the test passed, and then failed under the same schedule, perhaps over a file that it had left: {failure}"
+    );
+    protocol::end(
+        runs,
+        &json!({"kind": "not-deterministic", "cause": cause}),
+        &[],
+    );
+}
+
 const ERRATIC: &str = "one schedule gave two different executions, so the test depends on something outside, such as files";
 
 fn notes(runs: &Runs<'_>, coverage: &Coverage) -> Vec<String> {
@@ -129,8 +141,8 @@ fn notes(runs: &Runs<'_>, coverage: &Coverage) -> Vec<String> {
             "random numbers came from one fixed stream",
         ),
         (
-            seen.has(Seen::QUEUED_TASKS) && is_bounded,
-            "tasks that waited for a worker ran in tokio's order",
+            seen.has(Seen::QUEUED_TASKS),
+            "while every worker was busy, further tasks waited in tokio's order",
         ),
         (
             coverage.is_pruned && is_bounded,

@@ -1,0 +1,39 @@
+//! The environment that `cargo test` gives a test. It depends on build scripts and on cargo's
+//! configuration, so cargo is asked: it starts this command as each test's runner, which prints its
+//! environment and runs nothing.
+
+use std::collections::BTreeMap;
+use std::ffi::OsStr;
+use std::io::{self, Write};
+use std::path::{Path, PathBuf};
+
+use super::wrapper::FOLDER_VARIABLE;
+
+/// The first argument of the runner.
+pub(super) const RUNNER_ARGUMENT: &str = "--interlock-print-environment";
+
+/// The variables that a test needs in addition to this process's own.
+pub(crate) type Environment = BTreeMap<String, String>;
+
+/// Prints the line that [`parse`] reads.
+pub(super) fn print(test: &OsStr) -> io::Result<()> {
+    let text = |(name, value): (std::ffi::OsString, std::ffi::OsString)| {
+        Some((name.into_string().ok()?, value.into_string().ok()?))
+    };
+    let variables: Environment = std::env::vars_os().filter_map(text).collect();
+    let line = serde_json::json!([
+        Path::new(test).file_name().map(OsStr::to_string_lossy),
+        variables
+    ]);
+    writeln!(io::stdout(), "{line}")
+}
+
+/// Returns the file name of a test binary and its environment, if the line is a runner's.
+pub(crate) fn parse(line: &str) -> Option<(PathBuf, Environment)> {
+    let (test, mut variables): (PathBuf, Environment) = serde_json::from_str(line).ok()?;
+    variables.retain(|name, value| {
+        ![FOLDER_VARIABLE, "RUSTC_WRAPPER"].contains(&name.as_str())
+            && std::env::var(name).as_ref() != Ok(value)
+    });
+    Some((test, variables))
+}
