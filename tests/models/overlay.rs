@@ -346,6 +346,7 @@ fn a_blocking_task_can_be_queued_and_a_tests_yield_keeps_its_meaning() {
 #[test]
 fn files_hash_seeds_and_processes_are_part_of_an_execution() {
     check_found("a_counter_in_a_file", "a count is lost", &[]);
+    check_passes(&["a_read_that_a_signal_interrupts"]);
     check_found("two_keys_of_one_shard", "deadlock!", &[]);
     check_note(
         "a_process_that_is_started_on_another_thread",

@@ -31,6 +31,8 @@ pub(super) struct Thread {
     /// housekeeping to do before its next step: starting up, or looking for a task.
     pub(super) is_eager: bool,
     pub(super) has_timed_out: bool,
+    /// `true` if a signal has ended the thread's wait for descriptors.
+    pub(super) is_interrupted: bool,
     pub(super) n_decisions: [u32; 3],
     pub(super) handle: libc::pthread_t,
     /// The value that the thread's start function returned.

@@ -117,6 +117,24 @@ impl Execution {
         waiting.into_iter().map(|(_, index)| index).collect()
     }
 
+    /// Ends a thread's wait for descriptors, as a signal does.
+    pub(crate) fn interrupt(&mut self, thread: usize) {
+        if matches!(
+            self.threads[thread].state,
+            State::Blocked {
+                wait: Wait::Descriptors(_),
+                ..
+            }
+        ) {
+            self.threads[thread].is_interrupted = true;
+            self.wake(thread);
+        }
+    }
+
+    pub(crate) fn take_interruption(&mut self, me: usize) -> bool {
+        std::mem::take(&mut self.threads[me].is_interrupted)
+    }
+
     /// Wakes the thread that waits for the others to settle. Returns `true` if there is one.
     pub(super) fn wake_settled(&mut self) -> bool {
         let waiter = self.waiters(|wait| matches!(wait, Wait::Others)).pop();

@@ -290,6 +290,9 @@ fn retry(
             return result;
         }
         execution::block(Wait::Descriptors(descriptors.to_vec()), deadline_ns);
+        if with(|execution, me| execution.take_interruption(me)) == Some(true) {
+            return -libc::EINTR as isize;
+        }
     }
 }
 
@@ -343,18 +346,20 @@ unsafe fn receive(number: i64, arguments: Arguments) -> isize {
     step_outside();
     match wait_for_input(arguments[0] as c_int) {
         // SAFETY: the caller vouches for the arguments.
-        true => unsafe { kernel::call(number, arguments) },
-        false => -libc::EAGAIN as isize,
+        1.. => unsafe { kernel::call(number, arguments) },
+        0 => -libc::EAGAIN as isize,
+        error => error,
     }
 }
 
-/// Blocks until reading the descriptor would not. Returns `false` if a socket's timeout has passed.
-fn wait_for_input(descriptor: c_int) -> bool {
+/// Blocks until reading the descriptor would not. Returns 1 then, 0 if a socket's timeout has
+/// passed, or an error.
+fn wait_for_input(descriptor: c_int) -> isize {
     let mut request = [kernel::readable(descriptor)];
     // SAFETY: `F_GETFL` takes no pointer.
     let flags = || unsafe { libc::fcntl(descriptor, libc::F_GETFL) };
     if kernel::poll(&mut request, 0) != 0 || flags() & (libc::O_NONBLOCK | libc::O_WRONLY) != 0 {
-        return true;
+        return 1;
     }
     let mut timeout = libc::timeval {
         tv_sec: 0,
@@ -377,5 +382,5 @@ fn wait_for_input(descriptor: c_int) -> bool {
     let deadline_ns = (timeout_ns > 0).then(|| now_ns().saturating_add(timeout_ns));
     retry(&request.clone(), deadline_ns, || {
         kernel::poll(&mut request, 0)
-    }) != 0
+    })
 }

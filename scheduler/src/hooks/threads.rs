@@ -1,4 +1,4 @@
-//! The hooks that start, name and join threads, and that start processes.
+//! The hooks that start, name, signal and join threads, and that start processes.
 
 use std::ffi::{CStr, c_char, c_int, c_void};
 use std::sync::OnceLock;
@@ -133,6 +133,19 @@ unsafe extern "C" fn pthread_join(handle: pthread_t, result: *mut usize) -> c_in
         *result = value;
     }
     0
+}
+
+#[unsafe(no_mangle)]
+unsafe extern "C" fn pthread_kill(handle: pthread_t, signal: c_int) -> c_int {
+    static ORIGINAL: Original = Original::new(c"pthread_kill");
+    with(|execution, _| {
+        execution
+            .thread_of(handle)
+            .filter(|_| signal != 0)
+            .map(|thread| execution.interrupt(thread))
+    });
+    // SAFETY: the original has this signature, and the caller vouches for the arguments.
+    unsafe { ORIGINAL.get::<unsafe extern "C" fn(pthread_t, c_int) -> c_int>()(handle, signal) }
 }
 
 /// Stores the name for the table of steps. `std` names only the calling thread.
