@@ -38,7 +38,8 @@ pub(crate) struct KnownCfg {
     /// `true` if a dependency of the package depends on the package, and may enable its features.
     has_dependents: bool,
     has_build_script: bool,
-    /// The compiler flags of the environment and cargo's configuration files, as plain text.
+    /// The compiler flags of the environment, cargo's configuration files and the build script, as
+    /// plain text without backslashes.
     flags: String,
 }
 
@@ -52,11 +53,14 @@ impl KnownCfg {
             set = set.with_flag(cfg);
         }
 
+        let scripts = package.targets.iter().filter(|own| own.is_custom_build());
+        let scripts = scripts.filter_map(|own| std::fs::read_to_string(&own.src_path).ok());
+        let flags = flags(&workspace.root) + &scripts.collect::<String>();
         KnownCfg {
             set,
             has_dependents: has_dependents(workspace, package),
             has_build_script: package.targets.iter().any(Target::is_custom_build),
-            flags: flags(&workspace.root),
+            flags: flags.replace('\\', ""),
         }
     }
 
@@ -67,13 +71,22 @@ impl KnownCfg {
         };
         let is_set = self.set.matches(option);
         let is_known = match name.as_str() {
-            name if PLATFORM.contains(&name) || OF_OTHER_TOOLS.contains(&name) => true,
+            name if PLATFORM.contains(&name) => true,
+            name if OF_OTHER_TOOLS.contains(&name) => is_set || !self.may_set(name),
             name if OF_COMPILER.iter().any(|prefix| name.starts_with(prefix)) => false,
             _ if is_set => true,
             "feature" => !self.has_dependents && !self.flags.contains("feature=\""),
             name => !self.has_build_script && !self.flags.contains(name),
         };
         is_known.then_some(is_set)
+    }
+
+    /// Returns `true` if the flags have `cfg`, followed by the word `name`.
+    fn may_set(&self, name: &str) -> bool {
+        let words = self.flags.split(|char: char| !char.is_alphanumeric());
+        let words = words.filter(|word| !word.is_empty());
+        let mut pairs = words.clone().zip(words.skip(1));
+        pairs.any(|pair| pair == ("cfg", name))
     }
 }
 

@@ -109,3 +109,39 @@ fn a_feature_that_does_not_exist_is_an_error_of_the_build() {
     let run = model(&[LIST.as_slice(), &["--features", "no-such-feature"]].concat());
     assert_eq!(run.code, 101, "{}{}", run.out, run.err);
 }
+
+#[test]
+fn options_that_a_build_script_or_flags_set_are_left_to_the_build() {
+    let script = r#"fn main() { println!("cargo:rustc-cfg=feature=\"late\""); }"#;
+    let config = |flag| format!("[build]\nrustflags = [\"--cfg\", {flag:?}]");
+    let (late, file) = ("feature=\"late\"", ".cargo/config.toml");
+    let cases = [
+        ("script", late, "build.rs", script.to_owned()),
+        ("flags", late, file, config(late)),
+        ("tool", "miri", file, config("miri")),
+    ];
+    for (name, cfg, file, text) in cases {
+        let root = scratch(&format!("listed-{name}"));
+        let manifest = "[package]\nname = \"sample\"\nedition = \"2021\"\n[workspace]\n";
+        let source = format!("#[test] fn plain() {{}}\n#[cfg({cfg})] #[test] fn late() {{}}");
+        let files = [
+            ("Cargo.toml", manifest),
+            ("src/lib.rs", &source),
+            (file, &text),
+        ];
+        for (file, text) in files {
+            std::fs::create_dir_all(root.join(file).with_file_name("")).unwrap();
+            std::fs::write(root.join(file), text).unwrap();
+        }
+        let output = Command::new(env!("CARGO_BIN_EXE_cargo-interlock"))
+            .args(["interlock", "model", "list", "--own-tests"])
+            .current_dir(&root)
+            .env_remove("RUSTFLAGS")
+            .env_remove("CARGO_ENCODED_RUSTFLAGS")
+            .env("CARGO_TARGET_DIR", root.join("target"))
+            .output()
+            .unwrap();
+        let text = String::from_utf8(output.stdout).unwrap();
+        assert!(text.contains("2 models"), "{name}: {text}");
+    }
+}
