@@ -48,7 +48,7 @@ pub(crate) fn run(args: &CheckArgs, paths: &[PathBuf]) -> anyhow::Result<Outcome
     let levels =
         Levels::of(&builds.first, &settings, &args.levels)?.reporting(&args.extent, &args.packages);
     let known = KnownFindings::of(&builds.first, &settings, &levels, args)?;
-    let proofs = Records::of(&builds.first);
+    let proofs = Records::of(&builds.first, &args.workspace);
 
     let (mut workspace, mut by_place, mut remarks) =
         builds.run(&settings, &levels, &args.workspace, start);
@@ -76,7 +76,7 @@ pub(crate) fn run(args: &CheckArgs, paths: &[PathBuf]) -> anyhow::Result<Outcome
         FindingWitnesses::default()
     };
 
-    remarks.extend(proofs.mark(&mut report.findings));
+    remarks.extend(proofs.mark(&workspace, &mut report.findings));
 
     if args.fix.dry_run {
         return Ok(outcome(&report, fail_on));

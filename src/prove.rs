@@ -56,10 +56,10 @@ pub(crate) fn run(args: &ProveArgs) -> anyhow::Result<Outcome> {
     let workspace = crate::run::analyse(sources.clone(), &settings, &args.workspace, start);
     crate::run::note_gaps(&workspace);
     let mut findings = join_places(&workspace, levels.run_by_place(&workspace)).findings;
-    let records = Records::of(&sources);
+    let records = Records::of(&sources, &args.workspace);
 
     let Some(prefix) = &args.fingerprint else {
-        records.mark(&mut findings);
+        records.mark(&workspace, &mut findings);
         return list(&findings, &workspace);
     };
     let finding = chosen(&findings, prefix)?;

@@ -22,6 +22,15 @@ pub struct ProofGoal {
     guards: Vec<Site>,
     /// The locations of all steps, which include those of the guards.
     steps: Vec<Site>,
+    holder: Holder,
+}
+
+/// The party whose guard keeps a party waiting.
+#[derive(Clone, Copy, Debug)]
+enum Holder {
+    Itself,
+    Another,
+    Any,
 }
 
 /// A thread or task of a run, and the innermost line of the workspace on its stack.
@@ -93,6 +102,12 @@ impl ProofGoal {
         }
         parties.extend(opponents.iter().map(|step| (*step, Some(*step))));
 
+        let holder = match schedule {
+            _ if *finding.lint == lock_order_inversion::LINT => Holder::Another,
+            TrialSchedule::Threads if parties.len() == 1 => Holder::Itself,
+            _ => Holder::Any,
+        };
+
         let starts = parties.iter().map(|(start, _)| &start.place);
         let starts = starts.map(|place| (place.item.clone(), place.span));
         let mut plan = TrialPlan::new(starts.collect(), schedule);
@@ -107,6 +122,7 @@ impl ProofGoal {
             waits: waits.map(site).collect(),
             guards: guards.map(site).collect(),
             steps: finding.steps.iter().map(site).collect(),
+            holder,
         })
     }
 
@@ -119,6 +135,7 @@ impl ProofGoal {
     /// Decides whether the stuck threads and tasks of a run are the finding's.
     ///
     /// Each wait of the finding needs a thread of its own, which waits for one of the finding's guards.
+    /// That guard is the thread's own in a double lock, and another thread's in an inversion.
     /// No thread may be stuck at another acquisition, because the finding's threads could then be the
     /// victims of another deadlock. If the run does not show a lock's holders, its `steps` must show
     /// that the parties took their guards.
@@ -153,9 +170,14 @@ impl ProofGoal {
                 let place = wait.shown(workspace);
                 return Err(format!("never ended, but nothing waits at {place}"));
             };
-            let holders = &unmatched.remove(at).holders;
+            let StuckTask { at, holders } = unmatched.remove(at);
+            let fits = |holder: &TaskAt| match self.holder {
+                Holder::Itself => holder.task == at.task,
+                Holder::Another => holder.task != at.task && is_party(holder),
+                Holder::Any => is_party(holder),
+            };
             let mut at_steps = holders.iter().filter(|own| is_among(&self.steps, own));
-            if !at_steps.any(is_party)
+            if !at_steps.any(fits)
                 && let Some(TaskAt { task, file, line }) = holders.first()
             {
                 return Err(format!(

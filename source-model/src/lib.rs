@@ -109,7 +109,7 @@ pub use locks::{
 };
 pub use objects::Aliasing;
 pub use orders::{Breach, DeclaredOrder, Habit, OrderDoubt, OrderPaths, OrderStep};
-pub use project::{Edition, LoadError, LoadOptions, Membership};
+pub use project::{Edition, LoadError, LoadOptions, Membership, Project};
 pub use prover::{Answer, Doubt, DoubtStep, Goal, LiveCall, Prover, Question, Subject};
 pub use rewrites::{Refusal, Rewrite, RewriteKind};
 pub use sources::{SourceFile, Sources, in_pool};

@@ -1,22 +1,30 @@
 //! The stored proofs of a workspace: one file for each proven finding, in the target directory.
 
+use std::collections::BTreeMap;
 use std::path::PathBuf;
+use std::sync::Arc;
 
 use interlock_lints::{Certainty, Finding, ProofRecord};
-use interlock_source::{Sources, Workspace};
+use interlock_source::{Project, Sources, Workspace};
 
+use crate::args::WorkspaceArgs;
 use crate::output::write_file;
 
 /// The proofs of one workspace.
 pub(crate) struct Records {
-    root: PathBuf,
+    project: Arc<Project>,
+    /// The `cfg` options of the command line, sorted.
+    cfgs: Vec<String>,
     folder: PathBuf,
 }
 
 impl Records {
-    pub(crate) fn of(sources: &Sources) -> Records {
+    pub(crate) fn of(sources: &Sources, args: &WorkspaceArgs) -> Records {
+        let mut cfgs = args.cfgs.clone();
+        cfgs.sort_unstable();
         Records {
-            root: sources.project.root.clone(),
+            project: Arc::clone(&sources.project),
+            cfgs,
             folder: sources
                 .project
                 .target_directory
@@ -26,7 +34,7 @@ impl Records {
     }
 
     /// Marks the findings with a current proof as proven. Returns a remark for each stale proof.
-    pub(crate) fn mark(&self, findings: &mut [Finding]) -> Vec<String> {
+    pub(crate) fn mark(&self, workspace: &Workspace, findings: &mut [Finding]) -> Vec<String> {
         let mut remarks = Vec::new();
         for finding in findings {
             let fingerprint = &finding.fingerprint;
@@ -34,36 +42,66 @@ impl Records {
                 continue;
             };
             let text = String::from_utf8_lossy(&bytes);
-            if ProofRecord::is_current(&text, fingerprint, |file| self.read(file)) {
+            let subject = self.subject(finding, workspace);
+            if ProofRecord::is_current(&text, &subject, |file| self.read(file)) {
                 finding.certainty = Certainty::Proven;
             } else {
                 remarks.push(format!(
-                    "a proof is stale, because the source has changed: cargo interlock prove {fingerprint}"
+                    "a proof is stale, because the source, features or flags differ, or its file is damaged: \
+                     cargo interlock prove {fingerprint}"
                 ));
             }
         }
         remarks
     }
 
-    /// Returns the record for the present source files, manifests and lock file.
+    /// Returns the record for the present source files, manifests, build scripts and lock file.
     pub(super) fn of_present(&self, finding: &Finding, workspace: &Workspace) -> ProofRecord {
-        let manifest = |(_, folder): (String, String)| match folder.as_str() {
-            "" => "Cargo.toml".to_owned(),
-            _ => format!("{folder}/Cargo.toml"),
+        let of_package = |(_, folder): (String, String)| {
+            ["Cargo.toml", "build.rs"].map(|name| match folder.as_str() {
+                "" => name.to_owned(),
+                _ => format!("{folder}/{name}"),
+            })
         };
-        let manifests = Vec::from_iter(workspace.packages().into_iter().map(manifest));
+        let of_packages = Vec::from_iter(workspace.packages().into_iter().flat_map(of_package));
         let mut files = vec!["Cargo.toml"];
         files.extend(
-            self.root
+            self.project
+                .root
                 .join("Cargo.lock")
                 .exists()
                 .then_some("Cargo.lock"),
         );
-        files.extend(manifests.iter().map(String::as_str));
+        files.extend(of_packages.iter().map(String::as_str));
         files.extend(workspace.files().iter().map(|file| file.path.as_str()));
         files.sort_unstable();
         files.dedup();
-        ProofRecord::new(&finding.fingerprint, &files, |file| self.read(file))
+        let subject = self.subject(finding, workspace);
+        ProofRecord::new(&subject, &files, |file| self.read(file))
+    }
+
+    /// Describes a finding, and the build of its packages and their dependencies. The other packages
+    /// are left out, because a run for one package does not load them.
+    fn subject(&self, finding: &Finding, workspace: &Workspace) -> String {
+        let packages = &self.project.packages;
+        let places = finding.steps.iter().map(|step| &step.place);
+        let places = places.chain([&finding.primary]);
+        let owners = places.map(|place| workspace.owner_of(place.span.file).package);
+        let mut open =
+            Vec::from_iter(owners.filter_map(|name| packages.iter().find(|own| own.name == name)));
+
+        let mut builds = BTreeMap::new();
+        while let Some(package) = open.pop() {
+            let build = (&package.features, &package.cfgs);
+            if builds.insert(&package.name, build).is_none() {
+                for dependency in &package.dependencies {
+                    let name = Some(dependency.crate_name.as_str());
+                    open.extend(packages.iter().filter(|own| own.library() == name));
+                }
+            }
+        }
+        let (flags, cfgs) = (&self.project.rustflags, &self.cfgs);
+        format!("{} {builds:?} {flags:?} {cfgs:?}", finding.fingerprint)
     }
 
     pub(super) fn store(&self, finding: &Finding, record: &ProofRecord) -> anyhow::Result<()> {
@@ -71,7 +109,7 @@ impl Records {
     }
 
     fn read(&self, file: &str) -> Option<Vec<u8>> {
-        regular_file(self.root.join(file))
+        regular_file(self.project.root.join(file))
     }
 }
 

@@ -262,3 +262,73 @@ fn a_fingerprint_must_name_one_finding_with_a_hang() {
     scratch.package("async fn step() {}\npub fn start() { step(); }");
     prove(&scratch, &[]).assert_exit(4, "findings of `unawaited-future` cannot be proven");
 }
+
+#[test]
+fn a_proof_holds_only_for_its_features_and_flags() {
+    let source = "
+        pub fn flush(log: &std::sync::Mutex<u8>) {
+            let _a = log.lock();
+            if is_eager() { let _b = log.lock(); }
+        }
+        fn is_eager() -> bool { cfg!(feature = \"eager\") }";
+    let scratch = package("features", source);
+    let manifest = read(&scratch, "Cargo.toml") + "[features]\neager = []\n";
+    scratch.write("Cargo.toml", manifest);
+    prove(&scratch, &["--features=eager"]).assert_exit(1, "proven: trial_01");
+
+    let is_proven = |options: &[&str]| {
+        let run = scratch.run(&[&["check", "--message-format=json"], options].concat());
+        findings(&run)[0]["certainty"] == "proven"
+    };
+    assert!(is_proven(&["--features=eager"]));
+    assert!(is_proven(&["--all-features", "--package=sample"]));
+    assert!(!is_proven(&[]));
+    assert!(!is_proven(&["--features=eager", "--cfg=other"]));
+    scratch.write("build.rs", "fn main() {}");
+    assert!(!is_proven(&["--features=eager"]));
+}
+
+#[test]
+fn two_double_locks_prove_no_inversion() {
+    let source = "
+        use std::sync::Mutex;
+        pub struct Account(Mutex<u8>);
+        pub fn transfer(from: &Account, to: &Account) {
+            let _from = from.0.lock();
+            let _to = to.0.lock();
+        }";
+    let scratch = package("twice", source);
+    prove(&scratch, &["--export-test=test.rs", "--no-run"]).assert_exit(0, "");
+    let test = read(&scratch, "test.rs");
+    assert!(!test.contains("(&the_account, &the_account)"), "{test}");
+
+    let test = "use super::*;
+        fn alone() { let own = Account(0.into()); transfer(&own, &own) }
+        #[test] fn twice() { std::thread::scope(|s| { s.spawn(alone); s.spawn(alone); }) }";
+    scratch.write("test.rs", test);
+    prove(&scratch, &["--with-test=test.rs"]).assert_exit(4, "stuck behind another guard");
+    prove(&scratch, &[]).assert_exit(1, "proven: trial_01");
+}
+
+#[test]
+fn no_value_is_made_by_a_function_that_acts_outside_the_test() {
+    let source = "
+        pub struct Helper;
+        impl Default for Helper {
+            fn default() -> Helper { let _ = std::process::Command::new(\"true\").status(); Helper }
+        }
+        #[derive(Default)]
+        pub struct Node(std::sync::Mutex<u8>, Box<Helper>);
+        impl Node {
+            pub fn fresh() -> Node { let _ = std::fs::remove_dir_all(\"data\"); todo!() }
+            pub fn signal(&mut self, pid: i32) { unsafe { libc::kill(pid, 0) }; }
+            pub fn tick(&self) { let _a = self.0.lock(); let _b = self.0.lock(); }
+        }";
+    let scratch = package("harmful", source);
+    prove(&scratch, &["--export-test=test.rs", "--no-run"]).assert_exit(0, "");
+    let test = read(&scratch, "test.rs");
+    assert!(test.contains(".tick()"), "{test}");
+    for call in ["default()", "fresh()", "signal("] {
+        assert!(!test.contains(call), "{test}");
+    }
+}

@@ -11,6 +11,7 @@ pub struct ProofRecord(String);
 
 impl ProofRecord {
     /// Records the present content of files. `read` returns `None` for a missing file.
+    /// `fingerprint` is any text that identifies the finding.
     pub fn new(
         fingerprint: &str,
         files: &[&str],

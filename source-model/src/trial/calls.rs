@@ -17,17 +17,19 @@ impl Writer<'_> {
     ) -> Written {
         let data = self.host.index.fn_data(function);
         let call = self.call(function, bindings, receiver)?;
-        self.refuse_outward(function)?;
+        self.refuse_harmful(function)?;
         Ok(match data.is_async {
             true => self.blocked_on(&call),
             false => call,
         })
     }
 
-    pub(super) fn refuse_outward(&self, function: FnId) -> Written<()> {
+    /// Fails if a function is known to act outside the test.
+    pub(super) fn refuse_harmful(&self, function: FnId) -> Written<()> {
         let name = self.host.index.fn_data(function).name;
         match self.host.reaches_outward(function) {
             true => Err(format!("`{name}` uses the network or another process")),
+            false if self.host.deletes_files(function) => Err(format!("`{name}` deletes files")),
             false => Ok(()),
         }
     }

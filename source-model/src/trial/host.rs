@@ -15,9 +15,11 @@ use crate::types::{FnId, TypeId};
 use crate::workspace::Workspace;
 
 /// The beginnings of the paths of functions that start or end processes, or use the network.
-const OUTWARD: [&str; 10] = [
+const OUTWARD: [&str; 12] = [
     "async_std::net::",
     "hyper::",
+    "libc::kill",
+    "nix::sys::signal::kill",
     "reqwest::",
     "std::net::Tcp",
     "std::net::Udp",

@@ -109,7 +109,7 @@ impl Writer<'_> {
             let data = self.host.index.fn_data(*entry);
             let call = self.attempt(|writer| {
                 if *entry != function {
-                    writer.refuse_outward(*entry)?;
+                    writer.refuse_harmful(*entry)?;
                 }
                 writer.call(*entry, Bindings::new(), None)
             });

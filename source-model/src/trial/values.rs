@@ -1,7 +1,7 @@
 //! Writes expressions for values of the workspace's own types, and keeps the objects that the
 //! parties of a trial share.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::host::{Host, last_segment};
 use super::kinds::{Bindings, Kind};
@@ -17,6 +17,9 @@ const N_VALUES_MAX: usize = 5_000;
 
 /// The maximum number of options of one choice that lead to trials of their own.
 const N_OPTIONS_MAX: usize = 6;
+
+/// The library types that hold exactly one value.
+const WRAPPERS: [&str; 7] = ["Arc", "Rc", "Box", "Mutex", "RwLock", "RefCell", "Cell"];
 
 /// The option taken for each question. A question that is missing takes its first option.
 pub(super) type Choices = BTreeMap<String, usize>;
@@ -128,7 +131,8 @@ impl<'a> Writer<'a> {
     }
 
     /// Returns the index of the object for the next argument of a type. A call's first such argument
-    /// gets the first object, and so on; every second party gets the first two in reverse.
+    /// gets the first object, and so on; every second party gets the first two in reverse. No call
+    /// gets one object twice, because that would itself cause a hang.
     pub(super) fn object(&mut self, kind: &Kind) -> Written<usize> {
         let known = self.objects.iter().enumerate();
         let known: Vec<usize> = known
@@ -137,9 +141,8 @@ impl<'a> Writer<'a> {
         let mut ordinal = self.passed.iter().filter(|own| *own == kind).count();
         self.passed.push(kind.clone());
         if self.open.is_empty() && (ordinal > 0 || known.len() > 1) {
-            ordinal = match self.choose("objects", 3) {
+            ordinal = match self.choose("objects", 2) {
                 0 if self.party_idx % 2 == 1 && known.len() > 1 && ordinal < 2 => 1 - ordinal,
-                2 => 0,
                 _ => ordinal,
             };
         }
@@ -266,10 +269,13 @@ impl<'a> Writer<'a> {
         let path = || host.expression_path(id, args);
         let value = match way {
             Way::Function(function) => return self.made_by(function, id, args),
-            Way::Default => match path() {
-                Ok(path) => format!("<{path} as Default>::default()"),
-                Err(_) => "Default::default()".to_owned(),
-            },
+            Way::Default => {
+                self.refuse_harmful_default(id, args)?;
+                match path() {
+                    Ok(path) => format!("<{path} as Default>::default()"),
+                    Err(_) => "Default::default()".to_owned(),
+                }
+            }
             Way::Literal => path()? + &self.fields(id, args, data.fields())?,
             Way::Variant(unit) if unit.fields.is_empty() => format!("{}::{}", path()?, unit.name),
             Way::Variant(variant) => {
@@ -278,6 +284,35 @@ impl<'a> Writer<'a> {
             }
         };
         Ok((value, false))
+    }
+
+    /// Fails if a type's `default` is harmful. A derived one also runs those of the fields.
+    fn refuse_harmful_default(&self, id: TypeId, args: &[Kind]) -> Written<()> {
+        let host = self.host;
+        let is_wrapper = |kind: &Kind| {
+            kind.library_name()
+                .is_some_and(|own| WRAPPERS.contains(&own))
+        };
+        let (mut open, mut seen) = (vec![Kind::Own(id, args.to_vec())], BTreeSet::new());
+        while let Some(kind) = open.pop() {
+            match kind {
+                Kind::Own(id, args) if seen.insert(id) => {
+                    let mut impls = host.index.impls_of_type(id);
+                    let written = impls.find(|own| own.trait_name() == Some("Default".into()));
+                    for function in written.iter().flat_map(|own| own.fns.values()) {
+                        self.refuse_harmful(*function)?;
+                    }
+                    let fields = host.index.type_data(id).fields();
+                    let derived = fields.filter(|_| written.is_none());
+                    open.extend(derived.map(|own| host.kind_of_field(id, &args, own)));
+                }
+                Kind::Library(_, ref inner) if is_wrapper(&kind) => open.extend(inner.clone()),
+                Kind::Tuple(parts) => open.extend(parts),
+                Kind::Slice(item) => open.push(*item),
+                _ => {}
+            }
+        }
+        Ok(())
     }
 
     fn made_by(&mut self, function: FnId, id: TypeId, args: &[Kind]) -> Written<(String, bool)> {
