@@ -56,6 +56,10 @@ pub(crate) enum Role {
     Opaque,
     /// An atomic access that the compiler's pass does not replace.
     Atomic,
+    /// The release of the lock of `stdout` or `stderr`, whose acquisition is precompiled.
+    UnlocksOutput,
+    /// An operation of tokio. Not all of them behave as if they were atomic.
+    Composite,
     PollsTask,
     EndsTask,
     Yields,
@@ -177,7 +181,7 @@ impl Name {
                 Role::Test
             }
             Some((name, _)) if owner == Owner::Library && LOGGERS.contains(&name) => Role::Logs,
-            Some(("tokio", rest)) => tokio_role(rest).unwrap_or_else(|| self.library_role()),
+            Some(("tokio", rest)) => tokio_role(rest).unwrap_or(Role::Composite),
             _ if owner == Owner::Library => self.library_role(),
             _ => self.general_role(),
         };
@@ -188,7 +192,9 @@ impl Name {
         let (parent, function) = (self.parent(), self.function());
         let is_counted = matches!(parent, "Arc" | "Weak");
         let is_blocking = self.path.starts_with("std::") || self.path.starts_with("lock_api::");
-        if (is_counted && function == "clone") || (is_blocking && self.is_unlock()) {
+        if parent == "ReentrantLockGuard" && function == "drop" && self.path.starts_with("std::") {
+            Role::UnlocksOutput
+        } else if (is_counted && function == "clone") || (is_blocking && self.is_unlock()) {
             Role::Commutes
         } else if parent == "Condvar" && function.starts_with("wait") {
             Role::Opaque
@@ -295,7 +301,7 @@ mod tests {
         check(
             "tokio::sync::notify::Notify::notify_one",
             Owner::Library,
-            Role::None,
+            Role::Composite,
         );
         check("mio::poll::Poll::poll", Owner::User, Role::None);
         check("main", Owner::Caller, Role::None);
@@ -309,7 +315,11 @@ mod tests {
             Owner::Library,
             Role::Commutes,
         );
-        check(&drop("tokio::sync::MutexGuard"), Owner::Library, Role::None);
+        check(
+            &drop("tokio::sync::MutexGuard"),
+            Owner::Library,
+            Role::Composite,
+        );
         check(&drop("alloc::sync::Arc"), Owner::Library, Role::None);
         check("lock_api::Mutex<R,T>::get_mut", Owner::Library, Role::None);
     }

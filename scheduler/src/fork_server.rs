@@ -10,6 +10,7 @@ use std::os::unix::net::UnixStream;
 use std::os::unix::process::{CommandExt, ExitStatusExt};
 use std::path::PathBuf;
 use std::process::{Command, ExitStatus};
+use std::sync::OnceLock;
 
 use crate::kernel;
 use crate::settings::Settings;
@@ -17,6 +18,10 @@ use crate::shared::Shared;
 
 /// The number of bytes that are read from the end of an execution's output.
 const OUTPUT_BYTES_MAX: u64 = 64 << 10;
+
+/// The executions' directory for temporary files. They get the same random numbers, and may be
+/// killed, so it is emptied for each.
+static TEMPORARY: OnceLock<PathBuf> = OnceLock::new();
 
 /// The part that a process plays after the forks.
 pub(crate) enum Role {
@@ -31,9 +36,6 @@ pub(crate) struct ForkServer {
     socket: UnixStream,
     /// The standard output and error of the last execution.
     output: File,
-    /// The executions' directory for temporary files. They get the same random numbers, and may be
-    /// killed, so it is emptied for each.
-    temporary: PathBuf,
 }
 
 /// Restarts the program without address randomisation, if the system allows that. Code that hashes
@@ -61,6 +63,7 @@ pub(crate) fn start() -> Result<Role, String> {
     let failed = |call: &str| format!("{call}: {}", std::io::Error::last_os_error());
     let (socket, theirs) = UnixStream::pair().map_err(|_| failed("socketpair"))?;
     let temporary = new_directory().ok_or_else(|| failed("a temporary directory"))?;
+    let temporary = TEMPORARY.get_or_init(|| temporary);
     let (access, flags) = (
         libc::PROT_READ | libc::PROT_WRITE,
         libc::MAP_SHARED | libc::MAP_ANONYMOUS,
@@ -68,7 +71,7 @@ pub(crate) fn start() -> Result<Role, String> {
     // SAFETY: the mapping and the descriptor are new. Before `main`, there is only one thread.
     unsafe {
         Settings::hide_from_test();
-        std::env::set_var("TMPDIR", &temporary);
+        std::env::set_var("TMPDIR", temporary);
         let shared = libc::mmap(
             std::ptr::null_mut(),
             size_of::<Shared>(),
@@ -95,7 +98,6 @@ pub(crate) fn start() -> Result<Role, String> {
                 shared,
                 socket,
                 output,
-                temporary,
             })),
         }
     }
@@ -151,8 +153,12 @@ fn serve(mut socket: UnixStream, output: &File) {
     kernel::exit(0)
 }
 
-/// Kills the server, its execution, and the processes that executions have left behind.
+/// Removes the temporary directory, and kills the server, its execution, and the processes that
+/// executions have left behind. The handler may allocate, because the code that it interrupts never
+/// does.
 extern "C" fn end_group(_: i32) {
+    // There is nobody to tell of a failure.
+    let _ = TEMPORARY.get().map(std::fs::remove_dir_all);
     // SAFETY: the server leads the group of this number, or else there is no such group.
     unsafe { libc::kill(-libc::getpid(), libc::SIGKILL) };
 }
@@ -181,7 +187,7 @@ impl ForkServer {
     /// calls. Returns `None` if `waits` returned `false`, or if the server has died.
     pub(crate) fn run(&mut self, mut waits: impl FnMut(u64) -> bool) -> Option<ExitStatus> {
         self.output.set_len(0).ok()?;
-        for entry in std::fs::read_dir(&self.temporary)
+        for entry in std::fs::read_dir(TEMPORARY.get()?)
             .into_iter()
             .flatten()
             .flatten()
@@ -226,7 +232,5 @@ impl Drop for ForkServer {
             libc::kill(self.process, libc::SIGTERM);
             libc::waitpid(self.process, std::ptr::null_mut(), 0);
         }
-        // There is nobody to tell of a failure.
-        let _ = std::fs::remove_dir_all(&self.temporary);
     }
 }

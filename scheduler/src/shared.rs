@@ -179,6 +179,11 @@ impl Seen {
     /// A task of tokio was polled.
     pub(crate) const TASKS: Seen = Seen(1 << 14);
     pub(crate) const BLOCKING_TASKS: Seen = Seen(1 << 15);
+    /// The code under test called tokio.
+    pub(crate) const TOKIO: Seen = Seen(1 << 16);
+    pub(crate) const OUTPUT_LOCK: Seen = Seen(1 << 17);
+    /// A yield of the test function waited for the tasks.
+    pub(crate) const SETTLED: Seen = Seen(1 << 18);
     /// The code under test ran on a thread other than the test's.
     pub(crate) const THREADS: Seen = Seen(1);
 

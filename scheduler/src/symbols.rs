@@ -85,6 +85,7 @@ impl Symbols {
             thread_starts: Vec::new(),
         };
 
+        let test = settings.test.replace("r#", "");
         let mut mains = Vec::new();
         for (range, mangled) in all
             .into_iter()
@@ -100,7 +101,7 @@ impl Symbols {
             if name.function() == "main" && name.path.matches("::").count() == 1 {
                 mains.push(entries.clone());
             }
-            symbols.set(entries, name.class(&settings.tested_crates, &settings.test));
+            symbols.set(entries, name.class(&settings.tested_crates, &test));
         }
         if symbols.thread_starts.is_empty() && mains.is_empty() {
             return Err("the test binary has no symbols".to_owned());

@@ -87,7 +87,8 @@ pub(crate) struct OverlaySearchArgs {
     /// With --overlay: the number of sampled schedules per test [default: 1000]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
     pub(crate) schedules: Option<u64>,
-    /// With --overlay: do not sample, but run every schedule with at most this many preemptions
+    /// With --overlay: do not sample, but run every order of the steps with at most this many
+    /// preemptions
     #[arg(long, value_name = "N", conflicts_with = "schedules")]
     pub(crate) preemptions: Option<u32>,
     /// With --overlay: the longest time by which the clock may run ahead of a thread [default: 5ms]

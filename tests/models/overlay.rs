@@ -288,7 +288,14 @@ fn a_test_that_never_ends_fails_and_one_that_only_spins_does_not() {
 #[test]
 fn only_a_search_that_ran_every_schedule_is_complete() {
     check_verdict("complete", &["a_weak", "a_thread_that_panics_on_purpose"]);
-    check_verdict("sampled", &["a_name"]);
+    check_verdict("sampled", &["a_name", "the_locks_of_the_output"]);
+    let (_, line) = run_one("a_door", &["--preemptions", "0"]);
+    assert!(
+        line["notes"]
+            .to_string()
+            .contains("each operation of tokio was one step"),
+        "{line}"
+    );
     assert_eq!(
         run_one("a_name", &["--schedules", "2000"]).1["verdict"]["kind"],
         "complete"
@@ -341,12 +348,16 @@ fn a_blocking_task_can_be_queued_and_a_tests_yield_keeps_its_meaning() {
         &[],
     );
     check_passes(&["a_yield_that_lets_a_task_go_first"]);
+    check_note("a_yield_that_lets_a_task_go_first", "`yield_now` waited");
+    check_found("r#yield", "a count is lost", &[]);
+    check_note("r#yield", "tasks ran in parallel");
 }
 
 #[test]
 fn files_hash_seeds_and_processes_are_part_of_an_execution() {
     check_found("a_counter_in_a_file", "a count is lost", &[]);
     check_passes(&["a_read_that_a_signal_interrupts"]);
+    check_found("a_file_that_is_looked_at_twice", "it has gone", &[]);
     check_found("two_keys_of_one_shard", "deadlock!", &[]);
     check_note(
         "a_process_that_is_started_on_another_thread",

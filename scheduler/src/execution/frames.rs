@@ -20,7 +20,7 @@ pub(super) struct Frame {
     pub(super) is_user: bool,
     /// `true` if this function or a caller is code under test.
     pub(super) has_user: bool,
-    /// `true` if the innermost function of the code under test is the test itself.
+    /// `true` if the only code under test on the stack is the test's own function.
     is_in_test: bool,
     /// `true` on a worker thread of tokio.
     is_in_worker: bool,
@@ -156,7 +156,7 @@ impl Execution {
             is_user: is_user || (class.owner == Owner::Caller && parent.is_user),
             has_user: is_user || parent.has_user,
             is_in_test: if is_user {
-                class.role == Role::Test
+                class.role == Role::Test && (parent.is_in_test || !parent.has_user)
             } else {
                 parent.is_in_test
             },
@@ -229,17 +229,20 @@ impl Execution {
             }
             Role::Yields => {
                 self.threads[me].operation.is_due = false;
-                let orders_tasks =
-                    self.has_seen(Seen::MADE_PARALLEL) && self.runs_test_function(me);
-                return if orders_tasks {
-                    Then::Settle
-                } else {
-                    Then::Yield
-                };
+                if self.has_seen(Seen::MADE_PARALLEL) && self.runs_test_function(me) {
+                    self.saw(Seen::SETTLED);
+                    self.settles_since = Some(self.shared.outcome.n_steps);
+                }
+                // On one thread, a task that yields would also go on only after the test function.
+                let settles = self.settles_since.is_some()
+                    && (parent.task > 0 || self.runs_test_function(me));
+                return if settles { Then::Settle } else { Then::Yield };
             }
             Role::PausesTime if self.has_seen(Seen::MADE_PARALLEL) => {
                 self.stop(Stop::NeedsCurrentThread)
             }
+            Role::Composite if parent.is_user => self.saw(Seen::TOKIO),
+            Role::UnlocksOutput if parent.is_user => self.saw(Seen::OUTPUT_LOCK),
             Role::Sleeps => self.saw(Seen::TIME),
             Role::ReadsClock if parent.is_user => self.saw(Seen::TIME),
             Role::Draws if parent.is_user => self.saw(Seen::RANDOM),

@@ -45,6 +45,8 @@ pub(crate) struct Execution {
     /// The numbers of tokio's tasks that have not ended, by address.
     tasks: BTreeMap<usize, usize>,
     n_polls: usize,
+    /// The step since which the test function waits for the tasks to settle.
+    settles_since: Option<u64>,
     /// The descriptors of the sockets that the test has opened.
     pub(crate) sockets: Vec<i32>,
     /// A reusable buffer for the threads among which a decision picks.
@@ -84,6 +86,7 @@ pub(crate) fn begin(shared: &'static mut Shared, symbols: Symbols) {
         n_quiet_steps: 0,
         tasks: BTreeMap::new(),
         n_polls: 0,
+        settles_since: None,
         sockets: Vec::new(),
         options: Vec::new(),
         n_waits: 0,

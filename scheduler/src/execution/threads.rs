@@ -59,7 +59,7 @@ pub(crate) enum Wait {
     Thread(usize),
     Descriptors(Vec<libc::pollfd>),
     Time,
-    /// A moment at which no other thread can run, or one of them yields.
+    /// A moment at which no other thread can run.
     Others,
 }
 
@@ -223,12 +223,10 @@ impl Execution {
             self.clock.count_wait();
         }
         // Tasks that spin would otherwise keep the waiter from ever going on.
-        if pause == Pause::Yields
-            || self
-                .shared
-                .outcome
-                .n_steps
-                .is_multiple_of(u64::from(STREAK_MAX))
+        let n_steps = self.shared.outcome.n_steps;
+        if self
+            .settles_since
+            .is_some_and(|since| n_steps > since + u64::from(STREAK_MAX))
         {
             self.wake_settled();
         }

@@ -7,7 +7,7 @@ use crate::shared::{Choice, EventKind, Seen, Stop};
 
 /// The virtual time for which the test's thread may wait while timers keep firing, and the number
 /// of timers after which that counts as a hang.
-const WAIT_MAX_NS: u64 = 60 * 1_000_000_000;
+const WAIT_MAX_NS: u64 = 600 * 1_000_000_000;
 const TIMERS_MAX: u32 = 1_000;
 /// The virtual time beyond which a timer is taken never to fire: one day.
 const NEVER_NS: u64 = 86_400 * 1_000_000_000;
@@ -135,10 +135,15 @@ impl Execution {
         std::mem::take(&mut self.threads[me].is_interrupted)
     }
 
-    /// Wakes the thread that waits for the others to settle. Returns `true` if there is one.
+    /// Wakes the threads that wait for the others to settle. Returns `true` if there are any.
     pub(super) fn wake_settled(&mut self) -> bool {
-        let waiter = self.waiters(|wait| matches!(wait, Wait::Others)).pop();
-        waiter.inspect(|waiter| self.wake(*waiter)).is_some()
+        if self.settles_since.take().is_none() {
+            return false;
+        }
+        for waiter in self.waiters(|wait| matches!(wait, Wait::Others)) {
+            self.wake(waiter);
+        }
+        true
     }
 
     /// Wakes the threads whose descriptors are ready.

@@ -39,6 +39,7 @@ system_calls! {
     sched_yield => SYS_sched_yield,
     sendto => SYS_sendto,
     socket => SYS_socket,
+    statx => SYS_statx,
     timerfd_settime => SYS_timerfd_settime,
     write => SYS_write,
     writev => SYS_writev,

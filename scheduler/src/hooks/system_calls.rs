@@ -56,6 +56,10 @@ pub(super) unsafe fn make(number: i64, arguments: Arguments) -> isize {
                 step_outside();
                 kernel::call(number, arguments)
             }
+            libc::SYS_statx => {
+                step_outside();
+                kernel::call(number, arguments)
+            }
             libc::SYS_flock if b as c_int & libc::LOCK_NB == 0 => {
                 step_outside();
                 let attempt = || kernel::call(number, [a, b | libc::LOCK_NB as usize, 0, 0, 0, 0]);

@@ -13,7 +13,9 @@ use crate::shared::Seen;
 const NO_CHOICE: &str = "there was no step at which two tasks could go on, and nothing was chosen";
 
 /// The things that a systematic search does not vary.
-const NOT_VARIED: [Seen; 9] = [
+const NOT_VARIED: [Seen; 11] = [
+    Seen::TOKIO,
+    Seen::OUTPUT_LOCK,
     Seen::OUTSIDE,
     Seen::BLOCKING_TASKS,
     Seen::TIME,
@@ -68,7 +70,7 @@ pub(super) fn passed(runs: &Runs<'_>, coverage: &Coverage) {
     if seen.has(Seen::FOREIGN_THREAD) {
         return cut_off(runs, coverage, &gap(coverage));
     }
-    if seen.has(Seen::LOCAL_TASKS) && !seen.has(Seen::THREADS) {
+    if seen.has(Seen::LOCAL_TASKS) {
         return cut_off(
             runs,
             coverage,
@@ -129,6 +131,18 @@ fn notes(runs: &Runs<'_>, coverage: &Coverage) -> Vec<String> {
     );
     let notes = [
         (
+            seen.has(Seen::TOKIO) && is_bounded,
+            "each operation of tokio was one step (--also tokio switches inside them)",
+        ),
+        (
+            seen.has(Seen::OUTPUT_LOCK) && coverage.has_choice,
+            "taking the lock of stdout or stderr is no step",
+        ),
+        (
+            seen.has(Seen::SETTLED),
+            "the test's `yield_now` waited until every task had waited or yielded, as it does on one thread",
+        ),
+        (
             seen.has(Seen::TIME) && !is_bounded && coverage.late_failure.is_none(),
             delays.as_str(),
         ),
@@ -147,10 +161,6 @@ fn notes(runs: &Runs<'_>, coverage: &Coverage) -> Vec<String> {
         (
             coverage.is_pruned && is_bounded,
             "some schedules were left out, such as those in which a thread keeps spinning",
-        ),
-        (
-            seen.has(Seen::LOCAL_TASKS),
-            "tasks of a current-thread runtime or a `LocalSet` ran in tokio's order",
         ),
         (
             seen.has(Seen::SOCKET),
