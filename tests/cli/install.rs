@@ -51,6 +51,7 @@ fn a_package_has_every_file_that_the_command_carries() {
         let name = format!(
             "dist/library/{}\n",
             file.replace("Cargo.toml", "manifest.toml")
+                .replace("Cargo.lock", "versions.toml")
         );
         assert!(
             packaged.contains(&name),
