@@ -195,6 +195,7 @@ impl Audit {
 fn exit_code(verdict: &Verdict, not_run: NotRunPolicy) -> u8 {
     match (verdict, not_run) {
         (Verdict::Verified, _) | (Verdict::NotRun(_), NotRunPolicy::Allowed) => 0,
+        _ if verdict.is_guarded() => 0,
         (Verdict::Refuted, _) => 3,
         (Verdict::Inconclusive(_) | Verdict::Stale | Verdict::NotRun(_), _) => 4,
     }

@@ -17,6 +17,7 @@ pub(crate) fn run(context: &CheckContext<'_, '_>, method: &Method) -> Outcome {
         Method::Function(kind) => run_in_functions(context, kind),
         Method::Order { within, order } => run_order(context, within, order),
         Method::GraphAcyclic { module } => graph_acyclic::check(context, module.as_deref()),
+        Method::AcquiredBefore { .. } | Method::Guarded { .. } => not_run("it is not built yet"),
         Method::Model(_) | Method::Test(_) => not_run("this audit does not run models and tests"),
         Method::Incomplete { why, .. } => not_run(why),
     }

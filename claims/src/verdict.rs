@@ -19,6 +19,10 @@ use crate::{CheckKind, CheckResult, ControlResult, ControlVerdict, SymbolDigest}
 /// The reason why a control is not run if it concerns only models and tests that did not pass.
 pub(crate) const WAITS_FOR_EXECUTION: &str = "no model or test passes without it";
 
+/// The reason that makes an inconclusive verdict GUARDED.
+const GUARDED: &str = "the code that was followed has no counterexample and every control is \
+                       noticed, but some calls were not followed";
+
 /// The verdict of an audit on one claim.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Verdict {
@@ -26,7 +30,7 @@ pub enum Verdict {
     Verified,
     /// The claim does not hold.
     Refuted,
-    /// The checks cannot decide the claim.
+    /// The checks cannot decide the claim. See also [`Verdict::guarded`].
     Inconclusive(String),
     /// The verdict was recorded for functions that have changed since.
     Stale,
@@ -35,7 +39,21 @@ pub enum Verdict {
 }
 
 impl Verdict {
-    /// Returns the reason for an INCONCLUSIVE or NOT RUN verdict.
+    /// Returns the verdict GUARDED: the claim is not proven, but its checks would notice the bug's
+    /// return, and the manifest records every doubt. It is the only inconclusive verdict that
+    /// passes an audit.
+    #[must_use]
+    pub fn guarded() -> Verdict {
+        Verdict::Inconclusive(GUARDED.to_owned())
+    }
+
+    /// Returns `true` for the verdict [GUARDED](Verdict::guarded).
+    #[must_use]
+    pub fn is_guarded(&self) -> bool {
+        matches!(self, Verdict::Inconclusive(why) if why == GUARDED)
+    }
+
+    /// Returns the reason for a GUARDED, INCONCLUSIVE or NOT RUN verdict.
     #[must_use]
     pub fn reason(&self) -> Option<&str> {
         match self {
@@ -50,6 +68,7 @@ impl fmt::Display for Verdict {
         f.write_str(match self {
             Verdict::Verified => "VERIFIED",
             Verdict::Refuted => "REFUTED",
+            Verdict::Inconclusive(_) if self.is_guarded() => "GUARDED",
             Verdict::Inconclusive(_) => "INCONCLUSIVE",
             Verdict::Stale => "STALE",
             Verdict::NotRun(_) => "NOT RUN",

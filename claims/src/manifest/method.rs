@@ -24,6 +24,23 @@ pub enum Method {
         /// The crate or module whose functions are examined, or `None` for the whole workspace.
         module: Option<String>,
     },
+    /// A function never waits for one lock while it holds another.
+    AcquiredBefore {
+        /// The lock class that comes first.
+        first: String,
+        /// The lock class that comes second.
+        second: String,
+        /// The function.
+        within: Symbol,
+    },
+    /// A static check that accepts the doubts which the manifest records, and no others. With such
+    /// a doubt, the claim is GUARDED instead of VERIFIED.
+    Guarded {
+        /// The check.
+        check: Box<Method>,
+        /// The recorded doubts.
+        doubts: Vec<String>,
+    },
     /// A model holds in every schedule of its search.
     Model(ModelCheck),
     /// A test passes.
@@ -118,6 +135,8 @@ impl Method {
             Method::Function(kind) => kind.word(),
             Method::Order { .. } => "order",
             Method::GraphAcyclic { .. } => "graph-acyclic",
+            Method::AcquiredBefore { .. } => "acquired-before",
+            Method::Guarded { check, .. } => check.word(),
             Method::Model(_) => "model",
             Method::Test(_) => "test",
             Method::Incomplete { kind, .. } => kind,
@@ -129,8 +148,18 @@ impl Method {
     pub fn symbol(&self) -> Option<&Symbol> {
         match self {
             Method::Function(kind) => kind.symbol(),
-            Method::Order { within, .. } => Some(within),
+            Method::Order { within, .. } | Method::AcquiredBefore { within, .. } => Some(within),
+            Method::Guarded { check, .. } => check.symbol(),
             _ => None,
+        }
+    }
+
+    /// Returns the check without its recorded doubts.
+    #[must_use]
+    pub fn unguarded(&self) -> &Method {
+        match self {
+            Method::Guarded { check, .. } => check,
+            other => other,
         }
     }
 
@@ -155,6 +184,16 @@ impl fmt::Display for Method {
                 f,
                 "no lock held in `{path}` is on a cycle of the lock-order graph"
             ),
+            Method::AcquiredBefore {
+                first,
+                second,
+                within,
+            } => write!(
+                f,
+                "`{}` acquires `{first}` before `{second}`, and never under it",
+                within.pattern
+            ),
+            Method::Guarded { check, .. } => check.fmt(f),
             Method::Model(model) => write!(f, "the model `{}` finds no failure", model.name),
             Method::Test(test) => write!(f, "the test `{}` passes", test.name),
             Method::Incomplete { kind, .. } => write!(f, "a check of kind `{kind}`"),
