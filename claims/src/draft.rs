@@ -46,6 +46,8 @@ pub struct DraftClaim {
     pub symptom: Option<String>,
     /// The cause of the bug.
     pub root_cause: Option<String>,
+    /// The way in which the bug was mended.
+    pub fix: Option<String>,
     /// The commit that the claim comes from.
     pub origin: Option<String>,
     /// Free-form notes.
@@ -203,23 +205,6 @@ impl Draft {
         draft.with_unique_ids()
     }
 
-    /// Offers claims for at most `limit` tests that `fix` added. Both workspaces must include their
-    /// tests. `changed` lists the Rust files that the commit changed, relative to the workspace.
-    #[must_use]
-    pub fn with_tests(
-        mut self,
-        (before, after): (&Workspace, &Workspace),
-        fix: &FixCommit<'_>,
-        changed: &[String],
-        limit: usize,
-    ) -> Draft {
-        self.tests = added_tests::claims((before, after), fix, changed);
-        let n_over = self.tests.len().saturating_sub(limit);
-        self.tests.truncate(limit);
-        self.left_out(n_over, "test", "over the limit (`--limit`)");
-        self.with_unique_ids()
-    }
-
     fn left_out(&mut self, n: usize, noun: &str, why: &str) {
         let remark = format!("left out: {} {why}", counted(n, noun));
         self.remarks.extend((n > 0).then_some(remark));
@@ -250,6 +235,7 @@ impl DraftClaim {
             title: check.to_string(),
             symptom: None,
             root_cause: None,
+            fix: None,
             origin: None,
             notes: None,
             check,

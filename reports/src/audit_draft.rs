@@ -43,6 +43,7 @@ fn claim(claim: &DraftClaim) -> String {
     let prose = [
         ("symptom", &claim.symptom),
         ("root_cause", &claim.root_cause),
+        ("fix", &claim.fix),
         ("origin", &claim.origin),
         ("notes", &claim.notes),
     ];
@@ -69,6 +70,13 @@ fn claim(claim: &DraftClaim) -> String {
 fn check(method: &Method) -> String {
     let optional = |name, value: &Option<String>| key(name, value.as_deref().unwrap_or_default());
     let arguments = match method {
+        Method::Guarded {
+            check: inner,
+            doubts,
+        } => return check(inner) + &recorded_doubts(doubts),
+        Method::AcquiredBefore { first, second, .. } => {
+            key("first", first) + &key("second", second)
+        }
         Method::Function(kind) => {
             let subject = match kind {
                 CheckKind::LintAbsent { lint, .. } => key("lint", lint),
@@ -95,8 +103,29 @@ fn check(method: &Method) -> String {
         }
         _ => String::new(),
     };
-    let within = method.symbol().map_or("", |symbol| &symbol.pattern);
-    key("kind", method.word()) + &arguments + &key("within", within)
+    key("kind", method.word()) + &arguments + &function(method)
+}
+
+/// Renders the keys that name the function which a check examines.
+fn function(method: &Method) -> String {
+    let Some(symbol) = method.symbol() else {
+        return String::new();
+    };
+    let name = match method {
+        Method::Function(CheckKind::LockNotReachable { .. }) => "from",
+        _ => "within",
+    };
+    match symbol.matches {
+        1 if !symbol.pattern.contains('*') => key(name, &symbol.pattern),
+        matches => key(name, &symbol.pattern) + &format!("matches = {matches}\n"),
+    }
+}
+
+fn recorded_doubts(doubts: &[String]) -> String {
+    let intro = "Code that the audit could not follow. A doubt that is not listed fails the claim.";
+    let line = |doubt: &String| format!("    \"{}\",\n", escaped(doubt));
+    let lines: String = doubts.iter().map(line).collect();
+    format!("{}doubts = [\n{lines}]\n", comment(intro))
 }
 
 fn control(control: &DraftControl) -> String {

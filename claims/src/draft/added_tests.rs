@@ -7,11 +7,30 @@ use interlock_model_runner::TestTarget;
 use interlock_source::{FileOwner, Function, Workspace};
 
 use super::calls::{differs, earlier};
-use super::{DraftClaim, FixCommit};
+use super::{Draft, DraftClaim, FixCommit};
 use crate::callee::bare_name;
 use crate::{Method, TestCheck};
 
-pub(super) fn claims(
+impl Draft {
+    /// Offers claims for at most `limit` tests that `fix` added. Both workspaces must include their
+    /// tests. `changed` lists the Rust files that the commit changed, relative to the workspace.
+    #[must_use]
+    pub fn with_tests(
+        mut self,
+        (before, after): (&Workspace, &Workspace),
+        fix: &FixCommit<'_>,
+        changed: &[String],
+        limit: usize,
+    ) -> Draft {
+        self.tests = claims((before, after), fix, changed);
+        let n_over = self.tests.len().saturating_sub(limit);
+        self.tests.truncate(limit);
+        self.left_out(n_over, "test", "over the limit (`--limit`)");
+        self.with_unique_ids()
+    }
+}
+
+fn claims(
     (before, after): (&Workspace, &Workspace),
     fix: &FixCommit<'_>,
     changed: &[String],
