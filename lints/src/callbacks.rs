@@ -1,6 +1,6 @@
 //! Finds the fields in which a callback is stored, and the fields from which a call takes it.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, VecDeque};
 
 use interlock_source::{
     Acquisition, Body, BodyKind, Effect, LockRef, Node, NodeKind, Trees, Workspace,
@@ -85,37 +85,68 @@ fn slots(value: Node<'_>) -> Vec<&'static str> {
 }
 
 /// Returns the struct fields, assignment targets and collections in which a value is stored.
+///
+/// The search is breadth-first, so it meets each expression and variable first on a shortest way,
+/// and follows it only once.
 pub(crate) fn stored_in<'t>(trees: &'t Trees<'t>, value: Node<'t>) -> Vec<Node<'t>> {
     let mut stores = Vec::new();
-    let mut open = vec![(value, 0)];
-    while let Some((value, n_steps)) = open.pop() {
-        let Some(parent) = value.parent().filter(|_| n_steps <= MAX_STEPS) else {
+    let mut seen = BTreeSet::new();
+    let mut open = VecDeque::from([(value, 0)]);
+    while let Some((value, n_steps)) = open.pop_front() {
+        let is_new = n_steps <= MAX_STEPS && seen.insert(value.id());
+        let Some(parent) = value.parent().filter(|_| is_new) else {
             continue;
         };
-        let further = |node: Node<'t>| (node, n_steps + 1);
+
+        let mut variables = Vec::new();
         let callee = parent.targets().first().and_then(|id| trees.of(*id));
         match (parent.kind(), callee) {
-            (NodeKind::Let, _) => open.extend(bindings(parent).flat_map(Node::uses).map(further)),
+            (NodeKind::Let, _) => variables.extend(bindings(parent)),
             (NodeKind::Assign, _) => stores.extend(parent.child(1)),
             (NodeKind::FieldValue, _) => {
                 stores.push(parent);
-                open.push((parent, n_steps));
+                open.push_front((parent, n_steps));
             }
             (_, Some(callee)) => {
                 let mut pairs = parent.children().zip(callee.children());
-                let parameter = pairs.find(|(argument, _)| *argument == value);
-                let uses = parameter.into_iter().flat_map(|(_, own)| own.uses());
-                open.extend(uses.map(further));
+                let pair = pairs.find(|(argument, _)| *argument == value);
+                variables.extend(pair.map(|(_, parameter)| parameter));
             }
             (NodeKind::MethodCall, _) if is_among(parent.name(), STORES) => {
                 stores.extend(parent.receiver());
             }
             (NodeKind::Call, _) if parent.spawned().is_some() => {}
             (NodeKind::Call | NodeKind::Struct | NodeKind::Tuple | NodeKind::Block, _) => {
-                open.push((parent, n_steps));
+                open.push_front((parent, n_steps));
             }
             _ => {}
         }
+
+        variables.retain(|variable| seen.insert(variable.id()));
+        let uses = variables.into_iter().flat_map(Node::uses);
+        open.extend(uses.map(|node| (node, n_steps + 1)));
     }
     stores
+}
+
+#[cfg(test)]
+mod tests {
+    use interlock_source::{Edition, Sources};
+
+    use super::*;
+
+    #[test]
+    fn a_store_that_many_ways_lead_to_is_visited_once() {
+        let text = "
+            struct Hook { run: fn() }
+            fn make() { let run = || (); first(run); first(run); first(run); }
+            fn first(run: fn()) { second(run); second(run); second(run); }
+            fn second(run: fn()) { let hook = Hook { run }; }";
+        let workspace = Workspace::analyse(Sources::of_text("example", Edition::E2021, text));
+        let trees = workspace.trees();
+        let mut bodies = workspace.bodies().iter();
+        let closure = bodies.find(|body| body.kind == BodyKind::Closure).unwrap();
+
+        assert_eq!(stored_in(&trees, trees.of(closure.id).unwrap()).len(), 1);
+    }
 }
