@@ -39,7 +39,7 @@ fn dump(name: &str) -> String {
 /// Returns a copy of the fixture's package.
 fn package(name: &str) -> Scratch {
     let scratch = Scratch::new(&format!("hang-{name}"));
-    scratch.write("Cargo.toml", fixture("Cargo.toml"));
+    scratch.write("Cargo.toml", fixture("manifest.toml"));
     for path in SOURCES.map(|name| format!("src/{name}.rs")) {
         scratch.write(&path, fixture(&path));
     }

@@ -2,7 +2,7 @@
 
 use std::process::Command;
 
-use super::harness::{interlock_in, root};
+use super::harness::{Scratch, interlock_in, root};
 
 fn manifest(folder: &str) -> toml::Table {
     std::fs::read_to_string(root().join(folder).join("Cargo.toml"))
@@ -21,6 +21,39 @@ fn the_engine_that_git_shows_is_the_engine_without_its_server() {
         );
     }
     assert!(!shown.contains_key("bin"));
+}
+
+/// Cargo picks the package before it resolves or builds anything. It then stops, because the
+/// destination already has a file with the name of that package's binary.
+#[test]
+fn an_install_from_git_picks_the_command() {
+    let scratch = Scratch::new("install-from-git");
+    let path = |name: &str| scratch.0.join(name).display().to_string();
+    let (repository, tree) = (path("repository"), root().display().to_string());
+    scratch.git(&["init", "-q", "--bare", &repository]);
+    let of_tree = ["-C", &tree, "--git-dir", &repository, "--work-tree", "."];
+    scratch.git(&[&of_tree[..], &["add", "-A"]].concat());
+    scratch.git(&[&of_tree[..], &["commit", "-q", "-m", "tree"]].concat());
+
+    let binary = format!("cargo-interlock{}", std::env::consts::EXE_SUFFIX);
+    let no_registry = "[source]\ncrates-io.replace-with = 'none'\nnone.directory = 'none'\n";
+    scratch
+        .write(&format!("home/bin/{binary}"), "")
+        .write("home/config.toml", no_registry);
+    let output = Command::new(env!("CARGO"))
+        .args(["install", "--locked", "--root", &path("home"), "--git"])
+        .arg(format!("file://{repository}"))
+        .env("CARGO_HOME", path("home"))
+        .env_remove("CARGO_NET_OFFLINE")
+        .current_dir(&scratch.0)
+        .output()
+        .unwrap();
+
+    let said = String::from_utf8_lossy(&output.stderr);
+    assert!(
+        said.contains(&format!("binary `{binary}` already exists")),
+        "only the command may have a binary; see dist/README.md\n{said}"
+    );
 }
 
 #[cfg(unix)]
