@@ -203,10 +203,13 @@ impl Index {
 }
 
 /// Infers the kind of acquisition from a method's name: `lock`, `try_read`, `lock_irq_disabled`.
+/// `lock_read` and `lock_shared` are reads.
 pub(super) fn acquires(name: &str) -> Option<AcquireModel> {
     let is_try = name.split('_').any(|word| word == "try");
     let words = name.strip_prefix("try_").unwrap_or(name);
+    let is_reading = |word| matches!(word, "read" | "reading" | "shared");
     let mode = match words.split('_').next()? {
+        "lock" if words.split('_').any(is_reading) => Mode::Shared,
         "lock" | "write" => Mode::Exclusive,
         "read" => Mode::Shared,
         _ => return None,
