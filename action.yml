@@ -1,5 +1,5 @@
 name: cargo interlock
-description: Finds concurrency bugs in a Rust workspace and annotates their lines
+description: Finds concurrency bugs in a Rust workspace and annotates their lines, and audits fixes
 
 inputs:
   since:
@@ -8,6 +8,12 @@ inputs:
     description: Also write SARIF to this file, relative to the working directory
   args:
     description: More arguments of `check`, split at white space; quotes and wildcards are plain text
+  audit-since:
+    description: Audit the fixes made since this git revision, and add the report to the job's summary
+  audits:
+    description: Also decide this committed audit, or directory of audits, and add it to the summary
+  audit-args:
+    description: More arguments of both audits, split like `args`
   working-directory:
     description: The folder of the workspace
     default: .
@@ -52,6 +58,7 @@ runs:
         key: ${{ steps.source.outputs.key }}
 
     - name: Put the tool on the path
+      id: tool
       shell: bash
       run: echo "$RUNNER_TEMP/cargo-interlock/bin" >> "$GITHUB_PATH"
 
@@ -67,3 +74,38 @@ runs:
         read -r -a args <<< "${INPUT_ARGS//$'\n'/ }"
         cargo-interlock check --message-format github \
           ${INPUT_SINCE:+"--since=$INPUT_SINCE"} ${INPUT_SARIF:+"--message-format=sarif=$INPUT_SARIF"} "${args[@]}"
+
+    # An audit may run tests, so it keeps the job's toolchain. It runs after a failed check too.
+    - name: Audit
+      if: ${{ !cancelled() && steps.tool.outcome == 'success' && (inputs.audit-since != '' || inputs.audits != '') }}
+      shell: bash
+      working-directory: ${{ inputs.working-directory }}
+      env:
+        INPUT_AUDIT_SINCE: ${{ inputs.audit-since }}
+        INPUT_AUDITS: ${{ inputs.audits }}
+        INPUT_AUDIT_ARGS: ${{ inputs.audit-args }}
+      run: |
+        read -r -a args <<< "${INPUT_AUDIT_ARGS//$'\n'/ }"
+        report="$RUNNER_TEMP/interlock-audit.md" failure=0
+
+        audit() {
+          rm -f "$report"
+          status=0
+          cargo-interlock audit "--message-format=github-summary=$report" "${args[@]}" "$@" || status=$?
+          if [ -f "$report" ]; then cat "$report" >> "$GITHUB_STEP_SUMMARY"; fi
+        }
+
+        if [ -n "$INPUT_AUDIT_SINCE" ]; then
+          audit "--from-fix=$INPUT_AUDIT_SINCE..HEAD"
+          # Most changes fix no concurrency bug. An undecided claim has the same status, but a report.
+          if [ "$status" = 4 ] && [ ! -f "$report" ]; then
+            printf 'No fix of a concurrency bug was recognised in this change, so none was audited.\n\n' >> "$GITHUB_STEP_SUMMARY"
+          else
+            failure=$status
+          fi
+        fi
+        if [ -n "$INPUT_AUDITS" ]; then
+          audit -- "$INPUT_AUDITS"
+          if [ "$status" != 0 ]; then failure=$status; fi
+        fi
+        exit "$failure"

@@ -52,11 +52,17 @@ fn command(recipe: &str) -> String {
     format!("cargo-interlock {}", value(recipe, "cargo-interlock "))
 }
 
-/// Returns the script of the GitHub action's last step, preceded by assignments of `inputs` to that
-/// step's variables.
 fn action(inputs: &[(&str, &str)]) -> String {
+    step("Check", inputs)
+}
+
+/// Returns the script of a step of the GitHub action, preceded by assignments of `inputs` to that
+/// step's variables.
+fn step(name: &str, inputs: &[(&str, &str)]) -> String {
     let text = read("action.yml");
-    let (head, script) = text.rsplit_once("run: |\n").unwrap();
+    let mut steps = text.split("\n    - name: ");
+    let step = steps.find(|own| own.starts_with(name)).unwrap();
+    let (head, script) = step.split_once("run: |\n").unwrap();
     let bindings = inputs.iter().map(|(name, input)| {
         let binding = format!(": ${{{{ inputs.{name} }}}}");
         let variable = head
@@ -133,6 +139,26 @@ fn the_action_passes_its_inputs_on_as_text() {
     )
     .assert_exit(0, "::warning");
     assert!(scratch.0.join("a $b.sarif").exists());
+}
+
+/// Runs the action's audit, and returns the run and the job's summary.
+fn audit_step(scratch: &Scratch, inputs: &[(&str, &str)]) -> (Run, String) {
+    scratch.write("target/summary.md", "earlier\n");
+    let variables = "RUNNER_TEMP=target GITHUB_STEP_SUMMARY=target/summary.md\n";
+    let run = bash(scratch, &(variables.to_owned() + &step("Audit", inputs)));
+    (run, scratch.read("target/summary.md"))
+}
+
+#[test]
+fn the_action_appends_a_committed_audit_to_the_summary() {
+    let scratch = Scratch::new("recipe-summary");
+    for (source, code, verdict) in [(CLEAN, 0, "VERIFIED"), (&double_lock(), 3, "REFUTED")] {
+        scratch.package(source).write("audit.toml", AUDIT);
+        let (run, summary) = audit_step(&scratch, &[("audits", "audit.toml")]);
+        run.assert_exit(code, "");
+        assert!(summary.starts_with("earlier\n# Audit"), "{summary}");
+        assert!(summary.contains(&format!("**{verdict}**")), "{summary}");
+    }
 }
 
 #[test]
