@@ -10,6 +10,7 @@ use std::path::PathBuf;
 use interlock_source::{Coverage, Workspace};
 
 use crate::analysis::Analysis;
+use crate::listing::Listing;
 use crate::outcome::Outcome;
 use crate::record::{Recall, definition, moved_symbols};
 use crate::symbol_record::{SymbolDigest, SymbolRecord};
@@ -220,6 +221,7 @@ pub fn run(
         (means, NearbyBugPolicy::Remark),
         progress,
     )
+    .0
 }
 
 /// Decides every claim without executing anything, with one workspace for each of
@@ -252,6 +254,19 @@ pub fn run_with(
     means: Means<'_>,
     progress: &mut dyn FnMut(Progress<'_>),
 ) -> Audit {
+    run_with_listings(manifest, builds, means, progress).0
+}
+
+/// Decides every claim like [`run_with`], and also returns the code of each.
+///
+/// # Panics
+/// Panics if `builds` is empty.
+pub fn run_with_listings(
+    manifest: &Manifest,
+    builds: &[&Workspace],
+    means: Means<'_>,
+    progress: &mut dyn FnMut(Progress<'_>),
+) -> (Audit, Vec<Listing>) {
     decide(manifest, builds, (means, NearbyBugPolicy::Doubt), progress)
 }
 
@@ -260,7 +275,7 @@ fn decide(
     builds: &[&Workspace],
     (mut means, nearby_bugs): (Means<'_>, NearbyBugPolicy),
     progress: &mut dyn FnMut(Progress<'_>),
-) -> Audit {
+) -> (Audit, Vec<Listing>) {
     let (workspace, n_claims) = (builds[0], manifest.claims.len());
     let analyses: Vec<Analysis<'_>> = builds
         .iter()
@@ -299,20 +314,23 @@ fn decide(
     };
 
     let finish = |claim: Checked<'_>| {
+        let listing = claim.listing.take();
         let mut result = claim.result(&analyses, &manifest.builds);
         if let Some(recall) = &recall {
             recall.age(&mut result, means.copies.as_deref());
         }
         add_history(&mut result, workspace, &means);
-        result
+        let listing = listing.unwrap_or_else(|| Listing::of_audited(workspace, &result));
+        (result, listing)
     };
-    Audit {
+    let (claims, listings) = checked.into_iter().map(finish).unzip();
+    let audit = Audit {
         target: TargetInfo {
             name: workspace.name().to_owned(),
             root: workspace.root().to_owned(),
             target: manifest.target.clone(),
         },
-        claims: checked.into_iter().map(finish).collect(),
+        claims,
         coverage: workspace.coverage().clone(),
         blind_spots: blind_spots(workspace.coverage()),
         tool_version: env!("CARGO_PKG_VERSION"),
@@ -323,7 +341,8 @@ fn decide(
         preface: manifest.preface.clone(),
         environment,
         recalled: recalled.map(Record::origin),
-    }
+    };
+    (audit, listings)
 }
 
 /// Runs the models and tests of all claims, and returns the circumstances of these runs.

@@ -14,6 +14,7 @@ mod copies;
 mod doubts;
 mod draft;
 mod execution;
+mod listing;
 mod manifest;
 mod nearest;
 mod neighbours;
@@ -50,6 +51,13 @@ pub use record::{
 };
 pub use symbol_record::{SymbolDigest, SymbolRecord};
 pub use verdict::{Confidence, Grounds, Verdict, recorded_verdict};
+
+/// Items that only this project's crates share. They may change in any release.
+#[doc(hidden)]
+pub mod internal {
+    pub use crate::audit::run_with_listings;
+    pub use crate::listing::{ListedLine, Listing};
+}
 
 /// The former path of the crate `interlock-model-runner`.
 #[deprecated(note = "use the crate `interlock-model-runner`")]

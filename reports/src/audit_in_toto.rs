@@ -7,7 +7,7 @@ use crate::audit_report::AuditReport;
 use crate::visible::json_text;
 
 /// Renders each audit as one line with an in-toto statement. The commit is a subject only if the
-/// audited source was exactly that commit's.
+/// audited source was exactly that commit's. A GUARDED claim is not proven, so it counts as warned.
 #[must_use]
 pub fn audit_in_toto(reports: &[AuditReport<'_>]) -> String {
     let line = |report| json_text(&statement(report).to_string());

@@ -4,8 +4,8 @@
 use std::collections::BTreeMap;
 
 use interlock_claims::{
-    AppliedEdit, ClaimResult, Confidence, ControlMode, Environment, Evidence, Execution, Place,
-    Record, Restoration,
+    AppliedEdit, ClaimResult, Confidence, ControlMode, Environment, Evidence, Execution, Method,
+    Place, Record, Restoration,
 };
 use serde_json::{Value, json};
 
@@ -199,7 +199,11 @@ fn add_evidence(object: &mut Value, result: &ClaimResult) {
     });
     extend(object, more);
 
-    for (check, object) in result.checks.iter().zip(elements(object, "checks")) {
+    let checks = claim.methods.iter().zip(&result.checks);
+    for ((method, check), object) in checks.zip(elements(object, "checks")) {
+        if let Method::Guarded { doubts, .. } = method {
+            extend(object, json!({ "recorded_doubts": doubts }));
+        }
         let sites = check.outcome.sites.iter();
         let sites = sites.map(|site| json!({ "place": place(&site.place), "message": site.what }));
         let more = json!({

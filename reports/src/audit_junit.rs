@@ -2,11 +2,12 @@
 
 use interlock_claims::{ClaimResult, Verdict};
 
-use crate::audit_report::{AuditReport, claim_outcome, claim_override};
+use crate::audit_report::{AuditReport, claim_outcome, claim_override, unfollowed};
 use crate::model_junit::escaped;
 
 /// Renders audits as JUnit XML. A REFUTED claim is a failure, and an INCONCLUSIVE or STALE one an
-/// error. A claim that was NOT RUN, or whose override applies, is skipped.
+/// error. A claim that was NOT RUN, or whose override applies, is skipped. A GUARDED claim passes,
+/// and its output lists the calls that were not followed.
 #[must_use]
 pub fn audit_junit(reports: &[AuditReport<'_>]) -> String {
     let all = || reports.iter().flat_map(|report| &report.audit.claims);
@@ -41,6 +42,7 @@ fn counts<'a>(claims: impl Iterator<Item = &'a ClaimResult>) -> String {
 fn element(result: &ClaimResult) -> Option<&'static str> {
     match result.verdict {
         Verdict::Verified => None,
+        _ if result.verdict.is_guarded() => None,
         _ if result.is_overridden => Some("skipped"),
         Verdict::NotRun(_) => Some("skipped"),
         Verdict::Refuted => Some("failure"),
@@ -64,6 +66,10 @@ fn case(suite: &str, result: &ClaimResult) -> String {
     let mut lines = vec![result.claim.title.clone(), outcome];
     for (method, check) in result.claim.methods.iter().zip(&result.checks) {
         lines.push(format!("{}: {method}", check.outcome.status.word()));
+    }
+    for call in unfollowed(result) {
+        let (file, line) = (&call.primary.file, call.primary.range.start.line);
+        lines.push(format!("not followed: {file}:{line}: {}", call.message));
     }
     for (number, control) in (1..).zip(&result.controls) {
         lines.push(format!("control {number}: {}", control.verdict.word()));

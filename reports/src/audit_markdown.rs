@@ -1,24 +1,43 @@
-//! Renders an audit as Markdown: a summary page, then each claim with its issue, implementation,
-//! verification and status.
+//! Renders an audit as Markdown: the verdict, then a short account of each claim. All other evidence
+//! is folded away.
 
+mod brief;
 mod claim;
 mod control;
 mod evidence;
 mod execution;
-mod first_page;
+mod extent;
 mod footer;
 mod link;
+mod listing;
+mod steps;
 mod summary;
 mod symbol;
+mod words;
 
-use interlock_claims::{Audit, ClaimResult, ControlMode, Environment, TargetInfo, TargetSource};
+use interlock_claims::internal::Listing;
+use interlock_claims::{Audit, ControlMode, Environment, TargetInfo, TargetSource};
 
+use crate::audit_report::{AuditPage, AuditReport};
 use crate::coverage_text::counted;
 use crate::markdown_text::{code, prose};
+use brief::{Section, brief};
 use link::Links;
+use words::n_words;
 
 /// The version of the document's layout. It is incremented when a field is moved or removed.
-const SCHEMA: u32 = 2;
+const SCHEMA: u32 = 3;
+
+/// The maximum number of words per claim that are not folded away, apart from the author's preface.
+const N_WORDS_MAX: usize = 400;
+
+/// The lines that open a claim's details, open the audit's, and close either. They are the only HTML
+/// in a report.
+pub(crate) const FOLDS: [&str; 3] = [
+    "<details><summary>All evidence</summary>\n",
+    "<details><summary>Method, blind spots and provenance</summary>\n",
+    "</details>\n",
+];
 
 /// Facts about an audit run, such as its date and command line. The caller supplies them, because a
 /// renderer may not read the environment.
@@ -35,62 +54,113 @@ pub struct Provenance<'a> {
     pub source_base: Option<&'a str>,
 }
 
+/// A section of a report.
+pub(crate) struct Part {
+    pub(crate) kind: PartKind,
+    pub(crate) text: String,
+}
+
+/// The kinds of sections, the most important first.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum PartKind {
+    Frame,
+    Claim,
+    Folded,
+}
+
 /// Renders the audit as Markdown.
 #[must_use]
 pub fn audit_markdown(audit: &Audit, provenance: Provenance<'_>) -> String {
-    let (first, rest) = audit_pages(audit, provenance);
-    first + &rest
+    let path = match &audit.target.target.source {
+        TargetSource::Path(path) => Some(path.as_str()),
+        TargetSource::Commit { .. } => None,
+    };
+    let report = AuditReport {
+        name: &audit.target.name,
+        audit,
+        provenance: Provenance {
+            source_base: provenance.source_base.or(path),
+            ..provenance
+        },
+        repository: None,
+        is_dirty: false,
+        workspace_prefix: "",
+        manifest_path: &audit.manifest_file,
+    };
+    page_markdown(&AuditPage::without_code(&[report])[0])
 }
 
-/// Renders the summary page, and the rest of the report.
-pub(crate) fn audit_pages(audit: &Audit, provenance: Provenance<'_>) -> (String, String) {
-    let title = audit.preface.title.as_deref().map(one_line);
-    let mut first = match title {
+/// Renders [`audit_markdown`] with the code of each claim.
+#[must_use]
+pub fn page_markdown(page: &AuditPage<'_>) -> String {
+    let text: String = parts(page).into_iter().map(|part| part.text).collect();
+    text.trim_end().to_owned() + "\n"
+}
+
+/// Renders the sections of a report. Each ends with an empty line.
+pub(crate) fn parts(page: &AuditPage<'_>) -> Vec<Part> {
+    let (audit, provenance) = (page.report.audit, page.report.provenance);
+    let links = Links::of(&page.report);
+    let about = audit.preface.about.iter().flat_map(|own| own.split("\n\n"));
+    let about: String = about.map(|own| format!("\n{}\n", paragraph(own))).collect();
+    let mut opening = opening(&links, audit, provenance) + &about;
+    summary::push_table(&mut opening, audit);
+    let limits = footer::standing_limits(audit);
+
+    let n_shared = n_words(&opening) - n_words(&about) + n_words(&limits) + n_words(FOLDS[1]);
+    let n_shared = n_shared.div_ceil(audit.claims.len().max(1)) + n_words(FOLDS[0]);
+    let mut parts = vec![(PartKind::Frame, opening)];
+    let no_code = Listing::default();
+    for (idx, result) in audit.claims.iter().enumerate() {
+        let section = Section {
+            position: idx + 1,
+            result,
+            listing: page.listings.get(idx).unwrap_or(&no_code),
+            links: &links,
+        };
+        let brief = brief(section, N_WORDS_MAX.saturating_sub(n_shared));
+        let details = claim::details(&links, result, &brief);
+        parts.push((PartKind::Claim, brief));
+        parts.push((PartKind::Folded, folded(FOLDS[0], &details)));
+    }
+
+    let mut text = String::new();
+    extent::push_extent(&mut text, audit);
+    footer::push_methodology(&mut text, audit);
+    footer::push_not_analysed(&mut text, audit);
+    push_provenance(&mut text, audit, provenance);
+    footer::push_reproduction(&mut text, audit, provenance);
+    parts.push((PartKind::Frame, limits));
+    parts.push((PartKind::Folded, folded(FOLDS[1], &text)));
+
+    let part = |(kind, text): (_, String)| Part {
+        kind,
+        text: text.trim_matches('\n').to_owned() + "\n\n",
+    };
+    parts.into_iter().map(part).collect()
+}
+
+fn opening(links: &Links, audit: &Audit, provenance: Provenance<'_>) -> String {
+    let mut text = match audit.preface.title.as_deref().map(one_line) {
         Some(title) => format!("# Audit: {title}\n\n"),
         None => format!("# Audit of {}\n\n", code(&audit.target.name)),
     };
-    let about = audit.preface.about.iter().flat_map(|own| own.split("\n\n"));
-    first.extend(about.map(|own| format!("{}\n\n", paragraph(own))));
     let header = [
         ("Status", summary::status(audit)),
         ("Date", provenance.date.unwrap_or("not stated").to_owned()),
         ("Commit", commit(audit, provenance)),
     ];
-    push_fields(&mut first, header);
-    first_page::push_summary(&mut first, audit);
-
-    let links = Links::of(&audit.target.target, provenance.source_base);
-    let mut text = String::new();
-    first_page::push_exclusions(&mut text, audit);
-    for (position, result) in (1..).zip(&audit.claims) {
-        claim::push_claim(&mut text, &links, position, result, provenance.command);
-    }
-    footer::push_methodology(&mut text, audit);
-    summary::push_table(&mut text, &links, audit);
-    summary::push_conclusion(&mut text, audit);
-    footer::push_not_analysed(&mut text, audit);
-    push_provenance(&mut text, audit, provenance);
-    footer::push_reproduction(&mut text, audit, provenance);
-    (first, text)
-}
-
-/// Renders the section of one claim, without links to the source.
-pub(crate) fn claim_section(position: usize, result: &ClaimResult, command: &str) -> String {
-    let mut text = String::new();
-    claim::push_claim(&mut text, &Links::none(), position, result, command);
+    push_fields(&mut text, header);
+    summary::push_meanings(&mut text, links, audit);
     text
 }
 
-/// Returns the fragment by which code hosts link to a heading with this text.
-pub(crate) fn anchor(heading: &str) -> String {
-    let words: Vec<&str> = heading.split_whitespace().collect();
-    let mut anchor = words.join("-").to_lowercase();
-    anchor.retain(|own| own.is_alphanumeric() || "-_".contains(own));
-    anchor
+fn folded(start: &str, text: &str) -> String {
+    format!("{start}\n{}\n\n{}", text.trim_matches('\n'), FOLDS[2])
 }
 
 fn push_provenance(text: &mut String, audit: &Audit, provenance: Provenance<'_>) {
-    text.push_str("\n## Provenance\n\n");
+    text.push_str("\n### Provenance\n\n");
     let (manifest, digest) = (code(&audit.manifest_file), code(&audit.config_digest));
     let reading = &audit.reading;
     let fields = [
@@ -226,7 +296,12 @@ fn one_line(text: &str) -> String {
 /// Formats prose as a paragraph of its own, whose first characters cannot start another kind of
 /// block.
 fn paragraph(text: &str) -> String {
-    let mut line = one_line(text);
+    unmarked(&one_line(text))
+}
+
+/// Escapes a mark that would start another kind of block at the start of an escaped line.
+fn unmarked(line: &str) -> String {
+    let mut line = line.to_owned();
     let at = line.bytes().take_while(u8::is_ascii_digit).count();
     let marks: &[char] = if at == 0 {
         &['#', '>', '-', '+', '=', '~', '|']
@@ -253,9 +328,55 @@ mod tests {
         source_base: None,
     };
 
+    fn with_code(audit: &Audit, listings: &[Listing]) -> String {
+        let report = AuditReport {
+            repository: Some("https://example.org/o/r.git"),
+            ..sample_audit::report(audit)
+        };
+        page_markdown(&AuditPage { report, listings })
+    }
+
+    #[test]
+    fn a_claim_has_at_most_400_words_however_long_its_texts() {
+        let long = "many words ".repeat(300);
+        let mut listing = sample_audit::listing();
+        for lines in [&mut listing.before, &mut listing.after] {
+            let mut more = lines[1].clone();
+            more.text.clone_from(&long);
+            lines.resize(16, more);
+        }
+
+        for mut result in sample_audit::audit().claims {
+            let claim = &mut result.claim;
+            claim.title = long.clone() + "title";
+            claim.root_cause = Some(format!("{long}\n") + &format!("a.rs:1: {long}\n").repeat(30));
+            claim.symptom = Some(long.clone() + "symptom");
+            claim.fix = Some(long.clone() + "fix");
+            claim.limits = Some(long.clone() + "limits");
+            for found in &mut result.checks[0].outcome.evidence {
+                found.message.clone_from(&long);
+            }
+            let audit = Audit {
+                claims: vec![result],
+                ..sample_audit::audit()
+            };
+
+            let text = with_code(&audit, std::slice::from_ref(&listing));
+            let pieces = text.split(FOLDS[2]);
+            let shown: String = pieces
+                .filter_map(|own| own.split("</summary>").next())
+                .collect();
+            assert!(n_words(&shown) <= 400, "{}: {shown}", n_words(&shown));
+            assert!(shown.contains("node.apply_conf_change"), "{shown}");
+            for end in ["title", "symptom", "fix", "limits"] {
+                assert!(text.contains(&(long.clone() + end)), "{end} is lost");
+            }
+        }
+    }
+
     #[test]
     fn an_audit_reads_like_this() {
-        let text = audit_markdown(&sample_audit::audit(), PROVENANCE);
+        let text = with_code(&sample_audit::audit(), &[sample_audit::listing()]);
         sample::check_document(&text, include_str!("expected/audit.md"));
     }
 
@@ -290,7 +411,7 @@ mod tests {
             ..sample_audit::audit()
         };
         let expected = [
-            "- **Task**: decide 5 claims, without controls",
+            "- **Task**: decide 6 claims, without controls",
             "The controls were not run: a claim that has or needs one cannot be VERIFIED.",
             "3. **Controls**: not run in this audit.",
         ];
@@ -305,7 +426,7 @@ mod tests {
             ..sample_audit::audit()
         };
         let expected = [
-            "- **Status**: NOT RUN (0 claims)",
+            "- **Status**: **NOT RUN** (0 claims)",
             "No function body of the target was read, so this audit says nothing about it.",
         ];
         check_says(&audit, PROVENANCE, &expected);

@@ -3,11 +3,9 @@
 use interlock_claims::{AuditDiff, ClaimDiff, Record, RecordedClaim, Trend};
 use serde_json::{Value, json};
 
+use crate::audit_report::VERDICTS;
 use crate::markdown_text::{cell, code, prose};
 use crate::visible::json_text;
-
-/// The verdicts, worst first.
-const VERDICTS: [&str; 5] = ["REFUTED", "INCONCLUSIVE", "STALE", "NOT RUN", "VERIFIED"];
 
 /// Renders a Markdown table with one row per audit. An audit without a record has the reason
 /// instead.

@@ -1,8 +1,19 @@
 //! The input of the audit formats, and the wording that they share.
 
-use interlock_claims::{Audit, ClaimResult, Place, Status, Verdict};
+use interlock_claims::internal::Listing;
+use interlock_claims::{Audit, ClaimResult, Evidence, Place, Status, Verdict};
 
 use crate::Provenance;
+
+/// The verdicts, worst first.
+pub(crate) const VERDICTS: [&str; 6] = [
+    "REFUTED",
+    "INCONCLUSIVE",
+    "STALE",
+    "NOT RUN",
+    "GUARDED",
+    "VERIFIED",
+];
 
 /// An audit, with the facts about its run that the formats for machines need.
 #[derive(Clone, Copy, Debug)]
@@ -21,6 +32,56 @@ pub struct AuditReport<'a> {
     pub workspace_prefix: &'a str,
     /// The manifest's path within its repository.
     pub manifest_path: &'a str,
+}
+
+/// An audit with the code of its claims, which the formats for people show.
+#[derive(Clone, Copy, Debug)]
+pub struct AuditPage<'a> {
+    /// The audit.
+    pub report: AuditReport<'a>,
+    /// The code of each claim.
+    pub listings: &'a [Listing],
+}
+
+impl<'a> AuditPage<'a> {
+    pub(crate) fn without_code(reports: &[AuditReport<'a>]) -> Vec<AuditPage<'a>> {
+        let page = |report: &AuditReport<'a>| AuditPage {
+            report: *report,
+            listings: &[],
+        };
+        reports.iter().map(page).collect()
+    }
+
+    /// Returns the page for a document that travels without the source tree.
+    pub(crate) fn travelling(mut self) -> AuditPage<'a> {
+        let base = &mut self.report.provenance.source_base;
+        *base = base.filter(|own| is_web(own));
+        self
+    }
+}
+
+pub(crate) fn is_web(address: &str) -> bool {
+    address.starts_with("https://") || address.starts_with("http://")
+}
+
+/// Returns `true` for VERIFIED and GUARDED, the verdicts that pass an audit.
+pub(crate) fn holds(verdict: &Verdict) -> bool {
+    *verdict == Verdict::Verified || verdict.is_guarded()
+}
+
+/// Returns the calls that keep a GUARDED claim from being VERIFIED.
+pub(crate) fn unfollowed(result: &ClaimResult) -> impl Iterator<Item = &Evidence> {
+    let outcomes = result.checks.iter().map(|check| &check.outcome);
+    outcomes
+        .filter(|own| result.verdict.is_guarded() && own.status != Status::Pass)
+        .flat_map(|own| &own.evidence)
+}
+
+/// Returns the first counterexample in the audited code.
+pub(crate) fn counterexample(result: &ClaimResult) -> Option<&Evidence> {
+    let outcomes = result.checks.iter().map(|check| &check.outcome);
+    let failed = outcomes.filter(|outcome| outcome.status == Status::Fail);
+    failed.flat_map(|outcome| &outcome.evidence).next()
 }
 
 /// Returns the reason for a verdict other than VERIFIED, as unescaped text.
@@ -74,9 +135,6 @@ pub fn claim_override(result: &ClaimResult) -> Option<String> {
 /// Returns the location that a developer would open first: a counterexample, or else the first
 /// function that the claim names.
 pub(crate) fn first_place(result: &ClaimResult) -> Option<&Place> {
-    let outcomes = result.checks.iter().map(|check| &check.outcome);
-    let failed = outcomes.filter(|outcome| outcome.status == Status::Fail);
-    let found = failed.flat_map(|outcome| &outcome.evidence);
-    let named = result.symbols.iter().map(|symbol| &symbol.place);
-    found.map(|found| &found.primary).chain(named).next()
+    let named = result.symbols.first().map(|symbol| &symbol.place);
+    counterexample(result).map(|found| &found.primary).or(named)
 }

@@ -1,50 +1,88 @@
-//! Renders audits as SARIF 2.1.0: one run per audit, and one rule and result per claim.
+//! Renders audits as SARIF 2.1.0: one run, with a rule for each claim and a result for each that does
+//! not hold.
+
+use std::collections::BTreeSet;
 
 use interlock_claims::{ClaimResult, Place, Status, Verdict};
 use percent_encoding::utf8_percent_encode;
 use serde_json::{Value, json};
 
-use crate::audit_report::{AuditReport, claim_outcome, claim_override, first_place};
+use crate::audit_report::{AuditReport, claim_outcome, claim_override, first_place, holds};
 use crate::sarif::{N_LOCATIONS_MAX, NOT_IN_PATHS, SCHEMA, message};
 use crate::visible::{json_text, visible_line};
 
 /// The maximum length of a rule's description that GitHub accepts.
 const N_DESCRIPTION_CHARS_MAX: usize = 1024;
 
-/// Renders audits as one SARIF log. A result's `kind` is `pass` for VERIFIED, `fail` for REFUTED,
-/// `review` for STALE, and otherwise `open`.
+/// Renders audits as one SARIF log with one run. A result's `kind` is `fail` for REFUTED, `review`
+/// for STALE, and otherwise `open`. A VERIFIED or GUARDED claim has no result, because code scanning
+/// shows every result as an open alert.
 #[must_use]
 pub fn audit_sarif(reports: &[AuditReport<'_>]) -> String {
-    let runs: Value = reports.iter().map(run).collect();
-    let log = json!({ "$schema": SCHEMA, "version": "2.1.0", "runs": runs });
+    let claims = reports.iter().flat_map(|report| {
+        let claims = report.audit.claims.iter();
+        claims.map(move |own| (report, own, rule_id(reports, report, own)))
+    });
+    let rules: Value = claims.clone().map(|(_, own, id)| rule(own, &id)).collect();
+    let open = claims.filter(|(_, own, _)| !holds(&own.verdict));
+    let results: Value = open
+        .map(|(report, own, id)| result(report, own, &id))
+        .collect();
+
+    let category = match reports {
+        [only] => format!("interlock-audit/{}/", only.name),
+        _ => "interlock-audit/".to_owned(),
+    };
+    let version = reports.first().map(|own| own.audit.tool_version);
+    let version = version.unwrap_or(env!("CARGO_PKG_VERSION"));
+    let mut run = json!({
+        "tool": { "driver": { "name": "cargo-interlock", "semanticVersion": version, "rules": rules } },
+        "automationDetails": { "id": category },
+        "columnKind": "unicodeCodePoints",
+        "invocations": reports.iter().map(invocation).collect::<Value>(),
+        "results": results,
+    });
+
+    let commits = reports.iter().filter_map(|report| {
+        let address = report.repository.filter(|own| own.contains("://"));
+        address.zip(report.provenance.commit)
+    });
+    let commits: BTreeSet<_> = commits.collect();
+    if !commits.is_empty() {
+        let entry = |(address, id)| json!({ "repositoryUri": address, "revisionId": id });
+        run["versionControlProvenance"] = commits.into_iter().map(entry).collect();
+    }
+    let log = json!({ "$schema": SCHEMA, "version": "2.1.0", "runs": [run] });
     json_text(&format!("{log:#}"))
 }
 
-fn run(report: &AuditReport<'_>) -> Value {
-    let (audit, claims) = (report.audit, report.audit.claims.iter());
-    let rules: Value = claims.clone().map(rule).collect();
-    let notes = audit.reading.differences.iter().chain(&audit.blind_spots);
-    let notes = notes.map(|note| json!({ "level": "note", "message": message(note) }));
-    let mut run = json!({
-        "tool": { "driver": { "name": "cargo-interlock", "semanticVersion": audit.tool_version, "rules": rules } },
-        "automationDetails": { "id": format!("interlock-audit/{}/", report.name) },
-        "columnKind": "unicodeCodePoints",
-        "invocations": [{
-            "executionSuccessful": true,
-            "commandLine": report.provenance.command,
-            "toolExecutionNotifications": notes.collect::<Value>(),
-        }],
-        "results": claims.map(|claim| result(report, claim)).collect::<Value>(),
-    });
-    let address = report.repository.filter(|own| own.contains("://"));
-    if let Some((address, commit)) = address.zip(report.provenance.commit) {
-        run["versionControlProvenance"] =
-            json!([{ "repositoryUri": address, "revisionId": commit }]);
+/// Returns the claim's id, after the name of its audit if another audit has the same id.
+fn rule_id(all: &[AuditReport<'_>], report: &AuditReport<'_>, result: &ClaimResult) -> String {
+    let (id, claims) = (
+        &result.claim.id,
+        all.iter().flat_map(|own| &own.audit.claims),
+    );
+    match claims.filter(|own| own.claim.id == *id).count() {
+        1 => id.clone(),
+        _ => format!("{}/{id}", report.name),
     }
-    run
 }
 
-fn rule(result: &ClaimResult) -> Value {
+fn invocation(report: &AuditReport<'_>) -> Value {
+    let audit = report.audit;
+    let notes = audit.reading.differences.iter().chain(&audit.blind_spots);
+    let guarded = audit.claims.iter().filter(|own| own.verdict.is_guarded());
+    let guarded = guarded.map(|own| format!("{}: {}", own.claim.id, claim_outcome(own)));
+    let notes = guarded.chain(notes.cloned());
+    let notes = notes.map(|note| json!({ "level": "note", "message": message(&note) }));
+    json!({
+        "executionSuccessful": true,
+        "commandLine": report.provenance.command,
+        "toolExecutionNotifications": notes.collect::<Value>(),
+    })
+}
+
+fn rule(result: &ClaimResult, id: &str) -> Value {
     let claim = &result.claim;
     let bounded = |text: &str| {
         let text = visible_line(text);
@@ -52,7 +90,7 @@ fn rule(result: &ClaimResult) -> Value {
     };
     let checks: Vec<String> = claim.methods.iter().map(ToString::to_string).collect();
     json!({
-        "id": claim.id,
+        "id": id,
         "shortDescription": bounded(&claim.title),
         "fullDescription": bounded(claim.root_cause.as_ref().unwrap_or(&claim.title)),
         "help": { "text": visible_line(&format!("The claim holds if {}.", checks.join(", and "))) },
@@ -60,12 +98,11 @@ fn rule(result: &ClaimResult) -> Value {
     })
 }
 
-fn result(report: &AuditReport<'_>, result: &ClaimResult) -> Value {
+fn result(report: &AuditReport<'_>, result: &ClaimResult, rule_id: &str) -> Value {
     let (kind, level) = match result.verdict {
-        Verdict::Verified => ("pass", "none"),
         Verdict::Refuted => ("fail", "error"),
         Verdict::Stale => ("review", "none"),
-        Verdict::Inconclusive(_) | Verdict::NotRun(_) => ("open", "none"),
+        _ => ("open", "none"),
     };
     let in_manifest = || {
         let line = result.claim.checks.first().map_or(1, |check| check.line);
@@ -87,7 +124,7 @@ fn result(report: &AuditReport<'_>, result: &ClaimResult) -> Value {
 
     let claim = &result.claim;
     let mut object = json!({
-        "ruleId": claim.id,
+        "ruleId": rule_id,
         "kind": kind,
         "level": level,
         "message": message(&format!("{}: {}", claim.title, claim_outcome(result))),

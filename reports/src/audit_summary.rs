@@ -1,76 +1,60 @@
 //! Renders audits as the summary of a GitHub Actions step.
 
-use interlock_claims::Verdict;
-
-use crate::audit_markdown::{audit_pages, claim_section};
-use crate::audit_report::AuditReport;
+use crate::audit_markdown::parts;
+use crate::audit_report::{AuditPage, AuditReport};
 
 /// The size of a step's summary above which GitHub drops all of it, less room for the last line.
 const N_BYTES_MAX: usize = 1024 * 1024 - 1024;
 
-/// Renders the first page of each audit, followed by the claims that are not VERIFIED. Sections
-/// that do not fit GitHub's limit are left out and counted.
+/// Renders the Markdown report of each audit. Sections that do not fit GitHub's limit are left out
+/// and counted, the folded ones first.
 #[must_use]
 pub fn audit_github_summary(reports: &[AuditReport<'_>]) -> String {
-    within(reports, N_BYTES_MAX)
+    pages_github_summary(&AuditPage::without_code(reports))
 }
 
-fn within(reports: &[AuditReport<'_>], n_bytes_max: usize) -> String {
-    // The details that the first page links to are not part of the summary.
-    let first_page = |report: &AuditReport<'_>| {
-        let page = audit_pages(report.audit, report.provenance).0;
-        let lines = page
-            .lines()
-            .map(|line| match line.rsplit_once(" [details](#") {
-                Some((claim, _)) => claim.to_owned(),
-                None => line
-                    .replace("[blind spots](#what-was-not-analysed)", "blind spots")
-                    .replace("[list](#assumptions-and-exclusions)", "full report"),
-            });
-        lines.map(|line| line + "\n").collect::<Vec<_>>()
-    };
-    let open_claims = reports.iter().flat_map(|report| {
-        let claims = (1..).zip(&report.audit.claims);
-        let open = claims.filter(|(_, own)| own.verdict != Verdict::Verified);
-        open.map(|(position, own)| claim_section(position, own, report.provenance.command))
-    });
+/// Renders [`audit_github_summary`] with the code of each claim.
+#[must_use]
+pub fn pages_github_summary(pages: &[AuditPage<'_>]) -> String {
+    within(pages, N_BYTES_MAX)
+}
 
-    let lines = reports
-        .iter()
-        .flat_map(|report| [first_page(report), vec!["\n".to_owned()]]);
-    let (mut text, mut n_left_out) = (String::new(), 0);
-    for part in lines.flatten().chain(open_claims) {
-        if text.len() + part.len() <= n_bytes_max {
-            text += &part;
-        } else {
-            n_left_out += 1;
-        }
-    }
-    if n_left_out > 0 {
-        text += &format!(
-            "\n**{n_left_out} lines or sections did not fit. The full report has them.**\n"
-        );
+fn within(pages: &[AuditPage<'_>], n_bytes_max: usize) -> String {
+    let parts = pages.iter().flat_map(|page| parts(&page.travelling()));
+    let mut parts: Vec<_> = parts.enumerate().collect();
+    parts.sort_by_key(|(_, part)| part.kind);
+
+    let (n_parts, mut n_bytes) = (parts.len(), 0);
+    parts.retain(|(_, part)| {
+        let fits = n_bytes + part.text.len() <= n_bytes_max;
+        n_bytes += if fits { part.text.len() } else { 0 };
+        fits
+    });
+    parts.sort_by_key(|(idx, _)| *idx);
+
+    let mut text: String = parts.iter().map(|(_, part)| &*part.text).collect();
+    if let n_left_out @ 1.. = n_parts - parts.len() {
+        text += &format!("**{n_left_out} sections did not fit. The full report has them.**\n");
     }
     text
 }
 
 #[cfg(test)]
 mod tests {
-    use super::within;
+    use super::{AuditPage, within};
     use crate::sample_audit;
 
     #[test]
-    fn the_summary_has_only_open_claims_and_counts_what_does_not_fit() {
+    fn the_details_are_the_first_to_go() {
         let audit = sample_audit::audit();
-        let reports = [sample_audit::report(&audit)];
-        let whole = within(&reports, usize::MAX);
-        assert!(whole.contains("## Claim 2:") && !whole.contains("## Claim 1:"));
-        assert!(!whole.contains("did not fit") && !whole.contains("](#"));
+        let pages = AuditPage::without_code(&[sample_audit::report(&audit)]);
+        let whole = within(&pages, usize::MAX);
+        assert!(!whole.contains("did not fit") && !whole.contains("]("));
 
-        let cut = within(&reports, 3000);
-        assert!(cut.len() < 3100 && whole.len() > 3100, "{cut}");
+        let cut = within(&pages, 4000);
+        assert!(cut.len() < 4100 && whole.len() > 4100, "{cut}");
         assert!(
-            cut.contains("REFUTED") && cut.contains("did not fit"),
+            cut.contains("## Claim 5") && cut.contains("did not fit"),
             "{cut}"
         );
     }

@@ -98,6 +98,15 @@ pub use steps_table::{steps_table, steps_table_with_witnesses};
 pub use visible::visible;
 pub use why_text::{LevelSetting, why_text, why_unloaded_text};
 
+/// Items that only this project's crates share. They may change in any release.
+#[doc(hidden)]
+pub mod internal {
+    pub use crate::audit_html::pages_html;
+    pub use crate::audit_markdown::page_markdown;
+    pub use crate::audit_report::AuditPage;
+    pub use crate::audit_summary::pages_github_summary;
+}
+
 /// The metadata of the run, shown in a document's header.
 #[derive(Clone, Copy, Debug)]
 pub struct Heading<'a> {

@@ -30,7 +30,7 @@ fn escaped(text: &str) -> String {
         match char {
             '<' => safe.push_str("&lt;"),
             '&' => safe.push_str("&amp;"),
-            '*' | '_' | '[' | ']' | '`' | '\\' => safe.extend(['\\', char]),
+            '*' | '_' | '[' | ']' | '`' | '~' | '$' | '\\' => safe.extend(['\\', char]),
             _ => safe.push(char),
         }
     }

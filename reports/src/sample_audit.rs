@@ -1,5 +1,6 @@
 //! A hand-written audit with one claim for each verdict, for testing the renderers.
 
+use interlock_claims::internal::{ListedLine, Listing};
 use interlock_claims::{
     AppliedEdit, Audit, Change, Check, CheckKind, CheckResult, Claim, ClaimResult, Confidence,
     Control, ControlEdit, ControlMode, ControlResult, ControlVerdict, Evidence, EvidenceStep,
@@ -264,6 +265,39 @@ fn inconclusive() -> ClaimResult {
     )
 }
 
+fn guarded() -> ClaimResult {
+    let call = |line| Evidence {
+        certainty: Certainty::Assumed("the call acquires the lock".to_owned()),
+        primary: place(line, "(self.hook)();"),
+        message: "`hook` is a function pointer".to_owned(),
+        steps: Vec::new(),
+    };
+    let status = Status::Unresolved("4 doubts".to_owned());
+    let check = check(70, status, sites(1), (4..8).map(call).collect());
+    let controls = vec![(wanted(replacement(), &[0]), noticed())];
+    claim("hooked", Verdict::guarded(), check, controls)
+}
+
+/// Returns the code of the first claim.
+pub(crate) fn listing() -> Listing {
+    let line = |number, text: &str| ListedLine {
+        file: "src/cluster.rs".to_owned(),
+        number,
+        item: RUN.to_owned(),
+        text: text.to_owned(),
+        is_changed: number == 4,
+        held: vec![LOCK.to_owned()],
+    };
+    let first = line(3, "        let node = self.raft_node.lock().await;");
+    Listing {
+        control: Some(0),
+        locks: vec![LOCK.to_owned()],
+        before: vec![line(4, &edit().after.text), first.clone()],
+        after: vec![line(4, &edit().before.text), first],
+        n_changed: 2,
+    }
+}
+
 fn stale() -> ClaimResult {
     claim(
         "old",
@@ -308,7 +342,14 @@ pub(crate) fn audit() -> Audit {
             root: "/elsewhere/mycrate".into(),
             target,
         },
-        claims: vec![verified(), refuted(), inconclusive(), stale(), not_run()],
+        claims: vec![
+            verified(),
+            refuted(),
+            inconclusive(),
+            stale(),
+            not_run(),
+            guarded(),
+        ],
         coverage: sample::report().coverage,
         blind_spots: vec![
             "12 calls whose target is not known".to_owned(),

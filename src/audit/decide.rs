@@ -5,9 +5,9 @@ use std::path::{Path, PathBuf};
 use std::time::Instant;
 
 use anyhow::Context;
+use interlock_claims::internal::{Listing, run_with_listings};
 use interlock_claims::{
     Activity, Audit, Build, ControlMode, Manifest, Means, Progress, Record, Runner, RunnerOptions,
-    TargetSource,
 };
 use interlock_model_runner::BuildOptions;
 use interlock_reports::{AuditReport, Provenance};
@@ -36,6 +36,8 @@ pub(super) struct Decided {
     pub(super) name: String,
     pub(super) file: PathBuf,
     pub(super) audit: Audit,
+    /// The code of each claim.
+    pub(super) listings: Vec<Listing>,
     /// The command that decides the audit again.
     command: String,
     /// The same without `--claim`, because only a whole audit can be recorded.
@@ -43,7 +45,6 @@ pub(super) struct Decided {
     date: String,
     checkout: Checkout,
     manifest_path: String,
-    source_base: Option<String>,
 }
 
 /// The state that consecutive audits share.
@@ -64,7 +65,7 @@ impl Decided {
                 date: Some(&self.date),
                 commit: self.checkout.commit.as_deref(),
                 command: &self.command,
-                source_base: self.source_base.as_deref(),
+                source_base: None,
             },
             repository: self.checkout.repository.as_deref(),
             is_dirty: self.checkout.is_dirty,
@@ -110,11 +111,11 @@ impl<'a> Decider<'a> {
             _ => runner_for(&mut self.runner, manifest, builds[0].root(), args)?,
         };
         let mut copies = TreeCopy::of_workspace(&builds[0], &manifest.builds[0]);
-        let mut audit = run(manifest, builds, (runner, &mut copies, record), args);
+        let (mut audit, listings) = run(manifest, builds, (runner, &mut copies, record), args);
         start.stamp(&mut audit);
 
         let checkout = Checkout::of(builds, &audit);
-        Ok(Some(finish(&loaded, audit, checkout, args)))
+        Ok(Some(finish(&loaded, (audit, listings), checkout, args)))
     }
 
     /// Decides an audit in a temporary copy of one commit of its target.
@@ -145,14 +146,14 @@ impl<'a> Decider<'a> {
         let mut runner = runner.map(|own| own.for_copy(&snapshot.root()));
         let mut copies = TreeCopy::of_snapshot(&snapshot, &manifest.builds[0]);
         let means = (runner.as_mut(), &mut copies, RecordUse::None);
-        let mut audit = run(manifest, &builds, means, args);
+        let (mut audit, listings) = run(manifest, &builds, means, args);
         start.stamp(&mut audit);
 
         let checkout = Checkout {
             commit: Some(snapshot.commit.clone()),
             ..Checkout::default()
         };
-        Ok(Some(finish(loaded, audit, checkout, args)))
+        Ok(Some(finish(loaded, (audit, listings), checkout, args)))
     }
 }
 
@@ -176,7 +177,7 @@ fn run(
     builds: &[Workspace],
     (runner, copies, record): (Option<&mut Runner>, &mut TreeCopy, RecordUse<'_>),
     args: &DecideArgs,
-) -> Audit {
+) -> (Audit, Vec<Listing>) {
     let today = provenance::latest_day();
     let means = Means {
         control_mode: match args.no_controls {
@@ -193,26 +194,26 @@ fn run(
         today: Some(&today),
     };
     let mut tell = |at: Progress<'_>| progress(args.quiet, &described(&at));
-    interlock_claims::run_with(manifest, &Vec::from_iter(builds), means, &mut tell)
+    run_with_listings(manifest, &Vec::from_iter(builds), means, &mut tell)
 }
 
-fn finish(loaded: &Loaded, mut audit: Audit, checkout: Checkout, args: &DecideArgs) -> Decided {
-    // Link to the local tree if it differs from the manifest's commit, because the line numbers
-    // would not match.
-    let is_path = matches!(loaded.manifest.target.source, TargetSource::Path(_));
-    let local = args.target.as_ref();
-    let local = local.filter(|_| is_path || !checkout.differences.is_empty());
+fn finish(
+    loaded: &Loaded,
+    (mut audit, listings): (Audit, Vec<Listing>),
+    checkout: Checkout,
+    args: &DecideArgs,
+) -> Decided {
     audit.reading.differences.clone_from(&checkout.differences);
     Decided {
         name: loaded.name.clone(),
         file: loaded.file.clone(),
         audit,
+        listings,
         command: provenance::command_line(&loaded.argument, &args.claims, args),
         whole_command: provenance::command_line(&loaded.argument, &[], args),
         date: provenance::today(),
         checkout,
         manifest_path: provenance::in_repository(&loaded.file),
-        source_base: local.map(|root| root.display().to_string()),
     }
 }
 

@@ -1,7 +1,7 @@
 //! The provenance of an audit: the target's commit, the date and the command line.
 
 use std::collections::BTreeSet;
-use std::path::{Path, PathBuf};
+use std::path::{Component, Path, PathBuf};
 use std::time::{Duration, SystemTime};
 
 use interlock_claims::{Audit, TargetSource, shell_word};
@@ -85,6 +85,32 @@ pub(crate) fn in_repository(file: &Path) -> String {
     let real = file.canonicalize().unwrap_or_default();
     let below = repository_root(&real).and_then(|top| real.strip_prefix(top).ok());
     below.unwrap_or(file).to_string_lossy().replace('\\', "/")
+}
+
+/// Returns the relative address of the directory `root`, as seen from `file`, which need not exist yet.
+pub(crate) fn link_base(file: &Path, root: &Path) -> Option<String> {
+    let (file, root) = (std::path::absolute(file).ok()?, root.canonicalize().ok()?);
+    let mut folder = PathBuf::new();
+    for part in file.parent()?.components() {
+        match part {
+            Component::ParentDir => _ = folder.pop(),
+            part => folder.push(part),
+        }
+        folder = folder.canonicalize().unwrap_or(folder);
+    }
+
+    let n_up = folder.ancestors().position(|own| root.starts_with(own))?;
+    let down = root.strip_prefix(folder.ancestors().nth(n_up)?).ok()?;
+    let down = down.iter().map(|name| {
+        let name = name.to_string_lossy().replace('%', "%25");
+        name.replace('#', "%23").replace('?', "%3F") + "/"
+    });
+    let up = if n_up == 0 {
+        "./".to_owned()
+    } else {
+        "../".repeat(n_up)
+    };
+    Some(up + &down.collect::<String>())
 }
 
 /// The files besides sources that decide which code is analysed.

@@ -3,13 +3,14 @@
 use std::path::{Path, PathBuf};
 
 use interlock_claims::Record;
+use interlock_reports::internal::{AuditPage, page_markdown, pages_github_summary, pages_html};
 use interlock_reports::{
-    AuditReport, audit_github_summary, audit_html, audit_in_toto, audit_json, audit_junit,
-    audit_markdown, audit_overview, audit_record, audit_sarif,
+    AuditReport, audit_in_toto, audit_json, audit_junit, audit_overview, audit_record, audit_sarif,
 };
 
 use super::decide::Decided;
 use super::manifests::{AUDITS, Selection, Skipped, name_of, read_record, record_file};
+use super::provenance::link_base;
 use crate::args::AuditArgs;
 use crate::documents::{Target, targets};
 use crate::exit_code::UsageError;
@@ -19,17 +20,23 @@ use crate::output::{print_stderr, write_file};
 /// The lines of a directory's `README.md` between which `--record` keeps the table.
 const MARKS: [&str; 2] = ["<!-- verdicts -->\n", "<!-- /verdicts -->"];
 
-/// A renderer of several audits. Markdown has none, because it shows several audits as a table.
-type Renderer = Option<fn(&[AuditReport<'_>]) -> String>;
+/// A renderer of several audits.
+#[derive(Clone, Copy)]
+enum Renderer {
+    /// Markdown shows several audits as a table.
+    Markdown,
+    Pages(fn(&[AuditPage<'_>]) -> String),
+    Data(fn(&[AuditReport<'_>]) -> String),
+}
 
 const FORMATS: [(&str, Renderer); 7] = [
-    ("markdown", None),
-    ("html", Some(audit_html)),
-    ("json", Some(audit_json)),
-    ("sarif", Some(audit_sarif)),
-    ("junit", Some(audit_junit)),
-    ("github-summary", Some(audit_github_summary)),
-    ("in-toto", Some(audit_in_toto)),
+    ("markdown", Renderer::Markdown),
+    ("html", Renderer::Pages(pages_html)),
+    ("json", Renderer::Data(audit_json)),
+    ("sarif", Renderer::Data(audit_sarif)),
+    ("junit", Renderer::Data(audit_junit)),
+    ("github-summary", Renderer::Pages(pages_github_summary)),
+    ("in-toto", Renderer::Data(audit_in_toto)),
 ];
 
 /// The documents that the command line asks for.
@@ -59,7 +66,11 @@ impl Outputs {
         skipped: &Skipped,
     ) -> anyhow::Result<()> {
         let reports: Vec<AuditReport<'_>> = decided.iter().map(Decided::report).collect();
-        let markdown = |own: &AuditReport<'_>| audit_markdown(own.audit, own.provenance);
+        let pages = decided.iter().map(|own| AuditPage {
+            report: own.report(),
+            listings: &own.listings,
+        });
+        let pages: Vec<AuditPage<'_>> = pages.collect();
         if self.is_recorded {
             for (own, report) in decided.iter().zip(&reports) {
                 write_file(&record_file(&own.file), &audit_record(report))?;
@@ -69,25 +80,35 @@ impl Outputs {
 
         for target in &self.targets {
             target.write(&match (target.format, &selection.folder) {
-                (Some(render), _) => render(&reports),
-                (None, Some(_)) => overview(&reports, skipped),
-                (None, None) => reports.iter().map(markdown).collect(),
+                (Renderer::Data(render), _) => render(&reports),
+                (Renderer::Pages(render), _) => render(&pages),
+                (Renderer::Markdown, Some(_)) => overview(&reports, skipped),
+                (Renderer::Markdown, None) => markdown(pages[0], target.path.as_deref()),
             })?;
         }
 
         let Some(out) = &self.folder else {
             return Ok(());
         };
-        for report in &reports {
-            let folder = out.join(selection.folder.as_ref().map_or("", |_| report.name));
-            write_file(&folder.join("report.md"), &markdown(report))?;
-            write_file(&folder.join("report.html"), &audit_html(&[*report]))?;
+        for page in &pages {
+            let folder = out.join(selection.folder.as_ref().map_or("", |_| page.report.name));
+            let file = folder.join("report.md");
+            write_file(&file, &markdown(*page, Some(&file)))?;
+            write_file(&folder.join("report.html"), &pages_html(&[*page]))?;
         }
         match selection.folder {
             Some(_) => write_file(&out.join("verdicts.md"), &overview(&reports, skipped)),
             None => Ok(()),
         }
     }
+}
+
+/// Renders a report for `file`, from which local links start. On stdout, it has no such links.
+fn markdown(page: AuditPage<'_>, file: Option<&Path>) -> String {
+    let base = file.and_then(|file| link_base(file, &page.report.audit.target.root));
+    let mut page = page;
+    page.report.provenance.source_base = base.as_deref();
+    page_markdown(&page)
 }
 
 fn overview(reports: &[AuditReport<'_>], skipped: &Skipped) -> String {

@@ -6,7 +6,8 @@ use super::audit_subject::{EDIT, HEAD, ORDER, SWITCH, TEST, subject};
 use super::harness::Scratch;
 use super::schemas::{closed, validate};
 
-const MARKUP: &str = "<script>x</script> [a](javascript:b) ![c](http://d/e) `<i>` & \\\"";
+const MARKUP: &str =
+    "<script>x</script> </details> [a](javascript:b) ![c](http://d/e) `<i>` & \\\"";
 
 /// Creates an audit with a VERIFIED, a REFUTED, an INCONCLUSIVE and an overridden claim.
 fn mixed(name: &str) -> Scratch {
@@ -69,15 +70,15 @@ fn sarif_and_junit_tell_the_verdicts_apart() {
             .map(|own| own[key].clone())
             .collect()
     };
-    assert_eq!(field("kind"), json!(["pass", "fail", "open", "fail"]));
-    assert_eq!(field("level"), json!(["none", "error", "none", "error"]));
+    assert_eq!(field("kind"), json!(["fail", "open", "fail"]));
+    assert_eq!(field("level"), json!(["error", "none", "error"]));
     let file =
         |at: usize| &results[at]["locations"][0]["physicalLocation"]["artifactLocation"]["uri"];
     assert_eq!(
-        (file(1), file(2)),
+        (file(0), file(1)),
         (&json!("src/lib.rs"), &json!("audit.toml"))
     );
-    assert_eq!(results[3]["suppressions"][0]["status"], "accepted");
+    assert_eq!(results[2]["suppressions"][0]["status"], "accepted");
 
     let junit = document(&scratch, "junit");
     assert!(
@@ -126,12 +127,8 @@ fn html_is_one_file_in_which_text_stays_text() {
         "{html}"
     );
     assert!(html.contains("<del>-        self.stop();</del>"), "{html}");
-
-    let targets: Vec<&str> = html.split("href=\"#").skip(1).collect();
-    assert_eq!(targets.len(), 5);
-    for id in targets.iter().map(|rest| rest.split('"').next().unwrap()) {
-        assert!(html.contains(&format!(" id=\"{id}\"")), "{id} in {html}");
-    }
+    assert_eq!(html.matches("<details>").count(), 5);
+    assert_eq!(html.matches("</details>").count(), 5);
 }
 
 #[test]
@@ -145,4 +142,130 @@ fn the_first_page_says_what_is_not_known() {
     ] {
         assert!(page.contains(sentence), "{sentence} in {page}");
     }
+}
+
+const DEPOT: &str = "
+pub struct Depot { shelf: std::sync::RwLock<Vec<u8>> }
+impl Depot {
+    pub fn restock(&self) {
+        let mut shelf = self.shelf.write().unwrap();
+        shelf.push(1);
+        self.note(&shelf);
+        drop(shelf);
+        self.rest();
+    }
+    fn note(&self, shelf: &[u8]) {
+        // FILLER
+        let _n_items = shelf.len();
+    }
+    fn rest(&self) {}
+}
+";
+
+/// Creates two commits, of which the second fixes a callee among other changes, and its audit.
+fn fixed_in_callee(name: &str) -> (Scratch, [String; 2]) {
+    let scratch = Scratch::new(name);
+    let filled = |word: &str| {
+        let lines = (0..60).map(|n| format!("let _{word}_{n} = {n};\n        "));
+        DEPOT.replace("// FILLER\n        ", &lines.collect::<String>())
+    };
+    let buggy = filled("old").replace("shelf.len()", "self.shelf.read().unwrap().len()");
+    let parent = scratch.package(&buggy).commit();
+    let claim = format!(
+        "[target]\npath = '.'\n[[claim]]\nid = 'once'\ntitle = 'It is locked once'\n\
+         check = [{{ kind = 'lock-not-acquired-while', lock = 'Depot::shelf', within = 'restock' }}]\n\
+         control = [{{ commit = '{parent}' }}]"
+    );
+    let fix = scratch
+        .package(&filled("new"))
+        .write("audit.toml", claim)
+        .commit();
+    (scratch, [parent, fix])
+}
+
+#[test]
+fn a_short_report_shows_the_fixed_line_and_the_scope_of_the_guard() {
+    let (scratch, _) = fixed_in_callee("audit-callee");
+    let run = scratch.run(&["audit"]);
+    let pieces = run.assert_exit(0, "VERIFIED").out.split("</details>");
+    let shown: String = pieces
+        .filter_map(|own| own.split("<details>").next())
+        .collect();
+    assert!(shown.split_whitespace().count() <= 400, "{shown}");
+    for line in [
+        "-72┃ let _n_items = self.shelf.read().unwrap().len();",
+        "+72┃ let _n_items = shelf.len();",
+        "  5┃ let mut shelf = self.shelf.write().unwrap();",
+        "more changed lines",
+    ] {
+        assert!(shown.contains(line), "{line} in {shown}");
+    }
+}
+
+#[test]
+fn links_lead_to_the_commits_or_else_from_the_report_to_the_source() {
+    let (scratch, [parent, fix]) = fixed_in_callee("audit-links");
+    let report = |out: &str| {
+        scratch.run(&["audit", "--out", out]).assert_exit(0, "");
+        scratch.read(&format!("{out}/report.md"))
+    };
+    assert!(report("target/a/b").contains("](../../../src/lib.rs#L72)"));
+    assert!(!scratch.run(&["audit"]).out.contains("]("));
+
+    scratch.git(&["remote", "add", "origin", "git@example.com:team/depot.git"]);
+    let linked = report("target/a/b");
+    for commit in [parent, fix] {
+        let link = format!("](https://example.com/team/depot/blob/{commit}/src/lib.rs#L72)");
+        assert!(linked.contains(&link), "{link} in {linked}");
+    }
+    assert!(
+        !linked.contains("](.") && !linked.contains("](#"),
+        "{linked}"
+    );
+}
+
+#[test]
+fn several_audits_are_one_run_of_sarif() {
+    let scratch = subject("audit-runs", &[]);
+    let manifest = format!("{}{ORDER}", HEAD.replace("'.'", "'../..'"));
+    scratch.write("audits/open/audit.toml", &manifest);
+    scratch.write("audits/held/audit.toml", manifest + EDIT);
+    let run = scratch.run(&["audit", "audits", "--message-format", "sarif"]);
+    let log: Value = serde_json::from_str(&run.assert_exit(4, "").out).unwrap();
+    assert_eq!(log["runs"].as_array().unwrap().len(), 1);
+    let results = log["runs"][0]["results"].as_array().unwrap();
+    let ids: Value = results.iter().map(|own| own["ruleId"].clone()).collect();
+    assert_eq!(ids, json!(["open/handoff"]));
+}
+
+#[test]
+fn a_read_behind_a_wrapper_is_called_shared() {
+    let source = "
+        use std::sync::{RwLock, RwLockReadGuard, RwLockWriteGuard};
+        pub struct Logged<T> { inner: RwLock<T>, name: String }
+        impl<T> Logged<T> {
+            pub fn lock_read(&self) -> RwLockReadGuard<'_, T> { log(); self.inner.read().unwrap() }
+            pub fn write(&self) -> RwLockWriteGuard<'_, T> { log(); self.inner.write().unwrap() }
+        }
+        pub struct Own<T>(T);
+        pub struct Guard<'a, T>(&'a T);
+        impl<T> std::ops::Deref for Guard<'_, T> { type Target = T; fn deref(&self) -> &T { self.0 } }
+        impl<T> Drop for Guard<'_, T> { fn drop(&mut self) {} }
+        impl<T> Own<T> {
+            pub fn lock_shared(&self) -> Guard<'_, T> { Guard(&self.0) }
+            pub fn lock(&self) -> Guard<'_, T> { Guard(&self.0) }
+        }
+        fn log() {}
+        pub struct Shop { a: Logged<u8>, b: Own<u8> }
+        pub fn first(shop: &Shop) { let _a = shop.a.lock_read(); let _again = shop.a.write(); }
+        pub fn second(shop: &Shop) { let _b = shop.b.lock_shared(); let _again = shop.b.lock(); }
+    ";
+    let scratch = Scratch::new("audit-wrapper");
+    let run = scratch.package(source).run(&["audit", "new"]);
+    assert_eq!(
+        run.out.matches("locked here, shared").count(),
+        2,
+        "{}",
+        run.out
+    );
 }

@@ -1,7 +1,7 @@
 //! End-to-end tests of the command: the fixtures, the output formats, and the exit codes for bad
 //! input.
 
-use crate::harness::{Run, Scratch, check_fixture, findings, interlock_in, root};
+use crate::harness::{Scratch, check_fixture, findings, interlock_in, root};
 
 fn of_lint<'a>(findings: &'a [serde_json::Value], lint: &str) -> Vec<&'a serde_json::Value> {
     findings
@@ -84,34 +84,38 @@ fn every_claim_about_the_fixture_is_verified_and_every_control_bites() {
 
 #[test]
 fn the_committed_report_is_what_the_audit_prints() {
-    let run = interlock_in(root(), &["audit", "audits/p0-3-fixture"]);
-    // A committed file cannot contain the id of its own commit, so such lines are ignored.
-    let varies = |line: &&str| {
-        [
-            "**Date",
-            "**Commit",
-            "With cargo-interlock",
-            "- last verified",
-        ]
-        .iter()
-        .any(|start| line.contains(start))
-    };
-    let run = Run {
-        out: run
-            .out
-            .split_inclusive('\n')
-            .filter(|line| !varies(line))
-            .collect(),
-        ..run
-    };
+    // In a copy without git, the report has no commit, and its links are relative.
+    let scratch = Scratch::new("committed-report");
+    let sources = std::fs::read_dir(root().join("fixtures/p0-3-fixed/src")).unwrap();
+    let sources = sources.map(|own| {
+        let name = own.unwrap().file_name();
+        format!("fixtures/p0-3-fixed/src/{}", name.display())
+    });
+    let manifests = [
+        "fixtures/p0-3-fixed/Cargo.toml",
+        "audits/p0-3-fixture/audit.toml",
+    ];
+    for path in sources.chain(manifests.map(str::to_owned)) {
+        scratch.write(&path, std::fs::read(root().join(&path)).unwrap());
+    }
+    let run = scratch.run(&[
+        "audit",
+        "audits/p0-3-fixture",
+        "--out",
+        "audits/p0-3-fixture",
+    ]);
+    run.assert_exit(0, "");
+    let report = scratch.read("audits/p0-3-fixture/report.md");
+    let lines = report.split_inclusive('\n');
+    let report: String = lines.filter(|own| !own.starts_with("- **Date")).collect();
 
     let file = root().join("audits/p0-3-fixture/report.md");
     if std::env::var_os("INTERLOCK_BLESS").is_some() {
-        std::fs::write(&file, &run.out).unwrap();
+        std::fs::write(&file, &report).unwrap();
     }
     let hint = "run INTERLOCK_BLESS=1 cargo test --test cli, and read the difference";
     assert!(
-        std::fs::read_to_string(&file).unwrap() == run.out,
+        std::fs::read_to_string(&file).unwrap() == report,
         "{} is out of date: {hint}",
         file.display()
     );

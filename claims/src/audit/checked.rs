@@ -7,6 +7,7 @@ use interlock_source::{Name, Workspace};
 
 use crate::analysis::Analysis;
 use crate::doubts::{CheckContext, VisitedCode};
+use crate::listing::BestListing;
 use crate::neighbours::{Neighbours, duplicate_claim_doubt};
 use crate::outcome::{Outcome, Status};
 use crate::record::{definition, function_digests};
@@ -36,6 +37,7 @@ pub(super) struct Checked<'m> {
     pub(super) trail: VisitedCode,
     pub(super) controls: Vec<ControlResult>,
     pub(super) control_digests: Vec<Option<String>>,
+    pub(super) listing: BestListing,
     pub(super) executions: Vec<Execution>,
     pub(super) remarks: Vec<String>,
     /// Signs that the manifest checks the wrong code. Any of them prevents a VERIFIED verdict.
@@ -147,6 +149,7 @@ impl<'m> Checked<'m> {
             trail: trail.into_inner(),
             controls: Vec::new(),
             control_digests: Vec::new(),
+            listing: BestListing::default(),
             executions: Vec::new(),
             remarks,
             doubts,
@@ -207,6 +210,7 @@ impl<'m> Checked<'m> {
             remarks,
             doubts,
             assumed,
+            ..
         } = self;
         let workspaces: Vec<&Workspace> = builds.iter().map(|build| build.workspace).collect();
 

@@ -11,6 +11,7 @@ use crate::analysis::Analysis;
 use crate::control::{self, Plan, Trial};
 use crate::copies::{ChangedCopy, Copies, TreeChange};
 use crate::execution::Runner;
+use crate::listing::Origin;
 use crate::manifest::sha256;
 use crate::outcome::Status;
 use crate::verdict::WAITS_FOR_EXECUTION;
@@ -191,8 +192,15 @@ fn run_edits(
         }
     }
 
-    let ran = control::run_all(analysis, &trials, &mut |trial| {
+    let announce = &mut |trial: usize| {
         report_progress(tried[trial].0, Activity::Control(tried[trial].1 + 1));
+    };
+    let ran = control::run_all(analysis, &trials, announce, &|trial, edited, result| {
+        let (claim, control) = (&claims[tried[trial].0], (tried[trial].1, Origin::Edit));
+        let versions = [edited, analysis.workspace];
+        claim
+            .listing
+            .offer(versions, &claim.claim.methods, control, result);
     });
     results.extend(tried.into_iter().zip(ran));
     for ((at, idx, moved), result) in results {
@@ -320,6 +328,10 @@ fn change_copy(
         }
         None => claim.controls[idx].edits = plan.edits,
     }
+    let (versions, result) = ([&workspace, analysis.workspace], &claim.controls[idx]);
+    claim
+        .listing
+        .offer(versions, &claim.claim.methods, (idx, Origin::Copy), result);
     Ok(copy)
 }
 

@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use interlock_source::{Name, Span};
+use interlock_source::{Name, Span, Workspace};
 
 use super::plan::OVERLAP;
 use super::{Plan, run, without_edits};
@@ -35,11 +35,12 @@ struct Batch {
 }
 
 /// Applies each trial's edits and reruns its checks. Returns the results in order. Calls `announce`
-/// with the index of each trial before it runs.
+/// with the index of each trial before it runs, and `observe` with its edited workspace and result.
 pub(crate) fn run_all(
     original: &Analysis<'_>,
     trials: &[Trial<'_>],
     announce: &mut dyn FnMut(usize),
+    observe: &dyn Fn(usize, &Workspace, &ControlResult),
 ) -> Vec<ControlResult> {
     let mut batches: Vec<Batch> = Vec::new();
     for (at, trial) in trials.iter().enumerate() {
@@ -71,6 +72,9 @@ pub(crate) fn run_all(
                 continue;
             }
 
+            if let Some((workspace, result)) = workspace.as_ref().zip(result.as_ref()) {
+                observe(at, workspace, result);
+            }
             let overlap = || ControlVerdict::CouldNotApply(OVERLAP.to_owned());
             results.insert(
                 at,

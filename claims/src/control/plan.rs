@@ -7,6 +7,7 @@ use interlock_source::{Edit, EditError, Function, Name, Span, Workspace};
 
 use crate::analysis::Analysis;
 use crate::callee::bare_name;
+use crate::listing::callees;
 use crate::place::changed_lines;
 use crate::subject::{counted, no_function};
 use crate::suggestions::{for_pattern, renamed_in, tokens, with_text};
@@ -95,11 +96,22 @@ impl Plan {
         }
     }
 
-    /// Describes a changed copy of the workspace by the functions at `paths` that differ in it.
+    /// Describes a changed copy of the workspace by the functions that differ in it: those at `paths`
+    /// and their callees, or all if there are no paths.
     pub(crate) fn between(original: &Workspace, copy: &Workspace, paths: &BTreeSet<Name>) -> Plan {
+        let mut all = paths.clone();
+        for workspace in [original, copy] {
+            all.extend(callees(workspace, paths.iter().map(|path| &**path)));
+        }
+        if paths.is_empty() {
+            all.extend(original.functions().iter().map(|function| function.path));
+        }
+
         let edit = |path: &Name| {
-            let old = *original.find_functions(path).first()?;
-            let new = *copy.find_functions(path).first()?;
+            let (old, new) = (function_at(original, path)?, function_at(copy, path)?);
+            if original.text(old.span) == copy.text(new.span) {
+                return None;
+            }
             let (before, after) = changed_lines(
                 &Excerpt::of(original, old.span),
                 &Excerpt::of(copy, new.span),
@@ -112,7 +124,7 @@ impl Plan {
                 after,
             })
         };
-        let mut edits: Vec<AppliedEdit> = paths.iter().filter_map(edit).collect();
+        let mut edits: Vec<AppliedEdit> = all.iter().filter_map(edit).collect();
         edits.sort_by(|one, other| one.place.cmp(&other.place));
         Plan {
             edits,
@@ -129,6 +141,12 @@ impl Plan {
             .map(|file| (file.absolute.clone(), file.text().to_owned()))
             .collect())
     }
+}
+
+fn function_at<'w>(workspace: &'w Workspace, path: &Name) -> Option<&'w Function> {
+    let all = workspace.functions();
+    let first = all.get(all.partition_point(|function| *function.path < **path))?;
+    (first.path == *path).then_some(first)
 }
 
 /// Finds a new location for an edit whose pattern is no longer in `function`. This handles two

@@ -1,4 +1,4 @@
-//! Renders one claim: its verdict, the original issue, the implementation, the verification and the
+//! Renders the details of one claim: the original issue, the implementation, the verification and the
 //! status.
 
 use interlock_claims::{ClaimResult, Evidence, Method, Status};
@@ -8,25 +8,17 @@ use super::control::push_controls;
 use super::evidence::{N_LISTED_MAX, push_evidence, push_sites};
 use super::execution::{outcome, push_execution};
 use super::link::Links;
-use super::one_line;
 use super::symbol::push_symbols;
+use super::{one_line, paragraph};
 use crate::audit_report::{claim_override, claim_reason};
 use crate::coverage_text::counted;
 use crate::markdown_text::{cell, code};
 
-pub(crate) fn push_claim(
-    text: &mut String,
-    links: &Links,
-    position: usize,
-    result: &ClaimResult,
-    command: &str,
-) {
+/// Renders all that is known about a claim, apart from the texts that `brief` has in full.
+pub(super) fn details(links: &Links, result: &ClaimResult, brief: &str) -> String {
     let claim = &result.claim;
-    text.push_str(&format!(
-        "\n## {}\n\n",
-        one_line(&heading(position, result))
-    ));
-    text.push_str(&format!("**{}**{}\n\n", result.verdict, because(result)));
+    let mut details = format!("**{}**{}\n\n", result.verdict, because(result));
+    let text = &mut details;
 
     text.push_str(&format!("- id: {}\n", code(&claim.id)));
     text.push_str(&format!("- origin: {}\n", stated(claim.origin.as_deref())));
@@ -34,7 +26,7 @@ pub(crate) fn push_claim(
     text.push_str(&format!("- decided: {}\n", super::listed(statements)));
     text.push_str(&format!("- method: {}\n", method(result)));
 
-    push_issue(text, result);
+    push_issue(text, result, brief);
     push_overview(text, result);
     text.push_str("\n### Implementation\n");
     push_symbols(text, links, result);
@@ -51,16 +43,12 @@ pub(crate) fn push_claim(
         ));
     }
 
-    push_status(text, result, command);
-}
-
-/// Returns the unescaped heading of a claim's section.
-pub(super) fn heading(position: usize, result: &ClaimResult) -> String {
-    format!("Claim {position}: {}", result.claim.title)
+    push_status(text, result);
+    details
 }
 
 /// Returns the explanation that follows the verdict's name.
-pub(crate) fn because(result: &ClaimResult) -> String {
+fn because(result: &ClaimResult) -> String {
     match claim_reason(result) {
         Some(why) => format!(": {}", one_line(&why)),
         None => format!(": {}{}", verified(result), on_assumptions(result)),
@@ -122,28 +110,22 @@ fn each_once(items: impl Iterator<Item = String>) -> Vec<String> {
     seen
 }
 
-fn push_issue(text: &mut String, result: &ClaimResult) {
+fn push_issue(text: &mut String, result: &ClaimResult, brief: &str) {
     let claim = &result.claim;
-    text.push_str("\n### Original issue\n\n");
-    text.push_str(&format!(
-        "**Symptom**: {}\n\n",
-        stated(claim.symptom.as_deref())
-    ));
-    text.push_str(&format!(
-        "**Root cause**: {}\n",
-        stated(claim.root_cause.as_deref())
-    ));
-    let optional = [
-        ("How the audited code avoids it", &claim.fix),
-        ("Not shown", &claim.limits),
-        ("Notes", &claim.notes),
+    let texts = [
+        ("Title", Some(&claim.title)),
+        ("Symptom", claim.symptom.as_ref()),
+        ("Root cause", claim.root_cause.as_ref()),
+        ("Why the fix works", claim.fix.as_ref()),
+        ("Not shown", claim.limits.as_ref()),
+        ("Notes", claim.notes.as_ref()),
     ];
-    for (label, value) in optional {
-        text.extend(
-            value
-                .iter()
-                .map(|value| format!("\n**{label}**: {}\n", one_line(value))),
-        );
+    for (label, value) in texts {
+        if let Some(value) = value.filter(|own| !brief.contains(&one_line(own))) {
+            let lines = value.lines().filter(|line| !line.trim().is_empty());
+            let lines: Vec<String> = lines.map(paragraph).collect();
+            text.push_str(&format!("\n**{label}**: {}\n", lines.join("\\\n")));
+        }
     }
 }
 
@@ -186,7 +168,7 @@ fn push_overview(text: &mut String, result: &ClaimResult) {
 }
 
 /// Returns the runs of a check on the unchanged code.
-fn runs_of(
+pub(super) fn runs_of(
     result: &ClaimResult,
     check: usize,
 ) -> impl Iterator<Item = &interlock_claims::Execution> {
@@ -234,8 +216,8 @@ fn evidence_label(status: &Status) -> &'static str {
     }
 }
 
-fn push_status(text: &mut String, result: &ClaimResult, command: &str) {
-    text.push_str(&format!("\n### Status\n\n**{}**\n\n", result.verdict));
+fn push_status(text: &mut String, result: &ClaimResult) {
+    text.push_str("\n### Status\n\n");
     text.push_str(&format!("- confidence: {}\n", confidence(result)));
     text.push_str(&format!("- assumptions: {}\n", assumptions(result)));
     for assume in &result.assumed {
@@ -260,7 +242,6 @@ fn push_status(text: &mut String, result: &ClaimResult, command: &str) {
     for (label, value) in history {
         text.extend(value.map(|value| format!("- {label}: {}\n", one_line(&value))));
     }
-    text.push_str(&format!("- re-check: {}\n", code(command)));
 }
 
 /// Returns the suffix for a verdict or confidence that depends on assumptions stated in the
@@ -288,9 +269,7 @@ fn assumptions(result: &ClaimResult) -> String {
         .checks
         .iter()
         .flat_map(|check| &check.outcome.evidence);
-    let mut assumed = each_once(evidence.filter_map(assumption).map(one_line));
-    assumed.push("no blind spot listed below hides a case".to_owned());
-    assumed.join("; ")
+    super::listed(each_once(evidence.filter_map(assumption).map(str::to_owned)).into_iter())
 }
 
 fn assumption(evidence: &Evidence) -> Option<&str> {

@@ -44,7 +44,8 @@ fn push_more(text: &mut String, n_items: usize, n_listed_max: usize) {
     }
 }
 
-/// Appends at most `n_max` numbered pieces of evidence, each headed by `label`.
+/// Appends at most `n_max` numbered pieces of evidence, each headed by `label`. The others take
+/// one line each.
 pub(crate) fn push_evidence(
     text: &mut String,
     links: &Links,
@@ -56,10 +57,11 @@ pub(crate) fn push_evidence(
         push_one(text, links, &format!("{label} {position}"), evidence);
     }
     if evidence.len() > n_max {
-        text.push_str(&format!(
-            "\nAnd {} more, not shown.\n",
-            evidence.len() - n_max
-        ));
+        text.push_str(&format!("\nAnd {} more:\n\n", evidence.len() - n_max));
+    }
+    for found in evidence.iter().skip(n_max) {
+        let (place, message) = (links.place(&found.primary), one_line(&found.message));
+        text.push_str(&format!("- {place}: {message}\n"));
     }
 }
 

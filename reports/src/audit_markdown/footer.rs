@@ -4,7 +4,7 @@
 use interlock_claims::{Audit, Confidence, ControlMode};
 
 use super::{Provenance, one_line};
-use crate::coverage_text::coverage_lines;
+use crate::coverage_text::{counted, coverage_lines};
 use crate::markdown_text::{code, fenced};
 
 const VERDICT_RULES: &str = "\
@@ -13,13 +13,29 @@ const VERDICT_RULES: &str = "\
 | REFUTED | a check fails |
 | INCONCLUSIVE | a check looked at nothing or rests on something unresolved, no control made it fail (only `call-present` needs none), \
 or a control went unnoticed, did not apply or was not run |
+| GUARDED | as VERIFIED, but for calls that were not followed, all of which the manifest records; a new one makes it INCONCLUSIVE |
 | NOT RUN | nothing of the above, and a check was not run |
 | VERIFIED | every check passes, and every control was noticed |
 | STALE | the verdict is a recorded one, and a function or file that it rests on has changed since |
 ";
 
+/// Returns the limits that apply to every claim.
+pub(crate) fn standing_limits(audit: &Audit) -> String {
+    let left_out = match audit.preface.not_claimed.len() {
+        0 => String::new(),
+        n_statements => format!(
+            " The author also leaves out {}.",
+            counted(n_statements, "statement")
+        ),
+    };
+    format!(
+        "## Limits of every audit\n\nOnly the stated checks are decided; other bugs are not ruled out. \
+         Unsafe code, other crates and code that a library's user supplies are not followed.{left_out}\n"
+    )
+}
+
 pub(crate) fn push_methodology(text: &mut String, audit: &Audit) {
-    text.push_str("\n## Verification methodology\n\n");
+    text.push_str("\n### Verification methodology\n\n");
     text.push_str(
         "1. **Reading**: the source is parsed and its types, guards and calls are resolved. ",
     );
@@ -57,7 +73,7 @@ fn controls(mode: ControlMode) -> &'static str {
 }
 
 pub(crate) fn push_not_analysed(text: &mut String, audit: &Audit) {
-    text.push_str("\n## What was not analysed\n\nRead and not read:\n\n");
+    text.push_str("\n### What was not analysed\n\nRead and not read:\n\n");
     push_list(text, coverage_lines(&audit.coverage).iter());
     if !audit.blind_spots.is_empty() {
         text.push_str("\nBlind spots:\n\n");
@@ -81,7 +97,7 @@ pub(crate) fn push_reproduction(text: &mut String, audit: &Audit, provenance: Pr
         format!(" at commit {}", code(commit))
     });
     let (manifest, digest) = (code(&audit.manifest_file), code(&audit.config_digest));
-    text.push_str("\n## How to reproduce\n\nWith cargo-interlock ");
+    text.push_str("\n### How to reproduce\n\nWith cargo-interlock ");
     text.push_str(&format!(
         "{}, the target{commit} and {manifest} (SHA-256 {digest}):\n\n",
         audit.tool_version

@@ -1,133 +1,127 @@
-//! The overall results of an audit: its status, the table and the conclusion.
+//! The opening of a report: the overall verdict and its meaning, the calls that were not followed,
+//! and a table of the claims.
 
-use interlock_claims::{Audit, CheckResult, ClaimResult, ControlResult, ControlVerdict, Status};
+use interlock_claims::{Audit, ControlMode};
 
 use super::claim::on_assumptions;
 use super::link::Links;
+use super::one_line;
+use super::words::{clipped, with_short_paths};
+use crate::audit_report::{VERDICTS, unfollowed};
 use crate::coverage_text::counted;
 use crate::markdown_text::cell;
 
-/// The verdict names, worst first, each with advice for the reader.
-const VERDICTS: [(&str, &str); 5] = [
-    (
-        "REFUTED",
-        "Correct the target, or withdraw the claim: the finding shows where it does not hold.",
-    ),
-    (
-        "INCONCLUSIVE",
-        "Neither the fix nor the bug is shown: the author must sharpen the check or the control.",
-    ),
-    (
-        "STALE",
-        "Run the audit again: the verdict is about other source than this.",
-    ),
-    ("NOT RUN", "Run the checks that this run left out."),
-    (
-        "VERIFIED",
-        "Run the audit with every change: it turns REFUTED when the fix goes.",
-    ),
-];
+/// The maximum number of unfollowed calls that the opening lists.
+const N_CALLS_MAX: usize = 3;
+/// The maximum number of words that say why a call was not followed.
+const N_CAUSE_WORDS_MAX: usize = 16;
 
 /// Returns the worst verdict, followed by the number of claims per verdict.
-pub(crate) fn status(audit: &Audit) -> String {
-    format!("{} ({})", worst(audit), counts(audit))
-}
-
-fn worst(audit: &Audit) -> &'static str {
-    present(audit).next().map_or("NOT RUN", |(word, ..)| word)
-}
-
-fn counts(audit: &Audit) -> String {
-    let counts: Vec<String> = present(audit)
-        .map(|(word, n, _)| format!("{n} {word}"))
-        .collect();
+pub(super) fn status(audit: &Audit) -> String {
+    let present = present(audit);
+    let worst = present.first().map_or("NOT RUN", |(word, _)| word);
     let claims = counted(audit.claims.len(), "claim");
-    if counts.is_empty() {
-        claims
-    } else {
-        format!("{claims}: {}", counts.join(", "))
-    }
-}
-
-/// Returns the verdicts that occur, worst first, each with its count and its advice.
-fn present(audit: &Audit) -> impl Iterator<Item = (&'static str, usize, &'static str)> {
-    let words: Vec<String> = audit
-        .claims
+    let counts: Vec<String> = present
         .iter()
-        .map(|result| result.verdict.to_string())
+        .map(|(own, n)| format!("{n} {own}"))
         .collect();
-    let n_with = move |wanted: &str| words.iter().filter(|word| *word == wanted).count();
-    VERDICTS
-        .into_iter()
-        .map(move |(word, advice)| (word, n_with(word), advice))
-        .filter(|(_, n, _)| *n > 0)
-}
-
-pub(crate) fn push_table(text: &mut String, links: &Links, audit: &Audit) {
-    text.push_str("\n## Summary table\n\n| # | claim | location | checks | sites | controls | status | confidence |\n");
-    text.push_str("| --- | --- | --- | --- | --- | --- | --- | --- |\n");
-    for (position, result) in (1_usize..).zip(&audit.claims) {
-        text.push_str(&row(links, position, result));
+    match counts.len() {
+        0 | 1 => format!("**{worst}** ({claims})"),
+        _ => format!("**{worst}** ({claims}: {})", counts.join(", ")),
     }
 }
 
-fn row(links: &Links, position: usize, result: &ClaimResult) -> String {
-    let cells = [
-        position.to_string(),
-        cell(&flat_source(&result.claim.title)),
-        result.symbols.first().map_or("none".to_owned(), |record| {
-            links.place(&record.place).replace('|', "\\|")
-        }),
-        of(
-            result.checks.iter().filter(|check| passes(check)).count(),
-            result.checks.len(),
-        ),
-        result
-            .checks
-            .iter()
-            .map(|check| check.outcome.sites.len())
-            .sum::<usize>()
-            .to_string(),
-        of(
-            result
-                .controls
-                .iter()
-                .filter(|control| is_noticed(control))
-                .count(),
-            result.controls.len(),
-        ),
-        result.verdict.to_string(),
-        result.confidence.map_or("none".to_owned(), |confidence| {
+/// Returns the verdicts that occur, worst first, each with its count.
+fn present(audit: &Audit) -> Vec<(&'static str, usize)> {
+    let n_with = |word: &str| {
+        let claims = audit.claims.iter();
+        claims.filter(|own| own.verdict.to_string() == word).count()
+    };
+    let counts = VERDICTS.into_iter().map(|word| (word, n_with(word)));
+    counts.filter(|(_, n_claims)| *n_claims > 0).collect()
+}
+
+fn meaning(verdict: &str) -> &'static str {
+    match verdict {
+        "REFUTED" => "a check finds the bug in this code. Correct the code, or withdraw the claim.",
+        "INCONCLUSIVE" => "neither the fix nor the bug is shown.",
+        "STALE" => "the recorded verdict is about other source. Run the audit again.",
+        "NOT RUN" => "a check was left out of this run.",
+        "GUARDED" => {
+            "the checks catch the old bug and no longer find it. That is no proof, because these \
+             calls were not followed:"
+        }
+        _ => "the checks pass on this code, and fail when the bug is put back.",
+    }
+}
+
+/// Appends the meaning of each verdict that occurs, and what limits the whole run.
+pub(super) fn push_meanings(text: &mut String, links: &Links, audit: &Audit) {
+    for (word, _) in present(audit) {
+        text.push_str(&format!("\n{word} means that {}\n", meaning(word)));
+        if word == "GUARDED" {
+            push_unfollowed(text, links, audit);
+        }
+    }
+
+    if audit.coverage.n_bodies == 0 {
+        text.push_str(
+            "\nNo function body of the target was read, so this audit says nothing about it.\n",
+        );
+    }
+    if audit.control_mode == ControlMode::Skip {
+        text.push_str(
+            "\nThe controls were not run: a claim that has or needs one cannot be VERIFIED.\n",
+        );
+    }
+    if let Some(origin) = &audit.recalled {
+        text.push_str(&format!(
+            "\n**Only the static checks ran today.** The other results are those recorded on {}.\n",
+            one_line(origin)
+        ));
+    }
+}
+
+fn push_unfollowed(text: &mut String, links: &Links, audit: &Audit) {
+    // The claims take turns, so that one with many calls does not hide another's.
+    let mut calls = Vec::new();
+    for (position, result) in (1..).zip(&audit.claims) {
+        calls.extend(unfollowed(result).enumerate().map(|own| (own, position)));
+    }
+    calls.sort_by_key(|((idx, _), _): &(_, usize)| *idx);
+
+    text.push('\n');
+    let n_listed = N_CALLS_MAX.max(calls.iter().filter(|own| own.0.0 == 0).count());
+    for ((_, call), position) in calls.iter().take(n_listed) {
+        let place = links.line(&call.primary.file, call.primary.range.start.line);
+        let cause = one_line(&clipped(
+            &with_short_paths(&call.message),
+            N_CAUSE_WORDS_MAX,
+        ));
+        text.push_str(&match audit.claims.len() {
+            1 => format!("- {place}: {cause}\n"),
+            _ => format!("- {place} (claim {position}): {cause}\n"),
+        });
+    }
+    if calls.len() > n_listed {
+        let n_more = calls.len() - n_listed;
+        text.push_str(&format!("- and {n_more} more, in the details\n"));
+    }
+}
+
+/// Appends a table of the claims, if there are several.
+pub(super) fn push_table(text: &mut String, audit: &Audit) {
+    if audit.claims.len() < 2 {
+        return;
+    }
+    text.push_str("\n| # | claim | status | confidence |\n| --- | --- | --- | --- |\n");
+    for (position, result) in (1_usize..).zip(&audit.claims) {
+        let (title, verdict) = (cell(&clipped(&result.claim.title, 24)), &result.verdict);
+        let confidence = result.confidence.map_or("none".to_owned(), |confidence| {
             format!("{confidence}{}", on_assumptions(result))
-        }),
-    ];
-
-    format!("| {} |\n", cells.join(" | "))
-}
-
-/// Collapses whitespace without escaping, because `cell` does its own escaping.
-fn flat_source(text: &str) -> String {
-    text.split_whitespace().collect::<Vec<_>>().join(" ")
-}
-
-fn of(n: usize, n_all: usize) -> String {
-    format!("{n} of {n_all}")
-}
-
-fn passes(check: &CheckResult) -> bool {
-    check.outcome.status == Status::Pass
-}
-
-fn is_noticed(control: &ControlResult) -> bool {
-    control.verdict == ControlVerdict::MadeFail
-}
-
-pub(crate) fn push_conclusion(text: &mut String, audit: &Audit) {
-    let (worst, counts) = (worst(audit), counts(audit));
-    text.push_str(&format!(
-        "\n## Conclusion\n\n**{worst}**: the worst verdict counts for the whole ({counts}).\n\n"
-    ));
-    for (word, _, advice) in present(audit) {
-        text.push_str(&format!("- {word}: {advice}\n"));
+        });
+        text.push_str(&format!(
+            "| {position} | {title} | **{verdict}** | {confidence} |\n"
+        ));
     }
 }

@@ -42,12 +42,8 @@ pub(crate) fn push_symbols(text: &mut String, links: &Links, result: &ClaimResul
 }
 
 fn push_symbol(text: &mut String, links: &Links, record: &SymbolRecord) {
-    let (place, file, digest) = (
-        links.place(&record.place),
-        code(&record.place.file),
-        code(&record.digest),
-    );
-    text.push_str(&format!("\n{place} of {file}, SHA-256 {digest}\n"));
+    let (place, digest) = (links.place(&record.place), code(&record.digest));
+    text.push_str(&format!("\n{place}, SHA-256 {digest}\n"));
 }
 
 /// Returns the code locations that the checks examined, and those that their evidence refers to.

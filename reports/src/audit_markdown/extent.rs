@@ -1,87 +1,30 @@
-//! The page for a reader who must sign the audit: what was claimed, what was tried, and what is not
-//! known.
+//! The extent of a whole audit: what was tried, what is not known, and what the author leaves out.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use interlock_claims::{
-    Audit, Build, ClaimResult, ControlMode, ControlVerdict, Execution, Status, Verdict,
-};
+use interlock_claims::{Audit, Build, ClaimResult, ControlVerdict, Execution, Status, Verdict};
 
-use super::claim::{because, heading};
-use super::{anchor, one_line, paragraph};
-use crate::audit_report::claim_override;
+use super::{one_line, paragraph};
+use crate::audit_report::holds;
 use crate::coverage_text::counted;
 use crate::markdown_text::code;
 
-/// The maximum number of claims whose own limits are spelt out. Others are referred to by number.
-const N_LIMITS_MAX: usize = 3;
-
-const EXCLUSIONS: &str = "Assumptions and exclusions";
-
-pub(super) fn push_summary(text: &mut String, audit: &Audit) {
-    text.push_str(
-        "\n## Executive summary\n\nA claim is VERIFIED if its checks pass on the audited code, and fail \
-         when its bug is planted.\n",
-    );
-    if audit.coverage.n_bodies == 0 {
-        text.push_str(
-            "\nNo function body of the target was read, so this audit says nothing about it.\n",
-        );
-    }
-    if audit.control_mode == ControlMode::Skip {
-        text.push_str(
-            "\nThe controls were not run: a claim that has or needs one cannot be VERIFIED.\n",
-        );
-    }
-
-    text.push_str("\n### What was claimed\n\n");
-    for (position, result) in (1..).zip(&audit.claims) {
-        text.push_str(&claimed(position, result));
-    }
-    for (heading, lines) in [
+pub(super) fn push_extent(text: &mut String, audit: &Audit) {
+    let left_out = audit.preface.not_claimed.iter();
+    let lists = [
         ("What was tried", tried(audit)),
         ("What is not known", unknown(audit)),
-    ] {
+        ("Assumed by the author, and not checked", assumptions(audit)),
+        ("Not claimed", left_out.map(|own| paragraph(own)).collect()),
+    ];
+    for (heading, lines) in lists.iter().filter(|(_, lines)| !lines.is_empty()) {
         text.push_str(&format!("\n### {heading}\n\n"));
         text.extend(lines.iter().map(|line| format!("- {line}\n")));
     }
 }
 
-fn claimed(position: usize, result: &ClaimResult) -> String {
-    let (title, verdict) = (one_line(&result.claim.title), &result.verdict);
-    let mut outcome = match result.confidence {
-        Some(confidence) => format!(", confidence {confidence}"),
-        None if is_unchallenged(result) => {
-            ": its checks pass, but it is not shown that they would notice the bug".to_owned()
-        }
-        None => because(result),
-    };
-    outcome.extend(claim_override(result).map(|why| format!("; {}", one_line(&why))));
-    let anchor = anchor(&heading(position, result));
-    format!("{position}. {title}: **{verdict}**{outcome} [details](#{anchor})\n")
-}
-
-/// Returns `true` if a claim is INCONCLUSIVE although its checks pass, and a control went unnoticed.
-/// The full reason then describes a planted bug, which a hurried reader takes for a real one.
-fn is_unchallenged(result: &ClaimResult) -> bool {
-    let mut controls = result.controls.iter();
-    matches!(result.verdict, Verdict::Inconclusive(_))
-        && result
-            .checks
-            .iter()
-            .all(|own| own.outcome.status == Status::Pass)
-        && controls.any(|own| matches!(own.verdict, ControlVerdict::DidNotFail(_)))
-}
-
 fn tried(audit: &Audit) -> Vec<String> {
     let mut lines = Vec::new();
-    if let Some(origin) = &audit.recalled {
-        lines.push(format!(
-            "**Only the static checks ran today.** The other results are those recorded on {}.",
-            one_line(origin)
-        ));
-    }
-
     let claims = || audit.claims.iter();
     let checks = claims().flat_map(|own| own.claim.methods.iter().zip(&own.checks));
     let outcomes: Vec<_> = checks
@@ -125,7 +68,8 @@ fn tried(audit: &Audit) -> Vec<String> {
     ));
     lines.push(
         "**Confidence** is HIGH if a static check and a model or test both catch a planted bug, MEDIUM \
-         if only one kind does, and LOW if the checks only show that a call exists, with no bug planted."
+         if only one kind does, and LOW if the checks only show that a call exists, with no bug planted. \
+         Assumptions about calls lower it by one level."
             .to_owned(),
     );
     lines
@@ -171,8 +115,8 @@ fn numbers(audit: &Audit, is_such: impl Fn(&ClaimResult) -> bool) -> Option<Stri
 
 fn unknown(audit: &Audit) -> Vec<String> {
     let is_verified = |own: &ClaimResult| own.verdict == Verdict::Verified;
-    let is_open = |own: &ClaimResult| !is_verified(own) && own.verdict != Verdict::Refuted;
-    let unexecuted = numbers(audit, |own| is_verified(own) && !own.grounds.execution);
+    let is_open = |own: &ClaimResult| !holds(&own.verdict) && own.verdict != Verdict::Refuted;
+    let unexecuted = numbers(audit, |own| holds(&own.verdict) && !own.grounds.execution);
     let unproven = numbers(audit, |own| is_verified(own) && !own.grounds.static_proof);
     let mut lines: Vec<String> = [
         numbers(audit, is_open).map(|own| format!("Nothing is shown either way for {own}.")),
@@ -191,43 +135,6 @@ fn unknown(audit: &Audit) -> Vec<String> {
         lines.push(limit.to_owned());
     }
     lines.extend(builds(audit));
-
-    let limits = (1..).zip(&audit.claims).filter_map(|(position, own)| {
-        let limits = one_line(own.claim.limits.as_ref()?);
-        Some(format!("Claim {position}: {limits}"))
-    });
-    let limits: Vec<String> = limits.collect();
-    if limits.len() <= N_LIMITS_MAX {
-        lines.extend(limits);
-    } else {
-        let (n_limited, n_claims) = (limits.len(), audit.claims.len());
-        lines.push(format!(
-            "{n_limited} of the {n_claims} claims state what their checks do not show: see **Not shown** in each."
-        ));
-    }
-
-    let counts = [
-        (assumptions(audit).len(), "unchecked assumption"),
-        (audit.preface.not_claimed.len(), "statement"),
-    ];
-    let [assumed, left_out] = counts.map(|(n, noun)| (n > 0).then(|| counted(n, noun)));
-    let parts = [
-        assumed.map(|own| format!("relies on {own}")),
-        left_out.map(|own| format!("leaves out {own}")),
-    ];
-    let parts: Vec<String> = parts.into_iter().flatten().collect();
-    if !parts.is_empty() {
-        lines.push(format!(
-            "The author {}: see the [list](#{}).",
-            parts.join(" and "),
-            anchor(EXCLUSIONS)
-        ));
-    }
-    lines.push(
-        "A claim's wording is its author's: the tool decides only the checks under it. The analysis has \
-         [blind spots](#what-was-not-analysed), such as unsafe code and other crates."
-            .to_owned(),
-    );
     lines
 }
 
@@ -244,25 +151,6 @@ fn builds(audit: &Audit) -> Option<String> {
             described.join(" and ")
         ))
     })
-}
-
-/// Appends the author's assumptions and the statements that are not claimed, if there are any.
-pub(super) fn push_exclusions(text: &mut String, audit: &Audit) {
-    let left_out = audit.preface.not_claimed.iter();
-    let lists = [
-        (
-            "Assumed by the author, and not checked by this audit:",
-            assumptions(audit),
-        ),
-        ("Not claimed:", left_out.map(|own| paragraph(own)).collect()),
-    ];
-    if lists.iter().any(|(_, lines)| !lines.is_empty()) {
-        text.push_str(&format!("\n## {EXCLUSIONS}\n"));
-    }
-    for (label, lines) in lists.iter().filter(|(_, lines)| !lines.is_empty()) {
-        text.push_str(&format!("\n{label}\n\n"));
-        text.extend(lines.iter().map(|line| format!("- {line}\n")));
-    }
 }
 
 fn assumptions(audit: &Audit) -> Vec<String> {
