@@ -150,26 +150,24 @@ impl CfgSet {
         self
     }
 
-    /// Enables `flag` or `key="value"`, as `--cfg` does. `not(flag)` disables a flag.
+    /// Enables `flag` or `key="value"`, as `--cfg` does. `not(..)` disables one.
     #[must_use]
     pub fn with_flag(mut self, flag: &str) -> CfgSet {
-        match flag.split_once('=') {
-            Some((key, value)) => {
-                let value = value.trim().trim_matches('"');
-                self.values
-                    .insert((key.trim().to_owned(), value.to_owned()));
-            }
-            None if let Some(off) = flag
-                .trim()
-                .strip_prefix("not(")
-                .and_then(|rest| rest.strip_suffix(')')) =>
-            {
-                self.flags.remove(off.trim());
-            }
-            None => {
-                self.flags.insert(flag.trim().to_owned());
-            }
-        }
+        let flag = flag.trim();
+        let off = flag
+            .strip_prefix("not(")
+            .and_then(|own| own.strip_suffix(')'));
+        let option = off.unwrap_or(flag);
+        let pair = option.split_once('=').map(|(key, value)| {
+            let value = value.trim().trim_matches('"');
+            (key.trim().to_owned(), value.to_owned())
+        });
+        match (pair, off) {
+            (Some(pair), None) => self.values.insert(pair),
+            (Some(pair), Some(_)) => self.values.remove(&pair),
+            (None, None) => self.flags.insert(option.to_owned()),
+            (None, Some(_)) => self.flags.remove(option.trim()),
+        };
         self
     }
 

@@ -68,6 +68,7 @@ mod substitution;
 mod summaries;
 mod symbols;
 mod tasks;
+mod test_code;
 mod threads;
 mod tokens;
 mod trial;
@@ -121,3 +122,15 @@ pub use tokens::{byte_range, normalised_tokens};
 pub use trial::{TrialModule, TrialPlan, TrialSchedule, Trials};
 pub use typed::{Node, NodeId, NodeKind, Operation, Origin, Primitive, Trees};
 pub use workspace::{Function, Reach, Workspace};
+
+/// Items that only the crates of this tool share. They may change in any release.
+#[doc(hidden)]
+pub mod internal {
+    pub use crate::project::discover;
+    pub use crate::sources::enabling::{
+        LineState, Switches, TestedModule, compile_errors, line_states, tested_module,
+    };
+    pub use crate::test_code::{
+        TestFunction, test_functions, test_modules, with_tests_of, without_other_tests,
+    };
+}

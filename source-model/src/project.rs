@@ -326,7 +326,7 @@ pub enum LoadError {
 
 /// Loads the workspace of the given manifest, or of the nearest manifest in or above the start
 /// directory.
-pub(crate) fn discover(options: &LoadOptions) -> Result<Project, LoadError> {
+pub fn discover(options: &LoadOptions) -> Result<Project, LoadError> {
     let path = find_manifest(options)?;
     let text = std::fs::read_to_string(&path).map_err(|source| LoadError::ManifestUnreadable {
         path: path.clone(),

@@ -2,6 +2,7 @@
 //! builds from them.
 
 mod edited;
+pub(crate) mod enabling;
 mod includes;
 mod memory;
 mod mount;

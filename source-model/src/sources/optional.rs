@@ -219,7 +219,7 @@ impl Sources {
     }
 
     /// Returns the locations of the `compile_error!` items that the current features enable.
-    fn compile_errors(&self) -> BTreeSet<String> {
+    pub(super) fn compile_errors(&self) -> BTreeSet<String> {
         let mut places = BTreeSet::new();
         for source in &self.crates {
             let files = source.files().into_iter().map(|id| self.file(id));
