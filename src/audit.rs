@@ -1,11 +1,18 @@
 //! `cargo interlock audit`.
 
+mod change;
 mod decide;
 mod diff;
+mod fix_draft;
+mod from_fix;
+mod kept_tests;
 mod manifests;
+mod needed_build;
 mod new;
+mod new_tests;
 mod provenance;
 pub(crate) mod tree_copy;
+mod tree_files;
 mod write;
 
 use interlock_claims::{Audit, NotRunPolicy, Record, Verdict};
@@ -26,6 +33,9 @@ pub(crate) fn run(args: &AuditArgs) -> anyhow::Result<Outcome> {
         None => {}
     }
     let outputs = Outputs::of(args)?;
+    if let Some(revision) = &args.from_fix {
+        return from_fix::run(args, revision, &outputs);
+    }
     let selection = Selection::of(args.manifest.as_deref())?;
     let (audits, skipped) = selection.load(&args.decide)?;
     skipped.iter().for_each(|(name, why)| {
@@ -58,12 +68,16 @@ pub(crate) fn run(args: &AuditArgs) -> anyhow::Result<Outcome> {
     }
 
     outputs.write(&selection, &decided, &skipped)?;
+    Ok(outcome_of(&decided, args))
+}
+
+fn outcome_of(decided: &[Decided], args: &AuditArgs) -> Outcome {
     let policy = match args.allow_not_run {
         true => NotRunPolicy::Allowed,
         false => NotRunPolicy::Fails,
     };
     let codes = decided.iter().map(|own| own.audit.exit_code(policy));
-    Ok(outcome(codes.filter(|code| *code != 0).min().unwrap_or(0)))
+    outcome(codes.filter(|code| *code != 0).min().unwrap_or(0))
 }
 
 /// Reads an audit's record. Only `--recorded` depends on it; otherwise it merely adds advice.

@@ -99,21 +99,30 @@ fn create(
         return Ok(created);
     }
 
-    let scheduler = FILES.iter().filter_map(|(path, bytes)| {
-        Some((path.strip_prefix(SCHEDULER)?.to_owned(), bytes.to_vec()))
-    });
     let tools = Instrumentation {
-        wrapper: std::env::current_exe().context("failed to find this command's own file")?,
-        scheduler: scheduler.collect(),
         no_default_features: args.no_default_features,
         schedules: args.search.schedules,
         preemptions: args.search.preemptions,
         max_delay: args.search.max_delay.unwrap_or(MAX_DELAY),
         keeps_runtime: args.search.keep_runtime,
+        ..instrumentation()?
     };
     instrument(manifest, request, tools, options, &waits).map_err(|error| match error {
         InstrumentError::Overlay(error) => overlay_error(error),
         InstrumentError::NoDependency(_) => UsageError(error.to_string()).into(),
+    })
+}
+
+/// Returns the tools of an instrumented overlay, with the default search.
+pub(crate) fn instrumentation() -> anyhow::Result<Instrumentation> {
+    let scheduler = FILES.iter().filter_map(|(path, bytes)| {
+        Some((path.strip_prefix(SCHEDULER)?.to_owned(), bytes.to_vec()))
+    });
+    Ok(Instrumentation {
+        wrapper: std::env::current_exe().context("failed to find this command's own file")?,
+        scheduler: scheduler.collect(),
+        max_delay: MAX_DELAY,
+        ..Instrumentation::default()
     })
 }
 

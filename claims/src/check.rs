@@ -18,7 +18,9 @@ pub(crate) fn run(context: &CheckContext<'_, '_>, method: &Method) -> Outcome {
         Method::Order { within, order } => run_order(context, within, order),
         Method::GraphAcyclic { module } => graph_acyclic::check(context, module.as_deref()),
         Method::AcquiredBefore { .. } | Method::Guarded { .. } => not_run("it is not built yet"),
-        Method::Model(_) | Method::Test(_) => not_run("this audit does not run models and tests"),
+        Method::Model(_) | Method::Test(_) | Method::OverlaidTest(_) => {
+            not_run("this audit does not run models and tests")
+        }
         Method::Incomplete { why, .. } => not_run(why),
     }
 }

@@ -2,8 +2,11 @@
 //! them, because that takes git and a temporary directory.
 
 use std::path::{Path, PathBuf};
+use std::rc::Rc;
 
 use interlock_source::Workspace;
+
+use crate::TestCheck;
 
 /// A source of changed copies of the target.
 pub trait Copies {
@@ -21,6 +24,34 @@ pub trait Copies {
     /// # Errors
     /// The copy cannot be loaded.
     fn analyse(&self, root: &Path) -> Result<Workspace, String>;
+
+    /// Analyses the target with `files`, or else all, set back to a commit. Nothing will be built, so
+    /// only the sources are needed. The result is valid until the next call of any method.
+    ///
+    /// # Errors
+    /// The change cannot be made, changes nothing, or cannot be loaded.
+    #[doc(hidden)]
+    fn analyse_commit(
+        &mut self,
+        revision: &str,
+        files: &[String],
+    ) -> Result<Rc<Workspace>, String> {
+        let copy = self.change(TreeChange::Commit { revision, files })?;
+        self.analyse(&copy.root).map(Rc::new)
+    }
+
+    /// Returns a copy of the target at a commit, with today's code of `tests`.
+    ///
+    /// # Errors
+    /// The copy cannot be made.
+    #[doc(hidden)]
+    fn commit_with_tests(
+        &mut self,
+        _revision: &str,
+        _tests: &[&TestCheck],
+    ) -> Result<ChangedCopy, String> {
+        Err("these copies cannot keep tests".to_owned())
+    }
 }
 
 /// A change to a copy of the target.

@@ -1,6 +1,6 @@
 //! Drafts of manifests: the claims that today's code, or a commit that fixes a bug, suggests.
 
-mod added_tests;
+pub(crate) mod added_tests;
 mod calls;
 mod candidates;
 mod findings;

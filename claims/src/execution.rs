@@ -1,6 +1,7 @@
 //! Executed evidence: the runs of models and tests that decide checks of kind `model` and `test`.
 
 mod model_runs;
+mod overlay_runs;
 mod runner;
 mod test_runs;
 
@@ -10,6 +11,7 @@ use serde::Deserialize;
 
 use crate::outcome::Status;
 pub use runner::{Runner, RunnerOptions};
+pub(crate) use test_runs::expects_hang;
 
 /// One run of a model or test.
 #[derive(Clone, Debug, Default, Deserialize, PartialEq, Eq)]

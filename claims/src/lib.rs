@@ -56,6 +56,7 @@ pub use verdict::{Confidence, Grounds, Verdict, recorded_verdict};
 #[doc(hidden)]
 pub mod internal {
     pub use crate::audit::run_with_listings;
+    pub use crate::draft::added_tests::offer_tests;
     pub use crate::listing::{ListedLine, Listing};
 }
 

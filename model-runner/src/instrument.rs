@@ -98,8 +98,25 @@ pub fn instrument(
     options: BuildOptions,
     waits: &dyn Fn(),
 ) -> Result<Overlay, InstrumentError> {
+    instrument_in((manifest, None), request, tools, options, waits)
+}
+
+/// Like [`instrument`], but under the directory `target` if one is given.
+///
+/// # Errors
+/// As for [`instrument`].
+pub fn instrument_in(
+    (manifest, target): (Option<&Path>, Option<&Path>),
+    request: &OverlayRequest,
+    tools: Instrumentation,
+    options: BuildOptions,
+    waits: &dyn Fn(),
+) -> Result<Overlay, InstrumentError> {
     let metadata = metadata(manifest, request, &tools, options).map_err(OverlayError::from)?;
     let mut workspace = ModelWorkspace::load(manifest).map_err(OverlayError::from)?;
+    if let Some(target) = target {
+        target.clone_into(&mut workspace.target);
+    }
     let mut notes = Vec::new();
     let asked = asked(&workspace, &request.packages, &mut notes)?;
     if !request.tests.is_empty() && asked.len() != 1 {

@@ -59,6 +59,12 @@ pub use suite::{ModelKind, ModelWorkspace, Suite, SuiteError, SuiteRequest, suit
 pub use test_run::{TestBinaries, TestTarget, TestVerdict};
 pub use verdict::{Judgement, Verdict};
 
+/// Items that only the crates of this tool share. They may change in any release.
+#[doc(hidden)]
+pub mod internal {
+    pub use crate::instrument::instrument_in;
+}
+
 /// Returns `true` if the memory of a model's process can be monitored on this system.
 #[must_use]
 pub fn watches_memory() -> bool {

@@ -6,7 +6,7 @@ use interlock_claims::{
 
 use crate::visible::visible_line;
 
-/// Renders a manifest for the workspace at `path`. Tests and assumptions are commented out.
+/// Renders a manifest for the workspace at `path`. Offered tests and assumptions are commented out.
 #[must_use]
 pub fn audit_draft(draft: &Draft, path: &str, build: &Build) -> String {
     let mut target = "# A draft by `cargo interlock audit new`. Keep the claims that you mean.\n\
@@ -20,8 +20,8 @@ pub fn audit_draft(draft: &Draft, path: &str, build: &Build) -> String {
     }
 
     let mut parts = vec![target];
-    parts.extend(draft.claims.iter().map(claim));
-    parts.push(audit_draft_tests(draft));
+    parts.extend(draft.claims.iter().map(|own| claim(own, build)));
+    parts.push(offered_tests(draft, build));
     parts.push(comment(&draft.remarks.join("\n")));
     parts.retain(|part| !part.is_empty());
     parts.join("\n")
@@ -30,13 +30,17 @@ pub fn audit_draft(draft: &Draft, path: &str, build: &Build) -> String {
 /// Renders the claims that run a test, commented out.
 #[must_use]
 pub fn audit_draft_tests(draft: &Draft) -> String {
+    offered_tests(draft, &Build::default())
+}
+
+fn offered_tests(draft: &Draft, build: &Build) -> String {
     let intro = "A test that the commit added. Uncommented, it makes the audit build and run code.";
-    let offered = |test| comment(&format!("# {intro}\n{}", claim(test)));
+    let offered = |test| comment(&format!("# {intro}\n{}", claim(test, build)));
     let tests: Vec<String> = draft.tests.iter().map(offered).collect();
     tests.join("\n")
 }
 
-fn claim(claim: &DraftClaim) -> String {
+fn claim(claim: &DraftClaim, build: &Build) -> String {
     let mut text = comment(&claim.advice.join("\n")) + "[[claim]]\n";
     text += &key("id", &claim.id);
     text += &key("title", &visible_line(&claim.title));
@@ -52,8 +56,18 @@ fn claim(claim: &DraftClaim) -> String {
     }
 
     text += &format!("\n[[claim.check]]\n{}", check(&claim.check));
+    let test = claim.check.test();
+    match test.map(|own| &own.target.features) {
+        Some(features) if *features == build.features => {}
+        Some(features) if features.is_empty() => text += "features = []\n",
+        features => text.extend(features.map(|own| list("features", own))),
+    }
     if let Some(own) = &claim.control {
         text += &format!("\n[[claim.control]]\n{}", control(own));
+        // The whole commit would take the test away.
+        if test.is_some() && matches!(own, DraftControl::Commit { files, .. } if files.is_empty()) {
+            text += "keep_tests = true\n";
+        }
     }
     if let Some(assumed) = &claim.assumption {
         let about = match assumed {
@@ -96,6 +110,10 @@ fn check(method: &Method) -> String {
             ..
         } => optional("after", after) + &list("require", require) + &optional("before", before),
         Method::GraphAcyclic { module } => optional("module", module),
+        Method::OverlaidTest(test) => {
+            let intro = "An ordinary run passes with the bug, so many schedules are tried.";
+            return check(&Method::Test(test.clone())) + &comment(intro) + "overlay = true\n";
+        }
         Method::Test(test) => {
             key("test", &test.name)
                 + &optional("package", &test.target.package)

@@ -234,7 +234,7 @@ fn elements<'v>(object: &'v mut Value, key: &str) -> impl Iterator<Item = &'v mu
 fn restoration(by: &Restoration) -> &'static str {
     match by {
         Restoration::Patch { .. } => "patch",
-        Restoration::Commit { .. } => "commit",
+        Restoration::Commit { .. } | Restoration::CommitWithTests { .. } => "commit",
         Restoration::Switch { .. } => "bug",
         _ => "edit",
     }

@@ -15,10 +15,29 @@ pub(crate) struct AuditArgs {
     /// every audit in `audits/`
     #[arg(value_name = "MANIFEST")]
     pub(crate) manifest: Option<PathBuf>,
+    /// Draft the claims for this commit, or for the range `BASE..HEAD`, and decide them there;
+    /// builds and runs the tests that it adds
+    #[arg(long, value_name = "REV", conflicts_with_all = ["manifest", "target", "claims", "no_controls", "recorded"])]
+    pub(crate) from_fix: Option<String>,
+    /// With --from-fix: the workspace's Cargo.toml; by default the nearest above the current
+    /// directory
+    #[arg(
+        long,
+        value_name = "PATH",
+        requires = "from_fix",
+        conflicts_with = "manifest"
+    )]
+    pub(crate) manifest_path: Option<PathBuf>,
+    /// With --from-fix: do not enable the default features
+    #[arg(long, requires = "from_fix", conflicts_with = "manifest")]
+    pub(crate) no_default_features: bool,
+    /// With --from-fix: the largest number of static claims, and of tests that are tried
+    #[arg(long, value_name = "N", default_value_t = 20, requires = "from_fix", conflicts_with = "manifest", value_parser = clap::value_parser!(u16).range(1..))]
+    pub(crate) limit: u16,
     #[command(flatten)]
     pub(crate) decide: DecideArgs,
     /// Write report.md and report.html to this directory instead of printing the report; with
-    /// several audits, to one subdirectory each
+    /// several audits, to one subdirectory each; with --from-fix, audit.toml too
     #[arg(long, value_name = "DIR")]
     pub(crate) out: Option<PathBuf>,
     /// markdown, html, json, sarif, junit, github-summary or in-toto; `FORMAT=PATH` writes to a
@@ -117,7 +136,7 @@ pub(crate) struct AuditNewArgs {
     /// Write audit.toml to this directory instead of printing it; an existing one is never replaced
     #[arg(long, value_name = "DIR")]
     pub(crate) out: Option<PathBuf>,
-    /// Propose claims whose checks fail at the parent of this commit, and not at the commit
+    /// Propose claims whose checks fail before this commit or range (`BASE..HEAD`), and not after it
     #[arg(long, value_name = "REV")]
     pub(crate) from_fix: Option<String>,
     /// The largest number of claims about findings or changes, and of offered tests

@@ -7,18 +7,21 @@ use std::time::Instant;
 use anyhow::Context;
 use interlock_claims::internal::{Listing, run_with_listings};
 use interlock_claims::{
-    Activity, Audit, Build, ControlMode, Manifest, Means, Progress, Record, Runner, RunnerOptions,
+    Activity, Audit, Build, ControlMode, Manifest, Means, Progress, Record, Restoration, Runner,
+    RunnerOptions,
 };
 use interlock_model_runner::BuildOptions;
 use interlock_reports::{AuditReport, Provenance};
-use interlock_source::{LoadOptions, Sources, Workspace};
+use interlock_source::{LoadError, LoadOptions, Sources, Workspace};
 
 use super::manifests::Loaded;
 use super::provenance::{self, Checkout};
 use super::tree_copy::{Snapshot, TreeCopy};
+use super::tree_files::Extent;
 use crate::args::DecideArgs;
 use crate::config;
 use crate::exit_code::UsageError;
+use crate::model_overlay::instrumentation;
 use crate::output::progress;
 
 /// The use that an audit makes of its record.
@@ -39,7 +42,7 @@ pub(super) struct Decided {
     /// The code of each claim.
     pub(super) listings: Vec<Listing>,
     /// The command that decides the audit again.
-    command: String,
+    pub(super) command: String,
     /// The same without `--claim`, because only a whole audit can be recorded.
     pub(super) whole_command: String,
     date: String,
@@ -137,7 +140,13 @@ impl<'a> Decider<'a> {
 
         let mut runner = runner_for(&mut self.runner, manifest, &root, args)?;
         runner.iter_mut().for_each(|own| own.reserve_copies());
-        let snapshot = Snapshot::of_commit(&root, revision)?;
+        let mut bugs = manifest.claims.iter().flat_map(|claim| &claim.bugs);
+        let is_patched = bugs.any(|bug| matches!(bug.by, Restoration::Patch { .. }));
+        let extent = match runner.is_some() || is_patched {
+            true => Extent::Whole,
+            false => Extent::Sources,
+        };
+        let snapshot = Snapshot::of_revision(&root, revision, extent)?;
         let builds = analyse_builds(manifest, &snapshot.root(), args)?;
         if builds[0].coverage().n_bodies == 0 {
             return Ok(None);
@@ -158,21 +167,21 @@ impl<'a> Decider<'a> {
 }
 
 /// The moment at which an audit started.
-struct Start(String, Instant);
+pub(super) struct Start(String, Instant);
 
 impl Start {
-    fn now() -> Start {
+    pub(super) fn now() -> Start {
         Start(provenance::now(), Instant::now())
     }
 
-    fn stamp(self, audit: &mut Audit) {
+    pub(super) fn stamp(self, audit: &mut Audit) {
         if let (Some(environment), None) = (&mut audit.environment, &audit.recalled) {
             (environment.started, environment.duration_s) = (self.0, self.1.elapsed().as_secs());
         }
     }
 }
 
-fn run(
+pub(super) fn run(
     manifest: &Manifest,
     builds: &[Workspace],
     (runner, copies, record): (Option<&mut Runner>, &mut TreeCopy, RecordUse<'_>),
@@ -197,7 +206,7 @@ fn run(
     run_with_listings(manifest, &Vec::from_iter(builds), means, &mut tell)
 }
 
-fn finish(
+pub(super) fn finish(
     loaded: &Loaded,
     (mut audit, listings): (Audit, Vec<Listing>),
     checkout: Checkout,
@@ -228,23 +237,27 @@ fn runner_for<'r>(
         return Ok(None);
     }
     if last.as_ref().is_none_or(|(known, _)| known != root) {
-        let available = || std::thread::available_parallelism().map_or(1, std::num::NonZero::get);
-        let options = RunnerOptions {
-            build: BuildOptions {
-                locked: args.locked,
-                offline: args.offline,
-                quiet: args.quiet,
-            },
-            suites: config::load(root)?.suites,
-            budget: args.limits.budget,
-            silence: args.limits.hang_after,
-            memory_bytes: args.limits.memory,
-            jobs: args.jobs.map_or_else(available, usize::from),
-            say: |text| progress(false, text),
-        };
-        *last = Some((root.to_owned(), Runner::new(root, options)));
+        *last = Some((root.to_owned(), new_runner(root, args)?));
     }
     Ok(last.as_mut().map(|(_, runner)| runner))
+}
+
+pub(super) fn new_runner(root: &Path, args: &DecideArgs) -> anyhow::Result<Runner> {
+    let available = || std::thread::available_parallelism().map_or(1, std::num::NonZero::get);
+    let options = RunnerOptions {
+        build: BuildOptions {
+            locked: args.locked,
+            offline: args.offline,
+            quiet: args.quiet,
+        },
+        suites: config::load(root)?.suites,
+        budget: args.limits.budget,
+        silence: args.limits.hang_after,
+        memory_bytes: args.limits.memory,
+        jobs: args.jobs.map_or_else(available, usize::from),
+        say: |text| progress(false, text),
+    };
+    Ok(Runner::new(root, options).with_overlay(instrumentation()?))
 }
 
 fn analyse_builds(
@@ -265,18 +278,51 @@ fn analyse_builds(
 
 /// Analyses one build of the workspace whose directory or `Cargo.toml` is `root`.
 pub(super) fn analyse(build: &Build, root: &Path) -> anyhow::Result<Workspace> {
+    analysed(load(build, root)?)
+}
+
+/// Like [`analyse`], for a tree that may be older than some of the build's features.
+pub(super) fn analyse_without_unknown_features(
+    build: &Build,
+    root: &Path,
+) -> anyhow::Result<Workspace> {
+    let mut build = build.clone();
+    loop {
+        let (loaded, n_features) = (load(&build, root), build.features.len());
+        if let Some(LoadError::UnknownFeature(name)) =
+            loaded.as_ref().err().and_then(|own| own.downcast_ref())
+        {
+            build.features.retain(|own| own != name);
+        }
+        if build.features.len() == n_features {
+            return analysed(loaded?);
+        }
+    }
+}
+
+pub(super) fn analysed(sources: Sources) -> anyhow::Result<Workspace> {
+    let settings = config::load(&sources.project.root)?;
+    Ok(Workspace::analyse(settings.apply_to(sources)))
+}
+
+/// Returns the options that load one build of the workspace in `root`.
+pub(super) fn load_options(build: &Build, root: &Path) -> LoadOptions {
     let manifest_path = if root.is_dir() {
         root.join("Cargo.toml")
     } else {
         root.to_owned()
     };
-    let options = LoadOptions {
+    LoadOptions {
         manifest_path: Some(manifest_path),
         features: build.features.clone(),
         cfgs: build.cfgs.clone(),
         no_default_features: build.no_default_features,
         ..LoadOptions::default()
-    };
+    }
+}
+
+pub(super) fn load(build: &Build, root: &Path) -> anyhow::Result<Sources> {
+    let options = load_options(build, root);
     let sources = match build.packages.is_empty() {
         true => Sources::load(&options),
         false => Sources::load_packages(&options, &build.packages),
@@ -292,8 +338,7 @@ pub(super) fn analyse(build: &Build, root: &Path) -> anyhow::Result<Workspace> {
     if let Some(name) = build.packages.iter().find(|name| !is_loaded(name)) {
         return Err(UsageError(format!("the audit's target has no package `{name}`")).into());
     }
-    let settings = config::load(&sources.project.root)?;
-    Ok(Workspace::analyse(settings.apply_to(sources)))
+    Ok(sources)
 }
 
 fn described(at: &Progress<'_>) -> String {

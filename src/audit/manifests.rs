@@ -10,7 +10,7 @@ use crate::config::suggestion;
 use crate::exit_code::UsageError;
 use crate::input::{read_optional, read_text};
 
-const MANIFEST: &str = "audit.toml";
+pub(super) const MANIFEST: &str = "audit.toml";
 pub(super) const AUDITS: &str = "audits";
 
 /// The manifests that the command line selects.
@@ -126,7 +126,7 @@ impl Loaded {
             build.cfgs.extend(args.cfgs.iter().cloned());
         }
         for method in manifest.claims.iter_mut().flat_map(|own| &mut own.methods) {
-            if let Method::Test(test) = method {
+            if let Method::Test(test) | Method::OverlaidTest(test) = method {
                 test.target.features.extend(features.iter().cloned());
             }
         }

@@ -67,6 +67,17 @@ impl Checkout {
             differences,
         }
     }
+
+    /// Describes a copy of the workspace in `root` at one of its commits.
+    pub(crate) fn of_commit(root: &Path, commit: &str) -> Checkout {
+        let repository = git(root, &["config", "remote.origin.url"]);
+        Checkout {
+            commit: Some(commit.to_owned()),
+            repository: repository.and_then(|own| without_credentials(&own)),
+            workspace_prefix: git(root, &["rev-parse", "--show-prefix"]).unwrap_or_default(),
+            ..Checkout::default()
+        }
+    }
 }
 
 /// Returns a repository's address without its user name and password, or `None` for a local path.

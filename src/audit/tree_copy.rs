@@ -1,54 +1,63 @@
 //! Temporary copies of an audit's target: at another commit, with a patch, or with edited files.
 
-use std::collections::BTreeMap;
-use std::io::{Seek, Write};
-use std::path::{Component, Path, PathBuf};
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
 use std::rc::Rc;
 
 use anyhow::{Context, bail, ensure};
-use interlock_claims::{Build, ChangedCopy, Copies, TreeChange};
+use interlock_claims::{Build, ChangedCopy, Copies, TestCheck, TreeChange};
 use interlock_source::Workspace;
 use tempfile::TempDir;
 
-use super::decide::analyse;
+use super::decide::{analyse, analyse_without_unknown_features};
+use super::kept_tests::keep_tests;
+use super::tree_files::{
+    Committed, Content, Extent, Files, content_of, files_at, is_rust, is_setting, normalised,
+    working_files,
+};
 use crate::exit_code::UsageError;
 use crate::git::{command, commit_of, output, repository_root};
+use crate::output::print_stderr;
 
-/// The total size of the files above which a target is not copied.
-const N_BYTES_MAX: u64 = 1 << 30;
-
-/// The files of a tree, by their path below its top.
-type Files = BTreeMap<PathBuf, Content>;
-
-#[derive(Clone, PartialEq, Eq)]
-struct Content {
-    bytes: Rc<[u8]>,
-    is_executable: bool,
-}
-
-/// One commit of a repository, written to a temporary directory.
-pub(super) struct Snapshot {
-    pub(super) commit: String,
-    repository: PathBuf,
-    /// The workspace's directory below the top.
-    workspace: PathBuf,
-    files: Files,
-    folder: Folder,
-}
-
-/// A copy of a target, which is only made once a control needs it.
-pub(crate) struct TreeCopy {
+/// The place of a target in the working tree.
+#[derive(Clone)]
+pub(super) struct Origin {
     /// The directory that contains the workspace and its path dependencies.
     top: PathBuf,
     /// The workspace's directory below `top`.
     workspace: PathBuf,
     /// The directories that are copied if git does not list the workspace's files.
     packages: Vec<PathBuf>,
-    /// The root of the checkout whose commits correspond to `top`.
+    /// The root of the checkout, which is at or below `top`.
     repository: Option<PathBuf>,
+}
+
+/// A target at one commit, written to a temporary directory.
+pub(super) struct Snapshot {
+    pub(super) commit: String,
+    origin: Origin,
+    files: Files,
+    folder: Folder,
+}
+
+/// A copy of a target, which is only made once a control needs it.
+pub(crate) struct TreeCopy {
+    origin: Origin,
+    /// The directory that stands for the origin's top in the audited tree.
+    audited: PathBuf,
     build: Build,
     original: Option<Files>,
     folder: Option<Folder>,
+    analysed: Option<AnalysedCommit>,
+}
+
+/// The last commit that was analysed.
+struct AnalysedCommit {
+    /// The commit's id, and the files that were set back.
+    change: (String, Vec<String>),
+    workspace: Rc<Workspace>,
+    /// The workspace reads the texts of its files from here.
+    _folder: Folder,
 }
 
 /// A temporary directory for a tree.
@@ -57,38 +66,12 @@ struct Folder {
     _guard: TempDir,
 }
 
-impl Snapshot {
-    pub(super) fn of_commit(root: &Path, revision: &str) -> anyhow::Result<Snapshot> {
-        let unknown = || {
-            let root = root.display();
-            UsageError(format!(
-                "`{revision}` is neither a record nor a git revision of {root}"
-            ))
-        };
-        let repository = repository_root(root).ok_or_else(unknown)?;
-        let commit = commit_of(repository, revision).ok_or_else(unknown)?;
-        let (files, folder) = (files_at(repository, &commit)?, Folder::new()?);
-        folder.set(&files)?;
-        Ok(Snapshot {
-            commit,
-            repository: repository.to_owned(),
-            workspace: root.strip_prefix(repository)?.to_owned(),
-            files,
-            folder,
-        })
-    }
-
-    pub(super) fn root(&self) -> PathBuf {
-        self.folder.path.join(&self.workspace)
-    }
-}
-
-impl TreeCopy {
-    pub(crate) fn of_workspace(workspace: &Workspace, build: &Build) -> TreeCopy {
+impl Origin {
+    /// Locates the workspace in `root`, whose packages are in the directories `packages`.
+    pub(super) fn of(root: &Path, packages: impl IntoIterator<Item = PathBuf>) -> Origin {
         let real = |path: PathBuf| path.canonicalize().unwrap_or(path);
-        let root = real(workspace.root().to_owned());
-        let folders = workspace.packages().into_iter();
-        let mut packages: Vec<PathBuf> = folders.map(|(_, own)| real(root.join(own))).collect();
+        let root = real(root.to_owned());
+        let mut packages: Vec<PathBuf> = packages.into_iter().map(real).collect();
         packages.retain(|own| !own.starts_with(&root));
         packages.push(root.clone());
 
@@ -96,39 +79,237 @@ impl TreeCopy {
         let holds_all = |above: &&Path| packages.iter().all(|own| own.starts_with(above));
         let top = repository.unwrap_or(&root).ancestors().find(holds_all);
         let top = top.unwrap_or(&root).to_owned();
-        TreeCopy {
+        Origin {
             workspace: root.strip_prefix(&top).unwrap_or(&root).to_owned(),
             repository: repository.map(Path::to_owned),
             top,
             packages,
+        }
+    }
+
+    /// Returns the checkout's root, and its path below the top.
+    fn repository(&self) -> anyhow::Result<(&Path, &Path)> {
+        let repository = self.repository.as_deref();
+        let repository = repository.context("the target is in no git repository")?;
+        Ok((
+            repository,
+            repository.strip_prefix(&self.top).unwrap_or(Path::new("")),
+        ))
+    }
+
+    fn commit(&self, revision: &str) -> anyhow::Result<String> {
+        commit_of(self.repository()?.0, revision).with_context(|| {
+            format!("`{revision}` is no revision of the target; a shallow clone may lack it")
+        })
+    }
+
+    fn working_files(&self, extent: Extent) -> anyhow::Result<Files> {
+        let listed = (self.repository.as_deref(), self.packages.as_slice());
+        let mut files = working_files(&self.top, listed, extent)?;
+        // The lock file decides the versions that are built, even if git ignores it.
+        let lock = self.workspace.join("Cargo.lock");
+        if self.top.join(&lock).is_file() {
+            files.insert(lock.clone(), content_of(&self.top.join(lock))?);
+        }
+        Ok(files)
+    }
+
+    /// Returns `today` with the files below `names`, or else the whole repository's, replaced by
+    /// those of a commit.
+    fn set_back(
+        &self,
+        today: &Files,
+        (commit, names): (&str, &[String]),
+        extent: Extent,
+    ) -> anyhow::Result<Files> {
+        let (repository, prefix) = self.repository()?;
+        let Committed { files, missing } = files_at(repository, commit, extent)?;
+        let below_top = |(name, own): (PathBuf, Content)| (prefix.join(name), own);
+        let then: Files = files.into_iter().map(below_top).collect();
+
+        let mut wanted = Vec::new();
+        for name in names {
+            let path = normalised(&self.workspace.join(name));
+            let mut known = then.keys().chain(today.keys());
+            let object = format!(
+                "{commit}:{}",
+                path.strip_prefix(prefix).unwrap_or(&path).display()
+            );
+            let is_known = known.any(|own| own.starts_with(&path))
+                || self.top.join(&path).exists()
+                || output(command(repository).args(["rev-parse", "--verify", &object])).is_ok();
+            ensure!(is_known, "neither the target nor `{commit}` has `{name}`");
+            wanted.push(path);
+        }
+        wanted.extend(names.is_empty().then(|| prefix.to_owned()));
+        let is_wanted = |path: &Path| wanted.iter().any(|own| path.starts_with(own));
+
+        // Today's file stands in for one that git lacks, unless it could hide the bug.
+        let missing = missing.iter().map(|name| prefix.join(name));
+        let (sources, mut kept): (Vec<_>, Vec<_>) =
+            missing.partition(|own| is_rust(own) || is_setting(own));
+        for name in sources.iter().filter(|own| is_wanted(own)) {
+            let name = name.display();
+            print_stderr(&format!(
+                "note: git lacks {name} of commit {commit:.10}, so the copy does too"
+            ));
+        }
+        kept.extend(names.is_empty().then(|| self.workspace.join("Cargo.lock")));
+        // A commit does not contain the files of its submodules, so today's stay.
+        let mut submodules = today
+            .keys()
+            .filter_map(|own| own.parent())
+            .collect::<BTreeSet<_>>();
+        submodules.retain(|folder| {
+            let mut above = folder.ancestors().take_while(|own| *own != prefix);
+            above.any(|own| self.top.join(own).join(".git").exists())
+        });
+        let is_in_submodule =
+            |path: &Path| path.parent().is_some_and(|own| submodules.contains(own));
+
+        let mut files = today.clone();
+        files.retain(|path, _| !is_wanted(path) || kept.contains(path) || is_in_submodule(path));
+        files.extend(then.into_iter().filter(|(path, _)| is_wanted(path)));
+        Ok(files)
+    }
+
+    /// Returns the files of a commit, with today's where it has none: outside the repository, and in
+    /// its submodules.
+    fn files_at(&self, commit: &str, extent: Extent) -> anyhow::Result<Files> {
+        self.set_back(&self.working_files(extent)?, (commit, &[]), extent)
+    }
+
+    fn folder(&self) -> anyhow::Result<Folder> {
+        // A workspace without a root package is called after its directory.
+        Folder::new(self.top.file_name().map_or(Path::new("tree"), Path::new))
+    }
+}
+
+impl Snapshot {
+    pub(super) fn of_revision(
+        root: &Path,
+        revision: &str,
+        extent: Extent,
+    ) -> anyhow::Result<Snapshot> {
+        let origin = Origin::of(root, []);
+        let commit = origin.commit(revision).map_err(|_| {
+            let root = root.display();
+            UsageError(format!(
+                "`{revision}` is neither a record nor a git revision of {root}"
+            ))
+        })?;
+        Snapshot::of_commit(origin, commit, extent)
+    }
+
+    pub(super) fn of_commit(
+        origin: Origin,
+        commit: String,
+        extent: Extent,
+    ) -> anyhow::Result<Snapshot> {
+        let (files, folder) = (origin.files_at(&commit, extent)?, origin.folder()?);
+        folder.set(&files)?;
+        Ok(Snapshot {
+            commit,
+            origin,
+            files,
+            folder,
+        })
+    }
+
+    /// Writes all files of the commit anew, so that cargo takes none of them for built.
+    pub(super) fn complete(&mut self) -> anyhow::Result<()> {
+        self.files = self.origin.files_at(&self.commit, Extent::Whole)?;
+        self.folder.set(&Files::new())?;
+        self.folder.set(&self.files)
+    }
+
+    pub(super) fn root(&self) -> PathBuf {
+        self.folder.path.join(&self.origin.workspace)
+    }
+}
+
+impl TreeCopy {
+    pub(crate) fn of_workspace(workspace: &Workspace, build: &Build) -> TreeCopy {
+        let (root, folders) = (workspace.root(), workspace.packages().into_iter());
+        let origin = Origin::of(root, folders.map(|(_, own)| root.join(own)));
+        TreeCopy {
+            audited: origin.top.clone(),
+            origin,
             build: build.clone(),
             original: None,
             folder: None,
+            analysed: None,
         }
     }
 
     pub(super) fn of_snapshot(snapshot: &Snapshot, build: &Build) -> TreeCopy {
         TreeCopy {
-            top: snapshot.folder.path.clone(),
-            workspace: snapshot.workspace.clone(),
-            packages: Vec::new(),
-            repository: Some(snapshot.repository.clone()),
+            origin: snapshot.origin.clone(),
+            audited: snapshot.folder.path.clone(),
             build: build.clone(),
             original: Some(snapshot.files.clone()),
             folder: None,
+            analysed: None,
+        }
+    }
+
+    /// Takes over the commit that `other`, a copy of the same build, has analysed.
+    pub(super) fn with_analysis_of(self, other: &mut TreeCopy) -> TreeCopy {
+        TreeCopy {
+            analysed: other.analysed.take(),
+            ..self
+        }
+    }
+
+    /// Analyses the sources with `names`, or else all, set back to a commit. Features that do not
+    /// exist there are left out.
+    pub(super) fn analysed_at(
+        &mut self,
+        revision: &str,
+        names: &[String],
+    ) -> anyhow::Result<Rc<Workspace>> {
+        let change = (self.origin.commit(revision)?, names.to_vec());
+        if let Some(known) = self.analysed.as_ref().filter(|own| own.change == change) {
+            return Ok(Rc::clone(&known.workspace));
+        }
+        self.analysed = None;
+
+        let today = match &self.original {
+            Some(original) => original.clone(),
+            None => self.origin.working_files(Extent::Sources)?,
+        };
+        let files = self
+            .origin
+            .set_back(&today, (&change.0, names), Extent::Sources)?;
+        ensure_differs(&files, &today, revision)?;
+        let folder = self.origin.folder()?;
+        folder.set(&files)?;
+        let root = folder.path.join(&self.origin.workspace);
+        let workspace = Rc::new(analyse_without_unknown_features(&self.build, &root)?);
+        self.analysed = Some(AnalysedCommit {
+            change,
+            workspace: Rc::clone(&workspace),
+            _folder: folder,
+        });
+        Ok(workspace)
+    }
+
+    fn original(&mut self) -> anyhow::Result<Files> {
+        match self.original.clone() {
+            Some(original) => Ok(original),
+            None => Ok(self
+                .original
+                .insert(self.origin.working_files(Extent::Whole)?)
+                .clone()),
         }
     }
 
     fn changed(&mut self, change: TreeChange<'_>) -> anyhow::Result<ChangedCopy> {
-        let original = match self.original.clone() {
-            Some(original) => original,
-            None => self.original.insert(self.working_files()?).clone(),
-        };
-        let (mut files, mut commit) = (original.clone(), None);
+        let (mut files, mut commit) = (self.original()?, None);
         match change {
             TreeChange::Files(edited) => {
                 for (path, text) in edited {
-                    let name = path.strip_prefix(&self.top).ok();
+                    let name = path.strip_prefix(&self.audited).ok();
                     let file = name.and_then(|name| files.get_mut(name));
                     let file = file.with_context(|| format!("{} is not copied", path.display()))?;
                     file.bytes = text.as_bytes().into();
@@ -138,114 +319,47 @@ impl TreeCopy {
                 revision,
                 files: names,
             } => {
-                commit = Some(self.set_back(&mut files, revision, names)?);
-                ensure!(
-                    files != original,
-                    "`{revision}` has the same files as the target"
-                );
+                let id = commit.insert(self.origin.commit(revision)?);
+                let then = self.origin.set_back(&files, (id, names), Extent::Whole)?;
+                ensure_differs(&then, &files, revision)?;
+                files = then;
             }
             TreeChange::Patch(_) => files.iter_mut().for_each(with_line_feeds),
         }
 
-        let folder = self.folder.take().map_or_else(Folder::new, Ok)?;
-        let folder = self.folder.insert(folder);
-        folder.set(&files)?;
-        let root = folder.path.join(&self.workspace);
-        if let TreeChange::Patch(patch) = change {
+        let root = self.write(&files)?;
+        if let (TreeChange::Patch(patch), Some(folder)) = (change, &self.folder) {
             folder.apply(patch, &root)?;
         }
         Ok(ChangedCopy { root, commit })
     }
 
-    /// Replaces the files below `names`, or else the whole repository's, with those of a commit.
-    /// Returns the commit's id.
-    fn set_back(
-        &self,
-        files: &mut Files,
+    fn with_tests_at(
+        &mut self,
         revision: &str,
-        names: &[String],
-    ) -> anyhow::Result<String> {
-        let repository = self
-            .repository
-            .as_ref()
-            .context("the target is in no git repository")?;
-        let commit = commit_of(repository, revision).with_context(|| {
-            format!("`{revision}` is no revision of the target; a shallow clone may lack it")
-        })?;
-        let prefix = repository.strip_prefix(&self.top).unwrap_or(Path::new(""));
-        let then = files_at(repository, &commit)?.into_iter();
-        let then: Files = then.map(|(name, own)| (prefix.join(name), own)).collect();
-
-        let mut wanted = Vec::new();
-        for name in names {
-            let path = normalised(&self.workspace.join(name));
-            let is_known = then
-                .keys()
-                .chain(files.keys())
-                .any(|own| own.starts_with(&path));
-            ensure!(is_known, "neither the target nor `{revision}` has `{name}`");
-            wanted.push(path);
-        }
-        wanted.extend(names.is_empty().then(|| prefix.to_owned()));
-
-        let is_wanted = |path: &Path| wanted.iter().any(|own| path.starts_with(own));
-        // A commit does not contain the files of its submodules, so today's stay.
-        let is_in_submodule = |path: &Path| {
-            let mut above = path.ancestors().take_while(|own| *own != prefix);
-            above.any(|own| self.top.join(own).join(".git").exists())
-        };
-        files.retain(|path, _| !is_wanted(path) || is_in_submodule(path));
-        files.extend(then.into_iter().filter(|(path, _)| is_wanted(path)));
-        Ok(commit)
+        tests: &[&TestCheck],
+    ) -> anyhow::Result<ChangedCopy> {
+        let (today, commit) = (self.original()?, self.origin.commit(revision)?);
+        let mut files = self
+            .origin
+            .set_back(&today, (&commit, &[]), Extent::Whole)?;
+        ensure_differs(&files, &today, revision)?;
+        keep_tests(&mut files, &today, (&self.origin.workspace, tests))?;
+        Ok(ChangedCopy {
+            root: self.write(&files)?,
+            commit: Some(commit),
+        })
     }
 
-    /// Reads the files that git does not ignore. For packages that git does not list, reads all
-    /// files outside build directories.
-    fn working_files(&self) -> anyhow::Result<Files> {
-        let mut paths = Vec::new();
-        if let Some(repository) = &self.repository {
-            let list = [
-                "ls-files",
-                "-z",
-                "--cached",
-                "--others",
-                "--exclude-standard",
-            ];
-            let listed = output(command(repository).args(list)).unwrap_or_default();
-            let listed = String::from_utf8_lossy(&listed);
-            for name in listed.split_terminator('\0') {
-                // Git lists the files of a build directory that it is not told to ignore.
-                let mut above = Path::new(name).ancestors();
-                if !above.any(|own| is_built(&repository.join(own))) {
-                    add_files(&repository.join(name), &mut paths);
-                }
-            }
-        }
-        for package in &self.packages {
-            if !paths.contains(&package.join("Cargo.toml")) {
-                add_files(package, &mut paths);
-            }
-        }
-        // The lock file decides the versions that are built, even if git ignores it.
-        add_files(
-            &self.top.join(&self.workspace).join("Cargo.lock"),
-            &mut paths,
-        );
-
-        let sizes = paths
-            .iter()
-            .filter_map(|path| Some(path.metadata().ok()?.len()));
-        refuse_large(sizes.sum())?;
-        let read = |path: &PathBuf| {
-            let content = Content {
-                bytes: std::fs::read(path)
-                    .with_context(|| format!("failed to read {}", path.display()))?
-                    .into(),
-                is_executable: is_executable(path),
-            };
-            Ok((path.strip_prefix(&self.top)?.to_owned(), content))
-        };
-        paths.iter().map(read).collect()
+    /// Writes the copy, and returns the root of its workspace.
+    fn write(&mut self, files: &Files) -> anyhow::Result<PathBuf> {
+        let folder = self
+            .folder
+            .take()
+            .map_or_else(|| self.origin.folder(), Ok)?;
+        let folder = self.folder.insert(folder);
+        folder.set(files)?;
+        Ok(folder.path.join(&self.origin.workspace))
     }
 }
 
@@ -255,19 +369,37 @@ impl Copies for TreeCopy {
     }
 
     fn commit(&self, revision: &str) -> Option<String> {
-        commit_of(self.repository.as_ref()?, revision)
+        self.origin.commit(revision).ok()
     }
 
     fn analyse(&self, root: &Path) -> Result<Workspace, String> {
         analyse(&self.build, root).map_err(|error| format!("{error:#}"))
     }
+
+    fn analyse_commit(
+        &mut self,
+        revision: &str,
+        files: &[String],
+    ) -> Result<Rc<Workspace>, String> {
+        self.analysed_at(revision, files)
+            .map_err(|error| format!("{error:#}"))
+    }
+
+    fn commit_with_tests(
+        &mut self,
+        revision: &str,
+        tests: &[&TestCheck],
+    ) -> Result<ChangedCopy, String> {
+        self.with_tests_at(revision, tests)
+            .map_err(|error| format!("{error:#}"))
+    }
 }
 
 impl Folder {
-    fn new() -> anyhow::Result<Folder> {
+    fn new(name: &Path) -> anyhow::Result<Folder> {
         let made = tempfile::Builder::new().prefix("interlock-copy").tempdir();
         let guard = made.context("failed to make a temporary folder")?;
-        let path = guard.path().canonicalize()?.join("tree");
+        let path = guard.path().canonicalize()?.join(name);
         std::fs::create_dir(&path).context("failed to make a temporary folder")?;
         Ok(Folder {
             path,
@@ -340,105 +472,12 @@ impl Folder {
     }
 }
 
-/// Reads the files of a commit. A symbolic link to one of them becomes a copy of it.
-fn files_at(repository: &Path, commit: &str) -> anyhow::Result<Files> {
-    let listed = output(command(repository).args(["ls-tree", "-r", "-z", "--long", commit]))?;
-    let listed = String::from_utf8_lossy(&listed);
-    let entries = listed.split_terminator('\0').filter_map(|entry| {
-        let (facts, name) = entry.split_once('\t')?;
-        let is_below = Path::new(name)
-            .components()
-            .all(|own| matches!(own, Component::Normal(_)));
-        match facts.split_whitespace().collect::<Vec<_>>()[..] {
-            [mode, "blob", id, size] if is_below => {
-                Some((name, mode, id, size.parse::<usize>().ok()?))
-            }
-            _ => None,
-        }
-    });
-    let entries: Vec<_> = entries.collect();
-    refuse_large(entries.iter().map(|entry| entry.3 as u64).sum())?;
-
-    let mut ids = tempfile::tempfile().context("failed to make a temporary file")?;
-    let lines: Vec<String> = entries
-        .iter()
-        .map(|entry| format!("{}\n", entry.2))
-        .collect();
-    ids.write_all(lines.concat().as_bytes())?;
-    ids.rewind()?;
-    let blobs = output(
-        command(repository)
-            .args(["cat-file", "--batch=."])
-            .stdin(ids),
-    )?;
-
-    // Git prints the line `.`, the content and a newline for each file.
-    let (mut files, mut links, mut rest) = (Files::new(), Vec::new(), blobs.as_slice());
-    for (name, mode, _, size) in entries {
-        let parts = rest
-            .strip_prefix(b".\n")
-            .and_then(|own| own.split_at_checked(size + 1));
-        let (bytes, after) = parts.with_context(|| format!("git lacks the content of {name}"))?;
-        let (name, bytes) = (PathBuf::from(name), &bytes[..size]);
-        rest = after;
-        if mode == "120000" {
-            let target = name.with_file_name(&*String::from_utf8_lossy(bytes));
-            links.push((name, normalised(&target)));
-        } else {
-            let (bytes, is_executable) = (bytes.into(), mode == "100755");
-            files.insert(
-                name,
-                Content {
-                    bytes,
-                    is_executable,
-                },
-            );
-        }
-    }
-    for (name, target) in links {
-        let content = files.get(&target).cloned();
-        files.extend(content.map(|content| (name, content)));
-    }
-    Ok(files)
-}
-
-fn refuse_large(n_bytes: u64) -> anyhow::Result<()> {
-    let (size, limit) = (n_bytes >> 20, N_BYTES_MAX >> 20);
+fn ensure_differs(then: &Files, today: &Files, revision: &str) -> anyhow::Result<()> {
     ensure!(
-        n_bytes <= N_BYTES_MAX,
-        "the target has {size} MiB, and at most {limit} MiB are copied"
+        then != today,
+        "`{revision}` has the same files as the target"
     );
     Ok(())
-}
-
-/// Adds a file, or the files below a directory. Links to directories are not followed.
-fn add_files(path: &Path, paths: &mut Vec<PathBuf>) {
-    if path.ends_with(".git") || is_built(path) {
-        return;
-    }
-    if path.is_file() {
-        paths.push(path.to_owned());
-    } else if !path.is_symlink() {
-        for entry in std::fs::read_dir(path).into_iter().flatten().flatten() {
-            add_files(&entry.path(), paths);
-        }
-    }
-}
-
-/// Returns `true` for a build directory.
-fn is_built(folder: &Path) -> bool {
-    folder.join("CACHEDIR.TAG").exists()
-}
-
-/// Resolves `.` and `..` without asking the file system.
-fn normalised(path: &Path) -> PathBuf {
-    let mut normal = PathBuf::new();
-    for part in path.components().filter(|own| *own != Component::CurDir) {
-        if part != Component::ParentDir || normal.ends_with("..") || !normal.pop() {
-            normal.push(part);
-        }
-    }
-    normal
 }
 
 /// Converts CRLF to LF in a source file, because a patch is read with LF.
@@ -449,18 +488,6 @@ fn with_line_feeds((name, content): (&PathBuf, &mut Content)) {
     if let (true, Ok(text)) = (is_source, str::from_utf8(&content.bytes)) {
         content.bytes = text.replace("\r\n", "\n").as_bytes().into();
     }
-}
-
-#[cfg(unix)]
-fn is_executable(path: &Path) -> bool {
-    use std::os::unix::fs::PermissionsExt;
-    path.metadata()
-        .is_ok_and(|own| own.permissions().mode() & 0o100 != 0)
-}
-
-#[cfg(not(unix))]
-fn is_executable(_: &Path) -> bool {
-    false
 }
 
 #[cfg(unix)]

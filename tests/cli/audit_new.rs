@@ -216,7 +216,23 @@ fn an_added_test_is_offered_as_a_comment() {
     assert_eq!(claims.len(), 2, "{text}");
     run.assert_exit(0, "# test = \"restocks\"")
         .assert_exit(0, "# target = \"no-hang\"")
-        .assert_exit(0, "# files = [\"src/lib.rs\"]");
+        .assert_exit(0, "# keep_tests = true");
+}
+
+#[test]
+fn an_added_test_is_claimed_untried_if_nothing_else_is() {
+    let scratch = Scratch::new("new-only-test");
+    let old = "#[test]\nfn moved() {}\n";
+    scratch.package("pub fn f() -> u8 { 1 }");
+    scratch.write("tests/one.rs", old).commit();
+    scratch.package("pub fn f() -> u8 { 2 }");
+    let new = format!("{old}#[test]\nfn added() {{}}\n");
+    scratch.write("tests/one.rs", "").write("tests/two.rs", new);
+    scratch.commit();
+
+    let run = from_head(&scratch);
+    assert_eq!(ids(run.assert_exit(0, "untried")), ["added-passes"]);
+    assert!(!scratch.0.join("Cargo.lock").exists());
 }
 
 #[test]
@@ -237,17 +253,11 @@ fn any_subject_gives_a_valid_manifest() {
 }
 
 #[test]
-fn a_revision_without_exactly_one_parent_is_a_usage_error() {
+fn a_revision_without_a_parent_is_a_usage_error() {
     let scratch = Scratch::new("new-revisions");
     from_head(scratch.package(DEPOT)).assert_exit(2, "is in no repository");
     scratch.commit();
     from_head(&scratch).assert_exit(2, "root commit");
     let run = scratch.run(&["audit", "new", "--from-fix", "nowhere"]);
     run.assert_exit(2, "`nowhere` is no git revision");
-
-    scratch.git(&["checkout", "-q", "-b", "side"]);
-    scratch.package(&fixed_depot()).commit();
-    scratch.git(&["checkout", "-q", "main"]);
-    scratch.git(&["merge", "-q", "--no-ff", "-m", "merge", "side"]);
-    from_head(&scratch).assert_exit(2, "is a merge");
 }

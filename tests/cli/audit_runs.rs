@@ -107,7 +107,8 @@ fn a_commit_puts_the_bug_back() {
         .assert_exit(0, "-        self.stop();");
     audit(TEST, &before, "").assert_exit(4, "no test is called");
     audit(TEST, &before, "files = ['src']").assert_exit(0, "nobody watches");
-    audit(ORDER, &fixed, "").assert_exit(4, "did not make the check fail");
+    // The manifest is not in the commit, but that is no difference.
+    audit(ORDER, &fixed, "").assert_exit(4, "has the same files");
     audit(ORDER, &fixed, "files = ['src']").assert_exit(4, "has the same files");
     audit(ORDER, &before, "files = ['absent']").assert_exit(4, "has `absent`");
     audit(ORDER, "absent", "").assert_exit(4, "is no revision");

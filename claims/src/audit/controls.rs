@@ -3,22 +3,20 @@
 //! A control has a static half, which analyses the code with the bug put back, and an executed
 //! half, which runs models and tests against it. Each half that applies must notice the bug.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
 
 use super::checked::Checked;
 use super::{Activity, ControlMode, Means};
 use crate::analysis::Analysis;
 use crate::control::{self, Plan, Trial};
-use crate::copies::{ChangedCopy, Copies, TreeChange};
-use crate::execution::Runner;
+use crate::copies::{Copies, TreeChange};
+use crate::execution::{Observed, Runner, expects_hang};
 use crate::listing::Origin;
 use crate::manifest::sha256;
 use crate::outcome::Status;
 use crate::verdict::WAITS_FOR_EXECUTION;
-use crate::{
-    CheckResult, Control, ControlResult, ControlVerdict, Execution, Method, Restoration,
-    RestoredBug,
-};
+use crate::{CheckResult, Control, ControlResult, ControlVerdict, Execution, Method, Restoration};
 
 /// A control, split by the kind of check that must notice it.
 struct Halves {
@@ -39,6 +37,7 @@ pub(super) fn run(
     let mode = means.control_mode;
     let mut positions = Vec::new();
     for (at, claim) in claims.iter_mut().enumerate() {
+        fail_by_known_hangs(claim);
         for (idx, control) in claim.claim.controls.iter().enumerate() {
             let why = why_not_run(claim, idx, mode);
             let verdict = why.map_or(ControlVerdict::MadeFail, |why| {
@@ -59,17 +58,25 @@ pub(super) fn run(
     }
     run_edits(analysis, claims, &positions, report_progress);
 
-    let mut passing_in_copy = Vec::new();
+    run_commits(analysis, claims, &positions, means, report_progress);
+
     for (at, idx, halves) in &positions {
         let claim = &mut claims[*at];
-        let is_done = claim.claim.bugs[*idx].by == Restoration::Edits && halves.to_run.is_empty();
-        if !is_done {
+        let by = &claim.claim.bugs[*idx].by;
+        let is_analysed = *by == Restoration::Edits || by.commit().is_some();
+        if !is_analysed || !halves.to_run.is_empty() {
             report_progress(*at, Activity::Control(idx + 1));
-            let done = run_rest(analysis, claim, (*idx, halves), means)
-                .and_then(|()| confirm(claim, *idx, means, &mut passing_in_copy));
-            if let Err(verdict) = done {
+            if let Err(verdict) = run_rest(analysis, claim, (*idx, halves), means) {
                 claim.controls[*idx].verdict = verdict;
             }
+        }
+    }
+
+    // The unchanged copy comes last, so that it is built once.
+    for (at, idx, _) in &positions {
+        let claim = &mut claims[*at];
+        if let Err(verdict) = confirm(claim, *idx, means) {
+            claim.controls[*idx].verdict = verdict;
         }
         // Every control starts as noticed, so one that no half concerns must not stay that way.
         let result = &mut claim.controls[*idx];
@@ -111,6 +118,17 @@ impl Halves {
     }
 }
 
+/// Fails the checks whose test hangs, if a control that keeps the test says that the bug does that.
+fn fail_by_known_hangs(claim: &mut Checked<'_>) {
+    for run in claim.executions.iter().filter(|own| own.result == "hung") {
+        let why = run.failure.as_ref().unwrap_or(&run.summary);
+        let mut bugs = claim.claim.bugs.iter();
+        if bugs.any(|bug| bug.by.keeps_tests() && expects_hang(Some(bug), why)) {
+            claim.checks[run.check - 1].outcome.status = Status::Fail;
+        }
+    }
+}
+
 fn passes(check: &CheckResult) -> bool {
     check.outcome.status == Status::Pass
 }
@@ -144,7 +162,9 @@ fn digest(claim: &Checked<'_>, idx: usize) -> Option<String> {
     match &claim.claim.bugs[idx].by {
         Restoration::Edits => Some(sha256(&control::described(&claim.claim.controls[idx]))),
         Restoration::Patch { text, .. } => text.as_deref().map(sha256),
-        Restoration::Commit { .. } | Restoration::Switch { .. } => None,
+        Restoration::Commit { .. }
+        | Restoration::CommitWithTests { .. }
+        | Restoration::Switch { .. } => None,
     }
 }
 
@@ -210,75 +230,129 @@ fn run_edits(
     }
 }
 
-/// Runs the halves of a control that need a switch or a copy of the target.
+/// Runs the static half of every control that goes back to a commit. Controls with the same change
+/// share one analysis.
+fn run_commits(
+    analysis: &Analysis<'_>,
+    claims: &mut [Checked<'_>],
+    positions: &[(usize, usize, Halves)],
+    means: &mut Means<'_>,
+    report_progress: &mut dyn FnMut(usize, Activity),
+) {
+    let mut changes: BTreeMap<_, Vec<_>> = BTreeMap::new();
+    for position @ (at, idx, _) in positions {
+        let claim = claims[*at].claim;
+        if let Some(change) = claim.bugs[*idx].by.commit() {
+            changes.entry(change).or_default().push(position);
+        }
+    }
+
+    for ((revision, files), positions) in changes {
+        let copies = means.copies.as_deref_mut();
+        let commit = copies.as_ref().and_then(|own| own.commit(revision));
+        let workspace = copies.ok_or_else(no_copy).and_then(|copies| {
+            let analysed = copies.analyse_commit(revision, files);
+            analysed.map_err(ControlVerdict::CouldNotApply)
+        });
+        let changed = workspace
+            .as_deref()
+            .map(|own| Analysis::of(own, Some(analysis.workspace)));
+        for (at, idx, halves) in positions {
+            let claim = &mut claims[*at];
+            claim.control_digests[*idx].clone_from(&commit);
+            match &changed {
+                Ok(changed) => {
+                    if halves.to_run.is_empty() {
+                        report_progress(*at, Activity::Control(idx + 1));
+                    }
+                    run_static_half((analysis, changed), claim, (*idx, halves));
+                }
+                // A test may notice a change outside the sources.
+                Err(_) if halves.analysed.is_none() && !halves.to_run.is_empty() => {}
+                Err(verdict) => claim.controls[*idx].verdict = (*verdict).clone(),
+            }
+        }
+    }
+}
+
+fn no_copy() -> ControlVerdict {
+    ControlVerdict::NotRun("the target cannot be copied".to_owned())
+}
+
+/// Runs the halves of a control that need a switch or a whole copy of the target.
 fn run_rest(
     analysis: &Analysis<'_>,
     claim: &mut Checked<'_>,
     (idx, halves): (usize, &Halves),
     means: &mut Means<'_>,
 ) -> Result<(), ControlVerdict> {
-    let bug = &claim.claim.bugs[idx];
-    let copy = match &bug.by {
+    let (bug, methods) = (&claim.claim.bugs[idx], &claim.claim.methods);
+    let mut copy = None;
+    match &bug.by {
         Restoration::Switch { .. } if halves.analysed.is_some() => {
             let why = "it names a static check, which cannot see a run-time switch";
             return Err(ControlVerdict::CouldNotApply(why.to_owned()));
         }
-        Restoration::Switch { .. } => None,
-        _ => {
-            let no_copy = || ControlVerdict::NotRun("the target cannot be copied".to_owned());
+        Restoration::Edits | Restoration::Patch { .. } => {
             let copies = means.copies.as_deref_mut().ok_or_else(no_copy)?;
-            let copy = change_copy(analysis, claim, (idx, halves), copies);
-            Some(copy.map_err(ControlVerdict::CouldNotApply)?)
+            let changed = change_copy(analysis, claim, (idx, halves), copies);
+            copy = Some(changed.map_err(ControlVerdict::CouldNotApply)?);
         }
-    };
+        _ => {}
+    }
     if halves.to_run.is_empty() || claim.controls[idx].verdict != ControlVerdict::MadeFail {
         return Ok(());
     }
 
     let to_run = halves.to_run.iter().copied();
     let to_run: Vec<usize> = to_run.filter(|at| passes(&claim.checks[*at])).collect();
-    let (Some(runner), false) = (means.runner.as_deref(), to_run.is_empty()) else {
+    let (Some(runner), false) = (means.runner.as_deref_mut(), to_run.is_empty()) else {
         return Err(ControlVerdict::NotRun(WAITS_FOR_EXECUTION.to_owned()));
     };
-    let in_copy = copy.map(|copy| {
-        let methods: Vec<&Method> = to_run.iter().map(|at| &claim.claim.methods[*at]).collect();
-        let mut in_copy = runner.for_copy(&copy.root);
-        in_copy.prepare(&methods, ControlMode::Skip);
-        in_copy
-    });
-    let runner = in_copy.as_ref().unwrap_or(runner);
-    execute(runner, claim, (idx, halves), &to_run, bug);
+    let methods: Vec<&Method> = to_run.iter().map(|at| &methods[*at]).collect();
+    let observed = match (copy, bug.by.commit()) {
+        (Some(root), _) => runner.observe_in_copy(&methods, Some(bug), || Ok(root)),
+        (None, Some((revision, files))) => {
+            let copies = means.copies.as_deref_mut().ok_or_else(no_copy)?;
+            runner.observe_in_copy(&methods, Some(bug), || {
+                let tests = Vec::from_iter(methods.iter().filter_map(|own| own.test()));
+                let copy = match bug.by.keeps_tests() {
+                    true => copies.commit_with_tests(revision, &tests),
+                    false => copies.change(TreeChange::Commit { revision, files }),
+                };
+                Ok(copy?.root)
+            })
+        }
+        (None, None) => Ok(methods
+            .iter()
+            .map(|own| runner.observed(own, Some(bug)))
+            .collect()),
+    };
+    let observed = observed.map_err(ControlVerdict::CouldNotApply)?;
+    add_executed(claim, (idx, halves), to_run.into_iter().zip(observed));
     Ok(())
 }
 
 /// Confirms that the models and tests which failed in a changed copy pass in an unchanged one. A
-/// test that needs a file which is not copied would otherwise seem to notice every bug. `passing`
-/// lists those that are confirmed already.
+/// test that needs a file which is not copied would otherwise seem to notice every bug.
 fn confirm(
     claim: &mut Checked<'_>,
     idx: usize,
     means: &mut Means<'_>,
-    passing: &mut Vec<Method>,
 ) -> Result<(), ControlVerdict> {
     let (methods, result) = (&claim.claim.methods, &mut claim.controls[idx]);
-    let failed = result.failed_checks.iter().map(|check| &methods[*check]);
-    let new: Vec<&Method> = failed
-        .filter(|own| own.is_executed() && !passing.contains(own))
-        .collect();
     let is_switch = matches!(claim.claim.bugs[idx].by, Restoration::Switch { .. });
-    let (Some(runner), Some(copies), false) = (
-        &means.runner,
-        &mut means.copies,
-        is_switch || new.is_empty(),
-    ) else {
+    let (Some(runner), Some(copies), false) = (&mut means.runner, &mut means.copies, is_switch)
+    else {
         return Ok(());
     };
 
-    let copy = copies.change(TreeChange::Files(&[]));
-    let mut runner = runner.for_copy(&copy.map_err(ControlVerdict::CouldNotApply)?.root);
-    runner.prepare(&new, ControlMode::Skip);
-    for method in new {
-        if runner.observed(method, None).status != Status::Pass {
+    let failed = result.failed_checks.iter().map(|check| &methods[*check]);
+    for method in Vec::from_iter(failed.filter(|own| own.is_executed())) {
+        let unchanged = || Ok(copies.change(TreeChange::Files(&[]))?.root);
+        let observed = runner.observe_in_copy(&[method], None, unchanged);
+        let observed = observed.map_err(ControlVerdict::CouldNotApply)?;
+        if observed.iter().any(|own| own.status != Status::Pass) {
             result
                 .failed_checks
                 .retain(|check| !methods[*check].is_executed());
@@ -286,66 +360,65 @@ fn confirm(
                 "an unchanged copy fails the check that {method}: it may need a file that is not copied"
             )));
         }
-        passing.push(method.clone());
     }
     Ok(())
 }
 
-/// Puts the bug back in a copy of the target. For a patch or commit, also runs the static half.
+/// Applies a control's patch or edits to a copy of the target, and returns the copy's root. For a
+/// patch, also runs the static half.
 fn change_copy(
     analysis: &Analysis<'_>,
     claim: &mut Checked<'_>,
     (idx, halves): (usize, &Halves),
     copies: &mut dyn Copies,
-) -> Result<ChangedCopy, String> {
-    let copy = match &claim.claim.bugs[idx].by {
-        Restoration::Patch { file, text } => {
-            let text = text.as_ref().ok_or(format!("`{file}` was not read"))?;
-            copies.change(TreeChange::Patch(text))?
-        }
-        Restoration::Commit { revision, files } => {
-            copies.change(TreeChange::Commit { revision, files })?
-        }
-        _ => {
-            let control = &claim.claim.controls[idx];
-            let plan = Plan::of(analysis, control, &claim.trail.followed)?;
-            let files = plan.files(analysis.workspace)?;
-            claim.controls[idx].edits = plan.edits;
-            return copies.change(TreeChange::Files(&files));
-        }
+) -> Result<PathBuf, String> {
+    let Restoration::Patch { file, text } = &claim.claim.bugs[idx].by else {
+        let control = &claim.claim.controls[idx];
+        let plan = Plan::of(analysis, control, &claim.trail.followed)?;
+        let files = plan.files(analysis.workspace)?;
+        claim.controls[idx].edits = plan.edits;
+        return Ok(copies.change(TreeChange::Files(&files))?.root);
     };
-    if copy.commit.is_some() {
-        claim.control_digests[idx].clone_from(&copy.commit);
-    }
 
-    let workspace = copies.analyse(&copy.root)?;
+    let text = text.as_ref().ok_or(format!("`{file}` was not read"))?;
+    let root = copies.change(TreeChange::Patch(text))?.root;
+    let workspace = copies.analyse(&root)?;
+    let changed = Analysis::of(&workspace, Some(analysis.workspace));
+    run_static_half((analysis, &changed), claim, (idx, halves));
+    Ok(root)
+}
+
+/// Runs a control's static checks in a changed copy, and records the functions that differ in it.
+fn run_static_half(
+    (analysis, changed): (&Analysis<'_>, &Analysis<'_>),
+    claim: &mut Checked<'_>,
+    (idx, halves): (usize, &Halves),
+) {
     let named: BTreeSet<_> = claim.named_functions(analysis.workspace).collect();
-    let plan = Plan::between(analysis.workspace, &workspace, &named);
+    let plan = Plan::between(analysis.workspace, changed.workspace, &named);
     match &halves.analysed {
         Some(control) => {
-            let changed = Analysis::of(&workspace, Some(analysis.workspace));
-            claim.controls[idx] = control::run(analysis, &changed, &claim.trial(control, plan));
+            claim.controls[idx] = control::run(analysis, changed, &claim.trial(control, plan));
         }
         None => claim.controls[idx].edits = plan.edits,
     }
-    let (versions, result) = ([&workspace, analysis.workspace], &claim.controls[idx]);
+    let (versions, result) = (
+        [changed.workspace, analysis.workspace],
+        &claim.controls[idx],
+    );
     claim
         .listing
         .offer(versions, &claim.claim.methods, (idx, Origin::Copy), result);
-    Ok(copy)
 }
 
-/// Adds the results of the executed checks `to_run` to a control's result.
-fn execute(
-    runner: &Runner,
+/// Adds the results of executed checks, each with its index, to a control's result.
+fn add_executed(
     claim: &mut Checked<'_>,
     (idx, halves): (usize, &Halves),
-    to_run: &[usize],
-    bug: &RestoredBug,
+    results: impl Iterator<Item = (usize, Observed)>,
 ) {
     let (mut failed, mut unnoticed) = (Vec::new(), Vec::new());
-    for check in to_run {
-        let observed = runner.observed(&claim.claim.methods[*check], Some(bug));
+    for (check, observed) in results {
         let execution = observed.execution.map(|execution| Execution {
             check: check + 1,
             control: Some(idx + 1),
@@ -353,8 +426,8 @@ fn execute(
         });
         claim.executions.extend(execution);
         match observed.status {
-            Status::Fail => failed.push(*check),
-            status => unnoticed.push((*check, status)),
+            Status::Fail => failed.push(check),
+            status => unnoticed.push((check, status)),
         }
     }
 

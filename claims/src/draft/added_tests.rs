@@ -1,12 +1,10 @@
 //! Offers a claim for each test that a commit added, with a control that keeps the test and undoes
 //! the rest of the commit.
 
-use std::collections::BTreeSet;
-
 use interlock_model_runner::TestTarget;
 use interlock_source::{FileOwner, Function, Workspace};
 
-use super::calls::{differs, earlier};
+use super::calls::earlier;
 use super::{Draft, DraftClaim, FixCommit};
 use crate::callee::bare_name;
 use crate::{Method, TestCheck};
@@ -16,75 +14,52 @@ impl Draft {
     /// tests. `changed` lists the Rust files that the commit changed, relative to the workspace.
     #[must_use]
     pub fn with_tests(
-        mut self,
+        self,
         (before, after): (&Workspace, &Workspace),
         fix: &FixCommit<'_>,
         changed: &[String],
         limit: usize,
     ) -> Draft {
-        self.tests = claims((before, after), fix, changed);
-        let n_over = self.tests.len().saturating_sub(limit);
-        self.tests.truncate(limit);
-        self.left_out(n_over, "test", "over the limit (`--limit`)");
-        self.with_unique_ids()
+        let added = after.functions().iter().filter(|own| {
+            own.is_test
+                && changed.contains(&after.file(own.span.file).path)
+                && earlier(before, own).is_none()
+                && has_test_attribute(after, own)
+        });
+        let check = |test: &Function| {
+            let owner = after.owner_of(test.span.file);
+            Some(TestCheck {
+                name: test.path.split_once("::")?.1.to_owned(),
+                target: TestTarget {
+                    package: Some(owner.package.to_owned()),
+                    name: target_name(&owner),
+                    ..TestTarget::default()
+                },
+            })
+        };
+        offer_tests(self, added.filter_map(check).collect(), fix, limit)
     }
 }
 
-fn claims(
-    (before, after): (&Workspace, &Workspace),
+/// Offers a claim for each of the first `limit` of `tests`, which `fix` added. Its control is the
+/// whole parent commit; a manifest states it with `keep_tests`.
+#[must_use]
+pub fn offer_tests(
+    mut draft: Draft,
+    tests: Vec<TestCheck>,
     fix: &FixCommit<'_>,
-    changed: &[String],
-) -> Vec<DraftClaim> {
-    let file_of = |function: &Function| after.file(function.span.file).path.as_str();
-    let (tests, shipped): (Vec<&Function>, Vec<&Function>) =
-        after.functions().iter().partition(|own| own.is_test);
-    let is_changed = |new: &&&Function| {
-        earlier(before, new).is_none_or(|old| differs((before, old), (after, new)))
+    limit: usize,
+) -> Draft {
+    let n_over = tests.len().saturating_sub(limit);
+    let claim = |test: TestCheck| {
+        let name = bare_name(&test.name).to_owned();
+        let mut claim = DraftClaim::new(&[&name, "passes"], Method::Test(test));
+        claim.credit(fix, Vec::new());
+        claim
     };
-    let fixed: BTreeSet<&str> = shipped
-        .iter()
-        .filter(is_changed)
-        .map(|own| file_of(own))
-        .collect();
-    let has_only_tests = |file: &str| {
-        let is_in_file = |own: &&Function| file_of(own) == file;
-        tests.iter().any(is_in_file) && !shipped.iter().any(is_in_file)
-    };
-    let sources: Vec<&String> = changed.iter().filter(|own| !has_only_tests(own)).collect();
-
-    let added = tests
-        .iter()
-        .filter(|own| earlier(before, own).is_none() && has_test_attribute(after, own));
-    let claim = |test: &&Function| {
-        let (file, owner) = (file_of(test), after.owner_of(test.span.file));
-        let check = TestCheck {
-            name: test.path.split_once("::")?.1.to_owned(),
-            target: TestTarget {
-                package: Some(owner.package.to_owned()),
-                name: target_name(&owner),
-                ..TestTarget::default()
-            },
-        };
-        let mut claim = DraftClaim::new(&[bare_name(&test.path), "passes"], Method::Test(check));
-        let others = sources.iter().filter(|own| **own != file);
-        let files: Vec<String> = others.map(|own| (*own).clone()).collect();
-
-        // A control without `files` would set the test back too.
-        let has_control = !files.is_empty();
-        claim.credit(fix, files);
-        claim.control.take_if(|_| !has_control);
-        if fixed.contains(file) {
-            claim.advice.push(format!(
-                "{file} has the test and a part of the fix, so `files` cannot undo that part.\n\
-                 Use a control with a `patch` or an `edit` for it."
-            ));
-        } else if !has_control {
-            let advice = "The commit changed no other code. Add a control that makes this fail.";
-            claim.advice.push(advice.to_owned());
-        }
-        Some(claim)
-    };
-    added.filter_map(claim).collect()
+    draft.tests = tests.into_iter().take(limit).map(claim).collect();
+    draft.left_out(n_over, "test", "over the limit (`--limit`)");
+    draft.with_unique_ids()
 }
 
 /// Returns `true` if a function has `#[test]`, or an attribute such as `#[tokio::test]`.

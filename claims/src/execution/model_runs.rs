@@ -149,7 +149,7 @@ fn build(site: &Site, package: Option<&str>) -> Result<Vec<FoundModel>, String> 
     Ok(discovery.map_err(|error| error.to_string())?.models)
 }
 
-fn execution(run: &ModelRun, check: &ModelCheck) -> Execution {
+pub(super) fn execution(run: &ModelRun, check: &ModelCheck) -> Execution {
     let described = |text: fn(&interlock_model_runner::Description) -> &String| {
         let text = run.description.as_ref().map(text);
         text.filter(|text| !text.is_empty()).cloned()

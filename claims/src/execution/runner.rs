@@ -6,9 +6,12 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
 
-use interlock_model_runner::{BuildOptions, ModelWorkspace, RunOptions, Shard, Suite};
+use interlock_model_runner::{
+    BuildOptions, Instrumentation, ModelWorkspace, RunOptions, Shard, Suite,
+};
 
 use super::model_runs::Models;
+use super::overlay_runs::OverlaidTests;
 use super::test_runs::{Request, Tests};
 use super::{Environment, Observed};
 use crate::record::file_digests;
@@ -22,6 +25,11 @@ const VARIABLES: [&str; 5] = [
     "LOOM_MAX_PREEMPTIONS",
     "RUSTFLAGS",
 ];
+
+/// The time after which a test that is kept at an earlier commit hangs: this many times as long as
+/// it takes today, and at least [`PATIENCE_MIN`].
+const PATIENCE_FACTOR: u32 = 10;
+const PATIENCE_MIN: Duration = Duration::from_secs(15);
 
 /// The options for building and running models and tests.
 #[derive(Clone, Debug)]
@@ -48,6 +56,9 @@ pub struct Runner {
     site: Result<Site, String>,
     models: Models,
     tests: Tests,
+    overlaid: OverlaidTests,
+    /// The results in copies, by a description of the change and the checks.
+    in_copies: BTreeMap<String, Vec<Observed>>,
     /// A file lock that keeps other audits out of the build directories for copies.
     lock: Option<File>,
 }
@@ -59,6 +70,10 @@ pub(super) struct Site {
     pub(super) run: RunOptions,
     /// The target directory for tests, or `None` for the workspace's own.
     pub(super) test_target: Option<PathBuf>,
+    /// The tools for tests under the overlay.
+    pub(super) overlay: Option<Instrumentation>,
+    /// The time after which a test hangs, even if it is busy.
+    pub(super) patience: Option<Duration>,
 }
 
 impl Runner {
@@ -69,11 +84,23 @@ impl Runner {
         Runner::of(Site::load(root, options, None))
     }
 
+    /// Returns the runner with the tools that tests under the overlay need.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_overlay(mut self, tools: Instrumentation) -> Runner {
+        if let Ok(site) = &mut self.site {
+            site.overlay = Some(tools);
+        }
+        self
+    }
+
     fn of(site: Result<Site, String>) -> Runner {
         Runner {
             site,
             models: Models::default(),
             tests: Tests::default(),
+            overlaid: OverlaidTests::default(),
+            in_copies: BTreeMap::new(),
             lock: None,
         }
     }
@@ -98,24 +125,62 @@ impl Runner {
             let mut options = site.options.clone();
             // The change may add a dependency, and the copy's lock file is thrown away.
             options.build.locked = false;
-            Site::load(root, options, Some(site.workspace.target.join("copies")))
+            Ok(Site {
+                overlay: site.overlay.clone(),
+                ..Site::load(root, options, Some(site.workspace.target.join("copies")))?
+            })
         });
         Runner::of(site)
+    }
+
+    /// Returns the results of `methods` in the copy that `make` writes, which has `bug` or is
+    /// unchanged. A copy that the two describe in full is made only once.
+    pub(crate) fn observe_in_copy(
+        &mut self,
+        methods: &[&Method],
+        bug: Option<&RestoredBug>,
+        make: impl FnOnce() -> Result<PathBuf, String>,
+    ) -> Result<Vec<Observed>, String> {
+        let key = format!("{bug:?} {methods:?}");
+        if let Some(known) = self.in_copies.get(&key) {
+            return Ok(known.clone());
+        }
+
+        let (mut runner, keeps_tests) = (
+            self.for_copy(&make()?),
+            bug.is_some_and(|own| own.by.keeps_tests()),
+        );
+        if let (Ok(site), true) = (&mut runner.site, keeps_tests) {
+            let today = methods
+                .iter()
+                .filter_map(|own| self.tests.duration(own.test()?));
+            site.patience = today
+                .max()
+                .map(|own| PATIENCE_MIN.max(own * PATIENCE_FACTOR));
+        }
+        runner.prepare(methods, ControlMode::Skip);
+        let observed = Vec::from_iter(methods.iter().map(|own| runner.observed(own, bug)));
+        if keeps_tests || bug.is_none() {
+            self.in_copies.insert(key, observed.clone());
+        }
+        Ok(observed)
     }
 
     /// Runs the models and tests of `methods` in parallel, unless they have run already. A model's
     /// twins run with it, if controls run.
     pub(crate) fn prepare(&mut self, methods: &[&Method], control_mode: ControlMode) {
         let Ok(site) = &self.site else { return };
-        let (mut models, mut tests) = (Vec::new(), Vec::new());
+        let (mut models, mut tests, mut overlaid) = (Vec::new(), Vec::new(), Vec::new());
         for method in methods {
             match method {
                 Method::Model(model) => models.push(model),
                 Method::Test(test) => tests.push(Request::plain(test)),
+                Method::OverlaidTest(test) => overlaid.push(test),
                 _ => {}
             }
         }
         self.tests.run(site, tests);
+        self.overlaid.run(site, &overlaid);
         self.models.run(site, &models, control_mode);
     }
 
@@ -144,11 +209,15 @@ impl Runner {
             (Method::Model(model), _) => self.models.observed(model, symptom),
             (Method::Test(test), Some((bug, Restoration::Switch { .. }))) => {
                 match Request::switched(test, bug) {
-                    Ok(request) => self.tests.observed(&request, symptom),
+                    Ok(request) => self.tests.observed(&request, Some(bug)),
                     Err(why) => Observed::nothing(why),
                 }
             }
-            (Method::Test(test), _) => self.tests.observed(&Request::plain(test), symptom),
+            (Method::Test(test), _) => self.tests.observed(&Request::plain(test), bug),
+            (Method::OverlaidTest(_), Some((_, Restoration::Switch { .. }))) => {
+                Observed::nothing("a test under the overlay has no switch for a bug")
+            }
+            (Method::OverlaidTest(test), _) => self.overlaid.observed(test, bug),
             _ => Observed::nothing("it is not executed"),
         }
     }
@@ -165,6 +234,7 @@ impl Runner {
         let packages = methods.iter().filter_map(|method| match method {
             Method::Model(model) => self.models.package(model),
             Method::Test(test) => self.tests.package(test),
+            Method::OverlaidTest(test) => self.overlaid.package(test),
             _ => None,
         });
         let folders: BTreeSet<String> = packages
@@ -219,6 +289,8 @@ impl Site {
             options,
             run,
             test_target: target,
+            overlay: None,
+            patience: None,
         })
     }
 

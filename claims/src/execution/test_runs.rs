@@ -2,8 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicUsize, Ordering};
+use std::time::{Duration, Instant};
 
-use interlock_model_runner::{TestBinaries, TestTarget, TestVerdict};
+use interlock_model_runner::{RunOptions, TestBinaries, TestTarget, TestVerdict};
 
 use super::runner::Site;
 use super::{Execution, Observed, portable, shell_word};
@@ -15,7 +16,7 @@ use crate::{Restoration, RestoredBug, TestCheck};
 #[derive(Default)]
 pub(super) struct Tests {
     built: BTreeMap<TestTarget, Result<TestBinaries, String>>,
-    runs: BTreeMap<Request, TestVerdict>,
+    runs: BTreeMap<Request, (TestVerdict, Duration)>,
 }
 
 /// A test to run, with the environment variable and value that switch a bug on.
@@ -78,12 +79,9 @@ impl Tests {
         let take = || new.get(next.fetch_add(1, Ordering::Relaxed));
         let run = |(request, binaries): &(&Request, &TestBinaries)| {
             site.say(&request.command());
-            let switch = request.switch.as_ref();
-            let switch = switch.map(|(variable, bug)| (variable.as_str(), bug.as_str()));
-            let verdict = binaries.run(&request.test.name, switch, &site.run);
-            ((*request).clone(), verdict)
+            ((*request).clone(), run_one(site, binaries, request))
         };
-        let done: Vec<(Request, TestVerdict)> = std::thread::scope(|scope| {
+        let done: Vec<(Request, (TestVerdict, Duration))> = std::thread::scope(|scope| {
             let work = || std::iter::from_fn(take).map(run).collect::<Vec<_>>();
             let n_workers = site.run.jobs.min(new.len());
             let workers: Vec<_> = (0..n_workers).map(|_| scope.spawn(work)).collect();
@@ -99,11 +97,17 @@ impl Tests {
         Some(self.find(test).ok()?.1)
     }
 
+    /// Returns the time that a test took without any bug.
+    pub(super) fn duration(&self, test: &TestCheck) -> Option<Duration> {
+        Some(self.runs.get(&Request::plain(test))?.1)
+    }
+
     /// Returns the result of a run. A hang may be the machine's fault, so it counts as a failure
-    /// only if `symptom` expects it.
-    pub(super) fn observed(&self, request: &Request, symptom: Option<&str>) -> Observed {
+    /// only if `bug` expects it.
+    pub(super) fn observed(&self, request: &Request, bug: Option<&RestoredBug>) -> Observed {
+        let symptom = bug.and_then(|bug| bug.symptom.as_deref());
         let verdict = match (self.find(&request.test), self.runs.get(request)) {
-            (Ok(_), Some(verdict)) => verdict,
+            (Ok(_), Some((verdict, _))) => verdict,
             (Ok(_), None) => return Observed::nothing("the test gave no result"),
             (Err(why), _) => return Observed::nothing(why),
         };
@@ -121,7 +125,7 @@ impl Tests {
                 };
                 ("failed", Some(portable(message)), status)
             }
-            TestVerdict::Hung(why) if symptom.is_some_and(|symptom| why.contains(symptom)) => {
+            TestVerdict::Hung(why) if expects_hang(bug, why) => {
                 ("hung", Some(why.clone()), Status::Fail)
             }
             TestVerdict::Hung(why) => ("hung", Some(why.clone()), Status::Unresolved(why.clone())),
@@ -167,6 +171,34 @@ impl Tests {
                 found.len()
             )),
         }
+    }
+}
+
+/// Returns `true` if a hang, which `why` describes, is a symptom of the bug.
+pub(crate) fn expects_hang(bug: Option<&RestoredBug>, why: &str) -> bool {
+    bug.is_some_and(|bug| match &bug.symptom {
+        Some(symptom) => why.contains(symptom),
+        None => bug.by.keeps_tests(),
+    })
+}
+
+fn run_one(site: &Site, binaries: &TestBinaries, request: &Request) -> (TestVerdict, Duration) {
+    let switch = request.switch.as_ref();
+    let switch = switch.map(|(variable, bug)| (variable.as_str(), bug.as_str()));
+    let patience = site.patience.unwrap_or(Duration::MAX);
+    let options = RunOptions {
+        budget: site.run.budget.min(patience),
+        ..site.run.clone()
+    };
+
+    let start = Instant::now();
+    let verdict = binaries.run(&request.test.name, switch, &options);
+    match (verdict, start.elapsed()) {
+        (TestVerdict::NoResult(_), took) if took >= patience => {
+            let why = format!("hung: it did not end within {} s", patience.as_secs());
+            (TestVerdict::Hung(why), took)
+        }
+        ended => ended,
     }
 }
 

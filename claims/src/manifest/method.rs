@@ -45,6 +45,8 @@ pub enum Method {
     Model(ModelCheck),
     /// A test passes.
     Test(TestCheck),
+    /// A test passes in every schedule that the overlay tries.
+    OverlaidTest(TestCheck),
     /// A check whose keys are missing or unknown. It is never run.
     Incomplete {
         /// The kind as written.
@@ -109,6 +111,12 @@ pub enum Restoration {
         /// The files and directories to set back, relative to the target. Empty means all.
         files: Vec<String>,
     },
+    /// A copy of the target is set back to an earlier commit, but keeps today's test code. A hang
+    /// of the test then counts as its failure.
+    CommitWithTests {
+        /// The git revision.
+        revision: String,
+    },
     /// A bug that the target keeps behind a run-time switch is switched on.
     Switch {
         /// The bug's name: a twin of a model, or the value of `variable`.
@@ -138,7 +146,7 @@ impl Method {
             Method::AcquiredBefore { .. } => "acquired-before",
             Method::Guarded { check, .. } => check.word(),
             Method::Model(_) => "model",
-            Method::Test(_) => "test",
+            Method::Test(_) | Method::OverlaidTest(_) => "test",
             Method::Incomplete { kind, .. } => kind,
         }
     }
@@ -166,7 +174,31 @@ impl Method {
     /// Returns `true` if the check builds and runs code of the target.
     #[must_use]
     pub fn is_executed(&self) -> bool {
-        matches!(self, Method::Model(_) | Method::Test(_))
+        matches!(self, Method::Model(_)) || self.test().is_some()
+    }
+
+    /// Returns the test that the check runs, with or without the overlay.
+    #[must_use]
+    pub fn test(&self) -> Option<&TestCheck> {
+        match self {
+            Method::Test(test) | Method::OverlaidTest(test) => Some(test),
+            _ => None,
+        }
+    }
+}
+
+impl Restoration {
+    /// Returns the revision that a copy is set back to, and the files. No files means all.
+    pub(crate) fn commit(&self) -> Option<(&str, &[String])> {
+        match self {
+            Restoration::Commit { revision, files } => Some((revision, files)),
+            Restoration::CommitWithTests { revision } => Some((revision, &[])),
+            _ => None,
+        }
+    }
+
+    pub(crate) fn keeps_tests(&self) -> bool {
+        matches!(self, Restoration::CommitWithTests { .. })
     }
 }
 
@@ -196,6 +228,9 @@ impl fmt::Display for Method {
             Method::Guarded { check, .. } => check.fmt(f),
             Method::Model(model) => write!(f, "the model `{}` finds no failure", model.name),
             Method::Test(test) => write!(f, "the test `{}` passes", test.name),
+            Method::OverlaidTest(test) => {
+                write!(f, "the test `{}` passes under the overlay", test.name)
+            }
             Method::Incomplete { kind, .. } => write!(f, "a check of kind `{kind}`"),
         }
     }

@@ -31,6 +31,9 @@ pub(super) fn method(table: &Table<'_>, kind: &str, defaults: &Defaults) -> Meth
                 name: table.required("model").value,
                 package: table.optional("package"),
             }),
+            _ if table.flag("overlay") == Some(true) => {
+                Method::OverlaidTest(test(table, &defaults.build))
+            }
             _ => Method::Test(test(table, &defaults.build)),
         };
         table.reject_unknown_keys();
@@ -94,10 +97,7 @@ pub(super) fn restored_bug(table: &Table<'_>, defaults: &Defaults) -> RestoredBu
             file: table.required("patch").value,
             text: None,
         },
-        Some("commit") => Restoration::Commit {
-            revision: table.required("commit").value,
-            files: table.texts("files"),
-        },
+        Some("commit") => commit(table),
         Some(_) => Restoration::Switch {
             bug: table.required("bug").value,
             variable: defaults.bug_variable.clone(),
@@ -118,4 +118,16 @@ pub(super) fn restored_bug(table: &Table<'_>, defaults: &Defaults) -> RestoredBu
         by,
         symptom: table.optional("symptom"),
     }
+}
+
+fn commit(table: &Table<'_>) -> Restoration {
+    let (revision, files) = (table.required("commit").value, table.texts("files"));
+    if table.flag("keep_tests") != Some(true) {
+        return Restoration::Commit { revision, files };
+    }
+    if !files.is_empty() {
+        let message = "`keep_tests` sets everything but the tests back: remove `files`";
+        table.document.problem(table.line, message);
+    }
+    Restoration::CommitWithTests { revision }
 }

@@ -21,7 +21,9 @@ pub(crate) fn definition(claim: &Claim, builds: &[Build], workspace: &Workspace)
         lines.push(format!("{method} {matches:?}"));
         match method {
             Method::Model(model) => lines.extend(model.package.clone()),
-            Method::Test(test) => lines.extend(test.target.arguments()),
+            Method::Test(test) | Method::OverlaidTest(test) => {
+                lines.extend(test.target.arguments())
+            }
             Method::Order {
                 order: OrderRule::Declared(id),
                 ..
@@ -42,6 +44,7 @@ pub(crate) fn definition(claim: &Claim, builds: &[Build], workspace: &Workspace)
             Restoration::Edits => control::described(control),
             Restoration::Patch { text, .. } => text.clone().unwrap_or_default(),
             Restoration::Commit { revision, files } => format!("{revision} {files:?}"),
+            Restoration::CommitWithTests { revision } => format!("{revision} with tests"),
             Restoration::Switch { bug, variable } => format!("{bug} {variable:?}"),
         });
     }

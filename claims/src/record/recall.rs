@@ -12,9 +12,7 @@ use super::{Changes, Record, RecordedClaim, RecordedControl, file_digests, funct
 use crate::outcome::Status;
 use crate::suggestions::symbol_of;
 use crate::symbol_record::patterns;
-use crate::{
-    Claim, ClaimResult, ControlResult, ControlVerdict, Copies, Restoration, RestoredBug, Verdict,
-};
+use crate::{Claim, ClaimResult, ControlResult, ControlVerdict, Copies, RestoredBug, Verdict};
 
 /// A record, compared with today's source.
 pub(crate) struct Recall<'r> {
@@ -81,9 +79,7 @@ impl<'r> Recall<'r> {
 /// Describes each control whose revision, such as a branch, names another commit than it did.
 fn moved_revisions(claim: &Claim, then: &RecordedClaim, copies: &dyn Copies) -> Vec<String> {
     let moved = |(bug, control): (&RestoredBug, &RecordedControl)| {
-        let Restoration::Commit { revision, .. } = &bug.by else {
-            return None;
-        };
+        let (revision, _) = bug.by.commit()?;
         let is_moved = copies.commit(revision)? != *control.digest.as_ref()?;
         is_moved.then(|| format!("`{revision}` names another commit"))
     };

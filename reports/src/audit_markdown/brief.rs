@@ -158,7 +158,9 @@ impl Section<'_> {
 
     /// Returns the commit that a control goes back to.
     fn commit_of(&self, control: usize) -> Option<&str> {
-        let Restoration::Commit { revision, .. } = &self.result.claim.bugs.get(control)?.by else {
+        let (Restoration::Commit { revision, .. } | Restoration::CommitWithTests { revision }) =
+            &self.result.claim.bugs.get(control)?.by
+        else {
             return None;
         };
         let id = self.result.control_digests.get(control);
@@ -170,6 +172,7 @@ impl Section<'_> {
         match (self.commit_of(control), self.result.claim.bugs.get(control)) {
             (Some(commit), Some(bug)) => match &bug.by {
                 Restoration::Commit { files, .. } => self.links.at_commit(commit, files),
+                Restoration::CommitWithTests { .. } => self.links.at_commit(commit, &[]),
                 _ => Links::none(),
             },
             _ => Links::none(),

@@ -98,6 +98,12 @@ fn restoration(bug: &RestoredBug) -> Option<String> {
                 code(revision)
             )
         }
+        Restoration::CommitWithTests { revision } => {
+            format!(
+                "A copy is set back to commit {}, but keeps the test.",
+                code(revision)
+            )
+        }
         Restoration::Switch { bug, .. } => format!(
             "The code keeps this bug behind a switch for tests. The switch {} is turned on.",
             code(bug)

@@ -1,0 +1,378 @@
+//! Drafts the claims of a fix from one analysis of it and one of its parent, which the audit reuses.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+
+use anyhow::Context;
+use interlock_claims::internal::offer_tests;
+use interlock_claims::{Build, Draft, shell_word};
+use interlock_source::internal::{LineState, discover};
+use interlock_source::{LoadError, LoadOptions, Project, Workspace};
+
+use super::change::{Change, ChangedFile};
+use super::decide::{analysed, load};
+use super::needed_build::{Candidate, Lines, needed_build};
+use super::new_tests::{Edited, new_tests};
+use super::tree_copy::{Origin, Snapshot, TreeCopy};
+use super::tree_files::{Extent, normalised, relative};
+use crate::exit_code::{Outcome, UsageError};
+use crate::output::{print_stderr, progress};
+
+/// The options of the command line that a draft depends on.
+pub(super) struct Request<'a> {
+    pub(super) manifest_path: Option<&'a Path>,
+    /// The features and cfgs that the user asks for.
+    pub(super) build: Build,
+    pub(super) limit: usize,
+    pub(super) quiet: bool,
+}
+
+/// The drafted claims of a change, with the tree in which they hold.
+pub(super) struct FixDraft {
+    pub(super) change: Change,
+    /// The workspace's directory in the working tree.
+    pub(super) root: PathBuf,
+    /// The build that reads the changed code.
+    pub(super) build: Build,
+    pub(super) draft: Draft,
+    /// The analysis of the fix.
+    pub(super) after: Workspace,
+    /// The copy of the fix, unless it is checked out.
+    pub(super) snapshot: Option<Snapshot>,
+    /// The copies for controls, which have the analysis of the parent.
+    pub(super) copies: TreeCopy,
+    /// The number of added tests that can run.
+    n_tests: usize,
+}
+
+/// The tree of a fix, with its changed files sorted by package.
+struct Tree {
+    root: PathBuf,
+    snapshot: Option<Snapshot>,
+    /// The project at the fix, with every feature.
+    project: Project,
+    /// The root of the checkout, or its counterpart in the snapshot.
+    top: PathBuf,
+}
+
+/// Returns the build that `--features` and `--cfg` ask for.
+pub(super) fn given_build(features: &[String], cfgs: &[String]) -> Build {
+    let features = features.iter().flat_map(|own| own.split_whitespace());
+    Build {
+        features: features.map(str::to_owned).collect(),
+        cfgs: cfgs.to_vec(),
+        ..Build::default()
+    }
+}
+
+/// Reads the manifests of the whole workspace around a manifest, or around the current directory.
+pub(super) fn project_at(manifest_path: Option<&Path>) -> anyhow::Result<Project> {
+    let options = LoadOptions {
+        manifest_path: manifest_path.map(Path::to_owned),
+        dir: std::env::current_dir().context("failed to find the current directory")?,
+        all_features: true,
+        ..LoadOptions::default()
+    };
+    discover(&options).context("failed to load the workspace")
+}
+
+impl Request<'_> {
+    pub(super) fn change(&self, revision: &str) -> anyhow::Result<Change> {
+        let given = self.manifest_path.unwrap_or(Path::new("."));
+        let place = given
+            .canonicalize()
+            .with_context(|| format!("failed to find {}", given.display()))?;
+        Change::of(&place, revision)
+    }
+
+    /// Returns the tree of the workspace that the user names. If none is named, and the one around
+    /// the current directory has no changed file, it is the one that has most of them.
+    fn tree(&self, change: &Change) -> anyhow::Result<Tree> {
+        let is_checked_out = change.is_checked_out()?;
+        let tree_of = |manifest: Option<&Path>| {
+            let today = project_at(manifest)?;
+            match is_checked_out {
+                true => Ok(Tree::checked_out(today, change)),
+                false => Tree::copied(&today, change),
+            }
+        };
+        let nearest = tree_of(self.manifest_path);
+        let is_concerned = |tree: &Tree| {
+            change
+                .files
+                .iter()
+                .any(|own| tree.package_of(own).is_some())
+        };
+        let is_absent = |error: &anyhow::Error| error.is::<LoadError>() || error.is::<UsageError>();
+        if self.manifest_path.is_some()
+            || nearest
+                .as_ref()
+                .map_or_else(|own| !is_absent(own), is_concerned)
+        {
+            return nearest;
+        }
+
+        let mut counts: BTreeMap<PathBuf, usize> = BTreeMap::new();
+        for manifest in change
+            .files
+            .iter()
+            .filter_map(|own| manifest_above(&change.repository, &own.name))
+        {
+            *counts.entry(manifest).or_default() += 1;
+        }
+        let most = counts.into_iter().max_by_key(|(_, count)| *count);
+        match most
+            .and_then(|(manifest, _)| tree_of(Some(&manifest)).ok())
+            .filter(is_concerned)
+        {
+            Some(other) => {
+                let root = other.root.display();
+                print_stderr(&format!("note: the change is in the workspace {root}"));
+                Ok(other)
+            }
+            None => nearest,
+        }
+    }
+}
+
+impl Tree {
+    fn checked_out(project: Project, change: &Change) -> Tree {
+        Tree {
+            root: project.root.clone(),
+            snapshot: None,
+            project,
+            top: change.repository.clone(),
+        }
+    }
+
+    fn copied(today: &Project, change: &Change) -> anyhow::Result<Tree> {
+        let (root, id) = (&today.root, &change.id);
+        let folders = today
+            .packages
+            .iter()
+            .map(|own| own.manifest.with_file_name(""));
+        let snapshot = Snapshot::of_commit(Origin::of(root, folders), id.clone(), Extent::Sources)?;
+        let manifest = snapshot.root().join("Cargo.toml");
+        if !manifest.is_file() {
+            return Err(UsageError(format!(
+                "commit {id} has no Cargo.toml in {}",
+                root.display()
+            ))
+            .into());
+        }
+        Ok(Tree {
+            root: root.clone(),
+            project: project_at(Some(&manifest)).with_context(|| format!("in commit {id}"))?,
+            top: normalised(&snapshot.root().join(relative(root, &change.repository))),
+            snapshot: Some(snapshot),
+        })
+    }
+
+    /// Returns the workspace's directory in the tree of the fix.
+    fn fixed_root(&self) -> PathBuf {
+        self.snapshot
+            .as_ref()
+            .map_or_else(|| self.root.clone(), Snapshot::root)
+    }
+
+    /// Returns the name and manifest of the package that a file belongs to, if the workspace has it.
+    fn package_of(&self, file: &ChangedFile) -> Option<(String, PathBuf)> {
+        let manifest = manifest_above(&self.top, &file.name)?;
+        let mut packages = self.project.packages.iter();
+        let package =
+            packages.find(|own| own.manifest.canonicalize().is_ok_and(|own| own == manifest))?;
+        Some((package.name.clone(), manifest))
+    }
+
+    /// Describes the packages outside the workspace that the change touches.
+    fn outside(&self, change: &Change) -> Vec<String> {
+        let mut folders = BTreeMap::new();
+        for file in change
+            .files
+            .iter()
+            .filter(|own| self.package_of(own).is_none())
+        {
+            let manifest = manifest_above(&self.top, &file.name);
+            // A file right under a workspace without a root package may be any member's module.
+            if let Some(manifest) =
+                manifest.filter(|own| *own != self.fixed_root().join("Cargo.toml"))
+            {
+                folders
+                    .entry(relative(&self.top, &manifest))
+                    .or_insert(&file.name);
+            }
+        }
+        let here = std::env::current_dir().unwrap_or_default();
+        let remark = |(manifest, file): (String, &String)| {
+            let manifest = shell_word(&relative(&here, &change.repository.join(manifest)));
+            format!(
+                "not read: {file} is in another workspace; audit it with `--manifest-path {manifest}`"
+            )
+        };
+        folders.into_iter().map(remark).collect()
+    }
+}
+
+impl FixDraft {
+    pub(super) fn of(request: &Request<'_>, change: Change) -> anyhow::Result<FixDraft> {
+        let (tree, id) = (request.tree(&change)?, &change.id);
+        let (root, fixed_root) = (tree.root.clone(), tree.fixed_root());
+        progress(
+            request.quiet,
+            &format!("comparing {id:.12} with {:.12}", change.parent),
+        );
+
+        let lines = |file: &ChangedFile| (tree.top.join(&file.name), file.lines.clone());
+        let wanted: Vec<Lines> = change.files.iter().map(lines).collect();
+        let needed = needed_build(
+            &request.build,
+            &wanted,
+            |_| true,
+            |own| load(own, &fixed_root),
+        );
+        let needed = needed.with_context(|| format!("in commit {id}"))?;
+        let mut remarks = [tree.outside(&change), unread(&change, &needed)].concat();
+        let (build, after) = (needed.build, analysed(needed.sources)?);
+        crate::run::note_gaps(&after);
+        if build != request.build {
+            print_stderr(&format!("note: the changed code is read with {build}"));
+        }
+
+        let mut copies = match &tree.snapshot {
+            Some(snapshot) => TreeCopy::of_snapshot(snapshot, &build),
+            None => TreeCopy::of_workspace(&after, &build),
+        };
+        let mut draft = Draft::default();
+        if !change.files.is_empty() && after.coverage().n_bodies > 0 {
+            let object = format!("{}:./Cargo.toml", change.parent);
+            if crate::git::git(&root, &["rev-parse", "--verify", &object]).is_none() {
+                let (parent, root) = (&change.parent, root.display());
+                return Err(
+                    UsageError(format!("commit {parent} has no Cargo.toml in {root}")).into(),
+                );
+            }
+            let before = copies.analysed_at(&change.parent, &[]);
+            let before = before.with_context(|| format!("in commit {}", change.parent))?;
+            draft = Draft::of_fix((&before, &after), &change.commit(), request.limit);
+        }
+
+        let edited = |file: &ChangedFile| {
+            Some(Edited {
+                package: tree.package_of(file)?,
+                path: tree.top.join(&file.name),
+                old_text: change.old_text(file),
+            })
+        };
+        let edited = Vec::from_iter(change.files.iter().filter_map(edited));
+        let (tests, left_out) = new_tests(&fixed_root, &build, &edited)?;
+        let n_tests = tests.len();
+        let mut draft = offer_tests(draft, tests, &change.commit(), request.limit);
+        remarks.extend(left_out);
+        draft.remarks.extend(remarks);
+        Ok(FixDraft {
+            change,
+            root,
+            build,
+            draft,
+            after,
+            snapshot: tree.snapshot,
+            copies,
+            n_tests,
+        })
+    }
+
+    /// Turns the offered tests into claims if there is no other claim. Beside one, they stay offers,
+    /// so that a test of something else cannot fail a good manifest.
+    pub(super) fn claim_untried_tests(&mut self) {
+        let draft = &mut self.draft;
+        if draft.tests.is_empty() {
+            return;
+        }
+        let state = match draft.claims.is_empty() {
+            true => {
+                draft.claims = std::mem::take(&mut draft.tests);
+                "claimed"
+            }
+            false => "commented out",
+        };
+        print_stderr(&format!(
+            "note: the added tests are {state} untried; `cargo interlock audit --from-fix {}` runs them \
+             and keeps those that notice the bug",
+            self.change.range()
+        ));
+    }
+
+    /// Prints the remarks. If there is no claim, says why and returns the command's outcome.
+    pub(super) fn tell(&self) -> Option<Outcome> {
+        for remark in &self.draft.remarks {
+            print_stderr(&format!("note: {remark}"));
+        }
+        if !self.draft.claims.is_empty() {
+            return None;
+        }
+        if self.after.coverage().n_bodies == 0 {
+            print_stderr(&format!(
+                "the workspace has no function to read with {}",
+                self.build
+            ));
+            return Some(Outcome::NothingAnalysed);
+        }
+        print_stderr(&self.why_empty());
+        Some(Outcome::Undecided)
+    }
+
+    fn why_empty(&self) -> String {
+        let range = self.change.range();
+        if self.change.files.is_empty() {
+            return format!(
+                "{range} changes no Rust file, so there is no manifest\n\
+                 next: name the commit that has the fix, or the whole pull request as BASE..HEAD"
+            );
+        }
+        let tests = match self.n_tests {
+            0 => "it adds none that can run",
+            _ => "none passes at the fix and fails at the parent",
+        };
+        format!(
+            "no static check distinguishes the fix from its parent, and no test does, so there is no manifest\n\
+             tried, for {range} with {build}:\n  \
+             - findings that the change removes, and locks whose order it changes\n  \
+             - calls that it adds, or moves out from under a lock\n  \
+             - tests that it adds: {tests}\n\
+             next, one of:\n  \
+             - commit a test that fails or hangs without the fix, and run `cargo interlock audit --from-fix {parent:.12}..HEAD`\n  \
+             - if the fix takes several commits, name them all as BASE..HEAD\n  \
+             - at the parent, `cargo interlock why FILE:LINE` says why no lint sees the bug\n  \
+             - write the claim yourself, with the control `commit = \"{parent:.12}\"`",
+            build = self.build,
+            parent = self.change.parent,
+        )
+    }
+}
+
+/// Returns the manifest nearest above the file `name` in the tree at `top`.
+fn manifest_above(top: &Path, name: &str) -> Option<PathBuf> {
+    let folders = Path::new(name).ancestors().skip(1);
+    folders
+        .map(|own| top.join(own).join("Cargo.toml"))
+        .find(|own| own.is_file())
+}
+
+/// Describes the first changed line of each file that stays behind a false predicate.
+fn unread(change: &Change, needed: &Candidate) -> Vec<String> {
+    let remark = |(file, states): (&ChangedFile, &Vec<LineState>)| {
+        file.lines.iter().zip(states).find_map(|(line, state)| match state {
+            LineState::Off(predicate, _) => Some(format!(
+                "not read: {}:{line} is behind `cfg({predicate})`; choose that build with --features or --cfg",
+                file.name
+            )),
+            _ => None,
+        })
+    };
+    change
+        .files
+        .iter()
+        .zip(&needed.states)
+        .filter_map(remark)
+        .collect()
+}

@@ -1,0 +1,271 @@
+//! Moves today's tests into the files of an earlier commit, with what they need to be built.
+
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+
+use anyhow::ensure;
+use interlock_claims::TestCheck;
+use interlock_source::internal::{test_modules, with_tests_of, without_other_tests};
+use toml::{Table, Value};
+
+use super::tree_files::{Content, Files, is_rust, is_setting, normalised};
+
+const DEV: &str = "dev-dependencies";
+
+/// A package of today's tree.
+struct Package<'f> {
+    name: String,
+    folder: &'f Path,
+    manifest: Table,
+}
+
+/// Gives the packages of `tests` in `then` the test code of `today`. `workspace` is the workspace's
+/// directory in both.
+pub(super) fn keep_tests(
+    then: &mut Files,
+    today: &Files,
+    (workspace, tests): (&Path, &[&TestCheck]),
+) -> anyhow::Result<()> {
+    let names = Vec::from_iter(tests.iter().filter_map(|own| own.name.rsplit("::").next()));
+    let features = Vec::from_iter(tests.iter().flat_map(|own| &own.target.features));
+    let is_tested = |package: &&Package<'_>| {
+        let mut wanted = tests.iter().map(|own| own.target.package.as_ref());
+        package.folder.starts_with(workspace)
+            && wanted.any(|own| own.is_none_or(|name| *name == package.name))
+    };
+
+    let packages = packages(today);
+    for package in packages.iter().filter(is_tested) {
+        let manifest = package.folder.join("Cargo.toml");
+        ensure!(
+            then.contains_key(&manifest) || tests.iter().all(|own| own.target.package.is_none()),
+            "the commit has no package `{}` in today's place",
+            package.name
+        );
+        keep_code(then, today, (package, &names));
+        edit(then, &manifest, |old| {
+            keep_settings(old, &package.manifest, &features)
+        })?;
+        for helper in packages
+            .iter()
+            .filter(|own| own.helps(package, then))
+            .collect::<Vec<_>>()
+        {
+            then.retain(|path, _| !path.starts_with(helper.folder));
+            let own = today
+                .iter()
+                .filter(|(path, _)| path.starts_with(helper.folder));
+            then.extend(own.map(|(path, content)| (path.clone(), content.clone())));
+        }
+    }
+
+    let root = workspace.join("Cargo.toml");
+    let shared = today
+        .get(&root)
+        .and_then(table)
+        .and_then(|own| own.get("workspace")?.get("dependencies").cloned());
+    edit(then, &root, |old| {
+        if let (Some(Value::Table(workspace)), Some(Value::Table(shared))) =
+            (old.get_mut("workspace"), shared)
+        {
+            add_missing(
+                workspace,
+                "dependencies",
+                shared.into_iter().map(without_version),
+            );
+        }
+    })
+}
+
+impl Package<'_> {
+    /// Returns `true` if this package only serves the tests of `tested`: it is a dev-dependency that
+    /// is new, or has `test` in its name.
+    fn helps(&self, tested: &Package<'_>, then: &Files) -> bool {
+        let has = |key: &str| {
+            tested
+                .manifest
+                .get(key)
+                .is_some_and(|own| own.get(&self.name).is_some())
+        };
+        let is_new = !then.contains_key(&self.folder.join("Cargo.toml"));
+        let is_named = self
+            .name
+            .split(['-', '_'])
+            .any(|own| own.starts_with("test"));
+        has(DEV)
+            && !tested.folder.starts_with(self.folder)
+            && (is_new || is_named && !has("dependencies"))
+    }
+}
+
+fn packages(files: &Files) -> Vec<Package<'_>> {
+    let manifests = files
+        .iter()
+        .filter(|(path, _)| path.ends_with("Cargo.toml"));
+    let packages = manifests.filter_map(|(path, content)| {
+        let manifest = table(content)?;
+        Some(Package {
+            name: manifest.get("package")?.get("name")?.as_str()?.to_owned(),
+            folder: path.parent()?,
+            manifest,
+        })
+    });
+    packages.collect()
+}
+
+/// Replaces a package's test code, and adds the data files that are new.
+fn keep_code(then: &mut Files, today: &Files, (package, kept): (&Package<'_>, &[&str])) {
+    let places = test_places(today, package);
+    let is_for_tests = |path: &Path| places.iter().any(|own| path.starts_with(own));
+    then.retain(|path, _| !is_for_tests(path) || today.contains_key(path));
+
+    for (path, new) in today {
+        let old = then.get(path);
+        if old == Some(new) || !path.starts_with(package.folder) && !is_for_tests(path) {
+            continue;
+        }
+        let (old_text, new_text) = (
+            old.and_then(Content::text),
+            new.text().filter(|_| is_rust(path)),
+        );
+        let trimmed = |new| without_other_tests(new, old_text.unwrap_or_default(), kept);
+        let is_toolchain = path.file_stem().is_some_and(|own| own == "rust-toolchain");
+        let content = match (old_text, new_text) {
+            (_, Some(new)) if is_for_tests(path) => Content::of_text(&trimmed(new)),
+            (Some(old), Some(new)) => Content::of_text(&with_tests_of(old, &trimmed(new))),
+            _ if is_for_tests(path) => new.clone(),
+            _ if old.is_none() && !is_rust(path) && !is_setting(path) && !is_toolchain => {
+                new.clone()
+            }
+            _ => continue,
+        };
+        then.insert(path.clone(), content);
+    }
+}
+
+/// Returns the files and directories of a package that hold nothing but tests.
+fn test_places(today: &Files, package: &Package<'_>) -> BTreeSet<PathBuf> {
+    let mut places = BTreeSet::from([package.folder.join("tests")]);
+    let declared = package
+        .manifest
+        .get("test")
+        .and_then(Value::as_array)
+        .into_iter()
+        .flatten();
+    let declared = declared.filter_map(|own| own.get("path")?.as_str());
+    places.extend(declared.map(|own| normalised(&package.folder.join(own))));
+
+    let own = today
+        .iter()
+        .filter(|(path, _)| path.starts_with(package.folder) && is_rust(path));
+    for (path, content) in own {
+        let text = content
+            .text()
+            .filter(|own| own.contains("cfg(") && own.contains("test"));
+        let text = text.unwrap_or_default();
+        if text.lines().any(|line| line == "#![cfg(test)]") {
+            places.insert(path.clone());
+        }
+        for module in test_modules(text) {
+            let forms = |folder: PathBuf| {
+                let place = normalised(&folder.join(&module));
+                [place.with_extension("rs"), place]
+            };
+            let exists = |[file, place]: &[PathBuf; 2]| {
+                today.contains_key(file) || today.contains_key(&place.join("mod.rs"))
+            };
+            let candidates = [path.with_extension(""), path.with_file_name("")].map(forms);
+            places.extend(candidates.into_iter().find(exists).into_iter().flatten());
+        }
+    }
+    places
+}
+
+/// Gives an earlier manifest today's test targets and dev-dependencies. The dependencies and the
+/// `features` that it lacks are added for the tests alone.
+fn keep_settings(old: &mut Table, today: &Table, features: &[&String]) {
+    if let Some(tests) = today.get("test") {
+        old.insert("test".to_owned(), tests.clone());
+    } else {
+        old.remove("test");
+    }
+    let is_dependency = |name: &str| {
+        old.get("dependencies")
+            .is_some_and(|own| own.get(name).is_some())
+    };
+    let features = features
+        .iter()
+        .filter(|own| !own.contains('/') && !is_dependency(own));
+    let features = Vec::from_iter(features.map(|own| ((*own).clone(), Value::Array(Vec::new()))));
+    add_missing(old, "features", features);
+
+    keep_dependencies(old, today);
+    for (platform, settings) in entries(today, "target") {
+        let platforms = old.entry("target").or_insert_with(|| Table::new().into());
+        let own = platforms
+            .as_table_mut()
+            .map(|own| own.entry(platform).or_insert_with(|| Table::new().into()));
+        if let (Some(Value::Table(own)), Value::Table(settings)) = (own, settings) {
+            keep_dependencies(own, &settings);
+        }
+    }
+}
+
+fn keep_dependencies(old: &mut Table, today: &Table) {
+    let mut dev = Table::from_iter(entries(old, DEV));
+    dev.extend(entries(today, DEV).map(without_version));
+    for (name, entry) in entries(today, "dependencies") {
+        let is_new = old
+            .get("dependencies")
+            .is_none_or(|own| own.get(&name).is_none());
+        let is_local = entry.get("path").or(entry.get("workspace")).is_some();
+        if is_new && !is_local && entry.get("optional").is_none() {
+            dev.entry(name).or_insert(entry);
+        }
+    }
+    if !dev.is_empty() {
+        old.insert(DEV.to_owned(), dev.into());
+    }
+}
+
+/// Removes the version from a dependency by path, because the earlier package has another one.
+fn without_version((name, mut entry): (String, Value)) -> (String, Value) {
+    if let Some(own) = entry.as_table_mut().filter(|own| own.contains_key("path")) {
+        own.remove("version");
+    }
+    (name, entry)
+}
+
+fn entries(table: &Table, key: &str) -> impl Iterator<Item = (String, Value)> + use<> {
+    table
+        .get(key)
+        .and_then(Value::as_table)
+        .cloned()
+        .into_iter()
+        .flatten()
+}
+
+fn add_missing(table: &mut Table, key: &str, new: impl IntoIterator<Item = (String, Value)>) {
+    let mut all = Table::from_iter(new);
+    all.extend(entries(table, key));
+    if !all.is_empty() {
+        table.insert(key.to_owned(), all.into());
+    }
+}
+
+fn table(content: &Content) -> Option<Table> {
+    content.text()?.parse().ok()
+}
+
+/// Changes a manifest. One that cannot be read stays as it is, for cargo to report.
+fn edit(files: &mut Files, path: &Path, change: impl FnOnce(&mut Table)) -> anyhow::Result<()> {
+    let Some(old) = files.get(path).and_then(table) else {
+        return Ok(());
+    };
+    let mut new = old.clone();
+    change(&mut new);
+    if new != old {
+        files.insert(path.to_owned(), Content::of_text(&toml::to_string(&new)?));
+    }
+    Ok(())
+}
