@@ -216,8 +216,8 @@ impl Lowerer {
         });
     }
 
-    /// Lowers each `cfg_if!` or `cfg_select!` branch to a block statement under the branch's
-    /// predicate.
+    /// Lowers each `cfg_if!` or `cfg_select!` branch to statements under the branch's predicate.
+    /// A branch's braces are no block, so its variables belong to the enclosing one.
     fn branches_under_cfg(
         &mut self,
         branches: Vec<cfg_if::Branch>,
@@ -230,18 +230,36 @@ impl Lowerer {
                 continue;
             };
             let block = self.statements(&stmts, branch.range);
-            let expr = Expr {
-                range: branch.range,
-                kind: ExprKind::Block { label: None, block },
-            };
             let cfg = attrs::both(outer.clone(), Some(branch.predicate));
-            into.push(Stmt {
-                range: branch.range,
-                cfg,
-                kind: StmtKind::Expr(expr),
-            });
+            into.extend(without_braces(block).into_iter().map(|stmt| Stmt {
+                cfg: attrs::both(cfg.clone(), stmt.cfg),
+                ..stmt
+            }));
         }
     }
+}
+
+/// Returns the statements that stand for a branch of `cfg_if!` or `cfg_select!`. A branch without
+/// variables stays one statement.
+fn without_braces(block: Block) -> Vec<Stmt> {
+    let statement = |expr: Expr| Stmt {
+        range: expr.range,
+        cfg: None,
+        kind: StmtKind::Expr(expr),
+    };
+    let is_let = |stmt: &Stmt| matches!(stmt.kind, StmtKind::Let(_));
+    let (range, has_variables) = (block.range, block.stmts.iter().any(is_let));
+    if has_variables && block.scope.is_none() {
+        let tail = block.tail.map(|tail| statement(*tail));
+        return block.stmts.into_iter().chain(tail).collect();
+    }
+
+    // Only a block can have items. Its variables then end too early, which counts as unread code.
+    let unread = has_variables.then_some(ExprKind::Opaque);
+    let kinds = unread
+        .into_iter()
+        .chain([ExprKind::Block { label: None, block }]);
+    kinds.map(|kind| statement(Expr { range, kind })).collect()
 }
 
 /// Returns the last segment of the macro's path.
