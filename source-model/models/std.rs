@@ -82,6 +82,7 @@ pub mod result {
         pub fn map_or<U, F: FnOnce(T) -> U>(self, default: U, f: F) -> U {}
         pub fn map_or_else<U, D: FnOnce(E) -> U, F: FnOnce(T) -> U>(self, default: D, f: F) -> U {}
         #[yields] pub fn and_then<U, F: FnOnce(T) -> Result<U, E>>(self, f: F) -> Result<U, E> {}
+        #[same] pub fn or<O>(self, other: Result<T, O>) -> Result<T, O> {}
         #[same] pub fn or_else<O, F: FnOnce(E) -> Result<T, O>>(self, f: F) -> Result<T, O> {}
         #[same] pub fn inspect_err<F: FnOnce(&E)>(self, f: F) -> Result<T, E> {}
         #[same] pub fn inspect<F: FnOnce(&T)>(self, f: F) -> Result<T, E> {}
@@ -170,7 +171,7 @@ pub mod boxed {
     impl<T> Box<T> {
         #[same] pub fn new(value: T) -> Box<T> {}
         #[same] pub fn pin(value: T) -> std::pin::Pin<Box<T>> {}
-        #[same] pub fn leak(value: Box<T>) -> &mut T {}
+        #[same] #[forget] pub fn leak(value: Box<T>) -> &mut T {}
         #[same] pub fn into_pin(value: Box<T>) -> std::pin::Pin<Box<T>> {}
     }
     impl<T> Deref for Box<T> { type Target = T; }
@@ -705,6 +706,7 @@ pub mod vec {
     impl<T> Vec<T> {
         pub fn new() -> Vec<T> {}
         pub fn with_capacity(n: usize) -> Vec<T> {}
+        #[same] #[forget] pub fn leak(self) -> &mut [T] {}
         #[put] pub fn push(&mut self, value: T) {}
         #[element] #[take] pub fn pop(&mut self) -> Option<T> {}
         #[put] pub fn insert(&mut self, index: usize, value: T) {}

@@ -7,18 +7,16 @@ use crate::facts::{Construct, Dispatch};
 use crate::flow::build::{Builder, Pending, Value};
 use crate::flow::callee::Callee;
 use crate::flow::closures::{run_of, run_through};
-use crate::flow::exprs::position_name;
 use crate::flow::graph::{Op, Place, RawCall, Runnable};
 use crate::flow::implicit::DISPLAY;
 use crate::flow::trace::Called;
 use crate::flow::value_facts::Given;
-use crate::index::Shape;
 use crate::ir::{Expr, ExprKind, Name, TypeRef};
 use crate::locks::LockClass;
 use crate::methods::MethodMatch;
 use crate::places::element_of;
 use crate::span::{Span, TextRange};
-use crate::types::{Bound, CallableTy, FnId, TraitId, Ty, TypeId};
+use crate::types::{Bound, CallableTy, FnId, TraitId, Ty};
 
 use std::sync::Arc;
 
@@ -81,6 +79,14 @@ impl Builder<'_> {
         extend_to: Option<usize>,
     ) -> Value {
         let receiver = self.operand(receiver_expr, Construct::Receiver, range);
+        // A reference to a concurrent map is iterated like `iter`, and does not give up the map.
+        let is_lent = matches!(receiver.ty, Ty::Ref(_)) && self.index.is_lock(receiver.ty.peeled());
+        let iter = self.index.well_known.names.iter;
+        let method = if is_lent && method == "into_iter" {
+            &iter
+        } else {
+            method
+        };
         let found = self
             .method_in_scope(&receiver.ty, method, args.len())
             .filter(|found| self.takes(found, args));
@@ -392,16 +398,17 @@ impl Builder<'_> {
         awaiting: bool,
         extend_to: Option<usize>,
     ) -> Value {
+        let extendable = self.extendable.take();
         let ExprKind::Path(path) = &callee.kind else {
             let value = self.expr(callee);
-            return self.call_value(range, &value, args, None);
+            return self.call_value(range, &value, args, None, extend_to);
         };
         if path.qself.is_none()
             && path.segments.len() == 1
             && self.peek(&path.segments[0].name).is_some()
         {
             let value = self.expr(callee);
-            return self.call_value(range, &value, args, Some(&path.segments[0].name));
+            return self.call_value(range, &value, args, Some(&path.segments[0].name), extend_to);
         }
 
         let turbofish = path
@@ -428,23 +435,32 @@ impl Builder<'_> {
             extend_to,
         };
 
-        match self.callee(path) {
-            Callee::Function(function, self_ty) => self.run(site(function, self_ty)),
+        let callee = self.callee(path);
+        let extendable = extendable.filter(|_| self.extends_arguments(path, &callee));
+        match callee {
+            Callee::Function(function, self_ty) => {
+                self.extendable = extendable;
+                self.run(site(function, self_ty))
+            }
             Callee::TraitMethod(function, of_trait, self_ty) => self.run(CallSite {
                 through_trait: Some(of_trait),
                 ..site(function, self_ty)
             }),
             Callee::Constructor(ty, variant) => {
-                let value = self.construct(range, (ty, variant), args, extend_to);
+                let values = self.fields_given(args, extendable);
+                let value = self.construct(range, (ty, variant), &values, extend_to);
                 self.made(value, range)
             }
-            Callee::Outside(path) => self.outside_call(name_range, name.clone(), Ok(path), args),
+            Callee::Outside(path) => {
+                self.outside_call(name_range, name.clone(), Ok(path), args, extendable)
+            }
             Callee::Made(ty) => {
                 let made = self.outside_call(
                     name_range,
                     name.clone(),
                     Ok(self.index.show(&ty).into()),
                     args,
+                    None,
                 );
                 Value { ty, ..made }
             }
@@ -453,6 +469,7 @@ impl Builder<'_> {
                 name.clone(),
                 Err("function that is not found"),
                 args,
+                extendable,
             ),
         }
     }
@@ -464,6 +481,7 @@ impl Builder<'_> {
         callee: &Value,
         args: &[Expr],
         name: Option<&Name>,
+        extend_to: Option<usize>,
     ) -> Value {
         self.note_traced(|call| call.callee = Some(Called::Value));
         let callable = self.callable(&callee.ty);
@@ -512,7 +530,10 @@ impl Builder<'_> {
         });
         let is_future = call.through.is_some() && matches!(callable.ret, Ty::Future(_));
         self.consume_if_once(callee);
-        let owner = self.owns(&callable.ret).then(|| self.new_temporary());
+        let owner = self.owns(&callable.ret).then(|| {
+            self.extend_to = extend_to;
+            self.new_temporary()
+        });
         let (name, targets) = (call.name, call.targets.clone());
         self.op(Op::Call {
             call: Box::new(call),
@@ -549,11 +570,13 @@ impl Builder<'_> {
         name: Name,
         path: Result<Name, &'static str>,
         args: &[Expr],
+        extendable: Option<usize>,
     ) -> Value {
-        let values: Vec<Value> = args
-            .iter()
-            .map(|arg| self.external_argument(arg, range))
-            .collect();
+        let lower = |arg| {
+            self.extendable = extendable;
+            self.external_argument(arg, range)
+        };
+        let values: Vec<Value> = args.iter().map(lower).collect();
         let cause = path.err().unwrap_or("result of an outside function");
         let escaping_args = self.escaping_args(&name, &values);
         self.note_call(
@@ -570,57 +593,6 @@ impl Builder<'_> {
         Value {
             within,
             ..Value::unknown(cause)
-        }
-    }
-
-    /// Lowers a constructor call such as `Some(x)` or `Wrapper(x)`. The result takes over the
-    /// guards, futures and handles in the arguments.
-    fn construct(
-        &mut self,
-        range: TextRange,
-        (ty, variant): (TypeId, Option<u32>),
-        args: &[Expr],
-        extend_to: Option<usize>,
-    ) -> Value {
-        let fields: Vec<TypeRef> = match (&self.index.type_data(ty).shape, variant) {
-            (Shape::Struct(def), _) => def.fields.iter().map(|field| field.ty.clone()).collect(),
-            (Shape::Enum(def), Some(variant)) => def.variants[variant as usize]
-                .fields
-                .iter()
-                .map(|field| field.ty.clone())
-                .collect(),
-            (Shape::Enum(_), None) => Vec::new(),
-        };
-
-        let values: Vec<Value> = args.iter().map(|arg| self.expr(arg)).collect();
-        let given: Vec<(TypeRef, Ty)> = fields
-            .into_iter()
-            .zip(values.iter().map(|value| value.ty.clone()))
-            .collect();
-        let made = self.index.made_of(ty, &given);
-
-        // `Some(x)` counts as the same object as `x`. A struct is a new object with `x` as a field.
-        let stands_for_it = variant.is_some() || self.index.is_model_type(ty);
-        let place = match values.as_slice() {
-            [only] if stands_for_it || self.index.is_wrapped_lock(ty, "0".into()) => {
-                only.place.clone()
-            }
-            _ if stands_for_it => Place::default(),
-            many => self.held_in((0..many.len()).map(position_name).zip(many)),
-        };
-        let named: Vec<(Name, &Value)> =
-            (0..values.len()).map(position_name).zip(&values).collect();
-        let place = self.construct_of((ty, variant), &named, place, range);
-
-        self.extend_to = extend_to;
-        let owner = self.gather(&values, &made);
-        // A value with a `Drop` implementation needs an owner even if its arguments own nothing.
-        let owner =
-            owner.or_else(|| (!stands_for_it && self.owns(&made)).then(|| self.new_temporary()));
-        self.extend_to = None;
-        Value {
-            owner,
-            ..Value::of(made).at(place)
         }
     }
 

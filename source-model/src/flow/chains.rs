@@ -5,7 +5,7 @@ use crate::facts::BodyKind;
 use crate::flow::build::{Builder, Pending, Value};
 use crate::flow::closures::{call_of, run_of, run_through};
 use crate::flow::graph::{Op, RawCall, Runnable};
-use crate::index::{FnData, Owner};
+use crate::index::{FnData, Index, Owner};
 use crate::ir::Name;
 use crate::locks::BodyId;
 use crate::places::element_of;
@@ -210,16 +210,31 @@ impl Builder<'_> {
         })
     }
 
-    /// Returns `true` if the type's bounds or impls show that it is an iterator.
+    /// Returns `true` if a library call stores the items of an iterator, and these own nothing. A
+    /// concurrent map's guard then ends with the iterator, as in `keys.extend(map.iter().map(..))`.
+    pub(super) fn drains_into(&self, data: &FnData, values: &[Value]) -> bool {
+        let [_, items] = values else { return false };
+        data.model.put
+            && self.is_iterator(&items.ty)
+            && self.drives_argument(data, items, 1)
+            && !self.owns(&self.index.iterated(&items.ty))
+    }
+
     pub(super) fn is_iterator(&self, ty: &Ty) -> bool {
-        let known = &self.index.well_known;
+        self.index.is_iterator(ty)
+    }
+}
+
+impl Index {
+    /// Returns `true` if the type's bounds or impls show that it is an iterator.
+    pub(crate) fn is_iterator(&self, ty: &Ty) -> bool {
+        let known = &self.well_known;
         let iterates = |bound: &Bound| {
             [Some(known.iterator), Some(known.into_iterator)].contains(&bound.of_trait)
         };
-        self.index.derefs(ty).any(|at| match at {
+        self.derefs(ty).any(|at| match at {
             Ty::Dyn(bounds) | Ty::Param(_, bounds) => bounds.iter().any(iterates),
             Ty::Adt(id, _) => self
-                .index
                 .impls_of_type(id)
                 .any(|data| data.of_trait == Some(known.iterator)),
             _ => false,

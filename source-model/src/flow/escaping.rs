@@ -116,6 +116,7 @@ impl Builder<'_> {
     }
 
     pub(super) fn name_function(&mut self, id: FnId) {
+        self.note_traced(|path| path.named = Some(id));
         if !self.index.fn_data(id).is_model {
             self.state_mut().made.push(Construction::Named(id.0));
         }

@@ -41,6 +41,7 @@ impl Builder<'_> {
                 extend_to,
             ),
             ExprKind::Call { callee, args } => {
+                self.extendable = extendable;
                 self.call(expr.range, callee, args, awaiting, extend_to)
             }
             ExprKind::Await(base) => self.await_expr(expr, base, extend_to),
@@ -55,6 +56,7 @@ impl Builder<'_> {
             ExprKind::Tuple(_)
             | ExprKind::Array(_)
             | ExprKind::Struct { .. }
+            | ExprKind::Range(_)
             | ExprKind::Cast { .. } => self.aggregate(expr, extendable),
             ExprKind::Block { label, block } => {
                 self.extendable = extendable;
@@ -72,15 +74,26 @@ impl Builder<'_> {
                     false => value,
                 }
             }
-            ExprKind::Macro(call) => self.macro_call(expr, call, extend_to),
+            ExprKind::Macro(call) => self.macro_call(expr, call, extendable),
+            ExprKind::Unary {
+                op: op @ (UnaryOp::Display | UnaryOp::Debug),
+                base,
+            } => {
+                self.extendable = extendable;
+                let value = self.extended(base, extend_to);
+                if let Some(method) = unary_method(*op) {
+                    self.show(method, &value, expr.range);
+                }
+                value
+            }
             ExprKind::Async { block, is_move } => self.async_block(expr.range, block, *is_move),
             ExprKind::Closure(def) => self.closure(def, None, &Place::default()),
             _ => self.operator(expr),
         }
     }
 
-    /// Lowers a tuple, array, struct or cast expression. These pass temporary lifetime extension on
-    /// to their operands.
+    /// Lowers a tuple, array, struct, range or cast expression. These pass temporary lifetime
+    /// extension on to their operands.
     fn aggregate(&mut self, expr: &Expr, extendable: Option<usize>) -> Value {
         match &expr.kind {
             ExprKind::Tuple(elems) => {
@@ -96,6 +109,15 @@ impl Builder<'_> {
                 }
             }
             ExprKind::Array(elems) => self.array(elems, extendable),
+            ExprKind::Range(bounds) => {
+                let mut item = None;
+                for bound in bounds {
+                    self.extendable = extendable;
+                    item.get_or_insert(self.expr(bound).ty);
+                }
+                let item = item.unwrap_or(Ty::Scalar);
+                Value::of(Ty::Adt(self.index.well_known.range, Arc::from([item])))
+            }
             ExprKind::Struct { path, fields, rest } => {
                 let value =
                     self.struct_literal(path, fields, rest.as_deref(), extendable, expr.range);
@@ -148,10 +170,6 @@ impl Builder<'_> {
                     });
                     return Value::unknown("what a generator is resumed with");
                 }
-                if let (UnaryOp::Display | UnaryOp::Debug, Some(method)) = (op, unary_method(*op)) {
-                    self.show(method, &value, expr.range);
-                    return value;
-                }
                 let made = unary_method(*op)
                     .and_then(|method| self.run_implicit(method, &[&value], expr.range));
                 made.unwrap_or_else(|| Value::of(value.ty))
@@ -159,16 +177,16 @@ impl Builder<'_> {
             ExprKind::Binary { op, left, right } => self.binary(*op, left, right, expr.range),
             ExprKind::Assign { left, right } => self.assign(left, right),
             ExprKind::AssignOp { op, left, right } => self.assign_op(*op, left, right, expr.range),
+            ExprKind::Repeat { value, count }
+                if matches!(count.kind, ExprKind::Literal(Literal::One)) =>
+            {
+                self.array(std::slice::from_ref(value), None)
+            }
             ExprKind::Repeat { value, count } => {
                 let element = self.expr(value);
                 self.expr(count);
                 self.consume(&element);
                 Value::of(Ty::Slice(Arc::new(element.ty)))
-            }
-            ExprKind::Range(bounds) => {
-                let types: Vec<Ty> = bounds.iter().map(|bound| self.expr(bound).ty).collect();
-                let item = types.into_iter().next().unwrap_or(Ty::Scalar);
-                Value::of(Ty::Adt(self.index.well_known.range, Arc::from([item])))
             }
             ExprKind::Literal(literal) => Value::of(literal_type(*literal)),
             ExprKind::Return(value) => self.return_expr(value.as_deref()),
@@ -584,8 +602,7 @@ impl Builder<'_> {
     }
 
     fn try_expr(&mut self, base: &Expr, extend_to: Option<usize>) -> Value {
-        self.extend_to = extend_to;
-        let value = self.expr(base);
+        let value = self.extended(base, extend_to);
         if self.has_live_slots() {
             let failed = self.new_block();
             let passed = self.new_block();

@@ -458,6 +458,10 @@ impl Builder<'_> {
         if changed.is_some() {
             return changed;
         }
+        if self.drains_into(data, &values) {
+            self.consume_all(&values[1..]);
+            return None;
+        }
         if let Some(owner) = self.through_reference(data.model, &values) {
             return owner;
         }

@@ -22,9 +22,28 @@ enum ArgumentScope {
     /// They are dropped together at the end of the macro, which wraps all arguments in one
     /// statement.
     Statement,
-    /// They are dropped after each argument. This is also the default for unknown macros, so that
-    /// one argument's guards are not assumed to be held during another.
+    /// They are dropped after each argument.
     Each,
+    /// The expansion is unknown. Lints treat this like `Each`, so that one argument's guards are not
+    /// assumed to be held during another.
+    Unknown,
+}
+
+/// Returns `true` if the analysis knows what the macro does with the guards in its arguments.
+pub(crate) fn has_rule(name: &str) -> bool {
+    let is_special = matches!(
+        name,
+        "join"
+            | "try_join"
+            | "select"
+            | "select_biased"
+            | "assert"
+            | "debug_assert"
+            | "ensure"
+            | "assert_matches"
+            | "debug_assert_matches"
+    );
+    is_special || !matches!(scope_of_arguments(name), ArgumentScope::Unknown)
 }
 
 /// Returns the temporary scope that a well-known macro gives its arguments.
@@ -39,16 +58,19 @@ fn scope_of_arguments(name: &str) -> ArgumentScope {
             ArgumentScope::Statement
         }
         _ if crate::flow::control::is_diverging_macro(name) => ArgumentScope::Statement,
-        _ => ArgumentScope::Each,
+        "json" => ArgumentScope::Each,
+        _ => ArgumentScope::Unknown,
     }
 }
 
 impl Builder<'_> {
+    /// Lowers a macro call. Temporaries that the expansion borrows may live until the scope
+    /// `extendable` ends.
     pub(crate) fn macro_call(
         &mut self,
         expr: &Expr,
         call: &MacroCall,
-        extend_to: Option<usize>,
+        extendable: Option<usize>,
     ) -> Value {
         let name = call
             .path
@@ -58,7 +80,7 @@ impl Builder<'_> {
             .unwrap_or_default();
         self.state_mut().calls_macro = true;
         match &call.args {
-            MacroArgs::Exprs(exprs) => self.macro_exprs(expr, &name, exprs, extend_to),
+            MacroArgs::Exprs(exprs) => self.macro_exprs(expr, &name, exprs, extendable),
             MacroArgs::Block(block) => {
                 // The macro's use of the block's value is unknown.
                 let value = self.in_scope(|builder| builder.block(block));
@@ -99,7 +121,7 @@ impl Builder<'_> {
         expr: &Expr,
         name: &str,
         exprs: &[Expr],
-        extend_to: Option<usize>,
+        extendable: Option<usize>,
     ) -> Value {
         if matches!(name, "join" | "try_join") {
             return self.join_macro(expr.range, exprs, name == "try_join");
@@ -109,10 +131,20 @@ impl Builder<'_> {
             return Value::unit();
         }
 
+        if let ("pin", [pinned], Some(scope)) = (name, exprs, extendable) {
+            return self.pinned(pinned, scope);
+        }
+
         let values = match scope_of_arguments(name) {
+            _ if matches!(name, "format_args" | "addr_of" | "addr_of_mut") => {
+                self.borrowed_args(exprs, extendable)
+            }
+            ArgumentScope::Unknown if self.is_proving() && !is_format_call(name, exprs) => {
+                self.borrowed_args(exprs, extendable)
+            }
             ArgumentScope::Expression => self.args_in_current_scope(exprs),
             ArgumentScope::Statement => self.args_in_own_scope(exprs),
-            ArgumentScope::Each => exprs
+            ArgumentScope::Each | ArgumentScope::Unknown => exprs
                 .chunks(1)
                 .flat_map(|one| self.args_in_own_scope(one))
                 .collect(),
@@ -124,16 +156,54 @@ impl Builder<'_> {
             return self.diverge();
         }
 
-        self.extend_to = extend_to;
         let is_plain = is_format_call(name, exprs) && !values.iter().any(may_run);
         let value = self.macro_value(name, values);
         if value.ty.is_unknown()
             && !is_plain
-            && matches!(scope_of_arguments(name), ArgumentScope::Each)
+            && matches!(
+                scope_of_arguments(name),
+                ArgumentScope::Each | ArgumentScope::Unknown
+            )
         {
             self.note_unread();
         }
         value
+    }
+
+    /// Lowers `pin!(value)` in a `let`. The value moves to a temporary that lives until `scope`
+    /// ends, and the result only borrows it.
+    fn pinned(&mut self, expr: &Expr, scope: usize) -> Value {
+        self.extendable = Some(scope);
+        let value = self.expr(expr);
+        self.lend(&value);
+        // A future stays with its `Pin`, through which it is polled to completion.
+        if (self.index.is_future(&value.ty) && !self.is_proving()) || !value.may_own() {
+            return value;
+        }
+
+        let value = self.lift(value, scope);
+        let is_guard = self.guard_model(&value.ty).is_some();
+        Value {
+            ty: if is_guard {
+                Ty::reference(value.ty.clone())
+            } else {
+                value.ty.clone()
+            },
+            lent: value.owner,
+            ..value.unowned()
+        }
+    }
+
+    /// Lowers arguments that the macro's value borrows, so that their temporaries live until the
+    /// scope `extendable` ends.
+    fn borrowed_args(&mut self, exprs: &[Expr], extendable: Option<usize>) -> Vec<Value> {
+        let lower = |arg| {
+            self.extendable = extendable;
+            let value = self.extended(arg, extendable);
+            self.lend(&value);
+            value
+        };
+        exprs.iter().map(lower).collect()
     }
 
     fn args_in_current_scope(&mut self, exprs: &[Expr]) -> Vec<Value> {
@@ -176,7 +246,6 @@ impl Builder<'_> {
 
     /// Returns the value of a call of a well-known macro.
     fn macro_value(&mut self, name: &str, mut values: Vec<Value>) -> Value {
-        let extend_to = self.extend_to.take();
         let index = self.index;
         match name {
             "vec" | "smallvec" => {
@@ -184,9 +253,7 @@ impl Builder<'_> {
                     .first()
                     .map_or(Ty::Unknown("empty vec"), |value| value.ty.clone());
                 let ty = index.vec_of(item);
-                self.extend_to = extend_to;
                 let owner = self.gather(&values, &ty);
-                self.extend_to = None;
                 let within = values.iter().filter(|value| value.pending.is_some());
 
                 let within = within.flat_map(|value| self.within(value)).collect();
@@ -204,6 +271,14 @@ impl Builder<'_> {
                 Value::of(index.result_of(Ty::unit(), Ty::Unknown("error of write!")))
             }
             "dbg" | "pin" | "ready" if values.len() == 1 => values.remove(0),
+            "dbg" => {
+                let ty = Ty::Tuple(values.iter().map(|value| value.ty.clone()).collect());
+                let parts = (0..).map(position_name).zip(values).collect();
+                Value {
+                    parts,
+                    ..Value::of(ty)
+                }
+            }
             "addr_of" | "addr_of_mut" if values.len() == 1 => {
                 let value = values.remove(0);
                 Value::of(Ty::reference(value.ty)).at(value.place)

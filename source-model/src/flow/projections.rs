@@ -5,7 +5,7 @@ use crate::flow::blocks::is_place;
 use crate::flow::build::{Builder, Value};
 use crate::flow::graph::Place;
 use crate::flow::implicit::INDEX;
-use crate::ir::{Expr, ExprKind, Name};
+use crate::ir::{Expr, ExprKind, Name, UnaryOp};
 use crate::locks::BodyId;
 use crate::places::{element_of, field_of};
 use crate::project::Edition;
@@ -21,19 +21,14 @@ impl Builder<'_> {
                     return value;
                 }
                 let extend_to = self.extend_to;
-                let mut value = self.expr(base);
-                if let Some(scope) = extend_to
-                    && is_made_here(base)
-                {
-                    value = self.lift(value, scope);
-                }
+                let mut value = self.extended(base, extend_to);
                 if extend_to.is_none() && !is_place(base) {
                     value = self.split_guard_tuple(value);
                 }
                 self.field(value, name)
             }
             ExprKind::Deref(base) => {
-                let value = self.expr(base);
+                let value = self.extended(base, self.extend_to);
                 let ty = self
                     .index
                     .deref_step(&value.ty)
@@ -57,8 +52,7 @@ impl Builder<'_> {
                 }
             }
             ExprKind::Index { base, index } => {
-                let value = self.expr(base);
-                self.extend_to = None;
+                let value = self.extended(base, self.extend_to);
                 let by_range = matches!(index.kind, ExprKind::Range(_));
                 let index = self.expr(index);
                 match self.run_implicit(INDEX, &[&value, &index], expr.range) {
@@ -76,15 +70,8 @@ impl Builder<'_> {
     /// Lowers `&base`. If temporary lifetime extension applies, `base` lives until the scope
     /// `extend_to` ends.
     pub(super) fn borrow(&mut self, base: &Expr, extend_to: Option<usize>) -> Value {
-        self.extend_to = extend_to;
         self.extendable = extend_to;
-        let mut value = self.expr(base);
-        (self.extend_to, self.extendable) = (None, None);
-        if let Some(scope) = extend_to
-            && is_made_here(base)
-        {
-            value = self.lift(value, scope);
-        }
+        let value = self.extended(base, extend_to);
         self.lend(&value);
         self.lend_flag(base);
         let lent = value.owner.or(value.lent);
@@ -92,6 +79,17 @@ impl Builder<'_> {
             ty: Ty::reference(value.ty.clone()),
             lent,
             ..value.unowned()
+        }
+    }
+
+    /// Lowers an expression whose temporary lives until the scope `extend_to` ends, if there is one.
+    pub(super) fn extended(&mut self, expr: &Expr, extend_to: Option<usize>) -> Value {
+        self.extend_to = extend_to;
+        let value = self.expr(expr);
+        (self.extend_to, self.extendable) = (None, None);
+        match extend_to {
+            Some(scope) if !extends_itself(expr) => self.lift(value, scope),
+            _ => value,
         }
     }
 
@@ -188,18 +186,23 @@ impl Builder<'_> {
     }
 }
 
-/// Returns `true` for a block, branch, loop, tuple, array or struct expression. Temporary lifetime
-/// extension has to move the finished value of such an expression to the outer scope.
-fn is_made_here(expr: &Expr) -> bool {
+/// Returns `true` for a place or call, whose lowering creates any temporary in the extended scope.
+/// The finished value of every other expression has to be moved there.
+fn extends_itself(expr: &Expr) -> bool {
     use ExprKind as E;
     matches!(
         expr.kind,
-        E::Block { .. }
-            | E::If { .. }
-            | E::Match { .. }
-            | E::Loop { .. }
-            | E::Tuple(_)
-            | E::Array(_)
-            | E::Struct { .. }
+        E::Path(_)
+            | E::Field { .. }
+            | E::Deref(_)
+            | E::Index { .. }
+            | E::Call { .. }
+            | E::MethodCall { .. }
+            | E::Await(_)
+            | E::Try(_)
+            | E::Unary {
+                op: UnaryOp::Display | UnaryOp::Debug,
+                ..
+            }
     )
 }

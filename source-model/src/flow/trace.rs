@@ -49,6 +49,8 @@ pub(crate) struct Traced {
     /// side of an assignment.
     pub(crate) children: Vec<usize>,
     pub(crate) callee: Option<Called>,
+    /// The function that a path names, if the function is used as a value.
+    pub(crate) named: Option<FnId>,
     /// The acquisition that the expression performs, with the type of the lock.
     pub(crate) acquires: Option<(Acquisition, Ty)>,
     pub(crate) constant: Option<bool>,
@@ -174,6 +176,12 @@ impl Builder<'_> {
         value
     }
 
+    /// Returns `true` if the function is lowered for a proof. Where the analysis has no rule, a
+    /// proof needs the longest possible guard scope, and a finding the shortest.
+    pub(super) fn is_proving(&self) -> bool {
+        self.trace.as_ref().is_some_and(|it| it.blocks.is_none())
+    }
+
     /// Runs `lower`, and records its value if a trace is being built.
     pub(super) fn traced(
         &mut self,
@@ -222,6 +230,7 @@ impl Builder<'_> {
             parent,
             children,
             callee: None,
+            named: None,
             acquires: None,
             constant: None,
         });
