@@ -5,6 +5,7 @@
 mod audits;
 mod doubts;
 mod graphs;
+mod guards;
 mod manifests;
 mod orders;
 mod soundness;

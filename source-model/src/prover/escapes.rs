@@ -3,11 +3,18 @@
 //! The flow analysis treats a guard as released once it is passed elsewhere. That avoids false
 //! positives in lints, but is not sound enough for a proof.
 
+mod room;
+
 use std::sync::Arc;
 
-use crate::flow::trace::Form;
+use crate::flow::macros::has_rule;
+use crate::flow::polling::is_format_macro_name;
+use crate::flow::trace::{Called, Form};
+use crate::index::{FnData, Owner};
+use crate::ir::Name;
+use crate::locks::{Acquisition, Root};
 use crate::prover::leads::{Escaped, Lead};
-use crate::prover::lowered::Cursor;
+use crate::prover::lowered::{Cursor, Guards};
 use crate::prover::values::{contains, is_opaque};
 use crate::types::Ty;
 
@@ -39,138 +46,374 @@ impl Cursor<'_> {
         }
 
         let is_call = matches!(self.form, Form::Method(_) | Form::Call(_));
-        if !is_call
-            && !matches!(
-                self.form,
-                Form::Aggregate | Form::Assign | Form::Let | Form::Exit
-            )
-        {
-            return;
-        }
-        let n_operands = if is_call || self.form == Form::Aggregate {
-            usize::MAX
-        } else {
-            1
-        };
-        let is_leaked = self.declaration().is_some_and(|data| data.model.forget)
-            || self
-                .path()
-                .is_some_and(|path| path.contains("ManuallyDrop"));
-
-        for operand in self.operands().take(n_operands) {
-            let index = self.index();
-            // A channel stores the value that is sent, even though its error type could return that
-            // value.
-            let is_sent = self
-                .declaration()
-                .is_some_and(|data| data.is_model && data.name.contains("send"));
-            let sent = self
-                .guard_in(&operand.value.ty)
-                .filter(|_| is_sent && operand.is_moved());
-            leads.extend(sent.map(|ty| Lead::Escapes(Escaped::Typed(ty))));
-            // An unknown method may take an iterator by value.
-            let is_taken = self.callee.is_some()
-                && self.declaration().is_none()
-                && !self.value.may_own()
-                && index.deref_step(&operand.value.ty).is_none();
-            if !is_leaked
-                && (!(operand.is_moved() || is_taken) || (is_call && self.ends_guards_of(operand)))
-            {
-                continue;
+        match self.form {
+            _ if is_call => self
+                .operands()
+                .for_each(|operand| self.passes(operand, leads)),
+            Form::Macro { name, .. } => self
+                .operands()
+                .for_each(|operand| self.expands(&name, operand, leads)),
+            Form::Aggregate => self
+                .operands()
+                .for_each(|operand| self.moves(operand, leads)),
+            Form::Assign | Form::Let | Form::Exit => {
+                self.operands()
+                    .take(1)
+                    .for_each(|operand| self.moves(operand, leads));
             }
-
-            let owned = &operand.guards().owned;
-            let is_lost = |guard: &&Arc<_>| {
-                is_leaked
-                    || is_taken
-                    || (self.form != Form::Exit
-                        && !self.guards().after.contains(guard)
-                        && self
-                            .declaration()
-                            .is_none_or(|data| data.model.becomes.is_none()))
-            };
-            leads.extend(
-                owned
-                    .iter()
-                    .filter(is_lost)
-                    .map(|guard| Lead::Escapes(Escaped::Of(Arc::clone(guard)))),
-            );
-            let is_handed_on = is_call && !is_leaked && self.guard_in(&self.value.ty).is_some();
-            if owned.is_empty() && !is_handed_on {
+            // The flow analysis assumes that the error which `?` returns owns no guard.
+            Form::Try => {
+                let errors = self.operands().map(|result| result.value.ty.arg(1));
                 leads.extend(
-                    self.guard_in(&operand.value.ty)
-                        .map(|ty| Lead::Escapes(Escaped::Typed(ty))),
+                    errors
+                        .filter_map(|error| self.stored_guard(&error))
+                        .map(typed),
                 );
             }
+            _ => {}
         }
     }
 
-    /// Returns `true` if neither the call's result nor another operand can hold the guards of
-    /// `operand`.
-    fn ends_guards_of(self, operand: Cursor<'_>) -> bool {
-        let index = self.index();
-        let has_room = |ty: &Ty| {
-            let holds = |ty: &Ty| match ty {
-                Ty::Adt(id, _) => index.is_guard(ty) || index.holds_guard(*id),
-                Ty::Outside(_, args) => !args.is_empty(),
-                _ => matches!(
-                    ty,
-                    Ty::Param(..) | Ty::Unknown(_) | Ty::Dyn(_) | Ty::Future(_) | Ty::Callable(_)
-                ),
-            };
-            contains(ty, &holds)
+    /// Adds to `leads` the guards of `operand` that the flow analysis loses when this expression
+    /// takes it, or never knew.
+    fn moves(self, operand: Cursor<'_>, leads: &mut Vec<Lead>) {
+        let owned = &operand.guards().owned;
+        // A library function that takes a container leaves no guard in it. The flow analysis does,
+        // if the method is declared behind a `Deref`, as a vector's `into_iter` is.
+        let is_emptied = !self.index().is_guard(&operand.value.ty)
+            && self
+                .declaration()
+                .is_some_and(|data| data.is_model && !data.model.put);
+        let followed = if is_emptied {
+            &self.guards().owned
+        } else {
+            &self.guards().after
         };
+        let is_lost = |guard: &&Arc<_>| self.form != Form::Exit && !followed.contains(guard);
+        leads.extend(owned.iter().filter(is_lost).map(escaped));
 
-        let result = self
-            .around()
-            .next()
-            .filter(|outer| outer.form == Form::Await)
-            .unwrap_or(self);
-        let is_dropped = result
-            .around()
-            .next()
-            .is_some_and(|outer| matches!(outer.form, Form::Statement(_)));
-        let mut others = self.operands().filter(|other| {
-            other.at != operand.at && !matches!(other.form, Form::Closure | Form::Item(_))
-        });
-        // If the callee receives the guard as an opaque type, the analysis cannot see it being
-        // stored.
-        let is_generic = self.declaration().is_some_and(|data| {
-            let scope = index.fn_scope(data, None);
-            let is_open = |ty: Ty| is_opaque(&ty) && !matches!(ty, Ty::Ref(_));
-            !data.is_model
-                && data
-                    .def
-                    .params
-                    .iter()
-                    .any(|param| is_open(index.lower(&param.ty, &scope)))
-        });
-
-        let item = index.iterated(&operand.value.ty);
-        let is_drained = self.declaration().is_some_and(|data| {
-            data.is_model
-                && matches!(
-                    data.name.as_str(),
-                    "collect" | "extend" | "unzip" | "partition"
-                )
-        }) && !has_room(&item);
-        is_drained
-            || (!self.is_spawn()
-                && !is_generic
-                && (is_dropped || !has_room(&result.value.ty))
-                && !others.any(|other| has_room(&other.value.ty)))
+        // `None` and `Vec::new()` have the type of a guard's owner, but no guard.
+        let is_empty = matches!(operand.form, Form::Item(_) | Form::Call(_))
+            && operand.children.is_empty()
+            && operand
+                .declaration()
+                .map_or(operand.callee.is_none(), |data| data.is_model);
+        let untracked = match self.form {
+            _ if !owned.is_empty() || is_empty => None,
+            Form::Let | Form::Exit => self.guard_in(&operand.value.ty),
+            Form::Method(_) | Form::Call(_) if self.stored_guard(&self.value.ty).is_some() => None,
+            _ => self.stored_guard(&operand.value.ty),
+        };
+        leads.extend(untracked.map(typed));
     }
 
-    /// Returns the type of a guard that a value of type `ty` owns.
-    fn guard_in(self, ty: &Ty) -> Option<Ty> {
-        match ty {
-            _ if self.index().is_guard(ty) => Some(ty.clone()),
-            Ty::Adt(id, _) if self.index().type_data(*id).path.ends_with("Error") => None,
-            Ty::Adt(_, parts) | Ty::Outside(_, parts) | Ty::Tuple(parts) => {
-                parts.iter().find_map(|part| self.guard_in(part))
+    /// Adds to `leads` all guards that this value owns.
+    fn give_up(self, leads: &mut Vec<Lead>) {
+        let owned = &self.guards().owned;
+        leads.extend(owned.iter().map(escaped));
+        leads.extend(
+            self.stored_guard(&self.value.ty)
+                .filter(|_| owned.is_empty())
+                .map(typed),
+        );
+    }
+
+    /// Adds to `leads` the guards of `operand` that may outlive this call of a macro.
+    fn expands(self, name: &str, operand: Cursor<'_>, leads: &mut Vec<Lead>) {
+        // As a statement, `pin!(x)` is tokio's, which hides `x` behind a reference to it.
+        let hides =
+            name == "pin" && self.is_statement() && !matches!(operand.value.ty, Ty::Future(_));
+        match operand.form {
+            _ if name == "vec" => self.moves(operand, leads),
+            _ if has_rule(name) && !hides => {}
+            _ if is_format_macro_name(name) => {}
+            // The expansion may declare this variable in the enclosing block.
+            Form::Let => {
+                let Guards { before, after, .. } = operand.guards();
+                let bound = operand
+                    .operands()
+                    .take(1)
+                    .flat_map(|value| &value.guards().owned);
+                leads.extend(
+                    bound
+                        .filter(|own| after.contains(own) && !before.contains(own))
+                        .map(escaped),
+                );
             }
-            _ => None,
+            _ => operand.give_up(leads),
         }
+    }
+
+    /// Adds to `leads` the guards of `operand` that may outlive this call.
+    fn passes(self, operand: Cursor<'_>, leads: &mut Vec<Lead>) {
+        let (index, declaration) = (self.index(), self.declaration());
+        let is_receiver = self.receiver().is_some_and(|own| own.at == operand.at);
+        if !is_receiver {
+            leads.extend(self.taken_through(operand).map(typed));
+        }
+
+        match declaration {
+            Some(data) if !operand.is_moved() => {
+                if removes_some(data) && !index.is_guard(&operand.value.ty) {
+                    leads.extend(operand.guards().owned.iter().map(escaped));
+                }
+            }
+            Some(data) if data.model.forget || self.keeps_unseen(data, operand) => {
+                operand.give_up(leads);
+            }
+            Some(data) if data.model.becomes.is_some() || self.ends_guards_of(data, operand) => {}
+            Some(_) => self.moves(operand, leads),
+            // A constructor has no callee.
+            None if self.callee.is_none() => self.moves(operand, leads),
+            // An unknown method may take an iterator by value, but reaches through a guard.
+            None if is_receiver => {
+                let is_reached =
+                    index.deref_step(&operand.value.ty).is_some() && !self.may_take_any_receiver();
+                let is_taken = !self.value.may_own() && !is_reached;
+                if is_taken && self.may_pass_on(operand) {
+                    operand.give_up(leads);
+                }
+            }
+            // A closure's own code shows what a call does with the guards that it has captured.
+            None if matches!(self.callee, Some(Called::Value))
+                && self.children[0] == operand.at =>
+            {
+                if self.may_pass_on(operand) {
+                    self.moves(operand, leads);
+                }
+            }
+            None => operand.give_up(leads),
+        }
+    }
+
+    /// Returns `true` if this unresolved method may come from a blanket implementation that takes
+    /// `self`. It then takes a guard itself, and not the data behind the guard.
+    fn may_take_any_receiver(self) -> bool {
+        let takes_self = |function| {
+            let data = self.index().fn_data(function);
+            let is_of_trait = matches!(data.owner, Owner::Trait(_))
+                || self
+                    .index()
+                    .trait_impl_of(function)
+                    .is_some_and(|own| own.self_type.is_none());
+            !data.is_model
+                && is_of_trait
+                && data.def.self_param.as_ref().is_some_and(|own| !own.by_ref)
+        };
+        matches!(self.name().as_str(), "into" | "try_into")
+            || self.prover.named(self.name()).any(takes_self)
+    }
+
+    /// Returns the type of a guard that a library may move out of the borrowed `operand`, as
+    /// `mem::swap` and `Vec::append` do. The flow analysis follows only `take` and `clear`.
+    fn taken_through(self, operand: Cursor<'_>) -> Option<Ty> {
+        let (index, lent) = (self.index(), operand.value.ty.peeled());
+        let model = self.declaration().map(|data| (data.is_model, data.model));
+        let is_guard = |own: Cursor<'_>| index.is_guard(own.value.ty.peeled());
+        let may_take = match model {
+            _ if self.callee.is_none() || !matches!(operand.value.ty, Ty::Ref(_)) => false,
+            Some((is_model, model)) if !is_model || model.take || model.clear => false,
+            // A borrowed guard is otherwise only a way to its data.
+            _ if is_guard(operand) => {
+                model.is_some_and(|(_, model)| model.replaces) && self.operands().all(is_guard)
+            }
+            _ => true,
+        };
+        self.guard_in(lent).filter(|_| may_take)
+    }
+
+    /// Returns `true` if the callee may keep the guards of `operand`, even where the flow analysis
+    /// finds them in the result.
+    fn keeps_unseen(self, data: &FnData, operand: Cursor<'_>) -> bool {
+        if data.is_model {
+            let keeps =
+                |own: Cursor<'_>| matches!(own.form, Form::Item(_)) && own.may_keep_argument();
+            return self.stores_in_receiver(data, operand)
+                || (data.model.yields && self.operands().any(keeps));
+        }
+        if operand.guards().owned.is_empty() && self.stored_guard(&operand.value.ty).is_none() {
+            return false;
+        }
+
+        let is_seen = self.sees_guard(data, operand);
+        let hides = |expr: Cursor<'_>| match expr.form {
+            Form::Closure if is_seen => {
+                expr.value.may_own() && expr.parts().any(Cursor::is_given_guard)
+            }
+            _ => !is_seen && expr.declaration().is_some_and(|data| data.model.forget),
+        };
+        (!is_seen && (data.is_async || self.lends_room(operand)))
+            || self
+                .targets()
+                .into_iter()
+                .any(|target| self.prover.exprs(&self.prover.lowered(target)).any(hides))
+    }
+
+    /// Returns `true` if a library method may store `operand` in its receiver, as `Sender::send`
+    /// and `OnceCell::set` do, although their errors could return it.
+    fn stores_in_receiver(self, data: &FnData, operand: Cursor<'_>) -> bool {
+        let is_own = |name: &Name| data.def.generics.params.iter().any(|own| own.name == *name);
+        let is_content = |ty: &Ty| matches!(ty, Ty::Param(name, _) if !is_own(name));
+        let Some(receiver) = &data.def.self_param else {
+            return false;
+        };
+        let is_returned =
+            data.model.same && !receiver.by_ref && !matches!(self.value.ty, Ty::Ref(_));
+        let is_followed = data.model.put || is_returned;
+        !is_followed
+            && self.children[0] != operand.at
+            && self
+                .declared(data, operand)
+                .is_some_and(|ty| contains(&ty, &is_content))
+    }
+
+    /// Returns `true` if a workspace function declares `operand` with a type that shows the guard.
+    /// The analysis of its code cannot see a guard of an opaque type being stored.
+    fn sees_guard(self, data: &FnData, operand: Cursor<'_>) -> bool {
+        self.declared(data, operand)
+            .is_some_and(|ty| self.stored_guard(&ty).is_some())
+    }
+
+    /// Returns `true` for a parameter of the function that has a guard in it.
+    fn is_given_guard(self) -> bool {
+        let root = self.value.place.path.as_ref().map(|path| &path.root);
+        matches!(root, Some(Root::Param { body, .. }) if body.part == 0)
+            && self.stored_guard(&self.value.ty).is_some()
+    }
+
+    /// Returns the type that the callee declares for `operand`.
+    fn declared(self, data: &FnData, operand: Cursor<'_>) -> Option<Ty> {
+        let scope = self.index().fn_scope(data, None);
+        let at = self.operands().position(|own| own.at == operand.at)?;
+        match at.checked_sub(usize::from(data.def.self_param.is_some())) {
+            Some(at) => Some(self.index().lower(&data.def.params.get(at)?.ty, &scope)),
+            None => scope.self_ty,
+        }
+    }
+
+    /// Returns `true` if the guards of `operand` are released when this call returns, or if the
+    /// callee's own code shows where they go.
+    fn ends_guards_of(self, data: &FnData, operand: Cursor<'_>) -> bool {
+        let result = self.result();
+        if data.is_model {
+            return !self.is_spawn() && self.library_ends_guards_of(data, operand, result);
+        }
+        let may_own = |ty: &Ty| self.can_own(ty) || ty.is_unknown();
+        self.sees_guard(data, operand)
+            && (result.is_statement() || !contains(&result.value.ty, &may_own))
+    }
+
+    /// Decides [`Self::ends_guards_of`] for a library function, from its signature.
+    fn library_ends_guards_of(
+        self,
+        data: &FnData,
+        operand: Cursor<'_>,
+        result: Cursor<'_>,
+    ) -> bool {
+        let index = self.index();
+        let others = || self.operands().filter(|other| other.at != operand.at);
+        if others().any(|other| matches!(other.form, Form::Item(_)) && other.may_keep_argument()) {
+            return false;
+        }
+
+        // The guard of a concurrent map's iterator ends with the iterator, unless items have it.
+        let is_receiver = self.children[0] == operand.at;
+        let is_spent = is_receiver && self.gives_guard_to_closure();
+        let is_drained = (is_receiver || data.name == "extend")
+            && index.is_iterator(&operand.value.ty)
+            && (is_spent
+                || operand.has_spent_items()
+                || !self.has_room(&index.iterated(&operand.value.ty)));
+        let is_in_result = if is_drained || is_spent {
+            self.shows_owner(&result.value.ty)
+        } else {
+            self.has_room(&result.value.ty)
+        };
+        let is_kept = is_in_result || index.is_iterator(&result.value.ty);
+        (result.is_statement() || !is_kept) && (is_drained || !self.lends_room(operand))
+    }
+
+    /// Returns `true` if this path may name a function that keeps a guard that it is given, unseen
+    /// by the analysis of its code.
+    fn may_keep_argument(self) -> bool {
+        let Some(data) = self.named.map(|function| self.index().fn_data(function)) else {
+            return matches!(self.value.ty, Ty::Outside(..) | Ty::Unknown(_));
+        };
+        let Ty::Callable(callable) = &self.value.ty else {
+            return true;
+        };
+        let hides =
+            |ty: &Ty| !matches!(ty, Ty::Ref(_)) && is_opaque(ty) && self.stored_guard(ty).is_none();
+        data.model.forget || (!data.is_model && callable.params.iter().any(hides))
+    }
+
+    /// Returns `true` if this library call moves a guard into a closure, and shows no other owner.
+    /// The closure's code is examined like any other, so a result of unknown type has no guard.
+    fn gives_guard_to_closure(self) -> bool {
+        let takes = |closure: Cursor<'_>| match &closure.value.ty {
+            Ty::Callable(callable) if closure.form == Form::Closure => {
+                callable.params.iter().any(|ty| self.guard_in(ty).is_some())
+                    && !self.shows_owner(&callable.ret)
+            }
+            _ => false,
+        };
+        self.declaration().is_some_and(|data| data.is_model) && self.operands().any(takes)
+    }
+
+    /// Returns `true` if this call moves each item of an iterator, with its guard, into a closure.
+    fn spends_items(self) -> bool {
+        let is_iterator = |own: Cursor<'_>| self.index().is_iterator(&own.value.ty);
+        self.receiver().is_some_and(is_iterator) && self.gives_guard_to_closure()
+    }
+
+    /// Returns `true` if this is a chain of library adapters, one of which has spent the guards of
+    /// the items.
+    fn has_spent_items(self) -> bool {
+        let adds_none = |call: &Cursor<'_>| {
+            call.declaration().is_some_and(|data| data.is_model)
+                && self.index().is_iterator(&call.value.ty)
+                && call
+                    .operands()
+                    .skip(1)
+                    .all(|own| own.guards().owned.is_empty())
+        };
+        !self.shows_owner(&self.index().iterated(&self.value.ty))
+            && std::iter::successors(Some(self), |call| call.receiver())
+                .take_while(adds_none)
+                .any(Cursor::spends_items)
+    }
+
+    /// Returns `true` if this call's result or another operand could keep the guards of `operand`.
+    fn may_pass_on(self, operand: Cursor<'_>) -> bool {
+        let result = self.result();
+        let keeps = |other: Cursor<'_>| {
+            other.at != operand.at
+                && !matches!(other.form, Form::Closure | Form::Item(_))
+                && self.has_room(&other.value.ty)
+        };
+        (!result.is_statement() && self.has_room(&result.value.ty)) || self.operands().any(keeps)
+    }
+
+    /// Returns `true` if this call borrows a value that could keep the guards of `operand`.
+    fn lends_room(self, operand: Cursor<'_>) -> bool {
+        self.operands().any(|other| {
+            let is_lent = !other.is_moved() || matches!(other.value.ty, Ty::Ref(_));
+            other.at != operand.at && is_lent && self.has_room(&other.value.ty)
+        })
+    }
+
+    /// Returns the `await` of this call, or else the call itself.
+    fn result(self) -> Self {
+        let outer = self.around().next();
+        outer
+            .filter(|outer| outer.form == Form::Await)
+            .unwrap_or(self)
+    }
+
+    fn is_statement(self) -> bool {
+        self.around()
+            .next()
+            .is_some_and(|outer| matches!(outer.form, Form::Statement(_)))
     }
 
     /// Returns `true` if this expression may create a future that is neither awaited, spawned nor
@@ -283,4 +526,20 @@ impl Cursor<'_> {
             })
         })
     }
+}
+
+/// Returns `true` for a library method that may remove only some of its receiver's content, as `pop`
+/// and `truncate` do. The flow analysis may release the rest too.
+fn removes_some(data: &FnData) -> bool {
+    let model = data.model;
+    let selects = model.element || (!model.put && !data.def.params.is_empty());
+    (model.take || model.clear) && selects
+}
+
+fn escaped(guard: &Arc<Acquisition>) -> Lead {
+    Lead::Escapes(Escaped::Of(Arc::clone(guard)))
+}
+
+fn typed(guard: Ty) -> Lead {
+    Lead::Escapes(Escaped::Typed(guard))
 }

@@ -347,7 +347,11 @@ impl Cursor<'_> {
                 let maps = self
                     .operands()
                     .filter(|own| self.index().is_lock(own.value.ty.peeled()));
-                maps.for_each(|map| map.used(Use::Reach, leads));
+                for map in maps {
+                    // A comparison borrows a `RefCell`, as a clone does.
+                    map.used(Use::Clone, leads);
+                    map.used(Use::Reach, leads);
+                }
             }
             Form::Formatted => on_operands(Use::Format, leads),
             Form::Opaque => leads.push(Lead::Unread("has syntax that was not read".into())),

@@ -126,6 +126,7 @@ impl Walk<'_> {
         // each shard.
         let is_locked = match self.used {
             Use::Any => data.model.family.is_some(),
+            Use::Clone if data.model.family == Some(LockFamily::Cell) => true,
             Use::Clone | Use::Format | Use::Run | Use::Reach => {
                 data.model.family == Some(LockFamily::Map)
             }
