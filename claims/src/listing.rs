@@ -114,17 +114,20 @@ impl BestListing {
 }
 
 impl Listing {
-    /// Lists only the audited code: a counterexample, or else the places that the checks examined.
+    /// Lists only the audited code: a counterexample, or else the places that the checks examined
+    /// in the functions that they name.
     pub(crate) fn of_audited(workspace: &Workspace, result: &ClaimResult) -> Listing {
         let outcomes = || result.checks.iter().map(|check| &check.outcome);
         let failed = outcomes().filter(|own| own.status == Status::Fail);
+        let methods = &result.claim.methods;
+        let named = items(workspace, methods, &[]);
         let sites = outcomes().flat_map(|own| &own.sites).map(|own| &own.place);
+        let sites = sites.filter(|own| named.contains(&own.item));
         let steps: Vec<&Place> = match failed.flat_map(|own| &own.evidence).next() {
             Some(found) => places(found).collect(),
             None => sites.take(N_FIXED_LINES).collect(),
         };
 
-        let methods = &result.claim.methods;
         let items = items(workspace, methods, &steps);
         let mut code = Selection::of(workspace, &items);
         code.want(Role::Step, steps.iter().map(|place| line_of(place)));

@@ -132,7 +132,8 @@ impl Section<'_> {
         let mut control = (0..claim.bugs.len()).find(|idx| self.commit_of(*idx).is_some());
         let caught = self.listing.control;
         let caught = caught.and_then(|idx| controls.get(idx)?.evidence.first());
-        if let Some(caught) = caught.filter(|_| found.is_empty()) {
+        let is_from_control = caught.is_some() && found.is_empty();
+        if let Some(caught) = caught.filter(|_| is_from_control) {
             (found, control) = (steps::of_evidence(caught), self.listing.control);
             if prose.trim().is_empty() {
                 prose.clone_from(&caught.message);
@@ -145,7 +146,11 @@ impl Section<'_> {
             "" => String::new(),
             prose => format!(" {}", room.prose(&with_short_paths(prose))),
         };
-        let gap = if found.is_empty() { "" } else { "\n" };
+        let gap = match control.filter(|_| is_from_control) {
+            Some(idx) if self.commit_of(idx).is_none() => "\nWith the bug put back:\n\n",
+            _ if found.is_empty() => "",
+            _ => "\n",
+        };
         let found = steps::list(&links, &found, room.n_steps);
         Some(format!("**Root cause**:{prose}\n{gap}{found}"))
     }
