@@ -24,8 +24,8 @@ enum ArgumentScope {
     Statement,
     /// They are dropped after each argument.
     Each,
-    /// The expansion is unknown. Lints treat this like `Each`, so that one argument's guards are not
-    /// assumed to be held during another.
+    /// The expansion is unknown. Lints treat this like `Each`, so that one argument's guards are
+    /// not assumed to be held during another.
     Unknown,
 }
 

@@ -528,8 +528,8 @@ impl Cursor<'_> {
     }
 }
 
-/// Returns `true` for a library method that may remove only some of its receiver's content, as `pop`
-/// and `truncate` do. The flow analysis may release the rest too.
+/// Returns `true` for a library method that may remove only some of its receiver's content, as
+/// `pop` and `truncate` do. The flow analysis may release the rest too.
 fn removes_some(data: &FnData) -> bool {
     let model = data.model;
     let selects = model.element || (!model.put && !data.def.params.is_empty());
