@@ -34,7 +34,7 @@ pub(super) struct Change {
 pub(super) struct ChangedFile {
     /// The path below the root of the checkout.
     pub(super) name: String,
-    /// The lines that are new, or that precede removed ones.
+    /// The lines of code that are new, and the places of removed ones.
     pub(super) lines: Vec<u32>,
 }
 
@@ -205,15 +205,33 @@ fn changed_lines(repository: &Path, (parent, id): (&str, &str), name: &str) -> V
     ) else {
         return vec![1];
     };
-    let hunk = |line: &str| {
-        let new = line
-            .strip_prefix("@@ -")?
-            .split(' ')
-            .nth(1)?
-            .strip_prefix('+')?;
-        let (start, count) = new.split_once(',').unwrap_or((new, "1"));
-        let (start, count) = (start.parse::<u32>().ok()?, count.parse::<u32>().ok()?);
-        Some(start.max(1)..start.max(1).saturating_add(count.max(1)))
+    diff.split("\n@@ -")
+        .skip(1)
+        .filter_map(lines_of_hunk)
+        .flatten()
+        .collect()
+}
+
+/// Returns the new lines of a hunk that have code, or its place if it only removes code.
+fn lines_of_hunk(hunk: &str) -> Option<Vec<u32>> {
+    let start = hunk
+        .split(' ')
+        .nth(1)?
+        .strip_prefix('+')?
+        .split(',')
+        .next()?;
+    let start = start.parse::<u32>().ok()?.max(1);
+    let side = |sign: char| {
+        hunk.lines()
+            .skip(1)
+            .filter_map(move |own| own.strip_prefix(sign))
     };
-    diff.lines().filter_map(hunk).flatten().collect()
+    let is_code = |line: &str| !line.trim().is_empty() && !line.trim_start().starts_with("//");
+
+    let new = (start..).zip(side('+')).filter(|(_, line)| is_code(line));
+    let mut lines = Vec::from_iter(new.map(|(number, _)| number));
+    if lines.is_empty() && side('-').any(is_code) {
+        lines.push(start);
+    }
+    Some(lines)
 }

@@ -24,7 +24,7 @@ pub(super) struct Candidate {
 
 /// Widens `build` until it reads as many of `wanted` as one build can, with the switches that
 /// `allows` accepts. A switch that hides a wanted line or reaches a `compile_error!` stays off. One
-/// that turns something off is only used if no wanted line is read without it.
+/// that turns something off is only used if more wanted lines are off than read.
 pub(super) fn needed_build(
     build: &Build,
     wanted: &[Lines],
@@ -88,7 +88,7 @@ impl Candidate {
         let (removing, adding): (Vec<_>, Vec<_>) = wishes.partition(Switches::removes);
         let together = adding.iter().cloned().reduce(Switches::and);
         let mut wishes = Vec::from_iter(together.into_iter().chain(adding.iter().cloned()));
-        if self.read().is_empty() {
+        if adding.len() + removing.len() > self.read().len() {
             // A feature may exclude a default one.
             let alone = adding.into_iter().map(|own| Switches {
                 no_default_features: true,
