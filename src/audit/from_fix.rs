@@ -87,7 +87,9 @@ impl<'a> Trial<'a> {
     /// Prepares the tree of the fix for running its tests, if there are any to run.
     fn of(mut fix: FixDraft, args: &'a DecideArgs) -> anyhow::Result<Trial<'a>> {
         let runs = !args.no_run && !fix.draft.tests.is_empty();
-        let mut runner = runs.then(|| new_runner(&fix.root, args)).transpose()?;
+        let mut runner = runs
+            .then(|| new_runner(&fix.root, args).map(Runner::for_drafting))
+            .transpose()?;
         let mut owner = None;
         if let (Some(own), Some(snapshot)) = (&mut runner, &mut fix.snapshot) {
             own.reserve_copies();

@@ -197,6 +197,7 @@ fn the_features_and_cfgs_of_the_changed_lines_are_turned_on() {
         scratch.package(&root).write("src/outer/mod.rs", outer);
         scratch.write("Cargo.toml", format!("{PACKAGE}{features}"));
         scratch.write("src/outer/depot.rs", text).commit();
+        scratch.write("src/lib.rs", format!("// A comment is no code.\n{root}"));
         scratch.write("src/outer/depot.rs", fixed(text)).commit();
         one_command(&scratch, "HEAD", &["--out", "out"]).assert_exit(0, "wrote");
         let manifest = read(&scratch, "out/audit.toml");
@@ -286,8 +287,7 @@ mod tests {
     /// This one cannot be built at the parent.
     #[test]
     fn other() { only_for_the_other() }
-    #[test]
-    #[ignore]
+    #[test] #[ignore]
     fn slow() {}
 }";
     let dev = "[workspace]\n[dev-dependencies]\nhelper = { path = \"helper\" }\n";
@@ -348,6 +348,39 @@ fn a_test_in_a_new_module_runs_with_its_feature_in_a_copy_of_the_fix() {
     scratch
         .run(&["audit", "out"])
         .assert_exit(2, "remove `files`");
+}
+
+#[test]
+fn a_test_that_fails_only_sometimes_is_not_drafted_but_serves_as_a_control() {
+    let scratch = Scratch::new("fix-flaky");
+    // Without the fix, every other run fails.
+    let mark = scratch.0.join("target/mark");
+    let flaky = format!(
+        "pub fn works() -> bool {{
+            std::fs::remove_dir({mark:?}).is_ok() || std::fs::create_dir({mark:?}).is_err()
+        }}"
+    );
+    let parent = scratch.package(&flaky).commit();
+    scratch.package("pub fn works() -> bool { true }");
+    let test = "#[test]\nfn works() { assert!(sample::works()) }";
+    scratch.write("tests/flaky.rs", test).commit();
+
+    let control = format!("[[claim.control]]\ncommit = '{parent}'\nkeep_tests = true");
+    let claim = "[[claim]]\nid = 'a'\ntitle = 'a'\n[[claim.check]]\nkind = 'test'\ntest = 'works'";
+    scratch.write(
+        "audit.toml",
+        format!("[target]\npath = '.'\n{claim}\n{control}"),
+    );
+    std::fs::create_dir_all(&mark).unwrap();
+    scratch.run(&["audit"]).assert_exit(0, "VERIFIED ");
+
+    std::fs::remove_dir(&mark).unwrap();
+    let run = one_command(&scratch, "HEAD", &[]);
+    assert!(
+        run.err.contains("overlay") || run.out.contains("overlay"),
+        "{}",
+        run.err
+    );
 }
 
 #[test]

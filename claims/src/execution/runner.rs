@@ -74,6 +74,8 @@ pub(super) struct Site {
     pub(super) overlay: Option<Instrumentation>,
     /// The time after which a test hangs, even if it is busy.
     pub(super) patience: Option<Duration>,
+    /// `true` if the runs choose the tests for a manifest.
+    pub(super) is_drafting: bool,
 }
 
 impl Runner {
@@ -90,6 +92,16 @@ impl Runner {
     pub fn with_overlay(mut self, tools: Instrumentation) -> Runner {
         if let Ok(site) = &mut self.site {
             site.overlay = Some(tools);
+        }
+        self
+    }
+
+    /// Returns a runner for which a kept test fails at an earlier commit only if it does so reliably.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn for_drafting(mut self) -> Runner {
+        if let Ok(site) = &mut self.site {
+            site.is_drafting = true;
         }
         self
     }
@@ -127,6 +139,7 @@ impl Runner {
             options.build.locked = false;
             Ok(Site {
                 overlay: site.overlay.clone(),
+                is_drafting: site.is_drafting,
                 ..Site::load(root, options, Some(site.workspace.target.join("copies")))?
             })
         });
@@ -291,6 +304,7 @@ impl Site {
             test_target: target,
             overlay: None,
             patience: None,
+            is_drafting: false,
         })
     }
 

@@ -12,6 +12,9 @@ use crate::nearest::{did_you_mean, nearest};
 use crate::outcome::Status;
 use crate::{Restoration, RestoredBug, TestCheck};
 
+/// The number of runs of a test that is kept at an earlier commit, if they are quick.
+const N_RUNS_MAX: usize = 5;
+
 /// The test binaries that have been built, and their runs.
 #[derive(Default)]
 pub(super) struct Tests {
@@ -79,7 +82,7 @@ impl Tests {
         let take = || new.get(next.fetch_add(1, Ordering::Relaxed));
         let run = |(request, binaries): &(&Request, &TestBinaries)| {
             site.say(&request.command());
-            ((*request).clone(), run_one(site, binaries, request))
+            ((*request).clone(), run_repeatedly(site, binaries, request))
         };
         let done: Vec<(Request, (TestVerdict, Duration))> = std::thread::scope(|scope| {
             let work = || std::iter::from_fn(take).map(run).collect::<Vec<_>>();
@@ -180,6 +183,32 @@ pub(crate) fn expects_hang(bug: Option<&RestoredBug>, why: &str) -> bool {
         Some(symptom) => why.contains(symptom),
         None => bug.by.keeps_tests(),
     })
+}
+
+/// Runs a test, and repeats one that is kept at an earlier commit, where it may only lose a race. For
+/// a draft it must fail in every run, so that later audits can count on a failure in one of them.
+fn run_repeatedly(
+    site: &Site,
+    binaries: &TestBinaries,
+    request: &Request,
+) -> (TestVerdict, Duration) {
+    let (start, mut last) = (Instant::now(), run_one(site, binaries, request));
+    for _ in 1..N_RUNS_MAX {
+        let is_open = match last.0 {
+            TestVerdict::Failed { .. } => site.is_drafting,
+            TestVerdict::Passed => !site.is_drafting,
+            _ => false,
+        };
+        if !is_open
+            || site
+                .patience
+                .is_none_or(|own| start.elapsed() + last.1 > own)
+        {
+            break;
+        }
+        last = run_one(site, binaries, request);
+    }
+    last
 }
 
 fn run_one(site: &Site, binaries: &TestBinaries, request: &Request) -> (TestVerdict, Duration) {
