@@ -138,3 +138,28 @@ pub(crate) fn first_place(result: &ClaimResult) -> Option<&Place> {
     let named = result.symbols.first().map(|symbol| &symbol.place);
     counterexample(result).map(|found| &found.primary).or(named)
 }
+
+#[cfg(test)]
+mod tests {
+    use crate::{audit_in_toto, audit_json, audit_junit, audit_sarif, sample_audit};
+
+    #[test]
+    fn a_guarded_claim_passes_but_is_never_verified() {
+        let mut audit = sample_audit::audit();
+        audit.claims.retain(|own| own.verdict.is_guarded());
+        let reports = [sample_audit::report(&audit)];
+        for (text, expected) in [
+            (audit_json(&reports), r#""verdict":"GUARDED""#),
+            (audit_sarif(&reports), r#""results": []"#),
+            (
+                audit_junit(&reports),
+                r#"failures="0" errors="0" skipped="0""#,
+            ),
+            (audit_junit(&reports), "not followed: src/cluster.rs:4"),
+            (audit_in_toto(&reports), r#""warnedTests":["hooked"]"#),
+        ] {
+            assert!(text.contains(expected), "{expected} in {text}");
+            assert!(!text.contains("VERIFIED"), "{text}");
+        }
+    }
+}

@@ -60,6 +60,11 @@ pub(super) struct Decider<'a> {
 }
 
 impl Decided {
+    /// Returns the workspace's directory, if it has the audited lines.
+    pub(super) fn local_root(&self) -> Option<&Path> {
+        (!self.checkout.is_copy).then_some(&self.audit.target.root)
+    }
+
     pub(super) fn report(&self) -> AuditReport<'_> {
         AuditReport {
             name: &self.name,

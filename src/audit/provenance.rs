@@ -23,6 +23,8 @@ pub(crate) struct Checkout {
     pub(crate) differences: Vec<String>,
     /// `true` if the audited source is not exactly that of `commit`.
     pub(crate) is_dirty: bool,
+    /// `true` if a copy of `commit` was audited instead of the working tree.
+    pub(crate) is_copy: bool,
     /// The repository's address, without credentials.
     pub(crate) repository: Option<String>,
     /// The workspace's directory within the checkout. It is empty, or ends in `/`.
@@ -61,6 +63,7 @@ impl Checkout {
 
         Checkout {
             is_dirty,
+            is_copy: false,
             repository: repository.and_then(|own| without_credentials(&own)),
             workspace_prefix: git(root, &["rev-parse", "--show-prefix"]).unwrap_or_default(),
             commit,
@@ -73,6 +76,7 @@ impl Checkout {
         let repository = git(root, &["config", "remote.origin.url"]);
         Checkout {
             commit: Some(commit.to_owned()),
+            is_copy: true,
             repository: repository.and_then(|own| without_credentials(&own)),
             workspace_prefix: git(root, &["rev-parse", "--show-prefix"]).unwrap_or_default(),
             ..Checkout::default()

@@ -66,11 +66,7 @@ impl Outputs {
         skipped: &Skipped,
     ) -> anyhow::Result<()> {
         let reports: Vec<AuditReport<'_>> = decided.iter().map(Decided::report).collect();
-        let pages = decided.iter().map(|own| AuditPage {
-            report: own.report(),
-            listings: &own.listings,
-        });
-        let pages: Vec<AuditPage<'_>> = pages.collect();
+        let pages: Vec<AuditPage<'_>> = decided.iter().map(page).collect();
         if self.is_recorded {
             for (own, report) in decided.iter().zip(&reports) {
                 write_file(&record_file(&own.file), &audit_record(report))?;
@@ -83,18 +79,18 @@ impl Outputs {
                 (Renderer::Data(render), _) => render(&reports),
                 (Renderer::Pages(render), _) => render(&pages),
                 (Renderer::Markdown, Some(_)) => overview(&reports, skipped),
-                (Renderer::Markdown, None) => markdown(pages[0], target.path.as_deref()),
+                (Renderer::Markdown, None) => markdown(&decided[0], target.path.as_deref()),
             })?;
         }
 
         let Some(out) = &self.folder else {
             return Ok(());
         };
-        for page in &pages {
-            let folder = out.join(selection.folder.as_ref().map_or("", |_| page.report.name));
+        for own in decided {
+            let folder = out.join(selection.folder.as_ref().map_or("", |_| &own.name));
             let file = folder.join("report.md");
-            write_file(&file, &markdown(*page, Some(&file)))?;
-            write_file(&folder.join("report.html"), &pages_html(&[*page]))?;
+            write_file(&file, &markdown(own, Some(&file)))?;
+            write_file(&folder.join("report.html"), &pages_html(&[page(own)]))?;
         }
         match selection.folder {
             Some(_) => write_file(&out.join("verdicts.md"), &overview(&reports, skipped)),
@@ -103,10 +99,17 @@ impl Outputs {
     }
 }
 
+fn page(decided: &Decided) -> AuditPage<'_> {
+    AuditPage {
+        report: decided.report(),
+        listings: &decided.listings,
+    }
+}
+
 /// Renders a report for `file`, from which local links start. On stdout, it has no such links.
-fn markdown(page: AuditPage<'_>, file: Option<&Path>) -> String {
-    let base = file.and_then(|file| link_base(file, &page.report.audit.target.root));
-    let mut page = page;
+fn markdown(decided: &Decided, file: Option<&Path>) -> String {
+    let base = file.and_then(|file| link_base(file, decided.local_root()?));
+    let mut page = page(decided);
     page.report.provenance.source_base = base.as_deref();
     page_markdown(&page)
 }

@@ -212,6 +212,13 @@ fn links_lead_to_the_commits_or_else_from_the_report_to_the_source() {
     assert!(report("target/a/b").contains("](../../../src/lib.rs#L72)"));
     assert!(!scratch.run(&["audit"]).out.contains("]("));
 
+    // The working tree's lines are not those of the commit that is audited.
+    let source = scratch.read("src/lib.rs");
+    let arguments = ["audit", "--from-fix", &fix, "--out", "target/copy"];
+    scratch.package("\n").run(&arguments).assert_exit(0, "");
+    assert!(!scratch.read("target/copy/report.md").contains("]("));
+    scratch.package(&source);
+
     scratch.git(&["remote", "add", "origin", "git@example.com:team/depot.git"]);
     let linked = report("target/a/b");
     for commit in [parent, fix] {
