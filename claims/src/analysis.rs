@@ -4,9 +4,11 @@ use std::cell::OnceCell;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use interlock_lints::{Config, Finding, Level, Report, lints};
+use interlock_lints::{Config, Finding, Level, Lint, Report, lints};
 use interlock_lockgraph::LockGraph;
 use interlock_source::{Acquisition, LockClass, PointKind, Prover, Workspace};
+
+use crate::checks::lint_absent::REENTRIES;
 
 /// The analyses of one build of the audited code. The code may have been edited by a control, which
 /// puts a bug back.
@@ -15,19 +17,47 @@ pub(crate) struct Analysis<'w> {
     /// The unedited workspace, if `workspace` has been edited to put a bug back.
     pub(crate) original: Option<&'w Workspace>,
     graph: OnceCell<LockGraph>,
-    report: OnceCell<Report>,
+    /// The findings of each group of lints.
+    reports: [OnceCell<Report>; 4],
     prover: OnceCell<Prover<'w>>,
     locks: OnceCell<BTreeMap<&'w LockClass, &'w Arc<Acquisition>>>,
 }
 
+/// Lints that run together. Most audits need only the first group, which is the fastest.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum LintGroup {
+    /// The lints about guards that are held too long.
+    Guards,
+    /// The other lints that warn by default.
+    Default,
+    /// The lints that give notes, or are off by default.
+    Quiet,
+    /// Every lint, because only then is a suppression known to be unused.
+    All,
+}
+
+impl LintGroup {
+    fn of(lint: &Lint) -> LintGroup {
+        match lint.id {
+            id if REENTRIES.contains(&id) => LintGroup::Guards,
+            "guard-across-await" | "lock-order-inversion" | "temporary-guard-extended" => {
+                LintGroup::Guards
+            }
+            "suppression-without-reason" | "unused-suppression" => LintGroup::All,
+            _ if lint.level >= Level::Warn => LintGroup::Default,
+            _ => LintGroup::Quiet,
+        }
+    }
+}
+
 impl<'w> Analysis<'w> {
     pub(crate) fn of(workspace: &'w Workspace, original: Option<&'w Workspace>) -> Self {
-        let (graph, report, prover, locks) = Default::default();
+        let (graph, reports, prover, locks) = Default::default();
         Analysis {
             workspace,
             original,
             graph,
-            report,
+            reports,
             prover,
             locks,
         }
@@ -37,13 +67,28 @@ impl<'w> Analysis<'w> {
         self.graph.get_or_init(|| LockGraph::build(self.workspace))
     }
 
-    /// Returns the findings of all lints, including disabled ones. A suppressed finding comes with
-    /// the suppression's reason.
-    pub(crate) fn findings(&self) -> impl Iterator<Item = (&Finding, Option<&str>)> {
-        let report = self.report.get_or_init(|| {
-            let levels = lints()
-                .map(|lint| (lint.id.to_owned(), lint.level.max(Level::Warn)))
-                .collect();
+    /// Returns the findings of one lint, even if it is disabled. A suppressed finding comes with the
+    /// suppression's reason.
+    pub(crate) fn findings(&self, id: &str) -> impl Iterator<Item = (&Finding, Option<&str>)> {
+        let lint = lints().find(|own| own.id == id);
+        let found = lint
+            .into_iter()
+            .flat_map(|own| self.findings_of(LintGroup::of(own)));
+        found.filter(move |(finding, _)| Some(finding.lint) == lint)
+    }
+
+    /// Returns the findings of a group of lints.
+    pub(crate) fn findings_of(
+        &self,
+        group: LintGroup,
+    ) -> impl Iterator<Item = (&Finding, Option<&str>)> {
+        let report = self.reports[group as usize].get_or_init(|| {
+            let level = |lint: &Lint| match group == LintGroup::All || group == LintGroup::of(lint)
+            {
+                true => lint.level.max(Level::Warn),
+                false => Level::Allow,
+            };
+            let levels = lints().map(|own| (own.id.to_owned(), level(own))).collect();
             interlock_lints::run_by_place(self.workspace, self.graph(), &Config { levels })
         });
         let suppressed = report

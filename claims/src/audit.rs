@@ -1,7 +1,7 @@
 //! Runs an audit. It runs the checks of every claim, then the controls (edits that put each bug
 //! back), and then computes the verdicts.
 
-mod checked;
+pub(crate) mod checked;
 mod controls;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -317,7 +317,7 @@ fn decide(
         let listing = claim.listing.take();
         let mut result = claim.result(&analyses, &manifest.builds);
         if let Some(recall) = &recall {
-            recall.age(&mut result, means.copies.as_deref());
+            recall.age(&mut result, builds, means.copies.as_deref());
         }
         add_history(&mut result, workspace, &means);
         let listing = listing.unwrap_or_else(|| Listing::of_audited(workspace, &result));
@@ -431,7 +431,8 @@ fn blind_spots(coverage: &Coverage) -> Vec<String> {
 
     let always = [
         "code outside the workspace is taken to run only what it is given: not a panic hook, an allocator or a signal handler",
-        "implementations of the workspace's traits in crates that depend on it are not known",
+        "code that a library's user supplies is not known: a type for a type parameter, a closure, or an implementation of a trait",
+        "code that is only guessed to run (a stored closure, a value of unknown type, a call known only by its name) or that is generated counts only if it can reach the lock",
         "unsafe code, foreign functions and the output of derives are not followed",
         "locks of one class are not told apart: a claim about a class holds for all of its instances",
         "a task that nobody waits for is another root; a wait for a socket, a file or another lock is not followed to the other side",

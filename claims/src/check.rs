@@ -3,25 +3,52 @@
 use interlock_source::{Acquisition, DeclaredOrder, Function};
 
 use crate::checks::{
-    call_absent_under_lock, call_present, graph_acyclic, lint_absent, lock_not_acquired_while,
-    lock_not_reachable, order,
+    acquired_before, call_absent_under_lock, call_present, graph_acyclic, lint_absent,
+    lock_not_acquired_while, lock_not_reachable, order,
 };
-use crate::doubts::CheckContext;
+use crate::context::CheckContext;
 use crate::outcome::{Outcome, Status};
 use crate::{CheckKind, Method, OrderRule, Symbol, subject};
 
 /// Runs a static check. A model or test is reported as not run.
 pub(crate) fn run(context: &CheckContext<'_, '_>, method: &Method) -> Outcome {
     let not_run = |why: &str| Outcome::without_sites(Status::NotRun(why.to_owned()));
+    let unresolved = |why: String| Outcome::without_sites(Status::Unresolved(why));
     match method {
         Method::Function(kind) => run_in_functions(context, kind),
         Method::Order { within, order } => run_order(context, within, order),
         Method::GraphAcyclic { module } => graph_acyclic::check(context, module.as_deref()),
-        Method::AcquiredBefore { .. } | Method::Guarded { .. } => not_run("it is not built yet"),
+        Method::AcquiredBefore {
+            first,
+            second,
+            within,
+        } => match acquired_before::resolve(context, (first, second), within) {
+            Ok(named) => acquired_before::check(context, &named),
+            Err(why) => unresolved(why),
+        },
+        Method::LintAbsentFor { lint, lock, within } => {
+            let functions = subject::functions(context.analysis.workspace, within);
+            match (functions, subject::lock(context.analysis, lock)) {
+                (Ok(functions), Ok(lock)) => {
+                    lint_absent::check(context, lint, Some(lock), &functions)
+                }
+                (Err(why), _) | (_, Err(why)) => unresolved(why),
+            }
+        }
+        Method::Guarded { check, .. } => {
+            let is_guarded = true;
+            run(
+                &CheckContext {
+                    is_guarded,
+                    ..*context
+                },
+                check,
+            )
+        }
         Method::Model(_) | Method::Test(_) | Method::OverlaidTest(_) => {
             not_run("this audit does not run models and tests")
         }
-        Method::Incomplete { why, .. } => not_run(why),
+        Method::Incomplete { why, .. } => unresolved(why.clone()),
     }
 }
 
@@ -76,7 +103,9 @@ pub(crate) fn run_on(
     lock: Option<&Acquisition>,
 ) -> Outcome {
     match (kind, lock) {
-        (CheckKind::LintAbsent { lint, .. }, _) => lint_absent::check(context, lint, functions),
+        (CheckKind::LintAbsent { lint, .. }, _) => {
+            lint_absent::check(context, lint, None, functions)
+        }
         (CheckKind::CallPresent { call, .. }, _) => call_present::check(context, call, functions),
         (CheckKind::LockNotAcquiredWhile { .. }, Some(lock)) => {
             lock_not_acquired_while::check(context, lock, functions)

@@ -1,5 +1,6 @@
 //! The kinds of checks, one file each.
 
+pub(crate) mod acquired_before;
 pub(crate) mod call_absent_under_lock;
 pub(crate) mod call_present;
 pub(crate) mod graph_acyclic;

@@ -5,13 +5,14 @@
 //! claim must fail. Only checks that pass on the unedited code count.
 
 mod batches;
+mod hiding;
 mod plan;
 
 use std::cell::RefCell;
 use std::collections::BTreeSet;
 
 use crate::analysis::Analysis;
-use crate::doubts::CheckContext;
+use crate::context::CheckContext;
 use crate::outcome::Status;
 use crate::{CheckResult, Control, ControlEdit, Evidence, Excerpt, Place, check};
 pub(crate) use batches::{Trial, run_all};
@@ -116,12 +117,8 @@ pub(crate) fn run(
         plan,
         ..
     } = trial;
-    let context = CheckContext {
-        analysis: edited,
-        assumes: &[],
-        builds: &[],
-        trail: &RefCell::default(),
-    };
+    let trail = RefCell::default();
+    let context = CheckContext::bare(edited, &trail);
 
     let mut failed_checks = Vec::new();
     let mut evidence = Vec::new();
@@ -144,6 +141,14 @@ pub(crate) fn run(
         && unnoticed.iter().any(|(_, status)| *status == Status::Pass)
     {
         why.push_str(" (under a control, only a definite counterexample counts)");
+    }
+    if verdict == ControlVerdict::MadeFail
+        && let Some(assume) = hiding::hiding(edited.workspace, &evidence, trial.assumed)
+    {
+        verdict = ControlVerdict::DidNotFail(format!(
+            "the assumption `{}` on line {} covers the path of its counterexample, so it would hide the bug and does not count",
+            assume.about, assume.line
+        ));
     }
     // A patch or commit may add and remove functions, so only an edit is checked for typing errors.
     if verdict == ControlVerdict::MadeFail

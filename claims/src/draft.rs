@@ -4,8 +4,11 @@ pub(crate) mod added_tests;
 mod calls;
 mod candidates;
 mod findings;
+mod fix;
 mod lock_order;
 mod names;
+mod nestings;
+mod prose;
 
 use std::collections::BTreeSet;
 
@@ -16,11 +19,8 @@ use crate::analysis::Analysis;
 use crate::outcome::Status;
 use crate::subject::counted;
 use crate::{Assumed, Method};
-use candidates::{Candidate, statuses};
+use candidates::Candidate;
 use names::Names;
-
-/// The number of changes in a commit whose checks are tried.
-const N_CANDIDATES_MAX: usize = 200;
 
 /// The proposed content of a manifest.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -98,7 +98,7 @@ pub struct FixCommit<'a> {
     pub id: &'a str,
     /// The id of its parent.
     pub parent: &'a str,
-    /// The first line of its message.
+    /// Its message. The first line is the subject.
     pub subject: &'a str,
 }
 
@@ -135,10 +135,12 @@ impl Draft {
         }
 
         let mut draft = Draft::default();
-        let today = statuses(workspace, &candidates);
-        for (candidate, today) in candidates.into_iter().zip(today) {
-            let failing = today.iter().position(|status| *status == Status::Fail);
-            let mut claim = candidate.take(failing.unwrap_or(today.len() - 1));
+        for candidate in candidates {
+            let fails = |own: &DraftClaim| {
+                candidates::outcome(&analyses[0], &own.check).status == Status::Fail
+            };
+            let (failing, last) = (candidate.0.iter().position(fails), candidate.0.len() - 1);
+            let mut claim = candidate.take(failing.unwrap_or(last));
             claim.advice.extend(failing.is_none().then(|| {
                 "The finding is not certain, so this claim is not REFUTED today.".to_owned()
             }));
@@ -153,55 +155,6 @@ impl Draft {
                 .remarks
                 .push("no lock is acquired under another, so there is no lock order".to_owned()),
         }
-        draft.with_unique_ids()
-    }
-
-    /// Proposes at most `limit` claims whose check fails in `before`, the workspace at the parent
-    /// of `fix`, and does not fail in `after`, the workspace at `fix`.
-    #[must_use]
-    pub fn of_fix(
-        (before, after): (&Workspace, &Workspace),
-        fix: &FixCommit<'_>,
-        limit: usize,
-    ) -> Draft {
-        let analyses = [Analysis::of(before, None), Analysis::of(after, None)];
-        let names = Names(&analyses);
-        let mut draft = Draft::default();
-
-        let gone = findings::gone(&analyses[0], &analyses[1]).into_iter();
-        let gone: Vec<_> = gone
-            .map(|finding| findings::candidate(&names, before, finding))
-            .collect();
-        let n_unnamed = gone.iter().filter(|own| own.is_none()).count();
-        let changed = calls::candidates(&names, before, after);
-        let mut candidates: Vec<Candidate> = Vec::new();
-        for candidate in gone.into_iter().flatten().chain(changed) {
-            if !candidates.iter().any(|own| own.is_like(&candidate)) {
-                candidates.push(candidate);
-            }
-        }
-        let n_untried = candidates.len().saturating_sub(N_CANDIDATES_MAX);
-        candidates.truncate(N_CANDIDATES_MAX);
-
-        let n_tried = candidates.len();
-        let candidates = candidates::failing_in(before, candidates);
-        let mut kept = candidates::holding_in(after, candidates);
-        let n_rejected = n_tried - kept.len();
-        let mut checks = BTreeSet::new();
-        kept.retain(|claim| checks.insert(claim.check.to_string()));
-        let n_over = kept.len().saturating_sub(limit);
-        kept.truncate(limit);
-        draft.claims = kept;
-        for claim in &mut draft.claims {
-            claim.credit(fix, Vec::new());
-        }
-
-        draft.left_out(n_over, "claim", "over the limit (`--limit`)");
-        let why = "whose check does not tell the commit from its parent";
-        draft.left_out(n_rejected, "candidate", why);
-        draft.left_out(n_untried, "candidate", "not tried");
-        let why = "in no function that a symbol names in both commits";
-        draft.left_out(n_unnamed, "fixed finding", why);
         draft.with_unique_ids()
     }
 
@@ -247,10 +200,12 @@ impl DraftClaim {
 
     /// Names `fix` as the claim's source, and undoes it in `files` as the control.
     fn credit(&mut self, fix: &FixCommit<'_>, files: Vec<String>) {
-        let subject = fix.subject.trim().trim_end_matches('.');
+        let subject = fix.subject.lines().next().unwrap_or_default();
+        let subject = subject.trim().trim_end_matches('.');
         if !subject.is_empty() {
             self.title = format!("{subject}: {}", self.title);
         }
+        self.symptom = prose::symptom(fix.subject).or(self.symptom.take());
         self.origin = Some(fix.id.to_owned());
         let id = fix.parent.to_owned();
         self.control = Some(DraftControl::Commit { id, files });

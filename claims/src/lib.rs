@@ -9,6 +9,7 @@ mod audit;
 mod callee;
 mod check;
 mod checks;
+mod context;
 mod control;
 mod copies;
 mod doubts;

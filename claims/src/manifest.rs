@@ -130,7 +130,8 @@ pub struct Assume {
 /// The subject of an assumption.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Assumed {
-    /// Calls whose path ends in this suffix do nothing that affects the claim.
+    /// Calls whose path ends in this suffix do nothing that affects the claim. `CALL in FUNCTION`
+    /// covers only the calls in that function.
     Call(String),
     /// Builds in which this predicate holds are excluded from the claim.
     Cfg(String),

@@ -5,15 +5,19 @@ use std::collections::BTreeSet;
 
 use interlock_lints::{Certainty, Level};
 use interlock_source::{
-    BodyId, CfgExpr, Function, Goal, Held, LockClass, Point, PointKind, Question, SymbolPattern,
+    BodyId, CfgExpr, Function, Goal, Held, LockClass, Name, Point, PointKind, Question, Span,
+    SymbolPattern,
 };
 
+use crate::analysis::LintGroup;
+use crate::checks::acquired_before::{self, Resolved};
 use crate::checks::call_absent_under_lock::may_be_callee;
 use crate::checks::lint_absent::{REENTRIES, locks_of, touches};
-use crate::doubts::CheckContext;
+use crate::context::CheckContext;
+use crate::doubts::Doubt;
 use crate::nearest::last_two_segments;
 use crate::outcome::{Evidence, Status};
-use crate::{Change, CheckKind, Claim, check, subject};
+use crate::{Assumed, Change, CheckKind, Claim, Method, Place, check, subject};
 
 /// The maximum number of consecutive words in a claim's text that are matched against a lock's
 /// name.
@@ -22,14 +26,34 @@ const MAX_WORDS: usize = 4;
 /// Observations about the code around a claim's checks.
 #[derive(Debug, Default)]
 pub(crate) struct Neighbours {
-    /// Signs that the same bug exists outside the code that the checks name.
+    /// Signs that the same bug exists outside the code that a check names.
+    pub(crate) bugs: Vec<Doubt>,
+    /// Signs that the claim says something else than its checks.
     pub(crate) doubts: BTreeSet<String>,
     /// Remarks on other functions and locks that have the same name as a checked one.
     pub(crate) namesakes: BTreeSet<String>,
 }
 
+/// The place of a bug, seen from a check.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Nearness {
+    /// The checked functions take part in it.
+    Within,
+    Elsewhere,
+}
+
 impl Neighbours {
-    pub(crate) fn add(&mut self, context: &CheckContext<'_, '_>, claim: &Claim, kind: &CheckKind) {
+    pub(crate) fn add(&mut self, context: &CheckContext<'_, '_>, claim: &Claim, method: &Method) {
+        if let Method::AcquiredBefore {
+            first,
+            second,
+            within,
+        } = method.unguarded()
+            && let Ok(named) = acquired_before::resolve(context, (first, second), within)
+        {
+            self.add_reversals(context, &named);
+        }
+        let kind = &method.kind();
         let Some(Ok(functions)) = kind
             .symbol()
             .map(|symbol| subject::functions(context.analysis.workspace, symbol))
@@ -49,6 +73,43 @@ impl Neighbours {
             kind,
             &functions.iter().copied().chain(scope).collect::<Vec<_>>(),
         );
+    }
+
+    /// Notes a sign of a bug in the function `holder`, unless the claim vouches for that function.
+    fn add_bug(
+        &mut self,
+        context: &CheckContext<'_, '_>,
+        (holder, at): (&str, Span),
+        why: String,
+        nearness: Nearness,
+    ) {
+        if context.vouches_for(holder) {
+            return;
+        }
+        let certainty = Certainty::Assumed("the claim is about this code too".to_owned());
+        let place = Place::new(context.analysis.workspace, at, holder);
+        let assumption = Assumed::Call(holder.to_owned());
+        let evidence = Evidence::new(certainty, place, why);
+        let mut doubt = Doubt::new("a similar bug", evidence, Some(assumption));
+        doubt.is_elsewhere = nearness == Nearness::Elsewhere;
+        self.bugs.push(doubt);
+    }
+
+    /// Flags each other function that acquires the locks of an `acquired-before` check in the
+    /// opposite order.
+    fn add_reversals(&mut self, context: &CheckContext<'_, '_>, named: &Resolved<'_>) {
+        let workspace = context.analysis.workspace;
+        let (first, second) = (&named.first.lock.class, &named.second.lock.class);
+        let others = workspace.functions().iter();
+        for other in others.filter(|own| !own.is_test && !named.functions.contains(own)) {
+            if let Some(point) = acquired_before::nesting(workspace, other, (second, first)) {
+                let why = format!(
+                    "`{}` acquires `{first}` while it holds `{second}`",
+                    other.path
+                );
+                self.add_bug(context, (&other.path, point.span), why, Nearness::Elsewhere);
+            }
+        }
     }
 
     /// For a `call-absent-under-lock` check, flags the claim as doubtful if the forbidden call may
@@ -71,16 +132,13 @@ impl Neighbours {
             Some(lock),
             Goal::Call(&|subject| may_be_callee(subject, call)),
         );
-        self.doubts.extend(doubts.first().map(
-            |Evidence {
-                 primary, message, ..
-             }| {
-                format!(
-                    "under a callee's guard at {}:{}: {message}",
-                    primary.file, primary.range.start.line
-                )
-            },
-        ));
+        for mut doubt in doubts {
+            doubt
+                .evidence
+                .message
+                .insert_str(0, "under a callee's guard: ");
+            self.bugs.push(doubt);
+        }
     }
 
     /// Flags the claim as doubtful if the functions may wait for a lock that one of their callers
@@ -129,17 +187,13 @@ impl Neighbours {
                 .iter()
                 .find(is_wanted)
                 .map(|held| &held.acquisition.lock.class);
-            self.doubts.extend(
-                wanted
-                    .filter(|_| !context.vouches_for(&body.item))
-                    .map(|class| {
-                        format!(
-                            "the function may wait for `{class}`, which its caller `{}` holds{}",
-                            body.item,
-                            advice(&body.item)
-                        )
-                    }),
-            );
+            if let Some(class) = wanted {
+                let caller = &body.item;
+                let why = format!(
+                    "the function may wait for `{class}`, which its caller `{caller}` holds"
+                );
+                self.add_bug(context, (caller, point.span), why, Nearness::Within);
+            }
         }
     }
 
@@ -237,6 +291,7 @@ impl Neighbours {
     /// Flags the claim as doubtful if it assumes that a default feature is off, and no build in the
     /// manifest enables that feature.
     pub(crate) fn add_default_features(&mut self, context: &CheckContext<'_, '_>) {
+        let is_needed = |idx: usize| context.trail.borrow().relied_on.contains(&idx);
         for off @ (package, feature) in context.builds[0].default_features_off() {
             let predicate = CfgExpr::KeyValue("feature".to_owned(), feature.to_owned());
             let is_unread = || {
@@ -245,7 +300,7 @@ impl Neighbours {
                     .iter()
                     .all(|build| build.default_features_off().any(|other| other == off))
             };
-            if context.assumes_off(&predicate) && is_unread() {
+            if context.assumed_off(&predicate).is_some_and(is_needed) && is_unread() {
                 self.doubts.insert(format!(
                     "`{feature}` is assumed to be off, but is a default feature of `{package}`: add a `[[target.build]]` that has it"
                 ));
@@ -269,19 +324,18 @@ impl Neighbours {
             return;
         };
         let lock = lock.lock.class.to_string();
-        let findings = context.analysis.findings().map(|(finding, _)| finding);
-        let rings = findings.filter(|finding| {
-            finding.lint.id == "lock-order-inversion" && finding.locks.contains(&lock)
-        });
-        let mut open = rings
-            .filter(|ring| touches(ring, functions) && !context.vouches_for(&ring.primary.item));
-        self.doubts.extend(open.next().map(|ring| {
-            format!(
-                "the holder may wait for a task that waits for its lock: {}{}",
-                ring.message,
-                advice(&ring.primary.item)
-            )
-        }));
+        for (ring, _) in context.analysis.findings("lock-order-inversion") {
+            if ring.locks.contains(&lock) && touches(ring, functions) {
+                let why = "the holder may wait for a task that waits for its lock";
+                let why = format!("{why}: {}", ring.message);
+                self.add_bug(
+                    context,
+                    (&ring.primary.item, ring.primary.span),
+                    why,
+                    Nearness::Within,
+                );
+            }
+        }
     }
 
     /// Runs the check on namesakes: functions and locks in other modules that are named like the
@@ -306,6 +360,7 @@ impl Neighbours {
 
         let aside = CheckContext {
             trail: &RefCell::default(),
+            is_guarded: false,
             ..*context
         };
         for namesake in functions.iter().flat_map(|function| {
@@ -321,13 +376,9 @@ impl Neighbours {
                     Some(lock) if functions.contains(&namesake) => lock.lock.class.to_string(),
                     _ => namesake.path.to_string(),
                 };
-                if !context.vouches_for(&name)
-                    && check::run_on(&aside, kind, &[namesake], *lock).status == Status::Fail
-                {
-                    self.doubts.insert(format!(
-                        "the check fails for `{name}`, which has the same name{}",
-                        advice(&name)
-                    ));
+                if check::run_on(&aside, kind, &[namesake], *lock).status == Status::Fail {
+                    let why = format!("the check fails for `{name}`, which has the same name");
+                    self.add_bug(context, (&name, namesake.span), why, Nearness::Elsewhere);
                 }
                 self.namesakes.insert(format!(
                     "`{name}` has the same name as what a check names, and is no part of the claim"
@@ -359,26 +410,34 @@ impl Neighbours {
             ),
         };
 
-        for (finding, _) in analysis.findings().filter(|(finding, _)| {
-            finding.certainty == Certainty::Derived && finding.level > Level::Note
-        }) {
+        for (finding, _) in analysis
+            .findings_of(LintGroup::Guards)
+            .filter(|(finding, _)| {
+                finding.certainty == Certainty::Derived && finding.level > Level::Note
+            })
+        {
             let is_hang = REENTRIES.contains(&finding.lint.id);
             let is_same_bug = lint.is_none_or(|lint| REENTRIES.contains(&lint)) && is_hang;
             let is_same_lock = finding.locks.iter().any(|lock| locks.contains(lock));
-            let holder = &finding
+            let holder = finding
                 .steps
                 .first()
-                .map_or(&finding.primary, |step| &step.place)
-                .item;
-            if ((is_same_bug && is_same_lock) || (is_hang && touches(finding, functions)))
-                && !context.vouches_for(holder)
-            {
-                self.doubts.insert(format!(
-                    "the checks pass over a bug in `{holder}`: {}{}",
-                    finding.message,
-                    advice(holder)
-                ));
-                return;
+                .map_or(&finding.primary, |step| &step.place);
+            if (is_same_bug && is_same_lock) || (is_hang && touches(finding, functions)) {
+                let why = format!(
+                    "the checks pass over a bug in `{}`: {}",
+                    holder.item, finding.message
+                );
+                let is_followed = context
+                    .trail
+                    .borrow()
+                    .followed
+                    .contains(&Name::new(&holder.item));
+                let nearness = match is_followed || touches(finding, functions) {
+                    true => Nearness::Within,
+                    false => Nearness::Elsewhere,
+                };
+                self.add_bug(context, (&holder.item, holder.span), why, nearness);
             }
         }
     }
@@ -416,8 +475,4 @@ fn namesake_pattern(path: &str) -> &str {
     } else {
         two.rsplit("::").next().unwrap_or(two)
     }
-}
-
-fn advice(name: &str) -> String {
-    format!(" (name it in a check; or, if the claim is not about it, assume `call = \"{name}\"`)")
 }

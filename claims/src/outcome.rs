@@ -1,10 +1,10 @@
 //! The outcome of a check: its status, the code locations examined, and the evidence.
 
-use std::collections::BTreeSet;
-
 use interlock_lints::{Certainty, Finding};
-use interlock_source::{ChainStep, Workspace};
+use interlock_source::{ChainStep, Function, Subject, Workspace};
 
+use crate::context::CheckContext;
+use crate::doubts::{Doubt, merged};
 use crate::{Place, Site};
 
 /// The status of a check.
@@ -177,21 +177,26 @@ impl Evidence {
 pub(crate) struct Search {
     pub(crate) sites: Vec<Site>,
     pub(crate) counterexamples: Vec<Evidence>,
-    pub(crate) doubts: Vec<Evidence>,
+    pub(crate) doubts: Vec<Doubt>,
 }
 
 impl Search {
-    /// Drops an `assumed` counterexample if it passes through a function that the manifest declares
-    /// harmless.
-    pub(crate) fn without_assumed_safe(mut self, is_vouched: impl Fn(&str) -> bool) -> Search {
-        self.counterexamples.retain(|found| {
-            let mut callees = found
-                .steps
-                .iter()
-                .filter(|step| step.place.item != found.steps[0].place.item);
-            !found.is_assumed() || !callees.any(|step| is_vouched(&step.place.item))
-        });
-        self
+    /// Returns `why` if no location was examined. A guarded check then examines the functions as a
+    /// whole, because its control shows that it can fail.
+    pub(crate) fn emptiness(
+        &mut self,
+        context: &CheckContext<'_, '_>,
+        functions: &[&Function],
+        why: impl FnOnce() -> String,
+    ) -> Option<String> {
+        let why = self.sites.is_empty().then(why)?;
+        if !context.is_guarded {
+            return Some(why);
+        }
+        let workspace = context.analysis.workspace;
+        let site = |own: &&Function| Site::new(workspace, own.span, &own.path, &why);
+        self.sites.extend(functions.iter().map(site));
+        None
     }
 
     /// Returns the outcome of a check that passes by finding nothing.
@@ -199,32 +204,43 @@ impl Search {
     /// A certain counterexample fails the check. The check is unresolved if a counterexample is
     /// only `assumed`, or if some code could not be followed. `vacuous` is the reason, if any, why
     /// the check could not have found anything.
-    pub(crate) fn absence(self, vacuous: Option<String>) -> Outcome {
+    pub(crate) fn absence(
+        self,
+        context: &CheckContext<'_, '_>,
+        vacuous: Option<String>,
+    ) -> Outcome {
         let Search {
             mut sites,
             mut counterexamples,
-            mut doubts,
+            doubts,
         } = self;
-
-        let mut seen = BTreeSet::new();
-        doubts.retain(|doubt| seen.insert((doubt.primary.clone(), doubt.message.clone())));
+        counterexamples.retain(|found| !found.is_assumed() || !is_vouched_for(context, found));
+        let doubts = merged(doubts);
         sites.sort();
         sites.dedup();
 
-        let is_refuted = counterexamples
-            .iter()
-            .any(|evidence| !evidence.is_assumed());
-        let n_assumed = counterexamples.len() + doubts.len();
-        let status = match vacuous {
+        let refutes = |found: &Evidence| context.is_guarded || !found.is_assumed();
+        let is_refuted = counterexamples.iter().any(refutes);
+        let status = match (vacuous, &counterexamples[..], &doubts[..]) {
             _ if is_refuted => Status::Fail,
-            Some(why) => Status::Vacuous(why),
-            None if n_assumed > 0 => {
-                Status::Unresolved(unresolved_reason(&counterexamples, &doubts))
+            (Some(why), ..) => Status::Vacuous(why),
+            (None, [], []) => Status::Pass,
+            (None, [], _) => {
+                context.trail.borrow_mut().doubts.extend(doubts.clone());
+                Status::Unresolved(doubtful_reason(&doubts))
             }
-            None => Status::Pass,
+            (None, [only], _) => Status::Unresolved(format!(
+                "a counterexample rests on an assumption: {}",
+                only.message
+            )),
+            (None, [first, ..], _) => Status::Unresolved(format!(
+                "{} counterexamples rest on assumptions, the first: {}",
+                counterexamples.len(),
+                first.message
+            )),
         };
         if !is_refuted {
-            counterexamples.extend(doubts);
+            counterexamples.extend(doubts.into_iter().map(Doubt::advised));
         }
 
         Outcome {
@@ -235,26 +251,24 @@ impl Search {
     }
 }
 
-fn unresolved_reason(assumed: &[Evidence], doubts: &[Evidence]) -> String {
-    match (assumed.len(), doubts) {
-        (0, [first, others @ ..]) => {
-            let more = if others.is_empty() {
-                String::new()
-            } else {
-                format!("{} doubts, the first at ", doubts.len())
-            };
-            format!(
-                "{more}{}:{}: {}",
-                first.primary.file, first.primary.range.start.line, first.message
-            )
-        }
-        (1, _) => format!(
-            "a counterexample rests on an assumption: {}",
-            assumed[0].message
-        ),
-        (n, _) => format!(
-            "{n} counterexamples rest on assumptions, the first: {}",
-            assumed[0].message
+/// Returns `true` if a counterexample passes through a function that the manifest declares harmless.
+fn is_vouched_for(context: &CheckContext<'_, '_>, found: &Evidence) -> bool {
+    let items: Vec<&str> = found.steps.iter().map(|own| &*own.place.item).collect();
+    let calls = items.windows(2).filter(|pair| pair[1] != items[0]);
+    calls.into_iter().any(|pair| {
+        let (name, path) = (pair[1].into(), None);
+        context.assumes(&Subject::Call { name, path }, Some(pair[0]))
+    })
+}
+
+pub(crate) fn doubtful_reason(doubts: &[Doubt]) -> String {
+    match doubts {
+        [] => String::new(),
+        [only] => only.with_advice(),
+        [first, ..] => format!(
+            "{} doubts, the first at {}",
+            doubts.len(),
+            first.with_advice()
         ),
     }
 }

@@ -3,6 +3,7 @@
 //! | verdict | when |
 //! | --- | --- |
 //! | VERIFIED | every check passes, and each static one looked at one site or more; every check but `call-present` was made to fail by a control; every control made the checks that it names, or else one check at least, fail |
+//! | GUARDED | the same, except that a check has doubts, all of which the manifest records |
 //! | REFUTED | a check fails |
 //! | INCONCLUSIVE | a check looked at nothing or rests on unresolved facts, or a control did not make its checks fail, could not be applied, or was not run |
 //! | NOT RUN | nothing of the above, and a check was not run |
@@ -91,7 +92,15 @@ pub enum Confidence {
 impl Confidence {
     /// The rule by which confidence is computed, for printing next to the value.
     pub const RULE: &'static str = "HIGH = static proof + failing control + executed model or test; \
-                                    MEDIUM = two of the three; LOW = one";
+                                    MEDIUM = two of the three; LOW = one; an assumed call lowers it by one level";
+
+    /// Returns the next lower level, or the lowest.
+    pub(crate) fn lowered(self) -> Confidence {
+        match self {
+            Confidence::High => Confidence::Medium,
+            Confidence::Medium | Confidence::Low => Confidence::Low,
+        }
+    }
 
     fn of(grounds: Grounds) -> Option<Confidence> {
         match grounds.names().len() {

@@ -109,6 +109,7 @@ fn check(method: &Method) -> String {
                 },
             ..
         } => optional("after", after) + &list("require", require) + &optional("before", before),
+        Method::LintAbsentFor { lint, lock, .. } => key("lint", lint) + &key("lock", lock),
         Method::GraphAcyclic { module } => optional("module", module),
         Method::OverlaidTest(test) => {
             let intro = "An ordinary run passes with the bug, so many schedules are tried.";

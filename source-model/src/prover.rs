@@ -14,13 +14,18 @@ mod leads;
 mod live;
 mod lowered;
 mod nodes;
+mod paths;
+mod reaching;
 mod search;
+mod stored;
 mod unread;
 mod values;
 mod waits;
 
 pub(crate) use candidates::traits_by_result;
 pub(crate) use identity::may_be_equal;
+pub use paths::Cause;
+pub use search::{Explanation, explain};
 
 use std::cell::{OnceCell, RefCell};
 use std::collections::BTreeSet;
@@ -42,6 +47,7 @@ use crate::workspace::{Function, Workspace};
 use leads::{Event, Node};
 pub use live::LiveCall;
 use lowered::Lowered;
+use reaching::Callers;
 use unread::Unread;
 
 /// Answers queries about what the code of one workspace can and cannot reach. Lowered functions are
@@ -51,6 +57,9 @@ pub struct Prover<'w> {
     index: Index,
     processes: Processes,
     unread: OnceCell<Unread>,
+    callers: OnceCell<Callers>,
+    /// The names of the fields that hold a function or a future.
+    code_fields: OnceCell<BTreeSet<Name>>,
     /// The functions of the workspace and the library models, by unqualified name.
     by_name: HashMap<Name, Vec<FnId>>,
     /// The function that contains each acquisition.
@@ -194,6 +203,8 @@ impl<'w> Prover<'w> {
             workspace,
             index,
             unread,
+            callers: OnceCell::new(),
+            code_fields: OnceCell::new(),
             by_name,
             acquired_in,
             lowered: RefCell::default(),
@@ -204,7 +215,12 @@ impl<'w> Prover<'w> {
     /// Answers a query by searching all code that its functions may run.
     #[must_use]
     pub fn answer(&self, question: Question<'_>) -> Answer {
-        search::answer(self, question)
+        let is_assumed = |step: &DoubtStep| (question.is_assumed)(&step.subject);
+        let found = explain(self, question, &is_assumed);
+        Answer {
+            doubts: found.causes.into_iter().map(|own| own.doubt).collect(),
+            ..found.answer
+        }
     }
 
     /// Returns one acquisition of each lock that the functions or their callees hold.
@@ -217,6 +233,10 @@ impl<'w> Prover<'w> {
     pub fn paths_named(&self, name: &str) -> impl Iterator<Item = Name> {
         self.named(Name::new(name))
             .map(|function| self.index.fn_data(function).path)
+    }
+
+    fn callers(&self) -> &Callers {
+        self.callers.get_or_init(|| Callers::of(self.workspace))
     }
 
     fn named(&self, name: Name) -> impl Iterator<Item = FnId> {

@@ -341,7 +341,7 @@ impl Workspace {
             .collect()
     }
 
-    fn has(&self, id: BodyId) -> bool {
+    pub(crate) fn has(&self, id: BodyId) -> bool {
         self.starts.contains_key(&id.function)
     }
 

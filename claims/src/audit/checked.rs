@@ -6,17 +6,18 @@ use std::cell::RefCell;
 use interlock_source::{Name, Workspace};
 
 use crate::analysis::Analysis;
-use crate::doubts::{CheckContext, VisitedCode};
+use crate::context::{CheckContext, VisitedCode};
+use crate::doubts::{Doubt, assuming_block, merged, recording_block};
 use crate::listing::BestListing;
 use crate::neighbours::{Neighbours, duplicate_claim_doubt};
-use crate::outcome::{Outcome, Status};
+use crate::outcome::{Outcome, Status, doubtful_reason};
 use crate::record::{definition, function_digests};
 use crate::subject::counted;
 use crate::symbol_record::{named_symbols, rests_on};
 use crate::verdict::{Grounds, Verdict, confidence, verdict};
 use crate::{
-    Assume, Build, CheckResult, Claim, ClaimResult, ControlResult, ControlVerdict, Execution,
-    Manifest, Method, RecordedClaim, Runner, check, control, subject, suggestions,
+    Assume, Assumed, Build, CheckResult, Claim, ClaimResult, ControlResult, ControlVerdict,
+    Execution, Manifest, Method, RecordedClaim, Runner, check, control, subject, suggestions,
 };
 
 /// The maximum number of locations listed per `cfg` predicate. The rest are only counted.
@@ -25,7 +26,7 @@ const N_PLACES_MAX: usize = 8;
 /// The effect of finding a similar bug near the checked code: `Remark` only mentions it, and
 /// `Doubt` prevents a VERIFIED verdict.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum NearbyBugPolicy {
+pub(crate) enum NearbyBugPolicy {
     Remark,
     Doubt,
 }
@@ -42,12 +43,14 @@ pub(super) struct Checked<'m> {
     pub(super) remarks: Vec<String>,
     /// Signs that the manifest checks the wrong code. Any of them prevents a VERIFIED verdict.
     doubts: Vec<String>,
-    assumed: Vec<Assume>,
+    /// The assumptions that the checks rely on.
+    pub(super) assumed: Vec<Assume>,
+    /// The indices of the checks that pass only because the manifest records their doubts.
+    guarded: Vec<usize>,
 }
 
 impl<'m> Checked<'m> {
-    /// Runs the claim's static checks, then reruns them without each assumption to find assumptions
-    /// that are not needed.
+    /// Runs the claim's static checks.
     pub(super) fn of(
         builds: &[Analysis<'_>],
         manifest: &Manifest,
@@ -55,98 +58,80 @@ impl<'m> Checked<'m> {
         nearby_bugs: NearbyBugPolicy,
         report_progress: &mut dyn FnMut(usize),
     ) -> Checked<'m> {
-        let mut checked = Checked::assuming(builds, claim, claim.assumes.clone(), report_progress);
-
-        let mut needless = Vec::new();
-        for assume in &claim.assumes {
-            let others = checked
-                .assumed
-                .iter()
-                .filter(|other| *other != assume)
-                .cloned()
-                .collect();
-            let without = Checked::assuming(builds, claim, others, &mut |_| ());
-            if without.checks == checked.checks && without.doubts == checked.doubts {
-                needless.extend((!manifest.assumes.contains(assume)).then(|| {
-                    format!(
-                        "the assumption `{}` on line {} is not needed: remove it",
-                        assume.about, assume.line
-                    )
-                }));
-                checked = without;
-            }
-        }
-
-        // A check that fails or examines nothing needs no assumptions, so report unneeded ones only
-        // if all checks pass.
-        if static_checks_pass(claim, &checked.checks) {
-            checked.remarks.append(&mut needless);
-        }
-        checked
-            .doubts
-            .extend(duplicate_claim_doubt(claim, &manifest.claims));
-        if nearby_bugs == NearbyBugPolicy::Remark {
-            checked.remarks.append(&mut checked.doubts);
-        }
-
-        checked
-    }
-
-    fn assuming(
-        builds: &[Analysis<'_>],
-        claim: &'m Claim,
-        assumed: Vec<Assume>,
-        report_progress: &mut dyn FnMut(usize),
-    ) -> Checked<'m> {
-        let (trail, mut neighbours, mut checks) =
-            (RefCell::default(), Neighbours::default(), Vec::new());
+        let (trail, mut neighbours) = (RefCell::default(), Neighbours::default());
         let workspaces: Vec<&Workspace> = builds.iter().map(|build| build.workspace).collect();
+        let context = CheckContext {
+            analysis: &builds[0],
+            assumes: &claim.assumes,
+            builds: &workspaces,
+            trail: &trail,
+            is_guarded: false,
+        };
 
+        let (mut checks, mut guarded, mut blocks, mut open) = (vec![], vec![], vec![], vec![]);
         for (idx, (check, method)) in claim.checks.iter().zip(&claim.methods).enumerate() {
             report_progress(idx);
-            let outcomes = builds.iter().enumerate().map(|(at, analysis)| {
-                let context = CheckContext {
-                    analysis,
-                    assumes: &assumed,
-                    builds: &workspaces,
-                    trail: &trail,
-                };
-                let outcome = check::run(&context, method);
-                if outcome.status == Status::Pass {
-                    neighbours.add(&context, claim, &check.kind);
-                }
-                if at == 0 {
-                    outcome
-                } else {
-                    in_build(at + 1, outcome)
-                }
-            });
-            checks.extend(outcomes.reduce(Outcome::and).map(|outcome| CheckResult {
-                check: check.clone(),
-                outcome,
-            }));
+            let (mut outcome, doubts) =
+                in_builds(context, builds, (claim, method), &mut neighbours);
+            match (method, doubts) {
+                (
+                    Method::Guarded {
+                        doubts: recorded, ..
+                    },
+                    Some(doubts),
+                ) if !doubts.is_empty() => match accept(&mut outcome, idx + 1, &doubts, recorded) {
+                    Ok(()) => {
+                        guarded.extend((!outcome.evidence.is_empty()).then_some(idx));
+                        let others = doubts.iter().filter(|own| own.is_elsewhere);
+                        blocks.extend(
+                            others.map(|own| format!("outside the claim, at {}", own.located())),
+                        );
+                    }
+                    Err(block) => blocks.push(block),
+                },
+                (_, doubts) => open.extend(doubts.into_iter().flatten()),
+            }
+            let check = check.clone();
+            checks.push(CheckResult { check, outcome });
         }
 
-        if static_checks_pass(claim, &checks) && !claim.methods.iter().all(Method::is_executed) {
-            let context = CheckContext {
-                analysis: &builds[0],
-                assumes: &assumed,
-                builds: &workspaces,
-                trail: &trail,
-            };
+        let passes = static_checks_pass(claim, &checks);
+        if passes && !claim.methods.iter().all(Method::is_executed) {
             neighbours.add_title(&context, claim);
             neighbours.add_described_lock(&context, claim);
             neighbours.add_default_features(&context);
         }
-
-        let (remarks, doubts) = (
-            neighbours.namesakes.into_iter().collect(),
-            neighbours.doubts.into_iter().collect(),
+        let mut doubts = Vec::from_iter(neighbours.doubts);
+        doubts.extend(
+            neighbours
+                .bugs
+                .first()
+                .map(|_| doubtful_reason(&neighbours.bugs)),
         );
+        doubts.extend(duplicate_claim_doubt(claim, &manifest.claims));
+
+        let trail: VisitedCode = trail.into_inner();
+        let (mut remarks, mut assumed) = (Vec::from_iter(neighbours.namesakes), Vec::new());
+        for (idx, assume) in claim.assumes.iter().enumerate() {
+            if trail.relied_on.contains(&idx) {
+                assumed.push(assume.clone());
+            } else if passes && !manifest.assumes.contains(assume) {
+                let Assume { about, line, .. } = assume;
+                remarks.push(format!(
+                    "the assumption `{about}` on line {line} is not needed: remove it"
+                ));
+            }
+        }
+        match nearby_bugs {
+            NearbyBugPolicy::Remark => remarks.append(&mut doubts),
+            NearbyBugPolicy::Doubt => open.extend(neighbours.bugs),
+        }
+        remarks.extend(blocks.into_iter().chain(assuming_block(&open)));
+
         Checked {
             claim,
             checks,
-            trail: trail.into_inner(),
+            trail,
             controls: Vec::new(),
             control_digests: Vec::new(),
             listing: BestListing::default(),
@@ -154,6 +139,7 @@ impl<'m> Checked<'m> {
             remarks,
             doubts,
             assumed,
+            guarded,
         }
     }
 
@@ -202,7 +188,8 @@ impl<'m> Checked<'m> {
     pub(super) fn result(self, builds: &[Analysis<'_>], declared: &[Build]) -> ClaimResult {
         let Checked {
             claim,
-            checks,
+            mut checks,
+            guarded,
             trail,
             controls,
             control_digests,
@@ -216,6 +203,7 @@ impl<'m> Checked<'m> {
 
         let verdict = match scope_verdict(workspaces[0], claim, verdict(&checks, &controls)) {
             Verdict::Verified if !doubts.is_empty() => Verdict::Inconclusive(doubts.join("; ")),
+            Verdict::Verified if !guarded.is_empty() => Verdict::guarded(),
             Verdict::Inconclusive(why) => {
                 let advice = suggestions::for_names(&builds[0], claim);
                 Verdict::Inconclusive(
@@ -229,6 +217,15 @@ impl<'m> Checked<'m> {
             }
             verdict => verdict,
         };
+
+        // Recorded doubts let the controls run, but they are no proof.
+        for idx in guarded {
+            let outcome = &mut checks[idx].outcome;
+            let doubts = counted(outcome.evidence.len(), "doubt");
+            outcome.status = Status::Unresolved(format!("{doubts}, which the manifest records"));
+        }
+        let assumes_a_call = |own: &Assume| matches!(own.about, Assumed::Call(_));
+        let is_lowered = assumed.iter().any(assumes_a_call);
 
         let (grounds, symbols) = (
             Grounds::of(&checks, &controls),
@@ -245,7 +242,8 @@ impl<'m> Checked<'m> {
             changes: Vec::new(),
             last_verified: None,
             is_overridden: false,
-            confidence: confidence(&verdict, grounds),
+            confidence: confidence(&verdict, grounds)
+                .map(|own| if is_lowered { own.lowered() } else { own }),
             verdict,
             grounds,
             rests_on,
@@ -257,6 +255,74 @@ impl<'m> Checked<'m> {
             remarks,
         }
     }
+}
+
+/// Runs a check in every build. Also returns its doubts, unless something else keeps it from
+/// passing. The doubts of a guarded check include the bugs nearby, which otherwise go to `neighbours`.
+pub(crate) fn in_builds(
+    context: CheckContext<'_, '_>,
+    builds: &[Analysis<'_>],
+    (claim, method): (&Claim, &Method),
+    neighbours: &mut Neighbours,
+) -> (Outcome, Option<Vec<Doubt>>) {
+    let (is_guarded, n_bugs) = (
+        matches!(method, Method::Guarded { .. }),
+        neighbours.bugs.len(),
+    );
+    let (mut doubts, mut has_only_doubts) = (Vec::new(), true);
+    let outcomes = builds.iter().enumerate().map(|(at, analysis)| {
+        let context = CheckContext {
+            analysis,
+            assumes: context.assumes,
+            builds: context.builds,
+            trail: context.trail,
+            is_guarded: false,
+        };
+        let outcome = check::run(&context, method);
+        let own = std::mem::take(&mut context.trail.borrow_mut().doubts);
+        let is_doubtful = matches!(outcome.status, Status::Unresolved(_)) && !own.is_empty();
+        has_only_doubts &= is_doubtful || outcome.status == Status::Pass;
+        doubts.extend(own);
+        if outcome.status == Status::Pass || is_doubtful {
+            neighbours.add(&context, claim, method);
+        }
+        match at {
+            0 => outcome,
+            _ => in_build(at + 1, outcome),
+        }
+    });
+    let outcome = outcomes.reduce(Outcome::and).expect("an audit has a build");
+    if is_guarded {
+        doubts.extend(neighbours.bugs.drain(n_bugs..));
+    }
+    (outcome, has_only_doubts.then(|| merged(doubts)))
+}
+
+/// Makes a check pass if the manifest records all of its `doubts`.
+///
+/// # Errors
+/// A doubt is new. The text is the block that records them all.
+fn accept(
+    outcome: &mut Outcome,
+    check: usize,
+    doubts: &[Doubt],
+    recorded: &[String],
+) -> Result<(), String> {
+    let (new, known): (Vec<&Doubt>, Vec<&Doubt>) =
+        doubts.iter().partition(|own| !own.is_among(recorded));
+    let known = known.iter().filter(|own| !own.is_elsewhere);
+    let evidence = new.iter().chain(known).map(|own| own.evidence.clone());
+    outcome.evidence = evidence.collect();
+    let Some(first) = new.first() else {
+        outcome.status = Status::Pass;
+        return Ok(());
+    };
+    let doubts_are = match new.len() {
+        1 => "a doubt is new, at".to_owned(),
+        n => format!("{n} doubts are new, the first at"),
+    };
+    outcome.status = Status::Unresolved(format!("{doubts_are} {}", first.located()));
+    Err(recording_block(check, doubts, &new))
 }
 
 fn static_checks_pass(claim: &Claim, checks: &[CheckResult]) -> bool {

@@ -443,6 +443,7 @@ impl Checked<'_> {
             control,
             checks: &self.checks,
             methods: &self.claim.methods,
+            assumed: &self.assumed,
             plan,
             followed: &self.trail.followed,
         }

@@ -8,7 +8,7 @@ use interlock_source::{Acquisition, Function, Goal, LockClass, Point, Subject, W
 
 use super::lock_not_acquired_while::{held_step, if_held};
 use crate::callee::{Callee, CalleeMatch, bare_name};
-use crate::doubts::CheckContext;
+use crate::context::CheckContext;
 use crate::nearest::{did_you_mean, nearest_paths};
 use crate::outcome::{Evidence, Outcome, Search};
 use crate::place::{Place, Site};
@@ -75,13 +75,10 @@ pub(crate) fn check(
         Some(lock),
         Goal::CallUnderOwnGuard(&|subject| may_be_callee(subject, call)),
     );
-    let vacuous = search
-        .sites
-        .is_empty()
-        .then(|| format!("nothing happens while `{class}` is held"));
-    search
-        .without_assumed_safe(|path| context.vouches_for(path))
-        .absence(vacuous.or_else(|| unknown_callee(context, call)))
+    let vacuous = search.emptiness(context, functions, || {
+        format!("nothing happens while `{class}` is held")
+    });
+    search.absence(context, vacuous.or_else(|| unknown_callee(context, call)))
 }
 
 /// Returns `true` if `subject` is a call whose last path segment equals that of `call`. The match

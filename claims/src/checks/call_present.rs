@@ -9,7 +9,8 @@ use interlock_source::{Function, Goal, LiveCall, PointKind};
 
 use super::call_absent_under_lock::may_be_callee;
 use crate::callee::{Callee, CalleeMatch, bare_name};
-use crate::doubts::CheckContext;
+use crate::context::CheckContext;
+use crate::doubts::Doubt;
 use crate::outcome::{Evidence, Outcome, Status};
 use crate::place::{Place, Site};
 use crate::points::{describe_point, points};
@@ -70,18 +71,18 @@ fn of_function(context: &CheckContext<'_, '_>, call: &str, function: &Function) 
             .extend(places.map(|place| interlock_source::Name::new(&place.item)));
         // Code that a `cfg` disables was not analysed, and may return before the call.
         let unread = context.doubts(&[function], None, Goal::Unread);
-        return unresolved(sites.clone(), unread).unwrap_or(Outcome {
+        return unresolved(sites.clone(), advised(unread)).unwrap_or(Outcome {
             status: Status::Pass,
             sites,
             evidence: present,
         });
     }
 
-    doubts.extend(context.doubts(
+    doubts.extend(advised(context.doubts(
         &[function],
         None,
         Goal::CallInAnyTask(&|subject| may_be_callee(subject, call)),
-    ));
+    )));
     if let Some(outcome) = unresolved(sites.clone(), doubts).filter(|_| !context.is_control()) {
         return outcome;
     }
@@ -99,6 +100,10 @@ fn of_function(context: &CheckContext<'_, '_>, call: &str, function: &Function) 
         sites,
         evidence: vec![absent],
     }
+}
+
+fn advised(doubts: Vec<Doubt>) -> Vec<Evidence> {
+    doubts.into_iter().map(Doubt::advised).collect()
 }
 
 fn unresolved(sites: Vec<Site>, doubts: Vec<Evidence>) -> Option<Outcome> {

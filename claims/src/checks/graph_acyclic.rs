@@ -8,8 +8,10 @@ use std::collections::BTreeSet;
 use interlock_source::{Function, Goal, Held, Span};
 
 use super::lint_absent;
-use crate::doubts::CheckContext;
-use crate::outcome::{Evidence, Outcome, Status};
+use crate::Assumed;
+use crate::context::CheckContext;
+use crate::doubts::Doubt;
+use crate::outcome::{Outcome, Status};
 use crate::place::Site;
 use crate::points::points;
 
@@ -39,8 +41,9 @@ pub(crate) fn check(context: &CheckContext<'_, '_>, module: Option<&str>) -> Out
         return Outcome::without_sites(Status::Vacuous(why));
     }
 
-    let mut outcome =
-        lint_absent::check_with(context, LINT, &holders, || doubts(context, &holders));
+    let mut outcome = lint_absent::check_with(context, (LINT, None), &holders, || {
+        doubts(context, &holders)
+    });
     let followed = holders.iter().map(|function| function.path);
     context.trail.borrow_mut().followed.extend(followed);
 
@@ -62,7 +65,7 @@ pub(crate) fn check(context: &CheckContext<'_, '_>, module: Option<&str>) -> Out
 
 /// Returns the cycles, and the doubts of the first function that may hide an edge. A large
 /// workspace has hundreds of such functions, and searching them all would take minutes.
-fn doubts(context: &CheckContext<'_, '_>, holders: &[&Function]) -> Vec<Evidence> {
+fn doubts(context: &CheckContext<'_, '_>, holders: &[&Function]) -> Vec<Doubt> {
     let (workspace, mut seen) = (context.analysis.workspace, BTreeSet::new());
     let mut doubts = Vec::new();
     for function in holders {
@@ -78,16 +81,18 @@ fn doubts(context: &CheckContext<'_, '_>, holders: &[&Function]) -> Vec<Evidence
         return doubts;
     }
 
+    // A guarded check must see every doubt, or a new one would go unnoticed.
     let mut hidden = holders
         .iter()
-        .map(|own| lint_absent::doubts(context, LINT, &[own]));
-    let hidden = hidden.find(|own| !own.is_empty()).unwrap_or_default();
-    doubts.extend(hidden.into_iter().map(|own| Evidence {
-        message: format!(
-            "{}; later functions were not searched (to rely on the resolved calls alone, assume `call = \"{RESOLVED_CALLS}\"`)",
-            own.message
-        ),
-        ..own
-    }));
+        .map(|own| lint_absent::doubts(context, (LINT, None), &[own]));
+    if context.is_guarded {
+        doubts.extend(hidden.flatten());
+        return doubts;
+    }
+    for mut doubt in hidden.find(|own| !own.is_empty()).unwrap_or_default() {
+        doubt.evidence.message += "; later functions were not searched";
+        doubt.assumption = Some(Assumed::Call(RESOLVED_CALLS.to_owned()));
+        doubts.push(doubt);
+    }
     doubts
 }

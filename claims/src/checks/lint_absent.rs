@@ -6,11 +6,14 @@
 //! examined.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use interlock_lints::{Certainty, Finding, Subject, subject};
 use interlock_source::{Acquisition, Function, Goal, LockFamily, Point, PointKind, Workspace};
 
-use crate::doubts::CheckContext;
+use crate::Assumed;
+use crate::context::CheckContext;
+use crate::doubts::Doubt;
 use crate::outcome::{Evidence, Outcome, Search};
 use crate::place::{Place, Site};
 use crate::points::{describe_point, points};
@@ -35,22 +38,24 @@ pub(crate) const EXHAUSTIVE: [&str; 8] = [
     "unused-suppression",
 ];
 
+/// Runs the check. With `lock`, only the findings and guards of that lock class count.
 pub(crate) fn check(
     context: &CheckContext<'_, '_>,
     lint: &str,
+    lock: Option<&Acquisition>,
     functions: &[&Function],
 ) -> Outcome {
-    check_with(context, lint, functions, || {
-        doubts(context, lint, functions)
+    check_with(context, (lint, lock), functions, || {
+        doubts(context, (lint, lock), functions)
     })
 }
 
 /// Runs the check, taking the paths on which the bug cannot be ruled out from `doubts`.
 pub(super) fn check_with(
     context: &CheckContext<'_, '_>,
-    lint: &str,
+    (lint, lock): (&str, Option<&Acquisition>),
     functions: &[&Function],
-    doubts: impl FnOnce() -> Vec<Evidence>,
+    doubts: impl FnOnce() -> Vec<Doubt>,
 ) -> Outcome {
     let workspace = context.analysis.workspace;
     let subject = subject(lint);
@@ -65,19 +70,20 @@ pub(super) fn check_with(
         ));
     }
 
-    let findings = context
-        .analysis
-        .findings()
-        .filter(|(finding, _)| finding.lint.id == lint && touches(finding, functions));
-    let mut vacuous = search
-        .sites
-        .is_empty()
-        .then(|| vacuous_reason(workspace, lint, functions));
+    let class = lock.map(|own| own.lock.class.to_string());
+    let findings = context.analysis.findings(lint).filter(|(finding, _)| {
+        touches(finding, functions) && class.iter().all(|own| finding.locks.contains(own))
+    });
+    let mut vacuous = search.emptiness(context, functions, || {
+        vacuous_reason(workspace, lint, functions)
+    });
     for (finding, reason) in findings {
-        if context
-            .analysis
-            .original
-            .is_some_and(|original| !is_about_own_lock(original, finding, functions))
+        // A guarded check outlasts a fix that takes the lock out of the function.
+        if !context.is_guarded
+            && context
+                .analysis
+                .original
+                .is_some_and(|original| !is_about_own_lock(original, finding, functions))
         {
             vacuous = Some(format!(
                 "the control's bug is about `{}`, which the function does not use",
@@ -98,34 +104,45 @@ pub(super) fn check_with(
     if !context.is_control() {
         search.doubts = doubts();
     }
-    search
-        .without_assumed_safe(|path| context.vouches_for(path))
-        .absence(vacuous)
+    search.absence(context, vacuous)
 }
 
 /// Returns the paths on which the lint's bug cannot be ruled out, such as calls that the analysis
 /// cannot follow.
 pub(super) fn doubts(
     context: &CheckContext<'_, '_>,
-    lint: &str,
+    (lint, lock): (&str, Option<&Acquisition>),
     functions: &[&Function],
-) -> Vec<Evidence> {
+) -> Vec<Doubt> {
     let goal = match lint {
         "unawaited-future" => Goal::LostFuture,
         "let-underscore-guard" => Goal::LostGuard,
         _ => Goal::Unread,
     };
-    let mut doubts = context.doubts(functions, None, goal);
+    // The search under a lock's guards covers the unread code that can concern this lock.
+    let is_about_guards = REENTRIES.contains(&lint) || lint == "guard-across-await";
+    let mut doubts = match lock {
+        Some(_) if is_about_guards => Vec::new(),
+        _ => context.doubts(functions, None, goal),
+    };
     doubts.extend(
         functions
             .first()
             .and_then(|function| shape_doubt(context, lint, function)),
     );
-    for guard in context.analysis.prover().guards_within(functions) {
+    let guards = match lock {
+        Some(lock) => vec![Arc::new(lock.clone())],
+        None => context.analysis.prover().guards_within(functions),
+    };
+    for guard in guards {
         let goal = match lint {
             _ if matches!(guard.family, LockFamily::Cell | LockFamily::Semaphore) => continue,
             _ if REENTRIES.contains(&lint) => Goal::Reentry(&guard),
             "guard-across-await" if guard.blocking_guard => Goal::Suspension,
+            "guard-across-await" if lock.is_some() => {
+                doubts.extend(context.doubts(functions, None, Goal::UnreadText));
+                continue;
+            }
             "lock-order-inversion" => {
                 doubts.extend(cycle_doubt(context, &guard, functions[0]));
                 Goal::HiddenOrder
@@ -137,27 +154,30 @@ pub(super) fn doubts(
     doubts
 }
 
-/// Returns `assumed` evidence if the lint only knows common shapes of its bug.
-fn shape_doubt(
-    context: &CheckContext<'_, '_>,
-    lint: &str,
-    function: &Function,
-) -> Option<Evidence> {
+/// Returns a doubt if the lint only knows common shapes of its bug.
+fn shape_doubt(context: &CheckContext<'_, '_>, lint: &str, function: &Function) -> Option<Doubt> {
     let is_exhaustive = REENTRIES.contains(&lint) || EXHAUSTIVE.contains(&lint);
     (!is_exhaustive && !context.vouches_for(lint)).then(|| {
-        let certainty = Certainty::Assumed("the bug has a shape that the lint does not know".to_owned());
-        let message = format!("`{lint}` only finds common shapes of its bug (if that is enough, assume `call = \"{lint}\"`)");
-        Evidence::new(certainty, Place::new(context.analysis.workspace, function.span, &function.path), message)
+        let certainty =
+            Certainty::Assumed("the bug has a shape that the lint does not know".to_owned());
+        let message = format!("`{lint}` only finds common shapes of its bug");
+        let place = Place::of_function(context.analysis.workspace, function);
+        let assumption = Assumed::Call(lint.to_owned());
+        Doubt::new(
+            lint,
+            Evidence::new(certainty, place, message),
+            Some(assumption),
+        )
     })
 }
 
-/// Returns `assumed` evidence if the guard's lock is on any cycle of the lock graph. The lint's
+/// Returns a doubt if the guard's lock is on any cycle of the lock graph. The lint's
 /// silence is no proof here, because it omits cycles whose threads seem never to run concurrently.
 pub(super) fn cycle_doubt(
     context: &CheckContext<'_, '_>,
     guard: &Acquisition,
     function: &Function,
-) -> Option<Evidence> {
+) -> Option<Doubt> {
     let (graph, class) = (context.analysis.graph(), &guard.lock.class);
     let is_on_ring = graph
         .rings()
@@ -166,10 +186,10 @@ pub(super) fn cycle_doubt(
         .any(|node| graph.nodes[*node].class == *class);
     (is_on_ring && !context.vouches_for(&class.to_string())).then(|| {
         let certainty = Certainty::Assumed("the parties of that ring meet".to_owned());
-        let message = format!(
-            "`{class}` is on a ring of the lock graph (if its parties never meet, assume `call = \"{class}\"`)"
-        );
-        Evidence::new(certainty, Place::new(context.analysis.workspace, guard.span, &function.path), message)
+        let message = format!("`{class}` is on a ring of the lock graph, whose parties may meet");
+        let place = Place::new(context.analysis.workspace, guard.span, &function.path);
+        let (name, evidence) = (class.to_string(), Evidence::new(certainty, place, message));
+        Doubt::new(&name, evidence, Some(Assumed::Call(name.clone())))
     })
 }
 

@@ -10,7 +10,7 @@ use interlock_source::{
     Workspace,
 };
 
-use crate::doubts::CheckContext;
+use crate::context::CheckContext;
 use crate::outcome::{Evidence, Outcome, Search};
 use crate::place::{Place, Site};
 use crate::points::{describe_point, held_of, points};
@@ -21,7 +21,17 @@ pub(crate) fn check(
     lock: &Acquisition,
     functions: &[&Function],
 ) -> Outcome {
+    check_pair(context, (lock, lock), functions)
+}
+
+/// Checks that the functions never wait for the lock of `wanted` while they hold that of `lock`.
+pub(super) fn check_pair(
+    context: &CheckContext<'_, '_>,
+    (lock, wanted): (&Acquisition, &Acquisition),
+    functions: &[&Function],
+) -> Outcome {
     let (workspace, class) = (context.analysis.workspace, &lock.lock.class);
+    let pair = (class, &wanted.lock.class);
     let mut search = Search::default();
 
     let own: Vec<_> = points(workspace, functions).collect();
@@ -33,7 +43,7 @@ pub(crate) fn check(
                 .push(Site::new(workspace, point.span, &body.item, what));
             search
                 .counterexamples
-                .extend(reentries(context, class, body, point));
+                .extend(reentries(context, pair, body, point));
         } else if yields_guard(point, class) {
             search.sites.push(Site::new(
                 workspace,
@@ -58,18 +68,15 @@ pub(crate) fn check(
                 .body
                 .points
                 .iter()
-                .flat_map(|point| reentries(context, class, callee.body, point)),
+                .flat_map(|point| reentries(context, pair, callee.body, point)),
         );
     }
 
-    search.doubts = context.doubts(functions, Some(lock), Goal::Lock(lock));
-    let vacuous = search
-        .sites
-        .is_empty()
-        .then(|| format!("the function never holds `{class}`"));
-    search
-        .without_assumed_safe(|path| context.vouches_for(path))
-        .absence(vacuous)
+    search.doubts = context.doubts(functions, Some(lock), Goal::Lock(wanted));
+    let vacuous = search.emptiness(context, functions, || {
+        format!("the function never holds `{class}`")
+    });
+    search.absence(context, vacuous)
 }
 
 fn yields_guard(point: &Point, class: &LockClass) -> bool {
@@ -78,7 +85,7 @@ fn yields_guard(point: &Point, class: &LockClass) -> bool {
 
 fn reentries(
     context: &CheckContext<'_, '_>,
-    class: &LockClass,
+    (class, wanted): (&LockClass, &LockClass),
     body: &Body,
     point: &Point,
 ) -> Vec<Evidence> {
@@ -86,7 +93,9 @@ fn reentries(
         return Vec::new();
     };
 
-    let effects = workspace.effects(body, point).into_iter();
+    let effects = workspace
+        .effects_where(body, point, |own, _| own.lock.class == *wanted)
+        .into_iter();
     // The cell may already be initialised, so its initialiser may never run. That is not a
     // counterexample, and the prover reports it as uncertain.
     let runs_once = |step: &ChainStep| {
@@ -97,7 +106,7 @@ fn reentries(
     let effects =
         effects.filter(|effect| context.is_control() || !effect.chain.iter().any(runs_once));
 
-    let again = effects.filter(|effect| waits_for(effect, class) && effect.is_under(held));
+    let again = effects.filter(|effect| waits_for(effect, wanted) && effect.is_under(held));
     again
         .map(|effect| {
             if_held(
@@ -135,7 +144,11 @@ fn reentry(
 ) -> Evidence {
     let class = &effect.acquisition.lock.class;
     let on_some_path = if held.must { "" } else { " on some path" };
-    let message = format!("`{class}` is acquired while it is held{on_some_path}");
+    let (outer, again) = match &held.acquisition.lock.class {
+        same if same == class => ("it".to_owned(), "acquired again here".to_owned()),
+        other => (format!("`{other}`"), format!("`{class}` is acquired here")),
+    };
+    let message = format!("`{class}` is acquired while {outer} is held{on_some_path}");
     let primary = Place::new(workspace, point.span, &body.item);
     let evidence = held_step(
         workspace,
@@ -146,7 +159,7 @@ fn reentry(
     let acquired = Place::new(workspace, effect.acquisition.span, &effect.item);
     evidence
         .through(workspace, &effect.chain)
-        .because(acquired, "acquired again here")
+        .because(acquired, again)
 }
 
 /// Appends the steps that show the guard's acquisition and the calls that returned the guard.

@@ -6,7 +6,7 @@
 use interlock_source::{Acquisition, Effect, Function, Goal, Point, PointKind, Reach, Workspace};
 
 use super::lock_not_acquired_while::{certainty, waits_for};
-use crate::doubts::CheckContext;
+use crate::context::CheckContext;
 use crate::outcome::{Evidence, Outcome, Search};
 use crate::place::{Place, Site};
 use crate::points::describe_point;
@@ -36,9 +36,7 @@ pub(crate) fn check(
         .sites
         .is_empty()
         .then(|| "the function calls and acquires nothing".to_owned());
-    search
-        .without_assumed_safe(|path| context.vouches_for(path))
-        .absence(vacuous)
+    search.absence(context, vacuous)
 }
 
 fn sites(workspace: &Workspace, reach: &Reach) -> Vec<Site> {

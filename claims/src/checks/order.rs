@@ -3,11 +3,11 @@
 //! The report lists the events that the paths pass.
 
 use interlock_lints::Certainty;
-use interlock_source::{Breach, CfgExpr, DeclaredOrder, Function, Goal, OrderStep, Subject};
+use interlock_source::{Breach, DeclaredOrder, Function, Goal, OrderDoubt, OrderStep, Subject};
 
 use crate::Assumed;
-use crate::callee::Callee;
-use crate::doubts::CheckContext;
+use crate::context::CheckContext;
+use crate::doubts::{Doubt, subject_name};
 use crate::outcome::{Evidence, Outcome, Search, Status};
 use crate::place::{Place, Site};
 
@@ -31,18 +31,21 @@ fn of_function(
     function: &Function,
 ) -> Outcome {
     let workspace = context.analysis.workspace;
-    let paths = workspace.order_paths(order, function, &|subject| is_assumed(context, subject));
+    let paths = workspace.order_paths(order, function, &|subject| context.assumes(subject, None));
     context.trail.borrow_mut().followed.extend(&paths.followed);
 
     let mut search = Search::default();
     for breach in &paths.breaches {
-        match breach.doubt {
-            None => search.counterexamples.push(evidence(context, breach)),
-            Some(_) => search.doubts.push(evidence(context, breach)),
+        let found = evidence(context, breach);
+        match &breach.doubt {
+            None => search.counterexamples.push(found),
+            Some(doubt) => search.doubts.push(doubt_of(doubt, found)),
         }
     }
     // The doubt nearest to the function is the one that a reader can judge, so it comes first.
-    search.doubts.sort_by_key(|doubt| doubt.steps.len());
+    search
+        .doubts
+        .sort_by_key(|doubt| doubt.evidence.steps.len());
     let site = |event: &OrderStep| Site::new(workspace, event.span, &event.item, &event.message);
     search.sites = paths.events.iter().map(site).collect();
 
@@ -70,25 +73,16 @@ fn of_function(
             .doubts
             .extend(context.doubts(&followed, None, Goal::UnreadText));
     }
-    search.absence(vacuous)
+    search.absence(context, vacuous)
 }
 
-/// Returns `true` if the claim vouches for a call, or if the code behind a `cfg!` is assumed off or
-/// decided in another build.
-fn is_assumed(context: &CheckContext<'_, '_>, subject: &Subject) -> bool {
-    match subject {
-        Subject::Call { name, path } => context.vouches_for(path.as_ref().unwrap_or(name)),
-        Subject::Cfg { krate, predicate } => {
-            let is_off = |part: &CfgExpr| {
-                context.assumes_off(part) || *part == CfgExpr::Flag("test".to_owned())
-            };
-            predicate.value_given(&is_off) == Some(false)
-                || context
-                    .builds
-                    .iter()
-                    .any(|build| build.is_on(*krate, predicate))
-        }
-    }
+fn doubt_of(doubt: &OrderDoubt, evidence: Evidence) -> Doubt {
+    let name = subject_name(&doubt.subject);
+    let assumption = match &doubt.subject {
+        Subject::Cfg { predicate, .. } => Assumed::Cfg(predicate.to_string()),
+        Subject::Call { .. } => Assumed::Call(name.clone()),
+    };
+    Doubt::new(&name, evidence, doubt.is_assumable().then_some(assumption))
 }
 
 fn evidence(context: &CheckContext<'_, '_>, breach: &Breach) -> Evidence {
@@ -107,24 +101,11 @@ fn evidence(context: &CheckContext<'_, '_>, breach: &Breach) -> Evidence {
         ));
     };
 
-    let advice = match &doubt.subject {
-        Subject::Cfg { predicate, .. } => format!(
-            "add a `[[target.build]]` that has it, or assume `{}`",
-            Assumed::Cfg(predicate.to_string())
-        ),
-        call => {
-            let name = Callee::of(call).map(|callee| callee.short_name());
-            format!(
-                "if it does no harm, assume `{}`",
-                Assumed::Call(name.unwrap_or_default())
-            )
-        }
-    };
     let certainty = Certainty::Assumed("what was not followed breaks the order".to_owned());
-    let message = match doubt.is_assumable() {
-        true => format!("{} ({advice})", doubt.at.message),
-        false => doubt.at.message.clone(),
-    };
-    with_steps(Evidence::new(certainty, place(&doubt.at), message))
-        .because(place(&breach.at), &breach.at.message)
+    with_steps(Evidence::new(
+        certainty,
+        place(&doubt.at),
+        &doubt.at.message,
+    ))
+    .because(place(&breach.at), &breach.at.message)
 }

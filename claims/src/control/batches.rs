@@ -8,7 +8,7 @@ use interlock_source::{Name, Span, Workspace};
 use super::plan::OVERLAP;
 use super::{Plan, run, without_edits};
 use crate::analysis::Analysis;
-use crate::{CheckResult, Control, ControlResult, ControlVerdict, Method};
+use crate::{Assume, CheckResult, Control, ControlResult, ControlVerdict, Method};
 
 /// The number of controls up to which each gets its own analysis. Batching is avoided for small
 /// audits, because other edits would shift the line numbers in the evidence.
@@ -20,6 +20,8 @@ pub(crate) struct Trial<'a> {
     pub(crate) control: &'a Control,
     pub(crate) checks: &'a [CheckResult],
     pub(crate) methods: &'a [Method],
+    /// The assumptions that the checks rely on.
+    pub(crate) assumed: &'a [Assume],
     pub(crate) plan: Plan,
     /// The functions that the claim's checks examine.
     pub(crate) followed: &'a BTreeSet<Name>,

@@ -1,14 +1,21 @@
 //! Proposes claims about the calls that a commit added to a function, or moved out from under a
 //! lock.
 
-use interlock_source::{BodyId, BodyKind, Dispatch, Function, Point, PointKind, Trees, Workspace};
+use interlock_source::{
+    BodyId, BodyKind, Dispatch, Function, Name, Point, PointKind, Trees, Workspace,
+};
 
 use super::DraftClaim;
 use super::candidates::Candidate;
+use super::fix::{Change, Suspect};
 use super::names::Names;
 use crate::callee::{Callee, bare_name};
 use crate::points::{held_of, points};
 use crate::{CheckKind, Method, OrderRule, Symbol};
+
+/// The number of changed functions up to which an ordinary call is taken for the fix. In a larger
+/// change, it is incidental.
+const N_FUNCTIONS_SMALL: usize = 3;
 
 /// The kind of a change, ordered by the likelihood that it fixes a concurrency bug.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -33,27 +40,36 @@ struct Event<'w> {
     point: &'w Point,
 }
 
-/// Returns the candidates in all changed functions, the most likely first.
-pub(super) fn candidates(
-    names: &Names<'_, '_>,
-    before: &Workspace,
-    after: &Workspace,
-) -> Vec<Candidate> {
-    let (old_trees, new_trees, mut found) = (before.trees(), after.trees(), Vec::new());
-    for new in after.functions().iter().filter(|own| !own.is_test) {
-        let Some(old) = earlier(before, new).filter(|old| differs((before, old), (after, new)))
-        else {
-            continue;
-        };
+/// Returns the changes of the likeliest kind that the changed functions have.
+pub(super) fn suspects(change: &Change<'_, '_>) -> Vec<Suspect> {
+    let (names, mut found) = (&change.names, Vec::new());
+    let (old_trees, new_trees) = (
+        change.before.workspace.trees(),
+        change.after.workspace.trees(),
+    );
+    for (old, new) in &change.functions {
         let Some(within) = names.function(&new.path) else {
             continue;
         };
-        let (old, new) = (events(&old_trees, old), events(&new_trees, new));
-        found.extend(unlocked(names, &within, &old, &new));
-        found.extend(added(&within, &old, &new));
+        let (path, old, new) = (new.path, events(&old_trees, old), events(&new_trees, new));
+        let changes = unlocked(names, &within, &old, &new).into_iter();
+        found.extend(
+            changes
+                .chain(added(&within, &old, &new))
+                .map(|own| (path, own)),
+        );
     }
-    found.sort_by_key(|(rank, _)| *rank);
-    found.into_iter().map(|(_, own)| own).collect()
+
+    let best = found.iter().map(|(_, (rank, _))| *rank).min();
+    let is_small = change.functions.len() <= N_FUNCTIONS_SMALL;
+    found.retain(|(_, (rank, _))| Some(*rank) == best && (is_small || *rank <= Rank::Synchronises));
+    let suspect = |(path, (_, candidate)): (Name, (Rank, Candidate))| Suspect {
+        function: path.to_string(),
+        is_cycle: false,
+        locks: Vec::new(),
+        candidate,
+    };
+    found.into_iter().map(suspect).collect()
 }
 
 /// Returns the function of `before` that has the path of `function`.

@@ -1,17 +1,32 @@
-//! Tries the checks of proposed claims as an audit does, and keeps those that tell two states of a
-//! workspace apart.
+//! Tries the checks of proposed claims as an audit does.
 
-use interlock_source::Workspace;
+use std::cell::RefCell;
+use std::collections::BTreeSet;
+
+use interlock_source::Name;
 
 use super::DraftClaim;
-use crate::outcome::Status;
-use crate::{
-    Build, Check, CheckKind, Claim, ControlMode, Manifest, Means, Method, Preface, Target,
-    TargetSource, run_with,
-};
+use crate::analysis::Analysis;
+use crate::audit::checked::in_builds;
+use crate::context::{CheckContext, VisitedCode};
+use crate::neighbours::Neighbours;
+use crate::outcome::{Outcome, Status};
+use crate::{Check, Claim, Evidence, Method, check, doubts};
 
 /// The alternative claims about one bug or change, strongest first. There is at least one.
 pub(super) struct Candidate(pub(super) Vec<DraftClaim>);
+
+/// A claim whose check fails before a change, and has at most doubts after it.
+pub(super) struct Trial {
+    /// The claim. Its check records the doubts.
+    pub(super) claim: DraftClaim,
+    /// `true` if no doubt bears on the check.
+    pub(super) is_proof: bool,
+    /// The failure before the change.
+    pub(super) counterexample: Evidence,
+    /// The functions that the check examined after the change.
+    pub(super) followed: BTreeSet<Name>,
+}
 
 impl Candidate {
     /// Returns `true` if both candidates prefer the same check.
@@ -24,67 +39,64 @@ impl Candidate {
     }
 }
 
-/// Keeps the alternatives whose check fails, and the candidates that still have one.
-pub(super) fn failing_in(workspace: &Workspace, candidates: Vec<Candidate>) -> Vec<Candidate> {
-    let statuses = statuses(workspace, &candidates);
-    let failing = |(candidate, statuses): (Candidate, Vec<Status>)| {
-        let claims = candidate.0.into_iter().zip(statuses);
-        let claims = claims.filter_map(|(claim, own)| (own == Status::Fail).then_some(claim));
-        Some(Candidate(claims.collect())).filter(|own| !own.0.is_empty())
-    };
-    let decided = candidates.into_iter().zip(statuses);
-    decided.filter_map(failing).collect()
+impl Trial {
+    pub(super) fn of(
+        (before, after): (&Analysis<'_>, &Analysis<'_>),
+        draft: &DraftClaim,
+    ) -> Option<Trial> {
+        let guarded = |doubts| DraftClaim {
+            check: Method::Guarded {
+                check: Box::new(draft.check.clone()),
+                doubts,
+            },
+            ..draft.clone()
+        };
+        let open = guarded(Vec::new());
+        let then = Some(outcome(before, &open.check)).filter(|own| own.status == Status::Fail)?;
+
+        let (trail, builds) = (RefCell::default(), [after.workspace]);
+        let context = CheckContext {
+            builds: &builds,
+            ..CheckContext::bare(after, &trail)
+        };
+        let named = (&bare_claim(&open), &open.check);
+        let builds = std::slice::from_ref(after);
+        let doubts = in_builds(context, builds, named, &mut Neighbours::default()).1?;
+        Some(Trial {
+            claim: guarded(doubts::recorded(&doubts)),
+            is_proof: doubts.iter().all(|own| own.is_elsewhere),
+            counterexample: then.evidence.into_iter().next()?,
+            followed: trail.into_inner().followed,
+        })
+    }
 }
 
-/// Picks each candidate's first alternative that passes or is unresolved. A vacuous check is of no
-/// use, because no assumption can make it pass.
-pub(super) fn holding_in(workspace: &Workspace, candidates: Vec<Candidate>) -> Vec<DraftClaim> {
-    let statuses = statuses(workspace, &candidates);
-    let best = |(candidate, statuses): (Candidate, Vec<Status>)| {
-        let holds = |own: &Status| matches!(own, Status::Pass | Status::Unresolved(_));
-        let idx = statuses.iter().position(holds)?;
-        Some(candidate.take(idx))
-    };
-    let decided = candidates.into_iter().zip(statuses);
-    decided.filter_map(best).collect()
+/// Runs a check without assumptions.
+pub(super) fn outcome(analysis: &Analysis<'_>, method: &Method) -> Outcome {
+    check::run(&CheckContext::bare(analysis, &RefCell::default()), method)
 }
 
-/// Returns the status of each alternative of each candidate.
-pub(super) fn statuses(workspace: &Workspace, candidates: &[Candidate]) -> Vec<Vec<Status>> {
-    let claims = candidates.iter().flat_map(|candidate| &candidate.0);
-    let manifest = Manifest {
-        file: String::new(),
-        digest: String::new(),
-        target: Target {
-            source: TargetSource::Path(String::new()),
-            features: Vec::new(),
-        },
-        builds: vec![Build::default()],
-        claims: claims.map(bare_claim).collect(),
-        preface: Preface::default(),
-        assumes: Vec::new(),
-    };
-    let means = Means {
-        control_mode: ControlMode::Skip,
-        ..Means::default()
-    };
-    let audit = run_with(&manifest, &[workspace], means, &mut |_| ());
-
-    let checks = audit.claims.into_iter().flat_map(|claim| claim.checks);
-    let mut statuses = checks.map(|check| check.outcome.status);
-    let of_candidate = |own: &Candidate| statuses.by_ref().take(own.0.len()).collect();
-    candidates.iter().map(of_candidate).collect()
+/// Returns `false` if an audit would object that a claim's title names code that is not examined.
+pub(super) fn has_fitting_title(
+    analysis: &Analysis<'_>,
+    draft: &DraftClaim,
+    followed: BTreeSet<Name>,
+) -> bool {
+    let trail = RefCell::new(VisitedCode {
+        followed,
+        ..VisitedCode::default()
+    });
+    let mut neighbours = Neighbours::default();
+    neighbours.add_title(&CheckContext::bare(analysis, &trail), &bare_claim(draft));
+    neighbours.doubts.is_empty()
 }
 
-/// Returns a claim that has only the draft's check.
+/// Returns a claim that has only the draft's title and check.
 fn bare_claim(draft: &DraftClaim) -> Claim {
-    let kind = match &draft.check {
-        Method::Function(kind) => kind.clone(),
-        other => CheckKind::Unsupported(other.word().to_owned()),
-    };
+    let kind = draft.check.kind();
     Claim {
         id: draft.id.clone(),
-        title: String::new(),
+        title: draft.title.clone(),
         symptom: None,
         root_cause: None,
         origin: None,

@@ -2,20 +2,16 @@
 
 use std::collections::BTreeSet;
 
-use interlock_lints::{Finding, Level, Place};
+use interlock_lints::{Finding, Place};
 use interlock_source::Workspace;
 
 use super::candidates::Candidate;
 use super::names::Names;
 use super::{DraftClaim, DraftControl, Head};
-use crate::analysis::Analysis;
+use crate::analysis::{Analysis, LintGroup};
 use crate::callee::bare_name;
 use crate::checks::lint_absent::{EXHAUSTIVE, REENTRIES};
 use crate::{Assumed, CheckKind, Method};
-
-/// The lint whose bug `lock-not-acquired-while` rules out. The other reentries involve locks that
-/// may be acquired twice in some modes.
-const REENTRANT_LOCK: &str = "reentrant-lock";
 
 /// Returns the claims that rule a finding out, or `None` if no symbol names one of its functions.
 /// The last one is a `lint-absent` check.
@@ -27,32 +23,53 @@ pub(super) fn candidate(
     let lint = finding.lint.id;
     let within = places(finding).find_map(|place| names.function(&place.item))?;
     let name = within.pattern.clone();
-    let check = CheckKind::LintAbsent {
+    let parts = [bare_name(&name), "no", lint];
+    let class = finding.locks.first().filter(|_| finding.locks.len() == 1);
+    let is_reentry = REENTRIES.contains(&lint);
+    let holder = &culprit(finding).item;
+    let once = class.filter(|_| is_reentry);
+    let mut claims = Vec::from_iter(once.and_then(|own| no_reentry(names, holder, own)));
+
+    let of_lock = class
+        .and_then(|own| names.lock(own))
+        .map(|lock| Method::LintAbsentFor {
+            lint: lint.to_owned(),
+            lock,
+            within: within.clone(),
+        });
+    let of_any = Method::Function(CheckKind::LintAbsent {
         lint: lint.to_owned(),
         within,
-    };
-    let mut absent = DraftClaim::new(&[bare_name(&name), "no", lint], Method::Function(check));
-    let is_exhaustive = REENTRIES.contains(&lint) || EXHAUSTIVE.contains(&lint);
-    absent.assumption = (!is_exhaustive).then(|| Assumed::Call(lint.to_owned()));
+    });
+    claims.extend(
+        of_lock
+            .into_iter()
+            .chain([of_any])
+            .map(|own| DraftClaim::new(&parts, own)),
+    );
 
-    let mut claims = Vec::from_iter(no_reentry(names, finding));
-    claims.push(absent);
-    let story = finding.story().0.into_iter();
-    let story: Vec<String> = story
-        .map(|step| format!("{}: {}", location(workspace, &step.place), step.message))
-        .collect();
     let at = location(workspace, &finding.primary);
     for claim in &mut claims {
+        let is_exhaustive = is_reentry || EXHAUSTIVE.contains(&lint);
+        claim.assumption = (!is_exhaustive).then(|| Assumed::Call(lint.to_owned()));
         claim.symptom = Some(finding.message.clone());
-        claim.root_cause = Some(match story.is_empty() {
-            true => format!("{at}: {}", finding.lint.summary),
-            false => story.join("\n"),
-        });
+        claim.root_cause = Some(root_cause(workspace, finding));
         let help = finding.help.iter().map(|help| format!("\nHelp: {help}"));
         let help: String = help.collect();
         claim.notes = Some(format!("`{lint}` reported {at}.{help}"));
     }
     Some(Candidate(claims))
+}
+
+/// Returns a finding's message, and then its steps, one on each line.
+pub(super) fn root_cause(workspace: &Workspace, finding: &Finding) -> String {
+    let line = |place, text: &str| format!("\n{}: {text}", location(workspace, place));
+    let story = finding.story().0.into_iter();
+    let steps: String = story.map(|step| line(&step.place, &step.message)).collect();
+    match steps.is_empty() {
+        true => finding.message.clone() + &line(&finding.primary, finding.lint.summary),
+        false => finding.message.clone() + &steps,
+    }
 }
 
 /// Notes a further finding that the candidate's check rules out too.
@@ -95,23 +112,21 @@ pub(super) fn add_control(
 
 /// Returns the findings of `before` that `after` lacks, most severe first. Suppressing a finding
 /// does not remove it.
-pub(super) fn gone<'a>(before: &'a Analysis<'_>, after: &Analysis<'_>) -> Vec<&'a Finding> {
+pub(super) fn gone<'a>(
+    (before, after): (&'a Analysis<'_>, &Analysis<'_>),
+    group: LintGroup,
+) -> Vec<&'a Finding> {
+    let mut gone: Vec<&Finding> = before.findings_of(group).map(|(own, _)| own).collect();
     let key = |own: &Finding| (own.lint.id, culprit(own).item.clone(), own.locks.clone());
-    let remaining: BTreeSet<_> = after.findings().map(|(own, _)| key(own)).collect();
-    let all = before.findings().map(|(finding, _)| finding);
-    let mut gone: Vec<&Finding> = all
-        .filter(|own| own.lint.level > Level::Allow && !remaining.contains(&key(own)))
-        .collect();
+    let remaining: BTreeSet<_> = after.findings_of(group).map(|(own, _)| key(own)).collect();
+    gone.retain(|own| !remaining.contains(&key(own)));
     gone.sort_by_key(|own| std::cmp::Reverse(own.level.min(own.lint.level)));
     gone
 }
 
 /// Returns the claim that the holder of a re-entered lock does not acquire it again.
-fn no_reentry(names: &Names<'_, '_>, finding: &Finding) -> Option<DraftClaim> {
-    let (REENTRANT_LOCK, [class]) = (finding.lint.id, &finding.locks[..]) else {
-        return None;
-    };
-    let (within, lock) = (names.function(&culprit(finding).item)?, names.lock(class)?);
+pub(super) fn no_reentry(names: &Names<'_, '_>, holder: &str, class: &str) -> Option<DraftClaim> {
+    let (within, lock) = (names.function(holder)?, names.lock(class)?);
     let function = within.pattern.clone();
     let parts = [bare_name(&function), "locks", bare_name(class), "once"];
     let check = CheckKind::LockNotAcquiredWhile { lock, within };
@@ -128,7 +143,7 @@ fn culprit(finding: &Finding) -> &Place {
 }
 
 /// Returns the location of the bug, and then those of the finding's steps.
-fn places(finding: &Finding) -> impl Iterator<Item = &Place> {
+pub(super) fn places(finding: &Finding) -> impl Iterator<Item = &Place> {
     let steps = finding.steps.iter().map(|step| &step.place);
     std::iter::once(culprit(finding)).chain(steps)
 }

@@ -162,9 +162,8 @@ fn is_noticed(analysis: &Analysis<'_>, reversal: &Reversal<'_>) -> bool {
     let ends = [reversal.edge.from, reversal.edge.to];
     let ends = ends.map(|node| analysis.graph().nodes[node].class.to_string());
     let edited = Analysis::of(&edited, Some(analysis.workspace));
-    edited.findings().any(|(finding, _)| {
-        finding.lint.id == LINT
-            && finding.certainty == Certainty::Derived
+    edited.findings(LINT).any(|(finding, _)| {
+        finding.certainty == Certainty::Derived
             && ends.iter().all(|class| finding.locks.contains(class))
     })
 }

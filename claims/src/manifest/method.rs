@@ -33,6 +33,15 @@ pub enum Method {
         /// The function.
         within: Symbol,
     },
+    /// No finding of a lint about one lock class lies within a function.
+    LintAbsentFor {
+        /// Id of the lint.
+        lint: String,
+        /// The lock class.
+        lock: String,
+        /// The function.
+        within: Symbol,
+    },
     /// A static check that accepts the doubts which the manifest records, and no others. With such
     /// a doubt, the claim is GUARDED instead of VERIFIED.
     Guarded {
@@ -47,7 +56,7 @@ pub enum Method {
     Test(TestCheck),
     /// A test passes in every schedule that the overlay tries.
     OverlaidTest(TestCheck),
-    /// A check whose keys are missing or unknown. It is never run.
+    /// A check whose keys are missing or unknown. It is never run, and its claim is inconclusive.
     Incomplete {
         /// The kind as written.
         kind: String,
@@ -144,6 +153,7 @@ impl Method {
             Method::Order { .. } => "order",
             Method::GraphAcyclic { .. } => "graph-acyclic",
             Method::AcquiredBefore { .. } => "acquired-before",
+            Method::LintAbsentFor { .. } => "lint-absent",
             Method::Guarded { check, .. } => check.word(),
             Method::Model(_) => "model",
             Method::Test(_) | Method::OverlaidTest(_) => "test",
@@ -156,7 +166,9 @@ impl Method {
     pub fn symbol(&self) -> Option<&Symbol> {
         match self {
             Method::Function(kind) => kind.symbol(),
-            Method::Order { within, .. } | Method::AcquiredBefore { within, .. } => Some(within),
+            Method::Order { within, .. }
+            | Method::LintAbsentFor { within, .. }
+            | Method::AcquiredBefore { within, .. } => Some(within),
             Method::Guarded { check, .. } => check.symbol(),
             _ => None,
         }
@@ -168,6 +180,15 @@ impl Method {
         match self {
             Method::Guarded { check, .. } => check,
             other => other,
+        }
+    }
+
+    /// Returns the kind by which [`Check`](super::Check) describes the method.
+    pub(crate) fn kind(&self) -> CheckKind {
+        match self.unguarded().clone() {
+            Method::Function(kind) => kind,
+            Method::LintAbsentFor { lint, within, .. } => CheckKind::LintAbsent { lint, within },
+            other => CheckKind::Unsupported(other.word().to_owned()),
         }
     }
 
@@ -222,7 +243,12 @@ impl fmt::Display for Method {
                 within,
             } => write!(
                 f,
-                "`{}` acquires `{first}` before `{second}`, and never under it",
+                "`{}` does not acquire `{first}` while it holds `{second}`",
+                within.pattern
+            ),
+            Method::LintAbsentFor { lint, lock, within } => write!(
+                f,
+                "no finding of `{lint}` for `{lock}` within `{}`",
                 within.pattern
             ),
             Method::Guarded { check, .. } => check.fmt(f),

@@ -15,12 +15,13 @@ use super::{
 use crate::nearest::{did_you_mean, nearest};
 
 /// The check kinds.
-const KINDS: [&str; 9] = [
+const KINDS: [&str; 10] = [
     "lint-absent",
     "lock-not-acquired-while",
     "lock-not-reachable",
     "call-absent-under-lock",
     "call-present",
+    "acquired-before",
     "order",
     "graph-acyclic",
     "model",
@@ -302,41 +303,69 @@ pub(super) fn symbol(table: &Table<'_>, key: &'static str) -> Symbol {
 }
 
 fn check(table: &Table<'_>, defaults: &Defaults) -> (Check, Method) {
+    let mut method = unguarded(table, defaults);
+    if table.has("doubts") && !method.is_executed() && !matches!(method, Method::Incomplete { .. })
+    {
+        method = Method::Guarded {
+            check: Box::new(method),
+            doubts: table.texts("doubts"),
+        };
+    }
+    let (line, kind) = (table.line, method.kind());
+    (Check { line, kind }, method)
+}
+
+fn unguarded(table: &Table<'_>, defaults: &Defaults) -> Method {
     let kind = table.required("kind");
-    let line = table.line;
-    let kind = match kind.value.as_str() {
+    let method = match kind.value.as_str() {
+        "acquired-before" => Method::AcquiredBefore {
+            first: lock(table, "first"),
+            second: lock(table, "second"),
+            within: symbol(table, "within"),
+        },
+        "lint-absent" if table.has("lock") => Method::LintAbsentFor {
+            lint: lint(table),
+            lock: lock(table, "lock"),
+            within: symbol(table, "within"),
+        },
+        other => match function_kind(table, other) {
+            Some(kind) => Method::Function(kind),
+            None => {
+                reject_unknown_kind(table, &kind);
+                return method(table, &kind.value, defaults);
+            }
+        },
+    };
+    table.has("doubts");
+    table.reject_unknown_keys();
+    method
+}
+
+fn function_kind(table: &Table<'_>, kind: &str) -> Option<CheckKind> {
+    Some(match kind {
         "lint-absent" => CheckKind::LintAbsent {
             lint: lint(table),
             within: symbol(table, "within"),
         },
         "lock-not-acquired-while" => CheckKind::LockNotAcquiredWhile {
-            lock: lock(table),
+            lock: lock(table, "lock"),
             within: symbol(table, "within"),
         },
         "lock-not-reachable" => CheckKind::LockNotReachable {
-            lock: lock(table),
+            lock: lock(table, "lock"),
             from: symbol(table, "from"),
         },
         "call-absent-under-lock" => CheckKind::CallAbsentUnderLock {
             call: table.required("call").value,
-            lock: lock(table),
+            lock: lock(table, "lock"),
             within: symbol(table, "within"),
         },
         "call-present" => CheckKind::CallPresent {
             call: table.required("call").value,
             within: symbol(table, "within"),
         },
-        _ => {
-            reject_unknown_kind(table, &kind);
-            let method = method(table, &kind.value, defaults);
-            let kind = CheckKind::Unsupported(kind.value);
-            return (Check { line, kind }, method);
-        }
-    };
-
-    table.reject_unknown_keys();
-    let method = Method::Function(kind.clone());
-    (Check { line, kind }, method)
+        _ => return None,
+    })
 }
 
 fn reject_unknown_kind(table: &Table<'_>, kind: &Located<String>) {
@@ -358,12 +387,12 @@ fn lint(table: &Table<'_>) -> String {
     lint.value
 }
 
-fn lock(table: &Table<'_>) -> String {
-    let lock = table.required("lock");
+fn lock(table: &Table<'_>, key: &'static str) -> String {
+    let lock = table.required(key);
     if lock.value.contains('*') {
         table.document.problem(
             lock.line,
-            "`lock` names one lock class: it may not contain `*`",
+            format!("`{key}` names one lock class: it may not contain `*`"),
         );
     }
     lock.value

@@ -18,7 +18,7 @@ pub(super) struct Defaults {
 }
 
 /// Parses a check of the given kind. Manifests have always been allowed to give these kinds any
-/// keys, so a wrong key leaves the check unrun and does not make the manifest invalid.
+/// keys, so a wrong key leaves the check unresolved and does not make the manifest invalid.
 pub(super) fn method(table: &Table<'_>, kind: &str, defaults: &Defaults) -> Method {
     let (method, problems) = table.tentatively(|table| {
         table.has("kind");
@@ -36,6 +36,9 @@ pub(super) fn method(table: &Table<'_>, kind: &str, defaults: &Defaults) -> Meth
             }
             _ => Method::Test(test(table, &defaults.build)),
         };
+        if !method.is_executed() {
+            table.has("doubts");
+        }
         table.reject_unknown_keys();
         method
     });

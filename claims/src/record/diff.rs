@@ -81,14 +81,15 @@ impl<'r> AuditDiff<'r> {
         }
     }
 
-    /// Returns 3 if a claim has become REFUTED, otherwise 4 if one that was VERIFIED is weaker or
+    /// Returns 3 if a claim has become REFUTED, otherwise 4 if one that was VERIFIED or GUARDED is weaker or
     /// gone, otherwise 0.
     #[must_use]
     pub fn exit_code(&self) -> u8 {
         let is = |claim: Option<&RecordedClaim>, word| claim.is_some_and(|own| own.verdict == word);
         let is_refuted = |own: &ClaimDiff<'_>| is(own.new, "REFUTED") && !is(own.old, "REFUTED");
         let is_lost = |own: &ClaimDiff<'_>| {
-            is(own.old, "VERIFIED") && matches!(own.trend, Trend::Worse | Trend::Removed)
+            (is(own.old, "VERIFIED") || is(own.old, "GUARDED"))
+                && matches!(own.trend, Trend::Worse | Trend::Removed)
         };
         if self.claims.iter().any(is_refuted) {
             3
@@ -127,7 +128,8 @@ fn trend(old: Option<&RecordedClaim>, new: Option<&RecordedClaim>) -> Trend {
 fn strength(claim: &RecordedClaim) -> (u8, Option<usize>) {
     let verdict = match claim.verdict.as_str() {
         "REFUTED" => 0,
-        "VERIFIED" => 2,
+        "GUARDED" => 2,
+        "VERIFIED" => 3,
         _ => 1,
     };
     let is_it = |word: &&str| claim.confidence.as_deref() == Some(word);

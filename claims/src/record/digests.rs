@@ -19,7 +19,10 @@ pub(crate) fn definition(claim: &Claim, builds: &[Build], workspace: &Workspace)
     for method in &claim.methods {
         let matches = method.symbol().map(|symbol| symbol.matches);
         lines.push(format!("{method} {matches:?}"));
-        match method {
+        if let Method::Guarded { doubts, .. } = method {
+            lines.push(format!("{doubts:?}"));
+        }
+        match method.unguarded() {
             Method::Model(model) => lines.extend(model.package.clone()),
             Method::Test(test) | Method::OverlaidTest(test) => {
                 lines.extend(test.target.arguments())

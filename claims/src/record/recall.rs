@@ -43,7 +43,12 @@ impl<'r> Recall<'r> {
 
     /// Turns a result STALE if anything that it rests on differs from the record. A static check
     /// that fails today refutes the claim, whatever was recorded.
-    pub(crate) fn age(&self, result: &mut ClaimResult, copies: Option<&dyn Copies>) {
+    pub(crate) fn age(
+        &self,
+        result: &mut ClaimResult,
+        builds: &[&Workspace],
+        copies: Option<&dyn Copies>,
+    ) {
         let claim = &result.claim;
         let mut checks = claim.methods.iter().zip(&result.checks);
         if checks.any(|(method, own)| !method.is_executed() && own.outcome.status == Status::Fail) {
@@ -52,8 +57,11 @@ impl<'r> Recall<'r> {
 
         result.changes = match self.claim(claim, &result.definition) {
             Some(then) => {
-                let mut changes =
-                    Changes::between(&then.functions, &result.functions).of_functions();
+                // A function that the checks no longer visit is no change while it stays as it was.
+                let paths = then.functions.keys().map(String::as_str);
+                let mut today = function_digests(builds, paths);
+                today.extend(result.functions.clone());
+                let mut changes = Changes::between(&then.functions, &today).of_functions();
                 changes.extend(
                     copies
                         .into_iter()

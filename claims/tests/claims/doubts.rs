@@ -1,7 +1,9 @@
 //! Tests each rule of `docs/doubts.md` with code that re-acquires a lock on a hidden path, and a
 //! variant that takes a different lock.
 
-use interlock_claims::{ClaimResult, ControlMode, Manifest, Status, Verdict, run_builds};
+use interlock_claims::{
+    ClaimResult, Confidence, ControlMode, Manifest, Status, Verdict, run_builds,
+};
 use interlock_source::{Edition, LoadOptions, Sources, Workspace};
 
 const NODE: &str = "
@@ -205,14 +207,15 @@ fn a_guard_lives_on_where_it_is_handed() {
 
 #[test]
 fn a_stored_function_is_a_doubt_until_somebody_vouches_for_it() {
-    let text = program("other", "", "(node.hook)();");
-    check_doubt(&text, NO_REENTRY, "assume `call = \"hook\"`");
-    check_doubt(
-        &text,
-        &assuming("call = 'touch'"),
-        "assume `call = \"hook\"`",
-    );
-    let result = decide(&text, &assuming("call = 'hook'"));
+    let items = "pub fn install(node: &mut Node) { node.hook = Box::new(|| { NODE.touch(); }); }";
+    check_twins(items, "(node.hook)();");
+    let text = program("log", items, "(node.hook)();");
+    let advice = "assume `call = \"hook in example::append\"`";
+    check_doubt(&text, NO_REENTRY, advice);
+    check_doubt(&text, &assuming("call = 'stop'"), advice);
+    check_doubt(&text, &assuming("call = 'hook in Node::touch'"), advice);
+    let result = decide(&text, &assuming("call = 'hook in append'"));
+    assert_eq!(result.confidence, Some(Confidence::Low));
     assert_eq!(
         (result.verdict, result.assumed.len(), result.remarks.len()),
         (Verdict::Verified, 1, 0)
@@ -376,13 +379,9 @@ fn a_renaming_is_answered_with_the_line_to_write() {
 fn a_verdict_rests_on_every_callee_that_was_followed() {
     let rests_on = |shown: &str, unused: &str| {
         let items = format!(
-            "impl From<&Handle> for u8 {{ fn from(_: &Handle) -> u8 {{ {shown} }} }} fn unused() -> u8 {{ {unused} }}"
+            "impl std::ops::Not for &Handle {{ type Output = u8; fn not(self) -> u8 {{ {shown} }} }} fn unused() -> u8 {{ {unused} }}"
         );
-        decide(
-            &program("other", &items, "log.push(handle.into());"),
-            NO_REENTRY,
-        )
-        .rests_on
+        decide(&program("other", &items, "log.push(!handle);"), NO_REENTRY).rests_on
     };
     assert_ne!(rests_on("1", "1"), rests_on("2", "1"));
     assert_eq!(rests_on("1", "1"), rests_on("1", "2"));
@@ -523,7 +522,7 @@ fn nobody_can_vouch_for_every_acquisition() {
     check_doubt(
         &text,
         &assuming("call = 'Mutex::lock'"),
-        "assume `call = \"FIRST\"`",
+        "assume `call = \"FIRST in example::append\"`",
     );
 }
 

@@ -9,8 +9,11 @@ use crate::ir::{Attr, Name};
 
 /// Attributes that are irrelevant to the analysis.
 const IGNORED: &[&str] = &[
-    "doc", "cfg", "inline", "allow", "warn", "deny", "expect", "rustfmt",
+    "doc", "cfg", "inline", "allow", "warn", "deny", "forbid", "expect",
 ];
+
+/// The tools whose attributes, such as `#[rustfmt::skip]`, the compiler ignores.
+const TOOLS: &[&str] = &["clippy", "diagnostic", "miri", "rust_analyzer", "rustfmt"];
 
 /// Returns the conjunction of all `#[cfg(..)]` attributes.
 pub(crate) fn predicate(attrs: &[Attribute]) -> Option<CfgExpr> {
@@ -100,7 +103,8 @@ fn kept_attr(attr: &Attribute) -> Option<Attr> {
         });
     }
 
-    if IGNORED.contains(&name.as_str()) {
+    let first = attr.path().segments.first()?.ident.to_string();
+    if IGNORED.contains(&name.as_str()) || TOOLS.contains(&first.as_str()) {
         return None;
     }
     let args = match &attr.meta {

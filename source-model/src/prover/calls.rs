@@ -7,8 +7,9 @@ use crate::flow::trace::{Called, Form};
 use crate::index::{FnData, Owner};
 use crate::ir::Name;
 use crate::library_models::CALLING_BACK;
+use crate::locks::LockFamily;
 use crate::prover::candidates::traits_by_result;
-use crate::prover::leads::{Lead, Node, Use, own_body};
+use crate::prover::leads::{Gap, Lead, Node, Use, own_body};
 use crate::prover::lowered::{Cursor, first_segment};
 use crate::prover::nodes::has_foreign_derive;
 use crate::prover::values::{Origin, Walk, contains, is_opaque};
@@ -24,6 +25,62 @@ const REPLACING: [&str; 8] = [
     "send",
     "set",
     "store",
+];
+
+/// Library functions that move, borrow or count values, and call none of their traits.
+const MOVING: &[&str] = &[
+    "and_then",
+    "as_slice",
+    "clear",
+    "drain",
+    "drop",
+    "err",
+    "expect",
+    "first",
+    "is_empty",
+    "is_err",
+    "is_none",
+    "is_ok",
+    "is_some",
+    "iter",
+    "iter_mut",
+    "keys",
+    "last",
+    "len",
+    "load",
+    "map",
+    "map_err",
+    "new",
+    "ok",
+    "ok_or",
+    "ok_or_else",
+    "pop",
+    "pop_back",
+    "pop_front",
+    "push",
+    "push_back",
+    "push_front",
+    "replace",
+    "send",
+    "store",
+    "take",
+    "try_send",
+    "unwrap",
+    "unwrap_or",
+    "unwrap_or_else",
+    "upgrade",
+    "values",
+    "values_mut",
+];
+
+/// The methods of a map that hash or compare a key, and never a value.
+const BY_KEY: [&str; 6] = [
+    "contains_key",
+    "entry",
+    "get",
+    "get_mut",
+    "insert",
+    "remove",
 ];
 
 impl Cursor<'_> {
@@ -79,7 +136,7 @@ impl Cursor<'_> {
                     value.used(Use::Run, leads);
                     leads.extend(
                         (!contains(&value.value.ty, &|ty| matches!(ty, Ty::Callable(_))))
-                            .then_some(Lead::Stored),
+                            .then_some(Lead::Stored(None)),
                     );
                 }
             }
@@ -97,13 +154,26 @@ impl Cursor<'_> {
             .iter()
             .any(|target| index.fn_data(*target).def.body.is_some())
         {
-            leads.push(Lead::Unread("has no code in the workspace".into()));
+            // A trait that only a library's users implement is a standing limit.
+            let is_of_users =
+                matches!(data.owner, Owner::Trait(_)) && !self.prover.is_declared_unread(data.name);
+            let unread = Lead::Unread("has no code in the workspace".into(), Gap::Unknown);
+            leads.extend((!is_of_users).then_some(unread));
         }
         // The future passed to a spawn runs in the new task, not here.
         if data.is_async && self.is_detached() {
             return;
         }
-        leads.extend(targets.iter().map(|target| Lead::Calls(own_body(*target))));
+        // Which implementation a type parameter stands for is a guess.
+        let is_of_parameter = targets.len() > 1
+            && matches!(&self.callee, Some(Called::Function { self_ty: Some(ty), .. })
+                if matches!(ty.peeled(), Ty::Param(..)));
+        let lead = if is_of_parameter {
+            Lead::Named
+        } else {
+            Lead::Calls
+        };
+        leads.extend(targets.iter().map(|target| lead(own_body(*target))));
         if !index.all_generics(data).params.is_empty() || matches!(data.owner, Owner::Trait(_)) {
             for operand in self.operands() {
                 let lock = index.derefs(&operand.value.ty).find(|ty| index.is_lock(ty));
@@ -134,7 +204,7 @@ impl Cursor<'_> {
     fn modelled_call(self, data: &FnData, leads: &mut Vec<Lead>) {
         let index = self.index();
         if index.is_of_user_model(data) && data.model.acquire.is_none() {
-            leads.extend(self.prover.named(data.name).map(Lead::may_call));
+            leads.extend(self.prover.named(data.name).map(Lead::guess));
             self.operands()
                 .for_each(|operand| operand.used(Use::Any, leads));
         }
@@ -154,7 +224,10 @@ impl Cursor<'_> {
             .enumerate()
             .filter(|(at, _)| *at == 0 || self.form != Form::For)
         {
-            operand.used(use_by_name(&data.name).unwrap_or(Use::Operate), leads);
+            match use_by_name(&data.name) {
+                Some(used) => operand.used(used, leads),
+                None => self.operates_on(data, (at, operand), leads),
+            }
             let is_run = match at
                 .checked_sub(n_receivers)
                 .map(|at| data.def.params.get(at))
@@ -186,18 +259,44 @@ impl Cursor<'_> {
         {
             self.drop_content(leads);
         }
-        // A failing `unwrap` formats its error.
-        if let (Some(result), "unwrap" | "expect") = (self.receiver(), data.name.as_str()) {
-            result
-                .value
-                .ty
-                .args()
-                .iter()
-                .skip(1)
-                .for_each(|error| result.used_as(error, Use::Format, leads));
-        }
-
         self.by_result(leads);
+    }
+
+    /// Adds to `leads` the `Hash`, `Ord` and similar code that the library function `data` may run on
+    /// its operand at position `at`.
+    fn operates_on(self, data: &FnData, (at, operand): (usize, Cursor<'_>), leads: &mut Vec<Lead>) {
+        let index = self.index();
+        let acquires = self.acquires.as_ref();
+        let is_whole_lock = acquires.is_some_and(|(own, _)| own.family != LockFamily::Map);
+        if is_whole_lock || (MOVING.contains(&data.name.as_str()) && !self.is_of_heap(data)) {
+            return;
+        }
+        let receiver = self.receiver();
+        let map = receiver.and_then(|own| index.derefs(&own.value.ty).last());
+        let is_map = |ty: &Ty| {
+            let path = ty.head().map(|id| index.type_data(id).path);
+            path.is_some_and(|path| path.ends_with("Map")) && ty.args().len() >= 2
+        };
+        match map.filter(|own| is_map(own) && BY_KEY.contains(&data.name.as_str())) {
+            Some(map) if at == 0 => {
+                let others = map.args().iter().enumerate().filter(|(at, _)| *at != 1);
+                others.for_each(|(_, ty)| operand.used_as(ty, Use::Operate, leads));
+            }
+            Some(_) if at > 1 => {}
+            _ => operand.used(Use::Operate, leads),
+        }
+    }
+
+    /// Returns `true` for the methods of a heap, which compare elements whenever they move one.
+    fn is_of_heap(self, data: &FnData) -> bool {
+        data.path.contains("Heap")
+    }
+
+    /// Returns `true` if this call only takes a value out of its `Option` or `Result`.
+    pub(super) fn is_unwrapping(self) -> bool {
+        let unwraps =
+            |data: &FnData| data.is_model && matches!(data.name.as_str(), "unwrap" | "expect");
+        self.declaration().is_some_and(unwraps)
     }
 
     /// Adds to `leads` the code that may run in a call to a function without a known declaration.
@@ -223,9 +322,12 @@ impl Cursor<'_> {
                 .iter()
                 .any(|data| data.path.ends_with(&format!("::{}", self.name())));
             leads.push(if is_stored {
-                Lead::Stored
+                Lead::Stored(None)
             } else {
-                Lead::Unread("is declared nowhere in the code that was read".into())
+                Lead::Unread(
+                    "is declared nowhere in the code that was read".into(),
+                    Gap::Undeclared(self.name()),
+                )
             });
         }
 

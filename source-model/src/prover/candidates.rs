@@ -8,7 +8,7 @@ use crate::prover::identity::may_be_equal;
 use crate::prover::leads::{Lead, Use};
 use crate::prover::lowered::Cursor;
 use crate::prover::values::{contains, is_opaque};
-use crate::types::Ty;
+use crate::types::{FnId, Ty};
 
 /// Standard library functions that run a trait impl selected by their result type, each with those
 /// traits.
@@ -124,7 +124,13 @@ impl Cursor<'_> {
         }
 
         found.sort_unstable();
-        leads.extend(found.into_iter().map(Lead::may_call));
+        let is_typed = target.is_some_and(|target| !is_opaque(target));
+        let lead = if is_typed {
+            Lead::may_call
+        } else {
+            Lead::guess
+        };
+        leads.extend(found.into_iter().map(lead));
     }
 
     /// Returns `true` for a call whose path starts with a type parameter.
@@ -172,6 +178,16 @@ impl Cursor<'_> {
         is_of_library
             && !self.prover.workspace.text(self.span).contains('<')
             && self.operands().all(Cursor::is_foreign)
+    }
+
+    /// Returns `true` if this is an unresolved call that may be one of `function`.
+    pub(super) fn may_call_by_name(self, function: FnId) -> bool {
+        let mut leads = Vec::new();
+        if self.declaration().is_none() {
+            self.by_name(&mut leads);
+        }
+        let mut leads = leads.iter();
+        leads.any(|lead| matches!(lead, Lead::Named(body) if body.function == function.0))
     }
 
     /// Adds the workspace functions and the lock operations that have the same name as this call.
@@ -222,7 +238,7 @@ impl Cursor<'_> {
 
             match (data.is_model, data.model.acquire) {
                 _ if !is_meant => {}
-                (false, _) => leads.push(Lead::may_call(function)),
+                (false, _) => leads.push(Lead::guess(function)),
                 // Ordinary collections use the same method names as a concurrent map.
                 (true, Some(_))
                     if owner.is_some_and(|ty| {

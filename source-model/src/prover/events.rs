@@ -5,12 +5,12 @@
 use std::sync::Arc;
 
 use crate::cfg::CfgExpr;
-use crate::facts::{Point, PointKind};
+use crate::facts::{Dispatch, Point, PointKind};
 use crate::flow::polling::is_format_macro_name;
 use crate::flow::trace::Form;
 use crate::ir::Name;
 use crate::locks::{BodyId, LockFamily};
-use crate::prover::leads::{Escaped, Event, Lead, Node, Use};
+use crate::prover::leads::{Escaped, Event, Gap, Lead, Node, Use};
 use crate::prover::lowered::{Cursor, Lowered, first_segment, last_segment};
 use crate::prover::values::{Origin, Walk};
 use crate::prover::waits::is_initialiser;
@@ -72,7 +72,7 @@ impl Prover<'_> {
         events.extend(
             points
                 .iter()
-                .filter_map(|point| point_event(&lowered, point)),
+                .filter_map(|point| point_event(self, &lowered, point)),
         );
         events.retain(|event| !event.leads.is_empty());
 
@@ -114,7 +114,7 @@ impl Prover<'_> {
             let called = attributes
                 .split(" (")
                 .filter_map(|before| Name::find(before.rsplit(' ').next()?));
-            leads.extend(called.flat_map(|name| self.named(name)).map(Lead::may_call));
+            leads.extend(called.flat_map(|name| self.named(name)).map(Lead::guess));
         }
 
         Event {
@@ -140,10 +140,17 @@ impl Prover<'_> {
 /// Converts a call, acquisition or await found by the flow analysis to an [`Event`]. The flow
 /// analysis knows better than the syntax when a future is polled, a closure is called or a value is
 /// dropped.
-fn point_event(lowered: &Lowered, point: &Point) -> Option<Event> {
+fn point_event(prover: &Prover<'_>, lowered: &Lowered, point: &Point) -> Option<Event> {
     let (name, path, leads) = match &point.kind {
         PointKind::Call(call) => {
-            let targets = call.targets.iter().map(|target| Lead::Calls(*target));
+            // The call's expression knows whether all implementations are possible.
+            let is_synchronous =
+                |id: &BodyId| id.part == 0 && !prover.index.fn_data(FnId(id.function)).is_async;
+            let is_open = call.targets.len() > 1
+                && call.dispatch == Dispatch::Trait
+                && call.targets.iter().all(is_synchronous);
+            let lead = if is_open { Lead::Named } else { Lead::Calls };
+            let targets = call.targets.iter().map(|target| lead(*target));
             (
                 call.name,
                 call.path,
@@ -191,7 +198,10 @@ impl Cursor<'_> {
                     krate,
                     predicate: predicate.clone(),
                 };
-                leads.push(Lead::Unread("has code here that was not read".into()));
+                leads.push(Lead::Unread(
+                    "has code here that was not read".into(),
+                    self.gap(),
+                ));
             }
             // In a build where this statement's `cfg` is false, the guards that the statement drops
             // stay held.
@@ -300,6 +310,14 @@ impl Cursor<'_> {
             .collect()
     }
 
+    /// Returns the text of this unanalysed expression, unless it comes from a macro's definition.
+    fn gap(self) -> Gap {
+        match self.range.start.call() {
+            0 => Gap::Text(self.prover.workspace.text(self.span).into()),
+            _ => Gap::Unknown,
+        }
+    }
+
     fn leads(self, leads: &mut Vec<Lead>) {
         let on_operands = |used: Use, leads: &mut Vec<Lead>| {
             self.operands()
@@ -310,11 +328,7 @@ impl Cursor<'_> {
             Form::Static(id) => leads.push(Lead::May(Node::Static(id, self.lowered.function))),
             Form::Item(name) => self.item_leads(name, leads),
             Form::Closure if !self.is_detached() => {
-                leads.extend(
-                    self.children
-                        .first()
-                        .map(|code| Lead::May(Node::Body(self.lowered.trace.exprs[*code].body))),
-                );
+                leads.extend(self.code().map(|code| Lead::May(Node::Body(code))));
             }
             Form::Macro { name, is_read } => self.macro_leads(name, is_read, leads),
             Form::Await => self.operands().for_each(|future| future.polled(leads)),
@@ -354,7 +368,10 @@ impl Cursor<'_> {
                 }
             }
             Form::Formatted => on_operands(Use::Format, leads),
-            Form::Opaque => leads.push(Lead::Unread("has syntax that was not read".into())),
+            Form::Opaque => leads.push(Lead::Unread(
+                "has syntax that was not read".into(),
+                self.gap(),
+            )),
             _ => {}
         }
 
@@ -418,13 +435,13 @@ impl Cursor<'_> {
                 .filter(|ty| callable.body.is_none() && index.is_lock(ty.peeled()));
             leads.extend(locks.map(|lock| Lead::Exposes(None, lock.peeled().clone())));
         } else if name.starts_with(char::is_lowercase) {
-            leads.extend(self.prover.named(name).map(Lead::may_call));
+            leads.extend(self.prover.named(name).map(Lead::guess));
         }
 
         leads.extend(
             self.prover
                 .is_function_constant(name)
-                .then_some(Lead::Stored),
+                .then_some(Lead::Elsewhere),
         );
         if name == "to_string" {
             self.implementations(&["Display"], None, None, leads);
@@ -439,7 +456,8 @@ impl Cursor<'_> {
             return;
         }
         if !is_read || name == "include" || self.prover.workspace.sources.macros.defines(name) {
-            leads.push(Lead::Unread("stands for code that was not read".into()));
+            let reason = "stands for code that was not read".into();
+            leads.push(Lead::Unread(reason, self.gap()));
         }
         leads.push(Lead::Callee);
 
@@ -487,7 +505,7 @@ impl Cursor<'_> {
                 let is_lazy = last_segment(&index.type_data(ty).path).starts_with("Lazy");
                 leads.extend(
                     (is_lazy && matches!(self.form, Form::Field(_) | Form::Variable(_)))
-                        .then_some(Lead::Stored),
+                        .then_some(Lead::Stored(None)),
                 );
                 continue;
             }
@@ -532,6 +550,10 @@ impl Cursor<'_> {
                 .ty
                 .head()
                 .is_some_and(|ty| self.index().well_known.shares(ty)),
+            // The receiver, which held the value, has been counted.
+            Form::Method(_) if self.is_unwrapping() => self
+                .receiver()
+                .is_none_or(|own| !own.guards().owned.is_empty()),
             Form::Method(_) | Form::Call(_) => {
                 !self.declaration().is_some_and(|data| data.is_async)
             }

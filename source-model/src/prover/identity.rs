@@ -68,6 +68,13 @@ impl<'a> Lock<'a> {
                 && self.may_be_at(Some(&other.lock.class), &self.prover.lock_type(other)))
     }
 
+    /// Returns `true` if `other` may be this lock, for another reason than that a type is unknown.
+    pub(super) fn is_like(&self, other: &Acquisition) -> bool {
+        let own = self.acquisition;
+        other.lock.class == own.lock.class
+            || (own.guarded.is_some() && other.guarded == own.guarded && self.may_be(other))
+    }
+
     /// Returns `true` if a value with the given class and type may be this lock.
     pub(super) fn may_be_at(&self, class: Option<&LockClass>, ty: &Ty) -> bool {
         let (workspace, own) = (self.prover.workspace, &self.acquisition.lock.class);
@@ -82,7 +89,26 @@ impl<'a> Lock<'a> {
                 && !is_shared(own, other)
                 && !is_shared(other, own)
         });
-        class == Some(own) || (!are_two && *ty != Ty::Never && may_be_equal(&self.ty, ty))
+        let may_fit = || may_be_equal(&self.ty, ty) && self.may_coerce(ty);
+        class == Some(own) || (!are_two && *ty != Ty::Never && may_fit())
+    }
+
+    /// Returns `false` if one of two locks guards a trait object of the workspace, and the other a
+    /// workspace type that does not implement its trait.
+    fn may_coerce(&self, ty: &Ty) -> bool {
+        let index = &self.prover.index;
+        let (Some(own), Some(other)) = (self.ty.args().first(), ty.args().first()) else {
+            return true;
+        };
+        let ((Ty::Dyn(bounds), Ty::Adt(id, _)) | (Ty::Adt(id, _), Ty::Dyn(bounds))) = (own, other)
+        else {
+            return true;
+        };
+        let traits = bounds.iter().filter_map(|bound| bound.of_trait);
+        traits.filter(|own| index.is_own_trait(*own)).all(|own| {
+            let mut impls = index.impls_of_trait(own);
+            impls.any(|data| data.self_type.is_none_or(|ty| ty == *id))
+        })
     }
 
     /// Returns `true` if the method `name` acquires locks of this lock's type.

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use crate::ir::Name;
 use crate::locks::{Acquisition, BodyId, LockClass};
 use crate::prover::DoubtStep;
-use crate::types::{FnId, TraitId, Ty, TypeId};
+use crate::types::{CallableTy, FnId, TraitId, Ty, TypeId};
 
 /// An operation that external or compiler-generated code may perform on a value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -57,8 +57,11 @@ pub(super) enum Node {
     /// The code that an external type may run on the values that the function passed to that type's
     /// constructors.
     Wrapped(FnId, Name),
-    /// Every closure, and every function that is used as a value.
-    AnyStored,
+    /// The closures and functions that may be stored in a value of one type. The search keeps the
+    /// list of these types.
+    Stored(usize),
+    /// The closures and functions that the initialisers of statics store.
+    InStatics,
     /// The closures and trait objects that the named external crate may have stored during earlier
     /// calls, and may run now.
     KeptBy(Name),
@@ -81,8 +84,10 @@ pub(super) struct Event {
 pub(super) enum Lead {
     /// A resolved call of a body.
     Calls(BodyId),
-    /// Code that may run, judging by types or names.
+    /// Code that may run, judging by types.
     May(Node),
+    /// A body that may run, judging only by its name or its trait.
+    Named(BodyId),
     /// The expression is a call. Its name is matched against the call that the query searches for.
     Callee,
     Acquires(Arc<Acquisition>),
@@ -105,12 +110,29 @@ pub(super) enum Lead {
     /// A wait for another task or thread by a polling loop. The flag is `true` if no other loop of
     /// the function encloses this one.
     Polls(bool),
-    /// A call of an unknown function value.
-    Stored,
+    /// A call of an unknown function value, with its type if that is known.
+    Stored(Option<Arc<CallableTy>>),
+    /// A future or a constant function runs, whose origin is not followed.
+    Elsewhere,
     /// Code that was not analysed, with the reason.
-    Unread(Name),
+    Unread(Name, Gap),
     LosesFuture,
     LosesGuard,
+}
+
+/// The knowledge about code that was not analysed.
+#[derive(Clone, Debug)]
+pub(super) enum Gap {
+    /// It may do anything.
+    Unknown,
+    /// It is a function of this name, whose declaration was not found.
+    Undeclared(Name),
+    /// It consists of items that a build generates.
+    Generated,
+    /// It is the output of an attribute macro on a function.
+    Rewritten,
+    /// It has this text.
+    Text(Arc<str>),
 }
 
 /// A guard whose release is no longer tracked. It is identified by its acquisition if that is
@@ -125,6 +147,11 @@ impl Lead {
     /// Returns a lead for a possible call of `function`.
     pub(super) fn may_call(function: FnId) -> Lead {
         Lead::May(Node::Body(own_body(function)))
+    }
+
+    /// Returns a lead for a call of `function` that is only guessed.
+    pub(super) fn guess(function: FnId) -> Lead {
+        Lead::Named(own_body(function))
     }
 }
 

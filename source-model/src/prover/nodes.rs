@@ -3,7 +3,7 @@
 
 use std::rc::Rc;
 
-use crate::facts::{Body, BodyKind, Point, PointKind};
+use crate::facts::{Point, PointKind};
 use crate::index::{Def, ImplData, TypeData, position};
 use crate::infer::TypeScope;
 use crate::ir::Name;
@@ -112,11 +112,11 @@ impl Prover<'_> {
             }
             Node::MapsNamed(name) => self.maps_named(name),
             Node::Initialisers(cell) => self.initialisers(cell),
-            Node::AnyStored => self.any_stored(),
+            Node::InStatics => return self.stored_in_statics(),
             Node::KeptBy(krate) => self.kept_by(krate),
-            // The search itself handles this node, because the result depends on the callers that
-            // it has found.
-            Node::Arguments(..) => Vec::new(),
+            // The search itself handles these nodes, because they depend on its goal and on the
+            // callers that it has found.
+            Node::Arguments(..) | Node::Stored(_) => Vec::new(),
         };
 
         vec![Event {
@@ -227,28 +227,6 @@ impl Prover<'_> {
                 && data.self_type.is_none_or(|own| index.is_model_type(own))
         });
         foreign.filter(move |data| data.fns.values().any(takes))
-    }
-
-    fn any_stored(&self) -> Vec<Lead> {
-        let (index, bodies) = (&self.index, self.workspace.bodies());
-        let is_value = |body: &&Body| match body.kind {
-            BodyKind::Closure => true,
-            BodyKind::AsyncBlock => false,
-            BodyKind::Function | BodyKind::AsyncFunction => {
-                self.workspace.usage.named.contains(&body.id.function)
-            }
-        };
-        let values = bodies
-            .iter()
-            .filter(|body| !body.is_test)
-            .filter(is_value)
-            .map(|body| Node::Body(body.id));
-        let statics = (0..)
-            .zip(&index.statics)
-            .filter(|(_, data)| !index.crate_of(data.module).is_model);
-        let statics =
-            statics.filter_map(|(id, _)| Some(Node::Static(id, FnId(bodies.first()?.id.function))));
-        values.chain(statics).map(Lead::May).collect()
     }
 
     fn wrapped_in(&self, function: FnId, ty: Name) -> Vec<Lead> {
@@ -399,7 +377,7 @@ impl Prover<'_> {
                 leads.extend(
                     named
                         .filter(|own| self.index.fn_data(*own).path.contains(within))
-                        .map(Lead::may_call),
+                        .map(Lead::guess),
                 );
             }
         }

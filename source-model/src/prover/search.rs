@@ -1,21 +1,54 @@
 //! The search that answers a reachability query. It first finds every location where the queried
 //! lock is held, then follows all code that may run from there.
 
+mod arguments;
+mod reasons;
+
+use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
-use rustc_hash::{FxHashMap as HashMap, FxHashSet as HashSet};
+use rustc_hash::FxHashMap as HashMap;
 
 use crate::ir::Name;
-use crate::locks::{Acquisition, BodyId, LockFamily, Mode, Wait};
+use crate::locks::{Acquisition, BodyId, Mode};
 use crate::prover::identity::Lock;
-use crate::prover::leads::{Event, Lead, Node, Use};
+use crate::prover::leads::{Event, Lead, Node};
+use crate::prover::paths::{Cause, End, Paths, Role};
+use crate::prover::reaching::Reaching;
 use crate::prover::unread::is_for_tests;
-use crate::prover::values::{contains, is_opaque};
-use crate::prover::{Answer, Doubt, DoubtStep, Goal, Prover, Question, Subject};
-use crate::span::Span;
-use crate::types::{FnId, Ty};
+use crate::prover::{Answer, DoubtStep, Goal, Prover, Question, Subject};
+use crate::types::{CallableTy, FnId};
 use crate::workspace::Function;
+
+/// The number of visits after which a search stops. Each way that is still open is then a doubt.
+const N_VISITS_MAX: usize = 200_000;
+
+/// The result of a query whose assumptions name places.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct Explanation {
+    /// The answer, without its doubts.
+    pub answer: Answer,
+    /// The doubts.
+    pub causes: Vec<Cause>,
+    /// The assumed steps behind which there is a doubt.
+    pub relied_on: Vec<DoubtStep>,
+}
+
+/// The weakest reason why a step of a call path may be taken.
+#[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
+enum Basis {
+    /// Every call is resolved.
+    #[default]
+    Resolved,
+    /// A value's type has the code, such as a `Drop` implementation.
+    Typed,
+    /// A guess: the code has the name of an unresolved call, or a caller may pass it.
+    Named,
+    /// A guess among all types or all stored closures.
+    Any,
+}
 
 /// The state that the search carries along a call path, such as whether the queried lock is held.
 #[derive(Clone, Copy, Default, PartialEq, Eq, Hash)]
@@ -26,56 +59,66 @@ struct Context {
     /// `true` if the code may run repeatedly while the lock is held, which turns a `try_lock` into
     /// a wait.
     is_repeated: bool,
-    /// `true` if some step of the path is not a resolved call.
-    is_inferred: bool,
-    /// `true` if the code was reached through a catch-all such as "all types" or "all closures",
-    /// with no lock held. Such code is reported only if it acquires exactly the queried lock class.
-    is_remote: bool,
+    basis: Basis,
 }
 
-/// A piece of code to be searched, with the call path by which it was reached.
+/// A piece of code to be searched.
 #[derive(Clone, Copy)]
 struct Visit {
     node: Node,
     context: Context,
-    /// The index in `Search::steps` of the last step on the call path.
-    way: Option<usize>,
+    /// The visit's vertex in `Search::paths`.
+    vertex: usize,
 }
 
-/// Selects which step of a reported call path the user is advised to declare harmless.
+/// An event of a visit, with the guards of the event added to the visit's context.
 #[derive(Clone, Copy)]
-enum Vouch {
-    First,
-    Last,
+struct Here<'e> {
+    visit: Visit,
+    event: &'e Event,
 }
 
 struct Search<'a> {
     prover: &'a Prover<'a>,
     question: Question<'a>,
+    /// The user's assumptions, or `None` once the search has gone on behind them.
+    is_assumed: Option<&'a dyn Fn(&DoubtStep) -> bool>,
     under: Option<Lock<'a>>,
     wanted: Option<Lock<'a>>,
+    reaching: OnceCell<Reaching>,
     roots: BTreeSet<FnId>,
     open: VecDeque<Visit>,
-    seen: HashSet<(Node, Context)>,
-    /// The steps of all paths, each with the index of its predecessor.
-    steps: Vec<(DoubtStep, Option<usize>)>,
+    seen: HashMap<(Node, Context), usize>,
+    paths: Paths,
+    /// The node of each vertex, and the vertex from which it was first reached.
+    origins: Vec<(Node, Option<usize>)>,
     /// The callers of each function that the search has found.
     callers: HashMap<FnId, BTreeSet<FnId>>,
-    /// The functions that may receive any arguments. These are the queried functions, and those
-    /// that acquire the lock after being reached through an unresolved call.
+    /// The functions that any of their callers may have called: the queried ones, and theirs.
     open_to_all: BTreeSet<FnId>,
     /// The visits of `Node::Arguments`, each with the callers whose arguments have already been
-    /// examined. `None` represents an arbitrary caller.
+    /// examined. `None` represents all callers in the workspace.
     arguments: Vec<(Visit, BTreeSet<Option<FnId>>)>,
-    reported: HashSet<(Span, String)>,
+    /// The types of the stored functions that are called, indexed by `Node::Stored`.
+    signatures: Vec<Option<Arc<CallableTy>>>,
+    /// The assumed steps, each with the events that it keeps out of the search.
+    assumed: Vec<(DoubtStep, Visit, Vec<Event>)>,
     guards: Vec<Arc<Acquisition>>,
-    answer: Answer,
+    result: Explanation,
 }
 
-pub(super) fn answer(prover: &Prover<'_>, question: Question<'_>) -> Answer {
-    let mut answer = Search::run(prover, question).answer;
-    answer.doubts.sort_by_key(|doubt| doubt.steps.len());
-    answer
+/// Answers a query. `is_assumed` replaces the question's own predicate, and sees each step's place.
+#[must_use]
+pub fn explain(
+    prover: &Prover<'_>,
+    question: Question<'_>,
+    is_assumed: &dyn Fn(&DoubtStep) -> bool,
+) -> Explanation {
+    let mut search = Search::run(prover, question, is_assumed);
+    let mut result = std::mem::take(&mut search.result);
+    result.causes = search.paths.causes();
+    result.relied_on.extend(search.needed_assumptions());
+    result
 }
 
 pub(super) fn guards_within(prover: &Prover<'_>, functions: &[&Function]) -> Vec<Arc<Acquisition>> {
@@ -85,7 +128,7 @@ pub(super) fn guards_within(prover: &Prover<'_>, functions: &[&Function]) -> Vec
         goal: Goal::Unread,
         is_assumed: &|_| false,
     };
-    let guards = Search::run(prover, question).guards.into_iter();
+    let guards = Search::run(prover, question, &|_| false).guards.into_iter();
     let by_class: BTreeMap<_, _> = guards
         .map(|guard| ((guard.lock.class.clone(), guard.blocking_guard), guard))
         .collect();
@@ -93,7 +136,11 @@ pub(super) fn guards_within(prover: &Prover<'_>, functions: &[&Function]) -> Vec
 }
 
 impl<'a> Search<'a> {
-    fn run(prover: &'a Prover<'a>, question: Question<'a>) -> Search<'a> {
+    fn run(
+        prover: &'a Prover<'a>,
+        question: Question<'a>,
+        is_assumed: &'a dyn Fn(&DoubtStep) -> bool,
+    ) -> Search<'a> {
         let bodies = || {
             question
                 .functions
@@ -107,18 +154,22 @@ impl<'a> Search<'a> {
         let mut search = Search {
             prover,
             question,
+            is_assumed: Some(is_assumed),
             under: question.under.map(|lock| Lock::of(prover, lock)),
             wanted,
+            reaching: OnceCell::new(),
             roots: bodies().map(|body| FnId(body.function)).collect(),
             open: VecDeque::new(),
-            seen: HashSet::default(),
-            steps: Vec::new(),
+            seen: HashMap::default(),
+            paths: Paths::default(),
+            origins: Vec::new(),
             callers: HashMap::default(),
             open_to_all: bodies().map(|body| FnId(body.function)).collect(),
             arguments: Vec::new(),
-            reported: HashSet::default(),
+            signatures: Vec::new(),
+            assumed: Vec::new(),
             guards: Vec::new(),
-            answer: Answer::default(),
+            result: Explanation::default(),
         };
 
         // For a query about all code that the functions run, start only at their main bodies, which
@@ -134,125 +185,124 @@ impl<'a> Search<'a> {
             ..Context::default()
         };
         for body in bodies().filter(|body| !counts_all || body.part == 0) {
-            search.reach(Visit {
-                node: Node::Body(body),
-                context,
-                way: None,
-            });
+            search.add_visit(Node::Body(body), context, Role::Start, None);
         }
-
-        while !search.open.is_empty() {
-            while let Some(visit) = search.open.pop_front() {
-                search.visit(visit);
-            }
-            search.carry_arguments();
-        }
+        search.finish();
         search
     }
 
-    fn reach(&mut self, visit: Visit) {
-        if self.seen.insert((visit.node, visit.context)) {
-            self.open.push_back(visit);
+    fn finish(&mut self) {
+        while !self.open.is_empty() {
+            while let Some(visit) = self.open.pop_front() {
+                self.visit(visit);
+            }
+            self.carry_arguments();
         }
+    }
+
+    /// Continues the search behind the assumed steps, and returns those that hide a doubt.
+    fn needed_assumptions(mut self) -> Vec<DoubtStep> {
+        self.is_assumed = None;
+        let mut starts = Vec::new();
+        for (step, visit, events) in std::mem::take(&mut self.assumed) {
+            let vertex = self.add_vertex(visit.node, Role::Other, Some(visit.vertex));
+            for event in &events {
+                self.event(Visit { vertex, ..visit }, event);
+            }
+            starts.push((step, vertex));
+        }
+        if starts.is_empty() {
+            return Vec::new();
+        }
+
+        self.finish();
+        self.carry_arguments();
+        self.finish();
+        let doubtful = self.paths.doubtful();
+        starts.retain(|(_, vertex)| doubtful[*vertex]);
+        starts.into_iter().map(|(step, _)| step).collect()
+    }
+
+    fn reaching(&self) -> &Reaching {
+        self.reaching.get_or_init(|| {
+            let locks: Vec<&Lock<'_>> = self.under.iter().chain(&self.wanted).collect();
+            Reaching::of(self.prover, self.question.goal, &locks)
+        })
+    }
+
+    fn add_vertex(&mut self, node: Node, role: Role, from: Option<usize>) -> usize {
+        self.origins.push((node, from));
+        self.paths.add_vertex(role)
+    }
+
+    fn add_visit(
+        &mut self,
+        node: Node,
+        context: Context,
+        role: Role,
+        from: Option<usize>,
+    ) -> usize {
+        let vertex = self.add_vertex(node, role, from);
+        self.seen.insert((node, context), vertex);
+        self.open.push_back(Visit {
+            node,
+            context,
+            vertex,
+        });
+        vertex
+    }
+
+    /// Notes that the event at `here` may run `node`, and visits the node unless that was done.
+    fn reach(&mut self, here: Here<'_>, node: Node, context: Context) {
+        let from = here.visit;
+        let role = || match (from.node, node) {
+            (Node::Body(outer), Node::Body(body))
+                if body.part > 0
+                    && body.function == outer.function
+                    && self.paths.is_start(from.vertex) =>
+            {
+                Role::Start
+            }
+            (_, Node::Body(body)) if context.basis >= Basis::Named => {
+                Role::Guessed(self.prover.body_step(body))
+            }
+            _ => Role::Other,
+        };
+        let end = match self.seen.get(&(node, context)) {
+            Some(vertex) => End::Vertex(*vertex),
+            None if self.seen.len() >= N_VISITS_MAX => End::Doubt(format!(
+                "was not followed, because the search stops after {N_VISITS_MAX} steps"
+            )),
+            None => End::Vertex(self.add_visit(node, context, role(), Some(from.vertex))),
+        };
+        self.paths
+            .add_edge(from.vertex, here.event.step.clone(), end);
     }
 
     fn visit(&mut self, visit: Visit) {
         let prover = self.prover;
-        match visit.node {
-            Node::Body(body) if visit.context.is_remote && !self.acquires_wanted(body) => return,
-            Node::Arguments(..) => self.arguments.push((visit, BTreeSet::new())),
-            Node::Body(body) if !prover.index.fn_data(FnId(body.function)).is_model => {
-                let step = prover.function_step(FnId(body.function));
-                if !self.roots.contains(&FnId(body.function))
-                    && (self.question.is_assumed)(&step.subject)
-                {
-                    return;
-                }
-                self.answer.followed.insert(step.item);
+        let events = match visit.node {
+            Node::Arguments(..) => return self.arguments.push((visit, BTreeSet::new())),
+            Node::Stored(idx) => {
+                let (code, signature) = (self.reaching(), self.signatures[idx].as_deref());
+                [prover.stored_code(code, signature)].into()
             }
-            _ => {}
+            node => prover.events(node),
+        };
+        if let Node::Body(body) = visit.node
+            && !prover.index.fn_data(FnId(body.function)).is_model
+        {
+            let step = prover.function_step(FnId(body.function));
+            if !self.is_root(visit) && self.assumes(&step) {
+                return self.assumed.push((step, visit, events.to_vec()));
+            }
+            self.result.answer.followed.insert(step.item);
         }
-        prover
-            .events(visit.node)
-            .iter()
-            .for_each(|event| self.event(visit, event));
+        events.iter().for_each(|event| self.event(visit, event));
     }
 
-    /// Follows the code that may run when the operation `used` (drop, clone, ..) is applied to any
-    /// value that an arbitrary caller may pass to `function`.
-    fn use_any_arguments(&mut self, visit: Visit, function: FnId, used: Use) {
-        let (index, data) = (&self.prover.index, self.prover.index.fn_data(function));
-        let scope = index.fn_scope(data, None);
-
-        let is_code = |ty: &Ty| {
-            matches!(ty, Ty::Callable(_) | Ty::Future(_))
-                || (used == Use::Run && matches!(ty, Ty::Dyn(_) | Ty::Param(..)))
-        };
-        let is_open = !scope.generics.is_empty()
-            || data
-                .def
-                .params
-                .iter()
-                .map(|param| index.lower(&param.ty, &scope))
-                .chain(scope.self_ty.clone())
-                .any(|ty| is_opaque(&ty));
-        let takes_code = data
-            .def
-            .params
-            .iter()
-            .any(|param| contains(&index.lower(&param.ty, &scope), &is_code));
-
-        let lead = if takes_code && matches!(used, Use::Run | Use::Any) {
-            Lead::Stored
-        } else {
-            Lead::May(Node::AnyType(used))
-        };
-        if takes_code || is_open {
-            self.event(
-                visit,
-                &Event {
-                    leads: vec![lead],
-                    ..Event::default()
-                },
-            );
-        }
-    }
-
-    /// For each function that drops, clones or otherwise uses its arguments, examines the arguments
-    /// of the callers found since the last round.
-    fn carry_arguments(&mut self) {
-        let prover = self.prover;
-        for at in 0..self.arguments.len() {
-            let visit = self.arguments[at].0;
-            let Node::Arguments(function, used) = visit.node else {
-                continue;
-            };
-            if self.open_to_all.contains(&function) && self.arguments[at].1.insert(None) {
-                self.use_any_arguments(visit, function, used);
-            }
-
-            for caller in self.callers.get(&function).cloned().unwrap_or_default() {
-                if !self.arguments[at].1.insert(Some(caller)) {
-                    continue;
-                }
-                let lowered = prover.lowered(caller);
-                for call in prover
-                    .exprs(&lowered)
-                    .filter(|call| call.targets().contains(&function))
-                {
-                    let mut leads = Vec::new();
-                    call.arguments_used(used, &mut leads);
-                    self.event(
-                        visit,
-                        &Event {
-                            step: Some(call.step()),
-                            leads,
-                            ..Event::default()
-                        },
-                    );
-                }
-            }
-        }
+    fn assumes(&self, step: &DoubtStep) -> bool {
+        self.is_assumed.is_some_and(|is_assumed| is_assumed(step))
     }
 
     /// Returns the strongest mode among the `held` guards that may belong to the queried lock.
@@ -264,20 +314,28 @@ impl<'a> Search<'a> {
             .max()
     }
 
-    fn event(&mut self, visit: Visit, event: &Event) {
-        // Ignore the user's assumptions at an acquisition in a callee. Declaring `Mutex::lock`
+    /// Returns `true` if the search leaves an event out: it is test code, or it is assumed.
+    fn leaves_out(&mut self, visit: Visit, event: &Event) -> bool {
+        let Some(step) = &event.step else {
+            return false;
+        };
+        if let Subject::Cfg { predicate, .. } = &step.subject {
+            return is_for_tests(predicate);
+        }
+        // An assumption does not apply to an acquisition in a callee. Declaring `Mutex::lock`
         // harmless would otherwise dismiss every path to the lock.
-        let is_goal = !self.is_root(visit)
-            && event
-                .leads
-                .iter()
-                .any(|lead| matches!(lead, Lead::Acquires(_)));
-        if !is_goal
-            && event
-                .step
-                .as_ref()
-                .is_some_and(|step| self.is_left_out(step))
-        {
+        let acquires = |lead: &Lead| matches!(lead, Lead::Acquires(_));
+        let is_goal = !self.is_root(visit) && event.leads.iter().any(acquires);
+        let is_assumed = !is_goal && self.assumes(step);
+        if is_assumed {
+            self.assumed
+                .push((step.clone(), visit, vec![event.clone()]));
+        }
+        is_assumed
+    }
+
+    fn event(&mut self, visit: Visit, event: &Event) {
+        if self.leaves_out(visit, event) {
             return;
         }
 
@@ -288,37 +346,26 @@ impl<'a> Search<'a> {
                 .under
                 .is_some_and(|own| own.lock.class == guard.lock.class)
         };
-        let own = self
-            .strongest(&event.held)
-            .filter(|_| counts && (!visit.context.is_remote || event.held.iter().any(is_named)));
-        if let (
-            Node::Body(body),
-            Context {
-                guard: None,
-                is_inferred: true,
-                is_remote: false,
-                ..
-            },
-        ) = (visit.node, visit.context)
+        let own = self.strongest(&event.held).filter(|_| {
+            counts && (visit.context.basis < Basis::Any || event.held.iter().any(is_named))
+        });
+        if let (Node::Body(body), None, Basis::Typed | Basis::Named) =
+            (visit.node, visit.context.guard, visit.context.basis)
         {
             self.open_to_all.extend(own.map(|_| FnId(body.function)));
         }
 
         let is_in_loop = |held: &Vec<_>| visit.context.guard.or(self.strongest(held)).is_some();
-        let is_repeated =
-            visit.context.is_repeated || event.in_loop.as_ref().is_some_and(is_in_loop);
-        let mut here = Visit {
-            context: Context {
-                guard: visit.context.guard.max(own),
-                is_repeated,
-                ..visit.context
-            },
-            ..visit
+        let context = Context {
+            guard: visit.context.guard.max(own),
+            is_repeated: visit.context.is_repeated
+                || event.in_loop.as_ref().is_some_and(is_in_loop),
+            ..visit.context
         };
-        if let Some(step) = &event.step {
-            here.way = Some(self.steps.len());
-            self.steps.push((step.clone(), visit.way));
-        }
+        let here = Here {
+            visit: Visit { context, ..visit },
+            event,
+        };
         if matches!(self.question.goal, Goal::Unread) {
             self.guards.extend(event.held.iter().cloned());
         }
@@ -330,83 +377,78 @@ impl<'a> Search<'a> {
             };
             match lead {
                 Lead::Calls(body) => self.follow_call(here, *body),
-                Lead::May(node) => self.follow(here, *node),
-                Lead::Stored if here.context.guard.is_none() => self.follow(here, Node::AnyStored),
-                _ if here.context.is_remote && !self.is_wanted(lead) => {}
+                Lead::May(node) => self.follow(here, *node, Basis::Typed),
+                Lead::Named(function) => self.follow(here, Node::Body(*function), Basis::Named),
+                // Where every lock counts, there is none to reason from.
+                Lead::Stored(signature) if !matches!(self.question.goal, Goal::HiddenOrder) => {
+                    let known = self.signatures.iter().position(|own| own == signature);
+                    let idx = known.unwrap_or(self.signatures.len());
+                    self.signatures
+                        .extend(known.is_none().then(|| signature.clone()));
+                    self.follow(here, Node::Stored(idx), Basis::Any);
+                }
                 // The caller has already reported which lock it passed.
                 Lead::Acquires(wanted)
                     if own.is_none()
                         && !self.is_root(visit)
                         && self.is_resolved(visit)
                         && self.prover.is_generic(wanted) => {}
-                _ => {
-                    let guarded = here
-                        .context
-                        .guard
-                        .and_then(|guard| self.under_guard(here, guard, event, lead));
-                    if let Some(reason) = guarded.or_else(|| self.anywhere(here, lead)) {
-                        self.answer.reaches_lock |= self.is_wanted(lead);
-                        self.doubt(
-                            here.way,
-                            reason,
-                            if is_goal { Vouch::First } else { Vouch::Last },
-                        );
-                    }
-                }
+                _ => self.judge(here, lead),
             }
         }
+    }
+
+    /// Adds the doubt that `lead` causes, if any.
+    fn judge(&mut self, here: Here<'_>, lead: &Lead) {
+        let Some(reason) = self.reason(here, lead) else {
+            return;
+        };
+        let step = here.event.step.as_ref();
+        let disabled = step.filter(|step| matches!(step.subject, Subject::Cfg { .. }));
+        self.result.answer.left_out.extend(disabled.cloned());
+        if !self.may_matter(here, lead) {
+            return;
+        }
+        if let Some(step) = disabled.filter(|step| self.assumes(step)) {
+            return self.result.relied_on.push(step.clone());
+        }
+        self.result.answer.reaches_lock |= self.is_wanted(lead);
+        self.paths
+            .add_edge(here.visit.vertex, step.cloned(), End::Doubt(reason));
     }
 
     fn is_wanted(&self, lead: &Lead) -> bool {
         matches!((lead, &self.wanted), (Lead::Acquires(own), Some(lock)) if own.lock.class == lock.acquisition.lock.class)
     }
 
-    /// Returns `true` if `body` acquires the lock that the query searches for, directly or through
-    /// resolved calls.
-    fn acquires_wanted(&self, body: BodyId) -> bool {
-        let (workspace, Some(lock)) = (self.prover.workspace, &self.wanted) else {
-            return false;
-        };
-        let found = workspace
-            .starts
-            .get(&body.function)
-            .and_then(|start| workspace.bodies().get(start + body.part as usize));
-        let mut effects = found.iter().flat_map(|body| {
-            body.points
-                .iter()
-                .flat_map(|point| workspace.effects(body, point))
-        });
-        effects.any(|effect| effect.acquisition.lock.class == lock.acquisition.lock.class)
-    }
-
-    fn is_left_out(&self, step: &DoubtStep) -> bool {
-        match &step.subject {
-            Subject::Cfg { predicate, .. } => is_for_tests(predicate),
-            call => (self.question.is_assumed)(call),
+    fn follow_call(&mut self, here: Here<'_>, body: BodyId) {
+        let (from, mut context) = (here.visit, here.visit.context);
+        if !self.is_worth_a_visit(body, context) {
+            return;
         }
-    }
-
-    fn follow_call(&mut self, from: Visit, body: BodyId) {
-        let mut context = from.context;
         if let Node::Body(caller) = from.node {
             self.callers
                 .entry(FnId(body.function))
                 .or_default()
                 .insert(FnId(caller.function));
-            let callee = self.prover.index.fn_data(FnId(body.function)).path;
-            let mut way = std::iter::successors(from.way, |at| self.steps[*at].1);
-            context.is_repeated |= context.guard.is_some()
-                && body.part == 0
-                && way.any(|at| self.steps[at].0.item == callee);
+            let mut way = std::iter::successors(Some(from.vertex), |at| self.origins[*at].1);
+            let is_callee = |at: usize| matches!(self.origins[at].0, Node::Body(own) if own.function == body.function);
+            context.is_repeated |= context.guard.is_some() && body.part == 0 && way.any(is_callee);
         }
-        self.reach(Visit {
-            node: Node::Body(body),
-            context,
-            ..from
-        });
+        self.reach(here, Node::Body(body), context);
     }
 
-    fn follow(&mut self, from: Visit, node: Node) {
+    /// Returns `false` for a body that matters only if it reaches the goal, and that cannot.
+    fn is_worth_a_visit(&self, body: BodyId, context: Context) -> bool {
+        let is_followed = match context.basis {
+            Basis::Resolved => true,
+            Basis::Typed => context.guard.is_some(),
+            Basis::Named | Basis::Any => false,
+        };
+        is_followed || self.reaching().may_include(body)
+    }
+
+    fn follow(&mut self, here: Here<'_>, node: Node, basis: Basis) {
         let (index, processes) = (&self.prover.index, &self.prover.processes);
         let item = match node {
             Node::Body(body) => Some(index.fn_data(FnId(body.function)).path),
@@ -425,38 +467,25 @@ impl<'a> Search<'a> {
             return;
         }
 
+        let from = here.visit.context;
+        let is_any = matches!(node, Node::AnyType(_) | Node::Stored(_) | Node::KeptBy(_));
         let is_closure = matches!(node, Node::Body(body) if body.part > 0);
-        let is_any = matches!(node, Node::AnyType(_) | Node::AnyStored | Node::KeptBy(_));
-        let is_remote = from.context.is_remote || is_any;
-        match from.context.guard {
-            Some(_) if from.context.is_remote && is_any => {}
-            Some(guard) => {
-                let context = Context {
-                    guard: Some(guard),
-                    is_repeated: true,
-                    is_inferred: true,
-                    ..from.context
-                };
-                self.reach(Visit {
-                    node,
-                    context,
-                    ..from
-                });
-            }
-            None if is_closure => self.reach(Visit { node, ..from }),
+        let basis = from.basis.max(if is_any { Basis::Any } else { basis });
+        let context = match from.guard {
+            // Of the code that one guess among everything runs, a second such guess finds all.
+            Some(_) if is_any && from.basis == Basis::Any => return,
+            Some(_) => Context {
+                is_repeated: true,
+                basis,
+                ..from
+            },
+            None if is_closure && basis <= Basis::Typed => from,
             // The node may acquire the lock itself, and then try to acquire it again.
-            None if self.under.is_some() => {
-                self.reach(Visit {
-                    node,
-                    context: Context {
-                        is_inferred: true,
-                        is_remote,
-                        ..from.context
-                    },
-                    ..from
-                });
-            }
-            None => {}
+            None if self.under.is_some() => Context { basis, ..from },
+            None => return,
+        };
+        if !matches!(node, Node::Body(body) if !self.is_worth_a_visit(body, context)) {
+            self.reach(here, node, context);
         }
     }
 
@@ -466,144 +495,5 @@ impl<'a> Search<'a> {
 
     fn is_resolved(&self, visit: Visit) -> bool {
         matches!(visit.node, Node::Body(body) if self.callers.contains_key(&FnId(body.function)))
-    }
-
-    /// Returns the reason why `lead` prevents a proof even if no guard is known to be held, or
-    /// `None` if it does not.
-    fn anywhere(&self, here: Visit, lead: &Lead) -> Option<String> {
-        let lock = self.under.as_ref();
-        let is_own = self.is_root(here) || (lock.is_some() && !here.context.is_inferred);
-
-        match (lead, self.question.goal) {
-            (Lead::Unread(reason), _) if is_own => Some(reason.to_string()),
-            (Lead::LosesFuture, Goal::LostFuture) => {
-                Some("may make a future that nobody polls".to_owned())
-            }
-            (Lead::LosesGuard, Goal::LostGuard) if is_own => {
-                Some("acquires a guard under which nothing runs".to_owned())
-            }
-            (Lead::Operation(_), Goal::LostGuard | Goal::Unread) if is_own => {
-                Some("is not known and may acquire a lock".to_owned())
-            }
-            (Lead::Escapes(guard), _) if lock?.may_have(guard) => Some(format!(
-                "may keep a guard of `{}` for longer than is followed",
-                lock?.acquisition.lock.class
-            )),
-            (Lead::Returns(guard), _)
-                if lock?.may_be(guard) && !self.is_root(here) && !self.is_resolved(here) =>
-            {
-                Some(format!(
-                    "gives a guard of `{}` to a caller that is not known",
-                    guard.lock.class
-                ))
-            }
-            (Lead::Operation(_) | Lead::Exposes(..), _) => may_acquire(lock?, lead),
-            _ => None,
-        }
-    }
-
-    /// Returns the reason why `lead` prevents a proof when it happens while a guard is held, or
-    /// `None` if it does not.
-    fn under_guard(&self, here: Visit, guard: Mode, event: &Event, lead: &Lead) -> Option<String> {
-        let goal = self.question.goal;
-        let waits = |wanted: &Acquisition| wanted.wait != Wait::Never || here.context.is_repeated;
-
-        let reason = match (lead, goal) {
-            (Lead::Unread(reason), _) => reason.as_str(),
-            (Lead::Stored, _) => {
-                "runs a closure, function pointer or future that was made elsewhere"
-            }
-            // The outermost loop of a task that holds no lock is its main loop, not a wait.
-            (Lead::Polls(true), _) if self.under.is_none() && self.is_root(here) => return None,
-            (Lead::Waits | Lead::Polls(_), _) => {
-                "may wait for another task or thread, whose work is not followed"
-            }
-            (Lead::Suspends, Goal::Suspension) => {
-                "may park its task while a blocking guard is held"
-            }
-            (
-                Lead::Callee,
-                Goal::Call(fits) | Goal::CallInAnyTask(fits) | Goal::CallUnderOwnGuard(fits),
-            ) if fits(&event.step.as_ref()?.subject) => "has the name of the check's callee",
-            (Lead::Acquires(wanted), Goal::HiddenOrder)
-                if here.context.is_inferred && waits(wanted) =>
-            {
-                "may wait for a lock in an order that the lock graph lacks"
-            }
-            (Lead::Exposes(..) | Lead::Operation(_), Goal::HiddenOrder) => {
-                "may acquire a lock that is not known"
-            }
-            (Lead::Acquires(wanted), _) => {
-                let is_read = guard == Mode::Shared && wanted.mode == Mode::Shared;
-                let passes = (is_read && (wanted.family == LockFamily::Map || wanted.reentrant))
-                    || (wanted.reentrant && wanted.family == LockFamily::Mutex);
-                let counts = waits(wanted) && !(passes && matches!(goal, Goal::Reentry(_)));
-                return may_acquire(self.wanted.as_ref().filter(|_| counts)?, lead);
-            }
-            _ => return may_acquire(self.wanted.as_ref()?, lead),
-        };
-        Some(reason.to_owned())
-    }
-
-    fn doubt(&mut self, way: Option<usize>, reason: String, vouch: Vouch) {
-        let back = std::iter::successors(way, |at| self.steps[*at].1);
-        let mut steps: Vec<DoubtStep> = back.map(|at| self.steps[at].0.clone()).collect();
-        steps.reverse();
-        steps.dedup_by_key(|step| step.span);
-
-        let last = steps
-            .last()
-            .expect("each event of a body has a step, and a search begins at bodies");
-        if matches!(last.subject, Subject::Cfg { .. }) {
-            self.answer.left_out.push(last.clone());
-            if (self.question.is_assumed)(&last.subject) {
-                return;
-            }
-        }
-
-        let message = match &last.subject {
-            Subject::Call { name, .. } => format!("`{name}` {reason}"),
-            Subject::Cfg { predicate, .. } => format!("a build with `cfg({predicate})` {reason}"),
-        };
-        // Deduplicate by the end position, which an expression shares with its point.
-        let end = Span {
-            range: crate::span::TextRange {
-                start: last.span.range.end,
-                ..last.span.range
-            },
-            ..last.span
-        };
-        if self.reported.insert((end, reason)) {
-            let to_vouch_for = match vouch {
-                Vouch::First => steps[0].subject.clone(),
-                Vouch::Last => last.subject.clone(),
-            };
-            self.answer.doubts.push(Doubt {
-                message,
-                steps,
-                to_vouch_for,
-            });
-        }
-    }
-}
-
-/// Returns a message for the report if `lead` may acquire `lock`.
-fn may_acquire(lock: &Lock<'_>, lead: &Lead) -> Option<String> {
-    let class = &lock.acquisition.lock.class;
-    match lead {
-        Lead::Acquires(wanted) if wanted.lock.class == *class => {
-            Some(format!("may wait for `{class}`"))
-        }
-        Lead::Acquires(wanted) if lock.may_be(wanted) => Some(format!(
-            "acquires `{}`, which may be `{class}`",
-            wanted.lock.class
-        )),
-        Lead::Exposes(at, ty) | Lead::Passes(at, ty) if lock.may_be_at(at.as_ref(), ty) => Some(
-            format!("is given what may be `{class}`, and may acquire it"),
-        ),
-        Lead::Operation(name) if lock.has_operation(*name) => {
-            Some(format!("is not known and may acquire `{class}`"))
-        }
-        _ => None,
     }
 }

@@ -1,19 +1,20 @@
 //! Tracks code that was not analysed, and the functions and types that it may affect: items
 //! disabled by `cfg`, parse gaps and missing files.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
+use std::sync::Arc;
 
 use crate::cfg::CfgExpr;
 use crate::index::Owner;
 use crate::ir::{Item, ItemKind, Name, TypeRef};
 use crate::lower::parse_file;
-use crate::prover::leads::{Event, Lead, Use};
+use crate::prover::leads::{Event, Gap, Lead, Use};
 use crate::prover::lowered::{Lowered, first_segment, last_segment};
 use crate::prover::{DoubtStep, Prover, Subject};
 use crate::sources::{CrateSource, in_pool};
 use crate::span::{FileId, Span, TextRange};
-use crate::tokens::{code_tokens, position_of};
+use crate::tokens::{byte_range, code_tokens, is_word, position_of};
 use crate::types::TypeId;
 use crate::workspace::Workspace;
 
@@ -25,11 +26,15 @@ const MAX_DEPTH: u32 = 8;
 #[derive(Default)]
 pub(super) struct Unread {
     declared: Vec<Declared>,
+    /// The indices in `declared`, by name.
+    by_name: BTreeMap<Name, Vec<usize>>,
     /// The locations at which a crate may contain arbitrary unknown items, each with the reason.
-    holes: Vec<(DoubtStep, Name)>,
+    holes: Vec<(DoubtStep, Name, Gap)>,
     /// The names of the constants whose type is a function. A call of one may run anything, because
     /// the initialiser of an associated constant is not stored.
     function_constants: BTreeSet<Name>,
+    /// The names that follow `fn` somewhere, and whose function was not analysed.
+    functions: BTreeSet<Name>,
 }
 
 /// A name declared by an item whose `cfg` predicate is false.
@@ -39,6 +44,8 @@ struct Declared {
     /// name.
     step: DoubtStep,
     name: Name,
+    /// The source text of the name's item.
+    text: Arc<str>,
     owner: Owners,
     /// `true` if the disabled item declares the name itself, and `false` if one of its members
     /// does.
@@ -79,16 +86,21 @@ impl Unread {
                         .for_each(|item| item.cfg = Some(predicate.clone()));
                 }
 
-                unread.add_items((source, id, &file.absolute), &items, Owners::default());
+                let origin = (file.absolute.as_path(), file.text());
+                unread.add_items((source, id, origin), &items, Owners::default());
                 unread.add_holes(workspace, source, id);
             }
+        }
+        unread.functions = unread_functions(workspace);
+        for (idx, declared) in unread.declared.iter().enumerate() {
+            unread.by_name.entry(declared.name).or_default().push(idx);
         }
         unread
     }
 
     fn add_items(
         &mut self,
-        (source, file, path): (&CrateSource, FileId, &Path),
+        (source, file, origin): (&CrateSource, FileId, (&Path, &str)),
         items: &[Item],
         owner: Owners,
     ) {
@@ -116,11 +128,12 @@ impl Unread {
                         },
                     };
                     self.declare(
-                        path,
+                        origin,
                         item,
                         &Declared {
                             step,
                             name: item.name,
+                            text: "".into(),
                             owner,
                             is_direct: true,
                             is_alias: false,
@@ -133,18 +146,18 @@ impl Unread {
                         && !source.module_files.contains_key(&(file, item.range)) =>
                 {
                     self.add_hole(
-                        krate,
-                        span,
+                        (krate, span),
                         &item.name,
                         "is a module whose file could not be read",
+                        Gap::Generated,
                     );
                 }
-                (None, _) => self.add_items((source, file, path), item.members(), owners(item)),
+                (None, _) => self.add_items((source, file, origin), item.members(), owners(item)),
             }
         }
     }
 
-    fn declare(&mut self, file: &Path, item: &Item, outer: &Declared, depth: u32) {
+    fn declare(&mut self, (file, text): (&Path, &str), item: &Item, outer: &Declared, depth: u32) {
         let inner = Declared {
             owner: owners(item),
             is_direct: false,
@@ -155,6 +168,7 @@ impl Unread {
             ItemKind::Use(leaves) if outer.is_direct => {
                 self.declared.extend(leaves.iter().map(|leaf| Declared {
                     name: leaf.alias,
+                    text: leaf.path.last().map_or("", |last| last.as_str()).into(),
                     is_alias: leaf.alias != "_" && leaf.path.last() != Some(&leaf.alias),
                     ..outer.clone()
                 }));
@@ -175,23 +189,27 @@ impl Unread {
                     Some((text, path)) => parse_file(&text)
                         .items
                         .iter()
-                        .for_each(|item| self.declare(&path, item, &inner, depth + 1)),
+                        .for_each(|item| self.declare((&path, &text), item, &inner, depth + 1)),
                     // A build with that configuration would not compile.
                     None if path.is_none() => {}
                     None => self.holes.push((
                         outer.step.clone(),
                         "has a module whose file could not be read".into(),
+                        Gap::Generated,
                     )),
                 }
             }
             _ => item
                 .members()
                 .iter()
-                .for_each(|member| self.declare(file, member, &inner, depth)),
+                .for_each(|member| self.declare((file, text), member, &inner, depth)),
         }
 
+        // The text of an item that a macro made is the macro's call, which names the macro.
+        let own = text.get(byte_range(text, item.range.plain()));
         self.declared.push(Declared {
             name: item.name,
+            text: own.unwrap_or(text).into(),
             ..outer.clone()
         });
     }
@@ -206,15 +224,13 @@ impl Unread {
                 .any(|own| own.span.file == id && own.span.range.contains(range))
         };
         for gap in file.outline.gaps.iter().filter(|gap| is_outside(gap.range)) {
-            self.add_hole(
-                krate,
-                Span {
-                    file: id,
-                    range: gap.range.plain(),
-                },
-                "unparsed",
-                &format!("code stands here: {}", gap.reason),
-            );
+            let span = Span {
+                file: id,
+                range: gap.range.plain(),
+            };
+            let reason = format!("code stands here: {}", gap.reason);
+            let text = Gap::Text(workspace.text(span).into());
+            self.add_hole((krate, span), "unparsed", &reason, text);
         }
 
         let text = file.text();
@@ -240,16 +256,16 @@ impl Unread {
             let is_read = links.any(|(from, call)| *from == id && call.contains(range));
             if is_outside(range) && !is_read {
                 self.add_hole(
-                    krate,
-                    Span { file: id, range },
+                    (krate, Span { file: id, range }),
                     "include!",
                     "brings in items that were not read",
+                    Gap::Generated,
                 );
             }
         }
     }
 
-    fn add_hole(&mut self, krate: Name, span: Span, name: &str, reason: &str) {
+    fn add_hole(&mut self, (krate, span): (Name, Span), name: &str, reason: &str, gap: Gap) {
         let subject = Subject::Call {
             name: name.into(),
             path: None,
@@ -261,6 +277,7 @@ impl Unread {
                 subject,
             },
             reason.into(),
+            gap,
         ));
     }
 
@@ -269,6 +286,7 @@ impl Unread {
             unread(
                 found.step.clone(),
                 &format!("has another `{}`, which was not read", found.name),
+                Gap::Text(Arc::clone(&found.text)),
             )
         };
         self.declared
@@ -284,6 +302,41 @@ impl Prover<'_> {
         let workspace = self.workspace;
         self.unread
             .get_or_init(|| in_pool(|| Unread::of(workspace)))
+    }
+
+    /// Returns `true` if an item whose `cfg` predicate is false declares `name`.
+    pub(super) fn is_declared_unread(&self, name: Name) -> bool {
+        self.unread().by_name.contains_key(&name)
+    }
+
+    /// Returns `true` if a function called `name`, which was not found, may be in code that was not
+    /// read. Otherwise it belongs to a library, under a path that the workspace re-exports.
+    pub(super) fn may_be_unread(&self, name: Name) -> bool {
+        let unread = self.unread();
+        unread.functions.contains(&name)
+            || unread.by_name.contains_key(&name)
+            || !unread.holes.is_empty()
+    }
+
+    /// Returns `true` if `matters` accepts a word of `text`, or of a disabled item that it names,
+    /// directly or not. A macro whose text is not at hand may stand for any word.
+    pub(super) fn has_word(&self, text: &str, matters: impl Fn(Name) -> bool) -> bool {
+        let (unread, mut open, mut seen) = (self.unread(), vec![text], BTreeSet::new());
+        while let Some(text) = open.pop() {
+            let words = code_tokens(text).filter(|token| text[token.bytes()].starts_with(is_word));
+            for token in words {
+                let word = Name::new(&text[token.bytes()]);
+                let is_macro = text[token.end..].starts_with('!')
+                    && (word == "include" || self.workspace.sources.macros.defines(word));
+                if is_macro || matters(word) {
+                    return true;
+                }
+                let named = unread.by_name.get(&word).filter(|_| seen.insert(word));
+                let named = named.into_iter().flatten();
+                open.extend(named.map(|idx| &*unread.declared[*idx].text));
+            }
+        }
+        false
     }
 
     pub(super) fn is_function_constant(&self, name: Name) -> bool {
@@ -329,27 +382,31 @@ impl Prover<'_> {
             .unread()
             .holes
             .iter()
-            .filter(|(step, _)| step.item == krate);
-        events.extend(holes.map(|(step, reason)| unread(step.clone(), reason)));
+            .filter(|(step, ..)| step.item == krate);
+        events.extend(holes.map(|(step, reason, gap)| unread(step.clone(), reason, gap.clone())));
 
         let gaps = &self.workspace.file(data.span.file).outline.gaps;
         let reasons = [
             (
                 gaps.iter().any(|gap| data.span.range.contains(gap.range)),
                 "has a part that could not be parsed",
+                Gap::Unknown,
             ),
             (
                 data.is_rewritten,
                 "has an attribute macro, which may have changed its code",
+                Gap::Rewritten,
             ),
             (
                 lowered.is_cut_off,
                 "holds more guards and values than are followed",
+                Gap::Unknown,
             ),
         ];
-        let reasons = reasons.into_iter().filter(|(applies, _)| *applies);
+        let reasons = reasons.into_iter().filter(|(applies, ..)| *applies);
         events.extend(
-            reasons.map(|(_, reason)| unread(self.function_step(lowered.function), reason)),
+            reasons
+                .map(|(_, reason, gap)| unread(self.function_step(lowered.function), reason, gap)),
         );
         events
     }
@@ -375,6 +432,30 @@ impl Prover<'_> {
     }
 }
 
+/// Returns the names of the functions that a file declares more often than the analysis has seen, as
+/// in the arguments of a macro that was not expanded.
+fn unread_functions(workspace: &Workspace) -> BTreeSet<Name> {
+    let mut counts: BTreeMap<&str, i32> = BTreeMap::new();
+    for file in workspace.files() {
+        for rest in file.text().split("fn ").skip(1) {
+            let name = rest.split(|c| !is_word(c)).next().unwrap_or_default();
+            *counts.entry(name).or_default() += 1;
+        }
+    }
+    let mut seen = BTreeSet::new();
+    for function in workspace
+        .functions()
+        .iter()
+        .filter(|own| seen.insert(own.span))
+    {
+        *counts
+            .entry(last_segment(function.path.as_str()))
+            .or_default() -= 1;
+    }
+    let unread = counts.into_iter().filter(|(_, n)| *n > 0);
+    unread.map(|(name, _)| Name::new(name)).collect()
+}
+
 /// Returns `true` if the predicate only holds for tests and documentation, so that the code is not
 /// part of any program.
 pub(super) fn is_for_tests(predicate: &CfgExpr) -> bool {
@@ -382,10 +463,10 @@ pub(super) fn is_for_tests(predicate: &CfgExpr) -> bool {
     predicate.value_given(&is_test) == Some(false)
 }
 
-fn unread(step: DoubtStep, reason: &str) -> Event {
+fn unread(step: DoubtStep, reason: &str, gap: Gap) -> Event {
     Event {
         step: Some(step),
-        leads: vec![Lead::Unread(reason.into())],
+        leads: vec![Lead::Unread(reason.into(), gap)],
         ..Event::default()
     }
 }

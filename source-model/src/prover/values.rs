@@ -83,11 +83,13 @@ impl Walk<'_> {
                 (None, Ty::Future(future)) if future.runs.is_some() => {
                     self.through(&callable.ret, leads)
                 }
-                (None, _) => self.through_unknown_code(leads),
+                (None, _) => {
+                    self.through_unknown_code(Lead::Stored(Some(Arc::clone(callable))), leads)
+                }
                 (Some(body), _) => leads.extend(self.runs().then_some(Lead::May(Node::Body(body)))),
             },
             Ty::Future(future) => match future.runs {
-                None => self.through_unknown_code(leads),
+                None => self.through_unknown_code(Lead::Elsewhere, leads),
                 Some(body) => leads.extend(self.runs().then_some(Lead::May(Node::Body(body)))),
             },
             Ty::Unknown(_) | Ty::Scalar | Ty::Str | Ty::Never => {}
@@ -106,10 +108,10 @@ impl Walk<'_> {
     }
 
     /// Adds to `leads` what may run for a closure, future or iterator whose code and captures are
-    /// unknown.
-    fn through_unknown_code(self, leads: &mut Vec<Lead>) {
+    /// unknown. `stored` stands for running one that was stored.
+    fn through_unknown_code(self, stored: Lead, leads: &mut Vec<Lead>) {
         match self.origin {
-            Origin::Stored if self.runs() => leads.push(Lead::Stored),
+            Origin::Stored if self.runs() => leads.push(stored),
             Origin::Stored if self.used == Use::Drop => {
                 leads.push(Lead::May(Node::AnyType(Use::Drop)))
             }
@@ -183,7 +185,11 @@ impl Walk<'_> {
             None if self.origin == Origin::Stored && !bounds.iter().any(is_lazy) => {
                 leads.push(Lead::May(Node::AnyType(self.used)));
             }
-            None => self.through_unknown_code(leads),
+            None if bounds.iter().any(|own| own.path.ends_with("Iterator")) => {
+                self.through_unknown_code(Lead::Stored(None), leads);
+                self.through_unknown_code(Lead::May(Node::AnyType(Use::Run)), leads);
+            }
+            None => self.through_unknown_code(Lead::Elsewhere, leads),
         }
     }
 }

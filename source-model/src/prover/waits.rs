@@ -51,6 +51,13 @@ const UNBOUNDED: [&str; 5] = [
     "std::sync::mpsc::<Sender>",
 ];
 
+/// Returns `true` if code that contains `word` may wait for another task or thread.
+pub(super) fn may_wait(word: &str) -> bool {
+    matches!(word, "await" | "block_on" | "join" | "reserve" | "send")
+        || POLLING.contains(&word)
+        || WAITING.iter().any(|start| word.starts_with(start))
+}
+
 /// Returns `true` if polling or iterating a value of the type waits for another task.
 pub(super) fn is_receiver_or_handle(data: &TypeData) -> bool {
     let name = last_segment(&data.path);

@@ -1,0 +1,180 @@
+//! Drafts one claim for each bug that a change removes.
+
+use std::collections::BTreeSet;
+
+use interlock_lints::Finding;
+use interlock_source::{Function, Workspace, in_pool};
+
+use super::calls::{differs, earlier};
+use super::candidates::{Candidate, Trial};
+use super::names::Names;
+use super::{Draft, DraftClaim, FixCommit, calls, findings, nestings, prose};
+use crate::analysis::{Analysis, LintGroup};
+
+/// The number of suspects whose checks are tried.
+const N_SUSPECTS_MAX: usize = 200;
+
+/// A workspace before and after a change.
+pub(super) struct Change<'a, 'w> {
+    pub(super) before: &'a Analysis<'w>,
+    pub(super) after: &'a Analysis<'w>,
+    pub(super) names: Names<'a, 'w>,
+    /// The functions that differ, before and after. Tests are left out.
+    pub(super) functions: Vec<(&'w Function, &'w Function)>,
+}
+
+/// A bug that a change may have removed, with the claims that would rule it out.
+pub(super) struct Suspect {
+    /// The path of the function whose change removed the bug.
+    pub(super) function: String,
+    /// `true` for a cycle of locks, which is one bug however many functions take part.
+    pub(super) is_cycle: bool,
+    /// The lock classes involved.
+    pub(super) locks: Vec<String>,
+    pub(super) candidate: Candidate,
+}
+
+/// A source of suspects.
+type Source = fn(&Change<'_, '_>) -> Vec<Suspect>;
+
+/// The sources of suspects, most telling first. A change that the sources of one row explain is not
+/// searched further, because the rest of it is incidental.
+const SOURCES: [&[Source]; 4] = [
+    &[
+        |change| change.removed_findings(LintGroup::Guards, |own| !is_cycle(own)),
+        nestings::uncycled,
+        |change| change.removed_findings(LintGroup::Guards, is_cycle),
+        |change| change.removed_findings(LintGroup::Default, |_| true),
+    ],
+    &[nestings::reentered, nestings::reordered],
+    &[|change| change.removed_findings(LintGroup::Quiet, |own| change.touches(own))],
+    &[calls::suspects],
+];
+
+impl Draft {
+    /// Proposes at most `limit` claims, one for each bug that `before` has and `after` lacks. These
+    /// are the workspaces at the parent of `fix` and at `fix`.
+    #[must_use]
+    pub fn of_fix(
+        (before, after): (&Workspace, &Workspace),
+        fix: &FixCommit<'_>,
+        limit: usize,
+    ) -> Draft {
+        // The prover lowers functions in the pool, and would otherwise change threads for each.
+        in_pool(|| Draft::of_change((before, after), fix, limit))
+    }
+
+    fn of_change(
+        (before, after): (&Workspace, &Workspace),
+        fix: &FixCommit<'_>,
+        limit: usize,
+    ) -> Draft {
+        // The parent is the control of every claim, and is analysed as one.
+        let analyses = [Analysis::of(before, Some(after)), Analysis::of(after, None)];
+        let change = Change::of(&analyses);
+
+        let (mut draft, mut explained) = (Draft::default(), Vec::<Suspect>::new());
+        let (mut n_tried, mut n_rejected, mut n_untried) = (0, 0, 0);
+        let mut checks = BTreeSet::new();
+        for sources in SOURCES {
+            for suspect in sources.iter().flat_map(|source| source(&change)) {
+                let check = suspect.candidate.0[0].check.to_string();
+                if explained.iter().any(|own| own.is_like(&suspect)) || !checks.insert(check) {
+                    continue;
+                }
+                if n_tried == N_SUSPECTS_MAX || draft.claims.len() == limit {
+                    n_untried += 1;
+                    continue;
+                }
+                n_tried += 1;
+                match change.best_claim(&suspect.candidate, fix) {
+                    Some(claim) if draft.claims.iter().any(|own| own.check == claim.check) => {}
+                    Some(claim) => {
+                        draft.claims.push(claim);
+                        explained.push(suspect);
+                    }
+                    None => n_rejected += 1,
+                }
+            }
+            if !draft.claims.is_empty() {
+                break;
+            }
+        }
+
+        draft.left_out(n_untried, "candidate", "over the limit (`--limit`)");
+        let why = "whose check does not tell the commit from its parent";
+        draft.left_out(n_rejected, "candidate", why);
+        draft.with_unique_ids()
+    }
+}
+
+impl Suspect {
+    /// Returns `true` if both are the same bug.
+    fn is_like(&self, other: &Suspect) -> bool {
+        let n_shared = self.locks.iter().filter(|own| other.locks.contains(own));
+        let (n_shared, n_fewest) = (n_shared.count(), self.locks.len().min(other.locks.len()));
+        (self.function == other.function && n_shared >= n_fewest.min(1))
+            || (self.is_cycle && other.is_cycle && n_shared >= n_fewest.min(2))
+    }
+}
+
+fn is_cycle(finding: &Finding) -> bool {
+    finding.lint.id == nestings::INVERSION
+}
+
+impl<'a, 'w> Change<'a, 'w> {
+    fn of(analyses: &'a [Analysis<'w>; 2]) -> Change<'a, 'w> {
+        let [before, after] = analyses;
+        let (old, new) = (before.workspace, after.workspace);
+        let shipped = new.functions().iter().filter(|own| !own.is_test);
+        let pairs = shipped.filter_map(|own| Some((earlier(old, own)?, own)));
+        Change {
+            before,
+            after,
+            names: Names(analyses),
+            functions: pairs
+                .filter(|(then, now)| differs((old, then), (new, now)))
+                .collect(),
+        }
+    }
+
+    pub(super) fn has_changed(&self, path: &str) -> bool {
+        self.functions.iter().any(|(own, _)| *own.path == *path)
+    }
+
+    fn touches(&self, finding: &Finding) -> bool {
+        findings::places(finding).any(|place| self.has_changed(&place.item))
+    }
+
+    fn removed_findings(&self, group: LintGroup, keep: impl Fn(&Finding) -> bool) -> Vec<Suspect> {
+        let gone = findings::gone((self.before, self.after), group).into_iter();
+        let suspect = |finding: &Finding| {
+            let mut items = findings::places(finding).map(|place| &place.item);
+            let holder = &findings::places(finding).next()?.item;
+            let mended = items.find(|own| self.has_changed(own)).unwrap_or(holder);
+            Some(Suspect {
+                function: mended.clone(),
+                is_cycle: is_cycle(finding),
+                locks: finding.locks.clone(),
+                candidate: findings::candidate(&self.names, self.before.workspace, finding)?,
+            })
+        };
+        gone.filter(|own| keep(own)).filter_map(suspect).collect()
+    }
+
+    /// Returns the first of a candidate's claims that is proven after the change, or else the first
+    /// that has only doubts there. Either fails before the change.
+    fn best_claim(&self, candidate: &Candidate, fix: &FixCommit<'_>) -> Option<DraftClaim> {
+        let mut best: Option<Trial> = None;
+        for claim in &candidate.0 {
+            match Trial::of((self.before, self.after), claim) {
+                Some(trial) if trial.is_proof => {
+                    best = Some(trial);
+                    break;
+                }
+                trial => best = best.or(trial),
+            }
+        }
+        best.map(|trial| prose::told(self, trial, fix))
+    }
+}

@@ -1,0 +1,111 @@
+//! Writes the text of a claim that comes from a fix: the symptom, the root cause, and why the fix
+//! works.
+
+use interlock_source::Function;
+
+use super::candidates::{Trial, has_fitting_title};
+use super::fix::Change;
+use super::{DraftClaim, FixCommit};
+use crate::callee::Callee;
+use crate::nearest::last_two_segments;
+use crate::points::points;
+use crate::{CheckKind, Evidence, Method};
+
+/// The number of words of a commit's message that the symptom takes, besides the subject.
+const N_WORDS_MAX: usize = 50;
+
+/// Completes a claim that has told a fix from its parent.
+pub(super) fn told(change: &Change<'_, '_>, trial: Trial, fix: &FixCommit<'_>) -> DraftClaim {
+    let (mut claim, found) = (trial.claim, &trial.counterexample);
+    let plain = claim.title.clone();
+    claim.credit(fix, Vec::new());
+    // A subject may name code that the check is not about.
+    if !has_fitting_title(change.after, &claim, trial.followed) {
+        claim.title = plain;
+    }
+    claim.root_cause.get_or_insert_with(|| root_cause(found));
+    claim.fix = why_it_works(change, claim.check.unguarded(), found);
+    // The manifest's reader has a report of the finding in `root_cause`, and needs no advice on it.
+    (claim.notes, claim.assumption) = (None, None);
+    claim
+}
+
+/// Returns the subject of a commit's message and the start of its body, without trailers such as
+/// `Signed-off-by`.
+pub(super) fn symptom(message: &str) -> Option<String> {
+    let is_trailer = |line: &&str| {
+        let key = line.split_once(": ").map_or("", |(key, _)| key);
+        key.contains('-') && !key.contains(' ')
+    };
+    let mut lines = message.lines().map(str::trim);
+    let subject = lines.next().filter(|own| !own.is_empty())?;
+    let body = lines.filter(|own| !is_trailer(own) && own.contains(char::is_alphanumeric));
+    let mut words = body.flat_map(str::split_whitespace);
+    let start: Vec<&str> = words.by_ref().take(N_WORDS_MAX).collect();
+    let more = if words.next().is_some() { " …" } else { "" };
+    Some(
+        format!("{subject}\n{}{more}", start.join(" "))
+            .trim()
+            .to_owned(),
+    )
+}
+
+fn root_cause(found: &Evidence) -> String {
+    let steps = found.steps.iter().map(|step| {
+        let (file, line) = (&step.place.file, step.place.range.start.line);
+        format!("\n{file}:{line}: {}", step.message)
+    });
+    found.message.clone() + &steps.collect::<String>()
+}
+
+fn why_it_works(change: &Change<'_, '_>, check: &Method, found: &Evidence) -> Option<String> {
+    let function = &check.symbol()?.pattern;
+    let under = |lock: &str, what: String| {
+        how_it_changed(change, function, lock, found)
+            .unwrap_or(format!("`{function}` no longer holds `{lock}` {what}"))
+    };
+    Some(match check {
+        Method::Function(CheckKind::LockNotAcquiredWhile { lock, .. }) => {
+            let how = under(lock, "where it is acquired again".to_owned());
+            format!("{how}, so it cannot wait for a lock that it holds itself.")
+        }
+        Method::AcquiredBefore { first, second, .. } => {
+            let how = under(second, format!("where `{first}` is acquired"));
+            format!("{how}, so it cannot block a thread that holds `{first}` and needs `{second}`.")
+        }
+        Method::Function(CheckKind::CallAbsentUnderLock { call, lock, .. }) => format!(
+            "`{function}` no longer holds `{lock}` while `{call}` runs, so that call cannot keep others from the lock."
+        ),
+        Method::LintAbsentFor { lint, lock, .. } if lint == "guard-across-await" => format!(
+            "`{function}` no longer holds a blocking guard of `{lock}` across an await, so a suspended task cannot block the threads that need the lock."
+        ),
+        _ => return None,
+    })
+}
+
+/// Describes what became of the call at which `function` had its counterexample, if that was a call.
+fn how_it_changed(
+    change: &Change<'_, '_>,
+    function: &str,
+    lock: &str,
+    found: &Evidence,
+) -> Option<String> {
+    let (before, after) = (change.before.workspace, change.after.workspace);
+    let old: Vec<&Function> = before.find_functions(function);
+    if !change.has_changed(&old.first()?.path) {
+        let mut items = found.steps.iter().map(|step| &step.place.item);
+        let callee = last_two_segments(items.find(|own| change.has_changed(own))?);
+        return Some(format!(
+            "`{callee}` has changed: `{function}` no longer reaches that acquisition under its guard of `{lock}`"
+        ));
+    }
+
+    let mut calls = points(before, &old).map(|(_, point)| point);
+    let call = calls.find(|own| own.span.range == found.primary.range)?;
+    let is_call = matches!(call.kind, interlock_source::PointKind::Call(_));
+    let callee = Callee::at(call).filter(|_| is_call)?.short_name();
+    let new = after.find_functions(function);
+    let mut calls = points(after, &new).filter_map(|(_, point)| Callee::at(point));
+    (!calls.any(|own| own.short_name() == callee))
+        .then(|| format!("`{function}` no longer calls `{callee}` under its guard of `{lock}`"))
+}

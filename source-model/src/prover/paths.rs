@@ -1,0 +1,178 @@
+//! The graph of a finished search, and the doubts that it gives for each call in the queried
+//! functions.
+
+use std::collections::VecDeque;
+
+use rustc_hash::{FxHashMap as HashMap, FxHashSet as HashSet};
+
+use crate::prover::{Doubt, DoubtStep, Subject};
+
+/// One reason to doubt a call in a queried function.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Cause {
+    /// The path, which starts at that call.
+    pub doubt: Doubt,
+    /// The function that may run although no resolved call leads to it, if the path has one. Later
+    /// steps are one of the ways from there to the goal.
+    pub guessed: Option<DoubtStep>,
+}
+
+/// The code that a search has visited, and the ways between its pieces.
+#[derive(Default)]
+pub(super) struct Paths {
+    vertices: Vec<Vertex>,
+}
+
+/// The part that a piece of code plays in a path.
+#[derive(Clone)]
+pub(super) enum Role {
+    /// A body of a queried function, where paths start.
+    Start,
+    /// A function or closure that is only guessed to run.
+    Guessed(DoubtStep),
+    Other,
+}
+
+struct Vertex {
+    role: Role,
+    edges: Vec<Edge>,
+}
+
+struct Edge {
+    step: Option<DoubtStep>,
+    end: End,
+}
+
+/// The end of an edge.
+pub(super) enum End {
+    Vertex(usize),
+    /// The edge's step prevents a proof, for this reason.
+    Doubt(String),
+}
+
+impl Paths {
+    pub(super) fn add_vertex(&mut self, role: Role) -> usize {
+        let edges = Vec::new();
+        self.vertices.push(Vertex { role, edges });
+        self.vertices.len() - 1
+    }
+
+    pub(super) fn add_edge(&mut self, from: usize, step: Option<DoubtStep>, end: End) {
+        self.vertices[from].edges.push(Edge { step, end });
+    }
+
+    pub(super) fn is_start(&self, vertex: usize) -> bool {
+        matches!(self.vertices[vertex].role, Role::Start)
+    }
+
+    /// Returns, for each vertex from which a doubt can be reached, the first edge of a shortest way.
+    /// Ways do not pass through the vertices that `ends` accepts.
+    fn ways_to_doubts(&self, ends: impl Fn(usize) -> bool) -> Vec<Option<usize>> {
+        let mut incoming = vec![Vec::new(); self.vertices.len()];
+        let (mut next, mut open) = (vec![None; self.vertices.len()], VecDeque::new());
+        for (from, vertex) in self.vertices.iter().enumerate() {
+            for (idx, edge) in vertex.edges.iter().enumerate() {
+                match edge.end {
+                    End::Vertex(to) => incoming[to].push((from, idx)),
+                    End::Doubt(_) if next[from].is_none() => {
+                        next[from] = Some(idx);
+                        open.push_back(from);
+                    }
+                    End::Doubt(_) => {}
+                }
+            }
+        }
+        while let Some(to) = open.pop_front() {
+            for (from, idx) in incoming[to].iter().filter(|_| !ends(to)) {
+                if next[*from].is_none() {
+                    next[*from] = Some(*idx);
+                    open.push_back(*from);
+                }
+            }
+        }
+        next
+    }
+
+    /// Returns, for each vertex, `true` if a doubt can be reached from it.
+    pub(super) fn doubtful(&self) -> Vec<bool> {
+        let ways = self.ways_to_doubts(|_| false);
+        ways.iter().map(Option::is_some).collect()
+    }
+
+    /// Returns every cause of every doubtful call in the queried functions, shortest first.
+    pub(super) fn causes(&self) -> Vec<Cause> {
+        let ways = self.ways_to_doubts(|vertex| self.is_start(vertex));
+        let (mut causes, mut seen) = (Vec::new(), HashSet::default());
+        for vertex in self.vertices.iter() {
+            let starts = vertex.edges.iter();
+            for edge in starts.filter(|_| matches!(vertex.role, Role::Start)) {
+                // An expression and its point share their end.
+                let end = |step: &DoubtStep| (step.span.file, step.span.range.end);
+                causes.extend(self.causes_of(edge, &ways).into_iter().filter(|cause| {
+                    let steps = &cause.doubt.steps;
+                    let source = cause.guessed.as_ref().or(steps.last());
+                    seen.insert((end(&steps[0]), source.map(end), cause.doubt.message.clone()))
+                }));
+            }
+        }
+        causes.sort_by_key(|cause| cause.doubt.steps.len());
+        causes
+    }
+
+    /// Returns the doubts and the guessed functions that are nearest to `first`.
+    fn causes_of<'p>(&'p self, first: &'p Edge, ways: &[Option<usize>]) -> Vec<Cause> {
+        let mut arrivals: HashMap<usize, (Option<usize>, &Edge)> = HashMap::default();
+        let (mut open, mut causes) = (VecDeque::from([(None, first)]), Vec::new());
+        while let Some((from, edge)) = open.pop_front() {
+            let guessed = match edge.end {
+                End::Doubt(_) => None,
+                End::Vertex(to) if ways[to].is_none() || arrivals.contains_key(&to) => continue,
+                End::Vertex(to) => {
+                    arrivals.insert(to, (from, edge));
+                    let vertex = &self.vertices[to];
+                    match &vertex.role {
+                        Role::Start => continue,
+                        Role::Guessed(function) => Some(function.clone()),
+                        Role::Other => {
+                            open.extend(vertex.edges.iter().map(|edge| (Some(to), edge)));
+                            continue;
+                        }
+                    }
+                }
+            };
+
+            let back = std::iter::successors(Some((from, edge)), |(from, _)| {
+                from.map(|from| arrivals[&from])
+            });
+            let mut path: Vec<&Edge> = back.map(|(_, edge)| edge).collect();
+            path.reverse();
+            while let Some(End::Vertex(to)) = path.last().map(|edge| &edge.end) {
+                let idx = ways[*to].expect("the vertex leads to a doubt");
+                path.push(&self.vertices[*to].edges[idx]);
+            }
+            causes.extend(doubt(&path).map(|doubt| Cause { doubt, guessed }));
+        }
+        causes
+    }
+}
+
+fn doubt(path: &[&Edge]) -> Option<Doubt> {
+    let End::Doubt(reason) = &path.last()?.end else {
+        return None;
+    };
+    let mut steps: Vec<DoubtStep> = path.iter().filter_map(|own| own.step.clone()).collect();
+    steps.dedup_by_key(|step| step.span);
+    let last = &steps.last()?.subject;
+    let (message, to_vouch_for) = match last {
+        Subject::Call { name, .. } => (format!("`{name}` {reason}"), &steps[0].subject),
+        Subject::Cfg { predicate, .. } => {
+            (format!("a build with `cfg({predicate})` {reason}"), last)
+        }
+    };
+    Some(Doubt {
+        message,
+        to_vouch_for: to_vouch_for.clone(),
+        steps,
+    })
+}

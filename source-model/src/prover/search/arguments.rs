@@ -1,0 +1,84 @@
+//! Follows what a function does with its generic arguments to the values that its callers pass.
+
+use super::{Basis, Context, Search, Visit};
+use crate::index::Owner;
+use crate::prover::leads::{Event, Lead, Node, Use, own_body};
+use crate::types::FnId;
+
+impl Search<'_> {
+    /// For each function that drops, clones or otherwise uses its arguments, examines the arguments
+    /// of the callers found since the last round.
+    pub(super) fn carry_arguments(&mut self) {
+        for at in 0..self.arguments.len() {
+            let visit = self.arguments[at].0;
+            let Node::Arguments(function, used) = visit.node else {
+                continue;
+            };
+            for caller in self.callers.get(&function).cloned().unwrap_or_default() {
+                if self.arguments[at].1.insert(Some(caller)) {
+                    self.use_arguments(visit, (caller, function), used);
+                }
+            }
+            if self.open_to_all.contains(&function) && self.arguments[at].1.insert(None) {
+                self.use_all_arguments(visit, function, used);
+            }
+        }
+    }
+
+    /// Follows the code that may run when the operation `used` (drop, clone, ..) is applied to the
+    /// values that the workspace passes to `function`.
+    fn use_all_arguments(&mut self, visit: Visit, function: FnId, used: Use) {
+        let (prover, data) = (self.prover, self.prover.index.fn_data(function));
+        let context = Context {
+            basis: visit.context.basis.max(Basis::Named),
+            ..visit.context
+        };
+        let visit = Visit { context, ..visit };
+
+        // The calls of a trait method or of a function value do not show the types involved.
+        let is_hidden = matches!(data.owner, Owner::Trait(_))
+            || prover.index.trait_impl_of(function).is_some()
+            || prover.workspace.usage.named.contains(&function.0);
+        if is_hidden {
+            return self.event(visit, &any_value(used));
+        }
+        let callers = prover.callers().of_function(own_body(function), data.name);
+        let mut callers: Vec<FnId> = callers.map(|body| FnId(body.function)).collect();
+        callers.dedup();
+        for caller in callers {
+            self.open_to_all.insert(caller);
+            self.use_arguments(visit, (caller, function), used);
+        }
+    }
+
+    fn use_arguments(&mut self, visit: Visit, (caller, function): (FnId, FnId), used: Use) {
+        let prover = self.prover;
+        let (lowered, name) = (prover.lowered(caller), prover.index.fn_data(function).name);
+        for call in prover.exprs(&lowered).filter(|own| own.callee.is_some()) {
+            let mut leads = Vec::new();
+            if call.targets().contains(&function) {
+                call.arguments_used(used, &mut leads);
+            } else if call.name() == name && call.may_call_by_name(function) {
+                leads = any_value(used).leads;
+            }
+            let event = Event {
+                step: Some(call.step()),
+                leads,
+                ..Event::default()
+            };
+            if !event.leads.is_empty() {
+                self.event(visit, &event);
+            }
+        }
+    }
+}
+
+/// Returns the event of applying the operation `used` to a value of unknown type.
+fn any_value(used: Use) -> Event {
+    let stored = matches!(used, Use::Run | Use::Any).then_some(Lead::Stored(None));
+    let types = Lead::May(Node::AnyType(used));
+    Event {
+        leads: stored.into_iter().chain([types]).collect(),
+        ..Event::default()
+    }
+}
