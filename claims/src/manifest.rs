@@ -12,6 +12,9 @@ use sha2::{Digest, Sha256};
 
 pub use method::{Method, ModelCheck, OrderRule, Restoration, RestoredBug, TestCheck};
 
+/// The words with which a problem reports a key that its table does not have.
+pub(crate) const UNKNOWN_KEY: &str = "unknown key";
+
 /// A parsed `audit.toml`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Manifest {

@@ -158,6 +158,37 @@ fn a_fixed_finding_is_verified_against_the_parent() {
 }
 
 #[test]
+fn a_changed_order_is_one_claim_that_fails_at_the_parent() {
+    let with = |first: &str, second: &str| {
+        let guards = format!("let a = self.{first}.lock(); let b = self.{second}.lock();");
+        format!(
+            "{}impl Depot {{ pub fn refund(&self) {{ {guards} }} }}",
+            fixed_depot()
+        )
+    };
+    let (before, after) = (with("till", "shelf"), with("shelf", "till"));
+    let (scratch, ..) = history("new-order", &before, &after);
+    let run = from_head(&scratch);
+    assert_eq!(ids(&run), ["refund-locks-shelf-before-till"]);
+    scratch.write("audit.toml", &run.out);
+    scratch.run(&["audit"]).assert_exit(0, "VERIFIED");
+    scratch
+        .package(&before)
+        .run(&["audit"])
+        .assert_exit(3, "REFUTED");
+}
+
+#[test]
+fn a_fix_that_cannot_be_proven_is_guarded() {
+    let waiting = |source: &str| source.replace("*shelf +=", "other::task().join(); *shelf +=");
+    let (scratch, ..) = history("new-guarded", &waiting(DEPOT), &waiting(&fixed_depot()));
+    scratch.write("audit.toml", &from_head(&scratch).out);
+    scratch.run(&["audit"]).assert_exit(0, "GUARDED");
+    scratch.package(&waiting(DEPOT));
+    scratch.run(&["audit"]).assert_exit(3, "REFUTED");
+}
+
+#[test]
 fn added_and_moved_calls_are_claimed() {
     let after = STREAM
         .replace(

@@ -56,7 +56,7 @@ pub enum Method {
     Test(TestCheck),
     /// A test passes in every schedule that the overlay tries.
     OverlaidTest(TestCheck),
-    /// A check whose keys are missing or unknown. It is never run, and its claim is inconclusive.
+    /// A check whose keys are missing or unknown. It is never run.
     Incomplete {
         /// The kind as written.
         kind: String,

@@ -18,7 +18,7 @@ pub(super) struct Defaults {
 }
 
 /// Parses a check of the given kind. Manifests have always been allowed to give these kinds any
-/// keys, so a wrong key leaves the check unresolved and does not make the manifest invalid.
+/// keys, so a wrong key leaves the check undecided and does not make the manifest invalid.
 pub(super) fn method(table: &Table<'_>, kind: &str, defaults: &Defaults) -> Method {
     let (method, problems) = table.tentatively(|table| {
         table.has("kind");

@@ -8,7 +8,7 @@ use std::rc::Rc;
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
-use super::Problem;
+use super::{Problem, UNKNOWN_KEY};
 use crate::nearest::nearest;
 
 /// A manifest's line index and the problems found so far.
@@ -284,7 +284,7 @@ impl<'a> Table<'a> {
             let line = self.document.line(key.span());
             self.document.problem(
                 line,
-                format!("unknown key `{name}` in {}{suggestion}", self.what),
+                format!("{UNKNOWN_KEY} `{name}` in {}{suggestion}", self.what),
             );
         }
     }

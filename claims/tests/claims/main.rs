@@ -5,6 +5,7 @@
 mod audits;
 mod doubts;
 mod graphs;
+mod guarded;
 mod guards;
 mod manifests;
 mod orders;
