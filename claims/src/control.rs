@@ -123,6 +123,7 @@ pub(crate) fn run(
     let mut failed_checks = Vec::new();
     let mut evidence = Vec::new();
     let mut unnoticed = Vec::new();
+    let mut hidden_by = None;
     for (idx, (check, method)) in checks.iter().zip(*methods).enumerate() {
         if check.outcome.status != Status::Pass || method.is_executed() {
             continue;
@@ -130,6 +131,8 @@ pub(crate) fn run(
         let outcome = check::run(&context, method);
         if outcome.status == Status::Fail {
             failed_checks.push(idx);
+            let found = (method, &outcome.evidence[..]);
+            hidden_by = hidden_by.or(hiding::hiding(edited.workspace, found, trial.assumed));
             evidence.extend(outcome.evidence);
         } else {
             unnoticed.push((idx, outcome.status));
@@ -143,7 +146,7 @@ pub(crate) fn run(
         why.push_str(" (under a control, only a definite counterexample counts)");
     }
     if verdict == ControlVerdict::MadeFail
-        && let Some(assume) = hiding::hiding(edited.workspace, &evidence, trial.assumed)
+        && let Some(assume) = hidden_by
     {
         verdict = ControlVerdict::DidNotFail(format!(
             "the assumption `{}` on line {} covers the path of its counterexample, so it would hide the bug and does not count",

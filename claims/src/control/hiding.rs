@@ -5,22 +5,30 @@ use interlock_source::{PointKind, Subject, Workspace};
 
 use crate::callee::Callee;
 use crate::context::covers;
-use crate::{Assume, Evidence, Place};
+use crate::{Assume, CheckKind, Evidence, Method, Place};
 
 /// Returns the first of `assumed` that covers a function or a call on the path of a counterexample
 /// in `workspace`.
 pub(super) fn hiding<'a>(
     workspace: &Workspace,
-    counterexamples: &[Evidence],
+    (method, counterexamples): (&Method, &[Evidence]),
     assumed: &'a [Assume],
 ) -> Option<&'a Assume> {
+    // The events of an order count even where their code is assumed, and a missing call has no path.
+    let is_about_events = matches!(
+        method.unguarded(),
+        Method::Order { .. } | Method::Function(CheckKind::CallPresent { .. })
+    );
     let places = counterexamples.iter().flat_map(|found| {
         let steps = found.steps.iter().map(|step| &step.place);
         steps.chain([&found.primary])
     });
     let mut places = places.filter(|_| !assumed.is_empty());
     places.find_map(|place| {
-        let callees = callees_at(workspace, place);
+        let mut callees = vec![named(&place.item)];
+        if !is_about_events {
+            callees.extend(callees_at(workspace, place));
+        }
         let is_covering = |own: &&Assume| {
             let mut callees = callees.iter();
             callees.any(|callee| covers(&own.about, callee, Some(&place.item)))
@@ -29,12 +37,8 @@ pub(super) fn hiding<'a>(
     })
 }
 
-/// Returns the function that contains `place`, and everything that it calls or awaits on those lines.
+/// Returns everything that is called or awaited on the lines of `place`.
 fn callees_at(workspace: &Workspace, place: &Place) -> Vec<Option<Callee>> {
-    let named = |name: &str| {
-        let (name, path) = (name.into(), None);
-        Callee::of(&Subject::Call { name, path })
-    };
     let functions = workspace.find_functions(&place.item);
     let lines = place.range.start.line..=place.range.end.line;
     let points = crate::points::points(workspace, &functions).map(|(_, point)| point);
@@ -43,5 +47,10 @@ fn callees_at(workspace: &Workspace, place: &Place) -> Vec<Option<Callee>> {
         PointKind::Await { .. } => named("await"),
         _ => Callee::at(point),
     });
-    callees.chain([named(&place.item)]).collect()
+    callees.collect()
+}
+
+fn named(name: &str) -> Option<Callee> {
+    let (name, path) = (name.into(), None);
+    Callee::of(&Subject::Call { name, path })
 }
