@@ -9,8 +9,10 @@ use std::sync::{Arc, Mutex, mpsc::Receiver};
 pub struct Node { log: Mutex<Vec<u8>>, term: Mutex<u32>, acks: Receiver<()>, hook: Box<dyn Fn(u8)> }
 impl Node {
     fn len(&self) -> usize { self.log.lock().unwrap().len() }
-    fn flush(&self) { let _ = self.acks.recv(); FLUSH }
-    pub fn append(&self) { let mut log = self.log.lock().unwrap(); log.push(1); BODY }
+    fn flush(&self) { let _ = self.acks.recv();
+        FLUSH }
+    pub fn append(&self) { let mut log = self.log.lock().unwrap(); log.push(1);
+        BODY }
 }
 ";
 
@@ -104,8 +106,9 @@ fn an_assumption_on_the_path_of_the_control_does_not_count() {
     let source = node("self.flush();", "");
     check(&source, assume, ("VERIFIED", 0));
 
-    let keys = format!("{CHECK}\n{assume}");
-    let (result, exit_code) = decide(&source, &keys, "self.flush(); self.len();");
+    let control = "[[claim.control]]\nedit = 'Node::flush'\ninsert_at_end = 'self.len();'";
+    let keys = format!("{CHECK}\n{assume}\n{control}");
+    let (result, exit_code) = decide(&source, &keys, "self.len();");
     let why = result.verdict.reason().unwrap_or_default();
     assert!(
         exit_code == 4 && why.contains("would hide the bug"),
@@ -118,6 +121,10 @@ fn a_stored_closure_counts_if_it_fits_and_reaches_the_lock() {
     let with = |other: &str| node("(self.hook)(1);", "") + other;
     let stored = "pub fn set(node: &mut Node, other: Arc<Node>) { node.hook = Box::new(move |_| { other.len(); }); }";
     check(&with(stored), "", ("INCONCLUSIVE", 4));
+    let of_two = stored
+        .replace("|_|", "|_, _|")
+        .replace("node.hook =", "let _ =");
+    check(&with(&of_two), "", ("VERIFIED", 0));
     let run = "pub fn sum(nodes: Vec<Node>) -> usize { nodes.iter().map(|own| own.len()).sum() }";
     check(&with(run), "", ("VERIFIED", 0));
 }

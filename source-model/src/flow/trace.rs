@@ -51,6 +51,8 @@ pub(crate) struct Traced {
     pub(crate) callee: Option<Called>,
     /// The function that a path names, if the function is used as a value.
     pub(crate) named: Option<FnId>,
+    /// The number of parameters of a closure. Its type has them only where a signature was expected.
+    pub(crate) n_params: Option<usize>,
     /// The acquisition that the expression performs, with the type of the lock.
     pub(crate) acquires: Option<(Acquisition, Ty)>,
     pub(crate) constant: Option<bool>,
@@ -231,6 +233,7 @@ impl Builder<'_> {
             children,
             callee: None,
             named: None,
+            n_params: None,
             acquires: None,
             constant: None,
         });

@@ -108,7 +108,7 @@ impl Cursor<'_> {
             return !self.is_detached();
         };
         let mut params = own.params.iter().zip(&signature.params);
-        own.params.len() == signature.params.len()
+        self.n_params.is_none_or(|n| n == signature.params.len())
             && params.all(|(one, other)| may_be_equal(one.peeled(), other.peeled()))
             && !self.around().next().is_some_and(|call| call.runs(self))
     }
