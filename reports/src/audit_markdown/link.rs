@@ -187,7 +187,7 @@ mod tests {
 
     #[test]
     fn source_without_an_address_is_not_linked() {
-        let alias = link("a.rs", |own| own.repository = Some("ssh://work/o/r"));
+        let alias = link("a.rs", |own| own.repository = Some("ssh://alias/o/r"));
         assert_eq!(alias, "`a.rs:3-5`");
     }
 }
