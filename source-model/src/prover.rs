@@ -10,6 +10,7 @@ mod candidates;
 mod escapes;
 mod events;
 mod identity;
+mod impls;
 mod leads;
 mod live;
 mod lowered;
@@ -44,6 +45,7 @@ use crate::span::Span;
 use crate::threads::processes::Processes;
 use crate::types::FnId;
 use crate::workspace::{Function, Workspace};
+use impls::Impls;
 use leads::{Event, Node};
 pub use live::LiveCall;
 use lowered::Lowered;
@@ -58,6 +60,7 @@ pub struct Prover<'w> {
     processes: Processes,
     unread: OnceCell<Unread>,
     callers: OnceCell<Callers>,
+    impls: OnceCell<Impls>,
     /// The names of the fields that hold a function or a future.
     code_fields: OnceCell<BTreeSet<Name>>,
     /// The functions of the workspace and the library models, by unqualified name.
@@ -204,6 +207,7 @@ impl<'w> Prover<'w> {
             index,
             unread,
             callers: OnceCell::new(),
+            impls: OnceCell::new(),
             code_fields: OnceCell::new(),
             by_name,
             acquired_in,
@@ -237,6 +241,10 @@ impl<'w> Prover<'w> {
 
     fn callers(&self) -> &Callers {
         self.callers.get_or_init(|| Callers::of(self.workspace))
+    }
+
+    fn impls(&self) -> &Impls {
+        self.impls.get_or_init(|| Impls::of(&self.index))
     }
 
     fn named(&self, name: Name) -> impl Iterator<Item = FnId> {

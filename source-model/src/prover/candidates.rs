@@ -2,19 +2,20 @@
 //! type.
 
 use crate::flow::trace::{Called, Form};
-use crate::index::{FnData, Owner};
+use crate::index::Owner;
 use crate::locks::LockFamily;
 use crate::prover::identity::may_be_equal;
-use crate::prover::leads::{Lead, Use};
+use crate::prover::leads::{Lead, Node, Use};
 use crate::prover::lowered::Cursor;
 use crate::prover::values::{contains, is_opaque};
 use crate::types::{FnId, Ty};
 
 /// Standard library functions that run a trait impl selected by their result type, each with those
 /// traits.
-const BY_RESULT: [(&[&str], &[&str]); 6] = [
+const BY_RESULT: [(&[&str], &[&str]); 7] = [
+    (&["into", "from"], &["From", "Into"]),
     (
-        &["into", "from", "try_into", "try_from"],
+        &["try_into", "try_from"],
         &["From", "Into", "TryFrom", "TryInto"],
     ),
     (
@@ -60,25 +61,26 @@ impl Cursor<'_> {
         }
 
         let is_conversion = traits.contains(&"From");
-        // A derived `Default` also constructs the fields.
-        let is_own = |ty: &Ty| {
-            ty.head().is_some_and(|id| {
-                !index.is_model_type(id) && !index.type_data(id).derives.is_empty()
-            })
-        };
-        let is_open = is_conversion
-            || self.value.ty.is_unit()
-            || matches!(self.form, Form::Item(_))
-            || (traits == ["Default"] && contains(&self.value.ty, &is_own));
-        let source = first
-            .filter(|_| is_conversion)
-            .map(|first| first.value.ty.clone());
-        self.implementations(
-            traits,
-            source.as_ref(),
-            (!is_open).then_some(&self.value.ty),
-            leads,
-        );
+        let is_open =
+            is_conversion || self.value.ty.is_unit() || matches!(self.form, Form::Item(_));
+        if traits == ["Default"] && !is_open && !is_opaque(&self.value.ty) {
+            return self.used(Use::Default, leads);
+        }
+        let source = first.filter(|_| is_conversion);
+        let source = source.as_ref().map(|own| &own.value.ty);
+        let target = (!is_open && traits != ["Default"]).then_some(&self.value.ty);
+        self.implementations(traits, source, target, leads);
+    }
+
+    /// Adds to `leads` the `From` impls with which a `?` may convert the error of `result`.
+    pub(super) fn converts_error(self, result: &Ty, leads: &mut Vec<Lead>) {
+        let (index, data) = (self.index(), self.index().fn_data(self.lowered.function));
+        let returned = (self.body.part == 0 && self.lowered.item == data.path)
+            .then(|| index.lower(&data.def.ret, &index.fn_scope(data, None)))
+            .filter(|ty| ty.head() == Some(index.well_known.result));
+        let target = returned.map(|ty| ty.arg(1));
+        let target = target.filter(|ty| matches!(ty, Ty::Adt(..)));
+        self.implementations(&["From"], Some(&result.arg(1)), target.as_ref(), leads);
     }
 
     /// Adds to `leads` the methods of the impls of `traits`. If `target` is given, the impl's self
@@ -86,51 +88,34 @@ impl Cursor<'_> {
     /// possibly accept it.
     pub(super) fn implementations(
         self,
-        traits: &[&str],
+        traits: &'static [&'static str],
         source: Option<&Ty>,
         target: Option<&Ty>,
         leads: &mut Vec<Lead>,
     ) {
-        let index = self.index();
-        let named = index
-            .impls
-            .iter()
-            .take_while(|_| !traits.is_empty())
-            .filter(|data| {
-                data.trait_name()
-                    .is_some_and(|own| traits.contains(&own.as_str()))
-            });
-
-        let mut found = Vec::new();
-        for data in named.filter(|data| {
-            target.is_none_or(|target| contains(target, &|ty| may_be_equal(ty, &data.header)))
-        }) {
-            let takes = |function: &FnData| match (source, function.def.params.first()) {
-                (Some(source), Some(param)) => {
-                    let declared = index.lower(&param.ty, &index.fn_scope(function, None));
-                    let is_foreign = |ty: &Ty| matches!(ty, Ty::Outside(..));
-                    index.derefs(source).any(|ty| {
-                        may_be_equal(&ty, declared.peeled())
-                            || (is_foreign(&ty) && is_foreign(&declared))
-                    })
-                }
-                _ => true,
-            };
-            found.extend(
-                data.fns
-                    .values()
-                    .filter(|function| takes(index.fn_data(**function))),
-            );
+        let is_any = |ty: &Ty| matches!(ty, Ty::Unknown(_) | Ty::Param(..) | Ty::Dyn(_));
+        let sources = source.map(|own| Vec::from_iter(self.index().derefs(own)));
+        let sources = sources.filter(|own| !own.iter().any(is_any));
+        let target = target.filter(|own| !contains(own, &is_any));
+        if sources.is_none() && target.is_none() {
+            return leads.extend((!traits.is_empty()).then_some(Lead::May(Node::Impls(traits))));
         }
 
-        found.sort_unstable();
-        let is_typed = target.is_some_and(|target| !is_opaque(target));
-        let lead = if is_typed {
-            Lead::may_call
-        } else {
-            Lead::guess
+        let is_foreign = |ty: &Ty| matches!(ty, Ty::Outside(..));
+        let takes = |(sources, declared): (&Vec<Ty>, &Ty)| {
+            sources.iter().any(|ty| {
+                may_be_equal(ty, declared.peeled()) || (is_foreign(ty) && is_foreign(declared))
+            })
         };
-        leads.extend(found.into_iter().map(lead));
+        let fitting = self.prover.impls().methods(traits).filter(|own| {
+            target.is_none_or(|target| contains(target, &|ty| may_be_equal(ty, &own.self_ty)))
+                && sources.as_ref().zip(own.operand.as_ref()).is_none_or(takes)
+        });
+        let lead = match target.is_some_and(|own| !is_opaque(own)) {
+            true => Lead::may_call,
+            false => Lead::guess,
+        };
+        leads.extend(fitting.map(|own| lead(own.function)));
     }
 
     /// Returns `true` for a call whose path starts with a type parameter.

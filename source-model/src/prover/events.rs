@@ -351,9 +351,7 @@ impl Cursor<'_> {
                 let results = self
                     .operands()
                     .filter(|own| own.value.ty.head() != Some(self.index().well_known.option));
-                results.for_each(|result| {
-                    self.implementations(&["From"], Some(&result.value.ty.arg(1)), None, leads)
-                });
+                results.for_each(|result| self.converts_error(&result.value.ty, leads));
             }
             Form::Operator | Form::Not => {
                 on_operands(Use::Operate, leads);

@@ -14,6 +14,8 @@ use crate::types::{CallableTy, FnId, TraitId, Ty, TypeId};
 pub(super) enum Use {
     Drop,
     Clone,
+    /// Creating the value with `Default`.
+    Default,
     /// Formatting with `Debug`, `Display` or a similar trait.
     Format,
     /// The other traits of the standard library: operators, `Hash`, `Ord`, `AsRef`.
@@ -41,6 +43,8 @@ pub(super) enum Node {
     /// `dyn Trait`. Covers only impls written for the trait object, such as
     /// `impl Debug for dyn Trait`.
     Object(TraitId, Use),
+    /// The methods of every impl of the traits with these names.
+    Impls(&'static [&'static str]),
     /// An operation on any concurrent map that is stored in a field of this name.
     MapsNamed(Name),
     /// All code that initialises a cell of this name.

@@ -258,9 +258,9 @@ impl<'a> Cursor<'a> {
 }
 
 pub(super) fn last_segment(path: &str) -> &str {
-    path.rsplit("::").next().unwrap_or(path)
+    path.rsplit(':').next().unwrap_or(path)
 }
 
 pub(super) fn first_segment(path: &str) -> &str {
-    path.split("::").next().unwrap_or(path)
+    path.split(':').next().unwrap_or(path)
 }

@@ -54,6 +54,7 @@ impl Use {
         match self {
             Use::Drop => name == "Drop",
             Use::Clone => matches!(name, "Clone" | "ToOwned"),
+            Use::Default => name == "Default",
             Use::Format => FORMATS.contains(&name),
             Use::Run => RUNS.contains(&name),
             Use::Operate => {
@@ -109,6 +110,10 @@ impl Prover<'_> {
                 self.methods(index.impls.iter().filter(|data| {
                     contains(&data.header, &is_object) && self.is_called(data, used)
                 }))
+            }
+            Node::Impls(traits) => {
+                let methods = self.impls().methods(traits);
+                methods.map(|own| Lead::guess(own.function)).collect()
             }
             Node::MapsNamed(name) => self.maps_named(name),
             Node::Initialisers(cell) => self.initialisers(cell),
@@ -208,27 +213,6 @@ impl Prover<'_> {
             && (used != Use::Operate || self.crate_of_trait(data).is_none())
     }
 
-    /// Returns the workspace's impls for library types whose methods take `ty`, such as
-    /// `impl Mul<Weight> for u32`.
-    fn impls_taking(&self, ty: TypeId) -> impl Iterator<Item = &ImplData> {
-        let index = &self.index;
-        let takes = move |function: &FnId| {
-            let data = index.fn_data(*function);
-            data.def.params.iter().any(|param| {
-                index
-                    .lower(&param.ty, &index.fn_scope(data, None))
-                    .peeled()
-                    .head()
-                    == Some(ty)
-            })
-        };
-        let foreign = index.impls.iter().filter(|data| {
-            !index.crate_of(data.module).is_model
-                && data.self_type.is_none_or(|own| index.is_model_type(own))
-        });
-        foreign.filter(move |data| data.fns.values().any(takes))
-    }
-
     fn wrapped_in(&self, function: FnId, ty: Name) -> Vec<Lead> {
         let (lowered, mut leads) = (self.lowered(function), Vec::new());
         let makes = |call: &Cursor<'_>| {
@@ -259,10 +243,8 @@ impl Prover<'_> {
 
     fn type_leads(&self, ty: TypeId, used: Use) -> Vec<Lead> {
         let (index, data) = (&self.index, self.index.type_data(ty));
-        let taking = (used == Use::Operate)
-            .then(|| self.impls_taking(ty))
-            .into_iter()
-            .flatten();
+        let taking = self.impls().taking(ty).iter();
+        let taking = taking.filter(|_| used == Use::Operate).map(|idx| &index.impls[*idx]);
         let impls: Vec<&ImplData> = index
             .impls_of_type(ty)
             .chain(taking)
@@ -281,7 +263,7 @@ impl Prover<'_> {
                     .map(|ty| Lead::May(Node::Type(ty, used))),
             );
         }
-        if matches!(used, Use::Any | Use::Format) {
+        if matches!(used, Use::Any | Use::Default | Use::Format) {
             leads.extend(self.named_in_attributes(data));
         }
 
@@ -303,7 +285,9 @@ impl Prover<'_> {
                 .into_iter()
                 .filter(derives)
                 .collect(),
-            Use::Clone | Use::Format | Use::Run => [used].into_iter().filter(derives).collect(),
+            // A derive of another crate may implement `Default` too.
+            Use::Default if has_foreign_derive(data) => vec![used],
+            Use::Clone | Use::Default | Use::Format | Use::Run => [used].into_iter().filter(derives).collect(),
         };
 
         let mut scope = TypeScope::of_module(data.module);
@@ -429,6 +413,7 @@ impl Prover<'_> {
                 .flat_map(|data| self.named_in_attributes(data)),
         );
 
+        let prefix = format!("{krate}::");
         for body in self.workspace.bodies() {
             let mut calls = body.points.iter().filter_map(|point| {
                 if let PointKind::Call(call) = &point.kind {
@@ -437,7 +422,7 @@ impl Prover<'_> {
                     None
                 }
             });
-            if !calls.any(|path| first_segment(&path) == krate) {
+            if !calls.any(|path| path.starts_with(&prefix)) {
                 continue;
             }
 

@@ -291,7 +291,7 @@ impl Unread {
         };
         self.declared
             .iter()
-            .filter(|found| !found.name.is_empty() && concerns(found))
+            .filter(|found| concerns(found) && !found.name.is_empty())
             .map(event)
             .collect()
     }
@@ -367,6 +367,7 @@ impl Prover<'_> {
 
         let krate = index.crate_of(data.module).name;
         let text = self.workspace.digest_text(data.span);
+        let words: BTreeSet<Name> = text.split(' ').filter_map(Name::find).collect();
         let mut events = self.unread().events(|other| {
             let is_cfg_variant = (other.step.item == krate && other.owner.ty == own.ty)
                 || (is_dispatched && other.owner.of_trait == own.of_trait);
@@ -375,7 +376,7 @@ impl Prover<'_> {
                     && other.owner == Owners::default()
                     && other.step.span.file == data.span.file);
             (other.name == data.name && is_cfg_variant)
-                || (is_in_scope && text.split(' ').any(|word| other.name == word))
+                || (is_in_scope && words.contains(&other.name))
         });
 
         let holes = self

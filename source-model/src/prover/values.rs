@@ -132,7 +132,7 @@ impl Walk<'_> {
             Use::Clone | Use::Format | Use::Run | Use::Reach => {
                 data.model.family == Some(LockFamily::Map)
             }
-            Use::Drop | Use::Operate => false,
+            Use::Default | Use::Drop | Use::Operate => false,
         };
         leads.extend(is_locked.then(|| Lead::Exposes(self.class.cloned(), ty.clone())));
         leads.extend((self.runs() && is_receiver_or_handle(data)).then_some(Lead::Waits));
@@ -141,7 +141,7 @@ impl Walk<'_> {
             Use::Drop => data.model.guard.is_some() || data.model.hollow || known.lends(id),
             Use::Clone => is_pointer || data.model.hollow,
             Use::Any | Use::Reach => false,
-            Use::Format | Use::Operate | Use::Run => data.model.hollow,
+            Use::Default | Use::Format | Use::Operate | Use::Run => data.model.hollow,
         };
         let inner = Walk {
             class: self.class.filter(|_| is_pointer),

@@ -1,0 +1,68 @@
+//! Tables of the trait impls that a call may select without naming them.
+
+use rustc_hash::FxHashMap as HashMap;
+
+use crate::index::Index;
+use crate::ir::Name;
+use crate::types::{FnId, Ty, TypeId};
+
+/// The trait impls of a workspace, by trait and by operand.
+#[derive(Default)]
+pub(super) struct Impls {
+    /// The methods of all impls, by the trait's name as written.
+    by_trait: HashMap<Name, Vec<Method>>,
+    /// The workspace's impls for library types, such as `impl Mul<Weight> for u32`, by the types
+    /// that their methods take.
+    by_operand: HashMap<TypeId, Vec<usize>>,
+}
+
+/// A method of a trait impl.
+pub(super) struct Method {
+    pub(super) function: FnId,
+    pub(super) self_ty: Ty,
+    /// The type of the first parameter other than `self`.
+    pub(super) operand: Option<Ty>,
+}
+
+impl Impls {
+    pub(super) fn of(index: &Index) -> Impls {
+        let mut impls = Impls::default();
+        for (idx, data) in index.impls.iter().enumerate() {
+            let Some(name) = data.trait_name() else {
+                continue;
+            };
+            let is_for_library = !index.crate_of(data.module).is_model
+                && data.self_type.is_none_or(|own| index.is_model_type(own));
+            let mut functions = Vec::from_iter(data.fns.values().copied());
+            functions.sort_unstable();
+
+            for function in functions {
+                let declared = index.fn_data(function);
+                let (scope, params) = (index.fn_scope(declared, None), &declared.def.params);
+                let operands = params.iter().map(|own| index.lower(&own.ty, &scope));
+                let operands: Vec<Ty> = operands.collect();
+                let taken = operands.iter().filter_map(|own| own.peeled().head());
+                for ty in taken.filter(|_| is_for_library) {
+                    impls.by_operand.entry(ty).or_default().push(idx);
+                }
+                impls.by_trait.entry(name).or_default().push(Method {
+                    function,
+                    self_ty: data.header.clone(),
+                    operand: operands.into_iter().next(),
+                });
+            }
+        }
+        impls.by_operand.values_mut().for_each(Vec::dedup);
+        impls
+    }
+
+    pub(super) fn methods(&self, traits: &[&str]) -> impl Iterator<Item = &Method> {
+        let names = traits.iter().filter_map(|name| Name::find(name));
+        names.filter_map(|name| self.by_trait.get(&name)).flatten()
+    }
+
+    /// Returns the indices of the impls for library types whose methods take `ty`.
+    pub(super) fn taking(&self, ty: TypeId) -> &[usize] {
+        self.by_operand.get(&ty).map_or(&[], Vec::as_slice)
+    }
+}
