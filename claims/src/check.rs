@@ -7,7 +7,7 @@ use crate::checks::{
     lock_not_acquired_while, lock_not_reachable, order,
 };
 use crate::context::CheckContext;
-use crate::manifest::UNKNOWN_KEY;
+use crate::manifest::{MUST_BE, UNKNOWN_KEY};
 use crate::outcome::{Outcome, Status};
 use crate::{CheckKind, Method, OrderRule, Symbol, subject};
 
@@ -49,8 +49,8 @@ pub(crate) fn run(context: &CheckContext<'_, '_>, method: &Method) -> Outcome {
         Method::Model(_) | Method::Test(_) | Method::OverlaidTest(_) => {
             not_run("this audit does not run models and tests")
         }
-        // A check that only lacks keys is a placeholder. One with a misspelt key was meant to run.
-        Method::Incomplete { why, .. } if why.contains(UNKNOWN_KEY) => unresolved(why.clone()),
+        // A check that only lacks keys is a placeholder. One with a mistake was meant to run.
+        Method::Incomplete { why, .. } if why.contains(UNKNOWN_KEY) || why.contains(MUST_BE) => unresolved(why.clone()),
         Method::Incomplete { why, .. } => not_run(why),
     }
 }

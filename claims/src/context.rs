@@ -12,7 +12,7 @@ use interlock_source::{
 
 use crate::analysis::Analysis;
 use crate::callee::{Callee, CalleeMatch};
-use crate::doubts::{Doubt, IN};
+use crate::doubts::{DIGEST, Doubt, IN, digest};
 use crate::{Assume, Assumed};
 
 /// The context for running a claim's checks in one build.
@@ -123,7 +123,9 @@ impl<'a, 'w> CheckContext<'a, 'w> {
     fn covering(&self, subject: &Subject, within: Option<&str>) -> Option<Vec<usize>> {
         let Subject::Cfg { predicate, .. } = subject else {
             let mut assumes = self.assumes.iter();
-            let idx = assumes.position(|own| covers(&own.about, &Callee::of(subject), within))?;
+            let idx = assumes.position(|own| {
+                covers(&own.about, &Callee::of(subject), within) && self.is_current(own, within)
+            })?;
             return Some(vec![idx]);
         };
         let used = RefCell::new(Vec::new());
@@ -133,6 +135,16 @@ impl<'a, 'w> CheckContext<'a, 'w> {
             idx.is_some() || *part == CfgExpr::Flag("test".to_owned())
         });
         (value == Some(false)).then(|| used.into_inner())
+    }
+
+    /// Returns `false` if an assumption has a digest, and the function `within` has another one.
+    fn is_current(&self, assume: &Assume, within: Option<&str>) -> bool {
+        let Assumed::Call(call) = &assume.about else {
+            return true;
+        };
+        let is_of = |written: &str, path| written == digest(self.analysis.workspace, &[path]);
+        let written = call.split_once(DIGEST);
+        written.is_none_or(|(_, written)| within.is_some_and(|path| is_of(written.trim(), path)))
     }
 
     /// Returns the index of the assumption that exactly this predicate is false.
@@ -154,12 +166,13 @@ pub(crate) fn covers(assumed: &Assumed, callee: &Option<Callee>, within: Option<
     let (Assumed::Call(call), Some(callee)) = (assumed, callee) else {
         return false;
     };
+    let call = call.split_once(DIGEST).map_or(call.as_str(), |(call, _)| call);
     let (call, is_there) = match call.split_once(IN) {
         Some((call, place)) => {
             let is_place = |path: &str| SymbolPattern::new(place.trim()).matches(path);
             (call, within.is_some_and(is_place))
         }
-        None => (call.as_str(), true),
+        None => (call, true),
     };
     is_there && callee.fit(call) == CalleeMatch::Yes
 }

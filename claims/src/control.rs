@@ -145,6 +145,13 @@ pub(crate) fn run(
     {
         why.push_str(" (under a control, only a definite counterexample counts)");
     }
+    let lacks_a_name = |(_, status): &(usize, Status)| matches!(status, Status::Unresolved(_));
+    if let ControlVerdict::DidNotFail(why) = &mut verdict
+        && control.edits.is_empty()
+        && unnoticed.iter().any(lacks_a_name)
+    {
+        why.push_str(": if the code was renamed since, replace the control with an `edit` or a `patch` that undoes the fix");
+    }
     if verdict == ControlVerdict::MadeFail
         && let Some(assume) = hidden_by
     {

@@ -1,15 +1,16 @@
 //! Doubts: calls that might violate a claim and that the analysis cannot follow. There is one for
 //! each such call in a checked function, whatever lies behind it.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet, HashSet};
 
 use interlock_lints::Certainty;
-use interlock_source::internal::Cause;
-use interlock_source::{DoubtStep, Subject, Workspace};
+use interlock_source::internal::{Blind, Cause};
+use interlock_source::{DoubtStep, Span, Subject, Workspace};
 
 use crate::callee::Callee;
 use crate::nearest::last_two_segments;
 use crate::outcome::Evidence;
+use crate::record::{function_digests, of_tokens};
 use crate::subject::counted;
 use crate::{Assumed, Place};
 
@@ -19,6 +20,9 @@ pub(crate) const IN: &str = " in ";
 const THROUGH: &str = " -> ";
 /// The text between two sources of a recorded doubt.
 const AND: &str = "; ";
+/// The text before the digest of the code for which an assumption or a recorded doubt stands.
+pub(crate) const DIGEST: &str = " #";
+const N_DIGITS: usize = 8;
 
 /// A doubt of a check.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -31,9 +35,19 @@ pub(crate) struct Doubt {
     sources: BTreeSet<String>,
     /// The assumption that resolves the doubt, if one can.
     pub(crate) assumption: Option<Assumed>,
-    /// `true` for a bug in a function that the check does not run. It suggests that the claim names
-    /// the wrong function, and does not bear on the check's own statement.
-    pub(crate) is_elsewhere: bool,
+    pub(crate) bearing: Bearing,
+}
+
+/// The meaning of a doubt for its check.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Bearing {
+    /// A bug in which the checked code takes no part. It suggests that the claim names the wrong
+    /// function.
+    Elsewhere,
+    /// The checked code may have the bug.
+    Open,
+    /// A lint finds the claim's bug in the checked code, in another form. No manifest can record it.
+    Found,
 }
 
 impl Doubt {
@@ -44,31 +58,49 @@ impl Doubt {
             sources: BTreeSet::from([String::new()]),
             evidence,
             assumption,
-            is_elsewhere: false,
+            bearing: Bearing::Open,
         }
     }
 
     /// Creates one doubt for each call at which a cause starts. The first cause of a call explains
     /// it.
     pub(crate) fn of_causes(workspace: &Workspace, causes: &[Cause]) -> Vec<Doubt> {
-        let mut doubts = Vec::new();
+        let mut by_call: Vec<Vec<&Cause>> = Vec::new();
         for cause in causes {
-            let steps = &cause.doubt.steps;
-            let (first, last) = (&steps[0], &steps[steps.len() - 1]);
-            let source = cause.guessed.as_ref().or(steps[1..].last());
-            let assumption = match &last.subject {
-                Subject::Cfg { predicate, .. } => Assumed::Cfg(predicate.to_string()),
-                Subject::Call { .. } => Assumed::Call(step_name(first)),
+            let is_same = |own: &&mut Vec<&Cause>| {
+                let (known, new) = (&own[0].doubt.steps[0], &cause.doubt.steps[0]);
+                known.span == new.span && known.subject == new.subject
             };
-            doubts.push(Doubt {
-                evidence: evidence(workspace, cause),
-                call: step_name(first),
-                sources: BTreeSet::from([source.map(step_name).unwrap_or_default()]),
-                assumption: Some(assumption),
-                is_elsewhere: false,
-            });
+            match by_call.iter_mut().find(is_same) {
+                Some(known) => known.push(cause),
+                None => by_call.push(vec![cause]),
+            }
         }
-        merged(doubts)
+        merged(by_call.iter().map(|own| Doubt::of_call(workspace, own)).collect())
+    }
+
+    fn of_call(workspace: &Workspace, causes: &[&Cause]) -> Doubt {
+        let first = &causes[0].doubt.steps[0];
+        let call = step_name(first);
+        let disabled = |cause: &&Cause| match &cause.doubt.steps.last()?.subject {
+            Subject::Cfg { predicate, .. } => Some(predicate.to_string()),
+            Subject::Call { .. } => None,
+        };
+        let predicate = disabled(&causes[0]);
+        let assumption = match predicate {
+            Some(own) if causes.iter().all(|cause| disabled(cause).as_ref() == Some(&own)) => Assumed::Cfg(own),
+            _ if causes.iter().any(|own| own.blind == Some(Blind::Guard)) => {
+                Assumed::Call(format!("{call}{DIGEST}{}", digest(workspace, &[&first.item])))
+            }
+            _ => Assumed::Call(call.clone()),
+        };
+        Doubt {
+            evidence: evidence(workspace, causes[0]),
+            call,
+            sources: sources(workspace, causes),
+            assumption: Some(assumption),
+            bearing: Bearing::Open,
+        }
     }
 
     /// Returns `true` if both doubts are about one call. An expression includes its receiver, and
@@ -87,7 +119,7 @@ impl Doubt {
             (call == self.call).then(|| sources.split(AND))
         });
         let known: BTreeSet<&str> = known.flatten().collect();
-        self.sources.iter().all(|own| known.contains(own.as_str()))
+        self.bearing != Bearing::Found && self.sources.iter().all(|own| known.contains(own.as_str()))
     }
 
     /// Returns the remedy in parentheses, to follow the doubt's message.
@@ -111,14 +143,7 @@ impl Doubt {
 
     /// Describes the doubt with its place and its remedy.
     pub(crate) fn with_advice(&self) -> String {
-        self.located() + &self.advice()
-    }
-
-    pub(crate) fn located(&self) -> String {
-        let Evidence {
-            primary, message, ..
-        } = &self.evidence;
-        format!("{}:{}: {message}", primary.file, primary.range.start.line)
+        self.evidence.located() + &self.advice()
     }
 }
 
@@ -130,14 +155,63 @@ pub(crate) fn merged(doubts: Vec<Doubt>) -> Vec<Doubt> {
             all.push(doubt);
             continue;
         };
-        known.is_elsewhere &= doubt.is_elsewhere;
+        known.bearing = known.bearing.max(doubt.bearing);
         known.sources.extend(doubt.sources);
         // No `cfg` resolves a call that has another cause too.
         if known.assumption != doubt.assumption && known.assumption.is_some() {
-            known.assumption = Some(Assumed::Call(known.call.clone()));
+            let is_pinned = |own: &Assumed| matches!(own, Assumed::Call(call) if call.contains(DIGEST));
+            let pinned = known.assumption.take().into_iter().chain(doubt.assumption).find(is_pinned);
+            known.assumption = pinned.or_else(|| Some(Assumed::Call(known.call.clone())));
         }
     }
     all
+}
+
+/// Gives the second and later doubts with one call's name a further source, their number. A record
+/// of the first then does not cover them.
+pub(crate) fn numbered(mut doubts: Vec<Doubt>) -> Vec<Doubt> {
+    let mut counts: BTreeMap<String, usize> = BTreeMap::new();
+    for doubt in &mut doubts {
+        let count = counts.entry(doubt.call.clone()).or_default();
+        *count += 1;
+        doubt.sources.extend((*count > 1).then(|| format!("call {count}")));
+    }
+    doubts
+}
+
+/// Returns the names of the doubtful code behind one call. Code in which the bug could return unseen
+/// is named with its digest, so that a change to it is a new doubt.
+fn sources(workspace: &Workspace, causes: &[&Cause]) -> BTreeSet<String> {
+    let mut places: BTreeMap<String, HashSet<Span>> = BTreeMap::new();
+    for cause in causes {
+        let steps = &cause.doubt.steps;
+        let (first, last) = (&steps[0], &steps[steps.len() - 1]);
+        let source = cause.guessed.as_ref().or(steps[1..].last());
+        let name = source.map(step_name).unwrap_or_default();
+        let name = match cause.blind {
+            None => name,
+            Some(Blind::Text) => name + DIGEST + &of_tokens(&workspace.digest_text(last.span))[..N_DIGITS],
+            Some(_) => name + DIGEST + &digest(workspace, &[&first.item, &last.item]),
+        };
+        let closure = cause.guessed.as_ref().filter(|own| is_closure(own));
+        let spans = places.entry(name.trim_start().to_owned()).or_default();
+        spans.extend(closure.map(|own| own.span));
+    }
+    let names = places.into_iter().flat_map(|(name, closures)| {
+        let further = (2..=closures.len()).map(|n| format!("{name} ({n})"));
+        further.chain([name.clone()]).collect::<Vec<_>>()
+    });
+    names.collect()
+}
+
+fn is_closure(step: &DoubtStep) -> bool {
+    matches!(step.subject, Subject::Call { name, .. } if name == "closure")
+}
+
+/// Returns a short digest of the code of the functions with these paths.
+pub(crate) fn digest(workspace: &Workspace, paths: &[&str]) -> String {
+    let digests = function_digests(&[workspace], paths.iter().copied());
+    of_tokens(&Vec::from_iter(digests.into_values()).join(" "))[..N_DIGITS].to_owned()
 }
 
 /// Returns the lines with which a check records `doubts`.
@@ -159,7 +233,7 @@ pub(crate) fn recording_block(check: usize, doubts: &[Doubt], new: &[&Doubt]) ->
          harm, replace the check's list with this one:",
         counted(new.len(), "doubt")
     )];
-    lines.extend(new.iter().map(|own| comment(&own.located())));
+    lines.extend(new.iter().map(|own| comment(&own.evidence.located())));
     lines.push("doubts = [".to_owned());
     let quoted = recorded(doubts).into_iter();
     lines.extend(quoted.map(|own| format!("    {},", toml::Value::String(own))));
@@ -178,7 +252,7 @@ pub(crate) fn assuming_block(doubts: &[Doubt]) -> Option<String> {
     let table = |assumed: &&Assumed| {
         let resolved = doubts.iter();
         let resolved = resolved.filter(|own| own.assumption.as_ref() == Some(assumed));
-        let comments: Vec<String> = resolved.map(|own| comment(&own.located())).collect();
+        let comments: Vec<String> = resolved.map(|own| comment(&own.evidence.located())).collect();
         let comments = comments.join("\n");
         format!("{comments}\n[[claim.assume]]\n{assumed}\nreason = \"\"")
     };
@@ -223,14 +297,15 @@ fn evidence(workspace: &Workspace, cause: &Cause) -> Evidence {
     let message = match &cause.guessed {
         Some(code) => {
             let function = last_two_segments(&code.item);
-            let code = match subject_name(&code.subject).as_str() {
-                "closure" => format!("a closure of `{function}`"),
-                _ => format!("`{function}`"),
+            let code = match is_closure(code) {
+                true => format!("a closure of `{function}`"),
+                false => format!("`{function}`"),
             };
             format!("`{call}` may run {code}, from where {}", doubt.message)
         }
         None if steps.len() == 1 => doubt.message.clone(),
         None if last.item == first.item => format!("`{call}` uses a value whose {}", doubt.message),
+        None if inner.ends_with(call.as_str()) => format!("in `{inner}`, {}", doubt.message),
         None => format!("`{call}` can lead to `{inner}`, where {}", doubt.message),
     };
 

@@ -14,6 +14,8 @@ pub use method::{Method, ModelCheck, OrderRule, Restoration, RestoredBug, TestCh
 
 /// The words with which a problem reports a key that its table does not have.
 pub(crate) const UNKNOWN_KEY: &str = "unknown key";
+/// The words with which a problem reports a value of the wrong type.
+pub(crate) const MUST_BE: &str = "must be";
 
 /// A parsed `audit.toml`.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -14,9 +14,11 @@ use crate::checks::acquired_before::{self, Resolved};
 use crate::checks::call_absent_under_lock::may_be_callee;
 use crate::checks::lint_absent::{REENTRIES, locks_of, touches};
 use crate::context::CheckContext;
-use crate::doubts::Doubt;
+use crate::doubts::{Bearing, Doubt};
 use crate::nearest::last_two_segments;
 use crate::outcome::{Evidence, Status};
+use crate::points::points;
+use crate::traversal::bodies_within;
 use crate::{Assumed, Change, CheckKind, Claim, Method, Place, check, subject};
 
 /// The maximum number of consecutive words in a claim's text that are matched against a lock's
@@ -32,14 +34,6 @@ pub(crate) struct Neighbours {
     pub(crate) doubts: BTreeSet<String>,
     /// Remarks on other functions and locks that have the same name as a checked one.
     pub(crate) namesakes: BTreeSet<String>,
-}
-
-/// The place of a bug, seen from a check.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Nearness {
-    /// The checked functions take part in it.
-    Within,
-    Elsewhere,
 }
 
 impl Neighbours {
@@ -81,7 +75,7 @@ impl Neighbours {
         context: &CheckContext<'_, '_>,
         (holder, at): (&str, Span),
         why: String,
-        nearness: Nearness,
+        bearing: Bearing,
     ) {
         if context.vouches_for(holder) {
             return;
@@ -91,7 +85,7 @@ impl Neighbours {
         let assumption = Assumed::Call(holder.to_owned());
         let evidence = Evidence::new(certainty, place, why);
         let mut doubt = Doubt::new("a similar bug", evidence, Some(assumption));
-        doubt.is_elsewhere = nearness == Nearness::Elsewhere;
+        doubt.bearing = bearing;
         self.bugs.push(doubt);
     }
 
@@ -100,6 +94,15 @@ impl Neighbours {
     fn add_reversals(&mut self, context: &CheckContext<'_, '_>, named: &Resolved<'_>) {
         let workspace = context.analysis.workspace;
         let (first, second) = (&named.first.lock.class, &named.second.lock.class);
+        let nests = |own: &&Function| acquired_before::nesting(workspace, own, (first, second)).is_some();
+        let takes_part = named.functions.iter().any(nests);
+        let mut cycles = context.analysis.findings("lock-order-inversion");
+        let locks = [first.to_string(), second.to_string()];
+        let bearing = match takes_part {
+            false => Bearing::Elsewhere,
+            true if cycles.any(|(own, _)| locks.iter().all(|lock| own.locks.contains(lock)) && touches(own, &named.functions)) => Bearing::Found,
+            true => Bearing::Open,
+        };
         let others = workspace.functions().iter();
         for other in others.filter(|own| !own.is_test && !named.functions.contains(own)) {
             if let Some(point) = acquired_before::nesting(workspace, other, (second, first)) {
@@ -107,7 +110,7 @@ impl Neighbours {
                     "`{}` acquires `{first}` while it holds `{second}`",
                     other.path
                 );
-                self.add_bug(context, (&other.path, point.span), why, Nearness::Elsewhere);
+                self.add_bug(context, (&other.path, point.span), why, bearing);
             }
         }
     }
@@ -192,7 +195,7 @@ impl Neighbours {
                 let why = format!(
                     "the function may wait for `{class}`, which its caller `{caller}` holds"
                 );
-                self.add_bug(context, (caller, point.span), why, Nearness::Within);
+                self.add_bug(context, (caller, point.span), why, Bearing::Open);
             }
         }
     }
@@ -332,7 +335,7 @@ impl Neighbours {
                     context,
                     (&ring.primary.item, ring.primary.span),
                     why,
-                    Nearness::Within,
+                    Bearing::Open,
                 );
             }
         }
@@ -378,7 +381,7 @@ impl Neighbours {
                 };
                 if check::run_on(&aside, kind, &[namesake], *lock).status == Status::Fail {
                     let why = format!("the check fails for `{name}`, which has the same name");
-                    self.add_bug(context, (&name, namesake.span), why, Nearness::Elsewhere);
+                    self.add_bug(context, (&name, namesake.span), why, Bearing::Elsewhere);
                 }
                 self.namesakes.insert(format!(
                     "`{name}` has the same name as what a check names, and is no part of the claim"
@@ -410,6 +413,12 @@ impl Neighbours {
             ),
         };
 
+        let runs = |path: &str| {
+            let own: Vec<_> = points(analysis.workspace, functions).collect();
+            let callees = bodies_within(analysis.workspace, &own);
+            let mut certain = callees.iter().filter(|own| !own.is_assumed);
+            certain.any(|own| *own.body.item == *path)
+        };
         for (finding, _) in analysis
             .findings_of(LintGroup::Guards)
             .filter(|(finding, _)| {
@@ -433,11 +442,12 @@ impl Neighbours {
                     .borrow()
                     .followed
                     .contains(&Name::new(&holder.item));
-                let nearness = match is_followed || touches(finding, functions) {
-                    true => Nearness::Within,
-                    false => Nearness::Elsewhere,
+                let bearing = match is_followed || touches(finding, functions) {
+                    true if is_same_bug && is_same_lock && runs(&holder.item) => Bearing::Found,
+                    true => Bearing::Open,
+                    false => Bearing::Elsewhere,
                 };
-                self.add_bug(context, (&holder.item, holder.span), why, nearness);
+                self.add_bug(context, (&holder.item, holder.span), why, bearing);
             }
         }
     }

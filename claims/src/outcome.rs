@@ -166,6 +166,12 @@ impl Evidence {
         self
     }
 
+    /// Returns the message after its file and line.
+    pub(crate) fn located(&self) -> String {
+        let Place { file, range, .. } = &self.primary;
+        format!("{file}:{}: {}", range.start.line, self.message)
+    }
+
     pub(crate) fn is_assumed(&self) -> bool {
         matches!(self.certainty, Certainty::Assumed(_))
     }

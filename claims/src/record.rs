@@ -14,7 +14,7 @@ use crate::{Environment, Execution};
 pub(crate) use built_files::file_digests;
 pub use changes::Changes;
 pub use diff::{AuditDiff, ClaimDiff, Trend};
-pub(crate) use digests::{definition, function_digests};
+pub(crate) use digests::{definition, function_digests, of_tokens};
 pub(crate) use recall::{Recall, moved_symbols};
 
 /// The recorded result of an audit. A JSON report contains a record, so it can be read as one.

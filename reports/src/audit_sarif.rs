@@ -85,7 +85,7 @@ fn invocation(report: &AuditReport<'_>) -> Value {
 fn rule(result: &ClaimResult, id: &str) -> Value {
     let claim = &result.claim;
     let bounded = |text: &str| {
-        let text = visible_line(text);
+        let text = Vec::from_iter(text.lines().map(visible_line)).join("\n");
         json!({ "text": text.chars().take(N_DESCRIPTION_CHARS_MAX).collect::<String>() })
     };
     let checks: Vec<String> = claim.methods.iter().map(ToString::to_string).collect();

@@ -127,7 +127,7 @@ pub use workspace::{Function, Reach, Workspace};
 #[doc(hidden)]
 pub mod internal {
     pub use crate::project::discover;
-    pub use crate::prover::{Cause, Explanation, explain};
+    pub use crate::prover::{Blind, Cause, Explanation, explain};
     pub use crate::sources::enabling::{
         LineState, Switches, TestedModule, compile_errors, line_states, tested_module,
     };

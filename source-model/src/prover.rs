@@ -25,7 +25,7 @@ mod waits;
 
 pub(crate) use candidates::traits_by_result;
 pub(crate) use identity::may_be_equal;
-pub use paths::Cause;
+pub use paths::{Blind, Cause};
 pub use search::{Explanation, explain};
 
 use std::cell::{OnceCell, RefCell};
@@ -39,7 +39,7 @@ use crate::cfg::CfgExpr;
 use crate::facts::PointKind;
 use crate::index::{Index, position};
 use crate::ir::Name;
-use crate::locks::Acquisition;
+use crate::locks::{Acquisition, BodyId};
 use crate::sources::in_pool;
 use crate::span::Span;
 use crate::threads::processes::Processes;
@@ -50,6 +50,7 @@ use leads::{Event, Node};
 pub use live::LiveCall;
 use lowered::Lowered;
 use reaching::Callers;
+use stored::Closure;
 use unread::Unread;
 
 /// Answers queries about what the code of one workspace can and cannot reach. Lowered functions are
@@ -68,6 +69,8 @@ pub struct Prover<'w> {
     /// The function that contains each acquisition.
     acquired_in: HashMap<Span, FnId>,
     lowered: RefCell<HashMap<FnId, Rc<Lowered>>>,
+    /// The closures that may be stored, and `None` for the other bodies that were examined.
+    closures: RefCell<HashMap<BodyId, Option<Closure>>>,
     events: RefCell<HashMap<Node, Rc<[Event]>>>,
 }
 
@@ -212,6 +215,7 @@ impl<'w> Prover<'w> {
             by_name,
             acquired_in,
             lowered: RefCell::default(),
+            closures: RefCell::default(),
             events: RefCell::default(),
         }
     }

@@ -342,7 +342,7 @@ impl Workspace {
     }
 
     pub(crate) fn has(&self, id: BodyId) -> bool {
-        self.starts.contains_key(&id.function)
+        (id.part as usize) < self.bodies_of(id.function).len()
     }
 
     /// Returns `true` if any function with the unqualified name `callee` acquires `class`. An

@@ -99,7 +99,7 @@ impl Origin {
 
     fn commit(&self, revision: &str) -> anyhow::Result<String> {
         commit_of(self.repository()?.0, revision).with_context(|| {
-            format!("`{revision}` is no revision of the target; a shallow clone may lack it")
+            format!("`{revision}` is no revision of the target; a shallow clone may lack it, and after a squash or rebase the control must name a commit that is still in the history and has the bug")
         })
     }
 

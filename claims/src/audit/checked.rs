@@ -7,7 +7,7 @@ use interlock_source::{Name, Workspace};
 
 use crate::analysis::Analysis;
 use crate::context::{CheckContext, VisitedCode};
-use crate::doubts::{Doubt, assuming_block, merged, recording_block};
+use crate::doubts::{Bearing, Doubt, assuming_block, merged, numbered, recording_block};
 use crate::listing::BestListing;
 use crate::neighbours::{Neighbours, duplicate_claim_doubt};
 use crate::outcome::{Outcome, Status, doubtful_reason};
@@ -82,12 +82,12 @@ impl<'m> Checked<'m> {
                 ) if !doubts.is_empty() => match accept(&mut outcome, idx + 1, &doubts, recorded) {
                     Ok(()) => {
                         guarded.extend((!outcome.evidence.is_empty()).then_some(idx));
-                        let others = doubts.iter().filter(|own| own.is_elsewhere);
+                        let others = doubts.iter().filter(|own| own.bearing == Bearing::Elsewhere);
                         blocks.extend(
-                            others.map(|own| format!("outside the claim, at {}", own.located())),
+                            others.map(|own| format!("outside the claim, at {}", own.evidence.located())),
                         );
                     }
-                    Err(block) => blocks.push(block),
+                    Err(block) => blocks.extend(block),
                 },
                 (_, doubts) => open.extend(doubts.into_iter().flatten()),
             }
@@ -295,34 +295,38 @@ pub(crate) fn in_builds(
     if is_guarded {
         doubts.extend(neighbours.bugs.drain(n_bugs..));
     }
-    (outcome, has_only_doubts.then(|| merged(doubts)))
+    (outcome, has_only_doubts.then(|| numbered(merged(doubts))))
 }
 
 /// Makes a check pass if the manifest records all of its `doubts`.
 ///
 /// # Errors
-/// A doubt is new. The text is the block that records them all.
+/// A doubt is new. The text is the block that records them all, if they can be recorded.
 fn accept(
     outcome: &mut Outcome,
     check: usize,
     doubts: &[Doubt],
     recorded: &[String],
-) -> Result<(), String> {
+) -> Result<(), Option<String>> {
     let (new, known): (Vec<&Doubt>, Vec<&Doubt>) =
         doubts.iter().partition(|own| !own.is_among(recorded));
-    let known = known.iter().filter(|own| !own.is_elsewhere);
+    let known = known.iter().filter(|own| own.bearing != Bearing::Elsewhere);
     let evidence = new.iter().chain(known).map(|own| own.evidence.clone());
     outcome.evidence = evidence.collect();
     let Some(first) = new.first() else {
         outcome.status = Status::Pass;
         return Ok(());
     };
+    if let Some(found) = new.iter().find(|own| own.bearing == Bearing::Found) {
+        outcome.status = Status::Unresolved(found.evidence.located());
+        return Err(None);
+    }
     let doubts_are = match new.len() {
         1 => "a doubt is new, at".to_owned(),
         n => format!("{n} doubts are new, the first at"),
     };
-    outcome.status = Status::Unresolved(format!("{doubts_are} {}", first.located()));
-    Err(recording_block(check, doubts, &new))
+    outcome.status = Status::Unresolved(format!("{doubts_are} {}", first.evidence.located()));
+    Err(Some(recording_block(check, doubts, &new)))
 }
 
 fn static_checks_pass(claim: &Claim, checks: &[CheckResult]) -> bool {

@@ -9,6 +9,7 @@ use super::DraftClaim;
 use crate::analysis::Analysis;
 use crate::audit::checked::in_builds;
 use crate::context::{CheckContext, VisitedCode};
+use crate::doubts::Bearing;
 use crate::neighbours::Neighbours;
 use crate::outcome::{Outcome, Status};
 use crate::{Check, Claim, Evidence, Method, check, doubts};
@@ -39,11 +40,19 @@ impl Candidate {
     }
 }
 
+/// The reason why a claim does not tell a change from its parent.
+pub(super) enum Rejection {
+    /// The check does not fail before the change, or cannot be decided after it.
+    Silent,
+    /// The bug is there before and after the change. The text says where.
+    Persists(String),
+}
+
 impl Trial {
     pub(super) fn of(
         (before, after): (&Analysis<'_>, &Analysis<'_>),
         draft: &DraftClaim,
-    ) -> Option<Trial> {
+    ) -> Result<Trial, Rejection> {
         let guarded = |doubts| DraftClaim {
             check: Method::Guarded {
                 check: Box::new(draft.check.clone()),
@@ -52,7 +61,7 @@ impl Trial {
             ..draft.clone()
         };
         let open = guarded(Vec::new());
-        let then = Some(outcome(before, &open.check)).filter(|own| own.status == Status::Fail)?;
+        let counterexample = failure(outcome(before, &open.check)).ok_or(Rejection::Silent)?;
 
         let (trail, builds) = (RefCell::default(), [after.workspace]);
         let context = CheckContext {
@@ -61,14 +70,26 @@ impl Trial {
         };
         let named = (&bare_claim(&open), &open.check);
         let builds = std::slice::from_ref(after);
-        let doubts = in_builds(context, builds, named, &mut Neighbours::default()).1?;
-        Some(Trial {
+        let (now, doubts) = in_builds(context, builds, named, &mut Neighbours::default());
+        let Some(doubts) = doubts else {
+            let persists = |own: Evidence| Rejection::Persists(own.located());
+            return Err(failure(now).map_or(Rejection::Silent, persists));
+        };
+        if let Some(found) = doubts.iter().find(|own| own.bearing == Bearing::Found) {
+            return Err(Rejection::Persists(found.evidence.located()));
+        }
+        Ok(Trial {
             claim: guarded(doubts::recorded(&doubts)),
-            is_proof: doubts.iter().all(|own| own.is_elsewhere),
-            counterexample: then.evidence.into_iter().next()?,
+            is_proof: doubts.iter().all(|own| own.bearing == Bearing::Elsewhere),
+            counterexample,
             followed: trail.into_inner().followed,
         })
     }
+}
+
+fn failure(outcome: Outcome) -> Option<Evidence> {
+    let found = outcome.evidence.into_iter().next();
+    found.filter(|_| outcome.status == Status::Fail)
 }
 
 /// Runs a check without assumptions.

@@ -6,10 +6,11 @@ use interlock_lints::Finding;
 use interlock_source::{Function, Workspace, in_pool};
 
 use super::calls::{differs, earlier};
-use super::candidates::{Candidate, Trial};
+use super::candidates::{Candidate, Rejection, Trial};
 use super::names::Names;
 use super::{Draft, DraftClaim, FixCommit, calls, findings, nestings, prose};
 use crate::analysis::{Analysis, LintGroup};
+use crate::{CheckKind, Method};
 
 /// The number of suspects whose checks are tried.
 const N_SUSPECTS_MAX: usize = 200;
@@ -37,8 +38,8 @@ pub(super) struct Suspect {
 /// A source of suspects.
 type Source = fn(&Change<'_, '_>) -> Vec<Suspect>;
 
-/// The sources of suspects, most telling first. A change that the sources of one row explain is not
-/// searched further, because the rest of it is incidental.
+/// The sources of suspects, most telling first. If one row explains a change, or shows that its bug
+/// has only moved, the rest of the change is incidental.
 const SOURCES: [&[Source]; 4] = [
     &[
         |change| change.removed_findings(LintGroup::Guards, |own| !is_cycle(own)),
@@ -75,7 +76,7 @@ impl Draft {
 
         let (mut draft, mut explained) = (Draft::default(), Vec::<Suspect>::new());
         let (mut n_tried, mut n_rejected, mut n_untried) = (0, 0, 0);
-        let mut checks = BTreeSet::new();
+        let (mut checks, mut persisting) = (BTreeSet::new(), BTreeSet::new());
         for sources in SOURCES {
             for suspect in sources.iter().flat_map(|source| source(&change)) {
                 let check = suspect.candidate.0[0].check.to_string();
@@ -88,19 +89,22 @@ impl Draft {
                 }
                 n_tried += 1;
                 match change.best_claim(&suspect.candidate, fix) {
-                    Some(claim) if draft.claims.iter().any(|own| own.check == claim.check) => {}
-                    Some(claim) => {
+                    Ok(claim) if draft.claims.iter().any(|own| own.check == claim.check) => {}
+                    Ok(claim) => {
                         draft.claims.push(claim);
                         explained.push(suspect);
                     }
-                    None => n_rejected += 1,
+                    Err(Rejection::Silent) => n_rejected += 1,
+ Err(Rejection::Persists(found)) => drop(persisting.insert(found)),
                 }
             }
-            if !draft.claims.is_empty() {
+            if !draft.claims.is_empty() || !persisting.is_empty() {
                 break;
             }
         }
 
+        let remark = |found| format!("left out: a bug that the change does not remove, at {found}");
+        draft.remarks.extend(persisting.into_iter().map(remark));
         draft.left_out(n_untried, "candidate", "over the limit (`--limit`)");
         let why = "whose check does not tell the commit from its parent";
         draft.left_out(n_rejected, "candidate", why);
@@ -151,6 +155,8 @@ impl<'a, 'w> Change<'a, 'w> {
         let suspect = |finding: &Finding| {
             let mut items = findings::places(finding).map(|place| &place.item);
             let holder = &findings::places(finding).next()?.item;
+            // No check can name a function both before and after its renaming.
+            self.after.workspace.find_functions(holder).first()?;
             let mended = items.find(|own| self.has_changed(own)).unwrap_or(holder);
             Some(Suspect {
                 function: mended.clone(),
@@ -164,15 +170,18 @@ impl<'a, 'w> Change<'a, 'w> {
 
     /// Returns the first of a candidate's claims that is proven after the change, or else the first
     /// that has only doubts there. Either fails before the change.
-    fn best_claim(&self, candidate: &Candidate, fix: &FixCommit<'_>) -> Option<DraftClaim> {
-        let mut best: Option<Trial> = None;
+    fn best_claim(&self, candidate: &Candidate, fix: &FixCommit<'_>) -> Result<DraftClaim, Rejection> {
+        let mut best = Err(Rejection::Silent);
         for claim in &candidate.0 {
-            match Trial::of((self.before, self.after), claim) {
-                Some(trial) if trial.is_proof => {
-                    best = Some(trial);
-                    break;
-                }
-                trial => best = best.or(trial),
+            // A check of every lock has the doubts of each.
+            let is_broad = matches!(claim.check, Method::Function(CheckKind::LintAbsent { .. }));
+            if is_broad && best.is_ok() {
+                break;
+            }
+            match (Trial::of((self.before, self.after), claim), &best) {
+                (Ok(trial), _) if trial.is_proof => return Ok(prose::told(self, trial, fix)),
+                (trial @ Ok(_), Err(_)) | (trial, Err(Rejection::Silent)) => best = trial,
+                _ => {}
             }
         }
         best.map(|trial| prose::told(self, trial, fix))

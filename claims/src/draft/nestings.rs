@@ -46,11 +46,13 @@ pub(super) fn uncycled(change: &Change<'_, '_>) -> Vec<Suspect> {
     }
 }
 
-/// Proposes `acquired-before` for each removed nesting whose reverse exists, before or after.
+/// Proposes `acquired-before` for each removed nesting that had a reverse, or whose
+/// locks now have only the reverse order.
 pub(super) fn reordered(change: &Change<'_, '_>) -> Vec<Suspect> {
     let is_reversed = |own: &&Nesting<'_>| {
-        let mut states = [change.before, change.after].into_iter();
-        states.any(|state| has_edge(state.graph(), &own.wanted, &own.held))
+        let (before, after) = (change.before.graph(), change.after.graph());
+        has_edge(before, &own.wanted, &own.held)
+            || (has_edge(after, &own.wanted, &own.held) && !has_edge(after, &own.held, &own.wanted))
     };
     let removed = removed(change);
     let reversed = removed.iter().filter(is_reversed);

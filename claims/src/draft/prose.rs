@@ -44,7 +44,7 @@ pub(super) fn symptom(message: &str) -> Option<String> {
     let start: Vec<&str> = words.by_ref().take(N_WORDS_MAX).collect();
     let more = if words.next().is_some() { " …" } else { "" };
     Some(
-        format!("{subject}\n{}{more}", start.join(" "))
+        format!("{subject}\n\n{}{more}", start.join(" "))
             .trim()
             .to_owned(),
     )

@@ -8,7 +8,7 @@ use std::rc::Rc;
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
-use super::{Problem, UNKNOWN_KEY};
+use super::{MUST_BE, Problem, UNKNOWN_KEY};
 use crate::nearest::nearest;
 
 /// A manifest's line index and the problems found so far.
@@ -110,7 +110,7 @@ impl<'a> Table<'a> {
         let found = value.get_ref().type_str();
         self.document.problem(
             self.document.line(value.span()),
-            format!("`{key}` of {} must be {expected}, not {found}", self.what),
+            format!("`{key}` of {} {MUST_BE} {expected}, not {found}", self.what),
         );
     }
 

@@ -78,7 +78,7 @@ pub(crate) fn function_digests<'a>(
 
 /// Returns the digest of tokens that are joined by spaces. Trailing commas are left out, because a
 /// formatter adds and removes them.
-pub(super) fn of_tokens(joined: &str) -> String {
+pub(crate) fn of_tokens(joined: &str) -> String {
     let without = |text: String, close| text.replace(&format!(" , {close}"), &format!(" {close}"));
     short(&")]}>".chars().fold(joined.to_owned(), without))
 }

@@ -227,11 +227,14 @@ impl Section<'_> {
         let controls = result.controls.iter();
         let noticed = controls.filter(|own| own.verdict == ControlVerdict::MadeFail);
         let subject = if n_checks == 1 { "the" } else { "a" };
+        let mut runs = result.executions.iter();
+        let run = runs.find(|own| own.control.is_some() && own.kind == "test");
+        let how = run.map_or_else(String::new, |own| format!(": the test {}", outcome(own)));
         lines.extend(match (noticed.count(), result.controls.len()) {
             (0, _) => None,
             (1, 1) => Some(match self.commit_of(0).map(short_commit) {
-                Some(id) => format!("In commit {}, {subject} check catches the bug.", code(id)),
-                None => format!("With the bug put back, {subject} check catches it."),
+                Some(id) => format!("In commit {}, {subject} check catches the bug{how}.", code(id)),
+                None => format!("With the bug put back, {subject} check catches it{how}."),
             }),
             (n_noticed, n_all) => Some(format!(
                 "Bugs were put back on purpose: {n_noticed} of {n_all} were caught."
@@ -292,6 +295,9 @@ impl Section<'_> {
         }
 
         let methods = &result.claim.methods;
+        if methods.iter().all(|own| matches!(own.word(), "call-present" | "order")) {
+            lines.push("The checks keep calls in place, and do not show that a bug depends on them.".to_owned());
+        }
         if result.verdict == Verdict::Verified && !result.grounds.static_proof {
             lines.push("There is no proof: only the cases that ran are known.".to_owned());
         } else if !methods.iter().any(|own| own.is_executed()) {

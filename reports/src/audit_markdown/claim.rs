@@ -12,7 +12,7 @@ use super::symbol::push_symbols;
 use super::{one_line, paragraph};
 use crate::audit_report::{claim_override, claim_reason};
 use crate::coverage_text::counted;
-use crate::markdown_text::{cell, code};
+use crate::markdown_text::{cell, code, fenced};
 
 /// Renders all that is known about a claim, apart from the texts that `brief` has in full.
 pub(super) fn details(links: &Links, result: &ClaimResult, brief: &str) -> String {
@@ -231,10 +231,12 @@ fn push_status(text: &mut String, result: &ClaimResult) {
         .unread
         .iter()
         .for_each(|unread| text.push_str(&format!("- not read: {}\n", one_line(unread))));
-    result
-        .remarks
-        .iter()
-        .for_each(|remark| text.push_str(&format!("- remark: {}\n", one_line(remark))));
+    for remark in &result.remarks {
+        // The further lines of a remark are text for the manifest.
+        let (first, block) = remark.split_once('\n').unwrap_or((remark, ""));
+        text.push_str(&format!("- remark: {}\n", one_line(first)));
+        text.extend((!block.is_empty()).then(|| format!("\n{}\n", fenced("toml", block))));
+    }
     let history = [
         ("override", claim_override(result)),
         ("last verified", result.last_verified.clone()),

@@ -117,6 +117,10 @@ impl Builder<'_> {
 
     pub(super) fn name_function(&mut self, id: FnId) {
         self.note_traced(|path| path.named = Some(id));
+        self.note_used_as_value(id);
+    }
+
+    pub(super) fn note_used_as_value(&mut self, id: FnId) {
         if !self.index.fn_data(id).is_model {
             self.state_mut().made.push(Construction::Named(id.0));
         }

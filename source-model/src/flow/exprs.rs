@@ -417,6 +417,10 @@ impl Builder<'_> {
                 self.name_function(id);
                 Some(self.function_value(id, self_ty.as_ref()))
             }
+            Callee::TraitMethod(id, ..) => {
+                self.note_used_as_value(id);
+                None
+            }
             _ => None,
         }
     }

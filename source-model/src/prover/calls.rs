@@ -198,7 +198,7 @@ impl Cursor<'_> {
             .filter(|outer| outer.is_spawn());
         spawn
             .and_then(Cursor::path)
-            .is_some_and(|path| !path.contains("Scope"))
+            .is_some_and(|path| !is_scoped(&path))
     }
 
     fn modelled_call(self, data: &FnData, leads: &mut Vec<Lead>) {
@@ -208,7 +208,7 @@ impl Cursor<'_> {
             self.operands()
                 .for_each(|operand| operand.used(Use::Any, leads));
         }
-        if data.model.spawn && !data.path.contains("Scope") {
+        if data.model.spawn && !is_scoped(&data.path) {
             return;
         }
 
@@ -492,4 +492,9 @@ fn use_by_name(name: &str) -> Option<Use> {
         }
         _ => None,
     }
+}
+
+/// Returns `true` if the caller of the spawning function at `path` waits for the task.
+pub(super) fn is_scoped(path: &str) -> bool {
+    path.contains("Scope")
 }

@@ -165,18 +165,20 @@ impl Cursor<'_> {
             && self.operands().all(Cursor::is_foreign)
     }
 
-    /// Returns `true` if this is an unresolved call that may be one of `function`.
+    /// Returns `true` if this unresolved call may be one of `function`, which has its name.
     pub(super) fn may_call_by_name(self, function: FnId) -> bool {
         let mut leads = Vec::new();
-        if self.declaration().is_none() {
-            self.by_name(&mut leads);
-        }
-        let mut leads = leads.iter();
-        leads.any(|lead| matches!(lead, Lead::Named(body) if body.function == function.0))
+        self.among([function].into_iter(), &mut leads);
+        leads.iter().any(|lead| matches!(lead, Lead::Named(_)))
     }
 
     /// Adds the workspace functions and the lock operations that have the same name as this call.
     pub(super) fn by_name(self, leads: &mut Vec<Lead>) {
+        self.among(self.prover.named(self.name()), leads);
+    }
+
+    /// Adds those of `functions` that this unresolved call may be.
+    fn among(self, functions: impl Iterator<Item = FnId>, leads: &mut Vec<Lead>) {
         let (index, name) = (self.index(), self.name());
         let n_operands = self.operands().count();
         let types: Vec<Ty> = self
@@ -190,7 +192,7 @@ impl Cursor<'_> {
                 Some(Ty::Unknown(_) | Ty::Param(..) | Ty::Dyn(_))
             );
 
-        for function in self.prover.named(name) {
+        for function in functions {
             let data = index.fn_data(function);
             if data.def.params.len() + usize::from(data.def.self_param.is_some()) != n_operands {
                 continue;

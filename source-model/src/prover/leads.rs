@@ -58,6 +58,8 @@ pub(super) enum Node {
     /// The code that may run when the operation (drop, clone, ..) is applied to the arguments that
     /// callers pass to the function.
     Arguments(FnId, Use),
+    /// The part of `Arguments` that concerns the calls in one function, which comes first.
+    Passed(FnId, FnId, Use),
     /// The code that an external type may run on the values that the function passed to that type's
     /// constructors.
     Wrapped(FnId, Name),
@@ -147,7 +149,24 @@ pub(super) enum Escaped {
     Typed(Ty),
 }
 
+impl Event {
+    /// Creates an event without a place or guards.
+    pub(super) fn of(leads: Vec<Lead>) -> Event {
+        Event {
+            leads,
+            ..Event::default()
+        }
+    }
+}
+
 impl Lead {
+    /// Returns the leads of applying the operation `used` to a value of unknown type.
+    pub(super) fn on_any_value(used: Use) -> Vec<Lead> {
+        let stored = matches!(used, Use::Run | Use::Any).then_some(Lead::Stored(None));
+        let types = Lead::May(Node::AnyType(used));
+        stored.into_iter().chain([types]).collect()
+    }
+
     /// Returns a lead for a possible call of `function`.
     pub(super) fn may_call(function: FnId) -> Lead {
         Lead::May(Node::Body(own_body(function)))

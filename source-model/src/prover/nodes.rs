@@ -87,10 +87,7 @@ impl Prover<'_> {
                 return events.chain(self.unread_of_name(lowered.item)).collect();
             }
             Node::Type(ty, used) => {
-                let own = Event {
-                    leads: self.type_leads(ty, used),
-                    ..Event::default()
-                };
+                let own = Event::of(self.type_leads(ty, used));
                 return self
                     .unread_of_type(ty, used)
                     .into_iter()
@@ -98,6 +95,7 @@ impl Prover<'_> {
                     .collect();
             }
             Node::Variables(function, used) => return self.variable_events(function, used),
+            Node::Passed(caller, callee, used) => return self.passed_events((caller, callee), used),
             Node::AnyType(used) => {
                 let types = (0..position(index.types.len()))
                     .map(TypeId)
@@ -124,10 +122,26 @@ impl Prover<'_> {
             Node::Arguments(..) | Node::Stored(_) => Vec::new(),
         };
 
-        vec![Event {
-            leads,
-            ..Event::default()
-        }]
+        vec![Event::of(leads)]
+    }
+
+    fn passed_events(&self, (caller, callee): (FnId, FnId), used: Use) -> Vec<Event> {
+        let (lowered, name) = (self.lowered(caller), self.index.fn_data(callee).name);
+        let event = |call: Cursor<'_>| {
+            let mut leads = Vec::new();
+            let declared = call.declaration().map(|data| data.name);
+            if declared == Some(name) && call.targets().contains(&callee) {
+                call.arguments_used(used, &mut leads);
+            } else if declared.is_none() && call.name() == name && call.may_call_by_name(callee) {
+                leads = Lead::on_any_value(used);
+            }
+            (!leads.is_empty()).then(|| Event {
+                step: Some(call.step()),
+                ..Event::of(leads)
+            })
+        };
+        let calls = self.exprs(&lowered).filter(|own| own.callee.is_some());
+        calls.filter_map(event).collect()
     }
 
     fn variable_events(&self, function: FnId, used: Use) -> Vec<Event> {

@@ -16,6 +16,18 @@ pub struct Cause {
     /// The function that may run although no resolved call leads to it, if the path has one. Later
     /// steps are one of the ways from there to the goal.
     pub guessed: Option<DoubtStep>,
+    /// The code in which the bug could return without a further doubt.
+    pub blind: Option<Blind>,
+}
+
+/// The code of which a doubt leaves the audit without any knowledge.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Blind {
+    /// The text of the path's last step, which was not read.
+    Text,
+    /// The path's first and last function, where the extent of a guard is not known.
+    Guard,
 }
 
 /// The code that a search has visited, and the ways between its pieces.
@@ -47,8 +59,8 @@ struct Edge {
 /// The end of an edge.
 pub(super) enum End {
     Vertex(usize),
-    /// The edge's step prevents a proof, for this reason.
-    Doubt(String),
+    /// The edge's step prevents a proof.
+    Doubt { reason: String, blind: Option<Blind> },
 }
 
 impl Paths {
@@ -75,11 +87,11 @@ impl Paths {
             for (idx, edge) in vertex.edges.iter().enumerate() {
                 match edge.end {
                     End::Vertex(to) => incoming[to].push((from, idx)),
-                    End::Doubt(_) if next[from].is_none() => {
+                    End::Doubt { .. } if next[from].is_none() => {
                         next[from] = Some(idx);
                         open.push_back(from);
                     }
-                    End::Doubt(_) => {}
+                    End::Doubt { .. } => {}
                 }
             }
         }
@@ -126,7 +138,7 @@ impl Paths {
         let (mut open, mut causes) = (VecDeque::from([(None, first)]), Vec::new());
         while let Some((from, edge)) = open.pop_front() {
             let guessed = match edge.end {
-                End::Doubt(_) => None,
+                End::Doubt { .. } => None,
                 End::Vertex(to) if ways[to].is_none() || arrivals.contains_key(&to) => continue,
                 End::Vertex(to) => {
                     arrivals.insert(to, (from, edge));
@@ -151,14 +163,14 @@ impl Paths {
                 let idx = ways[*to].expect("the vertex leads to a doubt");
                 path.push(&self.vertices[*to].edges[idx]);
             }
-            causes.extend(doubt(&path).map(|doubt| Cause { doubt, guessed }));
+            causes.extend(cause(&path, guessed));
         }
         causes
     }
 }
 
-fn doubt(path: &[&Edge]) -> Option<Doubt> {
-    let End::Doubt(reason) = &path.last()?.end else {
+fn cause(path: &[&Edge], guessed: Option<DoubtStep>) -> Option<Cause> {
+    let End::Doubt { reason, blind } = &path.last()?.end else {
         return None;
     };
     let mut steps: Vec<DoubtStep> = path.iter().filter_map(|own| own.step.clone()).collect();
@@ -170,9 +182,13 @@ fn doubt(path: &[&Edge]) -> Option<Doubt> {
             (format!("a build with `cfg({predicate})` {reason}"), last)
         }
     };
-    Some(Doubt {
-        message,
-        to_vouch_for: to_vouch_for.clone(),
-        steps,
+    Some(Cause {
+        blind: blind.filter(|_| guessed.is_none()),
+        guessed,
+        doubt: Doubt {
+            message,
+            to_vouch_for: to_vouch_for.clone(),
+            steps,
+        },
     })
 }

@@ -5,9 +5,10 @@ use std::collections::BTreeSet;
 
 use rustc_hash::{FxHashMap as HashMap, FxHashSet as HashSet};
 
-use crate::facts::{Body, BodyKind, Dispatch, Point, PointKind};
+use crate::facts::{Body, Dispatch, Point, PointKind};
 use crate::ir::Name;
 use crate::locks::{Acquisition, BodyId};
+use crate::prover::calls::is_scoped;
 use crate::prover::identity::Lock;
 use crate::prover::lowered::last_segment;
 use crate::prover::waits::may_wait;
@@ -18,7 +19,7 @@ use crate::workspace::Workspace;
 
 /// The call graph of a workspace, from callee to caller.
 pub(super) struct Callers {
-    /// The bodies that call each body, or that contain it and do not spawn it.
+    /// The bodies that call each body, or that contain it and do not detach it.
     resolved: HashMap<BodyId, Vec<BodyId>>,
     /// The bodies with an unresolved call of each name.
     by_name: HashMap<Name, Vec<BodyId>>,
@@ -36,6 +37,8 @@ pub(super) struct Reaching {
     files: HashSet<FileId>,
     /// `true` if the goal can be reached without a name, through a trait such as `Drop`.
     is_implicit: bool,
+    /// `true` if a closure or a function that is used as a value can reach the goal.
+    is_stored: bool,
 }
 
 impl Callers {
@@ -52,7 +55,7 @@ impl Callers {
                         let targets = call.targets.iter().chain(&call.handed);
                         targets.for_each(|own| resolved.entry(*own).or_default().push(body.id));
                     }
-                    PointKind::Spawn(spawn) => spawned.extend(spawn.body),
+                    PointKind::Spawn(spawn) if !is_scoped(&spawn.function) => spawned.extend(spawn.body),
                     _ => {}
                 }
             }
@@ -169,6 +172,7 @@ impl Reaching {
             names: functions.iter().map(name).collect(),
             files: goals.iter().map(|body| body.span.file).collect(),
             is_implicit: functions.iter().any(is_implicit),
+            is_stored: bodies.iter().any(|own| possible.contains(&own.id) && prover.is_value(own)),
             certain,
             possible,
         }
@@ -187,18 +191,10 @@ impl Reaching {
         self.files.contains(&file)
     }
 
-    /// Returns the closures, and the functions used as values, that may reach the goal.
-    pub(super) fn values<'w>(&self, workspace: &'w Workspace) -> impl Iterator<Item = &'w Body> {
-        let bodies = self.possible.iter().filter(|id| workspace.has(**id));
-        bodies.map(|id| workspace.body(*id)).filter(|body| {
-            !body.is_test
-                && match body.kind {
-                    BodyKind::Closure | BodyKind::AsyncBlock => true,
-                    BodyKind::Function | BodyKind::AsyncFunction => {
-                        workspace.usage.named.contains(&body.id.function)
-                    }
-                }
-        })
+    /// Returns `true` if code that `may_include` rejects can still reach the goal, through a trait
+    /// such as `Display` or through a stored function.
+    pub(super) fn is_open(&self) -> bool {
+        self.is_implicit || self.is_stored
     }
 
     /// Returns `true` unless the unanalysed code in `text` can neither reach the goal nor wait.
@@ -214,6 +210,7 @@ impl Reaching {
                 || is_goal(word)
                 || may_wait(&word)
                 || prover.names_stored_code(word)
+                || prover.is_function_constant(word)
         };
         self.is_implicit || prover.has_word(text, matters)
     }

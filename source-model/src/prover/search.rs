@@ -13,8 +13,8 @@ use rustc_hash::FxHashMap as HashMap;
 use crate::ir::Name;
 use crate::locks::{Acquisition, BodyId, Mode};
 use crate::prover::identity::Lock;
-use crate::prover::leads::{Event, Lead, Node};
-use crate::prover::paths::{Cause, End, Paths, Role};
+use crate::prover::leads::{Event, Gap, Lead, Node};
+use crate::prover::paths::{Blind, Cause, End, Paths, Role};
 use crate::prover::reaching::Reaching;
 use crate::prover::unread::is_for_tests;
 use crate::prover::{Answer, DoubtStep, Goal, Prover, Question, Subject};
@@ -44,6 +44,8 @@ enum Basis {
     Resolved,
     /// A value's type has the code, such as a `Drop` implementation.
     Typed,
+    /// A guess: the code is a closure or function whose type fits the stored value that is called.
+    Stored,
     /// A guess: the code has the name of an unresolved call, or a caller may pass it.
     Named,
     /// A guess among all types or all stored closures.
@@ -60,6 +62,8 @@ struct Context {
     /// a wait.
     is_repeated: bool,
     basis: Basis,
+    /// `true` if a second guess follows one by name or among all types.
+    is_remote: bool,
 }
 
 /// A piece of code to be searched.
@@ -87,6 +91,8 @@ struct Search<'a> {
     wanted: Option<Lock<'a>>,
     reaching: OnceCell<Reaching>,
     roots: BTreeSet<FnId>,
+    /// For each crate that was met, `true` if it can be in one program with the roots.
+    linked: HashMap<Name, bool>,
     open: VecDeque<Visit>,
     seen: HashMap<(Node, Context), usize>,
     paths: Paths,
@@ -159,6 +165,7 @@ impl<'a> Search<'a> {
             wanted,
             reaching: OnceCell::new(),
             roots: bodies().map(|body| FnId(body.function)).collect(),
+            linked: HashMap::default(),
             open: VecDeque::new(),
             seen: HashMap::default(),
             paths: Paths::default(),
@@ -263,16 +270,19 @@ impl<'a> Search<'a> {
             {
                 Role::Start
             }
-            (_, Node::Body(body)) if context.basis >= Basis::Named => {
+            (_, Node::Body(body)) if context.basis >= Basis::Stored => {
                 Role::Guessed(self.prover.body_step(body))
             }
             _ => Role::Other,
         };
         let end = match self.seen.get(&(node, context)) {
             Some(vertex) => End::Vertex(*vertex),
-            None if self.seen.len() >= N_VISITS_MAX => End::Doubt(format!(
-                "was not followed, because the search stops after {N_VISITS_MAX} steps"
-            )),
+            None if self.seen.len() >= N_VISITS_MAX => End::Doubt {
+                reason: format!(
+                    "was not followed, because the search stops after {N_VISITS_MAX} steps"
+                ),
+                blind: None,
+            },
             None => End::Vertex(self.add_visit(node, context, role(), Some(from.vertex))),
         };
         self.paths
@@ -284,19 +294,25 @@ impl<'a> Search<'a> {
         let events = match visit.node {
             Node::Arguments(..) => return self.arguments.push((visit, BTreeSet::new())),
             Node::Stored(idx) => {
-                let (code, signature) = (self.reaching(), self.signatures[idx].as_deref());
-                [prover.stored_code(code, signature)].into()
+                let matters = |body| self.is_worth_a_visit(body, visit.context);
+                [prover.stored_code(self.signatures[idx].as_deref(), matters)].into()
             }
             node => prover.events(node),
         };
         if let Node::Body(body) = visit.node
             && !prover.index.fn_data(FnId(body.function)).is_model
         {
+            // A stored closure may have captured what any caller passed to its function.
+            if body.part > 0 && visit.context.basis >= Basis::Stored {
+                self.open_to_all.insert(FnId(body.function));
+            }
             let step = prover.function_step(FnId(body.function));
             if !self.is_root(visit) && self.assumes(&step) {
                 return self.assumed.push((step, visit, events.to_vec()));
             }
-            self.result.answer.followed.insert(step.item);
+            if visit.context.basis < Basis::Stored || self.reaching().may_include(body) {
+                self.result.answer.followed.insert(step.item);
+            }
         }
         events.iter().for_each(|event| self.event(visit, event));
     }
@@ -349,7 +365,7 @@ impl<'a> Search<'a> {
         let own = self.strongest(&event.held).filter(|_| {
             counts && (visit.context.basis < Basis::Any || event.held.iter().any(is_named))
         });
-        if let (Node::Body(body), None, Basis::Typed | Basis::Named) =
+        if let (Node::Body(body), None, Basis::Typed | Basis::Stored | Basis::Named) =
             (visit.node, visit.context.guard, visit.context.basis)
         {
             self.open_to_all.extend(own.map(|_| FnId(body.function)));
@@ -385,7 +401,8 @@ impl<'a> Search<'a> {
                     let idx = known.unwrap_or(self.signatures.len());
                     self.signatures
                         .extend(known.is_none().then(|| signature.clone()));
-                    self.follow(here, Node::Stored(idx), Basis::Any);
+                    let basis = signature.as_ref().map_or(Basis::Any, |_| Basis::Stored);
+                    self.follow(here, Node::Stored(idx), basis);
                 }
                 // The caller has already reported which lock it passed.
                 Lead::Acquires(wanted)
@@ -413,8 +430,16 @@ impl<'a> Search<'a> {
             return self.result.relied_on.push(step.clone());
         }
         self.result.answer.reaches_lock |= self.is_wanted(lead);
+        let blind = match lead {
+            Lead::Unread(_, Gap::Text(_) | Gap::Generated) => Some(Blind::Text),
+            Lead::Escapes(_) | Lead::Returns(_) => Some(Blind::Guard),
+            Lead::Operation(_) | Lead::Exposes(..) => {
+                here.visit.context.guard.is_none().then_some(Blind::Guard)
+            }
+            _ => None,
+        };
         self.paths
-            .add_edge(here.visit.vertex, step.cloned(), End::Doubt(reason));
+            .add_edge(here.visit.vertex, step.cloned(), End::Doubt { reason, blind });
     }
 
     fn is_wanted(&self, lead: &Lead) -> bool {
@@ -442,41 +467,31 @@ impl<'a> Search<'a> {
     fn is_worth_a_visit(&self, body: BodyId, context: Context) -> bool {
         let is_followed = match context.basis {
             Basis::Resolved => true,
-            Basis::Typed => context.guard.is_some(),
-            Basis::Named | Basis::Any => false,
+            _ if context.guard.is_none() || context.is_remote => false,
+            Basis::Typed | Basis::Stored => true,
+            Basis::Named | Basis::Any => self.reaching().is_open(),
         };
         is_followed || self.reaching().may_include(body)
     }
 
     fn follow(&mut self, here: Here<'_>, node: Node, basis: Basis) {
-        let (index, processes) = (&self.prover.index, &self.prover.processes);
-        let item = match node {
-            Node::Body(body) => Some(index.fn_data(FnId(body.function)).path),
-            Node::Type(ty, _) => Some(index.type_data(ty).path),
-            _ => None,
-        };
-        // Code that belongs to another program cannot run here.
-        let meets = |item: Name| {
-            self.roots.iter().any(|root| {
-                processes
-                    .of_item(&index.fn_data(*root).path)
-                    .meets(processes.of_item(&item))
-            })
-        };
-        if !item.is_none_or(meets) {
+        if !self.is_in_program(node) {
             return;
         }
 
         let from = here.visit.context;
-        let is_any = matches!(node, Node::AnyType(_) | Node::Stored(_) | Node::KeptBy(_));
+        let is_any = basis == Basis::Any || matches!(node, Node::AnyType(_) | Node::KeptBy(_));
         let is_closure = matches!(node, Node::Body(body) if body.part > 0);
-        let basis = from.basis.max(if is_any { Basis::Any } else { basis });
+        let basis = if is_any { Basis::Any } else { basis };
+        let is_remote = from.is_remote || (from.basis >= Basis::Named && basis >= Basis::Stored);
+        let basis = from.basis.max(basis);
         let context = match from.guard {
             // Of the code that one guess among everything runs, a second such guess finds all.
             Some(_) if is_any && from.basis == Basis::Any => return,
             Some(_) => Context {
                 is_repeated: true,
                 basis,
+                is_remote,
                 ..from
             },
             None if is_closure && basis <= Basis::Typed => from,
@@ -487,6 +502,21 @@ impl<'a> Search<'a> {
         if !matches!(node, Node::Body(body) if !self.is_worth_a_visit(body, context)) {
             self.reach(here, node, context);
         }
+    }
+
+    /// Returns `false` for code that belongs to another program than the queried functions.
+    fn is_in_program(&mut self, node: Node) -> bool {
+        let (index, processes) = (&self.prover.index, &self.prover.processes);
+        let module = match node {
+            Node::Body(body) => index.fn_data(FnId(body.function)).module,
+            Node::Type(ty, _) => index.type_data(ty).module,
+            _ => return true,
+        };
+        let krate = index.crate_of(module).name;
+        *self.linked.entry(krate).or_insert_with(|| {
+            let mut roots = self.roots.iter().map(|root| index.fn_data(*root).path);
+            roots.any(|root| processes.of_item(&root).meets(processes.of_item(&krate)))
+        })
     }
 
     fn is_root(&self, visit: Visit) -> bool {

@@ -1,41 +1,108 @@
 //! Finds the closures and functions that a call of a stored function value may run.
 
+use std::sync::Arc;
+
+use crate::facts::{Body, BodyKind};
 use crate::flow::trace::Form;
+use crate::index::Owner;
 use crate::ir::Name;
-use crate::locks::BodyId;
+use crate::locks::{BodyId, Root};
 use crate::prover::identity::may_be_equal;
 use crate::prover::leads::{Event, Lead, Node};
 use crate::prover::lowered::Cursor;
-use crate::prover::reaching::Reaching;
 use crate::prover::values::contains;
 use crate::prover::{DoubtStep, Prover, Subject};
 use crate::types::{CallableTy, FnId, Ty};
 
+/// The facts that decide in which function values a closure may be stored.
+pub(super) struct Closure {
+    ty: Arc<CallableTy>,
+    n_params: Option<usize>,
+    is_detached: bool,
+    is_run: bool,
+}
+
+impl Closure {
+    /// Returns `true` if the closure may end up in a value whose type is `signature`. Without a
+    /// signature, the value may also be a lazy cell or an iterator.
+    fn may_be_stored_as(&self, signature: Option<&CallableTy>) -> bool {
+        let Some(signature) = signature else {
+            return !self.is_detached;
+        };
+        let mut params = self.ty.params.iter().zip(&signature.params);
+        !self.is_run
+            && self.n_params.is_none_or(|n| n == signature.params.len())
+            && params.all(|(one, other)| may_be_equal(one.peeled(), other.peeled()))
+    }
+}
+
 impl Prover<'_> {
     /// Returns the event of calling a stored value, with a lead for each closure or function that
-    /// fits its `signature`, may have been stored, and may reach the goal.
-    pub(super) fn stored_code(&self, code: &Reaching, signature: Option<&CallableTy>) -> Event {
-        let fits = |body: BodyId| {
-            let data = self.index.fn_data(FnId(body.function));
-            if body.part == 0 {
-                let n_params = data.def.params.len() + usize::from(data.def.self_param.is_some());
-                return signature.is_none_or(|own| own.params.len() == n_params);
+    /// `matters`, fits the value's `signature`, and may have been stored.
+    pub(super) fn stored_code(
+        &self,
+        signature: Option<&CallableTy>,
+        matters: impl Fn(BodyId) -> bool,
+    ) -> Event {
+        let fits = |body: &BodyId| match body.part {
+            0 => signature.is_none_or(|own| self.has_signature(FnId(body.function), own)),
+            _ => {
+                let mut closures = self.closures.borrow_mut();
+                let closure = closures.entry(*body).or_insert_with(|| self.closure(*body));
+                closure.as_ref().is_some_and(|own| own.may_be_stored_as(signature))
             }
-            let lowered = self.lowered(FnId(body.function));
-            let mut closures = self.exprs(&lowered);
-            let closure =
-                closures.find(|own| own.form == Form::Closure && own.code() == Some(body));
-            closure.is_some_and(|closure| closure.may_be_stored_as(signature))
         };
-        let bodies = code.values(self.workspace).map(|body| body.id);
-        let nodes = bodies.filter(|body| fits(*body)).map(Node::Body);
-        Event {
-            leads: nodes.chain([Node::InStatics]).map(Lead::May).collect(),
-            ..Event::default()
-        }
+        let bodies = self.workspace.bodies().iter();
+        let values = bodies.filter(|own| matters(own.id) && self.is_value(own));
+        let nodes = values.map(|own| own.id).filter(fits).map(Node::Body);
+        Event::of(nodes.chain([Node::InStatics]).map(Lead::May).collect())
     }
 
-    /// Returns the events of the closures and functions that the initialisers of statics store.
+    /// Returns `true` for a closure, and for a function that is used as a value.
+    pub(super) fn is_value(&self, body: &Body) -> bool {
+        let (index, function) = (&self.index, FnId(body.id.function));
+        let is_named = |own: FnId| self.workspace.usage.named.contains(&own.0);
+        // The path `Trait::method` stands for each implementation.
+        let is_declared_named = |of_trait| {
+            let mut namesakes = self.named(index.fn_data(function).name);
+            namesakes.any(|own| is_named(own) && index.fn_data(own).owner == Owner::Trait(of_trait))
+        };
+        let of_trait = || index.trait_impl_of(function)?.of_trait;
+        !body.is_test
+            && match body.kind {
+                BodyKind::Closure => true,
+                BodyKind::AsyncBlock => false,
+                BodyKind::Function | BodyKind::AsyncFunction => {
+                    is_named(function) || of_trait().is_some_and(is_declared_named)
+                }
+            }
+    }
+
+    fn has_signature(&self, function: FnId, signature: &CallableTy) -> bool {
+        let data = self.index.fn_data(function);
+        let (scope, n_receivers) = (self.index.fn_scope(data, None), usize::from(data.def.self_param.is_some()));
+        let mut params = data.def.params.iter().zip(signature.params.iter().skip(n_receivers));
+        data.def.params.len() + n_receivers == signature.params.len()
+            && params.all(|(own, given)| may_be_equal(self.index.lower(&own.ty, &scope).peeled(), given.peeled()))
+    }
+
+    fn closure(&self, body: BodyId) -> Option<Closure> {
+        let lowered = self.lowered(FnId(body.function));
+        let mut exprs = self.exprs(&lowered);
+        let expr = exprs.find(|own| own.form == Form::Closure && own.code() == Some(body))?;
+        let Ty::Callable(ty) = &expr.value.ty else {
+            return None;
+        };
+        Some(Closure {
+            ty: Arc::clone(ty),
+            n_params: expr.n_params,
+            is_detached: expr.is_detached(),
+            is_run: expr.is_run(),
+        })
+    }
+
+    /// Returns the events of the closures and functions that the initialisers of statics and
+    /// constants store.
     pub(super) fn stored_in_statics(&self) -> Vec<Event> {
         let Some(user) = self.workspace.bodies().first() else {
             return Vec::new();
@@ -55,6 +122,7 @@ impl Prover<'_> {
             events.extend(values.flat_map(Cursor::parts).map(Cursor::event));
         }
         events.retain(|event| !event.leads.is_empty());
+        events.extend(self.associated_functions());
         events
     }
 
@@ -98,19 +166,17 @@ impl Cursor<'_> {
         Some(self.lowered.trace.exprs[*first].body)
     }
 
-    /// Returns `true` if this closure may end up in a value whose type is `signature`. Without a
-    /// signature, the value may also be a lazy cell or an iterator.
-    fn may_be_stored_as(self, signature: Option<&CallableTy>) -> bool {
-        let Ty::Callable(own) = &self.value.ty else {
-            return false;
-        };
-        let Some(signature) = signature else {
-            return !self.is_detached();
-        };
-        let mut params = own.params.iter().zip(&signature.params);
-        self.n_params.is_none_or(|n| n == signature.params.len())
-            && params.all(|(one, other)| may_be_equal(one.peeled(), other.peeled()))
-            && !self.around().next().is_some_and(|call| call.runs(self))
+    /// Returns `true` if this value comes from a parameter of a closure that may be stored.
+    pub(super) fn is_of_stored_closure(self) -> bool {
+        let root = self.value.place.path.as_ref().map(|path| &path.root);
+        let mut outer = self.lowered.trace.ancestors(self.at).map(|at| Cursor { at, ..self });
+        matches!(root, Some(Root::Param { body, .. })
+            if outer.any(|own| own.form == Form::Closure && own.code() == Some(*body) && !own.is_run()))
+    }
+
+    /// Returns `true` if this closure is handed to a library that only runs it.
+    fn is_run(self) -> bool {
+        self.around().next().is_some_and(|call| call.runs(self))
     }
 
     /// Returns `true` if this is a library call that takes `code` in order to run it. The library

@@ -33,6 +33,10 @@ pub(super) struct Unread {
     /// The names of the constants whose type is a function. A call of one may run anything, because
     /// the initialiser of an associated constant is not stored.
     function_constants: BTreeSet<Name>,
+    /// The associated constants among them, each with its text.
+    associated: Vec<(DoubtStep, Arc<str>)>,
+    /// The names that `use .. as` introduces, each with the names that it stands for.
+    aliases: BTreeMap<Name, Vec<Name>>,
     /// The names that follow `fn` somewhere, and whose function was not analysed.
     functions: BTreeSet<Name>,
 }
@@ -87,8 +91,8 @@ impl Unread {
                 }
 
                 let origin = (file.absolute.as_path(), file.text());
-                unread.add_items((source, id, origin), &items, Owners::default());
                 unread.add_holes(workspace, source, id);
+                unread.add_items((source, id, origin), &items, Owners::default());
             }
         }
         unread.functions = unread_functions(workspace);
@@ -151,6 +155,23 @@ impl Unread {
                         "is a module whose file could not be read",
                         Gap::Generated,
                     );
+                }
+                (None, ItemKind::Use(leaves)) => {
+                    for leaf in leaves {
+                        let original = leaf.path.last().filter(|own| **own != leaf.alias);
+                        if let Some(original) = original.filter(|_| leaf.alias != "_" && !leaf.glob) {
+                            self.aliases.entry(leaf.alias).or_default().push(*original);
+                        }
+                    }
+                }
+                (None, ItemKind::Static(_))
+                    if owner != Owners::default() && self.function_constants.contains(&item.name) =>
+                {
+                    let (name, text) = (item.name, origin.1);
+                    let subject = Subject::Call { name, path: None };
+                    let step = DoubtStep { span, item: krate, subject };
+                    let own = text.get(byte_range(text, span.range)).unwrap_or(text);
+                    self.associated.push((step, own.into()));
                 }
                 (None, _) => self.add_items((source, file, origin), item.members(), owners(item)),
             }
@@ -315,6 +336,7 @@ impl Prover<'_> {
         let unread = self.unread();
         unread.functions.contains(&name)
             || unread.by_name.contains_key(&name)
+            || unread.function_constants.contains(&name)
             || !unread.holes.is_empty()
     }
 
@@ -331,12 +353,23 @@ impl Prover<'_> {
                 if is_macro || matters(word) {
                     return true;
                 }
-                let named = unread.by_name.get(&word).filter(|_| seen.insert(word));
-                let named = named.into_iter().flatten();
-                open.extend(named.map(|idx| &*unread.declared[*idx].text));
+                if seen.insert(word) {
+                    let named = unread.by_name.get(&word).into_iter().flatten();
+                    open.extend(named.map(|idx| &*unread.declared[*idx].text));
+                    let originals = unread.aliases.get(&word).into_iter().flatten();
+                    open.extend(originals.map(|own| own.as_str()));
+                }
             }
         }
         false
+    }
+
+    /// Returns an [`Event`] for each associated constant that holds a function.
+    pub(super) fn associated_functions(&self) -> impl Iterator<Item = Event> {
+        self.unread().associated.iter().map(|(step, text)| {
+            let reason = "holds a function that was not read";
+            unread(step.clone(), reason, Gap::Text(Arc::clone(text)))
+        })
     }
 
     pub(super) fn is_function_constant(&self, name: Name) -> bool {

@@ -31,6 +31,7 @@ impl Search<'_> {
         let (prover, data) = (self.prover, self.prover.index.fn_data(function));
         let context = Context {
             basis: visit.context.basis.max(Basis::Named),
+            is_remote: visit.context.basis >= Basis::Named,
             ..visit.context
         };
         let visit = Visit { context, ..visit };
@@ -40,7 +41,7 @@ impl Search<'_> {
             || prover.index.trait_impl_of(function).is_some()
             || prover.workspace.usage.named.contains(&function.0);
         if is_hidden {
-            return self.event(visit, &any_value(used));
+            return self.event(visit, &Event::of(Lead::on_any_value(used)));
         }
         let callers = prover.callers().of_function(own_body(function), data.name);
         let mut callers: Vec<FnId> = callers.map(|body| FnId(body.function)).collect();
@@ -52,33 +53,7 @@ impl Search<'_> {
     }
 
     fn use_arguments(&mut self, visit: Visit, (caller, function): (FnId, FnId), used: Use) {
-        let prover = self.prover;
-        let (lowered, name) = (prover.lowered(caller), prover.index.fn_data(function).name);
-        for call in prover.exprs(&lowered).filter(|own| own.callee.is_some()) {
-            let mut leads = Vec::new();
-            if call.targets().contains(&function) {
-                call.arguments_used(used, &mut leads);
-            } else if call.name() == name && call.may_call_by_name(function) {
-                leads = any_value(used).leads;
-            }
-            let event = Event {
-                step: Some(call.step()),
-                leads,
-                ..Event::default()
-            };
-            if !event.leads.is_empty() {
-                self.event(visit, &event);
-            }
-        }
-    }
-}
-
-/// Returns the event of applying the operation `used` to a value of unknown type.
-fn any_value(used: Use) -> Event {
-    let stored = matches!(used, Use::Run | Use::Any).then_some(Lead::Stored(None));
-    let types = Lead::May(Node::AnyType(used));
-    Event {
-        leads: stored.into_iter().chain([types]).collect(),
-        ..Event::default()
+        let events = self.prover.events(Node::Passed(caller, function, used));
+        events.iter().for_each(|event| self.event(visit, event));
     }
 }

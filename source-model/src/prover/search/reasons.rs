@@ -15,7 +15,9 @@ impl Search<'_> {
         let Context { basis, guard, .. } = here.visit.context;
         let mut locks = self.under.iter().chain(&self.wanted).peekable();
         let counts = match lead {
-            _ if basis < Basis::Named => true,
+            _ if basis < Basis::Stored => true,
+            Lead::Waits => basis == Basis::Stored,
+            Lead::Unread(_, Gap::Text(_)) => basis == Basis::Stored || here.visit.node == Node::InStatics,
             Lead::Acquires(own) => locks.peek().is_none() || locks.any(|lock| lock.is_like(own)),
             Lead::Exposes(..) | Lead::Passes(..) | Lead::Callee | Lead::Suspends => true,
             Lead::Operation(_) => guard.is_some(),
@@ -73,7 +75,7 @@ impl Search<'_> {
     /// `None` if it does not.
     fn anywhere(&self, Here { visit, .. }: Here<'_>, lead: &Lead) -> Option<String> {
         let lock = self.under.as_ref();
-        let is_own = self.is_root(visit) && visit.context.basis < Basis::Named
+        let is_own = self.is_root(visit) && visit.context.basis < Basis::Stored
             || (lock.is_some() && visit.context.basis == Basis::Resolved);
         // Without a guard, a callee does harm only by acquiring the lock twice, or by keeping it.
         let may_hold = || {
@@ -103,6 +105,10 @@ impl Search<'_> {
                     "gives a guard of `{}` to a caller that is not known",
                     guard.lock.class
                 ))
+            }
+            // Another crate may return a guard of the lock that it is given.
+            (Lead::Exposes(..), _) if is_own && lock?.acquisition.family != LockFamily::Map => {
+                may_acquire(lock?, lead)
             }
             (Lead::Operation(_) | Lead::Exposes(..), _) if may_hold() => may_acquire(lock?, lead),
             _ => None,
