@@ -106,7 +106,7 @@ impl<'w> Analysis<'w> {
         self.prover.get_or_init(|| Prover::of(self.workspace))
     }
 
-    /// Returns one acquisition of each lock class.
+    /// Returns one acquisition of each lock class. It gives a blocking guard if any does.
     pub(crate) fn locks(&self) -> &BTreeMap<&'w LockClass, &'w Arc<Acquisition>> {
         self.locks.get_or_init(|| {
             let points = self.workspace.bodies().iter().flat_map(|body| &body.points);
@@ -114,7 +114,9 @@ impl<'w> Analysis<'w> {
                 PointKind::Acquire(acquisition) => Some((&acquisition.lock.class, acquisition)),
                 _ => None,
             });
-            acquired.collect()
+            let mut acquired = Vec::from_iter(acquired);
+            acquired.sort_by_key(|(_, own)| own.blocking_guard);
+            acquired.into_iter().collect()
         })
     }
 }

@@ -50,7 +50,9 @@ pub(crate) fn run(context: &CheckContext<'_, '_>, method: &Method) -> Outcome {
             not_run("this audit does not run models and tests")
         }
         // A check that only lacks keys is a placeholder. One with a mistake was meant to run.
-        Method::Incomplete { why, .. } if why.contains(UNKNOWN_KEY) || why.contains(MUST_BE) => unresolved(why.clone()),
+        Method::Incomplete { why, .. } if why.contains(UNKNOWN_KEY) || why.contains(MUST_BE) => {
+            unresolved(why.clone())
+        }
         Method::Incomplete { why, .. } => not_run(why),
     }
 }

@@ -166,7 +166,9 @@ pub(crate) fn covers(assumed: &Assumed, callee: &Option<Callee>, within: Option<
     let (Assumed::Call(call), Some(callee)) = (assumed, callee) else {
         return false;
     };
-    let call = call.split_once(DIGEST).map_or(call.as_str(), |(call, _)| call);
+    let call = call
+        .split_once(DIGEST)
+        .map_or(call.as_str(), |(call, _)| call);
     let (call, is_there) = match call.split_once(IN) {
         Some((call, place)) => {
             let is_place = |path: &str| SymbolPattern::new(place.trim()).matches(path);

@@ -76,7 +76,12 @@ impl Doubt {
                 None => by_call.push(vec![cause]),
             }
         }
-        merged(by_call.iter().map(|own| Doubt::of_call(workspace, own)).collect())
+        merged(
+            by_call
+                .iter()
+                .map(|own| Doubt::of_call(workspace, own))
+                .collect(),
+        )
     }
 
     fn of_call(workspace: &Workspace, causes: &[&Cause]) -> Doubt {
@@ -88,10 +93,16 @@ impl Doubt {
         };
         let predicate = disabled(&causes[0]);
         let assumption = match predicate {
-            Some(own) if causes.iter().all(|cause| disabled(cause).as_ref() == Some(&own)) => Assumed::Cfg(own),
-            _ if causes.iter().any(|own| own.blind == Some(Blind::Guard)) => {
-                Assumed::Call(format!("{call}{DIGEST}{}", digest(workspace, &[&first.item])))
+            Some(own)
+                if causes
+                    .iter()
+                    .all(|cause| disabled(cause).as_ref() == Some(&own)) =>
+            {
+                Assumed::Cfg(own)
             }
+            _ if causes.iter().any(|own| own.blind == Some(Blind::Guard)) => Assumed::Call(
+                format!("{call}{DIGEST}{}", digest(workspace, &[&first.item])),
+            ),
             _ => Assumed::Call(call.clone()),
         };
         Doubt {
@@ -119,7 +130,8 @@ impl Doubt {
             (call == self.call).then(|| sources.split(AND))
         });
         let known: BTreeSet<&str> = known.flatten().collect();
-        self.bearing != Bearing::Found && self.sources.iter().all(|own| known.contains(own.as_str()))
+        self.bearing != Bearing::Found
+            && self.sources.iter().all(|own| known.contains(own.as_str()))
     }
 
     /// Returns the remedy in parentheses, to follow the doubt's message.
@@ -159,8 +171,14 @@ pub(crate) fn merged(doubts: Vec<Doubt>) -> Vec<Doubt> {
         known.sources.extend(doubt.sources);
         // No `cfg` resolves a call that has another cause too.
         if known.assumption != doubt.assumption && known.assumption.is_some() {
-            let is_pinned = |own: &Assumed| matches!(own, Assumed::Call(call) if call.contains(DIGEST));
-            let pinned = known.assumption.take().into_iter().chain(doubt.assumption).find(is_pinned);
+            let is_pinned =
+                |own: &Assumed| matches!(own, Assumed::Call(call) if call.contains(DIGEST));
+            let pinned = known
+                .assumption
+                .take()
+                .into_iter()
+                .chain(doubt.assumption)
+                .find(is_pinned);
             known.assumption = pinned.or_else(|| Some(Assumed::Call(known.call.clone())));
         }
     }
@@ -174,7 +192,9 @@ pub(crate) fn numbered(mut doubts: Vec<Doubt>) -> Vec<Doubt> {
     for doubt in &mut doubts {
         let count = counts.entry(doubt.call.clone()).or_default();
         *count += 1;
-        doubt.sources.extend((*count > 1).then(|| format!("call {count}")));
+        doubt
+            .sources
+            .extend((*count > 1).then(|| format!("call {count}")));
     }
     doubts
 }
@@ -190,7 +210,9 @@ fn sources(workspace: &Workspace, causes: &[&Cause]) -> BTreeSet<String> {
         let name = source.map(step_name).unwrap_or_default();
         let name = match cause.blind {
             None => name,
-            Some(Blind::Text) => name + DIGEST + &of_tokens(&workspace.digest_text(last.span))[..N_DIGITS],
+            Some(Blind::Text) => {
+                name + DIGEST + &of_tokens(&workspace.digest_text(last.span))[..N_DIGITS]
+            }
             Some(_) => name + DIGEST + &digest(workspace, &[&first.item, &last.item]),
         };
         let closure = cause.guessed.as_ref().filter(|own| is_closure(own));
@@ -252,7 +274,9 @@ pub(crate) fn assuming_block(doubts: &[Doubt]) -> Option<String> {
     let table = |assumed: &&Assumed| {
         let resolved = doubts.iter();
         let resolved = resolved.filter(|own| own.assumption.as_ref() == Some(assumed));
-        let comments: Vec<String> = resolved.map(|own| comment(&own.evidence.located())).collect();
+        let comments: Vec<String> = resolved
+            .map(|own| comment(&own.evidence.located()))
+            .collect();
         let comments = comments.join("\n");
         format!("{comments}\n[[claim.assume]]\n{assumed}\nreason = \"\"")
     };

@@ -94,13 +94,19 @@ impl Neighbours {
     fn add_reversals(&mut self, context: &CheckContext<'_, '_>, named: &Resolved<'_>) {
         let workspace = context.analysis.workspace;
         let (first, second) = (&named.first.lock.class, &named.second.lock.class);
-        let nests = |own: &&Function| acquired_before::nesting(workspace, own, (first, second)).is_some();
+        let nests =
+            |own: &&Function| acquired_before::nesting(workspace, own, (first, second)).is_some();
         let takes_part = named.functions.iter().any(nests);
         let mut cycles = context.analysis.findings("lock-order-inversion");
         let locks = [first.to_string(), second.to_string()];
         let bearing = match takes_part {
             false => Bearing::Elsewhere,
-            true if cycles.any(|(own, _)| locks.iter().all(|lock| own.locks.contains(lock)) && touches(own, &named.functions)) => Bearing::Found,
+            true if cycles.any(|(own, _)| {
+                locks.iter().all(|lock| own.locks.contains(lock)) && touches(own, &named.functions)
+            }) =>
+            {
+                Bearing::Found
+            }
             true => Bearing::Open,
         };
         let others = workspace.functions().iter();

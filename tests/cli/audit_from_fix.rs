@@ -407,3 +407,35 @@ fn incidental() {}";
     assert!(read(&scratch, "out/audit.toml").contains("overlay = true"));
     assert!(read(&scratch, "out/report.md").contains("model run --overlay"));
 }
+
+#[test]
+fn a_change_that_moves_or_adds_a_bug_is_no_fix() {
+    let scratch = Scratch::new("fix-moved");
+    scratch.package(DEPOT).commit();
+    let moved = "pub fn restock(&self) { self.put() }\nfn put(&self) {";
+    scratch
+        .package(&DEPOT.replace("pub fn restock(&self) {", moved))
+        .commit();
+    one_command(&scratch, "HEAD", &[]).assert_exit(4, "a bug that the change does not remove");
+
+    let pair = |one: &str, two: &str| {
+        let locks = |order: &str| {
+            format!(
+                "let _x = self.{}.lock(); let _y = self.{}.lock();",
+                &order[..1],
+                &order[1..]
+            )
+        };
+        format!(
+            "pub struct Pair {{ a: std::sync::Mutex<u8>, b: std::sync::Mutex<u8> }}
+            impl Pair {{ pub fn one(&self) {{ {} }} pub fn two(&self) {{ {} }} }}",
+            locks(one),
+            locks(two)
+        )
+    };
+    scratch.package(&pair("ab", "ab")).commit();
+    for (one, two, exit_code) in [("ab", "ba", 4), ("ba", "ab", 4), ("ab", "ab", 0)] {
+        scratch.package(&pair(one, two)).commit();
+        one_command(&scratch, "HEAD", &[]).assert_exit(exit_code, "");
+    }
+}

@@ -82,10 +82,12 @@ impl<'m> Checked<'m> {
                 ) if !doubts.is_empty() => match accept(&mut outcome, idx + 1, &doubts, recorded) {
                     Ok(()) => {
                         guarded.extend((!outcome.evidence.is_empty()).then_some(idx));
-                        let others = doubts.iter().filter(|own| own.bearing == Bearing::Elsewhere);
-                        blocks.extend(
-                            others.map(|own| format!("outside the claim, at {}", own.evidence.located())),
-                        );
+                        let others = doubts
+                            .iter()
+                            .filter(|own| own.bearing == Bearing::Elsewhere);
+                        blocks.extend(others.map(|own| {
+                            format!("outside the claim, at {}", own.evidence.located())
+                        }));
                     }
                     Err(block) => blocks.extend(block),
                 },

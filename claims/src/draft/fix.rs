@@ -95,7 +95,7 @@ impl Draft {
                         explained.push(suspect);
                     }
                     Err(Rejection::Silent) => n_rejected += 1,
- Err(Rejection::Persists(found)) => drop(persisting.insert(found)),
+                    Err(Rejection::Persists(found)) => drop(persisting.insert(found)),
                 }
             }
             if !draft.claims.is_empty() || !persisting.is_empty() {
@@ -170,7 +170,11 @@ impl<'a, 'w> Change<'a, 'w> {
 
     /// Returns the first of a candidate's claims that is proven after the change, or else the first
     /// that has only doubts there. Either fails before the change.
-    fn best_claim(&self, candidate: &Candidate, fix: &FixCommit<'_>) -> Result<DraftClaim, Rejection> {
+    fn best_claim(
+        &self,
+        candidate: &Candidate,
+        fix: &FixCommit<'_>,
+    ) -> Result<DraftClaim, Rejection> {
         let mut best = Err(Rejection::Silent);
         for claim in &candidate.0 {
             // A check of every lock has the doubts of each.

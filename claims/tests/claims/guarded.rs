@@ -169,3 +169,128 @@ fn a_misspelt_key_never_passes() {
     let keys = "kind = 'test'\ntset = 'appends'";
     assert_eq!(decide(&node("", ""), keys, "self.len();").1, 4);
 }
+
+#[test]
+fn a_stored_function_is_followed_like_any_other_code() {
+    let shown = "impl std::fmt::Display for Node {
+        fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result { write!(f, \"{}\", TOUCH) } }";
+    let stored =
+        |value: &str| format!("pub fn set(node: &mut Node) {{ node.hook = Box::new({value}); }}");
+    let forms = [
+        shown.to_owned() + &stored("|node| println!(\"{node}\")"),
+        "pub struct Size(usize); impl From<&Node> for Size { fn from(this: &Node) -> Size { Size(THIS) } }"
+            .to_owned() + &stored("|node| { let _: Size = node.into(); }"),
+        stored("|this: &Node| std::thread::scope(|scope| { scope.spawn(|| THIS); })"),
+        "trait Look { fn look(&self); } impl Look for Node { fn look(&self) { TOUCH; } }".to_owned()
+            + &stored("Look::look"),
+        "impl Node { const LOOK: fn(&Node) = |this| { THIS; }; }".to_owned() + &stored("Node::LOOK"),
+        "fn wrap(node: &mut Node, inner: impl Fn(&Node, u8) + 'static) { node.hook = Box::new(move |node| inner(node, 1)); }
+         pub fn set(node: &mut Node) { wrap(node, |this, _| { THIS; }); }".to_owned(),
+    ];
+    for form in forms {
+        let program = |own: &str, other: &str| {
+            let node = node("(self.hook)(self);", "").replace("dyn Fn(u8)", "dyn Fn(&Node)");
+            node + &form.replace("TOUCH", own).replace("THIS", other)
+        };
+        check(
+            &program("self.len()", "this.len()"),
+            "",
+            ("INCONCLUSIVE", 4),
+        );
+        check(&program("0", "0"), "", ("VERIFIED", 0));
+    }
+}
+
+#[test]
+fn a_stored_closure_that_waits_is_a_doubt() {
+    let stored = "pub fn set(node: &mut Node, acks: Receiver<()>) { node.hook = Box::new(move |_| { acks.recv(); }); }";
+    check(
+        &(node("(self.hook)(1);", "") + stored),
+        "",
+        ("INCONCLUSIVE", 4),
+    );
+}
+
+#[test]
+fn a_callee_may_keep_a_guard_that_another_crate_takes() {
+    let kept = "impl Node { fn keys(&self) -> other::Keys { other::take(&self.LOCK) } }";
+    let source = |lock| {
+        node("drop(log); let keys = self.keys(); self.len();", "") + &kept.replace("LOCK", lock)
+    };
+    check(&source("log"), "", ("INCONCLUSIVE", 4));
+    check(&source("term"), "", ("VERIFIED", 0));
+}
+
+/// Checks that the block for the doubts of `fixed` resolves them, and does not resolve those of
+/// `broken`.
+#[track_caller]
+fn check_notices(fixed: &str, broken: &str, keys: &str) {
+    let result = check(fixed, keys, ("INCONCLUSIVE", 4));
+    let (_, block) = result.remarks.last().unwrap().split_once('\n').unwrap();
+    let block = block.replace("reason = \"\"", "reason = 'read'");
+    let word = if keys.is_empty() {
+        "VERIFIED"
+    } else {
+        "GUARDED"
+    };
+    check(fixed, &block, (word, 0));
+    check(broken, &block, ("INCONCLUSIVE", 4));
+}
+
+#[test]
+fn an_edit_around_a_guard_that_is_not_followed_is_a_new_doubt() {
+    let fixed = node("let kept = other::keep(log); drop(kept); self.len();", "");
+    let broken = fixed.replace("drop(kept);", "");
+    check_notices(&fixed, &broken, "doubts = []");
+    check_notices(&fixed, &broken, "");
+}
+
+#[test]
+fn an_edit_of_unread_code_is_a_new_doubt() {
+    let fixed = node("#[cfg(unread)] { [1].len(); }", "");
+    check_notices(&fixed, &fixed.replace("[1]", "self"), "doubts = []");
+}
+
+#[test]
+fn a_further_call_or_closure_of_a_recorded_name_is_a_new_doubt() {
+    let twice = node("self.flush(); self.flush();", "");
+    check_notices(&node("self.flush();", ""), &twice, "doubts = []");
+
+    let fixed = node("(self.hook)(1);", "")
+        + "pub fn set(node: &mut Node, one: Arc<Node>, two: Arc<Node>) {
+            let _spare = Box::new(move |_: u8| { one.len(); });
+            node.hook = Box::new(move |_| { (); }); }";
+    check_notices(
+        &fixed,
+        &fixed.replace("{ (); }", "{ two.len(); }"),
+        "doubts = []",
+    );
+}
+
+#[test]
+fn the_other_half_of_a_cycle_cannot_be_recorded() {
+    let keys = "kind = 'acquired-before'\nfirst = 'Node::term'\nsecond = 'Node::log'\nwithin = 'Node::append'\n\
+                doubts = ['a similar bug in Node::vote']";
+    let source = node("drop(log); let term = self.term.lock(); self.len();", "")
+        + "impl Node { pub fn vote(&self) { let log = self.log.lock(); let term = self.term.lock(); } }";
+    let (result, exit_code) = decide(&source, keys, "self.term.lock();");
+    assert_eq!(exit_code, 4, "{:?}", result.verdict);
+}
+
+#[test]
+fn a_map_has_blocking_guards_whichever_use_comes_last() {
+    let source = "pub struct Node { log: dashmap::DashMap<u8, u8> }
+        impl Node {
+            pub async fn append(&self, mut log: Vec<u8>) { let entry = self.log.get(&1); log.push(1); USE; other::idle().await; }
+            pub async fn put(&self) { self.log.insert(1, 1); }
+            pub fn size(&self) -> usize { self.log.len() } }";
+    let keys = "kind = 'lint-absent'\nlint = 'guard-across-await'\nlock = 'Node::log'\nwithin = 'Node::append'";
+    let exit_code = |used| decide(&source.replace("USE", used), keys, "other::idle().await;").1;
+    assert_eq!(
+        (
+            exit_code("drop(entry)"),
+            exit_code("let kept = other::keep(entry)")
+        ),
+        (0, 4)
+    );
+}

@@ -233,7 +233,10 @@ impl Section<'_> {
         lines.extend(match (noticed.count(), result.controls.len()) {
             (0, _) => None,
             (1, 1) => Some(match self.commit_of(0).map(short_commit) {
-                Some(id) => format!("In commit {}, {subject} check catches the bug{how}.", code(id)),
+                Some(id) => format!(
+                    "In commit {}, {subject} check catches the bug{how}.",
+                    code(id)
+                ),
                 None => format!("With the bug put back, {subject} check catches it{how}."),
             }),
             (n_noticed, n_all) => Some(format!(
@@ -295,8 +298,14 @@ impl Section<'_> {
         }
 
         let methods = &result.claim.methods;
-        if methods.iter().all(|own| matches!(own.word(), "call-present" | "order")) {
-            lines.push("The checks keep calls in place, and do not show that a bug depends on them.".to_owned());
+        if methods
+            .iter()
+            .all(|own| matches!(own.word(), "call-present" | "order"))
+        {
+            lines.push(
+                "The checks keep calls in place, and do not show that a bug depends on them."
+                    .to_owned(),
+            );
         }
         if result.verdict == Verdict::Verified && !result.grounds.static_proof {
             lines.push("There is no proof: only the cases that ran are known.".to_owned());

@@ -95,7 +95,9 @@ impl Prover<'_> {
                     .collect();
             }
             Node::Variables(function, used) => return self.variable_events(function, used),
-            Node::Passed(caller, callee, used) => return self.passed_events((caller, callee), used),
+            Node::Passed(caller, callee, used) => {
+                return self.passed_events((caller, callee), used);
+            }
             Node::AnyType(used) => {
                 let types = (0..position(index.types.len()))
                     .map(TypeId)
@@ -258,7 +260,9 @@ impl Prover<'_> {
     fn type_leads(&self, ty: TypeId, used: Use) -> Vec<Lead> {
         let (index, data) = (&self.index, self.index.type_data(ty));
         let taking = self.impls().taking(ty).iter();
-        let taking = taking.filter(|_| used == Use::Operate).map(|idx| &index.impls[*idx]);
+        let taking = taking
+            .filter(|_| used == Use::Operate)
+            .map(|idx| &index.impls[*idx]);
         let impls: Vec<&ImplData> = index
             .impls_of_type(ty)
             .chain(taking)
@@ -301,7 +305,9 @@ impl Prover<'_> {
                 .collect(),
             // A derive of another crate may implement `Default` too.
             Use::Default if has_foreign_derive(data) => vec![used],
-            Use::Clone | Use::Default | Use::Format | Use::Run => [used].into_iter().filter(derives).collect(),
+            Use::Clone | Use::Default | Use::Format | Use::Run => {
+                [used].into_iter().filter(derives).collect()
+            }
         };
 
         let mut scope = TypeScope::of_module(data.module);

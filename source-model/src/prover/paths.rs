@@ -60,7 +60,10 @@ struct Edge {
 pub(super) enum End {
     Vertex(usize),
     /// The edge's step prevents a proof.
-    Doubt { reason: String, blind: Option<Blind> },
+    Doubt {
+        reason: String,
+        blind: Option<Blind>,
+    },
 }
 
 impl Paths {

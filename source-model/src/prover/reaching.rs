@@ -55,7 +55,9 @@ impl Callers {
                         let targets = call.targets.iter().chain(&call.handed);
                         targets.for_each(|own| resolved.entry(*own).or_default().push(body.id));
                     }
-                    PointKind::Spawn(spawn) if !is_scoped(&spawn.function) => spawned.extend(spawn.body),
+                    PointKind::Spawn(spawn) if !is_scoped(&spawn.function) => {
+                        spawned.extend(spawn.body)
+                    }
                     _ => {}
                 }
             }
@@ -172,7 +174,9 @@ impl Reaching {
             names: functions.iter().map(name).collect(),
             files: goals.iter().map(|body| body.span.file).collect(),
             is_implicit: functions.iter().any(is_implicit),
-            is_stored: bodies.iter().any(|own| possible.contains(&own.id) && prover.is_value(own)),
+            is_stored: bodies
+                .iter()
+                .any(|own| possible.contains(&own.id) && prover.is_value(own)),
             certain,
             possible,
         }

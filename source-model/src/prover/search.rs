@@ -438,8 +438,11 @@ impl<'a> Search<'a> {
             }
             _ => None,
         };
-        self.paths
-            .add_edge(here.visit.vertex, step.cloned(), End::Doubt { reason, blind });
+        self.paths.add_edge(
+            here.visit.vertex,
+            step.cloned(),
+            End::Doubt { reason, blind },
+        );
     }
 
     fn is_wanted(&self, lead: &Lead) -> bool {

@@ -49,7 +49,9 @@ impl Prover<'_> {
             _ => {
                 let mut closures = self.closures.borrow_mut();
                 let closure = closures.entry(*body).or_insert_with(|| self.closure(*body));
-                closure.as_ref().is_some_and(|own| own.may_be_stored_as(signature))
+                closure
+                    .as_ref()
+                    .is_some_and(|own| own.may_be_stored_as(signature))
             }
         };
         let bodies = self.workspace.bodies().iter();
@@ -80,10 +82,19 @@ impl Prover<'_> {
 
     fn has_signature(&self, function: FnId, signature: &CallableTy) -> bool {
         let data = self.index.fn_data(function);
-        let (scope, n_receivers) = (self.index.fn_scope(data, None), usize::from(data.def.self_param.is_some()));
-        let mut params = data.def.params.iter().zip(signature.params.iter().skip(n_receivers));
+        let (scope, n_receivers) = (
+            self.index.fn_scope(data, None),
+            usize::from(data.def.self_param.is_some()),
+        );
+        let mut params = data
+            .def
+            .params
+            .iter()
+            .zip(signature.params.iter().skip(n_receivers));
         data.def.params.len() + n_receivers == signature.params.len()
-            && params.all(|(own, given)| may_be_equal(self.index.lower(&own.ty, &scope).peeled(), given.peeled()))
+            && params.all(|(own, given)| {
+                may_be_equal(self.index.lower(&own.ty, &scope).peeled(), given.peeled())
+            })
     }
 
     fn closure(&self, body: BodyId) -> Option<Closure> {
@@ -169,7 +180,11 @@ impl Cursor<'_> {
     /// Returns `true` if this value comes from a parameter of a closure that may be stored.
     pub(super) fn is_of_stored_closure(self) -> bool {
         let root = self.value.place.path.as_ref().map(|path| &path.root);
-        let mut outer = self.lowered.trace.ancestors(self.at).map(|at| Cursor { at, ..self });
+        let mut outer = self
+            .lowered
+            .trace
+            .ancestors(self.at)
+            .map(|at| Cursor { at, ..self });
         matches!(root, Some(Root::Param { body, .. })
             if outer.any(|own| own.form == Form::Closure && own.code() == Some(*body) && !own.is_run()))
     }

@@ -33,7 +33,7 @@ pub(super) struct Unread {
     /// The names of the constants whose type is a function. A call of one may run anything, because
     /// the initialiser of an associated constant is not stored.
     function_constants: BTreeSet<Name>,
-    /// The associated constants among them, each with its text.
+    /// The associated constants among them, each with the text of its value.
     associated: Vec<(DoubtStep, Arc<str>)>,
     /// The names that `use .. as` introduces, each with the names that it stands for.
     aliases: BTreeMap<Name, Vec<Name>>,
@@ -159,19 +159,26 @@ impl Unread {
                 (None, ItemKind::Use(leaves)) => {
                     for leaf in leaves {
                         let original = leaf.path.last().filter(|own| **own != leaf.alias);
-                        if let Some(original) = original.filter(|_| leaf.alias != "_" && !leaf.glob) {
+                        if let Some(original) = original.filter(|_| leaf.alias != "_" && !leaf.glob)
+                        {
                             self.aliases.entry(leaf.alias).or_default().push(*original);
                         }
                     }
                 }
                 (None, ItemKind::Static(_))
-                    if owner != Owners::default() && self.function_constants.contains(&item.name) =>
+                    if owner != Owners::default()
+                        && self.function_constants.contains(&item.name) =>
                 {
                     let (name, text) = (item.name, origin.1);
                     let subject = Subject::Call { name, path: None };
-                    let step = DoubtStep { span, item: krate, subject };
+                    let step = DoubtStep {
+                        span,
+                        item: krate,
+                        subject,
+                    };
                     let own = text.get(byte_range(text, span.range)).unwrap_or(text);
-                    self.associated.push((step, own.into()));
+                    let value = own.split_once('=').map_or("", |(_, value)| value);
+                    self.associated.push((step, value.into()));
                 }
                 (None, _) => self.add_items((source, file, origin), item.members(), owners(item)),
             }

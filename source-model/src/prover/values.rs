@@ -234,7 +234,8 @@ impl<'a> Cursor<'a> {
             Form::Variable(_) => {
                 leads.push(Lead::May(Node::Variables(function, used)));
                 // The caller of a stored closure counts the drops of its arguments.
-                let is_any = used != Use::Drop && ty.peeled().is_unknown() && self.is_of_stored_closure();
+                let is_any =
+                    used != Use::Drop && ty.peeled().is_unknown() && self.is_of_stored_closure();
                 leads.extend(is_any.then_some(Lead::May(Node::AnyType(used))));
             }
             Form::Await => self

@@ -17,7 +17,9 @@ impl Search<'_> {
         let counts = match lead {
             _ if basis < Basis::Stored => true,
             Lead::Waits => basis == Basis::Stored,
-            Lead::Unread(_, Gap::Text(_)) => basis == Basis::Stored || here.visit.node == Node::InStatics,
+            Lead::Unread(_, Gap::Text(_)) => {
+                basis == Basis::Stored || here.visit.node == Node::InStatics
+            }
             Lead::Acquires(own) => locks.peek().is_none() || locks.any(|lock| lock.is_like(own)),
             Lead::Exposes(..) | Lead::Passes(..) | Lead::Callee | Lead::Suspends => true,
             Lead::Operation(_) => guard.is_some(),
