@@ -1,18 +1,21 @@
 //! Doubts: calls that might violate a claim and that the analysis cannot follow. There is one for
 //! each such call in a checked function, whatever lies behind it.
 
-use std::collections::{BTreeMap, BTreeSet, HashSet};
+mod sources;
+
+use std::collections::{BTreeMap, BTreeSet};
 
 use interlock_lints::Certainty;
 use interlock_source::internal::{Blind, Cause};
-use interlock_source::{DoubtStep, Span, Subject, Workspace};
+use interlock_source::{DoubtStep, Subject, Workspace};
 
 use crate::callee::Callee;
 use crate::nearest::last_two_segments;
 use crate::outcome::Evidence;
-use crate::record::{function_digests, of_tokens};
 use crate::subject::counted;
 use crate::{Assumed, Place};
+use sources::Sources;
+pub(crate) use sources::digest;
 
 /// The text between a name and the function that contains it, in assumptions and recorded doubts.
 pub(crate) const IN: &str = " in ";
@@ -22,7 +25,6 @@ const THROUGH: &str = " -> ";
 const AND: &str = "; ";
 /// The text before the digest of the code for which an assumption or a recorded doubt stands.
 pub(crate) const DIGEST: &str = " #";
-const N_DIGITS: usize = 8;
 
 /// A doubt of a check.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -30,9 +32,7 @@ pub(crate) struct Doubt {
     pub(crate) evidence: Evidence,
     /// The name and place of the doubtful call. It has no line, so it outlasts unrelated edits.
     call: String,
-    /// The names and places of the code behind the call that is doubtful. The call itself is the
-    /// empty text.
-    sources: BTreeSet<String>,
+    sources: Sources,
     /// The assumption that resolves the doubt, if one can.
     pub(crate) assumption: Option<Assumed>,
     pub(crate) bearing: Bearing,
@@ -55,7 +55,7 @@ impl Doubt {
     pub(crate) fn new(name: &str, evidence: Evidence, assumption: Option<Assumed>) -> Doubt {
         Doubt {
             call: placed(name, &evidence.primary.item),
-            sources: BTreeSet::from([String::new()]),
+            sources: Sources::own(),
             evidence,
             assumption,
             bearing: Bearing::Open,
@@ -108,7 +108,7 @@ impl Doubt {
         Doubt {
             evidence: evidence(workspace, causes[0]),
             call,
-            sources: sources(workspace, causes),
+            sources: Sources::of(workspace, causes),
             assumption: Some(assumption),
             bearing: Bearing::Open,
         }
@@ -130,8 +130,7 @@ impl Doubt {
             (call == self.call).then(|| sources.split(AND))
         });
         let known: BTreeSet<&str> = known.flatten().collect();
-        self.bearing != Bearing::Found
-            && self.sources.iter().all(|own| known.contains(own.as_str()))
+        self.bearing != Bearing::Found && self.sources.are_among(&known)
     }
 
     /// Returns the remedy in parentheses, to follow the doubt's message.
@@ -185,67 +184,35 @@ pub(crate) fn merged(doubts: Vec<Doubt>) -> Vec<Doubt> {
     all
 }
 
-/// Gives the second and later doubts with one call's name a further source, their number. A record
-/// of the first then does not cover them.
+/// Numbers the doubts whose calls have one name, so that a record of some does not cover more.
 pub(crate) fn numbered(mut doubts: Vec<Doubt>) -> Vec<Doubt> {
     let mut counts: BTreeMap<String, usize> = BTreeMap::new();
     for doubt in &mut doubts {
         let count = counts.entry(doubt.call.clone()).or_default();
         *count += 1;
-        doubt
-            .sources
-            .extend((*count > 1).then(|| format!("call {count}")));
+        doubt.sources.n_calls = *count;
     }
     doubts
-}
-
-/// Returns the names of the doubtful code behind one call. Code in which the bug could return unseen
-/// is named with its digest, so that a change to it is a new doubt.
-fn sources(workspace: &Workspace, causes: &[&Cause]) -> BTreeSet<String> {
-    let mut places: BTreeMap<String, HashSet<Span>> = BTreeMap::new();
-    for cause in causes {
-        let steps = &cause.doubt.steps;
-        let (first, last) = (&steps[0], &steps[steps.len() - 1]);
-        let source = cause.guessed.as_ref().or(steps[1..].last());
-        let name = source.map(step_name).unwrap_or_default();
-        let name = match cause.blind {
-            None => name,
-            Some(Blind::Text) => {
-                name + DIGEST + &of_tokens(&workspace.digest_text(last.span))[..N_DIGITS]
-            }
-            Some(_) => name + DIGEST + &digest(workspace, &[&first.item, &last.item]),
-        };
-        let closure = cause.guessed.as_ref().filter(|own| is_closure(own));
-        let spans = places.entry(name.trim_start().to_owned()).or_default();
-        spans.extend(closure.map(|own| own.span));
-    }
-    let names = places.into_iter().flat_map(|(name, closures)| {
-        let further = (2..=closures.len()).map(|n| format!("{name} ({n})"));
-        further.chain([name.clone()]).collect::<Vec<_>>()
-    });
-    names.collect()
 }
 
 fn is_closure(step: &DoubtStep) -> bool {
     matches!(step.subject, Subject::Call { name, .. } if name == "closure")
 }
 
-/// Returns a short digest of the code of the functions with these paths.
-pub(crate) fn digest(workspace: &Workspace, paths: &[&str]) -> String {
-    let digests = function_digests(&[workspace], paths.iter().copied());
-    of_tokens(&Vec::from_iter(digests.into_values()).join(" "))[..N_DIGITS].to_owned()
-}
-
 /// Returns the lines with which a check records `doubts`.
 pub(crate) fn recorded(doubts: &[Doubt]) -> Vec<String> {
-    let mut lines = BTreeSet::new();
+    let mut by_call: BTreeMap<&str, Sources> = BTreeMap::new();
     for Doubt { call, sources, .. } in doubts {
-        let behind = sources.iter().filter(|own| !own.is_empty());
-        let behind: Vec<&str> = behind.map(String::as_str).collect();
-        lines.extend(sources.contains("").then(|| call.clone()));
+        by_call.entry(call).or_default().extend(sources.clone());
+    }
+    let mut lines = Vec::new();
+    for (call, sources) in by_call {
+        let (own, behind): (Vec<_>, Vec<_>) =
+            sources.names().into_iter().partition(String::is_empty);
+        lines.extend(own.first().map(|_| call.to_owned()));
         lines.extend((!behind.is_empty()).then(|| format!("{call}{THROUGH}{}", behind.join(AND))));
     }
-    lines.into_iter().collect()
+    lines
 }
 
 /// Returns the block that records `doubts` in a check, with an introduction.

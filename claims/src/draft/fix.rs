@@ -94,8 +94,10 @@ impl Draft {
                         draft.claims.push(claim);
                         explained.push(suspect);
                     }
-                    Err(Rejection::Silent) => n_rejected += 1,
-                    Err(Rejection::Persists(found)) => drop(persisting.insert(found)),
+                    Err(Rejection::Persists(found)) if !suspect.locks.is_empty() => {
+                        persisting.insert(found);
+                    }
+                    Err(_) => n_rejected += 1,
                 }
             }
             if !draft.claims.is_empty() || !persisting.is_empty() {

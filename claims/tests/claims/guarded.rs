@@ -284,7 +284,7 @@ fn a_map_has_blocking_guards_whichever_use_comes_last() {
             pub async fn append(&self, mut log: Vec<u8>) { let entry = self.log.get(&1); log.push(1); USE; other::idle().await; }
             pub async fn put(&self) { self.log.insert(1, 1); }
             pub fn size(&self) -> usize { self.log.len() } }";
-    let keys = "kind = 'lint-absent'\nlint = 'guard-across-await'\nlock = 'Node::log'\nwithin = 'Node::append'";
+    let keys = "kind = 'lint-absent'\nlint = 'guard-across-await'\nlock = 'Node::log'\nwithin = 'Node::append'\ndoubts = []";
     let exit_code = |used| decide(&source.replace("USE", used), keys, "other::idle().await;").1;
     assert_eq!(
         (

@@ -94,6 +94,9 @@ pub(super) enum Lead {
     May(Node),
     /// A body that may run, judging only by its name or its trait.
     Named(BodyId),
+    /// An operation on a closure's argument of unknown type. It may be of any type if the closure
+    /// was reached as a stored one.
+    OnArgument(Use),
     /// The expression is a call. Its name is matched against the call that the query searches for.
     Callee,
     Acquires(Arc<Acquisition>),

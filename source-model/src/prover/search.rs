@@ -62,8 +62,31 @@ struct Context {
     /// a wait.
     is_repeated: bool,
     basis: Basis,
-    /// `true` if a second guess follows one by name or among all types.
-    is_remote: bool,
+    stage: Stage,
+}
+
+/// The progress of a path that has a guess by name or among all types. Two such guesses in a row
+/// connect almost any two functions, so a second one is made only close to the goal.
+#[derive(Clone, Copy, Default, PartialEq, Eq, Hash)]
+enum Stage {
+    #[default]
+    First,
+    /// The path has entered code from which no call leads to the goal. It goes on by types alone.
+    Aside,
+    /// The path has a second guess. It goes on only towards the goal.
+    Second,
+}
+
+impl Context {
+    /// Returns the stage after a step of this `basis`, or `None` if the step is not taken.
+    fn stage_after(self, basis: Basis) -> Option<Stage> {
+        match basis {
+            _ if self.basis < Basis::Named => Some(Stage::First),
+            Basis::Resolved | Basis::Typed => Some(self.stage),
+            Basis::Named | Basis::Any if self.stage == Stage::Aside => None,
+            Basis::Stored | Basis::Named | Basis::Any => Some(Stage::Second),
+        }
+    }
 }
 
 /// A piece of code to be searched.
@@ -260,7 +283,13 @@ impl<'a> Search<'a> {
     }
 
     /// Notes that the event at `here` may run `node`, and visits the node unless that was done.
-    fn reach(&mut self, here: Here<'_>, node: Node, context: Context) {
+    fn reach(&mut self, here: Here<'_>, node: Node, mut context: Context) {
+        if let (Node::Body(body), Basis::Named | Basis::Any, Stage::First) =
+            (node, context.basis, context.stage)
+            && !self.reaching().may_include(body)
+        {
+            context.stage = Stage::Aside;
+        }
         let from = here.visit;
         let role = || match (from.node, node) {
             (Node::Body(outer), Node::Body(body))
@@ -395,6 +424,9 @@ impl<'a> Search<'a> {
                 Lead::Calls(body) => self.follow_call(here, *body),
                 Lead::May(node) => self.follow(here, *node, Basis::Typed),
                 Lead::Named(function) => self.follow(here, Node::Body(*function), Basis::Named),
+                Lead::OnArgument(used) if context.basis >= Basis::Stored => {
+                    self.follow(here, Node::AnyType(*used), Basis::Any);
+                }
                 // Where every lock counts, there is none to reason from.
                 Lead::Stored(signature) if !matches!(self.question.goal, Goal::HiddenOrder) => {
                     let known = self.signatures.iter().position(|own| own == signature);
@@ -470,7 +502,7 @@ impl<'a> Search<'a> {
     fn is_worth_a_visit(&self, body: BodyId, context: Context) -> bool {
         let is_followed = match context.basis {
             Basis::Resolved => true,
-            _ if context.guard.is_none() || context.is_remote => false,
+            _ if context.guard.is_none() || context.stage == Stage::Second => false,
             Basis::Typed | Basis::Stored => true,
             Basis::Named | Basis::Any => self.reaching().is_open(),
         };
@@ -486,7 +518,9 @@ impl<'a> Search<'a> {
         let is_any = basis == Basis::Any || matches!(node, Node::AnyType(_) | Node::KeptBy(_));
         let is_closure = matches!(node, Node::Body(body) if body.part > 0);
         let basis = if is_any { Basis::Any } else { basis };
-        let is_remote = from.is_remote || (from.basis >= Basis::Named && basis >= Basis::Stored);
+        let Some(stage) = from.stage_after(basis) else {
+            return;
+        };
         let basis = from.basis.max(basis);
         let context = match from.guard {
             // Of the code that one guess among everything runs, a second such guess finds all.
@@ -494,7 +528,7 @@ impl<'a> Search<'a> {
             Some(_) => Context {
                 is_repeated: true,
                 basis,
-                is_remote,
+                stage,
                 ..from
             },
             None if is_closure && basis <= Basis::Typed => from,

@@ -236,7 +236,7 @@ impl<'a> Cursor<'a> {
                 // The caller of a stored closure counts the drops of its arguments.
                 let is_any =
                     used != Use::Drop && ty.peeled().is_unknown() && self.is_of_stored_closure();
-                leads.extend(is_any.then_some(Lead::May(Node::AnyType(used))));
+                leads.extend(is_any.then_some(Lead::OnArgument(used)));
             }
             Form::Await => self
                 .operands()

@@ -29,9 +29,12 @@ impl Search<'_> {
     /// values that the workspace passes to `function`.
     fn use_all_arguments(&mut self, visit: Visit, function: FnId, used: Use) {
         let (prover, data) = (self.prover, self.prover.index.fn_data(function));
+        let Some(stage) = visit.context.stage_after(Basis::Named) else {
+            return;
+        };
         let context = Context {
             basis: visit.context.basis.max(Basis::Named),
-            is_remote: visit.context.basis >= Basis::Named,
+            stage,
             ..visit.context
         };
         let visit = Visit { context, ..visit };
