@@ -95,8 +95,9 @@ runs:
           if [ -f "$report" ]; then cat "$report" >> "$GITHUB_STEP_SUMMARY"; fi
         }
 
-        # A change that adds the workspace has nothing to be compared with.
-        if [ -n "$INPUT_AUDIT_SINCE" ] && [ -z "$(git diff --name-only --diff-filter=A "$INPUT_AUDIT_SINCE...HEAD" -- Cargo.toml)" ]; then
+        if [ -n "$INPUT_AUDIT_SINCE" ] && [ -n "$(git diff --name-only --diff-filter=A "$INPUT_AUDIT_SINCE...HEAD" -- Cargo.toml)" ]; then
+          printf 'This change adds the workspace, so there is no earlier code to audit it against.\n\n' >> "$GITHUB_STEP_SUMMARY"
+        elif [ -n "$INPUT_AUDIT_SINCE" ]; then
           audit "--from-fix=$INPUT_AUDIT_SINCE..HEAD"
           # Most changes fix no concurrency bug. An undecided claim has the same status, but a report.
           if [ "$status" = 4 ] && [ ! -f "$report" ]; then

@@ -145,10 +145,10 @@ pub(crate) fn run(
     {
         why.push_str(" (under a control, only a definite counterexample counts)");
     }
-    let lacks_a_name = |(_, status): &(usize, Status)| matches!(status, Status::Unresolved(_));
+    let is_unresolved = |(_, status): &(usize, Status)| matches!(status, Status::Unresolved(_));
     if let ControlVerdict::DidNotFail(why) = &mut verdict
         && control.edits.is_empty()
-        && unnoticed.iter().any(lacks_a_name)
+        && unnoticed.iter().any(is_unresolved)
     {
         why.push_str(": if the code was renamed since, replace the control with an `edit` or a `patch` that undoes the fix");
     }

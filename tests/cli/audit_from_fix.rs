@@ -439,3 +439,13 @@ fn a_change_that_moves_or_adds_a_bug_is_no_fix() {
         one_command(&scratch, "HEAD", &[]).assert_exit(exit_code, "");
     }
 }
+
+#[test]
+fn a_fix_that_renames_its_function_is_left_out_with_the_reason() {
+    let scratch = Scratch::new("fix-renamed");
+    scratch.package(DEPOT).commit();
+    scratch
+        .package(&fixed(DEPOT).replace("restock", "refill"))
+        .commit();
+    one_command(&scratch, "HEAD", &[]).assert_exit(4, "Depot::restock`, which the change renames");
+}

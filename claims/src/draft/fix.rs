@@ -77,8 +77,14 @@ impl Draft {
         let (mut draft, mut explained) = (Draft::default(), Vec::<Suspect>::new());
         let (mut n_tried, mut n_rejected, mut n_untried) = (0, 0, 0);
         let (mut checks, mut persisting) = (BTreeSet::new(), BTreeSet::new());
+        let mut renamed = BTreeSet::new();
         for sources in SOURCES {
             for suspect in sources.iter().flat_map(|source| source(&change)) {
+                // No check can name a function both before and after its renaming.
+                if after.find_functions(&suspect.function).is_empty() {
+                    renamed.insert(suspect.function);
+                    continue;
+                }
                 let check = suspect.candidate.0[0].check.to_string();
                 if explained.iter().any(|own| own.is_like(&suspect)) || !checks.insert(check) {
                     continue;
@@ -107,6 +113,9 @@ impl Draft {
 
         let remark = |found| format!("left out: a bug that the change does not remove, at {found}");
         draft.remarks.extend(persisting.into_iter().map(remark));
+        let remark =
+            |path| format!("left out: a bug in `{path}`, which the change renames or removes");
+        draft.remarks.extend(renamed.into_iter().map(remark));
         draft.left_out(n_untried, "candidate", "over the limit (`--limit`)");
         let why = "whose check does not tell the commit from its parent";
         draft.left_out(n_rejected, "candidate", why);
@@ -157,8 +166,6 @@ impl<'a, 'w> Change<'a, 'w> {
         let suspect = |finding: &Finding| {
             let mut items = findings::places(finding).map(|place| &place.item);
             let holder = &findings::places(finding).next()?.item;
-            // No check can name a function both before and after its renaming.
-            self.after.workspace.find_functions(holder).first()?;
             let mended = items.find(|own| self.has_changed(own)).unwrap_or(holder);
             Some(Suspect {
                 function: mended.clone(),

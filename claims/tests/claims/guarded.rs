@@ -274,7 +274,14 @@ fn the_other_half_of_a_cycle_cannot_be_recorded() {
     let source = node("drop(log); let term = self.term.lock(); self.len();", "")
         + "impl Node { pub fn vote(&self) { let log = self.log.lock(); let term = self.term.lock(); } }";
     let (result, exit_code) = decide(&source, keys, "self.term.lock();");
-    assert_eq!(exit_code, 4, "{:?}", result.verdict);
+    let why = result.verdict.reason().unwrap_or_default();
+    assert!(
+        exit_code == 4 && why.contains("Node::vote` acquires"),
+        "{why}"
+    );
+
+    let in_order = source.replace("let log = self.log.lock(); let term", "let term");
+    assert_eq!(decide(&in_order, keys, "self.term.lock();").1, 0);
 }
 
 #[test]

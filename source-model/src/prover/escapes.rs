@@ -316,11 +316,6 @@ impl Cursor<'_> {
             return false;
         }
 
-        // An adapter of a future keeps its arguments while that future runs.
-        if others().any(|other| matches!(other.value.ty, Ty::Future(_))) {
-            return false;
-        }
-
         // The guard of a concurrent map's iterator ends with the iterator, unless items have it.
         let is_receiver = self.children[0] == operand.at;
         let is_spent = is_receiver && self.gives_guard_to_closure();

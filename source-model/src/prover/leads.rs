@@ -58,7 +58,7 @@ pub(super) enum Node {
     /// The code that may run when the operation (drop, clone, ..) is applied to the arguments that
     /// callers pass to the function.
     Arguments(FnId, Use),
-    /// The part of `Arguments` that concerns the calls in one function, which comes first.
+    /// The part of `Arguments` for one caller. The fields are the caller, the callee and the use.
     Passed(FnId, FnId, Use),
     /// The code that an external type may run on the values that the function passed to that type's
     /// constructors.

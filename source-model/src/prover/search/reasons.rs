@@ -11,7 +11,7 @@ impl Search<'_> {
     /// Returns the reason why `lead` prevents a proof, or `None` if it does not.
     pub(super) fn reason(&self, here: Here<'_>, lead: &Lead) -> Option<String> {
         // Code that is only guessed to run counts if it reaches the goal, and not for what it leaves
-        // open itself.
+        // open itself. A stored function whose type fits also counts if it waits or has unread text.
         let Context { basis, guard, .. } = here.visit.context;
         let mut locks = self.under.iter().chain(&self.wanted).peekable();
         let counts = match lead {
