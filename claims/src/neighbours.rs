@@ -136,11 +136,7 @@ impl Neighbours {
             return;
         };
 
-        let doubts = context.doubts(
-            functions,
-            Some(lock),
-            Goal::Call(&|subject| may_be_callee(subject, call)),
-        );
+        let doubts = context.doubts(functions, Some(lock), Goal::Call(&may_be_callee(call)));
         for mut doubt in doubts {
             doubt
                 .evidence

@@ -72,9 +72,7 @@ impl Workspace {
     /// every expression. The first call rebuilds the workspace's index, so use this only where a
     /// finding is likely.
     pub(crate) fn trace_of(&self, id: BodyId) -> (&Index, Trace) {
-        let index = self
-            .index
-            .get_or_init(|| Box::new(Index::build(&self.sources)));
+        let index = self.definitions();
         (
             index,
             in_pool(|| trace_function(index, FnId(id.function)).0),

@@ -11,12 +11,12 @@ mod unanalysed;
 use crate::cfg::CfgExpr;
 use crate::facts::{Body, ChainStep, Held};
 use crate::flow::marks::GivenGuard;
-use crate::index::Index;
 use crate::ir::Name;
 use crate::locks::BodyId;
 use crate::sources::in_pool;
 use crate::span::{FileId, LineCol, Span, TextRange};
 use crate::workspace::Workspace;
+pub(crate) use callers::CallSites;
 
 /// The guards held at a position.
 #[derive(Clone, Debug)]
@@ -119,9 +119,7 @@ impl Workspace {
             if let Some(cause) = unanalysed::cause(&self.sources, at) {
                 return Err(cause);
             }
-            let index = self
-                .index
-                .get_or_init(|| Box::new(Index::build(&self.sources)));
+            let index = self.definitions();
             let found = functions
                 .iter()
                 .map(|function| marks::guards_at(self, index, function, at));

@@ -3,7 +3,6 @@
 use crate::cfg::{CfgExpr, CfgSet};
 use crate::flow::function::build_function;
 use crate::flow::trace::{Form, trace_function};
-use crate::index::Index;
 use crate::ir::{Item, Name};
 use crate::sources::in_pool;
 use crate::span::{FileId, Span, TextRange};
@@ -53,8 +52,7 @@ impl Workspace {
         };
 
         in_pool(|| {
-            let build = || Box::new(Index::build(&self.sources));
-            let (index, function) = (self.index.get_or_init(build), FnId(body.id.function));
+            let (index, function) = (self.definitions(), FnId(body.id.function));
             let (trace, _) = trace_function(index, function);
             let mut gaps = Vec::new();
             for traced in trace.exprs.iter().filter(|own| is_here(own.span)) {

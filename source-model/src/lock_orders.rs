@@ -2,7 +2,6 @@
 
 use std::path::{Path, PathBuf};
 
-use crate::index::Index;
 use crate::ir::Name;
 use crate::locks::LockClass;
 use crate::sources::{Sources, in_pool};
@@ -64,12 +63,7 @@ impl Workspace {
     /// any code acquires it.
     #[must_use]
     pub fn declares(&self, class: &LockClass) -> bool {
-        let index = || {
-            in_pool(|| {
-                self.index
-                    .get_or_init(|| Box::new(Index::build(&self.sources)))
-            })
-        };
+        let index = || in_pool(|| self.definitions());
         match class {
             LockClass::Field { owner, field } => {
                 let owners = index().types.iter().filter(|own| own.path == *owner);

@@ -57,7 +57,7 @@ use unread::Unread;
 /// cached between queries.
 pub struct Prover<'w> {
     workspace: &'w Workspace,
-    index: Index,
+    index: &'w Index,
     processes: Processes,
     unread: OnceCell<Unread>,
     callers: OnceCell<Callers>,
@@ -66,6 +66,8 @@ pub struct Prover<'w> {
     code_fields: OnceCell<BTreeSet<Name>>,
     /// The functions of the workspace and the library models, by unqualified name.
     by_name: HashMap<Name, Vec<FnId>>,
+    /// The closures, and the functions that are used as values.
+    values: OnceCell<Vec<BodyId>>,
     /// The function that contains each acquisition.
     acquired_in: HashMap<Span, FnId>,
     lowered: RefCell<HashMap<FnId, Rc<Lowered>>>,
@@ -182,10 +184,7 @@ impl<'w> Prover<'w> {
     /// query first reaches them.
     #[must_use]
     pub fn of(workspace: &'w Workspace) -> Prover<'w> {
-        let (index, unread) = (
-            in_pool(|| Index::build(&workspace.sources)),
-            OnceCell::new(),
-        );
+        let index = in_pool(|| workspace.definitions());
 
         let mut by_name: HashMap<Name, Vec<FnId>> = HashMap::default();
         for (at, data) in index.fns.iter().enumerate() {
@@ -208,11 +207,12 @@ impl<'w> Prover<'w> {
             processes: Processes::of(&workspace.sources.project.packages),
             workspace,
             index,
-            unread,
+            unread: OnceCell::new(),
             callers: OnceCell::new(),
             impls: OnceCell::new(),
             code_fields: OnceCell::new(),
             by_name,
+            values: OnceCell::new(),
             acquired_in,
             lowered: RefCell::default(),
             closures: RefCell::default(),
@@ -248,7 +248,7 @@ impl<'w> Prover<'w> {
     }
 
     fn impls(&self) -> &Impls {
-        self.impls.get_or_init(|| Impls::of(&self.index))
+        self.impls.get_or_init(|| Impls::of(self.index))
     }
 
     fn named(&self, name: Name) -> impl Iterator<Item = FnId> {

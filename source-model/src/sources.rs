@@ -26,6 +26,7 @@ use crate::macros::Macros;
 use crate::orders::DeclaredOrder;
 use crate::project::{Edition, LoadError, LoadOptions, Package, Project, TargetKind, discover};
 use crate::span::{FileId, TextRange};
+use crate::tokens::{line_starts, offset_in};
 
 use mount::{Loaded, ModuleLocation};
 
@@ -70,6 +71,8 @@ pub struct SourceFile {
     pub absolute: PathBuf,
     /// The file's text, loaded on first use. Only the few files that findings quote need it.
     text: OnceLock<Arc<str>>,
+    /// The byte offset of each line of `text`, computed on first use.
+    line_starts: OnceLock<Arc<[usize]>>,
     /// The file's metadata, such as its modules and parse errors, which is available without
     /// decoding its items.
     pub outline: Outline,
@@ -138,7 +141,11 @@ impl SourceFile {
     /// Returns the byte range in the file's text that `range` covers.
     #[must_use]
     pub fn bytes(&self, range: TextRange) -> std::ops::Range<usize> {
-        crate::tokens::byte_range(self.text(), range)
+        let text = self.text();
+        let starts = self.line_starts.get_or_init(|| line_starts(text).collect());
+        let [start, end] =
+            [range.start, range.end].map(|own| offset_in(text, starts.iter().copied(), own));
+        start..end.max(start)
     }
 
     /// Decodes the file's items. The result is not cached.
@@ -408,6 +415,7 @@ fn assemble(project: &Project, targets: &Targets<'_>, cfgs: &[CfgSet], loaded: L
             path: relative(&project.root, &absolute),
             absolute,
             text: OnceLock::new(),
+            line_starts: OnceLock::new(),
             outline: parsed.outline,
             facts: parsed.facts,
             key: parsed.key,

@@ -8,7 +8,11 @@ use crate::span::{LineCol, TextRange};
 /// Returns the tokens of a range joined by single spaces, which removes formatting and comments.
 #[must_use]
 pub fn normalised_tokens(text: &str, range: TextRange) -> String {
-    let text = &text[byte_range(text, range)];
+    joined_tokens(&text[byte_range(text, range)])
+}
+
+/// Returns the tokens of `text` without comments, separated by single spaces.
+pub(crate) fn joined_tokens(text: &str) -> String {
     let mut joined = String::with_capacity(text.len());
     for token in code_tokens(text) {
         if !joined.is_empty() {
@@ -29,14 +33,24 @@ pub fn byte_range(text: &str, range: TextRange) -> Range<usize> {
 /// Returns the byte offset of a position, clamped to the end of its line.
 #[must_use]
 pub(crate) fn byte_offset(text: &str, place: LineCol) -> usize {
-    let line_start = match place.line {
-        // A byte order mark is not part of the first line.
-        0 | 1 => text.len() - text.trim_start_matches('\u{feff}').len(),
-        line => match text.match_indices('\n').nth(line as usize - 2) {
-            Some((newline, _)) => newline + 1,
-            None => text.len(),
-        },
-    };
+    offset_in(text, line_starts(text), place)
+}
+
+/// Returns the byte offset of each line. A byte order mark is not part of the first line.
+pub(crate) fn line_starts(text: &str) -> impl Iterator<Item = usize> {
+    let first = text.len() - text.trim_start_matches('\u{feff}').len();
+    std::iter::once(first).chain(text.match_indices('\n').map(|(at, _)| at + 1))
+}
+
+/// Like [`byte_offset`], for a text whose lines begin at `starts`.
+pub(crate) fn offset_in(
+    text: &str,
+    mut starts: impl Iterator<Item = usize>,
+    place: LineCol,
+) -> usize {
+    let line_start = starts
+        .nth(place.line.saturating_sub(1) as usize)
+        .unwrap_or(text.len());
     let line = text[line_start..].split('\n').next().unwrap_or_default();
     let column = place.column.saturating_sub(1) as usize;
     line_start

@@ -127,8 +127,7 @@ impl Workspace {
     /// Writes the trials of a plan. Returns `None` if a party is no function of this workspace.
     #[must_use]
     pub fn trials(&self, plan: &TrialPlan) -> Option<Trials> {
-        let build = || Box::new(Index::build(&self.sources));
-        let index: &Index = self.index.get_or_init(build);
+        let index: &Index = self.definitions();
         let parties = plan.parties.iter();
         let parties: Vec<FnId> = parties
             .map(|(item, span)| self.function_at(item, *span))

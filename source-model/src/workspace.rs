@@ -26,7 +26,7 @@ use crate::summaries::Summaries;
 use crate::symbols::SymbolPattern;
 use crate::tasks::mark_looping_spawns;
 use crate::threads::Threads;
-use crate::tokens::normalised_tokens;
+use crate::tokens::joined_tokens;
 use crate::typed::TreeSources;
 use crate::usage::Usage;
 
@@ -85,6 +85,8 @@ pub struct Workspace {
     /// The index of definitions. It is dropped after the analysis, and rebuilt when a query first
     /// needs expression types.
     pub(crate) index: std::sync::OnceLock<Box<Index>>,
+    /// The calls that may run each body. They are listed on first use.
+    pub(crate) call_sites: std::sync::OnceLock<crate::held_at::CallSites>,
     /// The outlines on which orders are decided. They are built on first use.
     pub(crate) program: std::sync::OnceLock<crate::orders::Program>,
     cache_notes: Vec<String>,
@@ -402,10 +404,15 @@ impl Workspace {
         Ok((workspace, matches))
     }
 
+    pub(crate) fn definitions(&self) -> &Index {
+        self.index
+            .get_or_init(|| Box::new(Index::build(&self.sources)))
+    }
+
     /// Returns the normalised tokens of a span, from which digests and fingerprints are computed.
     #[must_use]
     pub fn digest_text(&self, span: Span) -> String {
-        normalised_tokens(self.file(span.file).text(), span.range)
+        joined_tokens(self.text(span))
     }
 }
 
@@ -479,6 +486,7 @@ fn analyse(sources: Sources) -> Workspace {
         calls: std::sync::OnceLock::new(),
         declarations: Memo::default(),
         index: std::sync::OnceLock::new(),
+        call_sites: std::sync::OnceLock::new(),
         program: std::sync::OnceLock::new(),
         cache_notes,
         features_hint,

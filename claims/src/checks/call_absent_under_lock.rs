@@ -73,7 +73,7 @@ pub(crate) fn check(
     search.doubts = context.doubts(
         functions,
         Some(lock),
-        Goal::CallUnderOwnGuard(&|subject| may_be_callee(subject, call)),
+        Goal::CallUnderOwnGuard(&may_be_callee(call)),
     );
     let vacuous = search.emptiness(context, functions, || {
         format!("nothing happens while `{class}` is held")
@@ -81,13 +81,14 @@ pub(crate) fn check(
     search.absence(context, vacuous.or_else(|| unknown_callee(context, call)))
 }
 
-/// Returns `true` if `subject` is a call whose last path segment equals that of `call`. The match
-/// is loose because the manifest may name the trait, another path, or the wrong type.
-pub(crate) fn may_be_callee(subject: &Subject, call: &str) -> bool {
-    let Subject::Call { name, path } = subject else {
-        return false;
-    };
-    *name == bare_name(call) || path.is_some_and(|path| bare_name(&path) == bare_name(call))
+/// Returns a predicate for the calls whose last path segment equals that of `call`. The match is
+/// loose because the manifest may name the trait, another path, or the wrong type.
+pub(crate) fn may_be_callee(call: &str) -> impl Fn(&Subject) -> bool {
+    let wanted = bare_name(call);
+    move |subject| {
+        matches!(subject, Subject::Call { name, path } if *name == wanted
+            || path.is_some_and(|path| path.ends_with(wanted) && bare_name(&path) == wanted))
+    }
 }
 
 /// Returns an error message if nothing declares or calls `call`. Without this, a check with a

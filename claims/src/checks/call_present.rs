@@ -81,7 +81,7 @@ fn of_function(context: &CheckContext<'_, '_>, call: &str, function: &Function) 
     doubts.extend(advised(context.doubts(
         &[function],
         None,
-        Goal::CallInAnyTask(&|subject| may_be_callee(subject, call)),
+        Goal::CallInAnyTask(&may_be_callee(call)),
     )));
     if let Some(outcome) = unresolved(sites.clone(), doubts).filter(|_| !context.is_control()) {
         return outcome;

@@ -10,6 +10,14 @@ use crate::locks::BodyId;
 use crate::span::{Span, TextRange};
 use crate::workspace::Workspace;
 
+/// The calls of a workspace, each as its body and the index of its point.
+#[derive(Debug, Default)]
+pub(crate) struct CallSites {
+    by_callee: BTreeMap<BodyId, Vec<(BodyId, usize)>>,
+    /// The spawns, and the unresolved calls under a guard.
+    unfollowed: Vec<(BodyId, usize)>,
+}
+
 /// A call that may run `callee`.
 #[derive(Clone, Copy)]
 struct CallSite<'a> {
@@ -22,8 +30,10 @@ struct CallSite<'a> {
 /// Completes an answer with the guards of the callers.
 pub(super) fn add(workspace: &Workspace, index: &Index, own: OwnGuards) -> HeldAt {
     let body = workspace.body(own.held_at.body);
-    let sites = call_sites(workspace);
-    let calls_of = |id: BodyId| sites.get(&id).map(Vec::as_slice).unwrap_or_default();
+    let sites = workspace
+        .call_sites
+        .get_or_init(|| CallSites::of(workspace));
+    let calls_of = |id: BodyId| sites.calls_of(workspace, id);
 
     // `next` holds the first call of each body's best chain. The search follows all certain calls
     // before any assumed one, so that a chain needs an assumption only if no other exists.
@@ -32,11 +42,11 @@ pub(super) fn add(workspace: &Workspace, index: &Index, own: OwnGuards) -> HeldA
     let mut assumed: VecDeque<CallSite<'_>> = VecDeque::new();
     let (mut reached, mut seen, mut found) = (Some(body.id), BTreeSet::new(), Vec::new());
     loop {
-        for site in reached.take().map(calls_of).unwrap_or_default() {
+        for site in reached.take().into_iter().flat_map(calls_of) {
             if site.is_certain() {
-                certain.push_back(*site);
+                certain.push_back(site);
             } else {
-                assumed.push_back(*site);
+                assumed.push_back(site);
             }
         }
         let Some(site) = certain.pop_front().or_else(|| assumed.pop_front()) else {
@@ -62,38 +72,58 @@ pub(super) fn add(workspace: &Workspace, index: &Index, own: OwnGuards) -> HeldA
     }
     found.sort_by_key(|own| (own.assumption.is_some(), !own.held.must, own.chain.len()));
 
-    let places = calls_of(body.id).iter().map(|site| site.point.span);
+    let places = calls_of(body.id).map(|site| site.point.span);
     let mut held_at = HeldAt {
         by_callers: found,
         n_calls: places.collect::<BTreeSet<_>>().len(),
         ..own.held_at
     };
-    held_at.gaps.extend(unfollowed(workspace, body));
+    held_at.gaps.extend(unfollowed(workspace, sites, body));
     held_at
 }
 
-fn call_sites(workspace: &Workspace) -> BTreeMap<BodyId, Vec<CallSite<'_>>> {
-    let mut sites: BTreeMap<BodyId, Vec<CallSite<'_>>> = BTreeMap::new();
-    for caller in workspace.bodies() {
-        for point in &caller.points {
-            let PointKind::Call(call) = &point.kind else {
-                continue;
-            };
-            for id in call.targets.iter().chain(&call.handed) {
-                let callee = workspace.bodies_of(id.function).get(id.part as usize);
-                sites
-                    .entry(*id)
-                    .or_default()
-                    .extend(callee.map(|callee| CallSite {
-                        caller,
-                        point,
-                        call,
-                        callee,
-                    }));
+impl CallSites {
+    fn of(workspace: &Workspace) -> CallSites {
+        let mut sites = CallSites::default();
+        for caller in workspace.bodies() {
+            for (idx, point) in caller.points.iter().enumerate() {
+                let site = (caller.id, idx);
+                match &point.kind {
+                    PointKind::Call(call) => {
+                        for id in call.targets.iter().chain(&call.handed) {
+                            sites.by_callee.entry(*id).or_default().push(site);
+                        }
+                        let is_open = call.dispatch == Dispatch::Unknown && !point.held.is_empty();
+                        sites.unfollowed.extend(is_open.then_some(site));
+                    }
+                    PointKind::Spawn(_) => sites.unfollowed.push(site),
+                    _ => {}
+                }
             }
         }
+        sites
     }
-    sites
+
+    fn calls_of<'a>(
+        &'a self,
+        workspace: &'a Workspace,
+        callee: BodyId,
+    ) -> impl Iterator<Item = CallSite<'a>> {
+        let sites = self.by_callee.get(&callee).into_iter().flatten();
+        sites.filter_map(move |(caller, idx)| {
+            let (caller, callee) = (workspace.body(*caller), workspace.body(callee));
+            let point = &caller.points[*idx];
+            let PointKind::Call(call) = &point.kind else {
+                return None;
+            };
+            Some(CallSite {
+                caller,
+                point,
+                call,
+                callee,
+            })
+        })
+    }
 }
 
 /// Returns `true` if the guard moves into the first callee of `chain`, which no longer has it when
@@ -150,18 +180,17 @@ fn held_through(own: &OwnGuards, held: &Held, chain: &[CallSite<'_>]) -> Option<
 }
 
 /// Returns the spawns of `body`, and the unresolved calls under a guard that may run it.
-fn unfollowed(workspace: &Workspace, body: &Body) -> Vec<HeldAtGap> {
+fn unfollowed(workspace: &Workspace, sites: &CallSites, body: &Body) -> Vec<HeldAtGap> {
     let name = body.item.rsplit("::").next().filter(|_| body.id.part == 0);
-    let points = workspace.bodies().iter().flat_map(|own| &own.points);
+    let points = sites
+        .unfollowed
+        .iter()
+        .map(|(id, idx)| &workspace.body(*id).points[*idx]);
     let gaps = points.filter_map(|point| match &point.kind {
         PointKind::Spawn(spawn) if spawn.body == Some(body.id) => {
             Some(HeldAtGap::Spawned(point.span))
         }
-        PointKind::Call(call)
-            if call.dispatch == Dispatch::Unknown
-                && !point.held.is_empty()
-                && name == Some(call.name.as_str()) =>
-        {
+        PointKind::Call(call) if name == Some(call.name.as_str()) => {
             Some(HeldAtGap::UnknownCall(point.span))
         }
         _ => None,

@@ -250,8 +250,7 @@ impl Program {
     pub(super) fn of(workspace: &Workspace) -> Program {
         let ids: Vec<u32> = workspace.starts.keys().copied().collect();
         let lowered: Vec<_> = in_pool(|| {
-            let build = || Box::new(Index::build(&workspace.sources));
-            let index: &Index = workspace.index.get_or_init(build);
+            let index: &Index = workspace.definitions();
             let mut named: BTreeMap<Name, Vec<u32>> = BTreeMap::new();
             for id in &ids {
                 let name = index.fns[*id as usize].name;

@@ -86,7 +86,7 @@ impl Prover<'_> {
     /// Returns the [`Event`] for entering a function. It covers the call itself and, under
     /// `#[instrument]`, the formatting of the arguments.
     fn entry_event(&self, function: FnId) -> Event {
-        let (index, data) = (&self.index, self.index.fn_data(function));
+        let (index, data) = (self.index, self.index.fn_data(function));
         let mut leads = vec![Lead::Callee];
 
         let text = self.workspace.digest_text(data.span);

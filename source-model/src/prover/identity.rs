@@ -96,7 +96,7 @@ impl<'a> Lock<'a> {
     /// Returns `false` if one of two locks guards a trait object of the workspace, and the other a
     /// workspace type that does not implement its trait.
     fn may_coerce(&self, ty: &Ty) -> bool {
-        let index = &self.prover.index;
+        let index = self.prover.index;
         let (Some(own), Some(other)) = (self.ty.args().first(), ty.args().first()) else {
             return true;
         };
@@ -113,7 +113,7 @@ impl<'a> Lock<'a> {
 
     /// Returns `true` if the method `name` acquires locks of this lock's type.
     pub(super) fn has_operation(&self, name: Name) -> bool {
-        let index = &self.prover.index;
+        let index = self.prover.index;
         let found = index.method(&self.ty, &name);
         name == self.acquisition.operation
             || found.is_some_and(|found| index.fn_data(found.function).model.acquire.is_some())

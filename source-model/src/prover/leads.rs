@@ -4,6 +4,8 @@
 
 use std::sync::Arc;
 
+use rustc_hash::FxHashSet as HashSet;
+
 use crate::ir::Name;
 use crate::locks::{Acquisition, BodyId, LockClass};
 use crate::prover::DoubtStep;
@@ -153,6 +155,13 @@ pub(super) enum Escaped {
 }
 
 impl Event {
+    /// Removes the repeated leads to a node. A walk through a large type finds many.
+    pub(super) fn dedup(&mut self) {
+        let mut seen = HashSet::default();
+        self.leads
+            .retain(|lead| !matches!(lead, Lead::May(node) if !seen.insert(*node)));
+    }
+
     /// Creates an event without a place or guards.
     pub(super) fn of(leads: Vec<Lead>) -> Event {
         Event {

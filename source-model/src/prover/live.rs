@@ -118,7 +118,7 @@ impl Prover<'_> {
     /// Returns the reason why a `send` may go to the wrong channel, if there is one. Either the
     /// function creates such a channel itself, or the sender is not the one passed to `root`.
     fn other_channel(&self, root: FnId, call: Cursor<'_>, receiver: &Ty) -> Option<&'static str> {
-        let (index, data) = (&self.index, self.index.fn_data(root));
+        let (index, data) = (self.index, self.index.fn_data(root));
         if !receiver.head().is_some_and(|ty| {
             index.is_model_type(ty) && index.type_data(ty).path.ends_with("Sender")
         }) {

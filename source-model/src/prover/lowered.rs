@@ -49,7 +49,7 @@ pub(super) struct Cursor<'a> {
 
 impl Prover<'_> {
     pub(super) fn lowered(&self, function: FnId) -> Rc<Lowered> {
-        let (index, workspace) = (&self.index, self.workspace);
+        let (index, workspace) = (self.index, self.workspace);
         let lower = || {
             let (trace, bodies) = trace_function(index, function);
             let (item, guards) = (
@@ -89,7 +89,7 @@ impl Prover<'_> {
     }
 
     pub(super) fn lowered_static(&self, id: u32, function: FnId) -> Lowered {
-        let index = &self.index;
+        let index = self.index;
         let trace = in_pool(|| trace_static(index, id, function));
 
         // Guard scopes are not computed for an initialiser, so each guard counts as held at every
@@ -145,7 +145,7 @@ impl std::ops::Deref for Cursor<'_> {
 
 impl<'a> Cursor<'a> {
     pub(super) fn index(self) -> &'a Index {
-        &self.prover.index
+        self.prover.index
     }
 
     pub(super) fn guards(self) -> &'a Guards {

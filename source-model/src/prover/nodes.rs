@@ -71,14 +71,16 @@ impl Prover<'_> {
     pub(super) fn events(&self, node: Node) -> Rc<[Event]> {
         let known = self.events.borrow().get(&node).cloned();
         known.unwrap_or_else(|| {
-            let events: Rc<[Event]> = self.new_events(node).into();
+            let mut events = self.new_events(node);
+            events.iter_mut().for_each(Event::dedup);
+            let events: Rc<[Event]> = events.into();
             self.events.borrow_mut().insert(node, Rc::clone(&events));
             events
         })
     }
 
     fn new_events(&self, node: Node) -> Vec<Event> {
-        let index = &self.index;
+        let index = self.index;
         let leads = match node {
             Node::Body(body) => return self.body_events(body),
             Node::Static(id, function) => {
@@ -185,7 +187,7 @@ impl Prover<'_> {
     }
 
     fn maps_named(&self, name: Name) -> Vec<Lead> {
-        let (index, mut leads) = (&self.index, Vec::new());
+        let (index, mut leads) = (self.index, Vec::new());
         for data in &index.types {
             for field in data.fields().filter(|field| field.name == name) {
                 let class = LockClass::Field {
@@ -258,7 +260,7 @@ impl Prover<'_> {
     }
 
     fn type_leads(&self, ty: TypeId, used: Use) -> Vec<Lead> {
-        let (index, data) = (&self.index, self.index.type_data(ty));
+        let (index, data) = (self.index, self.index.type_data(ty));
         let taking = self.impls().taking(ty).iter();
         let taking = taking
             .filter(|_| used == Use::Operate)

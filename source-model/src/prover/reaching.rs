@@ -174,9 +174,7 @@ impl Reaching {
             names: functions.iter().map(name).collect(),
             files: goals.iter().map(|body| body.span.file).collect(),
             is_implicit: functions.iter().any(is_implicit),
-            is_stored: bodies
-                .iter()
-                .any(|own| possible.contains(&own.id) && prover.is_value(own)),
+            is_stored: prover.values().iter().any(|own| possible.contains(own)),
             certain,
             possible,
         }

@@ -543,7 +543,7 @@ impl<'a> Search<'a> {
 
     /// Returns `false` for code that belongs to another program than the queried functions.
     fn is_in_program(&mut self, node: Node) -> bool {
-        let (index, processes) = (&self.prover.index, &self.prover.processes);
+        let (index, processes) = (self.prover.index, &self.prover.processes);
         let module = match node {
             Node::Body(body) => index.fn_data(FnId(body.function)).module,
             Node::Type(ty, _) => index.type_data(ty).module,

@@ -54,15 +54,25 @@ impl Prover<'_> {
                     .is_some_and(|own| own.may_be_stored_as(signature))
             }
         };
-        let bodies = self.workspace.bodies().iter();
-        let values = bodies.filter(|own| matters(own.id) && self.is_value(own));
-        let nodes = values.map(|own| own.id).filter(fits).map(Node::Body);
+        let values = self.values().iter().copied().filter(|own| matters(*own));
+        let nodes = values.filter(fits).map(Node::Body);
         Event::of(nodes.chain([Node::InStatics]).map(Lead::May).collect())
     }
 
-    /// Returns `true` for a closure, and for a function that is used as a value.
-    pub(super) fn is_value(&self, body: &Body) -> bool {
-        let (index, function) = (&self.index, FnId(body.id.function));
+    /// Returns the closures, and the functions that are used as values.
+    pub(super) fn values(&self) -> &[BodyId] {
+        self.values.get_or_init(|| {
+            let values = self
+                .workspace
+                .bodies()
+                .iter()
+                .filter(|own| self.is_value(own));
+            values.map(|own| own.id).collect()
+        })
+    }
+
+    fn is_value(&self, body: &Body) -> bool {
+        let (index, function) = (self.index, FnId(body.id.function));
         let is_named = |own: FnId| self.workspace.usage.named.contains(&own.0);
         // The path `Trait::method` stands for each implementation.
         let is_declared_named = |of_trait| {

@@ -387,7 +387,7 @@ impl Prover<'_> {
     /// its unparsed parts, its variants under other `cfg` options, and the unknown items of its
     /// crate.
     pub(super) fn unread_of_function(&self, lowered: &Lowered) -> Vec<Event> {
-        let (index, data) = (&self.index, self.index.fn_data(lowered.function));
+        let (index, data) = (self.index, self.index.fn_data(lowered.function));
         let own = match data.owner {
             Owner::Module => Owners::default(),
             Owner::Impl(id) => Owners {

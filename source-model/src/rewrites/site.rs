@@ -54,8 +54,7 @@ pub(super) struct Binding {
 
 impl<'a> Site<'a> {
     pub(super) fn of(workspace: &'a Workspace, function: u32) -> Result<Site<'a>, Refusal> {
-        let build = || Box::new(Index::build(&workspace.sources));
-        let index: &Index = workspace.index.get_or_init(build);
+        let index: &Index = workspace.definitions();
         let data = index.fn_data(FnId(function));
         let file = index.module(data.module).file;
         let code = data.def.body.as_ref().ok_or(Refusal::InMacro)?.decode();

@@ -63,6 +63,7 @@ impl Sources {
         let macros = before.with_text(&path, &text);
         let has_macros = before.has_any_of(&path) || macros.has_any_of(&path);
         self.files[file.0 as usize].text = OnceLock::from(Arc::from(text));
+        self.files[file.0 as usize].line_starts = OnceLock::new();
         for read in self
             .files
             .iter_mut()

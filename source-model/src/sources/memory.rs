@@ -24,6 +24,7 @@ impl Sources {
             path: "src/lib.rs".to_owned(),
             absolute: root.join("src/lib.rs"),
             text: OnceLock::from(Arc::from(text)),
+            line_starts: OnceLock::new(),
             outline: facts.outline().unwrap_or_default(),
             facts,
             key: Key::default(),
