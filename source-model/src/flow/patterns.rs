@@ -29,6 +29,9 @@ impl Builder<'_> {
     pub(crate) fn bind(&mut self, pat: &Pat, value: Value) {
         match pat {
             Pat::Bind {
+                name, sub: None, ..
+            } if self.names_constant(name) => {}
+            Pat::Bind {
                 name,
                 by_ref,
                 mutable,
