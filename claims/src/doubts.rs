@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use interlock_lints::Certainty;
 use interlock_source::internal::{Blind, Cause};
-use interlock_source::{DoubtStep, Subject, Workspace};
+use interlock_source::{DoubtStep, Name, Span, Subject, Workspace};
 
 use crate::callee::Callee;
 use crate::nearest::last_two_segments;
@@ -36,6 +36,8 @@ pub(crate) struct Doubt {
     /// The assumption that resolves the doubt, if one can.
     pub(crate) assumption: Option<Assumed>,
     pub(crate) bearing: Bearing,
+    /// The steps behind this call at which a guard is no longer followed.
+    pub(crate) lost_guards: Vec<(Name, Span)>,
 }
 
 /// The meaning of a doubt for its check.
@@ -58,6 +60,7 @@ impl Doubt {
             sources: Sources::own(),
             evidence,
             assumption,
+            lost_guards: Vec::new(),
             bearing: Bearing::Open,
         }
     }
@@ -100,16 +103,25 @@ impl Doubt {
             {
                 Assumed::Cfg(own)
             }
-            _ if causes.iter().any(|own| own.blind == Some(Blind::Guard)) => Assumed::Call(
-                format!("{call}{DIGEST}{}", digest(workspace, &[&first.item])),
-            ),
+            _ if causes
+                .iter()
+                .any(|own| own.blind.is_some_and(|own| own != Blind::Text)) =>
+            {
+                Assumed::Call(format!(
+                    "{call}{DIGEST}{}",
+                    digest(workspace, &[&first.item])
+                ))
+            }
             _ => Assumed::Call(call.clone()),
         };
+        let lost = causes.iter().filter(|own| own.blind == Some(Blind::Guard));
+        let lost = lost.filter_map(|own| own.doubt.steps.last());
         Doubt {
             evidence: evidence(workspace, causes[0]),
             call,
             sources: Sources::of(workspace, causes),
             assumption: Some(assumption),
+            lost_guards: lost.map(|own| (own.item, own.span)).collect(),
             bearing: Bearing::Open,
         }
     }
@@ -168,6 +180,7 @@ pub(crate) fn merged(doubts: Vec<Doubt>) -> Vec<Doubt> {
         };
         known.bearing = known.bearing.max(doubt.bearing);
         known.sources.extend(doubt.sources);
+        known.lost_guards.extend(doubt.lost_guards);
         // No `cfg` resolves a call that has another cause too.
         if known.assumption != doubt.assumption && known.assumption.is_some() {
             let is_pinned =
@@ -295,7 +308,11 @@ fn evidence(workspace: &Workspace, cause: &Cause) -> Evidence {
             format!("`{call}` may run {code}, from where {}", doubt.message)
         }
         None if steps.len() == 1 => doubt.message.clone(),
-        None if last.item == first.item => format!("`{call}` uses a value whose {}", doubt.message),
+        None if !last.item.contains("::") => format!("behind `{call}`, {}", doubt.message),
+        None if last.item == first.item => format!(
+            "`{call}` can lead back to this function, where {}",
+            doubt.message
+        ),
         None if inner.ends_with(call.as_str()) => format!("in `{inner}`, {}", doubt.message),
         None => format!("`{call}` can lead to `{inner}`, where {}", doubt.message),
     };

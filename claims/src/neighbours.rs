@@ -233,7 +233,7 @@ impl Neighbours {
 
         let words = claim
             .title
-            .split(|c: char| !(c.is_alphanumeric() || c == '_' || c == ':'))
+            .split(|c: char| !(c.is_alphanumeric() || "_:#".contains(c)))
             .map(|word| word.trim_matches(':'));
         for word in words.filter(|word| word.contains("::") || word.contains('_')) {
             let exists = !analysis.workspace.find_functions(word).is_empty()
@@ -482,7 +482,7 @@ pub(crate) fn duplicate_claim_doubt(claim: &Claim, all: &[Claim]) -> Option<Stri
 /// name for a function.
 fn namesake_pattern(path: &str) -> &str {
     let two = last_two_segments(path);
-    if two.starts_with(char::is_uppercase) {
+    if two.starts_with(|own: char| own.is_uppercase() || own == '<') {
         two
     } else {
         two.rsplit("::").next().unwrap_or(two)

@@ -187,6 +187,11 @@ pub(crate) struct Search {
 }
 
 impl Search {
+    /// Returns `false` if no doubt can matter, because a guarded check has failed already.
+    pub(crate) fn needs_doubts(&self, context: &CheckContext<'_, '_>) -> bool {
+        !context.is_guarded || !context.assumes.is_empty() || self.counterexamples.is_empty()
+    }
+
     /// Returns `why` if no location was examined. A guarded check then examines the functions as a
     /// whole, because its control shows that it can fail.
     pub(crate) fn emptiness(

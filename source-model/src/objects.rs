@@ -86,6 +86,8 @@ pub(crate) enum Construction {
     Returned(AccessPath),
     /// A function that is passed as a value.
     Named(u32),
+    /// A function without code in the workspace that is passed as a value.
+    NamedOutside,
 }
 
 /// The initializer of one field of a new object.

@@ -21,6 +21,7 @@ mod search;
 mod stored;
 mod unread;
 mod values;
+mod visibility;
 mod waits;
 
 pub(crate) use candidates::traits_by_result;
@@ -46,12 +47,16 @@ use crate::threads::processes::Processes;
 use crate::types::FnId;
 use crate::workspace::{Function, Workspace};
 use impls::Impls;
-use leads::{Event, Node};
+use leads::{Event, Node, Use};
 pub use live::LiveCall;
 use lowered::Lowered;
 use reaching::Callers;
-use stored::Closure;
+use stored::{Closure, LibraryValue};
 use unread::Unread;
+use visibility::Dependencies;
+
+/// The callers that pass code to a function, by the operation that would run the code.
+type Passing = HashMap<(FnId, Use), Rc<[FnId]>>;
 
 /// Answers queries about what the code of one workspace can and cannot reach. Lowered functions are
 /// cached between queries.
@@ -59,6 +64,7 @@ pub struct Prover<'w> {
     workspace: &'w Workspace,
     index: &'w Index,
     processes: Processes,
+    dependencies: Dependencies,
     unread: OnceCell<Unread>,
     callers: OnceCell<Callers>,
     impls: OnceCell<Impls>,
@@ -68,12 +74,14 @@ pub struct Prover<'w> {
     by_name: HashMap<Name, Vec<FnId>>,
     /// The closures, and the functions that are used as values.
     values: OnceCell<Vec<BodyId>>,
+    library_values: OnceCell<Vec<LibraryValue>>,
     /// The function that contains each acquisition.
     acquired_in: HashMap<Span, FnId>,
     lowered: RefCell<HashMap<FnId, Rc<Lowered>>>,
     /// The closures that may be stored, and `None` for the other bodies that were examined.
     closures: RefCell<HashMap<BodyId, Option<Closure>>>,
     events: RefCell<HashMap<Node, Rc<[Event]>>>,
+    passing: RefCell<Passing>,
 }
 
 /// A reachability query: can any of the given functions reach the event described by `goal`?
@@ -205,6 +213,7 @@ impl<'w> Prover<'w> {
 
         Prover {
             processes: Processes::of(&workspace.sources.project.packages),
+            dependencies: Dependencies::of(index),
             workspace,
             index,
             unread: OnceCell::new(),
@@ -212,11 +221,13 @@ impl<'w> Prover<'w> {
             impls: OnceCell::new(),
             code_fields: OnceCell::new(),
             by_name,
+            library_values: OnceCell::new(),
             values: OnceCell::new(),
             acquired_in,
             lowered: RefCell::default(),
             closures: RefCell::default(),
             events: RefCell::default(),
+            passing: RefCell::default(),
         }
     }
 

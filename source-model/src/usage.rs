@@ -27,6 +27,8 @@ pub(crate) struct Usage {
     pub(crate) exported: HashSet<u32>,
     /// The functions that are passed as values.
     pub(crate) named: HashSet<u32>,
+    /// The functions that pass a function without code in the workspace as a value.
+    pub(crate) naming_outside: HashSet<u32>,
     /// The non-test functions that contain a struct expression of each type, by type path.
     makers: HashMap<Name, HashSet<u32>>,
     /// The types that tests construct with a struct expression.
@@ -70,6 +72,9 @@ impl Usage {
                         usage.made_in_tests.insert(*owner);
                     }
                     _ if body.is_test => {}
+                    Construction::NamedOutside => {
+                        usage.naming_outside.insert(body.id.function);
+                    }
                     Construction::Named(function) => drop(usage.named.insert(*function)),
                     Construction::Object { owner, .. } | Construction::Plain(owner) => {
                         usage

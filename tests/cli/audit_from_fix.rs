@@ -449,3 +449,72 @@ fn a_fix_that_renames_its_function_is_left_out_with_the_reason() {
         .commit();
     one_command(&scratch, "HEAD", &[]).assert_exit(4, "Depot::restock`, which the change renames");
 }
+
+#[test]
+fn a_change_that_only_hides_the_guard_is_no_fix() {
+    let scratch = Scratch::new("fix-hidden");
+    let hidden = DEPOT.replace("*shelf +=", "let mut shelf = other::keep(shelf); *shelf +=");
+    scratch.package(DEPOT).commit();
+    scratch.package(&hidden).commit();
+    one_command(&scratch, "HEAD", &[]).assert_exit(4, "a bug that the change may only hide");
+
+    scratch.package(&fixed(&hidden)).commit();
+    one_command(&scratch, "HEAD~2..HEAD", &[]).assert_exit(0, "In the code that was followed");
+}
+
+#[test]
+fn a_callback_that_no_longer_runs_under_the_lock_is_claimed() {
+    let scratch = Scratch::new("fix-callback");
+    let before = DEPOT
+        .replace("Mutex<u32> }", "Mutex<u32>, hook: Box<dyn Fn()> }")
+        .replace("+= self.count();", "+= 1; (self.hook)();");
+    scratch.package(&before).commit();
+    scratch
+        .package(&before.replace("+= 1;", "+= 1; drop(shelf);"))
+        .commit();
+    one_command(&scratch, "HEAD", &["--out", "out"])
+        .assert_exit(0, "VERIFIED     restock-hook-outside-shelf");
+    scratch
+        .package(&before)
+        .run(&["audit", "out"])
+        .assert_exit(3, "REFUTED");
+}
+
+#[test]
+fn an_unresolved_call_reaches_a_dependent_crate_only_through_a_trait() {
+    let library = DEPOT
+        .replace("*shelf +=", "other::part(self).refresh(); *shelf +=")
+        .replace("fn count", "pub fn count")
+        + "pub trait Refresh { fn refresh(&self); }";
+    for (header, word) in [
+        ("impl", "VERIFIED"),
+        ("impl sample::Refresh for", "GUARDED"),
+    ] {
+        let scratch = Scratch::new(&format!("fix-dependent-{word}"));
+        let program = format!(
+            "struct Till(sample::Depot); {header} Till {{ fn refresh(&self) {{ self.0.count(); }} }} fn main() {{}}"
+        );
+        scratch
+            .package(&library)
+            .write("src/bin/till.rs", program)
+            .commit();
+        scratch.package(&fixed(&library)).commit();
+        one_command(&scratch, "HEAD", &[]).assert_exit(0, &format!("**Status**: **{word}**"));
+    }
+}
+
+#[test]
+fn a_title_may_name_a_numbered_static() {
+    let scratch = Scratch::new("fix-numbered");
+    let function = |name: &str| {
+        format!(
+            "pub fn {name}() {{ static CACHE: std::sync::Mutex<u8> = std::sync::Mutex::new(0); let _one = CACHE.lock(); AGAIN }}\n"
+        )
+    };
+    for again in ["drop(CACHE.lock());", ""] {
+        scratch
+            .package(&(function("one") + &function("two")).replace("AGAIN", again))
+            .commit();
+    }
+    one_command(&scratch, "HEAD", &[]).assert_exit(0, "CACHE#2");
+}

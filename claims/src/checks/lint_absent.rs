@@ -101,7 +101,7 @@ pub(super) fn check_with(
         });
     }
 
-    if !context.is_control() {
+    if !context.is_control() && search.needs_doubts(context) {
         search.doubts = doubts();
     }
     search.absence(context, vacuous)

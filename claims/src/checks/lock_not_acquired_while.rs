@@ -72,7 +72,9 @@ pub(super) fn check_pair(
         );
     }
 
-    search.doubts = context.doubts(functions, Some(lock), Goal::Lock(wanted));
+    if search.needs_doubts(context) {
+        search.doubts = context.doubts(functions, Some(lock), Goal::Lock(wanted));
+    }
     let vacuous = search.emptiness(context, functions, || {
         format!("the function never holds `{class}`")
     });

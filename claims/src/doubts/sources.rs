@@ -51,7 +51,11 @@ impl Sources {
                 Blind::Text => short_digest(&workspace.digest_text(last.span)),
                 _ => digest(workspace, &[&first.item, &last.item]),
             });
-            sources.reached.insert(match digest {
+            let names = match cause.is_guess && digest.is_none() && !name.is_empty() {
+                true => &mut sources.guessed,
+                false => &mut sources.reached,
+            };
+            names.insert(match digest {
                 Some(digest) => format!("{name}{DIGEST}{digest}").trim_start().to_owned(),
                 None => name,
             });

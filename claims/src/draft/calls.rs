@@ -2,7 +2,7 @@
 //! lock.
 
 use interlock_source::{
-    BodyId, BodyKind, Dispatch, Function, Name, Point, PointKind, Trees, Workspace,
+    BodyId, BodyKind, Dispatch, Function, Name, NodeKind, Point, PointKind, Trees, Workspace,
 };
 
 use super::DraftClaim;
@@ -24,7 +24,7 @@ enum Rank {
     Unlocked,
     /// A call spawns a task, or uses a channel, an atomic or the like.
     Synchronises,
-    /// A function of the workspace acquires a lock or is `async`.
+    /// A function of the workspace acquires a lock or is `async`, or a callback may do anything.
     Waits,
     /// An external function returns a future or does I/O.
     WaitsOutside,
@@ -91,12 +91,15 @@ pub(super) fn differs(
 /// Returns the calls of a function, in the order of evaluation within each of its bodies.
 fn events<'w>(trees: &Trees<'w>, function: &'w Function) -> Vec<Event<'w>> {
     let is_path = |name: &String| {
-        name.chars()
-            .all(|c| c.is_alphanumeric() || "_:".contains(c))
+        !name.is_empty()
+            && name
+                .chars()
+                .all(|c| c.is_alphanumeric() || "_:".contains(c))
     };
     let mut events = Vec::new();
     for (body, point) in points(trees.workspace(), &[function]) {
-        let callee = Callee::at(point).filter(Callee::is_resolved);
+        let callee =
+            Callee::at(point).filter(|own| own.is_resolved() || is_callback(trees, body.id, point));
         let name = callee.map(|own| own.short_name()).filter(is_path);
         // A closure is called by the path of the function that contains it.
         let name = name.filter(|name| !function.path.ends_with(name.as_str()));
@@ -128,6 +131,9 @@ fn rank(trees: &Trees<'_>, body: BodyId, point: &Point) -> Option<Rank> {
         return Some(if waits { Rank::Waits } else { Rank::Plain });
     }
 
+    if is_callback(trees, body, point) {
+        return Some(Rank::Waits);
+    }
     let node = trees.at(body, point)?;
     // A call that returns another handle of its receiver's kind is a copy, and no operation.
     let receiver = node.receiver().and_then(|own| own.primitive());
@@ -135,6 +141,14 @@ fn rank(trees: &Trees<'_>, body: BodyId, point: &Point) -> Option<Rank> {
         return Some(Rank::Synchronises);
     }
     (node.is_future() || node.is_io_result()).then_some(Rank::WaitsOutside)
+}
+
+/// Returns `true` for a call of a function value whose code is not known.
+fn is_callback(trees: &Trees<'_>, body: BodyId, point: &Point) -> bool {
+    matches!(&point.kind, PointKind::Call(call) if call.targets.is_empty())
+        && trees
+            .at(body, point)
+            .is_some_and(|own| own.kind() == NodeKind::ValueCall)
 }
 
 /// Proposes `call-absent-under-lock` for each callee that ran under a lock, and now runs only

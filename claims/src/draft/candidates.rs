@@ -3,16 +3,16 @@
 use std::cell::RefCell;
 use std::collections::BTreeSet;
 
-use interlock_source::Name;
+use interlock_source::{Function, Name, Span, Workspace};
 
 use super::DraftClaim;
 use crate::analysis::Analysis;
 use crate::audit::checked::in_builds;
 use crate::context::{CheckContext, VisitedCode};
-use crate::doubts::Bearing;
+use crate::doubts::{Bearing, Doubt};
 use crate::neighbours::Neighbours;
 use crate::outcome::{Outcome, Status};
-use crate::{Check, Claim, Evidence, Method, check, doubts};
+use crate::{Check, Claim, Evidence, Method, Place, check, doubts};
 
 /// The alternative claims about one bug or change, strongest first. There is at least one.
 pub(super) struct Candidate(pub(super) Vec<DraftClaim>);
@@ -46,6 +46,9 @@ pub(super) enum Rejection {
     Silent,
     /// The bug is there before and after the change. The text says where.
     Persists(String),
+    /// The change keeps the offending call, and hands the guard to code that is not followed. The
+    /// text says where.
+    Hidden(String),
 }
 
 impl Trial {
@@ -78,6 +81,13 @@ impl Trial {
         if let Some(found) = doubts.iter().find(|own| own.bearing == Bearing::Found) {
             return Err(Rejection::Persists(found.evidence.located()));
         }
+        let workspaces = (before.workspace, after.workspace);
+        if let Some(found) = doubts
+            .iter()
+            .find(|own| hides(workspaces, own, &counterexample))
+        {
+            return Err(Rejection::Hidden(found.evidence.located()));
+        }
         Ok(Trial {
             claim: guarded(doubts::recorded(&doubts)),
             is_proof: doubts.iter().all(|own| own.bearing == Bearing::Elsewhere),
@@ -85,6 +95,28 @@ impl Trial {
             followed: trail.into_inner().followed,
         })
     }
+}
+
+/// Returns `true` if `doubt` loses a guard in new code, while the call at which the parent had its
+/// counterexample remains. The check may then pass only because it sees less.
+fn hides((before, after): (&Workspace, &Workspace), doubt: &Doubt, found: &Evidence) -> bool {
+    let has = |workspace: &Workspace, function: &str, tokens: String| {
+        let mut functions = workspace.find_functions(function).into_iter();
+        functions.any(|own| workspace.digest_text(own.span).contains(&tokens))
+    };
+    let Place { item, range, .. } = &found.primary;
+    let remains = |old: &&Function| {
+        has(
+            after,
+            item,
+            before.digest_text(Span {
+                range: *range,
+                ..old.span
+            }),
+        )
+    };
+    let is_new = |(item, span): &(Name, Span)| !has(before, item, after.digest_text(*span));
+    doubt.lost_guards.iter().any(is_new) && before.find_functions(item).iter().any(remains)
 }
 
 fn failure(outcome: Outcome) -> Option<Evidence> {

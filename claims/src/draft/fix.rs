@@ -9,8 +9,8 @@ use super::calls::{differs, earlier};
 use super::candidates::{Candidate, Rejection, Trial};
 use super::names::Names;
 use super::{Draft, DraftClaim, FixCommit, calls, findings, nestings, prose};
+use crate::Method;
 use crate::analysis::{Analysis, LintGroup};
-use crate::{CheckKind, Method};
 
 /// The number of suspects whose checks are tried.
 const N_SUSPECTS_MAX: usize = 200;
@@ -101,7 +101,12 @@ impl Draft {
                         explained.push(suspect);
                     }
                     Err(Rejection::Persists(found)) if !suspect.locks.is_empty() => {
-                        persisting.insert(found);
+                        persisting
+                            .insert(format!("a bug that the change does not remove, at {found}"));
+                    }
+                    Err(Rejection::Hidden(found)) => {
+                        persisting
+                            .insert(format!("a bug that the change may only hide, at {found}"));
                     }
                     Err(_) => n_rejected += 1,
                 }
@@ -111,7 +116,7 @@ impl Draft {
             }
         }
 
-        let remark = |found| format!("left out: a bug that the change does not remove, at {found}");
+        let remark = |found| format!("left out: {found}");
         draft.remarks.extend(persisting.into_iter().map(remark));
         let remark =
             |path| format!("left out: a bug in `{path}`, which the change renames or removes");
@@ -186,12 +191,13 @@ impl<'a, 'w> Change<'a, 'w> {
     ) -> Result<DraftClaim, Rejection> {
         let mut best = Err(Rejection::Silent);
         for claim in &candidate.0 {
-            // A check of every lock has the doubts of each.
-            let is_broad = matches!(claim.check, Method::Function(CheckKind::LintAbsent { .. }));
-            if is_broad && best.is_ok() {
+            // A lint's check has the same doubts, except that it lets a map be read twice.
+            let is_narrower = matches!(&claim.check, Method::LintAbsentFor { lint, .. } if lint.starts_with("dashmap"));
+            if claim.check.word() == "lint-absent" && !is_narrower && best.is_ok() {
                 break;
             }
             match (Trial::of((self.before, self.after), claim), &best) {
+                (Err(hidden @ Rejection::Hidden(_)), _) => return Err(hidden),
                 (Ok(trial), _) if trial.is_proof => return Ok(prose::told(self, trial, fix)),
                 (trial @ Ok(_), Err(_)) | (trial, Err(Rejection::Silent)) => best = trial,
                 _ => {}

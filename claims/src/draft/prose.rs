@@ -7,16 +7,19 @@ use super::candidates::{Trial, has_fitting_title};
 use super::fix::Change;
 use super::{DraftClaim, FixCommit};
 use crate::callee::Callee;
+use crate::checks::lint_absent::REENTRIES;
 use crate::nearest::last_two_segments;
 use crate::points::points;
 use crate::{CheckKind, Evidence, Method};
 
 /// The number of words of a commit's message that the symptom takes, besides the subject.
 const N_WORDS_MAX: usize = 50;
+const ACROSS_AWAIT: &str = "guard-across-await";
 
 /// Completes a claim that has told a fix from its parent.
 pub(super) fn told(change: &Change<'_, '_>, trial: Trial, fix: &FixCommit<'_>) -> DraftClaim {
     let (mut claim, found) = (trial.claim, &trial.counterexample);
+    claim.title = plain_title(claim.check.unguarded()).unwrap_or(claim.title);
     let plain = claim.title.clone();
     claim.credit(fix, Vec::new());
     // A subject may name code that the check is not about.
@@ -24,7 +27,13 @@ pub(super) fn told(change: &Change<'_, '_>, trial: Trial, fix: &FixCommit<'_>) -
         claim.title = plain;
     }
     claim.root_cause.get_or_insert_with(|| root_cause(found));
-    claim.fix = why_it_works(change, claim.check.unguarded(), found);
+    let extent = if trial.is_proof {
+        ""
+    } else {
+        "In the code that was followed, "
+    };
+    claim.fix =
+        why_it_works(change, claim.check.unguarded(), found).map(|why| extent.to_owned() + &why);
     // The manifest's reader has a report of the finding in `root_cause`, and needs no advice on it.
     (claim.notes, claim.assumption) = (None, None);
     claim
@@ -48,6 +57,28 @@ pub(super) fn symptom(message: &str) -> Option<String> {
             .trim()
             .to_owned(),
     )
+}
+
+/// Returns the lint of a `lint-absent` check, and its lock in words.
+fn lint_and_lock(check: &Method) -> Option<(&str, String)> {
+    match check {
+        Method::LintAbsentFor { lint, lock, .. } => Some((lint, format!("`{lock}`"))),
+        Method::Function(CheckKind::LintAbsent { lint, .. }) => Some((lint, "a lock".to_owned())),
+        _ => None,
+    }
+}
+
+/// States a `lint-absent` check for a reader who does not know the lint.
+fn plain_title(check: &Method) -> Option<String> {
+    let ((lint, lock), function) = (lint_and_lock(check)?, &check.symbol()?.pattern);
+    match lint {
+        ACROSS_AWAIT => Some(format!(
+            "`{function}` holds no blocking guard of {lock} across an await"
+        )),
+        _ => REENTRIES
+            .contains(&lint)
+            .then(|| format!("`{function}` does not wait for {lock} while it holds it")),
+    }
 }
 
 fn root_cause(found: &Evidence) -> String {
@@ -76,10 +107,17 @@ fn why_it_works(change: &Change<'_, '_>, check: &Method, found: &Evidence) -> Op
         Method::Function(CheckKind::CallAbsentUnderLock { call, lock, .. }) => format!(
             "`{function}` no longer holds `{lock}` while `{call}` runs, so that call cannot keep others from the lock."
         ),
-        Method::LintAbsentFor { lint, lock, .. } if lint == "guard-across-await" => format!(
-            "`{function}` no longer holds a blocking guard of `{lock}` across an await, so a suspended task cannot block the threads that need the lock."
-        ),
-        _ => return None,
+        _ => match lint_and_lock(check)? {
+            (ACROSS_AWAIT, lock) => format!(
+                "`{function}` no longer holds a blocking guard of {lock} across an await, so a suspended task cannot block the threads that need the lock."
+            ),
+            (lint, lock) if REENTRIES.contains(&lint) => format!(
+                "`{function}` no longer acquires {lock} under its own guard, so it cannot wait for itself."
+            ),
+            (lint, _) => {
+                format!("`{function}` no longer has the code that the lint `{lint}` reported.")
+            }
+        },
     })
 }
 

@@ -209,7 +209,7 @@ fn a_guard_lives_on_where_it_is_handed() {
 fn a_stored_function_is_a_doubt_until_somebody_vouches_for_it() {
     let items = "pub fn install(node: &mut Node) { node.hook = Box::new(|| { NODE.touch(); }); }";
     check_twins(items, "(node.hook)();");
-    let text = program("log", items, "(node.hook)();");
+    let text = program("log", items, "\n(node.hook)();");
     let advice = "assume `call = \"hook in example::append\"`";
     check_doubt(&text, NO_REENTRY, advice);
     check_doubt(&text, &assuming("call = 'stop'"), advice);

@@ -19,12 +19,12 @@ impl Node {
 const CHECK: &str = "kind = 'lock-not-acquired-while'\nlock = 'Node::log'\nwithin = 'Node::append'";
 const RECORDED: &str = "doubts = ['Node::flush in Node::append -> Receiver::recv in Node::flush']";
 
-fn node(body: &str, flush: &str) -> String {
+pub(super) fn node(body: &str, flush: &str) -> String {
     NODE.replace("BODY", body).replace("FLUSH", flush)
 }
 
 /// Decides a claim whose control inserts `bug`, and returns it with the audit's exit code.
-fn decide(source: &str, check: &str, bug: &str) -> (ClaimResult, u8) {
+pub(super) fn decide(source: &str, check: &str, bug: &str) -> (ClaimResult, u8) {
     let manifest = format!(
         "[target]\npath = '.'\n[[claim]]\nid = 'c'\ntitle = 't'\n[[claim.check]]\n{check}\n\
          [[claim.control]]\nedit = 'Node::append'\ninsert_before = 'log.push(1)'\nwith = '{bug}'"
@@ -37,7 +37,7 @@ fn decide(source: &str, check: &str, bug: &str) -> (ClaimResult, u8) {
 }
 
 #[track_caller]
-fn check(source: &str, keys: &str, expected: (&str, u8)) -> ClaimResult {
+pub(super) fn check(source: &str, keys: &str, expected: (&str, u8)) -> ClaimResult {
     let (result, exit_code) = decide(source, &format!("{CHECK}\n{keys}"), "self.len();");
     let verdict = result.verdict.to_string();
     assert_eq!(
@@ -166,8 +166,9 @@ fn one_lock_is_acquired_before_another() {
 
 #[test]
 fn a_misspelt_key_never_passes() {
-    let keys = "kind = 'test'\ntset = 'appends'";
-    assert_eq!(decide(&node("", ""), keys, "self.len();").1, 4);
+    for keys in ["kind = 'test'\ntset = 'appends'", "kind = 'test'\ntest = 1"] {
+        assert_eq!(decide(&node("", ""), keys, "self.len();").1, 4);
+    }
 }
 
 #[test]

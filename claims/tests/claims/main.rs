@@ -7,6 +7,7 @@ mod doubts;
 mod graphs;
 mod guarded;
 mod guards;
+mod guesses;
 mod manifests;
 mod orders;
 mod soundness;

@@ -14,7 +14,7 @@ use crate::markdown_text::cell;
 /// The maximum number of unfollowed calls that the opening lists.
 const N_CALLS_MAX: usize = 3;
 /// The maximum number of words that say why a call was not followed.
-const N_CAUSE_WORDS_MAX: usize = 16;
+const N_CAUSE_WORDS_MAX: usize = 22;
 
 /// Returns the worst verdict, followed by the number of claims per verdict.
 pub(super) fn status(audit: &Audit) -> String {

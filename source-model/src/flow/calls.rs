@@ -401,7 +401,11 @@ impl Builder<'_> {
         let extendable = self.extendable.take();
         let ExprKind::Path(path) = &callee.kind else {
             let value = self.expr(callee);
-            return self.call_value(range, &value, args, None, extend_to);
+            let field = match &callee.kind {
+                ExprKind::Field { name, .. } => Some(name),
+                _ => None,
+            };
+            return self.call_value(range, &value, args, field, extend_to);
         };
         if path.qself.is_none()
             && path.segments.len() == 1

@@ -121,9 +121,15 @@ impl Builder<'_> {
     }
 
     pub(super) fn note_used_as_value(&mut self, id: FnId) {
-        if !self.index.fn_data(id).is_model {
-            self.state_mut().made.push(Construction::Named(id.0));
+        match self.index.fn_data(id).is_model {
+            true => self.note_outside_value(),
+            false => self.state_mut().made.push(Construction::Named(id.0)),
         }
+    }
+
+    pub(super) fn note_outside_value(&mut self) {
+        self.note_traced(|path| path.is_outside_function = true);
+        self.state_mut().made.push(Construction::NamedOutside);
     }
 
     pub(super) fn function_value(&self, id: FnId, self_ty: Option<&Ty>) -> Value {

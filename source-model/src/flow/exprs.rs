@@ -421,6 +421,11 @@ impl Builder<'_> {
                 self.note_used_as_value(id);
                 None
             }
+            // Only its case tells an undeclared function from a constant.
+            _ if names.last()?.starts_with(char::is_lowercase) => {
+                self.note_outside_value();
+                None
+            }
             _ => None,
         }
     }
@@ -437,7 +442,16 @@ impl Builder<'_> {
             }
             Def::Variant(ty, variant) if whole => self.constructor(*ty, Some(*variant)),
             Def::Type(ty) if whole => self.constructor(*ty, None),
-            Def::Outside(path) => Value::of(Ty::Outside(path.clone(), Arc::from([]))),
+            Def::Outside(path) => {
+                if path
+                    .rsplit("::")
+                    .next()
+                    .is_some_and(|own| own.starts_with(char::is_lowercase))
+                {
+                    self.note_outside_value();
+                }
+                Value::of(Ty::Outside(path.clone(), Arc::from([])))
+            }
             _ => Value::unknown("path value"),
         }
     }

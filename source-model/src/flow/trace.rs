@@ -51,6 +51,8 @@ pub(crate) struct Traced {
     pub(crate) callee: Option<Called>,
     /// The function that a path names, if the function is used as a value.
     pub(crate) named: Option<FnId>,
+    /// `true` if a path names a function without code in the workspace, and is used as a value.
+    pub(crate) is_outside_function: bool,
     /// The number of parameters of a closure. Its type has them only where a signature was expected.
     pub(crate) n_params: Option<usize>,
     /// The acquisition that the expression performs, with the type of the lock.
@@ -233,6 +235,7 @@ impl Builder<'_> {
             children,
             callee: None,
             named: None,
+            is_outside_function: false,
             n_params: None,
             acquires: None,
             constant: None,

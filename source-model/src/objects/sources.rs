@@ -128,7 +128,7 @@ impl<'a> Constructions<'a> {
                 let known = self.returned.entry(function).or_insert(Some(path));
                 *known = known.filter(|known| *known == path);
             }
-            Construction::Named(_) | Construction::Plain(_) => {}
+            Construction::Named(_) | Construction::NamedOutside | Construction::Plain(_) => {}
         }
     }
 

@@ -140,12 +140,21 @@ impl Cursor<'_> {
                     );
                 }
             }
+            // A variant or tuple struct of another crate runs none of that crate's code.
+            (Called::Outside(_), _) if self.is_foreign_constructor() => {
+                self.operands().for_each(|own| own.used(Use::Any, leads));
+            }
             _ => self.foreign_call(leads),
         }
         if let Some((acquisition, _)) = &self.acquires {
             leads.push(Lead::Acquires(Arc::new(acquisition.clone())));
         }
         leads.extend(self.wait());
+    }
+
+    fn is_foreign_constructor(self) -> bool {
+        matches!(self.form, Form::Call(name) if name.starts_with(char::is_uppercase))
+            && !self.is_missing()
     }
 
     fn own_call(self, data: &FnData, leads: &mut Vec<Lead>) {
@@ -238,6 +247,7 @@ impl Cursor<'_> {
                     // model declares.
                     Ty::Param(name, _) => {
                         !data.model.drops
+                            && !data.path.starts_with("std::mem::")
                             && data.def.generics.params.iter().any(|own| own.name == name)
                     }
                     other => is_opaque(&other),
@@ -260,6 +270,36 @@ impl Cursor<'_> {
             self.drop_content(leads);
         }
         self.by_result(leads);
+        self.shows_in_panic(data, leads);
+    }
+
+    /// Adds to `leads` the `Debug` code with which a failing `unwrap` of a `Result` shows the other
+    /// variant.
+    fn shows_in_panic(self, data: &FnData, leads: &mut Vec<Lead>) {
+        let index = self.index();
+        let result = self
+            .operands()
+            .next()
+            .map(|own| own.value.ty.peeled().clone());
+        let result = result.filter(|ty| ty.head() == Some(index.well_known.result));
+        let shown = match (result, data.name.as_str()) {
+            (Some(result), "unwrap" | "expect") => result.arg(1),
+            (Some(result), "unwrap_err" | "expect_err") => result.arg(0),
+            _ => return,
+        };
+        // The errors of locks and channels do not show the value that they return.
+        let hides = |id| index.is_model_type(id) && index.type_data(id).path.ends_with("Error");
+        if !shown.head().is_some_and(hides) {
+            let function = Some(self.lowered.function);
+            Walk {
+                index,
+                used: Use::Format,
+                origin: Origin::Stored,
+                function,
+                class: None,
+            }
+            .through(&shown, leads);
+        }
     }
 
     /// Adds to `leads` the `Hash`, `Ord` and similar code that the library function `data` may run on
@@ -482,7 +522,7 @@ impl Cursor<'_> {
 
 /// Returns the operation that the standard method called `name` performs on its receiver and
 /// arguments, such as `Use::Clone` for `to_owned`.
-fn use_by_name(name: &str) -> Option<Use> {
+pub(super) fn use_by_name(name: &str) -> Option<Use> {
     match name {
         "clone" | "to_owned" | "clone_from" | "downgrade" => Some(Use::Clone),
         "to_string" | "fmt" => Some(Use::Format),

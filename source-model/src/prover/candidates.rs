@@ -45,7 +45,7 @@ pub(crate) fn traits_by_result(name: &str) -> &'static [&'static str] {
         .map_or(&[], |(_, traits)| traits)
 }
 
-impl Cursor<'_> {
+impl<'a> Cursor<'a> {
     /// Adds to `leads` the trait impls that the call may select by its result type, as `into` and
     /// `collect` do. Type inference often does not know that type.
     pub(super) fn by_result(self, leads: &mut Vec<Lead>) {
@@ -56,7 +56,7 @@ impl Cursor<'_> {
                 .derefs(&own.value.ty)
                 .any(|ty| ty.head() == Some(index.well_known.option))
         });
-        if name == "take" && (is_of_option || self.operands().count() > 1) {
+        if traits.is_empty() || (name == "take" && (is_of_option || self.operands().count() > 1)) {
             return;
         }
 
@@ -76,9 +76,12 @@ impl Cursor<'_> {
     pub(super) fn converts_error(self, result: &Ty, leads: &mut Vec<Lead>) {
         let (index, data) = (self.index(), self.index().fn_data(self.lowered.function));
         let returned = (self.body.part == 0 && self.lowered.item == data.path)
-            .then(|| index.lower(&data.def.ret, &index.fn_scope(data, None)))
-            .filter(|ty| ty.head() == Some(index.well_known.result));
-        let target = returned.map(|ty| ty.arg(1));
+            .then(|| index.lower(&data.def.ret, &index.fn_scope(data, None)));
+        let returns = |id| returned.as_ref().filter(|ty| ty.head() == Some(id));
+        if returns(index.well_known.option).is_some() {
+            return;
+        }
+        let target = returns(index.well_known.result).map(|ty| ty.arg(1));
         let target = target.filter(|ty| matches!(ty, Ty::Adt(..)));
         self.implementations(&["From"], Some(&result.arg(1)), target.as_ref(), leads);
     }
@@ -97,8 +100,10 @@ impl Cursor<'_> {
         let sources = source.map(|own| Vec::from_iter(self.index().derefs(own)));
         let sources = sources.filter(|own| !own.iter().any(is_any));
         let target = target.filter(|own| !contains(own, &is_any));
+        // A waker's type is erased, so it may come from any crate.
+        let krate = self.selecting_crate().filter(|_| !traits.contains(&"Wake"));
         if sources.is_none() && target.is_none() {
-            return leads.extend((!traits.is_empty()).then_some(Lead::May(Node::Impls(traits))));
+            return leads.push(Lead::May(Node::Impls(traits, krate)));
         }
 
         let is_foreign = |ty: &Ty| matches!(ty, Ty::Outside(..));
@@ -107,35 +112,38 @@ impl Cursor<'_> {
                 may_be_equal(ty, declared.peeled()) || (is_foreign(ty) && is_foreign(declared))
             })
         };
-        let fitting = self.prover.impls().methods(traits).filter(|own| {
+        let fitting = self.prover.methods_of(traits, krate).filter(|own| {
             target.is_none_or(|target| contains(target, &|ty| may_be_equal(ty, &own.self_ty)))
                 && sources.as_ref().zip(own.operand.as_ref()).is_none_or(takes)
         });
         let lead = match target.is_some_and(|own| !is_opaque(own)) {
             true => Lead::may_call,
-            false => Lead::guess,
+            false => Lead::conversion,
         };
         leads.extend(fitting.map(|own| lead(own.function)));
     }
 
     /// Returns `true` for a call whose path starts with a type parameter.
     pub(super) fn is_of_type_parameter(self) -> bool {
-        let data = self.index().fn_data(self.lowered.function);
+        let first = self.first_written();
+        crate::infer::primitive(first).is_some() || first == "Self" || self.is_generic_name(first)
+    }
+
+    /// Returns the first segment of this call's path.
+    fn first_written(self) -> &'a str {
         let text = self
             .prover
             .workspace
             .text(self.span)
             .trim_start_matches('<');
-        let first = text.split([':', ' ', '>']).next().unwrap_or_default();
-        let is_scalar = crate::infer::primitive(first).is_some();
-        is_scalar
-            || first == "Self"
-            || self
-                .index()
-                .all_generics(data)
-                .params
-                .iter()
-                .any(|param| param.name == first)
+        text.split([':', ' ', '>']).next().unwrap_or_default()
+    }
+
+    fn is_generic_name(self, name: &str) -> bool {
+        let generics = self
+            .index()
+            .all_generics(self.index().fn_data(self.lowered.function));
+        generics.params.iter().any(|param| param.name == name)
     }
 
     /// Returns `true` if this value is produced by library calls whose inputs all come from
@@ -192,7 +200,7 @@ impl Cursor<'_> {
                 Some(Ty::Unknown(_) | Ty::Param(..) | Ty::Dyn(_))
             );
 
-        for function in functions {
+        for function in functions.filter(|own| self.can_name(*own)) {
             let data = index.fn_data(function);
             if data.def.params.len() + usize::from(data.def.self_param.is_some()) != n_operands {
                 continue;
@@ -219,7 +227,12 @@ impl Cursor<'_> {
                     data.def.self_param.is_some()
                         && (may_be_owner || (owner.is_none() && !data.is_model))
                 }
-                (Some(Called::Unknown), None) => true,
+                // A type parameter has only the functions of traits.
+                (Some(Called::Unknown), None) => {
+                    index.trait_impl_of(function).is_some()
+                        || matches!(data.owner, Owner::Trait(_))
+                        || !self.is_generic_name(self.first_written())
+                }
                 _ => index.trait_impl_of(function).is_some() && may_be_owner,
             };
 

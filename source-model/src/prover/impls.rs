@@ -4,6 +4,7 @@ use rustc_hash::FxHashMap as HashMap;
 
 use crate::index::Index;
 use crate::ir::Name;
+use crate::prover::Prover;
 use crate::types::{FnId, Ty, TypeId};
 
 /// The trait impls of a workspace, by trait and by operand.
@@ -56,13 +57,25 @@ impl Impls {
         impls
     }
 
-    pub(super) fn methods(&self, traits: &[&str]) -> impl Iterator<Item = &Method> {
-        let names = traits.iter().filter_map(|name| Name::find(name));
-        names.filter_map(|name| self.by_trait.get(&name)).flatten()
-    }
-
     /// Returns the indices of the impls for library types whose methods take `ty`.
     pub(super) fn taking(&self, ty: TypeId) -> &[usize] {
         self.by_operand.get(&ty).map_or(&[], Vec::as_slice)
+    }
+}
+
+impl Prover<'_> {
+    /// Returns the methods of the impls of `traits`. With `krate`, only the impls that it sees count.
+    pub(super) fn methods_of(
+        &self,
+        traits: &[&str],
+        krate: Option<u32>,
+    ) -> impl Iterator<Item = &Method> {
+        let names = traits.iter().filter_map(|name| Name::find(name));
+        let methods = names
+            .filter_map(|name| self.impls().by_trait.get(&name))
+            .flatten();
+        methods.filter(move |own| {
+            krate.is_none_or(|krate| self.sees(krate, self.index.fn_data(own.function).module))
+        })
     }
 }

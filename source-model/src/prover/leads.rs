@@ -45,8 +45,10 @@ pub(super) enum Node {
     /// `dyn Trait`. Covers only impls written for the trait object, such as
     /// `impl Debug for dyn Trait`.
     Object(TraitId, Use),
-    /// The methods of every impl of the traits with these names.
-    Impls(&'static [&'static str]),
+    /// The methods of every impl of the traits with these names that a crate sees, or that any does.
+    Impls(&'static [&'static str], Option<u32>),
+    /// The code that may run when the operation is applied to any error type of the workspace.
+    AnyError(Use),
     /// An operation on any concurrent map that is stored in a field of this name.
     MapsNamed(Name),
     /// All code that initialises a cell of this name.
@@ -96,6 +98,8 @@ pub(super) enum Lead {
     May(Node),
     /// A body that may run, judging only by its name or its trait.
     Named(BodyId),
+    /// A method of an impl that a result of unknown type may select.
+    Converts(BodyId),
     /// An operation on a closure's argument of unknown type. It may be of any type if the closure
     /// was reached as a stored one.
     OnArgument(Use),
@@ -182,6 +186,11 @@ impl Lead {
     /// Returns a lead for a possible call of `function`.
     pub(super) fn may_call(function: FnId) -> Lead {
         Lead::May(Node::Body(own_body(function)))
+    }
+
+    /// Returns a lead for a conversion by `function` that is only guessed.
+    pub(super) fn conversion(function: FnId) -> Lead {
+        Lead::Converts(own_body(function))
     }
 
     /// Returns a lead for a call of `function` that is only guessed.

@@ -1,6 +1,7 @@
 //! Computes the operations in each node of the prover's search graph. A node is a body, or a set of
 //! code associated with a type or a crate.
 
+use std::collections::BTreeSet;
 use std::rc::Rc;
 
 use crate::facts::{Point, PointKind};
@@ -9,9 +10,9 @@ use crate::infer::TypeScope;
 use crate::ir::Name;
 use crate::locks::LockClass;
 use crate::prover::Prover;
-use crate::prover::leads::{Event, Lead, Node, Use};
+use crate::prover::leads::{Event, Lead, Node, Use, own_body};
 use crate::prover::lowered::{Cursor, first_segment, last_segment};
-use crate::prover::values::{Origin, Walk, contains};
+use crate::prover::values::{Origin, Walk, contains, is_error_trait};
 use crate::prover::waits::is_initialiser;
 use crate::resolve::Namespace;
 use crate::span::Span;
@@ -100,11 +101,13 @@ impl Prover<'_> {
             Node::Passed(caller, callee, used) => {
                 return self.passed_events((caller, callee), used);
             }
-            Node::AnyType(used) => {
-                let types = (0..position(index.types.len()))
-                    .map(TypeId)
-                    .filter(|ty| !index.is_model_type(*ty));
-                types.map(|ty| Lead::May(Node::Type(ty, used))).collect()
+            Node::AnyType(used) => self
+                .own_types()
+                .flat_map(|ty| self.among_all_types(ty, used))
+                .collect(),
+            Node::AnyError(used) => {
+                let errors = self.own_types().filter(|ty| self.may_be_error(*ty));
+                errors.map(|ty| Lead::May(Node::Type(ty, used))).collect()
             }
             Node::Wrapped(function, ty) => self.wrapped_in(function, ty),
             Node::Object(own, used) => {
@@ -113,9 +116,9 @@ impl Prover<'_> {
                     contains(&data.header, &is_object) && self.is_called(data, used)
                 }))
             }
-            Node::Impls(traits) => {
-                let methods = self.impls().methods(traits);
-                methods.map(|own| Lead::guess(own.function)).collect()
+            Node::Impls(traits, krate) => {
+                let methods = self.methods_of(traits, krate);
+                methods.map(|own| Lead::conversion(own.function)).collect()
             }
             Node::MapsNamed(name) => self.maps_named(name),
             Node::Initialisers(cell) => self.initialisers(cell),
@@ -127,6 +130,54 @@ impl Prover<'_> {
         };
 
         vec![Event::of(leads)]
+    }
+
+    fn own_types(&self) -> impl Iterator<Item = TypeId> {
+        let types = (0..position(self.index.types.len())).map(TypeId);
+        types.filter(|ty| !self.index.is_model_type(*ty))
+    }
+
+    /// Returns the leads that one type adds to an operation on all types. Most types only lead to
+    /// others, so the search need not visit them.
+    fn among_all_types(&self, ty: TypeId, used: Use) -> Vec<Lead> {
+        let events = self.events(Node::Type(ty, used));
+        let leads = events.iter().flat_map(|event| &event.leads);
+        let leads =
+            leads.filter(|lead| !matches!(lead, Lead::May(Node::Type(_, own)) if *own == used));
+        match leads
+            .clone()
+            .all(|lead| matches!(lead, Lead::May(Node::Body(_))))
+        {
+            true => leads.cloned().collect(),
+            false => vec![Lead::May(Node::Type(ty, used))],
+        }
+    }
+
+    /// Returns the callers of `function` whose arguments run code under the operation `used`.
+    pub(super) fn passing(&self, function: FnId, used: Use) -> Rc<[FnId]> {
+        let find = || {
+            let callers = self
+                .callers()
+                .of_function(own_body(function), self.index.fn_data(function).name);
+            let callers = BTreeSet::from_iter(callers.map(|body| FnId(body.function))).into_iter();
+            callers
+                .filter(|own| !self.events(Node::Passed(*own, function, used)).is_empty())
+                .collect()
+        };
+        Rc::clone(
+            self.passing
+                .borrow_mut()
+                .entry((function, used))
+                .or_insert_with(find),
+        )
+    }
+
+    /// Returns `true` if the type implements `Error`, or a derive or disabled code may do that.
+    fn may_be_error(&self, ty: TypeId) -> bool {
+        let mut traits = self.index.impls_of_type(ty).filter_map(|own| own.of_trait);
+        traits.any(|own| is_error_trait(&self.index.trait_data(own).path))
+            || has_foreign_derive(self.index.type_data(ty))
+            || !self.unread_of_type(ty, Use::Format).is_empty()
     }
 
     fn passed_events(&self, (caller, callee): (FnId, FnId), used: Use) -> Vec<Event> {
@@ -435,20 +486,8 @@ impl Prover<'_> {
                 .flat_map(|data| self.named_in_attributes(data)),
         );
 
-        let prefix = format!("{krate}::");
-        for body in self.workspace.bodies() {
-            let mut calls = body.points.iter().filter_map(|point| {
-                if let PointKind::Call(call) = &point.kind {
-                    call.path
-                } else {
-                    None
-                }
-            });
-            if !calls.any(|path| path.starts_with(&prefix)) {
-                continue;
-            }
-
-            let lowered = self.lowered(FnId(body.id.function));
+        for function in self.callers().of_crate(krate) {
+            let lowered = self.lowered(function);
             let is_of_crate = |call: Cursor<'_>| {
                 let chain = std::iter::successors(Some(call), |call| {
                     call.receiver().filter(|_| call.path().is_none())

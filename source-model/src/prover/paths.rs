@@ -16,6 +16,8 @@ pub struct Cause {
     /// The function that may run although no resolved call leads to it, if the path has one. Later
     /// steps are one of the ways from there to the goal.
     pub guessed: Option<DoubtStep>,
+    /// `true` if the path rests on a guess, such as a function that may run or a possible caller.
+    pub is_guess: bool,
     /// The code in which the bug could return without a further doubt.
     pub blind: Option<Blind>,
 }
@@ -28,6 +30,8 @@ pub enum Blind {
     Text,
     /// The path's first and last function, where the extent of a guard is not known.
     Guard,
+    /// The same functions, where an unknown call may give a guard.
+    Acquisition,
 }
 
 /// The code that a search has visited, and the ways between its pieces.
@@ -63,6 +67,7 @@ pub(super) enum End {
     Doubt {
         reason: String,
         blind: Option<Blind>,
+        is_guess: bool,
     },
 }
 
@@ -173,7 +178,12 @@ impl Paths {
 }
 
 fn cause(path: &[&Edge], guessed: Option<DoubtStep>) -> Option<Cause> {
-    let End::Doubt { reason, blind } = &path.last()?.end else {
+    let End::Doubt {
+        reason,
+        blind,
+        is_guess,
+    } = &path.last()?.end
+    else {
         return None;
     };
     let mut steps: Vec<DoubtStep> = path.iter().filter_map(|own| own.step.clone()).collect();
@@ -187,6 +197,7 @@ fn cause(path: &[&Edge], guessed: Option<DoubtStep>) -> Option<Cause> {
     };
     Some(Cause {
         blind: blind.filter(|_| guessed.is_none()),
+        is_guess: *is_guess || guessed.is_some(),
         guessed,
         doubt: Doubt {
             message,

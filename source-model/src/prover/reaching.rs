@@ -10,7 +10,7 @@ use crate::ir::Name;
 use crate::locks::{Acquisition, BodyId};
 use crate::prover::calls::is_scoped;
 use crate::prover::identity::Lock;
-use crate::prover::lowered::last_segment;
+use crate::prover::lowered::{first_segment, last_segment};
 use crate::prover::waits::may_wait;
 use crate::prover::{Goal, Prover, Subject};
 use crate::span::FileId;
@@ -23,6 +23,8 @@ pub(super) struct Callers {
     resolved: HashMap<BodyId, Vec<BodyId>>,
     /// The bodies with an unresolved call of each name.
     by_name: HashMap<Name, Vec<BodyId>>,
+    /// The functions that call into each crate.
+    by_crate: HashMap<&'static str, BTreeSet<FnId>>,
 }
 
 /// The code from which a query's goal can be reached.
@@ -44,9 +46,18 @@ pub(super) struct Reaching {
 impl Callers {
     pub(super) fn of(workspace: &Workspace) -> Callers {
         let (mut resolved, mut by_name) = <(HashMap<_, Vec<_>>, HashMap<_, Vec<_>>)>::default();
-        let mut spawned = HashSet::default();
+        let (mut spawned, mut by_crate) =
+            (HashSet::default(), HashMap::<_, BTreeSet<_>>::default());
         for body in workspace.bodies() {
             for point in &body.points {
+                if let PointKind::Call(call) = &point.kind
+                    && let Some(path) = call.path
+                {
+                    by_crate
+                        .entry(first_segment(path.as_str()))
+                        .or_default()
+                        .insert(FnId(body.id.function));
+                }
                 match &point.kind {
                     PointKind::Call(call) if is_unresolved(point) => {
                         by_name.entry(call.name).or_default().push(body.id);
@@ -66,7 +77,20 @@ impl Callers {
             let parent = body.parent.filter(|_| !spawned.contains(&body.id));
             resolved.entry(body.id).or_default().extend(parent);
         }
-        Callers { resolved, by_name }
+        Callers {
+            resolved,
+            by_name,
+            by_crate,
+        }
+    }
+
+    /// Returns the functions that call into the crate `krate`.
+    pub(super) fn of_crate(&self, krate: Name) -> impl Iterator<Item = FnId> {
+        self.by_crate
+            .get(krate.as_str())
+            .into_iter()
+            .flatten()
+            .copied()
     }
 
     /// Returns the bodies that may call `body`, which belongs to a function called `name`.

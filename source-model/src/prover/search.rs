@@ -20,6 +20,7 @@ use crate::prover::unread::is_for_tests;
 use crate::prover::{Answer, DoubtStep, Goal, Prover, Question, Subject};
 use crate::types::{CallableTy, FnId};
 use crate::workspace::Function;
+use arguments::Arguments;
 
 /// The number of visits after which a search stops. Each way that is still open is then a doubt.
 const N_VISITS_MAX: usize = 200_000;
@@ -75,6 +76,9 @@ enum Stage {
     Aside,
     /// The path has a second guess. It goes on only towards the goal.
     Second,
+    /// The path has guessed widely, or twice, while the lock was free. It only looks for code that
+    /// acquires the lock twice by itself, and makes no further guess by name.
+    Unlocked,
 }
 
 impl Context {
@@ -83,7 +87,10 @@ impl Context {
         match basis {
             _ if self.basis < Basis::Named => Some(Stage::First),
             Basis::Resolved | Basis::Typed => Some(self.stage),
-            Basis::Named | Basis::Any if self.stage == Stage::Aside => None,
+            Basis::Stored if self.stage == Stage::Unlocked => Some(self.stage),
+            Basis::Named | Basis::Any if matches!(self.stage, Stage::Aside | Stage::Unlocked) => {
+                None
+            }
             Basis::Stored | Basis::Named | Basis::Any => Some(Stage::Second),
         }
     }
@@ -121,13 +128,11 @@ struct Search<'a> {
     paths: Paths,
     /// The node of each vertex, and the vertex from which it was first reached.
     origins: Vec<(Node, Option<usize>)>,
-    /// The callers of each function that the search has found.
-    callers: HashMap<FnId, BTreeSet<FnId>>,
+    /// The callers of each function that the search has found, each with the basis of its call.
+    callers: HashMap<FnId, Vec<(Basis, FnId)>>,
     /// The functions that any of their callers may have called: the queried ones, and theirs.
     open_to_all: BTreeSet<FnId>,
-    /// The visits of `Node::Arguments`, each with the callers whose arguments have already been
-    /// examined. `None` represents all callers in the workspace.
-    arguments: Vec<(Visit, BTreeSet<Option<FnId>>)>,
+    arguments: Vec<Arguments>,
     /// The types of the stored functions that are called, indexed by `Node::Stored`.
     signatures: Vec<Option<Arc<CallableTy>>>,
     /// The assumed steps, each with the events that it keeps out of the search.
@@ -311,6 +316,7 @@ impl<'a> Search<'a> {
                     "was not followed, because the search stops after {N_VISITS_MAX} steps"
                 ),
                 blind: None,
+                is_guess: context.basis >= Basis::Stored,
             },
             None => End::Vertex(self.add_visit(node, context, role(), Some(from.vertex))),
         };
@@ -321,10 +327,16 @@ impl<'a> Search<'a> {
     fn visit(&mut self, visit: Visit) {
         let prover = self.prover;
         let events = match visit.node {
-            Node::Arguments(..) => return self.arguments.push((visit, BTreeSet::new())),
+            Node::Arguments(..) => return self.arguments.push(Arguments::of(visit)),
             Node::Stored(idx) => {
                 let matters = |body| self.is_worth_a_visit(body, visit.context);
-                [prover.stored_code(self.signatures[idx].as_deref(), matters)].into()
+                let signature = self.signatures[idx].as_deref();
+                let others = signature
+                    .into_iter()
+                    .flat_map(|own| prover.stored_library_code(own));
+                std::iter::once(prover.stored_code(signature, matters))
+                    .chain(others)
+                    .collect()
             }
             node => prover.events(node),
         };
@@ -355,7 +367,11 @@ impl<'a> Search<'a> {
         let lock = self.under.as_ref()?;
         held.iter()
             .filter(|guard| lock.may_be(guard))
-            .map(|guard| guard.mode)
+            // Only a re-entry depends on the mode, and each mode is searched separately.
+            .map(|guard| match self.question.goal {
+                Goal::Reentry(_) => guard.mode,
+                _ => Mode::Exclusive,
+            })
             .max()
     }
 
@@ -424,6 +440,7 @@ impl<'a> Search<'a> {
                 Lead::Calls(body) => self.follow_call(here, *body),
                 Lead::May(node) => self.follow(here, *node, Basis::Typed),
                 Lead::Named(function) => self.follow(here, Node::Body(*function), Basis::Named),
+                Lead::Converts(method) => self.follow_conversion(here, *method),
                 Lead::OnArgument(used) if context.basis >= Basis::Stored => {
                     self.follow(here, Node::AnyType(*used), Basis::Any);
                 }
@@ -465,15 +482,22 @@ impl<'a> Search<'a> {
         let blind = match lead {
             Lead::Unread(_, Gap::Text(_) | Gap::Generated) => Some(Blind::Text),
             Lead::Escapes(_) | Lead::Returns(_) => Some(Blind::Guard),
-            Lead::Operation(_) | Lead::Exposes(..) => {
-                here.visit.context.guard.is_none().then_some(Blind::Guard)
-            }
+            Lead::Operation(_) | Lead::Exposes(..) => here
+                .visit
+                .context
+                .guard
+                .is_none()
+                .then_some(Blind::Acquisition),
             _ => None,
         };
         self.paths.add_edge(
             here.visit.vertex,
             step.cloned(),
-            End::Doubt { reason, blind },
+            End::Doubt {
+                reason,
+                blind,
+                is_guess: here.visit.context.basis >= Basis::Named,
+            },
         );
     }
 
@@ -487,10 +511,17 @@ impl<'a> Search<'a> {
             return;
         }
         if let Node::Body(caller) = from.node {
-            self.callers
-                .entry(FnId(body.function))
-                .or_default()
-                .insert(FnId(caller.function));
+            let (known, caller) = (
+                self.callers.entry(FnId(body.function)).or_default(),
+                FnId(caller.function),
+            );
+            if !known
+                .iter()
+                .rev()
+                .any(|own| own.1 == caller && own.0 <= context.basis)
+            {
+                known.push((context.basis, caller));
+            }
             let mut way = std::iter::successors(Some(from.vertex), |at| self.origins[*at].1);
             let is_callee = |at: usize| matches!(self.origins[at].0, Node::Body(own) if own.function == body.function);
             context.is_repeated |= context.guard.is_some() && body.part == 0 && way.any(is_callee);
@@ -509,18 +540,30 @@ impl<'a> Search<'a> {
         is_followed || self.reaching().may_include(body)
     }
 
+    /// Follows a conversion to an unknown type. Any impl may be meant, so where the lock is free this
+    /// guess counts as a second one.
+    fn follow_conversion(&mut self, mut here: Here<'_>, method: BodyId) {
+        let context = &mut here.visit.context;
+        if context.guard.is_none() {
+            context.basis = context.basis.max(Basis::Named);
+        }
+        self.follow(here, Node::Body(method), Basis::Named);
+    }
+
     fn follow(&mut self, here: Here<'_>, node: Node, basis: Basis) {
         if !self.is_in_program(node) {
             return;
         }
 
         let from = here.visit.context;
-        let is_any = basis == Basis::Any || matches!(node, Node::AnyType(_) | Node::KeptBy(_));
+        let is_any = basis == Basis::Any
+            || matches!(node, Node::AnyType(_) | Node::AnyError(_) | Node::KeptBy(_));
         let is_closure = matches!(node, Node::Body(body) if body.part > 0);
         let basis = if is_any { Basis::Any } else { basis };
         let Some(stage) = from.stage_after(basis) else {
             return;
         };
+        let is_remote = basis > Basis::Named || basis.min(from.basis) == Basis::Named;
         let basis = from.basis.max(basis);
         let context = match from.guard {
             // Of the code that one guess among everything runs, a second such guess finds all.
@@ -533,7 +576,15 @@ impl<'a> Search<'a> {
             },
             None if is_closure && basis <= Basis::Typed => from,
             // The node may acquire the lock itself, and then try to acquire it again.
-            None if self.under.is_some() => Context { basis, ..from },
+            None if self.under.is_some() => Context {
+                basis,
+                stage: if is_remote {
+                    Stage::Unlocked
+                } else {
+                    from.stage
+                },
+                ..from
+            },
             None => return,
         };
         if !matches!(node, Node::Body(body) if !self.is_worth_a_visit(body, context)) {
@@ -541,14 +592,21 @@ impl<'a> Search<'a> {
         }
     }
 
-    /// Returns `false` for code that belongs to another program than the queried functions.
+    /// Returns `false` for code that belongs to another program than the queried functions, such as
+    /// a test.
     fn is_in_program(&mut self, node: Node) -> bool {
         let (index, processes) = (self.prover.index, &self.prover.processes);
-        let module = match node {
-            Node::Body(body) => index.fn_data(FnId(body.function)).module,
-            Node::Type(ty, _) => index.type_data(ty).module,
+        let (module, is_test) = match node {
+            Node::Body(body) => {
+                let data = index.fn_data(FnId(body.function));
+                (data.module, data.is_test)
+            }
+            Node::Type(ty, _) => (index.type_data(ty).module, false),
             _ => return true,
         };
+        if is_test && !self.roots.iter().any(|own| index.fn_data(*own).is_test) {
+            return false;
+        }
         let krate = index.crate_of(module).name;
         *self.linked.entry(krate).or_insert_with(|| {
             let mut roots = self.roots.iter().map(|root| index.fn_data(*root).path);

@@ -1,5 +1,6 @@
 //! Finds the closures and functions that a call of a stored function value may run.
 
+use std::rc::Rc;
 use std::sync::Arc;
 
 use crate::facts::{Body, BodyKind};
@@ -7,10 +8,13 @@ use crate::flow::trace::Form;
 use crate::index::Owner;
 use crate::ir::Name;
 use crate::locks::{BodyId, Root};
+use crate::prover::calls::use_by_name;
+use crate::prover::candidates::traits_by_result;
 use crate::prover::identity::may_be_equal;
-use crate::prover::leads::{Event, Lead, Node};
-use crate::prover::lowered::Cursor;
-use crate::prover::values::contains;
+use crate::prover::leads::{Event, Lead, Node, Use};
+use crate::prover::lowered::{Cursor, Lowered};
+use crate::prover::values::{Origin, Walk, contains, has_unknown};
+use crate::prover::waits::may_wait;
 use crate::prover::{DoubtStep, Prover, Subject};
 use crate::types::{CallableTy, FnId, Ty};
 
@@ -20,6 +24,14 @@ pub(super) struct Closure {
     n_params: Option<usize>,
     is_detached: bool,
     is_run: bool,
+}
+
+/// A library's or a derived function that may be stored, such as `ToString::to_string`.
+pub(super) struct LibraryValue {
+    step: DoubtStep,
+    name: Name,
+    /// The declared type, if a library model has the function.
+    ty: Option<Arc<CallableTy>>,
 }
 
 impl Closure {
@@ -57,6 +69,74 @@ impl Prover<'_> {
         let values = self.values().iter().copied().filter(|own| matters(*own));
         let nodes = values.filter(fits).map(Node::Body);
         Event::of(nodes.chain([Node::InStatics]).map(Lead::May).collect())
+    }
+
+    /// Returns an event for each library function that a value of type `signature` may hold. Such a
+    /// function runs the traits of its arguments and of its result.
+    pub(super) fn stored_library_code(
+        &self,
+        signature: &CallableTy,
+    ) -> impl Iterator<Item = Event> {
+        let fits = |own: &&LibraryValue| {
+            own.ty.as_ref().is_none_or(|own| {
+                let mut params = own.params.iter().zip(&signature.params);
+                own.params.len() == signature.params.len()
+                    && params.all(|(one, other)| may_be_equal(one.peeled(), other.peeled()))
+            })
+        };
+        self.library_values().iter().filter(fits).map(|own| {
+            let used = use_by_name(&own.name).unwrap_or(Use::Any);
+            let walk = Walk {
+                index: self.index,
+                used,
+                origin: Origin::Stored,
+                function: None,
+                class: None,
+            };
+            let mut leads = vec![Lead::May(Node::Impls(traits_by_result(&own.name), None))];
+            for ty in &signature.params {
+                walk.through(ty, &mut leads);
+                leads.extend(has_unknown(ty).then_some(Lead::OnArgument(used)));
+            }
+            leads.extend(may_wait(&own.name).then_some(Lead::Waits));
+            Event {
+                step: Some(own.step.clone()),
+                ..Event::of(leads)
+            }
+        })
+    }
+
+    fn library_values(&self) -> &[LibraryValue] {
+        self.library_values.get_or_init(|| {
+            let mut users = Vec::from_iter(self.workspace.usage.naming_outside.iter().copied());
+            users.sort_unstable();
+            let functions = users.into_iter().map(|own| self.lowered(FnId(own)));
+            let mut values = Vec::new();
+            for lowered in functions.chain(self.lowered_statics().map(Rc::new)) {
+                let stored = self
+                    .exprs(&lowered)
+                    .filter(|own| own.is_outside_function && !own.is_run());
+                values.extend(stored.map(|own| LibraryValue {
+                    step: own.step(),
+                    name: own.name(),
+                    ty: match &own.value.ty {
+                        Ty::Callable(ty) => Some(Arc::clone(ty)),
+                        _ => None,
+                    },
+                }));
+            }
+            values
+        })
+    }
+
+    /// Lowers the initialisers of the workspace's statics and constants.
+    fn lowered_statics(&self) -> impl Iterator<Item = Lowered> {
+        let statics = (0..).zip(&self.index.statics);
+        let statics = statics.filter(|(_, data)| !self.index.crate_of(data.module).is_model);
+        statics.filter_map(|(id, _)| {
+            let user = self.workspace.bodies().first()?;
+            Some(self.lowered_static(id, FnId(user.id.function)))
+        })
     }
 
     /// Returns the closures, and the functions that are used as values.
@@ -125,14 +205,8 @@ impl Prover<'_> {
     /// Returns the events of the closures and functions that the initialisers of statics and
     /// constants store.
     pub(super) fn stored_in_statics(&self) -> Vec<Event> {
-        let Some(user) = self.workspace.bodies().first() else {
-            return Vec::new();
-        };
-        let statics = (0..).zip(&self.index.statics);
-        let statics = statics.filter(|(_, data)| !self.index.crate_of(data.module).is_model);
         let mut events = Vec::new();
-        for (id, _) in statics {
-            let lowered = self.lowered_static(id, FnId(user.id.function));
+        for lowered in self.lowered_statics() {
             let is_stored = |own: &Cursor<'_>| {
                 matches!(own.form, Form::Closure | Form::Item(_))
                     && own

@@ -183,7 +183,13 @@ impl Walk<'_> {
                 _ => Lead::May(Node::AnyType(self.used)),
             })),
             None if self.origin == Origin::Stored && !bounds.iter().any(is_lazy) => {
-                leads.push(Lead::May(Node::AnyType(self.used)));
+                let is_error = bounds.iter().any(|own| is_error_trait(&own.path));
+                let types = if is_error {
+                    Node::AnyError
+                } else {
+                    Node::AnyType
+                };
+                leads.push(Lead::May(types(self.used)));
             }
             None if bounds.iter().any(|own| own.path.ends_with("Iterator")) => {
                 self.through_unknown_code(Lead::Stored(None), leads);
@@ -226,7 +232,13 @@ impl<'a> Cursor<'a> {
             self.deferred(leads);
         }
 
-        if !is_opaque(ty) || (used == Use::Drop && matches!(ty, Ty::Ref(_))) {
+        let is_borrowed = || {
+            matches!(ty, Ty::Ref(_))
+                || ty
+                    .head()
+                    .is_some_and(|id| self.index().is_model_type(id) && self.index().is_guard(ty))
+        };
+        if !is_opaque(ty) || (used == Use::Drop && is_borrowed()) {
             return;
         }
         match &self.form {
@@ -422,4 +434,8 @@ pub(super) fn is_opaque(ty: &Ty) -> bool {
 
 pub(super) fn has_unknown(ty: &Ty) -> bool {
     contains(ty, &|ty| matches!(ty, Ty::Unknown(_) | Ty::Param(..)))
+}
+
+pub(super) fn is_error_trait(path: &str) -> bool {
+    path == "std::error::Error"
 }

@@ -5,21 +5,48 @@ use crate::index::Owner;
 use crate::prover::leads::{Event, Lead, Node, Use, own_body};
 use crate::types::FnId;
 
+/// A visit of `Node::Arguments`, which goes on whenever the search finds a further caller.
+pub(super) struct Arguments {
+    visit: Visit,
+    /// The number of the function's entries in `Search::callers` that were examined.
+    n_callers: usize,
+    /// `true` once all callers in the workspace were examined.
+    is_open: bool,
+}
+
+impl Arguments {
+    pub(super) fn of(visit: Visit) -> Arguments {
+        Arguments {
+            visit,
+            n_callers: 0,
+            is_open: false,
+        }
+    }
+}
+
 impl Search<'_> {
     /// For each function that drops, clones or otherwise uses its arguments, examines the arguments
     /// of the callers found since the last round.
     pub(super) fn carry_arguments(&mut self) {
         for at in 0..self.arguments.len() {
-            let visit = self.arguments[at].0;
+            let visit = self.arguments[at].visit;
             let Node::Arguments(function, used) = visit.node else {
                 continue;
             };
-            for caller in self.callers.get(&function).cloned().unwrap_or_default() {
-                if self.arguments[at].1.insert(Some(caller)) {
+            // A call in guessed code is on no path that has fewer guesses.
+            let weakest = visit.context.basis.max(Basis::Typed);
+            while let Some(&(basis, caller)) = self
+                .callers
+                .get(&function)
+                .and_then(|own| own.get(self.arguments[at].n_callers))
+            {
+                self.arguments[at].n_callers += 1;
+                if basis <= weakest {
                     self.use_arguments(visit, (caller, function), used);
                 }
             }
-            if self.open_to_all.contains(&function) && self.arguments[at].1.insert(None) {
+            if self.open_to_all.contains(&function) && !self.arguments[at].is_open {
+                self.arguments[at].is_open = true;
                 self.use_all_arguments(visit, function, used);
             }
         }
@@ -46,12 +73,11 @@ impl Search<'_> {
         if is_hidden {
             return self.event(visit, &Event::of(Lead::on_any_value(used)));
         }
-        let callers = prover.callers().of_function(own_body(function), data.name);
-        let mut callers: Vec<FnId> = callers.map(|body| FnId(body.function)).collect();
-        callers.dedup();
-        for caller in callers {
-            self.open_to_all.insert(caller);
-            self.use_arguments(visit, (caller, function), used);
+        for &caller in prover.passing(function, used).iter() {
+            if self.is_in_program(Node::Body(own_body(caller))) {
+                self.open_to_all.insert(caller);
+                self.use_arguments(visit, (caller, function), used);
+            }
         }
     }
 
