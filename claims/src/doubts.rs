@@ -36,6 +36,8 @@ pub(crate) struct Doubt {
     /// The assumption that resolves the doubt, if one can.
     pub(crate) assumption: Option<Assumed>,
     pub(crate) bearing: Bearing,
+    /// `true` if the call leads to the lock without a guess.
+    pub(crate) reaches_lock: bool,
     /// The steps behind this call at which a guard is no longer followed.
     pub(crate) lost_guards: Vec<(Name, Span)>,
 }
@@ -60,6 +62,7 @@ impl Doubt {
             sources: Sources::own(),
             evidence,
             assumption,
+            reaches_lock: false,
             lost_guards: Vec::new(),
             bearing: Bearing::Open,
         }
@@ -105,7 +108,7 @@ impl Doubt {
             }
             _ if causes
                 .iter()
-                .any(|own| own.blind.is_some_and(|own| own != Blind::Text)) =>
+                .any(|own| matches!(own.blind, Some(Blind::Guard | Blind::Acquisition))) =>
             {
                 Assumed::Call(format!(
                     "{call}{DIGEST}{}",
@@ -121,6 +124,7 @@ impl Doubt {
             call,
             sources: Sources::of(workspace, causes),
             assumption: Some(assumption),
+            reaches_lock: causes.iter().any(|own| own.blind == Some(Blind::Values)),
             lost_guards: lost.map(|own| (own.item, own.span)).collect(),
             bearing: Bearing::Open,
         }
@@ -180,6 +184,7 @@ pub(crate) fn merged(doubts: Vec<Doubt>) -> Vec<Doubt> {
         };
         known.bearing = known.bearing.max(doubt.bearing);
         known.sources.extend(doubt.sources);
+        known.reaches_lock |= doubt.reaches_lock;
         known.lost_guards.extend(doubt.lost_guards);
         // No `cfg` resolves a call that has another cause too.
         if known.assumption != doubt.assumption && known.assumption.is_some() {

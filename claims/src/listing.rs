@@ -199,6 +199,10 @@ fn items(workspace: &Workspace, methods: &[Method], steps: &[&Place]) -> BTreeSe
 
 /// Returns the locks that the checks name, or else those held in the first line that has a guard.
 fn locks(methods: &[Method], versions: &mut [&mut Selection<'_>]) -> Vec<String> {
+    // A test is about no lock, and a marked one would be taken for the cause.
+    if methods.iter().all(Method::is_executed) {
+        return Vec::new();
+    }
     let names = methods.iter().flat_map(|method| match method.unguarded() {
         Method::Function(kind) => Vec::from_iter(kind.lock()),
         Method::AcquiredBefore { first, second, .. } => vec![&**first, &**second],

@@ -31,7 +31,6 @@ pub use search::{Explanation, explain};
 
 use std::cell::{OnceCell, RefCell};
 use std::collections::BTreeSet;
-use std::rc::Rc;
 use std::sync::Arc;
 
 use rustc_hash::FxHashMap as HashMap;
@@ -41,6 +40,7 @@ use crate::facts::PointKind;
 use crate::index::{Index, position};
 use crate::ir::Name;
 use crate::locks::{Acquisition, BodyId};
+use crate::memo::Memo;
 use crate::sources::in_pool;
 use crate::span::Span;
 use crate::threads::processes::Processes;
@@ -55,8 +55,20 @@ use stored::{Closure, LibraryValue};
 use unread::Unread;
 use visibility::Dependencies;
 
-/// The callers that pass code to a function, by the operation that would run the code.
-type Passing = HashMap<(FnId, Use), Rc<[FnId]>>;
+/// The results that all provers of one workspace share. A fix is drafted by one, and decided by another.
+#[derive(Default)]
+pub(crate) struct Memos {
+    lowered: Memo<FnId, Arc<Lowered>>,
+    events: Memo<Node, Arc<[Event]>>,
+    /// The callers that pass code to a function, by the operation that would run the code.
+    passing: Memo<(FnId, Use), Arc<[FnId]>>,
+}
+
+impl std::fmt::Debug for Memos {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Memos").finish_non_exhaustive()
+    }
+}
 
 /// Answers queries about what the code of one workspace can and cannot reach. Lowered functions are
 /// cached between queries.
@@ -77,11 +89,8 @@ pub struct Prover<'w> {
     library_values: OnceCell<Vec<LibraryValue>>,
     /// The function that contains each acquisition.
     acquired_in: HashMap<Span, FnId>,
-    lowered: RefCell<HashMap<FnId, Rc<Lowered>>>,
     /// The closures that may be stored, and `None` for the other bodies that were examined.
     closures: RefCell<HashMap<BodyId, Option<Closure>>>,
-    events: RefCell<HashMap<Node, Rc<[Event]>>>,
-    passing: RefCell<Passing>,
 }
 
 /// A reachability query: can any of the given functions reach the event described by `goal`?
@@ -224,10 +233,7 @@ impl<'w> Prover<'w> {
             library_values: OnceCell::new(),
             values: OnceCell::new(),
             acquired_in,
-            lowered: RefCell::default(),
             closures: RefCell::default(),
-            events: RefCell::default(),
-            passing: RefCell::default(),
         }
     }
 

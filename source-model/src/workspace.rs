@@ -87,6 +87,7 @@ pub struct Workspace {
     pub(crate) index: std::sync::OnceLock<Box<Index>>,
     /// The calls that may run each body. They are listed on first use.
     pub(crate) call_sites: std::sync::OnceLock<crate::held_at::CallSites>,
+    pub(crate) proved: crate::prover::Memos,
     /// The outlines on which orders are decided. They are built on first use.
     pub(crate) program: std::sync::OnceLock<crate::orders::Program>,
     cache_notes: Vec<String>,
@@ -487,6 +488,7 @@ fn analyse(sources: Sources) -> Workspace {
         declarations: Memo::default(),
         index: std::sync::OnceLock::new(),
         call_sites: std::sync::OnceLock::new(),
+        proved: crate::prover::Memos::default(),
         program: std::sync::OnceLock::new(),
         cache_notes,
         features_hint,

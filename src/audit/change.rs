@@ -171,11 +171,6 @@ fn message(repository: &Path, range: &str) -> String {
             .filter_map(|own| own.trim_start().split_once('\n'));
         Vec::from_iter(entries.map(|(_, message)| message.trim_end().to_owned()))
     };
-    let names_bug = |text: &str| {
-        let text = text.to_lowercase();
-        let mut words = text.split(|own: char| !own.is_alphabetic());
-        words.any(|word| BUG_WORDS.iter().any(|own| word.starts_with(own)))
-    };
 
     let messages = listed(&["--no-merges", "--full-history", "--", "*.rs"]);
     let by_subject = messages
@@ -186,6 +181,13 @@ fn message(repository: &Path, range: &str) -> String {
         .or(messages.first());
     let newest = || listed(&["--max-count=1", "--"]).pop();
     best.cloned().or_else(newest).unwrap_or_default()
+}
+
+/// Returns `true` if a commit's message speaks of a concurrency bug.
+pub(super) fn names_bug(text: &str) -> bool {
+    let text = text.to_lowercase();
+    let mut words = text.split(|own: char| !own.is_alphabetic());
+    words.any(|word| BUG_WORDS.iter().any(|own| word.starts_with(own)))
 }
 
 /// Returns the changed lines of a file. If git lacks a version of it, the first line stands for all.

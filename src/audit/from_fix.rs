@@ -9,7 +9,7 @@ use interlock_claims::{
 };
 use interlock_reports::{audit_draft, claim_reason};
 
-use super::change::Change;
+use super::change::{Change, names_bug};
 use super::decide::{self, Decided, RecordUse, Start, finish, new_runner};
 use super::fix_draft::{FixDraft, Request, given_build};
 use super::manifests::{Loaded, MANIFEST, Selection, name_of};
@@ -57,6 +57,7 @@ pub(super) fn run(args: &AuditArgs, revision: &str, outputs: &Outputs) -> anyhow
     out.map_or(Ok(()), |folder| refuse_foreign(folder, &change))?;
 
     let mut trial = Trial::of(FixDraft::of(&request, change)?, &args.decide)?;
+    leave_out_incidental(&mut trial.fix);
     match args.decide.no_run {
         true => trial.fix.claim_untried_tests(),
         false => trial.try_tests()?,
@@ -81,6 +82,26 @@ pub(super) fn run(args: &AuditArgs, revision: &str, outputs: &Outputs) -> anyhow
     };
     outputs.write(&selection, &decided, &Vec::new())?;
     Ok(super::outcome_of(&decided, args))
+}
+
+/// Removes the claims about added and moved calls, unless the message says that the change fixes a
+/// concurrency bug. Any change adds calls, and CI runs this command on all of them.
+fn leave_out_incidental(fix: &mut FixDraft) {
+    let is_fix = names_bug(fix.change.commit().subject);
+    let is_incidental = |own: &mut DraftClaim| {
+        let kind = own.check.word();
+        !is_fix && (GUESSES.contains(&kind) || kind == "call-absent-under-lock")
+    };
+    let ids = Vec::from_iter(
+        fix.draft
+            .claims
+            .extract_if(.., is_incidental)
+            .map(|own| own.id),
+    );
+    if !ids.is_empty() {
+        fix.draft.remarks.push(format!("left out, because neither a finding nor the commit's message names a hang or race: `{}`; \
+             `cargo interlock audit new --from-fix {}` drafts such claims", ids.join("`, `"), fix.change.range()));
+    }
 }
 
 impl<'a> Trial<'a> {

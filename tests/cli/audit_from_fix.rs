@@ -406,6 +406,7 @@ fn incidental() {}";
         .assert_exit(0, "`incidental`, because it passes at the parent too");
     assert!(read(&scratch, "out/audit.toml").contains("overlay = true"));
     assert!(read(&scratch, "out/report.md").contains("model run --overlay"));
+    assert!(read(&scratch, "out/report.md").contains("The root cause: a run shows"));
 }
 
 #[test]
@@ -463,21 +464,55 @@ fn a_change_that_only_hides_the_guard_is_no_fix() {
 }
 
 #[test]
-fn a_callback_that_no_longer_runs_under_the_lock_is_claimed() {
-    let scratch = Scratch::new("fix-callback");
-    let before = DEPOT
-        .replace("Mutex<u32> }", "Mutex<u32>, hook: Box<dyn Fn()> }")
-        .replace("+= self.count();", "+= 1; (self.hook)();");
-    scratch.package(&before).commit();
+fn a_call_that_left_the_lock_is_claimed_if_the_message_names_a_bug() {
+    for (name, call) in [
+        ("hook", "(self.hook)()"),
+        ("sleep", "std::thread::sleep(PAUSE)"),
+    ] {
+        let scratch = Scratch::new(&format!("fix-moved-{name}"));
+        let before = DEPOT
+            .replace("Mutex<u32> }", "Mutex<u32>, hook: Box<dyn Fn()> }")
+            .replace("+= self.count();", &format!("+= 1; {call};"));
+        let audited = |message: &str| {
+            scratch.package(&before).commit();
+            commit_as(
+                scratch.package(&before.replace("+= 1;", "+= 1; drop(shelf);")),
+                message,
+            );
+            one_command(&scratch, "HEAD", &["--out", "out"])
+        };
+        audited("Tidy up").assert_exit(4, "nor the commit's message names a hang");
+        audited("Fix a hang").assert_exit(0, &format!("VERIFIED     restock-{name}-outside-shelf"));
+        scratch
+            .package(&before)
+            .run(&["audit", "out"])
+            .assert_exit(3, "REFUTED");
+    }
+}
+
+#[test]
+fn a_change_that_adds_or_keeps_a_deadlock_gets_no_claim_about_its_calls() {
+    let scratch = Scratch::new("fix-adding");
+    scratch.package(&fixed(DEPOT)).commit();
+    commit_as(scratch.package(DEPOT), "Fix a hang");
+    one_command(&scratch, "HEAD", &[]).assert_exit(4, "the change adds a deadlock");
+
+    let noting = DEPOT.replace("let mut", "note(); let mut") + "fn note() {}";
+    commit_as(scratch.package(&noting), "Fix a hang");
+    one_command(&scratch, "HEAD", &[]).assert_exit(4, "there is no manifest");
+}
+
+#[test]
+fn a_fix_is_not_said_to_work_while_the_lock_is_still_reached() {
+    let scratch = Scratch::new("fix-spinning");
+    scratch.package(DEPOT).commit();
     scratch
-        .package(&before.replace("+= 1;", "+= 1; drop(shelf);"))
+        .package(&DEPOT.replace(
+            "*shelf += self.count();",
+            "while self.shelf.try_lock().is_err() {}",
+        ))
         .commit();
-    one_command(&scratch, "HEAD", &["--out", "out"])
-        .assert_exit(0, "VERIFIED     restock-hook-outside-shelf");
-    scratch
-        .package(&before)
-        .run(&["audit", "out"])
-        .assert_exit(3, "REFUTED");
+    one_command(&scratch, "HEAD", &[]).assert_exit(0, "**Why the fix works**: This is not shown.");
 }
 
 #[test]

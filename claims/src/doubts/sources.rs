@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 
 use interlock_source::internal::{Blind, Cause};
-use interlock_source::{Span, Workspace};
+use interlock_source::{Name, Span, Workspace};
 
 use super::{DIGEST, is_closure, step_name};
 use crate::record::{function_digests, of_tokens};
@@ -49,6 +49,10 @@ impl Sources {
             let name = steps[1..].last().map(step_name).unwrap_or_default();
             let digest = cause.blind.map(|blind| match blind {
                 Blind::Text => short_digest(&workspace.digest_text(last.span)),
+                Blind::Values => digest(
+                    workspace,
+                    &Vec::from_iter(cause.through.iter().map(Name::as_str)),
+                ),
                 _ => digest(workspace, &[&first.item, &last.item]),
             });
             let names = match cause.is_guess && digest.is_none() && !name.is_empty() {

@@ -17,6 +17,13 @@ use crate::{CheckKind, Method, OrderRule, Symbol};
 /// change, it is incidental.
 const N_FUNCTIONS_SMALL: usize = 3;
 
+/// The functions of the standard library that wait or run another task, without a primitive.
+const YIELDING: [&str; 3] = [
+    "std::task::Waker::wake",
+    "std::task::Waker::wake_by_ref",
+    "std::thread::sleep",
+];
+
 /// The kind of a change, ordered by the likelihood that it fixes a concurrency bug.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Rank {
@@ -134,6 +141,10 @@ fn rank(trees: &Trees<'_>, body: BodyId, point: &Point) -> Option<Rank> {
     if is_callback(trees, body, point) {
         return Some(Rank::Waits);
     }
+    let name = Callee::at(point)?.name();
+    if YIELDING.contains(&name.as_str()) {
+        return Some(Rank::WaitsOutside);
+    }
     let node = trees.at(body, point)?;
     // A call that returns another handle of its receiver's kind is a copy, and no operation.
     let receiver = node.receiver().and_then(|own| own.primitive());
@@ -143,12 +154,17 @@ fn rank(trees: &Trees<'_>, body: BodyId, point: &Point) -> Option<Rank> {
     (node.is_future() || node.is_io_result()).then_some(Rank::WaitsOutside)
 }
 
-/// Returns `true` for a call of a function value whose code is not known.
+/// Returns `true` for a call of a function that is stored in a field. A variable's name would not
+/// outlast a refactoring.
 fn is_callback(trees: &Trees<'_>, body: BodyId, point: &Point) -> bool {
     matches!(&point.kind, PointKind::Call(call) if call.targets.is_empty())
-        && trees
-            .at(body, point)
-            .is_some_and(|own| own.kind() == NodeKind::ValueCall)
+        && trees.at(body, point).is_some_and(|own| {
+            own.kind() == NodeKind::ValueCall
+                && own
+                    .children()
+                    .next()
+                    .is_some_and(|value| value.kind() == NodeKind::Field)
+        })
 }
 
 /// Proposes `call-absent-under-lock` for each callee that ran under a lock, and now runs only

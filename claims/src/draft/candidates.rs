@@ -23,6 +23,8 @@ pub(super) struct Trial {
     pub(super) claim: DraftClaim,
     /// `true` if no doubt bears on the check.
     pub(super) is_proof: bool,
+    /// A doubt that leads to the lock without a guess, so that the bug may remain.
+    pub(super) remaining: Option<Evidence>,
     /// The failure before the change.
     pub(super) counterexample: Evidence,
     /// The functions that the check examined after the change.
@@ -78,7 +80,12 @@ impl Trial {
             let persists = |own: Evidence| Rejection::Persists(own.located());
             return Err(failure(now).map_or(Rejection::Silent, persists));
         };
-        if let Some(found) = doubts.iter().find(|own| own.bearing == Bearing::Found) {
+        // The only doubts of `call-present` are the bugs that its function takes part in.
+        let fatal = match draft.check.word() {
+            "call-present" => Bearing::Open,
+            _ => Bearing::Found,
+        };
+        if let Some(found) = doubts.iter().find(|own| own.bearing >= fatal) {
             return Err(Rejection::Persists(found.evidence.located()));
         }
         let workspaces = (before.workspace, after.workspace);
@@ -91,6 +98,10 @@ impl Trial {
         Ok(Trial {
             claim: guarded(doubts::recorded(&doubts)),
             is_proof: doubts.iter().all(|own| own.bearing == Bearing::Elsewhere),
+            remaining: doubts
+                .into_iter()
+                .find(|own| own.reaches_lock)
+                .map(|own| own.evidence),
             counterexample,
             followed: trail.into_inner().followed,
         })

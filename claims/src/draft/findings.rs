@@ -64,8 +64,23 @@ pub(super) fn candidate(
 /// Returns a finding's message, and then its steps, one on each line.
 pub(super) fn root_cause(workspace: &Workspace, finding: &Finding) -> String {
     let line = |place, text: &str| format!("\n{}: {text}", location(workspace, place));
-    let story = finding.story().0.into_iter();
-    let steps: String = story.map(|step| line(&step.place, &step.message)).collect();
+    // A step names its function, unless an earlier one has led there.
+    let (mut steps, mut known) = (String::new(), "");
+    for step in finding.story().0 {
+        let item = step.place.item.as_str();
+        let is_known = item == known || steps.ends_with(&format!("`{item}`"));
+        steps += &match is_known {
+            true => line(&step.place, &step.message),
+            false => line(
+                &step.place,
+                &format!(
+                    "in `{item}`, {}",
+                    step.message.trim_start_matches(".. and ")
+                ),
+            ),
+        };
+        known = item;
+    }
     match steps.is_empty() {
         true => finding.message.clone() + &line(&finding.primary, finding.lint.summary),
         false => finding.message.clone() + &steps,

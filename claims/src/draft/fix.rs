@@ -2,15 +2,16 @@
 
 use std::collections::BTreeSet;
 
-use interlock_lints::Finding;
+use interlock_lints::{Certainty, Finding};
 use interlock_source::{Function, Workspace, in_pool};
 
 use super::calls::{differs, earlier};
 use super::candidates::{Candidate, Rejection, Trial};
 use super::names::Names;
 use super::{Draft, DraftClaim, FixCommit, calls, findings, nestings, prose};
-use crate::Method;
 use crate::analysis::{Analysis, LintGroup};
+use crate::checks::lint_absent::REENTRIES;
+use crate::{Evidence, Method};
 
 /// The number of suspects whose checks are tried.
 const N_SUSPECTS_MAX: usize = 200;
@@ -93,6 +94,12 @@ impl Draft {
                     n_untried += 1;
                     continue;
                 }
+                if let Some(found) = change.added_hang(&suspect.function) {
+                    persisting.insert(format!(
+                        "a function to which the change adds a deadlock, at {found}"
+                    ));
+                    continue;
+                }
                 n_tried += 1;
                 match change.best_claim(&suspect.candidate, fix) {
                     Ok(claim) if draft.claims.iter().any(|own| own.check == claim.check) => {}
@@ -160,6 +167,19 @@ impl<'a, 'w> Change<'a, 'w> {
 
     pub(super) fn has_changed(&self, path: &str) -> bool {
         self.functions.iter().any(|(own, _)| *own.path == *path)
+    }
+
+    /// Describes a certain deadlock that the function at `path` has only after the change.
+    fn added_hang(&self, path: &str) -> Option<String> {
+        let mut added = findings::gone((self.after, self.before), LintGroup::Guards).into_iter();
+        let found = added.find(|own| {
+            REENTRIES.contains(&own.lint.id)
+                && own.certainty == Certainty::Derived
+                && findings::places(own)
+                    .next()
+                    .is_some_and(|holder| holder.item == path)
+        })?;
+        Some(Evidence::of_finding(self.after.workspace, found).located())
     }
 
     fn touches(&self, finding: &Finding) -> bool {

@@ -27,13 +27,15 @@ pub(super) fn told(change: &Change<'_, '_>, trial: Trial, fix: &FixCommit<'_>) -
         claim.title = plain;
     }
     claim.root_cause.get_or_insert_with(|| root_cause(found));
-    let extent = if trial.is_proof {
-        ""
-    } else {
-        "In the code that was followed, "
+    let why = why_it_works(change, claim.check.unguarded(), found);
+    claim.fix = match trial.remaining {
+        Some(Evidence { primary, .. }) => Some(format!(
+            "This is not shown. The old path is gone, but {}:{} can still lead to the lock under the guard: read that code.",
+            primary.file, primary.range.start.line
+        )),
+        None if trial.is_proof => why,
+        None => why.map(|why| format!("In the code that was followed, {why}")),
     };
-    claim.fix =
-        why_it_works(change, claim.check.unguarded(), found).map(|why| extent.to_owned() + &why);
     // The manifest's reader has a report of the finding in `root_cause`, and needs no advice on it.
     (claim.notes, claim.assumption) = (None, None);
     claim

@@ -302,3 +302,24 @@ fn a_map_has_blocking_guards_whichever_use_comes_last() {
         (0, 4)
     );
 }
+
+#[test]
+fn an_edit_on_a_way_that_reaches_the_lock_is_a_new_doubt() {
+    let fixed = node("let lease = renew(); drop(log);", "")
+        + "pub struct Lease(Arc<Node>); impl Drop for Lease { fn drop(&mut self) { self.0.len(); } }
+           fn renew() -> Option<Lease> { current() }
+           fn current() -> Option<Lease> { Some(Lease(other::node())).filter(|_| true) }";
+    check_notices(&fixed, &fixed.replace("true", "false"), "doubts = []");
+}
+
+#[test]
+fn a_guard_that_is_bumped_is_acquired_again() {
+    let keys = "kind = 'acquired-before'\nfirst = 'Node::term'\nsecond = 'Node::log'\nwithin = 'Node::append'";
+    let source = "use parking_lot::{Mutex, MutexGuard};
+        pub struct Node { log: Mutex<Vec<u8>>, term: Mutex<u32> }
+        impl Node { pub fn append(&self) {
+            let mut term = self.term.lock(); let mut log = self.log.lock(); log.push(1);
+            MutexGuard::bump(&mut GUARD); } }";
+    let exit_code = |guard| decide(&source.replace("GUARD", guard), keys, "self.term.lock();").1;
+    assert_eq!((exit_code("term"), exit_code("log")), (4, 0));
+}

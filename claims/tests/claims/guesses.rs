@@ -112,3 +112,119 @@ fn a_closure_in_a_static_may_be_the_stored_function() {
         + "pub static LOOK: fn(&Node) = |node: &Node| { node.len(); };";
     check_twins(&source, ("node.len();", ""));
 }
+
+/// Items that acquire the lock in `touch`, without being given the node.
+const TOUCHING: &str = "static NODE: Node = other::NODE; fn touch() { NODE.len(); }
+pub struct Id; impl std::fmt::Display for Id {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result { SHOW; Ok(()) } }";
+
+/// Checks a body whose `items` call `touch`, or else show an `Id`.
+#[track_caller]
+fn check_touches(body: &str, items: &str) {
+    let show = if items.contains("touch()") {
+        "()"
+    } else {
+        "touch()"
+    };
+    check_twins(
+        &(node(body, "") + &TOUCHING.replace("SHOW", show) + items),
+        ("NODE.len();", ""),
+    );
+}
+
+#[test]
+fn a_trait_that_closures_implement_runs_them() {
+    check_touches(
+        "tell(other::first());",
+        "pub trait Listener { fn hear(&self); } impl<F: Fn()> Listener for F { fn hear(&self) { self() } }
+         fn tell(listener: &dyn Listener) { listener.hear() }
+         pub fn make() -> Box<dyn Listener> { Box::new(|| touch()) }",
+    );
+}
+
+#[test]
+fn a_generic_function_gets_its_arguments_however_it_is_reached() {
+    let show = "fn show<T: std::fmt::Display>(value: T) { value.to_string(); }";
+    check_touches("Some(Id).map(show);", show);
+    check_touches(
+        "(self.hook)(1);",
+        &format!("{show} pub fn set(node: &mut Node) {{ node.hook = Box::new(show); }}"),
+    );
+    check_touches(
+        "let text: Text = Id.into();",
+        "pub struct Text(String);
+         impl<T: std::fmt::Display> From<T> for Text { fn from(value: T) -> Text { Text(value.to_string()) } }",
+    );
+    check_touches(
+        "put(Loud);",
+        "trait Sink { fn put(&self, value: impl std::fmt::Display); } struct Loud; struct Mute;
+         impl Sink for Loud { fn put(&self, value: impl std::fmt::Display) { value.to_string(); } }
+         impl Sink for Mute { fn put(&self, value: impl std::fmt::Display) {} }
+         fn put<S: Sink>(sink: S) { sink.put(Id) }",
+    );
+}
+
+#[test]
+fn a_guessed_conversion_is_followed_into_others_and_into_statics() {
+    let outer = |code: &str| {
+        format!(
+            "pub struct Row; impl From<u8> for Row {{ fn from(_: u8) -> Row {{ {code}; Row }} }}"
+        )
+    };
+    let inner = "pub struct Key; impl From<Id> for Key { fn from(_: Id) -> Key { touch(); Key } }";
+    let lazy = "static LAZY: std::sync::LazyLock<()> = std::sync::LazyLock::new(|| touch());";
+    let converts = "let row: Row = 1u8.into();";
+    check_touches(converts, &(outer("let key: Key = Id.into()") + inner));
+    check_touches(converts, &(outer("*LAZY") + lazy));
+    check_touches(
+        &format!("drop(log); {converts}"),
+        &(outer("let log = NODE.log.lock(); let key: Key = Id.into()") + inner),
+    );
+}
+
+#[test]
+fn a_guessed_conversion_may_return_a_guard() {
+    let source = node("drop(log); let view: View = self.into(); self.len();", "")
+        + "pub struct View<'a>(std::sync::MutexGuard<'a, Vec<u8>>);
+           impl<'a> From<&'a Node> for View<'a> { fn from(node: &'a Node) -> View<'a> { View(node.log.lock().unwrap()) } }";
+    check_twins(&source, ("View(node.log.lock().unwrap())", "loop {}"));
+}
+
+#[test]
+fn the_error_of_a_library_may_hold_one_of_the_workspace() {
+    for result in ["std::io::Result<u8>", "anyhow::Result<u8>"] {
+        check_touches(
+            "if let Err(error) = attempt() { println!(\"{error}\"); }",
+            &format!("impl std::error::Error for Id {{}} fn attempt() -> {result} {{ loop {{}} }}"),
+        );
+    }
+    check_touches(
+        "let row: Row = \"1\".parse().unwrap();",
+        "pub struct Row; impl std::str::FromStr for Row { type Err = Id; fn from_str(_: &str) -> Result<Row, Id> { Err(Id) } }",
+    );
+}
+
+#[test]
+fn a_local_lock_may_hold_values_of_any_type() {
+    check_touches(
+        "drop(log); let all = std::sync::RwLock::new(Vec::new()); all.write().unwrap().push(Id);
+         let log = self.log.lock(); all.write().unwrap().clear();",
+        "impl Drop for Id { fn drop(&mut self) { touch() } }",
+    );
+}
+
+#[test]
+fn only_the_collection_selects_a_from_iterator() {
+    let source = node("[1].into_iter().collect::<Bag<_>>();", "")
+        + "static NODE: Node = other::NODE; pub struct Bag<T>(T);
+           impl<T> FromIterator<T> for Bag<T> { fn from_iter<I>(_: I) -> Self { NODE.len(); loop {} } }";
+    check_twins(&source, ("::<Bag<_>>", "::<Vec<_>>"));
+}
+
+#[test]
+fn any_stored_function_may_be_the_field_that_a_check_names() {
+    let keys = "kind = 'call-absent-under-lock'\ncall = 'hook'\nlock = 'Node::log'\nwithin = 'Node::append'";
+    let exit_code = |body| decide(&node(body, "(self.hook)(1);"), keys, "(self.hook)(1);").1;
+    assert_eq!(exit_code("let run = &self.hook; run(1);"), 4);
+    assert_eq!(exit_code("let run = &self.hook; drop(log); run(1);"), 0);
+}

@@ -2,7 +2,7 @@
 //! limits, within a number of words.
 
 use interlock_claims::internal::Listing;
-use interlock_claims::{ClaimResult, ControlVerdict, Restoration, Status, Verdict};
+use interlock_claims::{ClaimResult, ControlVerdict, Execution, Restoration, Status, Verdict};
 
 use super::claim::runs_of;
 use super::execution::outcome;
@@ -78,17 +78,13 @@ impl Section<'_> {
     fn within(self, room: Room) -> String {
         let (position, claim) = (self.position, &self.result.claim);
         let title = one_line(&clipped(&claim.title, room.n_words.max(24)));
-        let symptom = claim.symptom.as_deref().map(|text| {
-            let paragraphs: Vec<String> = text.trim().split("\n\n").map(sentence).collect();
-            format!("**Symptom**: {}\n", room.prose(&paragraphs.join(" ")))
-        });
         // The author's account of the fix does not apply to code that has the bug.
         let fix = claim.fix.as_deref();
         let fix = fix.filter(|_| self.result.verdict != Verdict::Refuted);
         let parts = [
             Some(format!("## Claim {position}: {title}\n")),
             Some(self.status(room)),
-            symptom,
+            self.symptom(room),
             self.root_cause(room),
             self.counterexample(room),
             self.code(room),
@@ -103,10 +99,44 @@ impl Section<'_> {
             .collect()
     }
 
+    /// Renders the author's symptom, and the way in which a test fails without the fix.
+    fn symptom(self, room: Room) -> Option<String> {
+        let claim = &self.result.claim;
+        let told = claim.symptom.as_deref()?.trim();
+        let paragraphs: Vec<String> = told.split("\n\n").map(sentence).collect();
+        let mut text = match claim.title.starts_with(told.trim_end_matches('.')) {
+            true => "The author gives none beyond the title.".to_owned(),
+            false => room.prose(&paragraphs.join(" ")),
+        };
+        if let Some(run) = self.failed_test() {
+            let how = run
+                .failure
+                .as_ref()
+                .map_or_else(|| ".".to_owned(), |own| format!(": {}", room.prose(own)));
+            text += &format!(" Without the fix, the test {}{how}", outcome(run));
+        }
+        Some(format!("**Symptom**: {text}\n"))
+    }
+
+    /// Returns the run in which a test noticed the bug of an earlier commit.
+    fn failed_test(&self) -> Option<&Execution> {
+        self.result.executions.iter().find(|own| {
+            own.kind == "test"
+                && matches!(&*own.result, "failed" | "hung")
+                && own
+                    .control
+                    .is_some_and(|number| self.commit_of(number - 1).is_some())
+        })
+    }
+
     fn status(self, room: Room) -> String {
         let result = self.result;
         let mut text = format!("**{}**", result.verdict);
-        text.extend(result.confidence.map(|own| format!(", confidence {own}")));
+        text.extend(
+            result
+                .confidence
+                .map(|own| format!(", confidence {own}{}", self.lacking())),
+        );
         let mut controls = result.controls.iter();
         let mut checks = result.checks.iter();
         text += &match claim_reason(result) {
@@ -123,6 +153,16 @@ impl Section<'_> {
         };
         text.extend(claim_override(result).map(|own| format!(" It is {}", room.prose(&own))));
         text + "\n"
+    }
+
+    /// Names the evidence that a higher confidence would need.
+    fn lacking(self) -> &'static str {
+        let grounds = self.result.grounds;
+        match (grounds.static_proof, grounds.execution) {
+            (true, false) => " (analysed, not run)",
+            (false, true) => " (run, not proven)",
+            _ => "",
+        }
     }
 
     /// Renders the author's root cause. If it has no steps, those of a control are added.
@@ -249,13 +289,12 @@ impl Section<'_> {
     fn check(self, idx: usize, room: Room) -> String {
         let (result, method) = (self.result, &self.result.claim.methods[idx]);
         let own = &result.checks[idx].outcome;
-        let places = counted(own.sites.len(), "place");
         let found = match (runs_of(result, idx).next(), &own.status) {
             (Some(run), _) if run.kind == "model" => outcome(run),
             (_, Status::Pass) if method.is_executed() => "passed".to_owned(),
-            (_, Status::Pass) => format!("holds at {places} in the source"),
+            (_, Status::Pass) => "true by analysis of the source".to_owned(),
             (_, Status::Unresolved(_)) if result.verdict.is_guarded() => {
-                format!("no violation at {places} in the source, as far as calls were followed")
+                "true in the source, as far as calls were followed".to_owned()
             }
             (_, Status::Fail) => "does not hold".to_owned(),
             (_, Status::NotRun(_)) => "not run".to_owned(),
@@ -276,8 +315,8 @@ impl Section<'_> {
         let mut lines = Vec::from_iter(result.claim.limits.iter().map(|own| room.prose(own)));
         if let n_calls @ 1.. = unfollowed(result).count() {
             lines.push(format!(
-                "The same bug could hide behind {} that the analysis could not follow.",
-                counted(n_calls, "call")
+                "The bug could hide in {} that the analysis could not clear.",
+                counted(n_calls, "place")
             ));
         }
 
@@ -306,6 +345,10 @@ impl Section<'_> {
                 "The checks keep calls in place, and do not show that a bug depends on them."
                     .to_owned(),
             );
+        }
+        if result.claim.root_cause.is_none() && methods.iter().all(|own| own.is_executed()) {
+            lines
+                .push("The root cause: a run shows that the change helps, but not why.".to_owned());
         }
         if result.verdict == Verdict::Verified && !result.grounds.static_proof {
             lines.push("There is no proof: only the cases that ran are known.".to_owned());

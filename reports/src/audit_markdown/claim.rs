@@ -270,7 +270,9 @@ fn assumptions(result: &ClaimResult) -> String {
     let evidence = result
         .checks
         .iter()
-        .flat_map(|check| &check.outcome.evidence);
+        .flat_map(|check| &check.outcome.evidence)
+        // Recorded doubts are listed with their check, and nobody has assumed them away.
+        .filter(|_| !result.verdict.is_guarded());
     super::listed(each_once(evidence.filter_map(assumption).map(str::to_owned)).into_iter())
 }
 

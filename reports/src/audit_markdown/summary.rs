@@ -48,8 +48,8 @@ fn meaning(verdict: &str) -> &'static str {
         "STALE" => "the recorded verdict is about other source. Run the audit again.",
         "NOT RUN" => "a check was left out of this run.",
         "GUARDED" => {
-            "the checks catch the old bug and no longer find it. That is no proof, because these \
-             calls were not followed:"
+            "the checks catch the old bug and no longer find it. That is no proof, because this \
+             code was not followed, or could not be cleared:"
         }
         _ => "the checks pass on this code, and fail when the bug is put back.",
     }

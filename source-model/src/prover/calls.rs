@@ -7,7 +7,7 @@ use crate::flow::trace::{Called, Form};
 use crate::index::{FnData, Owner};
 use crate::ir::Name;
 use crate::library_models::CALLING_BACK;
-use crate::locks::LockFamily;
+use crate::locks::{LockClass, LockFamily};
 use crate::prover::candidates::traits_by_result;
 use crate::prover::leads::{Gap, Lead, Node, Use, own_body};
 use crate::prover::lowered::{Cursor, first_segment};
@@ -271,6 +271,21 @@ impl Cursor<'_> {
         }
         self.by_result(leads);
         self.shows_in_panic(data, leads);
+        leads.extend(self.relocked(data).map(Lead::Relocks));
+    }
+
+    /// Returns the type of the guard that this call may release and take again. Such a function, as
+    /// `MutexGuard::bump`, belongs to the guard's type and borrows the guard.
+    fn relocked(self, data: &FnData) -> Option<Ty> {
+        let (index, Owner::Impl(owner)) = (self.index(), data.owner) else {
+            return None;
+        };
+        let Ty::Ref(guard) = self.operands().next()?.value.ty.clone() else {
+            return None;
+        };
+        let is_own =
+            index.is_guard(&guard) && index.impls[owner as usize].self_type == guard.head();
+        (is_own && data.def.self_param.is_none()).then(|| Ty::clone(&guard))
     }
 
     /// Adds to `leads` the `Debug` code with which a failing `unwrap` of a `Result` shows the other
@@ -287,9 +302,14 @@ impl Cursor<'_> {
             (Some(result), "unwrap_err" | "expect_err") => result.arg(0),
             _ => return,
         };
+        leads.extend(
+            shown
+                .is_unknown()
+                .then_some(Lead::May(Node::AnyError(Use::Format))),
+        );
         // The errors of locks and channels do not show the value that they return.
         let hides = |id| index.is_model_type(id) && index.type_data(id).path.ends_with("Error");
-        if !shown.head().is_some_and(hides) {
+        if shown.args().is_empty() || !shown.head().is_some_and(hides) {
             let function = Some(self.lowered.function);
             Walk {
                 index,
@@ -456,6 +476,16 @@ impl Cursor<'_> {
         let Some(innermost) = innermost else { return };
 
         first.used_as(&innermost, Use::Drop, leads);
+        // The contents of a local lock have no declared type.
+        let is_local = first
+            .guards()
+            .after
+            .iter()
+            .any(|own| matches!(own.lock.class, LockClass::Local { .. }));
+        let is_guarded = index.is_guard(first.value.ty.peeled());
+        if is_local && is_guarded && contains(&innermost, &Ty::is_unknown) {
+            leads.push(Lead::May(Node::AnyType(Use::Drop)));
+        }
         // Any code may have filled a container that is reached through a guard or a reference.
         if index
             .derefs(&first.value.ty)

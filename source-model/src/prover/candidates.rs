@@ -68,8 +68,37 @@ impl<'a> Cursor<'a> {
         }
         let source = first.filter(|_| is_conversion);
         let source = source.as_ref().map(|own| &own.value.ty);
-        let target = (!is_open && traits != ["Default"]).then_some(&self.value.ty);
-        self.implementations(traits, source, target, leads);
+        let target = (!is_open && traits != ["Default"]).then(|| self.selecting(&self.value.ty));
+        self.implementations(traits, source, target.as_ref(), leads);
+    }
+
+    /// Returns the part of a result type that selects an impl. The elements of a collection do not.
+    fn selecting(self, ty: &Ty) -> Ty {
+        let known = &self.index().well_known;
+        let parts = |parts: &[Ty]| parts.iter().map(|own| self.selecting(own)).collect();
+        match ty {
+            Ty::Adt(id, args) if [known.option, known.result].contains(id) => {
+                Ty::Adt(*id, parts(args))
+            }
+            Ty::Adt(id, _) => Ty::Adt(*id, [].into()),
+            Ty::Tuple(all) => Ty::Tuple(parts(all)),
+            other => other.clone(),
+        }
+    }
+
+    /// Returns `true` if this is a conversion of the kind that `method` implements.
+    pub(super) fn may_select(self, method: FnId) -> bool {
+        let of_trait = self
+            .index()
+            .trait_impl_of(method)
+            .and_then(|own| own.trait_name());
+        of_trait.is_some_and(|name| match self.form {
+            Form::Try => name == "From",
+            _ => {
+                self.declaration().is_none_or(|own| own.is_model)
+                    && traits_by_result(&self.name()).contains(&name.as_str())
+            }
+        })
     }
 
     /// Adds to `leads` the `From` impls with which a `?` may convert the error of `result`.

@@ -1,8 +1,9 @@
 //! Tables of the trait impls that a call may select without naming them.
 
-use rustc_hash::FxHashMap as HashMap;
+use rustc_hash::{FxHashMap as HashMap, FxHashSet as HashSet};
 
 use crate::index::Index;
+use crate::infer::TypeScope;
 use crate::ir::Name;
 use crate::prover::Prover;
 use crate::types::{FnId, Ty, TypeId};
@@ -15,6 +16,8 @@ pub(super) struct Impls {
     /// The workspace's impls for library types, such as `impl Mul<Weight> for u32`, by the types
     /// that their methods take.
     by_operand: HashMap<TypeId, Vec<usize>>,
+    /// The types that impls declare as their `Err` or `Error`.
+    pub(super) errors: HashSet<TypeId>,
 }
 
 /// A method of a trait impl.
@@ -32,6 +35,14 @@ impl Impls {
             let Some(name) = data.trait_name() else {
                 continue;
             };
+            let errors = ["Err", "Error"]
+                .map(|own| data.assoc.get(&Name::new(own)))
+                .into_iter()
+                .flatten();
+            impls.errors.extend(
+                errors.filter_map(|ty| index.lower(ty, &TypeScope::of_module(data.module)).head()),
+            );
+
             let is_for_library = !index.crate_of(data.module).is_model
                 && data.self_type.is_none_or(|own| index.is_model_type(own));
             let mut functions = Vec::from_iter(data.fns.values().copied());

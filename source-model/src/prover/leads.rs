@@ -106,6 +106,8 @@ pub(super) enum Lead {
     /// The expression is a call. Its name is matched against the call that the query searches for.
     Callee,
     Acquires(Arc<Acquisition>),
+    /// A guard of this type is released and acquired again.
+    Relocks(Ty),
     /// A lock is passed to code that is not analysed.
     Exposes(Option<LockClass>, Ty),
     /// A lock is passed to a generic workspace function, which does not know its concrete type.

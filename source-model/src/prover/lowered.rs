@@ -1,7 +1,6 @@
 //! The prover's view of a function: a list of its typed expressions, and the guards held before and
 //! after each reachable one.
 
-use std::rc::Rc;
 use std::sync::Arc;
 
 use crate::facts::Point;
@@ -48,7 +47,7 @@ pub(super) struct Cursor<'a> {
 }
 
 impl Prover<'_> {
-    pub(super) fn lowered(&self, function: FnId) -> Rc<Lowered> {
+    pub(super) fn lowered(&self, function: FnId) -> Arc<Lowered> {
         let (index, workspace) = (self.index, self.workspace);
         let lower = || {
             let (trace, bodies) = trace_function(index, function);
@@ -80,12 +79,10 @@ impl Prover<'_> {
             lowered
         };
 
-        Rc::clone(
-            self.lowered
-                .borrow_mut()
-                .entry(function)
-                .or_insert_with(|| Rc::new(in_pool(lower))),
-        )
+        workspace
+            .proved
+            .lowered
+            .get(function, || Arc::new(in_pool(lower)))
     }
 
     pub(super) fn lowered_static(&self, id: u32, function: FnId) -> Lowered {

@@ -2,9 +2,10 @@
 //! code associated with a type or a crate.
 
 use std::collections::BTreeSet;
-use std::rc::Rc;
+use std::sync::Arc;
 
 use crate::facts::{Point, PointKind};
+use crate::flow::trace::Form;
 use crate::index::{Def, ImplData, TypeData, position};
 use crate::infer::TypeScope;
 use crate::ir::Name;
@@ -59,8 +60,10 @@ impl Use {
             Use::Format => FORMATS.contains(&name),
             Use::Run => RUNS.contains(&name),
             Use::Operate => {
-                !matches!(name, "Drop" | "Default" | "From" | "TryFrom" | "FromStr")
-                    && !FORMATS.contains(&name)
+                !matches!(
+                    name,
+                    "Drop" | "Default" | "From" | "TryFrom" | "FromStr" | "FromIterator"
+                ) && !FORMATS.contains(&name)
             }
             Use::Any => name != "Drop",
             Use::Reach => false,
@@ -69,14 +72,11 @@ impl Use {
 }
 
 impl Prover<'_> {
-    pub(super) fn events(&self, node: Node) -> Rc<[Event]> {
-        let known = self.events.borrow().get(&node).cloned();
-        known.unwrap_or_else(|| {
+    pub(super) fn events(&self, node: Node) -> Arc<[Event]> {
+        self.workspace.proved.events.get(node, || {
             let mut events = self.new_events(node);
             events.iter_mut().for_each(Event::dedup);
-            let events: Rc<[Event]> = events.into();
-            self.events.borrow_mut().insert(node, Rc::clone(&events));
-            events
+            events.into()
         })
     }
 
@@ -154,7 +154,7 @@ impl Prover<'_> {
     }
 
     /// Returns the callers of `function` whose arguments run code under the operation `used`.
-    pub(super) fn passing(&self, function: FnId, used: Use) -> Rc<[FnId]> {
+    pub(super) fn passing(&self, function: FnId, used: Use) -> Arc<[FnId]> {
         let find = || {
             let callers = self
                 .callers()
@@ -164,19 +164,19 @@ impl Prover<'_> {
                 .filter(|own| !self.events(Node::Passed(*own, function, used)).is_empty())
                 .collect()
         };
-        Rc::clone(
-            self.passing
-                .borrow_mut()
-                .entry((function, used))
-                .or_insert_with(find),
-        )
+        self.workspace.proved.passing.get((function, used), find)
     }
 
-    /// Returns `true` if the type implements `Error`, or a derive or disabled code may do that.
+    /// Returns `true` if the type is the error of an impl or implements `Error`, or if a derive or
+    /// disabled code may do that.
     fn may_be_error(&self, ty: TypeId) -> bool {
         let mut traits = self.index.impls_of_type(ty).filter_map(|own| own.of_trait);
         traits.any(|own| is_error_trait(&self.index.trait_data(own).path))
-            || has_foreign_derive(self.index.type_data(ty))
+            || self.impls().errors.contains(&ty)
+            || self.index.type_data(ty).derives.iter().any(|own| {
+                !STANDARD_DERIVES.contains(&own.as_str())
+                    && !matches!(own.as_str(), "Serialize" | "Deserialize")
+            })
             || !self.unread_of_type(ty, Use::Format).is_empty()
     }
 
@@ -187,15 +187,28 @@ impl Prover<'_> {
             let declared = call.declaration().map(|data| data.name);
             if declared == Some(name) && call.targets().contains(&callee) {
                 call.arguments_used(used, &mut leads);
-            } else if declared.is_none() && call.name() == name && call.may_call_by_name(callee) {
-                leads = Lead::on_any_value(used);
+            } else if call.named == Some(callee) {
+                call.receives(used, &mut leads);
+            } else if call.may_select(callee)
+                || (call.callee.is_some()
+                    && declared.is_none()
+                    && call.name() == name
+                    && call.may_call_by_name(callee))
+            {
+                call.operands().for_each(|own| own.used(used, &mut leads));
+                let is_unknown = call
+                    .operands()
+                    .any(|own| own.value.ty.peeled().is_unknown());
+                leads.extend(Lead::on_any_value(used).into_iter().filter(|_| is_unknown));
             }
             (!leads.is_empty()).then(|| Event {
                 step: Some(call.step()),
                 ..Event::of(leads)
             })
         };
-        let calls = self.exprs(&lowered).filter(|own| own.callee.is_some());
+        let calls = self
+            .exprs(&lowered)
+            .filter(|own| own.callee.is_some() || own.named.is_some() || own.form == Form::Try);
         calls.filter_map(event).collect()
     }
 

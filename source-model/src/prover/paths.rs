@@ -1,10 +1,12 @@
 //! The graph of a finished search, and the doubts that it gives for each call in the queried
 //! functions.
 
-use std::collections::VecDeque;
+use std::cell::LazyCell;
+use std::collections::{BTreeSet, VecDeque};
 
 use rustc_hash::{FxHashMap as HashMap, FxHashSet as HashSet};
 
+use crate::ir::Name;
 use crate::prover::{Doubt, DoubtStep, Subject};
 
 /// One reason to doubt a call in a queried function.
@@ -20,6 +22,8 @@ pub struct Cause {
     pub is_guess: bool,
     /// The code in which the bug could return without a further doubt.
     pub blind: Option<Blind>,
+    /// The functions on all ways from the call to a doubt with [`Blind::Values`], if this is one.
+    pub through: BTreeSet<Name>,
 }
 
 /// The code of which a doubt leaves the audit without any knowledge.
@@ -32,6 +36,9 @@ pub enum Blind {
     Guard,
     /// The same functions, where an unknown call may give a guard.
     Acquisition,
+    /// The functions of [`Cause::through`]. They lead to the lock without a guess, so only the flow of
+    /// their values keeps the bug out.
+    Values,
 }
 
 /// The code that a search has visited, and the ways between its pieces.
@@ -87,15 +94,21 @@ impl Paths {
     }
 
     /// Returns, for each vertex from which a doubt can be reached, the first edge of a shortest way.
-    /// Ways do not pass through the vertices that `ends` accepts.
-    fn ways_to_doubts(&self, ends: impl Fn(usize) -> bool) -> Vec<Option<usize>> {
+    /// Ways do not pass through the vertices that `ends` accepts. With `only`, other doubts do not count.
+    fn ways_to_doubts(
+        &self,
+        only: Option<Blind>,
+        ends: impl Fn(usize) -> bool,
+    ) -> Vec<Option<usize>> {
         let mut incoming = vec![Vec::new(); self.vertices.len()];
         let (mut next, mut open) = (vec![None; self.vertices.len()], VecDeque::new());
         for (from, vertex) in self.vertices.iter().enumerate() {
             for (idx, edge) in vertex.edges.iter().enumerate() {
                 match edge.end {
                     End::Vertex(to) => incoming[to].push((from, idx)),
-                    End::Doubt { .. } if next[from].is_none() => {
+                    End::Doubt { blind, .. }
+                        if next[from].is_none() && (only.is_none() || blind == only) =>
+                    {
                         next[from] = Some(idx);
                         open.push_back(from);
                     }
@@ -116,20 +129,30 @@ impl Paths {
 
     /// Returns, for each vertex, `true` if a doubt can be reached from it.
     pub(super) fn doubtful(&self) -> Vec<bool> {
-        let ways = self.ways_to_doubts(|_| false);
+        let ways = self.ways_to_doubts(None, |_| false);
         ways.iter().map(Option::is_some).collect()
     }
 
     /// Returns every cause of every doubtful call in the queried functions, shortest first.
     pub(super) fn causes(&self) -> Vec<Cause> {
-        let ways = self.ways_to_doubts(|vertex| self.is_start(vertex));
+        let ways = self.ways_to_doubts(None, |vertex| self.is_start(vertex));
+        let to_lock = LazyCell::new(|| {
+            self.ways_to_doubts(Some(Blind::Values), |vertex| self.is_start(vertex))
+        });
         let (mut causes, mut seen) = (Vec::new(), HashSet::default());
         for vertex in self.vertices.iter() {
             let starts = vertex.edges.iter();
             for edge in starts.filter(|_| matches!(vertex.role, Role::Start)) {
+                let mut own = self.causes_of(edge, &ways);
+                for cause in own
+                    .iter_mut()
+                    .filter(|own| own.blind == Some(Blind::Values))
+                {
+                    cause.through = self.functions_on(edge, &to_lock);
+                }
                 // An expression and its point share their end.
                 let end = |step: &DoubtStep| (step.span.file, step.span.range.end);
-                causes.extend(self.causes_of(edge, &ways).into_iter().filter(|cause| {
+                causes.extend(own.into_iter().filter(|cause| {
                     let steps = &cause.doubt.steps;
                     let source = cause.guessed.as_ref().or(steps.last());
                     seen.insert((end(&steps[0]), source.map(end), cause.doubt.message.clone()))
@@ -138,6 +161,28 @@ impl Paths {
         }
         causes.sort_by_key(|cause| cause.doubt.steps.len());
         causes
+    }
+
+    /// Returns the functions on all of the `ways` that start with `first`.
+    fn functions_on(&self, first: &Edge, ways: &[Option<usize>]) -> BTreeSet<Name> {
+        let (mut open, mut seen, mut functions) =
+            (vec![first], HashSet::default(), BTreeSet::new());
+        while let Some(edge) = open.pop() {
+            match edge.end {
+                End::Vertex(to) if ways[to].is_some() => {
+                    if !self.is_start(to) && seen.insert(to) {
+                        open.extend(&self.vertices[to].edges);
+                    }
+                }
+                End::Doubt {
+                    blind: Some(Blind::Values),
+                    ..
+                } => {}
+                _ => continue,
+            }
+            functions.extend(edge.step.as_ref().map(|step| step.item));
+        }
+        functions
     }
 
     /// Returns the doubts and the guessed functions that are nearest to `first`.
@@ -198,6 +243,7 @@ fn cause(path: &[&Edge], guessed: Option<DoubtStep>) -> Option<Cause> {
     Some(Cause {
         blind: blind.filter(|_| guessed.is_none()),
         is_guess: *is_guess || guessed.is_some(),
+        through: BTreeSet::new(),
         guessed,
         doubt: Doubt {
             message,

@@ -10,6 +10,7 @@ use crate::ir::Name;
 use crate::locks::{Acquisition, BodyId};
 use crate::prover::calls::is_scoped;
 use crate::prover::identity::Lock;
+use crate::prover::leads::{Lead, Node};
 use crate::prover::lowered::{first_segment, last_segment};
 use crate::prover::waits::may_wait;
 use crate::prover::{Goal, Prover, Subject};
@@ -39,7 +40,7 @@ pub(super) struct Reaching {
     files: HashSet<FileId>,
     /// `true` if the goal can be reached without a name, through a trait such as `Drop`.
     is_implicit: bool,
-    /// `true` if a closure or a function that is used as a value can reach the goal.
+    /// `true` if a closure, a function value or the initialiser of a static can reach the goal.
     is_stored: bool,
 }
 
@@ -198,7 +199,14 @@ impl Reaching {
             names: functions.iter().map(name).collect(),
             files: goals.iter().map(|body| body.span.file).collect(),
             is_implicit: functions.iter().any(is_implicit),
-            is_stored: prover.values().iter().any(|own| possible.contains(own)),
+            is_stored: prover.values().iter().any(|own| possible.contains(own))
+                || prover.has_initialiser(|lead| match lead {
+                    Lead::Calls(body) | Lead::Named(body) | Lead::May(Node::Body(body)) => {
+                        possible.contains(body)
+                    }
+                    Lead::Acquires(own) => locks.iter().any(|lock| lock.is_like(own)),
+                    _ => false,
+                }),
             certain,
             possible,
         }
@@ -235,7 +243,7 @@ impl Reaching {
             self.names.contains(&word)
                 || is_goal(word)
                 || may_wait(&word)
-                || prover.names_stored_code(word)
+                || prover.code_fields().contains(&word)
                 || prover.is_function_constant(word)
         };
         self.is_implicit || prover.has_word(text, matters)

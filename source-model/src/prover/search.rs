@@ -2,6 +2,7 @@
 //! lock is held, then follows all code that may run from there.
 
 mod arguments;
+mod guesses;
 mod reasons;
 
 use std::cell::OnceCell;
@@ -21,6 +22,7 @@ use crate::prover::{Answer, DoubtStep, Goal, Prover, Question, Subject};
 use crate::types::{CallableTy, FnId};
 use crate::workspace::Function;
 use arguments::Arguments;
+use guesses::{Basis, Context, Stage};
 
 /// The number of visits after which a search stops. Each way that is still open is then a doubt.
 const N_VISITS_MAX: usize = 200_000;
@@ -35,65 +37,6 @@ pub struct Explanation {
     pub causes: Vec<Cause>,
     /// The assumed steps behind which there is a doubt.
     pub relied_on: Vec<DoubtStep>,
-}
-
-/// The weakest reason why a step of a call path may be taken.
-#[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
-enum Basis {
-    /// Every call is resolved.
-    #[default]
-    Resolved,
-    /// A value's type has the code, such as a `Drop` implementation.
-    Typed,
-    /// A guess: the code is a closure or function whose type fits the stored value that is called.
-    Stored,
-    /// A guess: the code has the name of an unresolved call, or a caller may pass it.
-    Named,
-    /// A guess among all types or all stored closures.
-    Any,
-}
-
-/// The state that the search carries along a call path, such as whether the queried lock is held.
-#[derive(Clone, Copy, Default, PartialEq, Eq, Hash)]
-struct Context {
-    /// The strongest mode in which callers hold the queried lock. If the query names no lock and
-    /// covers all code that the functions run, this is `Exclusive` throughout.
-    guard: Option<Mode>,
-    /// `true` if the code may run repeatedly while the lock is held, which turns a `try_lock` into
-    /// a wait.
-    is_repeated: bool,
-    basis: Basis,
-    stage: Stage,
-}
-
-/// The progress of a path that has a guess by name or among all types. Two such guesses in a row
-/// connect almost any two functions, so a second one is made only close to the goal.
-#[derive(Clone, Copy, Default, PartialEq, Eq, Hash)]
-enum Stage {
-    #[default]
-    First,
-    /// The path has entered code from which no call leads to the goal. It goes on by types alone.
-    Aside,
-    /// The path has a second guess. It goes on only towards the goal.
-    Second,
-    /// The path has guessed widely, or twice, while the lock was free. It only looks for code that
-    /// acquires the lock twice by itself, and makes no further guess by name.
-    Unlocked,
-}
-
-impl Context {
-    /// Returns the stage after a step of this `basis`, or `None` if the step is not taken.
-    fn stage_after(self, basis: Basis) -> Option<Stage> {
-        match basis {
-            _ if self.basis < Basis::Named => Some(Stage::First),
-            Basis::Resolved | Basis::Typed => Some(self.stage),
-            Basis::Stored if self.stage == Stage::Unlocked => Some(self.stage),
-            Basis::Named | Basis::Any if matches!(self.stage, Stage::Aside | Stage::Unlocked) => {
-                None
-            }
-            Basis::Stored | Basis::Named | Basis::Any => Some(Stage::Second),
-        }
-    }
 }
 
 /// A piece of code to be searched.
@@ -120,6 +63,8 @@ struct Search<'a> {
     under: Option<Lock<'a>>,
     wanted: Option<Lock<'a>>,
     reaching: OnceCell<Reaching>,
+    /// `true` if the call of any stored function may be the goal.
+    is_stored_wanted: bool,
     roots: BTreeSet<FnId>,
     /// For each crate that was met, `true` if it can be in one program with the roots.
     linked: HashMap<Name, bool>,
@@ -130,6 +75,8 @@ struct Search<'a> {
     origins: Vec<(Node, Option<usize>)>,
     /// The callers of each function that the search has found, each with the basis of its call.
     callers: HashMap<FnId, Vec<(Basis, FnId)>>,
+    /// The functions that a resolved call has reached.
+    resolved: BTreeSet<FnId>,
     /// The functions that any of their callers may have called: the queried ones, and theirs.
     open_to_all: BTreeSet<FnId>,
     arguments: Vec<Arguments>,
@@ -199,6 +146,20 @@ impl<'a> Search<'a> {
             paths: Paths::default(),
             origins: Vec::new(),
             callers: HashMap::default(),
+            resolved: BTreeSet::new(),
+            is_stored_wanted: match question.goal {
+                // Where every lock counts, there is none to reason from.
+                Goal::HiddenOrder => true,
+                Goal::Call(fits) | Goal::CallInAnyTask(fits) | Goal::CallUnderOwnGuard(fits) => {
+                    prover.code_fields().iter().any(|name| {
+                        fits(&Subject::Call {
+                            name: *name,
+                            path: None,
+                        })
+                    })
+                }
+                _ => false,
+            },
             open_to_all: bodies().map(|body| FnId(body.function)).collect(),
             arguments: Vec::new(),
             signatures: Vec::new(),
@@ -444,8 +405,7 @@ impl<'a> Search<'a> {
                 Lead::OnArgument(used) if context.basis >= Basis::Stored => {
                     self.follow(here, Node::AnyType(*used), Basis::Any);
                 }
-                // Where every lock counts, there is none to reason from.
-                Lead::Stored(signature) if !matches!(self.question.goal, Goal::HiddenOrder) => {
+                Lead::Stored(signature) if !self.is_stored_wanted => {
                     let known = self.signatures.iter().position(|own| own == signature);
                     let idx = known.unwrap_or(self.signatures.len());
                     self.signatures
@@ -488,6 +448,9 @@ impl<'a> Search<'a> {
                 .guard
                 .is_none()
                 .then_some(Blind::Acquisition),
+            _ if self.is_wanted(lead) && here.visit.context.basis < Basis::Stored => {
+                Some(Blind::Values)
+            }
             _ => None,
         };
         self.paths.add_edge(
@@ -511,17 +474,8 @@ impl<'a> Search<'a> {
             return;
         }
         if let Node::Body(caller) = from.node {
-            let (known, caller) = (
-                self.callers.entry(FnId(body.function)).or_default(),
-                FnId(caller.function),
-            );
-            if !known
-                .iter()
-                .rev()
-                .any(|own| own.1 == caller && own.0 <= context.basis)
-            {
-                known.push((context.basis, caller));
-            }
+            self.add_caller(body, (context.basis, FnId(caller.function)));
+            self.resolved.insert(FnId(body.function));
             let mut way = std::iter::successors(Some(from.vertex), |at| self.origins[*at].1);
             let is_callee = |at: usize| matches!(self.origins[at].0, Node::Body(own) if own.function == body.function);
             context.is_repeated |= context.guard.is_some() && body.part == 0 && way.any(is_callee);
@@ -529,96 +483,11 @@ impl<'a> Search<'a> {
         self.reach(here, Node::Body(body), context);
     }
 
-    /// Returns `false` for a body that matters only if it reaches the goal, and that cannot.
-    fn is_worth_a_visit(&self, body: BodyId, context: Context) -> bool {
-        let is_followed = match context.basis {
-            Basis::Resolved => true,
-            _ if context.guard.is_none() || context.stage == Stage::Second => false,
-            Basis::Typed | Basis::Stored => true,
-            Basis::Named | Basis::Any => self.reaching().is_open(),
-        };
-        is_followed || self.reaching().may_include(body)
-    }
-
-    /// Follows a conversion to an unknown type. Any impl may be meant, so where the lock is free this
-    /// guess counts as a second one.
-    fn follow_conversion(&mut self, mut here: Here<'_>, method: BodyId) {
-        let context = &mut here.visit.context;
-        if context.guard.is_none() {
-            context.basis = context.basis.max(Basis::Named);
-        }
-        self.follow(here, Node::Body(method), Basis::Named);
-    }
-
-    fn follow(&mut self, here: Here<'_>, node: Node, basis: Basis) {
-        if !self.is_in_program(node) {
-            return;
-        }
-
-        let from = here.visit.context;
-        let is_any = basis == Basis::Any
-            || matches!(node, Node::AnyType(_) | Node::AnyError(_) | Node::KeptBy(_));
-        let is_closure = matches!(node, Node::Body(body) if body.part > 0);
-        let basis = if is_any { Basis::Any } else { basis };
-        let Some(stage) = from.stage_after(basis) else {
-            return;
-        };
-        let is_remote = basis > Basis::Named || basis.min(from.basis) == Basis::Named;
-        let basis = from.basis.max(basis);
-        let context = match from.guard {
-            // Of the code that one guess among everything runs, a second such guess finds all.
-            Some(_) if is_any && from.basis == Basis::Any => return,
-            Some(_) => Context {
-                is_repeated: true,
-                basis,
-                stage,
-                ..from
-            },
-            None if is_closure && basis <= Basis::Typed => from,
-            // The node may acquire the lock itself, and then try to acquire it again.
-            None if self.under.is_some() => Context {
-                basis,
-                stage: if is_remote {
-                    Stage::Unlocked
-                } else {
-                    from.stage
-                },
-                ..from
-            },
-            None => return,
-        };
-        if !matches!(node, Node::Body(body) if !self.is_worth_a_visit(body, context)) {
-            self.reach(here, node, context);
-        }
-    }
-
-    /// Returns `false` for code that belongs to another program than the queried functions, such as
-    /// a test.
-    fn is_in_program(&mut self, node: Node) -> bool {
-        let (index, processes) = (self.prover.index, &self.prover.processes);
-        let (module, is_test) = match node {
-            Node::Body(body) => {
-                let data = index.fn_data(FnId(body.function));
-                (data.module, data.is_test)
-            }
-            Node::Type(ty, _) => (index.type_data(ty).module, false),
-            _ => return true,
-        };
-        if is_test && !self.roots.iter().any(|own| index.fn_data(*own).is_test) {
-            return false;
-        }
-        let krate = index.crate_of(module).name;
-        *self.linked.entry(krate).or_insert_with(|| {
-            let mut roots = self.roots.iter().map(|root| index.fn_data(*root).path);
-            roots.any(|root| processes.of_item(&root).meets(processes.of_item(&krate)))
-        })
-    }
-
     fn is_root(&self, visit: Visit) -> bool {
         matches!(visit.node, Node::Body(body) if self.roots.contains(&FnId(body.function)))
     }
 
     fn is_resolved(&self, visit: Visit) -> bool {
-        matches!(visit.node, Node::Body(body) if self.callers.contains_key(&FnId(body.function)))
+        matches!(visit.node, Node::Body(body) if self.resolved.contains(&FnId(body.function)))
     }
 }

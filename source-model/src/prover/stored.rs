@@ -1,6 +1,6 @@
 //! Finds the closures and functions that a call of a stored function value may run.
 
-use std::rc::Rc;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use crate::facts::{Body, BodyKind};
@@ -112,7 +112,7 @@ impl Prover<'_> {
             users.sort_unstable();
             let functions = users.into_iter().map(|own| self.lowered(FnId(own)));
             let mut values = Vec::new();
-            for lowered in functions.chain(self.lowered_statics().map(Rc::new)) {
+            for lowered in functions.chain(self.lowered_statics().map(Arc::new)) {
                 let stored = self
                     .exprs(&lowered)
                     .filter(|own| own.is_outside_function && !own.is_run());
@@ -129,14 +129,22 @@ impl Prover<'_> {
         })
     }
 
-    /// Lowers the initialisers of the workspace's statics and constants.
-    fn lowered_statics(&self) -> impl Iterator<Item = Lowered> {
+    /// Returns the workspace's statics and constants, each with a function as part of which its
+    /// initialiser can be lowered.
+    fn statics(&self) -> impl Iterator<Item = (u32, FnId)> {
+        let user = self
+            .workspace
+            .bodies()
+            .first()
+            .map(|own| FnId(own.id.function));
         let statics = (0..).zip(&self.index.statics);
-        let statics = statics.filter(|(_, data)| !self.index.crate_of(data.module).is_model);
-        statics.filter_map(|(id, _)| {
-            let user = self.workspace.bodies().first()?;
-            Some(self.lowered_static(id, FnId(user.id.function)))
-        })
+        let own = statics.filter(|(_, data)| !self.index.crate_of(data.module).is_model);
+        own.filter_map(move |(id, _)| Some((id, user?)))
+    }
+
+    fn lowered_statics(&self) -> impl Iterator<Item = Lowered> {
+        self.statics()
+            .map(|(id, user)| self.lowered_static(id, user))
     }
 
     /// Returns the closures, and the functions that are used as values.
@@ -221,9 +229,19 @@ impl Prover<'_> {
         events
     }
 
-    /// Returns `true` if some field called `name` holds a function or a future.
-    pub(super) fn names_stored_code(&self, name: Name) -> bool {
-        let fields = self.code_fields.get_or_init(|| {
+    /// Returns `true` if the initialiser of a static or constant has a lead that `matters`.
+    pub(super) fn has_initialiser(&self, matters: impl Fn(&Lead) -> bool) -> bool {
+        self.statics().any(|(id, user)| {
+            self.events(Node::Static(id, user))
+                .iter()
+                .flat_map(|own| &own.leads)
+                .any(&matters)
+        })
+    }
+
+    /// Returns the names of the fields that hold a function or a future.
+    pub(super) fn code_fields(&self) -> &BTreeSet<Name> {
+        self.code_fields.get_or_init(|| {
             let is_code = |ty: &Ty| matches!(ty, Ty::Callable(_) | Ty::Future(_));
             let types = self.index.types.iter();
             let own = types.filter(|data| !self.index.crate_of(data.module).is_model);
@@ -233,8 +251,7 @@ impl Prover<'_> {
                     .filter(move |field| contains(&self.index.lower(&field.ty, &scope), &is_code))
             });
             fields.map(|field| field.name).collect()
-        });
-        fields.contains(&name)
+        })
     }
 
     /// Returns the step that stands for a whole function or closure.
@@ -271,6 +288,18 @@ impl Cursor<'_> {
             .map(|at| Cursor { at, ..self });
         matches!(root, Some(Root::Param { body, .. })
             if outer.any(|own| own.form == Form::Closure && own.code() == Some(*body) && !own.is_run()))
+    }
+
+    /// Adds to `leads` the code that may run when the function that this path names applies `used` to
+    /// its arguments. A library that only runs the function takes them from its other operands.
+    pub(super) fn receives(self, used: Use, leads: &mut Vec<Lead>) {
+        match self.around().next().filter(|_| self.is_run()) {
+            Some(call) => call
+                .operands()
+                .filter(|own| own.at != self.at)
+                .for_each(|own| own.used(used, leads)),
+            None => leads.extend(Lead::on_any_value(used)),
+        }
     }
 
     /// Returns `true` if this closure is handed to a library that only runs it.

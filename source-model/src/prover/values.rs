@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use crate::flow::build::Pending;
 use crate::flow::trace::{Called, Form};
-use crate::index::{FnData, Index};
+use crate::index::{FnData, ImplData, Index};
 use crate::locks::{LockClass, LockFamily, Root};
 use crate::prover::leads::{Lead, Node, Use};
 use crate::prover::lowered::{Cursor, last_segment};
@@ -39,6 +39,9 @@ pub(super) struct Walk<'a> {
 
 impl Walk<'_> {
     pub(super) fn through(self, ty: &Ty, leads: &mut Vec<Lead>) {
+        if self.used == Use::Format && self.may_wrap_error(ty) {
+            leads.push(Lead::May(Node::AnyError(Use::Format)));
+        }
         match ty {
             Ty::Ref(_) if self.used == Use::Drop => {}
             // `format_args!` erases the types of its arguments.
@@ -93,6 +96,19 @@ impl Walk<'_> {
                 Some(body) => leads.extend(self.runs().then_some(Lead::May(Node::Body(body)))),
             },
             Ty::Unknown(_) | Ty::Scalar | Ty::Str | Ty::Never => {}
+        }
+    }
+
+    /// Returns `true` for a library's error that may hold any other, as `anyhow::Error` does. In the
+    /// library model, `ParseError` stands for the error of any `parse`.
+    fn may_wrap_error(self, ty: &Ty) -> bool {
+        match ty {
+            Ty::Adt(id, _) => matches!(
+                self.index.type_data(*id).path.as_str(),
+                "std::io::Error" | "std::str::ParseError"
+            ),
+            Ty::Outside(path, _) => matches!(last_segment(path), "Error" | "Report" | "Result"),
+            _ => false,
         }
     }
 
@@ -172,6 +188,13 @@ impl Walk<'_> {
             .filter_map(|bound| bound.of_trait)
             .find(|own| index.is_own_trait(*own));
         leads.extend(own.map(|own| Lead::May(Node::Object(own, self.used))));
+        // A trait that is implemented for functions makes an object of any closure.
+        let is_for_functions = |data: &ImplData| {
+            data.self_type.is_none() || contains(&data.header, &|ty| matches!(ty, Ty::Callable(_)))
+        };
+        let may_be_closure = self.used == Use::Run
+            && own.is_some_and(|own| index.impls_of_trait(own).any(is_for_functions));
+        leads.extend(may_be_closure.then_some(Lead::Stored(None)));
         let is_lazy = |bound: &Bound| {
             bound.path.ends_with("Iterator") || last_segment(&bound.path) == "Stream"
         };
@@ -373,7 +396,10 @@ impl<'a> Cursor<'a> {
         };
         match outer.form {
             Form::Let | Form::Branch | Form::For | Form::While { .. } | Form::Macro { .. } => {
+                // The parts that a pattern takes from another crate's type have no known type.
                 is_opaque(&self.value.ty)
+                    || (outer.form == Form::Branch
+                        && matches!(self.value.ty.peeled(), Ty::Outside(_, args) if !args.is_empty()))
             }
             Form::Assign => true,
             Form::Exit => self.is_erased(),

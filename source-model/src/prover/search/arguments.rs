@@ -2,6 +2,7 @@
 
 use super::{Basis, Context, Search, Visit};
 use crate::index::Owner;
+use crate::locks::BodyId;
 use crate::prover::leads::{Event, Lead, Node, Use, own_body};
 use crate::types::FnId;
 
@@ -25,6 +26,17 @@ impl Arguments {
 }
 
 impl Search<'_> {
+    pub(super) fn add_caller(&mut self, callee: BodyId, (basis, caller): (Basis, FnId)) {
+        let known = self.callers.entry(FnId(callee.function)).or_default();
+        if !known
+            .iter()
+            .rev()
+            .any(|own| own.1 == caller && own.0 <= basis)
+        {
+            known.push((basis, caller));
+        }
+    }
+
     /// For each function that drops, clones or otherwise uses its arguments, examines the arguments
     /// of the callers found since the last round.
     pub(super) fn carry_arguments(&mut self) {

@@ -4,7 +4,7 @@ use super::{Basis, Context, Here, Search};
 use crate::ir::Name;
 use crate::locks::{Acquisition, LockFamily, Mode, Wait};
 use crate::prover::identity::Lock;
-use crate::prover::leads::{Gap, Lead, Node};
+use crate::prover::leads::{Escaped, Gap, Lead, Node};
 use crate::prover::{Goal, Subject};
 
 impl Search<'_> {
@@ -24,6 +24,9 @@ impl Search<'_> {
             Lead::Exposes(..) | Lead::Passes(..) | Lead::Callee | Lead::Suspends => true,
             Lead::Operation(_) => guard.is_some(),
             Lead::Returns(_) => basis < Basis::Any,
+            Lead::Escapes(Escaped::Of(own)) => {
+                basis < Basis::Any && locks.any(|lock| lock.is_like(own))
+            }
             _ => false,
         };
         let counts = counts
@@ -149,6 +152,18 @@ impl Search<'_> {
             }
             (Lead::Exposes(..) | Lead::Operation(_), Goal::HiddenOrder) => {
                 "may acquire a lock that is not known"
+            }
+            (Lead::Relocks(ty), _) => {
+                let wanted = self
+                    .wanted
+                    .as_ref()
+                    .filter(|own| own.may_have(&Escaped::Typed(ty.clone())))?;
+                let class = &wanted.acquisition.lock.class;
+                let is_other = self
+                    .question
+                    .under
+                    .is_none_or(|own| own.lock.class != *class);
+                return is_other.then(|| format!("may release `{class}` and wait for it again"));
             }
             (Lead::Acquires(wanted), _) => {
                 let is_read = guard == Mode::Shared && wanted.mode == Mode::Shared;
