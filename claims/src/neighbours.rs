@@ -231,6 +231,9 @@ impl Neighbours {
             }
         }
 
+        // The lock `Pool::slots[]` is in an element of the field that a title names.
+        let named = Vec::from_iter(named.iter().map(|own| without_suffix(own).to_owned()));
+
         let words = claim
             .title
             .split(|c: char| !(c.is_alphanumeric() || "_:#".contains(c)))
@@ -267,7 +270,13 @@ impl Neighbours {
             .map(|some| some.join("_"))
             .collect();
 
-        let last = |path: &str| path.rsplit("::").next().unwrap_or_default().to_lowercase();
+        let last = |path: &str| {
+            without_suffix(path)
+                .rsplit("::")
+                .next()
+                .unwrap_or_default()
+                .to_lowercase()
+        };
         let checked: Vec<String> = claim
             .checks
             .iter()
@@ -487,4 +496,9 @@ fn namesake_pattern(path: &str) -> &str {
     } else {
         two.rsplit("::").next().unwrap_or(two)
     }
+}
+
+/// Returns a lock's name without the marks of an element or an accessor.
+fn without_suffix(lock: &str) -> &str {
+    lock.trim_end_matches(['[', ']', '(', ')'])
 }

@@ -9,8 +9,9 @@ use crate::exit_code::UsageError;
 use crate::git::{command, commit_of, git, output, repository_root};
 
 /// The beginnings of words by which a commit's message is taken to describe a concurrency bug.
-const BUG_WORDS: [&str; 10] = [
-    "deadlock", "freez", "hang", "hung", "livelock", "race", "stall", "starv", "stuck", "wake",
+const BUG_WORDS: [&str; 11] = [
+    "deadlock", "freez", "hang", "hung", "livelock", "lock", "race", "stall", "starv", "stuck",
+    "wake",
 ];
 
 const DEEPEN: &str = "the clone is shallow: run `git fetch --unshallow`, or check out with \

@@ -553,3 +553,38 @@ fn a_title_may_name_a_numbered_static() {
     }
     one_command(&scratch, "HEAD", &[]).assert_exit(0, "CACHE#2");
 }
+
+#[test]
+fn a_title_may_name_the_lock_in_an_element_of_a_map() {
+    let scratch = Scratch::new("fix-element");
+    let source = "pub struct Pool { all_slots: dashmap::DashMap<u8, std::sync::Mutex<u8>> }
+        impl Pool { pub fn fill(&self) { let slot = self.all_slots.get(&1).unwrap(); let _one = slot.lock(); AGAIN } }";
+    for again in ["drop(slot.lock());", ""] {
+        scratch.package(&source.replace("AGAIN", again)).commit();
+    }
+    one_command(&scratch, "HEAD", &[]).assert_exit(0, "all_slots[]");
+}
+
+#[test]
+fn a_macro_that_only_forwards_is_no_doubt() {
+    let scratch = Scratch::new("fix-forwarding");
+    // Two definitions keep a macro from being expanded.
+    let items = "#[cfg(loud)] macro_rules! note { ($given:expr) => { RULE } }
+        #[cfg(not(loud))] macro_rules! note { ($given:expr) => {} }
+        static MAIN: Depot = Depot { shelf: Mutex::new(0) };
+        impl std::fmt::Display for Depot {
+            fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result { write!(f, \"{}\", self.count()) } }";
+    for (rule, given, word) in [
+        ("log::info!(\"{}\", $given)", "1", "VERIFIED"),
+        ("log::info!(\"{}\", $given)", "self", "GUARDED"),
+        ("log::info!(\"{}\", MAIN)", "1", "GUARDED"),
+        ("$given.count()", "1", "GUARDED"),
+        ("count($given)", "1", "GUARDED"),
+    ] {
+        let source = items.replace("RULE", rule)
+            + &DEPOT.replace("*shelf +=", &format!("note!({given}); *shelf +="));
+        scratch.package(&source).commit();
+        scratch.package(&fixed(&source)).commit();
+        one_command(&scratch, "HEAD", &[]).assert_exit(0, &format!("**Status**: **{word}**"));
+    }
+}

@@ -228,3 +228,8 @@ fn any_stored_function_may_be_the_field_that_a_check_names() {
     assert_eq!(exit_code("let run = &self.hook; run(1);"), 4);
     assert_eq!(exit_code("let run = &self.hook; drop(log); run(1);"), 0);
 }
+
+#[test]
+fn only_a_send_with_a_message_waits_for_a_receiver() {
+    check_twins(&node("other::peer().send(1);", ""), ("send(1)", "send()"));
+}

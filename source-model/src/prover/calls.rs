@@ -483,7 +483,7 @@ impl Cursor<'_> {
             .iter()
             .any(|own| matches!(own.lock.class, LockClass::Local { .. }));
         let is_guarded = index.is_guard(first.value.ty.peeled());
-        if is_local && is_guarded && contains(&innermost, &Ty::is_unknown) {
+        if is_local && is_guarded && contains(&first.value.ty, &Ty::is_unknown) {
             leads.push(Lead::May(Node::AnyType(Use::Drop)));
         }
         // Any code may have filled a container that is reached through a guard or a reference.

@@ -104,7 +104,10 @@ impl Cursor<'_> {
             "join" => {
                 self.operands().count() == 1 && !self.receiver().is_some_and(Cursor::is_spawn)
             }
-            "send" | "send_timeout" => !UNBOUNDED.iter().any(|kind| path.contains(kind)),
+            // Without a message, it is a request to another process.
+            "send" | "send_timeout" => {
+                self.operands().count() > 1 && !UNBOUNDED.iter().any(|kind| path.contains(kind))
+            }
             "reserve" | "reserve_owned" | "reserve_many" => is_awaited || path.contains("Sender"),
             "iter" | "into_iter" | "shutdown" => is_of_party,
             "next" | "try_next" => {
