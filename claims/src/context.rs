@@ -26,6 +26,8 @@ pub(crate) struct CheckContext<'a, 'w> {
     /// `true` if the check records its doubts. Its control stands in for a proof, so the check also
     /// fails for an `assumed` counterexample, and passes if the function no longer uses the lock.
     pub(crate) is_guarded: bool,
+    /// `false` if only a failure of the check matters, so that the prover need not run.
+    pub(crate) seeks_doubts: bool,
 }
 
 /// A record of the code that a claim's checks visited.
@@ -50,6 +52,7 @@ impl<'a, 'w> CheckContext<'a, 'w> {
             builds: &[],
             trail,
             is_guarded: false,
+            seeks_doubts: true,
         }
     }
 
@@ -67,7 +70,7 @@ impl<'a, 'w> CheckContext<'a, 'w> {
         under: Option<&Acquisition>,
         goal: Goal<'_>,
     ) -> Vec<Doubt> {
-        if self.is_control() {
+        if self.is_control() || !self.seeks_doubts {
             return Vec::new();
         }
 

@@ -375,6 +375,8 @@ impl Neighbours {
         let aside = CheckContext {
             trail: &RefCell::default(),
             is_guarded: false,
+            // A call is only missing if no doubtful path makes it.
+            seeks_doubts: matches!(kind, CheckKind::CallPresent { .. }),
             ..*context
         };
         for namesake in functions.iter().flat_map(|function| {

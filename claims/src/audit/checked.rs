@@ -66,6 +66,7 @@ impl<'m> Checked<'m> {
             builds: &workspaces,
             trail: &trail,
             is_guarded: false,
+            seeks_doubts: true,
         };
 
         let (mut checks, mut guarded, mut blocks, mut open) = (vec![], vec![], vec![], vec![]);
@@ -279,6 +280,7 @@ pub(crate) fn in_builds(
             builds: context.builds,
             trail: context.trail,
             is_guarded: false,
+            seeks_doubts: true,
         };
         let outcome = check::run(&context, method);
         let own = std::mem::take(&mut context.trail.borrow_mut().doubts);

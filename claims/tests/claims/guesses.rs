@@ -233,3 +233,21 @@ fn any_stored_function_may_be_the_field_that_a_check_names() {
 fn only_a_send_with_a_message_waits_for_a_receiver() {
     check_twins(&node("other::peer().send(1);", ""), ("send(1)", "send()"));
 }
+
+#[test]
+fn a_search_that_is_cut_is_a_doubt() {
+    // Each implementation calls all of them.
+    let source = |n_types: usize| {
+        let calls = "next.pass(next);".repeat(n_types);
+        let each = (0..n_types).map(|n| format!("struct R{n}; impl Relay for R{n} {{ fn pass(&self, next: &dyn Relay) {{ {calls} }} }}"));
+        node("start(other::relay());", "")
+            + "trait Relay { fn pass(&self, next: &dyn Relay); } fn start(first: &dyn Relay) { first.pass(first) }"
+            + &each.collect::<String>()
+    };
+    check(&source(3), "", VERIFIED);
+    let verdict = check(&source(101), "", DOUBTED).verdict;
+    assert!(
+        verdict.reason().unwrap().contains("the search stops after"),
+        "{verdict:?}"
+    );
+}

@@ -114,9 +114,13 @@ impl<'a> Lock<'a> {
     /// Returns `true` if the method `name` acquires locks of this lock's type.
     pub(super) fn has_operation(&self, name: Name) -> bool {
         let index = self.prover.index;
-        let found = index.method(&self.ty, &name);
+        let acquires = |function| index.fn_data(function).model.acquire.is_some();
+        // Unread text asks about each of its words, and few name any acquisition.
         name == self.acquisition.operation
-            || found.is_some_and(|found| index.fn_data(found.function).model.acquire.is_some())
+            || (self.prover.named(name).any(acquires)
+                && index
+                    .method(&self.ty, &name)
+                    .is_some_and(|found| acquires(found.function)))
     }
 
     pub(super) fn may_have(&self, guard: &Escaped) -> bool {

@@ -45,6 +45,7 @@ pub enum Blind {
 #[derive(Default)]
 pub(super) struct Paths {
     vertices: Vec<Vertex>,
+    n_edges: usize,
 }
 
 /// The part that a piece of code plays in a path.
@@ -87,6 +88,11 @@ impl Paths {
 
     pub(super) fn add_edge(&mut self, from: usize, step: Option<DoubtStep>, end: End) {
         self.vertices[from].edges.push(Edge { step, end });
+        self.n_edges += 1;
+    }
+
+    pub(super) fn n_edges(&self) -> usize {
+        self.n_edges
     }
 
     pub(super) fn is_start(&self, vertex: usize) -> bool {

@@ -24,8 +24,8 @@ use crate::workspace::Function;
 use arguments::Arguments;
 use guesses::{Basis, Context, Stage};
 
-/// The number of visits after which a search stops. Each way that is still open is then a doubt.
-const N_VISITS_MAX: usize = 200_000;
+/// The number of edges after which a search stops. Each way that is still open is then a doubt.
+const N_STEPS_MAX: usize = 1_000_000;
 
 /// The result of a query whose assumptions name places.
 #[derive(Clone, Debug, Default)]
@@ -68,9 +68,12 @@ struct Search<'a> {
     roots: BTreeSet<FnId>,
     /// For each crate that was met, `true` if it can be in one program with the roots.
     linked: HashMap<Name, bool>,
-    open: VecDeque<Visit>,
+    /// The visits to make: those without a guess, and then the others, which a cut hits first.
+    open: [VecDeque<Visit>; 2],
     seen: HashMap<(Node, Context), usize>,
     paths: Paths,
+    /// The vertices at which the search has stopped for lack of steps.
+    cut: BTreeSet<usize>,
     /// The node of each vertex, and the vertex from which it was first reached.
     origins: Vec<(Node, Option<usize>)>,
     /// The callers of each function that the search has found, each with the basis of its call.
@@ -141,9 +144,10 @@ impl<'a> Search<'a> {
             reaching: OnceCell::new(),
             roots: bodies().map(|body| FnId(body.function)).collect(),
             linked: HashMap::default(),
-            open: VecDeque::new(),
+            open: Default::default(),
             seen: HashMap::default(),
             paths: Paths::default(),
+            cut: BTreeSet::new(),
             origins: Vec::new(),
             callers: HashMap::default(),
             resolved: BTreeSet::new(),
@@ -188,12 +192,34 @@ impl<'a> Search<'a> {
     }
 
     fn finish(&mut self) {
-        while !self.open.is_empty() {
-            while let Some(visit) = self.open.pop_front() {
-                self.visit(visit);
+        while let Some(idx) = self.open.iter().position(|own| !own.is_empty()) {
+            while let Some(visit) = self.open[idx].pop_front() {
+                if !self.cuts(visit) {
+                    self.visit(visit);
+                }
             }
             self.carry_arguments();
         }
+    }
+
+    /// Returns `true`, and makes `visit` a doubt, if the search has used up its steps.
+    fn cuts(&mut self, visit: Visit) -> bool {
+        let is_spent = self.paths.n_edges() >= N_STEPS_MAX;
+        if is_spent && self.cut.insert(visit.vertex) {
+            let step = match visit.node {
+                Node::Body(body) => Some(self.prover.body_step(body)),
+                _ => None,
+            };
+            let end = End::Doubt {
+                reason: format!(
+                    "was not followed, because the search stops after {N_STEPS_MAX} steps"
+                ),
+                blind: None,
+                is_guess: true,
+            };
+            self.paths.add_edge(visit.vertex, step, end);
+        }
+        is_spent
     }
 
     /// Continues the search behind the assumed steps, and returns those that hide a doubt.
@@ -240,7 +266,7 @@ impl<'a> Search<'a> {
     ) -> usize {
         let vertex = self.add_vertex(node, role, from);
         self.seen.insert((node, context), vertex);
-        self.open.push_back(Visit {
+        self.open[usize::from(context.basis >= Basis::Named)].push_back(Visit {
             node,
             context,
             vertex,
@@ -272,13 +298,6 @@ impl<'a> Search<'a> {
         };
         let end = match self.seen.get(&(node, context)) {
             Some(vertex) => End::Vertex(*vertex),
-            None if self.seen.len() >= N_VISITS_MAX => End::Doubt {
-                reason: format!(
-                    "was not followed, because the search stops after {N_VISITS_MAX} steps"
-                ),
-                blind: None,
-                is_guess: context.basis >= Basis::Stored,
-            },
             None => End::Vertex(self.add_visit(node, context, role(), Some(from.vertex))),
         };
         self.paths

@@ -40,6 +40,15 @@ impl Search<'_> {
     /// For each function that drops, clones or otherwise uses its arguments, examines the arguments
     /// of the callers found since the last round.
     pub(super) fn carry_arguments(&mut self) {
+        // A round may open a function whose visit it has already passed.
+        let mut n_open = None;
+        while n_open != Some(self.open_to_all.len()) {
+            n_open = Some(self.open_to_all.len());
+            self.carry_once();
+        }
+    }
+
+    fn carry_once(&mut self) {
         for at in 0..self.arguments.len() {
             let visit = self.arguments[at].visit;
             let Node::Arguments(function, used) = visit.node else {
@@ -94,6 +103,9 @@ impl Search<'_> {
     }
 
     fn use_arguments(&mut self, visit: Visit, (caller, function): (FnId, FnId), used: Use) {
+        if self.cuts(visit) {
+            return;
+        }
         let events = self.prover.events(Node::Passed(caller, function, used));
         events.iter().for_each(|event| self.event(visit, event));
     }
