@@ -251,3 +251,12 @@ fn a_search_that_is_cut_is_a_doubt() {
         "{verdict:?}"
     );
 }
+
+#[test]
+fn a_word_in_an_attribute_is_a_function_only_if_it_is_in_scope() {
+    let source = node("other::write(&Row(1));", "")
+        + "#[derive(Serialize)] pub struct Row(#[serde(serialize_with = \"brief\")] u8);
+           static NODE: Node = other::NODE;
+           use formats::brief; mod formats { pub fn brief() { super::NODE.len(); } }";
+    check_twins(&source, ("use formats::brief;", ""));
+}

@@ -432,6 +432,14 @@ impl Prover<'_> {
             let (last, owner) = (segments.next().unwrap_or_default(), segments.next());
             let owner =
                 owner.filter(|owner| owner.starts_with(char::is_uppercase) && *owner != "Self");
+            // A lone word is a function only if one of that name is in scope. Most are keys or text.
+            let is_lone = !value.contains(['.', ':']);
+            let in_scope = self
+                .index
+                .resolve(data.module, &[Name::new(last)], Namespace::Values);
+            if is_lone && let Some(Def::Fn(function)) = in_scope.map(|found| found.def) {
+                leads.push(Lead::guess(function));
+            }
             let wanted = [
                 (last, owner.unwrap_or_default()),
                 ("serialize", last),
@@ -439,6 +447,7 @@ impl Prover<'_> {
             ];
             for (name, within) in wanted
                 .into_iter()
+                .skip(usize::from(is_lone))
                 .filter(|_| last.starts_with(char::is_lowercase))
             {
                 let named = Name::find(name)
