@@ -45,6 +45,7 @@ mod other_paths;
 pub(crate) mod owned;
 mod ownership;
 mod parked;
+mod path_values;
 pub(crate) mod patterns;
 pub(crate) mod polling;
 mod presence;
