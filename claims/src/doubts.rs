@@ -35,6 +35,9 @@ pub(crate) struct Doubt {
     sources: Sources,
     /// The assumption that resolves the doubt, if one can.
     pub(crate) assumption: Option<Assumed>,
+    /// An assumption for each wait behind the call, if it has no other cause. Unlike one about the
+    /// call, these cover no code that a callee gains later.
+    waits: Option<Vec<Assumed>>,
     pub(crate) bearing: Bearing,
     /// `true` if the call leads to the lock without a guess.
     pub(crate) reaches_lock: bool,
@@ -62,6 +65,7 @@ impl Doubt {
             sources: Sources::own(),
             evidence,
             assumption,
+            waits: None,
             reaches_lock: false,
             lost_guards: Vec::new(),
             bearing: Bearing::Open,
@@ -117,6 +121,14 @@ impl Doubt {
             }
             _ => Assumed::Call(call.clone()),
         };
+        let wait = |cause: &&Cause| {
+            let last = cause
+                .doubt
+                .steps
+                .last()
+                .filter(|_| cause.is_wait && !cause.is_guess)?;
+            Some(Assumed::Call(step_name(last)))
+        };
         let lost = causes.iter().filter(|own| own.blind == Some(Blind::Guard));
         let lost = lost.filter_map(|own| own.doubt.steps.last());
         Doubt {
@@ -124,6 +136,7 @@ impl Doubt {
             call,
             sources: Sources::of(workspace, causes),
             assumption: Some(assumption),
+            waits: causes.iter().map(wait).collect(),
             reaches_lock: causes.iter().any(|own| own.blind == Some(Blind::Values)),
             lost_guards: lost.map(|own| (own.item, own.span)).collect(),
             bearing: Bearing::Open,
@@ -149,14 +162,22 @@ impl Doubt {
         self.bearing != Bearing::Found && self.sources.are_among(&known)
     }
 
+    /// Returns the narrowest assumptions that together resolve the doubt.
+    fn suggested(&self) -> &[Assumed] {
+        let is_about_call =
+            matches!(&self.assumption, Some(Assumed::Call(call)) if *call == self.call);
+        let waits = self.waits.as_deref().filter(|_| is_about_call);
+        waits.unwrap_or(self.assumption.as_slice())
+    }
+
     /// Returns the remedy in parentheses, to follow the doubt's message.
     fn advice(&self) -> String {
-        match &self.assumption {
-            Some(own @ Assumed::Cfg(_)) => {
+        match self.suggested() {
+            [] => String::new(),
+            [own @ Assumed::Cfg(_)] => {
                 format!(" (add a `[[target.build]]` that has it, or assume `{own}`)")
             }
-            Some(own) => format!(" (if it does no harm, assume `{own}`)"),
-            None => String::new(),
+            [own, ..] => format!(" (if it does no harm, assume `{own}`)"),
         }
     }
 
@@ -184,6 +205,11 @@ pub(crate) fn merged(doubts: Vec<Doubt>) -> Vec<Doubt> {
         };
         known.bearing = known.bearing.max(doubt.bearing);
         known.sources.extend(doubt.sources);
+        known.waits = known
+            .waits
+            .take()
+            .zip(doubt.waits)
+            .map(|(own, its)| [own, its].concat());
         known.reaches_lock |= doubt.reaches_lock;
         known.lost_guards.extend(doubt.lost_guards);
         // No `cfg` resolves a call that has another cause too.
@@ -251,14 +277,14 @@ pub(crate) fn recording_block(check: usize, doubts: &[Doubt], new: &[&Doubt]) ->
 /// Returns the block of assumptions that resolves `doubts`, with an introduction.
 pub(crate) fn assuming_block(doubts: &[Doubt]) -> Option<String> {
     let mut assumptions: Vec<&Assumed> = Vec::new();
-    for own in doubts.iter().filter_map(|own| own.assumption.as_ref()) {
+    for own in doubts.iter().flat_map(Doubt::suggested) {
         if !assumptions.contains(&own) {
             assumptions.push(own);
         }
     }
     let table = |assumed: &&Assumed| {
         let resolved = doubts.iter();
-        let resolved = resolved.filter(|own| own.assumption.as_ref() == Some(assumed));
+        let resolved = resolved.filter(|own| own.suggested().contains(assumed));
         let comments: Vec<String> = resolved
             .map(|own| comment(&own.evidence.located()))
             .collect();

@@ -159,15 +159,6 @@ impl Macros {
             .is_some_and(|known| !known.is_empty())
     }
 
-    /// Returns the rules of every macro with this name.
-    pub(crate) fn rules_of(&self, name: Name) -> impl Iterator<Item = &str> {
-        self.by_name
-            .get(&name)
-            .into_iter()
-            .flatten()
-            .map(|known| &*known.definition.text)
-    }
-
     /// Returns `true` if the file defines any macro.
     pub(crate) fn has_any_of(&self, file: &Path) -> bool {
         self.by_name

@@ -82,8 +82,6 @@ pub struct Prover<'w> {
     impls: OnceCell<Impls>,
     /// The names of the fields that hold a function or a future.
     code_fields: OnceCell<BTreeSet<Name>>,
-    /// The names of the workspace's types, statics and constants.
-    item_names: OnceCell<BTreeSet<Name>>,
     /// The functions of the workspace and the library models, by unqualified name.
     by_name: HashMap<Name, Vec<FnId>>,
     /// The closures, and the functions that are used as values.
@@ -231,7 +229,6 @@ impl<'w> Prover<'w> {
             callers: OnceCell::new(),
             impls: OnceCell::new(),
             code_fields: OnceCell::new(),
-            item_names: OnceCell::new(),
             by_name,
             library_values: OnceCell::new(),
             values: OnceCell::new(),

@@ -9,9 +9,8 @@ use crate::exit_code::UsageError;
 use crate::git::{command, commit_of, git, output, repository_root};
 
 /// The beginnings of words by which a commit's message is taken to describe a concurrency bug.
-const BUG_WORDS: [&str; 11] = [
-    "deadlock", "freez", "hang", "hung", "livelock", "lock", "race", "stall", "starv", "stuck",
-    "wake",
+const BUG_WORDS: [&str; 10] = [
+    "deadlock", "freez", "hang", "hung", "livelock", "race", "stall", "starv", "stuck", "wake",
 ];
 
 const DEEPEN: &str = "the clone is shallow: run `git fetch --unshallow`, or check out with \
@@ -189,6 +188,8 @@ pub(super) fn names_bug(text: &str) -> bool {
     let text = text.to_lowercase();
     let mut words = text.split(|own: char| !own.is_alphabetic());
     words.any(|word| BUG_WORDS.iter().any(|own| word.starts_with(own)))
+// As part of a word, this would also be `Cargo.lock`.
+|| text.split_whitespace().any(|word| matches!(word.trim_end_matches(['.', ',']), "lock" | "locks"))
 }
 
 /// Returns the changed lines of a file. If git lacks a version of it, the first line stands for all.

@@ -2,7 +2,7 @@
 
 use super::harness::{Run, Scratch, interlock_in};
 
-const DEPOT: &str = "use std::sync::Mutex;
+pub(super) const DEPOT: &str = "use std::sync::Mutex;
 pub struct Depot { shelf: Mutex<u32> }
 impl Depot {
     fn count(&self) -> u32 { *self.shelf.lock().unwrap() }
@@ -29,11 +29,11 @@ impl Gate {
 }
 ";
 
-fn fixed(text: &str) -> String {
+pub(super) fn fixed(text: &str) -> String {
     text.replace("+= self.count()", "+= 1")
 }
 
-fn one_command(scratch: &Scratch, revision: &str, more: &[&str]) -> Run {
+pub(super) fn one_command(scratch: &Scratch, revision: &str, more: &[&str]) -> Run {
     scratch.run(&[&["audit", "--from-fix", revision], more].concat())
 }
 
@@ -41,7 +41,7 @@ fn read(scratch: &Scratch, path: &str) -> String {
     std::fs::read_to_string(scratch.0.join(path)).unwrap()
 }
 
-fn commit_as(scratch: &Scratch, message: &str) -> String {
+pub(super) fn commit_as(scratch: &Scratch, message: &str) -> String {
     scratch.commit();
     scratch.git(&["commit", "-q", "--amend", "-m", message]);
     scratch.git(&["rev-parse", "HEAD"])
@@ -407,184 +407,4 @@ fn incidental() {}";
     assert!(read(&scratch, "out/audit.toml").contains("overlay = true"));
     assert!(read(&scratch, "out/report.md").contains("model run --overlay"));
     assert!(read(&scratch, "out/report.md").contains("The root cause: a run shows"));
-}
-
-#[test]
-fn a_change_that_moves_or_adds_a_bug_is_no_fix() {
-    let scratch = Scratch::new("fix-moved");
-    scratch.package(DEPOT).commit();
-    let moved = "pub fn restock(&self) { self.put() }\nfn put(&self) {";
-    scratch
-        .package(&DEPOT.replace("pub fn restock(&self) {", moved))
-        .commit();
-    one_command(&scratch, "HEAD", &[]).assert_exit(4, "a bug that the change does not remove");
-
-    let pair = |one: &str, two: &str| {
-        let locks = |order: &str| {
-            format!(
-                "let _x = self.{}.lock(); let _y = self.{}.lock();",
-                &order[..1],
-                &order[1..]
-            )
-        };
-        format!(
-            "pub struct Pair {{ a: std::sync::Mutex<u8>, b: std::sync::Mutex<u8> }}
-            impl Pair {{ pub fn one(&self) {{ {} }} pub fn two(&self) {{ {} }} }}",
-            locks(one),
-            locks(two)
-        )
-    };
-    scratch.package(&pair("ab", "ab")).commit();
-    for (one, two, exit_code) in [("ab", "ba", 4), ("ba", "ab", 4), ("ab", "ab", 0)] {
-        scratch.package(&pair(one, two)).commit();
-        one_command(&scratch, "HEAD", &[]).assert_exit(exit_code, "");
-    }
-}
-
-#[test]
-fn a_fix_that_renames_its_function_is_left_out_with_the_reason() {
-    let scratch = Scratch::new("fix-renamed");
-    scratch.package(DEPOT).commit();
-    scratch
-        .package(&fixed(DEPOT).replace("restock", "refill"))
-        .commit();
-    one_command(&scratch, "HEAD", &[]).assert_exit(4, "Depot::restock`, which the change renames");
-}
-
-#[test]
-fn a_change_that_only_hides_the_guard_is_no_fix() {
-    let scratch = Scratch::new("fix-hidden");
-    let hidden = DEPOT.replace("*shelf +=", "let mut shelf = other::keep(shelf); *shelf +=");
-    scratch.package(DEPOT).commit();
-    scratch.package(&hidden).commit();
-    one_command(&scratch, "HEAD", &[]).assert_exit(4, "a bug that the change may only hide");
-
-    scratch.package(&fixed(&hidden)).commit();
-    one_command(&scratch, "HEAD~2..HEAD", &[]).assert_exit(0, "In the code that was followed");
-}
-
-#[test]
-fn a_call_that_left_the_lock_is_claimed_if_the_message_names_a_bug() {
-    for (name, call) in [
-        ("hook", "(self.hook)()"),
-        ("sleep", "std::thread::sleep(PAUSE)"),
-    ] {
-        let scratch = Scratch::new(&format!("fix-moved-{name}"));
-        let before = DEPOT
-            .replace("Mutex<u32> }", "Mutex<u32>, hook: Box<dyn Fn()> }")
-            .replace("+= self.count();", &format!("+= 1; {call};"));
-        let audited = |message: &str| {
-            scratch.package(&before).commit();
-            commit_as(
-                scratch.package(&before.replace("+= 1;", "+= 1; drop(shelf);")),
-                message,
-            );
-            one_command(&scratch, "HEAD", &["--out", "out"])
-        };
-        audited("Tidy up").assert_exit(4, "nor the commit's message names a hang");
-        audited("Fix a hang").assert_exit(0, &format!("VERIFIED     restock-{name}-outside-shelf"));
-        scratch
-            .package(&before)
-            .run(&["audit", "out"])
-            .assert_exit(3, "REFUTED");
-    }
-}
-
-#[test]
-fn a_change_that_adds_or_keeps_a_deadlock_gets_no_claim_about_its_calls() {
-    let scratch = Scratch::new("fix-adding");
-    scratch.package(&fixed(DEPOT)).commit();
-    commit_as(scratch.package(DEPOT), "Fix a hang");
-    one_command(&scratch, "HEAD", &[]).assert_exit(4, "the change adds a deadlock");
-
-    let noting = DEPOT.replace("let mut", "note(); let mut") + "fn note() {}";
-    commit_as(scratch.package(&noting), "Fix a hang");
-    one_command(&scratch, "HEAD", &[]).assert_exit(4, "there is no manifest");
-}
-
-#[test]
-fn a_fix_is_not_said_to_work_while_the_lock_is_still_reached() {
-    let scratch = Scratch::new("fix-spinning");
-    scratch.package(DEPOT).commit();
-    scratch
-        .package(&DEPOT.replace(
-            "*shelf += self.count();",
-            "while self.shelf.try_lock().is_err() {}",
-        ))
-        .commit();
-    one_command(&scratch, "HEAD", &[]).assert_exit(0, "**Why the fix works**: This is not shown.");
-}
-
-#[test]
-fn an_unresolved_call_reaches_a_dependent_crate_only_through_a_trait() {
-    let library = DEPOT
-        .replace("*shelf +=", "other::part(self).refresh(); *shelf +=")
-        .replace("fn count", "pub fn count")
-        + "pub trait Refresh { fn refresh(&self); }";
-    for (header, word) in [
-        ("impl", "VERIFIED"),
-        ("impl sample::Refresh for", "GUARDED"),
-    ] {
-        let scratch = Scratch::new(&format!("fix-dependent-{word}"));
-        let program = format!(
-            "struct Till(sample::Depot); {header} Till {{ fn refresh(&self) {{ self.0.count(); }} }} fn main() {{}}"
-        );
-        scratch
-            .package(&library)
-            .write("src/bin/till.rs", program)
-            .commit();
-        scratch.package(&fixed(&library)).commit();
-        one_command(&scratch, "HEAD", &[]).assert_exit(0, &format!("**Status**: **{word}**"));
-    }
-}
-
-#[test]
-fn a_title_may_name_a_numbered_static() {
-    let scratch = Scratch::new("fix-numbered");
-    let function = |name: &str| {
-        format!(
-            "pub fn {name}() {{ static CACHE: std::sync::Mutex<u8> = std::sync::Mutex::new(0); let _one = CACHE.lock(); AGAIN }}\n"
-        )
-    };
-    for again in ["drop(CACHE.lock());", ""] {
-        scratch
-            .package(&(function("one") + &function("two")).replace("AGAIN", again))
-            .commit();
-    }
-    one_command(&scratch, "HEAD", &[]).assert_exit(0, "CACHE#2");
-}
-
-#[test]
-fn a_title_may_name_the_lock_in_an_element_of_a_map() {
-    let scratch = Scratch::new("fix-element");
-    let source = "pub struct Pool { all_slots: dashmap::DashMap<u8, std::sync::Mutex<u8>> }
-        impl Pool { pub fn fill(&self) { let slot = self.all_slots.get(&1).unwrap(); let _one = slot.lock(); AGAIN } }";
-    for again in ["drop(slot.lock());", ""] {
-        scratch.package(&source.replace("AGAIN", again)).commit();
-    }
-    one_command(&scratch, "HEAD", &[]).assert_exit(0, "all_slots[]");
-}
-
-#[test]
-fn a_macro_that_only_forwards_is_no_doubt() {
-    let scratch = Scratch::new("fix-forwarding");
-    // Two definitions keep a macro from being expanded.
-    let items = "#[cfg(loud)] macro_rules! note { ($given:expr) => { RULE } }
-        #[cfg(not(loud))] macro_rules! note { ($given:expr) => {} }
-        static MAIN: Depot = Depot { shelf: Mutex::new(0) };
-        impl std::fmt::Display for Depot {
-            fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result { write!(f, \"{}\", self.count()) } }";
-    for (rule, given, word) in [
-        ("log::info!(\"{}\", $given)", "1", "VERIFIED"),
-        ("log::info!(\"{}\", $given)", "self", "GUARDED"),
-        ("log::info!(\"{}\", MAIN)", "1", "GUARDED"),
-        ("$given.count()", "1", "GUARDED"),
-        ("count($given)", "1", "GUARDED"),
-    ] {
-        let source = items.replace("RULE", rule)
-            + &DEPOT.replace("*shelf +=", &format!("note!({given}); *shelf +="));
-        scratch.package(&source).commit();
-        scratch.package(&fixed(&source)).commit();
-        one_command(&scratch, "HEAD", &[]).assert_exit(0, &format!("**Status**: **{word}**"));
-    }
 }

@@ -3,6 +3,7 @@
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 mod audit_example;
+mod audit_fix_claims;
 mod audit_formats;
 mod audit_from_fix;
 mod audit_new;

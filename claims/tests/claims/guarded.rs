@@ -323,3 +323,13 @@ fn a_guard_that_is_bumped_is_acquired_again() {
     let exit_code = |guard| decide(&source.replace("GUARD", guard), keys, "self.term.lock();").1;
     assert_eq!((exit_code("term"), exit_code("log")), (4, 0));
 }
+
+#[test]
+fn the_assumption_for_a_wait_covers_nothing_else_in_its_function() {
+    let scoped = "std::thread::scope(|scope| { scope.spawn(|| self.len()); });";
+    check_notices(
+        &node("self.flush();", ""),
+        &node("self.flush();", scoped),
+        "",
+    );
+}

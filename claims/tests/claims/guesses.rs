@@ -260,3 +260,45 @@ fn a_word_in_an_attribute_is_a_function_only_if_it_is_in_scope() {
            use formats::brief; mod formats { pub fn brief() { super::NODE.len(); } }";
     check_twins(&source, ("use formats::brief;", ""));
 }
+
+#[test]
+fn awaiting_a_set_of_tasks_is_a_wait() {
+    for wait in [
+        "tokio::task::JoinSet::new().join_all()",
+        "tokio::task::LocalSet::new()",
+    ] {
+        let source =
+            node(&format!("(); {wait}.await;"), "").replace("pub fn append", "pub async fn append");
+        check_twins(&source, ("(); tokio", "drop(log); tokio"));
+    }
+}
+
+#[test]
+fn an_unknown_combinator_may_keep_the_guard_of_its_future() {
+    let source = "pub struct Node { log: tokio::sync::Mutex<Vec<u8>>, term: tokio::sync::Mutex<u8> }
+        impl Node { pub async fn append(&self) {
+            let mut log = self.log.lock().await; log.push(1); drop(log);
+            self.LOCK.lock().then(|guard| async move { self.log.lock().await; drop(guard) }).await; } }";
+    let keys = "kind = 'lock-not-acquired-while'\nlock = 'Node::log'\nwithin = 'Node::append'";
+    let exit_code = |lock| {
+        decide(
+            &source.replace("LOCK", lock),
+            keys,
+            "self.log.lock().await;",
+        )
+        .1
+    };
+    assert_eq!((exit_code("log"), exit_code("term")), (4, 0));
+}
+
+#[test]
+fn the_signature_selects_the_impl_of_a_returned_collection() {
+    let source = node("numbers();", "")
+        + "pub struct Set; impl FromIterator<u8> for Set {
+            fn from_iter<I: IntoIterator<Item = u8>>(_: I) -> Set {
+                let node: &Node = other::node(); node.len(); Set } }";
+    let returned = source.clone() + "fn numbers() -> Set { vec![1u8].into_iter().collect() }";
+    check_twins(&returned, ("numbers() -> Set", "numbers() -> Vec<u8>"));
+    let passed = source + "fn numbers() -> Vec<u8> { other::all(vec![1u8].into_iter().collect()) }";
+    check(&passed, "", DOUBTED);
+}

@@ -68,8 +68,28 @@ impl<'a> Cursor<'a> {
         }
         let source = first.filter(|_| is_conversion);
         let source = source.as_ref().map(|own| &own.value.ty);
-        let target = (!is_open && traits != ["Default"]).then(|| self.selecting(&self.value.ty));
+        let target =
+            (!is_open && traits != ["Default"]).then(|| self.selecting(&self.result_type()));
         self.implementations(traits, source, target.as_ref(), leads);
+    }
+
+    /// Returns the type of this call. The signature gives that of a function's last expression.
+    fn result_type(self) -> Ty {
+        let is_last = self.around().all(|own| own.form == Form::Block);
+        let declared = self
+            .declared_result()
+            .filter(|ty| is_last && matches!(ty, Ty::Adt(..)));
+        // A known type may still be coerced to the declared one.
+        declared
+            .filter(|_| self.value.ty.is_unknown())
+            .unwrap_or_else(|| self.value.ty.clone())
+    }
+
+    /// Returns the declared result of the enclosing function, unless this is in a closure or static.
+    fn declared_result(self) -> Option<Ty> {
+        let (index, data) = (self.index(), self.index().fn_data(self.lowered.function));
+        (self.body.part == 0 && self.lowered.item == data.path)
+            .then(|| index.lower(&data.def.ret, &index.fn_scope(data, None)))
     }
 
     /// Returns the part of a result type that selects an impl. The elements of a collection do not.
@@ -103,9 +123,7 @@ impl<'a> Cursor<'a> {
 
     /// Adds to `leads` the `From` impls with which a `?` may convert the error of `result`.
     pub(super) fn converts_error(self, result: &Ty, leads: &mut Vec<Lead>) {
-        let (index, data) = (self.index(), self.index().fn_data(self.lowered.function));
-        let returned = (self.body.part == 0 && self.lowered.item == data.path)
-            .then(|| index.lower(&data.def.ret, &index.fn_scope(data, None)));
+        let (index, returned) = (self.index(), self.declared_result());
         let returns = |id| returned.as_ref().filter(|ty| ty.head() == Some(id));
         if returns(index.well_known.option).is_some() {
             return;

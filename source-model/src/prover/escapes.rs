@@ -7,6 +7,7 @@ mod room;
 
 use std::sync::Arc;
 
+use crate::flow::build::Pending;
 use crate::flow::macros::has_rule;
 use crate::flow::polling::is_format_macro_name;
 use crate::flow::trace::{Called, Form};
@@ -150,6 +151,14 @@ impl Cursor<'_> {
         let is_receiver = self.receiver().is_some_and(|own| own.at == operand.at);
         if !is_receiver {
             leads.extend(self.taken_through(operand).map(typed));
+        }
+
+        // An unknown function that takes the future of an acquisition also gets its guard.
+        if let Some(Pending::Acquire { acquisition, .. }) = operand.value.pending.as_deref()
+            && declaration.is_none()
+            && self.callee.is_some()
+        {
+            leads.push(escaped(&Arc::new(acquisition.clone())));
         }
 
         match declaration {

@@ -453,18 +453,13 @@ impl Cursor<'_> {
         if INERT.contains(&name.as_str()) {
             return;
         }
-        let is_own = self.prover.workspace.sources.macros.defines(name);
-        if !is_read || name == "include" || (is_own && !self.prover.only_forwards(name)) {
+        if !is_read || name == "include" || self.prover.workspace.sources.macros.defines(name) {
             let reason = "stands for code that was not read".into();
             leads.push(Lead::Unread(reason, self.gap()));
         }
         leads.push(Lead::Callee);
 
         let uses: &[Use] = match name.as_str() {
-            _ if is_own => {
-                leads.extend(LOGGING.map(|krate| Lead::May(Node::KeptBy(krate.into()))));
-                &[Use::Any]
-            }
             "vec" | "smallvec" => &[Use::Clone],
             "join" | "try_join" | "select" | "select_biased" => {
                 let futures: Vec<_> = self

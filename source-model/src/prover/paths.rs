@@ -20,6 +20,8 @@ pub struct Cause {
     pub guessed: Option<DoubtStep>,
     /// `true` if the path rests on a guess, such as a function that may run or a possible caller.
     pub is_guess: bool,
+    /// `true` if the last step is a wait for another task or thread.
+    pub is_wait: bool,
     /// The code in which the bug could return without a further doubt.
     pub blind: Option<Blind>,
     /// The functions on all ways from the call to a doubt with [`Blind::Values`], if this is one.
@@ -76,6 +78,7 @@ pub(super) enum End {
         reason: String,
         blind: Option<Blind>,
         is_guess: bool,
+        is_wait: bool,
     },
 }
 
@@ -233,6 +236,7 @@ fn cause(path: &[&Edge], guessed: Option<DoubtStep>) -> Option<Cause> {
         reason,
         blind,
         is_guess,
+        is_wait,
     } = &path.last()?.end
     else {
         return None;
@@ -248,6 +252,7 @@ fn cause(path: &[&Edge], guessed: Option<DoubtStep>) -> Option<Cause> {
     };
     Some(Cause {
         blind: blind.filter(|_| guessed.is_none()),
+        is_wait: *is_wait,
         is_guess: *is_guess || guessed.is_some(),
         through: BTreeSet::new(),
         guessed,

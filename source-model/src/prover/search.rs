@@ -216,6 +216,7 @@ impl<'a> Search<'a> {
                 ),
                 blind: None,
                 is_guess: true,
+                is_wait: false,
             };
             self.paths.add_edge(visit.vertex, step, end);
         }
@@ -479,6 +480,7 @@ impl<'a> Search<'a> {
                 reason,
                 blind,
                 is_guess: here.visit.context.basis >= Basis::Named,
+                is_wait: step.is_some() && matches!(lead, Lead::Waits | Lead::Polls(_)),
             },
         );
     }

@@ -371,45 +371,6 @@ impl Prover<'_> {
         false
     }
 
-    /// Returns `true` if every definition of the macro `name` only passes its arguments and constants
-    /// on to other macros, as a wrapper of `log::info!` does. It then adds no code of its own.
-    pub(super) fn only_forwards(&self, name: Name) -> bool {
-        let (mut open, mut seen) = (vec![name], BTreeSet::from([name]));
-        while let Some(name) = open.pop() {
-            for rules in self.workspace.sources.macros.rules_of(name) {
-                let tokens = Vec::from_iter(code_tokens(rules).map(|own| &rules[own.bytes()]));
-                for pair in tokens.windows(2) {
-                    let word = pair[0].starts_with(is_word).then(|| Name::new(pair[0]));
-                    match (word, pair[1]) {
-                        (Some(word), "!") if word != "include" => {
-                            open.extend(seen.insert(word).then_some(word))
-                        }
-                        (Some(_), "!" | "(")
-                        | (_, "." | "<" | "for" | "let" | "loop" | "match" | "while") => {
-                            return false;
-                        }
-                        (Some(word), _) if self.is_own_item(word) => return false,
-                        (None, "(") if pair[0] == ")" => return false,
-                        _ => {}
-                    }
-                }
-            }
-        }
-        true
-    }
-
-    /// Returns `true` if the workspace has a type, static or constant called `name`.
-    fn is_own_item(&self, name: Name) -> bool {
-        let find = || {
-            let types = self.index.types.iter().map(|own| (own.module, own.path));
-            let items = types.chain(self.index.statics.iter().map(|own| (own.module, own.path)));
-            let own = items.filter(|(module, _)| !self.index.crate_of(*module).is_model);
-            own.map(|(_, path)| Name::new(last_segment(&path)))
-                .collect()
-        };
-        self.item_names.get_or_init(find).contains(&name)
-    }
-
     /// Returns an [`Event`] for each associated constant that holds a function.
     pub(super) fn associated_functions(&self) -> impl Iterator<Item = Event> {
         self.unread().associated.iter().map(|(step, text)| {

@@ -64,7 +64,7 @@ pub(super) fn is_receiver_or_handle(data: &TypeData) -> bool {
     data.model.handle
         || name.ends_with("Receiver")
         || name.ends_with("JoinHandle")
-        || name == "JoinSet"
+        || matches!(name, "JoinSet" | "LocalSet")
 }
 
 /// Returns `true` for the methods of a once-cell that wait while another thread initialises it.
@@ -109,7 +109,7 @@ impl Cursor<'_> {
                 self.operands().count() > 1 && !UNBOUNDED.iter().any(|kind| path.contains(kind))
             }
             "reserve" | "reserve_owned" | "reserve_many" => is_awaited || path.contains("Sender"),
-            "iter" | "into_iter" | "shutdown" => is_of_party,
+            "iter" | "into_iter" | "join_all" | "shutdown" => is_of_party,
             "next" | "try_next" => {
                 is_awaited && self.declaration().is_none_or(|data| data.is_async)
             }
