@@ -187,9 +187,10 @@ fn message(repository: &Path, range: &str) -> String {
 pub(super) fn names_bug(text: &str) -> bool {
     let text = text.to_lowercase();
     let mut words = text.split(|own: char| !own.is_alphabetic());
+    // As part of a word, this would also be `Cargo.lock`.
+    let is_lock = |word: &str| matches!(word.trim_end_matches(['.', ',']), "lock" | "locks");
     words.any(|word| BUG_WORDS.iter().any(|own| word.starts_with(own)))
-// As part of a word, this would also be `Cargo.lock`.
-|| text.split_whitespace().any(|word| matches!(word.trim_end_matches(['.', ',']), "lock" | "locks"))
+        || text.split_whitespace().any(is_lock)
 }
 
 /// Returns the changed lines of a file. If git lacks a version of it, the first line stands for all.
