@@ -1,9 +1,11 @@
 //! `cargo interlock baseline`, and the file that it writes.
 
+use std::collections::BTreeSet;
 use std::path::Path;
 use std::time::Instant;
 
-use interlock_lints::Baseline;
+use interlock_lints::internal::AcceptedHolders;
+use interlock_lints::{Baseline, BaselineEntry, Level};
 
 use crate::args::{BaselineArgs, LevelArgs};
 use crate::each_feature::Builds;
@@ -23,17 +25,32 @@ pub(crate) fn run(args: &BaselineArgs) -> anyhow::Result<Outcome> {
         .baseline
         .clone()
         .unwrap_or_else(|| sources.project.root.join(FILE));
-    let old = if args.accept_new { None } else { read(&file)? };
+    let mut old = if args.accept_new { None } else { read(&file)? };
     let builds = Builds::of(sources, &args.workspace, &args.extent)?;
     let levels =
         Levels::of(&builds.first, &settings, &LevelArgs::default())?.reporting(&args.extent, &[]);
 
-    let (workspace, report, _) = builds.run(&settings, &levels, &args.workspace, start);
+    let (workspace, mut report, _) = builds.run(&settings, &levels, &args.workspace, start);
     if workspace.coverage().n_bodies == 0 {
         print_stderr("nothing was analysed, so no baseline is written");
         return Ok(Outcome::NothingAnalysed);
     }
 
+    let known = old.as_mut().map(AcceptedHolders::take_from);
+    let mut holders = known.map_or_else(Vec::new, |own| {
+        own.report_later_ones(&workspace, &mut report)
+    });
+    let today = AcceptedHolders::of(&workspace, &report);
+    holders.retain(|old| {
+        today
+            .entries()
+            .iter()
+            .all(|own| own.functions != old.functions)
+    });
+    holders.extend_from_slice(today.entries());
+
+    let is_wanted =
+        |entry: &BaselineEntry| entry.level > Level::Note || settings.fail_on <= Level::Note;
     let mut baseline = Baseline::of(&workspace, &report.findings);
     let (gaps, mut n_new) = (&workspace.coverage().unparsed, 0);
     crate::run::note_gaps(&workspace);
@@ -41,14 +58,15 @@ pub(crate) fn run(args: &BaselineArgs) -> anyhow::Result<Outcome> {
         let positions = old.positions_of(&baseline);
         n_new = positions
             .iter()
-            .filter(|position| position.is_none())
+            .zip(&baseline.entries)
+            .filter(|(position, entry)| position.is_none() && is_wanted(entry))
             .count();
+        let matched = BTreeSet::from_iter(positions.iter().flatten());
         // A missing function may be in code that could not be parsed.
         let is_unread =
             |at: &usize| !gaps.is_empty() && !baseline.has_functions_of(&old.entries[*at]);
         let stays = |at: &usize| {
-            !positions.contains(&Some(*at))
-                && (is_unread(at) || baseline.has_cycle(&old.entries[*at]))
+            !matched.contains(at) && (is_unread(at) || baseline.has_cycle(&old.entries[*at]))
         };
         let kept: Vec<_> = (0..old.entries.len())
             .filter(stays)
@@ -65,10 +83,13 @@ pub(crate) fn run(args: &BaselineArgs) -> anyhow::Result<Outcome> {
             known.is_some()
         });
         baseline.entries.extend(kept);
+    } else {
+        baseline.entries.retain(is_wanted);
     }
 
-    write_file(&file, &baseline.to_string())?;
     let n_kept = baseline.entries.len();
+    baseline.entries.extend(holders);
+    write_file(&file, &baseline.to_string())?;
     let before = old
         .map(|old| format!(" ({} before)", old.entries.len()))
         .unwrap_or_default();

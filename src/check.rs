@@ -10,7 +10,9 @@ mod scope;
 use std::path::PathBuf;
 use std::time::Instant;
 
+use interlock_lints::internal::{join_callers, sort_by_harm};
 use interlock_lints::{FindingWitnesses, Level, Report, join_places, may_have_fix};
+use interlock_reports::internal::worth_of_silence;
 use interlock_reports::stats;
 use interlock_source::Workspace;
 
@@ -66,6 +68,7 @@ pub(crate) fn run(args: &CheckArgs, paths: &[PathBuf]) -> anyhow::Result<Outcome
         by_place = levels.run_by_place(&workspace);
         remarks = Vec::from_iter(levels.remove_external(&mut by_place, &workspace));
     }
+    remarks.extend(known.report_later_holders(&mut by_place, &workspace));
     remarks.extend(known.remove_from(&mut by_place.findings, &workspace, &levels));
     let mut report = join_places(&workspace, by_place);
     remarks.extend(scope.narrow(&mut report, &workspace));
@@ -77,6 +80,7 @@ pub(crate) fn run(args: &CheckArgs, paths: &[PathBuf]) -> anyhow::Result<Outcome
     };
 
     remarks.extend(proofs.mark(&workspace, &mut report.findings));
+    report.findings = join_callers(report.findings);
 
     if args.fix.dry_run {
         return Ok(outcome(&report, fail_on));
@@ -94,7 +98,8 @@ pub(crate) fn run(args: &CheckArgs, paths: &[PathBuf]) -> anyhow::Result<Outcome
         Some(compiled) if !compiled.is_success => Outcome::Incomplete,
         _ => outcome(&report, fail_on),
     };
-    let mut advice = advice(&report, fail_on, &known);
+    let mut advice = Vec::from_iter(worth_of_silence(&report, levels.common()));
+    advice.extend(next_commands(&report, fail_on, &known));
     if !args.fix.fix {
         advice.extend(fix_advice(&report, &workspace));
     }
@@ -153,26 +158,21 @@ fn fix_advice(report: &Report, workspace: &Workspace) -> Option<String> {
 }
 
 /// Returns hints on the commands that the user is likely to need next.
-fn advice(report: &Report, fail_on: Level, known: &KnownFindings) -> Vec<String> {
+fn next_commands(report: &Report, fail_on: Level, known: &KnownFindings) -> Vec<String> {
     let mut advice = Vec::new();
-    if report
-        .findings
-        .iter()
-        .any(|finding| finding.level < fail_on)
-    {
-        advice.push("see every finding in full: --message-format full".to_owned());
-    }
-
-    let loudest = report.findings.iter().max_by_key(|finding| finding.level);
-    if let Some(lint) = loudest
+    let mut findings = Vec::from_iter(&report.findings);
+    sort_by_harm(&mut findings);
+    if let Some(lint) = findings
+        .first()
         .filter(|finding| finding.level >= fail_on)
         .map(|finding| finding.lint.id)
     {
         advice.push(format!("understand a lint: cargo interlock explain {lint}"));
-        advice.extend(
-            (!lint.contains("suppression"))
-                .then(|| format!("accept one finding: // interlock: allow({lint}): your reason")),
-        );
+        advice.extend((!lint.contains("suppression")).then(|| {
+            format!(
+                "accept one finding, at its first step: // interlock: allow({lint}): your reason"
+            )
+        }));
         advice.extend(
             known.is_empty().then(|| {
                 "accept all, and fail only on new ones: cargo interlock baseline".to_owned()

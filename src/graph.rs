@@ -56,7 +56,9 @@ pub(crate) fn run(args: &GraphArgs) -> anyhow::Result<Outcome> {
     } else {
         let whole = LockGraph::build(&workspace);
         let graph = selected(whole.clone(), &workspace, args)?;
-        formats::render(args.format.unwrap_or_default(), &graph, &whole, &workspace)
+        let format = args.format.unwrap_or_default();
+        formats::refuse_too_large(format, &graph)?;
+        formats::render(format, &graph, &whole, &workspace)
     };
     if position.is_some() || args.propose.is_some() {
         crate::run::note_gaps(&workspace);

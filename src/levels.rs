@@ -105,6 +105,11 @@ impl Levels {
         self.config_in(workspace, finding.primary.span.file)
     }
 
+    /// Returns the configuration of the packages without their own.
+    pub(crate) fn common(&self) -> &Config {
+        &self.common
+    }
+
     /// Returns the configuration of the package that contains a file.
     pub(crate) fn config_in(&self, workspace: &Workspace, file: FileId) -> &Config {
         self.by_package

@@ -8,6 +8,7 @@ use interlock_lints::{
     Config, Fate, Level, LineQuestion, Lint, Report, WhyRun, find, lints, normalised_id,
 };
 use interlock_reports::{LevelSetting, why_text, why_unloaded_text};
+use interlock_source::internal::{discover, query_without};
 use interlock_source::{Condition, FileId, LoadOptions, Sources, Workspace};
 
 use crate::args::{CheckArgs, WhyArgs};
@@ -24,7 +25,7 @@ struct Run<'a> {
     sources: Sources,
     workspace: &'a Workspace,
     levels: Levels,
-    /// The levels with every lint on that is off at the line.
+    /// The levels with only the lint in question on, or else with every lint.
     all_levels: Levels,
     known: KnownFindings,
 }
@@ -40,6 +41,7 @@ pub(crate) fn run(args: &WhyArgs) -> anyhow::Result<Outcome> {
 
     // As with `check PATH`, an existing file selects its own workspace.
     let mut options = args.workspace.options();
+    let outer = options.clone();
     let here = path.canonicalize().ok();
     if let Some(folder) = here.as_deref().and_then(Path::parent) {
         let has_manifest = folder
@@ -51,6 +53,21 @@ pub(crate) fn run(args: &WhyArgs) -> anyhow::Result<Outcome> {
     }
     let (sources, settings) = crate::run::read(&options)?;
     let absolute = existing_file(path, &sources.project.root)?;
+    let root = &sources.project.root;
+    if *root != outer.dir
+        && let Ok(outer) = discover(&outer)
+        && *root != outer.root
+        && let Ok(nested) = root.strip_prefix(&outer.root)
+        && !outer
+            .packages
+            .iter()
+            .any(|own| own.manifest.starts_with(root))
+    {
+        print(&format!(
+            "note: {}\n",
+            interlock_reports::visible(&in_own_workspace(nested))
+        ))?;
+    }
     let Some(file) = file_id(&sources, &absolute) else {
         let reason = why_not_loaded(&sources, &options, &absolute);
         print(&why_unloaded_text(&path.to_string_lossy(), line, &reason))?;
@@ -66,8 +83,8 @@ pub(crate) fn run(args: &WhyArgs) -> anyhow::Result<Outcome> {
 
     let workspace = crate::run::analyse(sources.clone(), &settings, &args.workspace, start);
     let packages = of_packages(&sources, &settings)?;
-    let run = Run::of(args, (sources, &settings), &workspace, file)?;
     let question = LineQuestion { file, line, lint };
+    let run = Run::of(args, (sources, &settings), &workspace, question)?;
     let answer = interlock_lints::why(&workspace, question, &run);
 
     // The level matters for the lint in question, and wherever it hides or lowers a finding.
@@ -133,6 +150,13 @@ fn file_id(sources: &Sources, absolute: &Path) -> Option<FileId> {
     sources.file_id(&file.path)
 }
 
+fn in_own_workspace(folder: &Path) -> String {
+    format!(
+        "the file belongs to a nested workspace, which `check` reads only with `--manifest-path {}`",
+        folder.join("Cargo.toml").display()
+    )
+}
+
 /// Returns the reason why a file is not among the sources, by loading them with more options.
 fn why_not_loaded(sources: &Sources, options: &LoadOptions, absolute: &Path) -> String {
     let root = &sources.project.root;
@@ -142,6 +166,18 @@ fn why_not_loaded(sources: &Sources, options: &LoadOptions, absolute: &Path) -> 
         .find(|own| root.join(&own.path) == absolute)
     {
         return format!("the file could not be read: {}", unread.reason);
+    }
+
+    let mut folders = absolute.ancestors().take_while(|own| own.starts_with(root));
+    if let Some(folder) = folders.find(|own| own.join("Cargo.toml").is_file())
+        && folder != root
+        && !sources
+            .project
+            .packages
+            .iter()
+            .any(|own| own.manifest.parent() == Some(folder))
+    {
+        return in_own_workspace(folder.strip_prefix(root).unwrap_or(folder));
     }
 
     let with_targets = LoadOptions {
@@ -189,7 +225,9 @@ impl<'a> Run<'a> {
         args: &'a WhyArgs,
         (sources, settings): (Sources, &Settings),
         workspace: &'a Workspace,
-        file: FileId,
+        LineQuestion {
+            file, lint: asked, ..
+        }: LineQuestion,
     ) -> anyhow::Result<Run<'a>> {
         let levels = Levels::of(&sources, settings, &args.levels)?;
         let mut flags = args.levels.clone();
@@ -198,6 +236,10 @@ impl<'a> Run<'a> {
         flags
             .levels
             .extend(off.map(|lint| (lint.id.to_owned(), Level::Warn)));
+        let others = lints().filter(|lint| asked.is_some_and(|asked| asked != *lint));
+        flags
+            .levels
+            .extend(others.map(|lint| (lint.id.to_owned(), Level::Allow)));
 
         let check = CheckArgs {
             baseline: args.baseline.clone(),
@@ -249,7 +291,9 @@ impl<'a> Run<'a> {
 
 impl WhyRun for Run<'_> {
     fn findings(&self) -> Report {
-        self.levels.run_by_place(self.workspace)
+        let mut report = self.levels.run_by_place(self.workspace);
+        self.known.report_later_holders(&mut report, self.workspace);
+        report
     }
 
     fn findings_of_all_lints(&self) -> Report {
@@ -257,9 +301,13 @@ impl WhyRun for Run<'_> {
     }
 
     fn findings_without(&self, conditions: &[Condition]) -> Report {
-        let ignored = [&self.args.workspace.without, conditions].concat();
-        let workspace = Workspace::analyse(self.sources.clone().ignoring(&ignored));
-        self.all_levels.run_by_place(&workspace)
+        query_without(self.workspace, conditions, || self.findings_of_all_lints()).unwrap_or_else(
+            || {
+                let ignored = [&self.args.workspace.without, conditions].concat();
+                let workspace = Workspace::analyse(self.sources.clone().ignoring(&ignored));
+                self.all_levels.run_by_place(&workspace)
+            },
+        )
     }
 
     fn remove_external(&self, report: &mut Report) {

@@ -52,7 +52,16 @@ pub(crate) fn findings(context: &LintContext<'_>) -> Vec<Finding> {
                     body,
                     given.get_or_insert_with(|| all_passed_pairs(context)),
                 );
-                found.extend(level.map(|level| finding(body, held, wanted).at_most(level)));
+                found.extend(level.map(|level| {
+                    finding(body, held, wanted).capped(
+                        level,
+                        if level == Level::Warn {
+                            "the order depends on the arguments"
+                        } else {
+                            "no caller is seen to swap the arguments"
+                        },
+                    )
+                }));
             }
         }
     }

@@ -70,6 +70,9 @@ pub enum BaselineError {
 /// A predicate that decides if an old entry matches a new one.
 type EntryMatcher<'a> = dyn Fn(&BaselineEntry, &BaselineEntry) -> bool + 'a;
 
+/// A text that all entries share which may match each other.
+type EntryKey = fn(&BaselineEntry) -> Option<&str>;
+
 impl Baseline {
     /// Creates a baseline with one entry per finding of [`crate::run_by_place`], in the same order.
     #[must_use]
@@ -207,24 +210,42 @@ impl Baseline {
             },
         ];
 
-        let (mut free, mut found) = (
-            BTreeSet::from_iter(0..self.entries.len()),
-            vec![None; later.entries.len()],
-        );
-        for is_like in tests {
-            for (entry, position) in later
-                .entries
-                .iter()
-                .zip(&mut found)
-                .filter(|(_, position)| position.is_none())
-            {
-                *position = free.iter().copied().find(|at| {
-                    is_like(&self.entries[*at], entry) && self.entries[*at].lint == entry.lint
-                });
-                if let Some(at) = position.filter(|_| !entry.is_cycle()) {
+        // Entries that pass a test have equal keys, so that no entry is compared with all others.
+        let by_name: EntryKey = |own| own.least(&own.functions);
+        let keys: [EntryKey; 4] = [
+            by_name,
+            |own| Some(&own.fingerprint),
+            by_name,
+            |own| own.least(&own.bodies),
+        ];
+        // A note, which a new baseline lacks, must not take the entry of a graver finding beside it.
+        let mut open = Vec::from_iter(0..later.entries.len());
+        open.sort_by_key(|at| later.entries[*at].level == Level::Note);
+
+        let mut free = BTreeSet::from_iter(0..self.entries.len());
+        let mut found = vec![None; later.entries.len()];
+        for (is_like, key) in tests.into_iter().zip(keys) {
+            let mut candidates: BTreeMap<_, BTreeSet<usize>> = BTreeMap::new();
+            for at in &free {
+                let old = &self.entries[*at];
+                candidates
+                    .entry((&old.lint, key(old)))
+                    .or_default()
+                    .insert(*at);
+            }
+            open.retain(|new| {
+                let entry = &later.entries[*new];
+                let own = candidates.entry((&entry.lint, key(entry))).or_default();
+                found[*new] = own
+                    .iter()
+                    .copied()
+                    .find(|at| is_like(&self.entries[*at], entry));
+                if let Some(at) = found[*new].filter(|_| !entry.is_cycle()) {
+                    own.remove(&at);
                     free.remove(&at);
                 }
-            }
+                found[*new].is_none()
+            });
         }
         found
     }
@@ -307,7 +328,17 @@ impl BaselineEntry {
             })
     }
 
-    fn is_cycle(&self) -> bool {
+    /// Returns the first of `names` in the alphabet, without modules. A cycle has none, because it
+    /// also matches with fewer names.
+    fn least<'a>(&self, names: &'a [String]) -> Option<&'a str> {
+        names
+            .iter()
+            .map(|name| without_modules(name))
+            .min()
+            .filter(|_| !self.is_cycle())
+    }
+
+    pub(crate) fn is_cycle(&self) -> bool {
         self.lint == crate::rules::lock_order_inversion::LINT.id
     }
 
@@ -359,7 +390,7 @@ impl fmt::Display for Baseline {
 
 /// Returns the functions that identify a finding. Intermediate calls and the competing thread are
 /// excluded, because unrelated changes can replace them.
-fn functions(finding: &Finding) -> Vec<&str> {
+pub(crate) fn functions(finding: &Finding) -> Vec<&str> {
     let mut items: Vec<&str> = holders(finding).map(Step::item).collect();
     if items.is_empty() {
         items.extend(
@@ -384,11 +415,11 @@ fn holders(finding: &Finding) -> impl Iterator<Item = &Step> {
 }
 
 fn line_of(workspace: &Workspace, span: Span) -> &str {
-    workspace
-        .file(span.file)
-        .text()
+    let (file, mut range) = (workspace.file(span.file), span.range);
+    range.start.column = 1;
+    file.text()[file.bytes(range).start..]
         .lines()
-        .nth(span.range.start.line.saturating_sub(1) as usize)
+        .next()
         .unwrap_or_default()
 }
 

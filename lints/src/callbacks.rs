@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeSet, VecDeque};
 
+use interlock_source::internal::may_go_on;
 use interlock_source::{
     Acquisition, Body, BodyKind, Effect, LockRef, Node, NodeKind, Trees, Workspace,
 };
@@ -93,7 +94,13 @@ pub(crate) fn stored_in<'t>(trees: &'t Trees<'t>, value: Node<'t>) -> Vec<Node<'
     let mut seen = BTreeSet::new();
     let mut open = VecDeque::from([(value, 0)]);
     while let Some((value, n_steps)) = open.pop_front() {
-        let is_new = n_steps <= MAX_STEPS && seen.insert(value.id());
+        let is_new = seen.insert(value.id())
+            && may_go_on(
+                trees.workspace(),
+                (n_steps, MAX_STEPS + 1),
+                "callbacks",
+                value.span(),
+            );
         let Some(parent) = value.parent().filter(|_| is_new) else {
             continue;
         };

@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use interlock_source::Span;
 
 use crate::finding::{Finding, Place, Step};
+use crate::levels::sort_by_harm;
 
 /// The maximum number of locks per cycle that are compared when findings are merged. For a longer
 /// cycle, these are enough to find a lock that it shares with a related cycle.
@@ -47,6 +48,48 @@ pub(crate) fn join(findings: Vec<Finding>) -> Vec<Finding> {
         members.entry(cause).or_default().push(finding);
     }
     members.into_values().map(joined).collect()
+}
+
+/// Merges the findings of a finished report that end at one location from several callers, or that
+/// re-enter the lock of one guard through one call. The best explanation keeps its fingerprint, so
+/// that stored proofs and alerts still name it.
+#[must_use]
+pub fn join_callers(findings: Vec<Finding>) -> Vec<Finding> {
+    let mut causes: Vec<usize> = (0..findings.len()).collect();
+    let mut first_with = BTreeMap::new();
+    for (at, finding) in findings.iter().enumerate() {
+        let (lint, locks) = (finding.lint.id, &finding.locks);
+        let message = locks.is_empty().then_some(&finding.message);
+        let end = (Some(lint), locks, message, finding.primary.span, None);
+        let call = finding
+            .steps
+            .iter()
+            .skip(1)
+            .find(|step| step.calls())
+            .map(|step| step.place.span);
+        let guard = finding.steps.first().filter(|_| REENTRIES.contains(&lint));
+        let guard = guard.map(|step| (None, locks, None, step.place.span, call));
+        for key in guard.into_iter().chain([end]) {
+            let first = *first_with.entry(key).or_insert(at);
+            let (one, other) = (root(&mut causes, at), root(&mut causes, first));
+            causes[one.max(other)] = one.min(other);
+        }
+    }
+
+    let mut members: BTreeMap<usize, Vec<Finding>> = BTreeMap::new();
+    for (at, finding) in findings.into_iter().enumerate() {
+        members
+            .entry(root(&mut causes, at))
+            .or_default()
+            .push(finding);
+    }
+    let whole = |mut members: Vec<Finding>| {
+        sort_by_harm(&mut members);
+        with_places_of(members.remove(0), members)
+    };
+    let mut findings: Vec<Finding> = members.into_values().map(whole).collect();
+    findings.sort_by_key(|own| (own.primary.span, own.lint.id));
+    findings
 }
 
 /// Merges suppressed findings that have the same cause and the same suppression reason.
@@ -224,13 +267,17 @@ fn joined(mut members: Vec<Finding>) -> Finding {
     let representative = (0..members.len())
         .min_by(|a, b| order(&members[*a], &members[*b]))
         .unwrap_or_default();
-    let mut finding = members.remove(representative);
-    if members.is_empty() {
-        return finding;
+    let mut identities = Vec::from_iter(members.iter().map(|own| own.fingerprint.as_str()));
+    identities.sort_unstable();
+    Finding {
+        fingerprint: identities.join("\n"),
+        ..with_places_of(members.remove(representative), members)
     }
+}
 
+/// Adds the locks and locations of `members` to a finding.
+fn with_places_of(mut finding: Finding, members: Vec<Finding>) -> Finding {
     let mut known: BTreeSet<Span> = finding.steps.iter().map(|step| step.place.span).collect();
-    let mut identities = vec![std::mem::take(&mut finding.fingerprint)];
     for member in members {
         let first_call = member.steps.iter().position(Step::calls);
         for (at, step) in member.steps.into_iter().enumerate() {
@@ -239,12 +286,9 @@ fn joined(mut members: Vec<Finding>) -> Finding {
             }
         }
         finding.locks.extend(member.locks);
-        identities.push(member.fingerprint);
     }
 
     finding.locks.sort();
     finding.locks.dedup();
-    identities.sort();
-    finding.fingerprint = identities.join("\n");
     finding
 }

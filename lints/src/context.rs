@@ -263,6 +263,9 @@ pub(crate) fn exclusive_on_either_side(first: &Acquisition, second: &Acquisition
 }
 
 impl Reentry<'_> {
+    /// The reason for a [`Self::level`] below `Deny`.
+    pub(crate) const DOUBT: &'static str = "the two acquisitions are likely of different objects";
+
     /// Returns the highest level for a finding about this repeated acquisition.
     ///
     /// The level is `Note` if a long call chain needs an assumption, if a `Drop` in a callee

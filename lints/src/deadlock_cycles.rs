@@ -30,6 +30,7 @@ mod fit;
 use std::collections::{BTreeMap, BTreeSet};
 
 use interlock_lockgraph::{LockGraph, Witness, Witnesses};
+use interlock_source::internal::{activity, count_cut};
 use interlock_source::{
     AccessPath, Assumption, LockClass, LockRef, Mode, Name, Overlap, PointKind, Root, Span, Wait,
     Workspace,
@@ -63,6 +64,35 @@ pub(crate) struct DeadlockCycle {
     /// The number of unexamined cycles in the same strongly connected component of the lock graph,
     /// and a lock that names the component.
     pub(crate) unexamined: Option<(usize, LockClass)>,
+    /// The positions among the second link's `others` of the code that closes the cycle as
+    /// certainly and is more likely to run, the likeliest first.
+    pub(crate) likelier: Vec<usize>,
+}
+
+/// The code that a search for cycles ignores.
+#[derive(Default)]
+pub(crate) struct Excluded {
+    /// Acquisitions under a guard.
+    pub(crate) acquired: BTreeSet<Span>,
+    /// Locations at which a holder gets its guard, or makes the call that acquires the next lock.
+    pub(crate) held: BTreeSet<Span>,
+}
+
+impl Excluded {
+    pub(crate) fn len(&self) -> usize {
+        self.acquired.len() + self.held.len()
+    }
+
+    fn has(&self, Witness { held, acquired, .. }: &Witness) -> bool {
+        let calls = held
+            .chain
+            .iter()
+            .chain(&acquired.chain)
+            .map(|call| call.span);
+        let mut of_holder = calls.chain(held.chain.is_empty().then_some(held.acquisition.span));
+        self.acquired.contains(&acquired.acquisition.span)
+            || of_holder.any(|at| self.held.contains(&at))
+    }
 }
 
 /// One thread of a cycle.
@@ -85,8 +115,8 @@ pub(crate) struct Writer {
 }
 
 /// Returns every lock cycle that can deadlock, each with the code locations that show it most
-/// certainly. Acquisitions whose span is in `without` are ignored.
-pub(crate) fn cycles(context: &LintContext<'_>, without: &BTreeSet<Span>) -> Vec<DeadlockCycle> {
+/// certainly.
+pub(crate) fn cycles(context: &LintContext<'_>, without: &Excluded) -> Vec<DeadlockCycle> {
     let (workspace, graph) = (context.workspace, context.graph);
     let nodes = graph.rings();
 
@@ -101,15 +131,10 @@ pub(crate) fn cycles(context: &LintContext<'_>, without: &BTreeSet<Span>) -> Vec
     }
 
     let mut witnesses = graph.witnesses(workspace, &pairs);
-    for witnesses in witnesses.values_mut().filter(|_| !without.is_empty()) {
-        witnesses
-            .kept
-            .retain(|witness| !without.contains(&witness.acquired.acquisition.span));
-    }
     witnesses.values_mut().for_each(|witnesses| {
         witnesses
             .kept
-            .retain(|witness| !has_exclusive_access(workspace, witness))
+            .retain(|witness| !without.has(witness) && !has_exclusive_access(workspace, witness))
     });
 
     let classes = pairs
@@ -166,6 +191,14 @@ fn shortest_first(
 }
 
 impl DeadlockCycle {
+    /// Exchanges the second thread's code with one of its `others`.
+    pub(crate) fn swap_second_party(&mut self, at: usize) {
+        let Link {
+            witness, others, ..
+        } = &mut self.links[1];
+        std::mem::swap(witness, &mut others[at]);
+    }
+
     /// Returns the coverage note about the cycles that were not examined, if there are any.
     pub(crate) fn note(&self) -> Option<String> {
         let (n_cycles, class) = self.unexamined.as_ref()?;
@@ -234,7 +267,11 @@ impl Search<'_> {
             .choose(links, |fit| fit == Fit::Surely)
             .or_else(|| self.choose(links, excludes))
         {
-            return Some(self.build_cycle(links, &chosen, excludes));
+            let cycle = self.build_cycle(links, &chosen, excludes);
+            return Some(DeadlockCycle {
+                likelier: self.likelier(&cycle),
+                ..cycle
+            });
         }
         let chosen = self.choose(links, |fit| fit >= Fit::BehindWriter)?;
         let cycle = self.build_cycle(links, &chosen, |fit| fit >= Fit::BehindWriter);
@@ -244,6 +281,22 @@ impl Search<'_> {
             .filter(|link| link.writer.is_some())
             .count();
         (n_writers == 1 && cycle.certainty == Certainty::Derived).then_some(cycle)
+    }
+
+    /// Computes [`DeadlockCycle::likelier`] for a cycle of two threads.
+    fn likelier(&self, cycle: &DeadlockCycle) -> Vec<usize> {
+        let [first, second] = &cycle.links[..] else {
+            return Vec::new();
+        };
+        let rank = |own: &Witness| activity(self.workspace, own.body);
+        let mut likelier = Vec::from_iter((0..second.others.len()).filter(|at| {
+            let other = &second.others[*at];
+            rank(other) > rank(&second.witness)
+                && self.certainty(&[&first.witness, other]) == cycle.certainty
+                && !self.is_unlikely(other)
+        }));
+        likelier.sort_by_key(|at| std::cmp::Reverse(rank(&second.others[*at])));
+        likelier
     }
 
     fn build_cycle(
@@ -307,6 +360,7 @@ impl Search<'_> {
             certainty,
             is_unlikely,
             unexamined: None,
+            likelier: Vec::new(),
         }
     }
 
@@ -399,6 +453,11 @@ impl Search<'_> {
                 }
             }
         }
+        count_cut(
+            self.workspace,
+            "the threads of a lock cycle",
+            links[0].kept.first()?.acquired.acquisition.span,
+        );
         None
     }
 

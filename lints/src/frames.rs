@@ -1,5 +1,6 @@
 //! Names the objects that a callee uses as its outermost caller names them.
 
+use interlock_source::internal::may_go_on;
 use interlock_source::{Node, NodeId, NodeKind, Trees};
 
 use crate::io_calls::lineage;
@@ -44,7 +45,14 @@ impl Frame {
         call: Node<'t>,
     ) -> Option<(Node<'t>, Frame)> {
         let target = call.point()?.certain_target();
-        let callee = trees.of(target.filter(|_| self.depth <= MAX_CALLS)?)?;
+        let callee = trees.of(target.filter(|_| {
+            may_go_on(
+                trees.workspace(),
+                (self.depth, MAX_CALLS + 1),
+                "arguments",
+                call.span(),
+            )
+        })?)?;
         let params = callee.children().zip(call.children());
         let params = params.map(|(param, arg)| (param.id(), self.object(arg)));
         let frame = Frame {

@@ -20,6 +20,7 @@ mod holders;
 mod io_calls;
 mod key_order;
 mod late_tasks;
+mod levels;
 mod limits;
 mod lint;
 mod lock_order;
@@ -35,6 +36,7 @@ mod routes;
 mod rules;
 mod run;
 mod sections;
+mod shared_suppressions;
 mod siblings;
 mod silence;
 mod spent_signals;
@@ -65,3 +67,11 @@ pub use report::Report;
 pub use run::{join_places, run, run_by_place};
 pub use silence::{Fate, LineAnswer, LineQuestion, Lowering, WhyRun, why};
 pub use witness::{FindingWitness, FindingWitnesses, WitnessStep, WitnessVerdict, run_witnesses};
+
+/// Items that only the crates of this workspace use. They may change in any release.
+#[doc(hidden)]
+pub mod internal {
+    pub use crate::causes::join_callers;
+    pub use crate::levels::sort_by_harm;
+    pub use crate::shared_suppressions::AcceptedHolders;
+}

@@ -21,7 +21,10 @@ struct Holders {
 /// Limits the findings for each lint and set of locks to `MAX_FUNCTIONS` functions. Findings that
 /// are not `assumed` are kept first. Also returns notes that count the omitted functions.
 pub(crate) fn cut(mut findings: Vec<Finding>) -> (Vec<Finding>, Vec<String>) {
-    let of_lints: BTreeSet<String> = findings.iter_mut().filter_map(take_note).collect();
+    let of_lints: BTreeSet<String> = findings
+        .iter_mut()
+        .filter_map(|own| own.take_carried(NOTE))
+        .collect();
 
     let mut holders: BTreeMap<(&str, Vec<String>), Holders> = BTreeMap::new();
     let is_assumed = |finding: &&Finding| matches!(finding.certainty, Certainty::Assumed(_));
@@ -61,12 +64,15 @@ impl Finding {
             None => self,
         }
     }
-}
 
-fn take_note(finding: &mut Finding) -> Option<String> {
-    let mut steps = finding.steps.iter();
-    let at = steps.position(|step| step.message.starts_with(NOTE))?;
-    Some(finding.steps.remove(at).message.split_off(NOTE.len()))
+    /// Removes the step that carries a text behind `prefix`, and returns that text.
+    pub(crate) fn take_carried(&mut self, prefix: &str) -> Option<String> {
+        let at = self
+            .steps
+            .iter()
+            .position(|step| step.message.starts_with(prefix))?;
+        Some(self.steps.remove(at).message.split_off(prefix.len()))
+    }
 }
 
 impl Holders {

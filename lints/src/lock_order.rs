@@ -1,13 +1,13 @@
 //! Findings about one edge of the lock graph, and the verdict of `lock-order-inversion` on each of
 //! the graph's cycles.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use interlock_lockgraph::{LockGraph, Witness};
 use interlock_source::{LockClass, Workspace};
 
 use crate::context::is_dropped_by_callee;
-use crate::deadlock_cycles::{DeadlockCycle, cycles};
+use crate::deadlock_cycles::{DeadlockCycle, Excluded, cycles};
 use crate::finding::{from_guard, place};
 use crate::rules::lock_order_inversion;
 use crate::{Certainty, Config, Finding, Level, Lint, LintContext, lints, run_by_place};
@@ -49,7 +49,7 @@ pub fn inverted_rings(
         graph,
         config: &config,
     };
-    let found = interlock_source::in_pool(|| cycles(&context, &BTreeSet::new()));
+    let found = interlock_source::in_pool(|| cycles(&context, &Excluded::default()));
     found.iter().map(ring).collect()
 }
 
@@ -85,7 +85,10 @@ pub(crate) fn edge_finding(
         .about([outer, inner]);
     let is_far = acquired.assumed.is_some() && acquired.chain.len() > MAX_CALLS;
     if is_far || is_dropped_by_callee(acquired) {
-        found.at_most(Level::Note)
+        found.capped(
+            Level::Note,
+            "the second lock is taken in a callee's `Drop`, or far behind an assumed call",
+        )
     } else {
         found
     }

@@ -409,12 +409,25 @@ impl Finding {
     /// the opponent is uncertain, the level stays below `deny`. Returns `None` if no other code can
     /// wait for the lock.
     pub(crate) fn against(self, opponent: Opponent, message: &str) -> Option<Finding> {
-        let (party, level) = match opponent {
+        let (party, level, reason) = match opponent {
             Opponent::Nobody => return None,
-            Opponent::ExclusiveBorrowers | Opponent::InTest => (None, Level::Note),
-            Opponent::OtherObject(party) => (Some(party), Level::Note),
-            Opponent::Perhaps(party) => (party, Level::Warn),
-            Opponent::Surely(party) => (party, Level::Deny),
+            Opponent::ExclusiveBorrowers => (
+                None,
+                Level::Note,
+                "all users of the lock borrow its owner exclusively",
+            ),
+            Opponent::InTest => (None, Level::Note, "the guard is held in a test"),
+            Opponent::OtherObject(party) => (
+                Some(party),
+                Level::Note,
+                "the other party seems to use another object",
+            ),
+            Opponent::Perhaps(party) => (
+                party,
+                Level::Warn,
+                "it is not certain that other code waits meanwhile",
+            ),
+            Opponent::Surely(party) => (party, Level::Deny, ""),
         };
         let found = match party {
             Some(party) => {
@@ -423,7 +436,7 @@ impl Finding {
             }
             None => self,
         };
-        Some(found.at_most(level))
+        Some(found.capped(level, reason))
     }
 }
 

@@ -3,6 +3,7 @@
 
 use std::collections::{BTreeSet, VecDeque};
 
+use interlock_source::internal::may_go_on;
 use interlock_source::{Body, BodyId, BodyKind, Node, NodeKind, PointKind, Trees};
 
 use crate::Finding;
@@ -126,8 +127,19 @@ pub(crate) fn reach<'t>(
                 found.push(Reached { node, calls });
             }
             if let [target @ BodyId { part: 0, .. }] = node.targets()[..]
-                && calls.len() < MAX_CALLS
-                && entered.len() < MAX_FUNCTIONS
+                && !entered.contains(&target)
+                && may_go_on(
+                    trees.workspace(),
+                    (calls.len(), MAX_CALLS),
+                    "polled code",
+                    start.span(),
+                )
+                && may_go_on(
+                    trees.workspace(),
+                    (entered.len(), MAX_FUNCTIONS),
+                    "polled code",
+                    start.span(),
+                )
                 && entered.insert(target)
             {
                 let calls = [&calls[..], &[node]].concat();

@@ -1,6 +1,7 @@
 //! Follows the result of an expired `timeout` out of its function, to a caller's loop that tries again
 //! on the same object.
 
+use interlock_source::internal::may_go_on;
 use interlock_source::{Node, NodeKind, Trees};
 
 use crate::conditions::callers;
@@ -44,7 +45,14 @@ fn follow<'t>(
     match (user.kind(), user.name(), head) {
         (NodeKind::Try, _, Some("Ok" | "Some")) => shape = shape.split_off(1),
         (NodeKind::Try | NodeKind::Return | NodeKind::Function, ..) => {
-            let mut calls = callers(trees, value).filter(|_| depth < MAX_CALLS);
+            let mut calls = callers(trees, value).filter(|_| {
+                may_go_on(
+                    trees.workspace(),
+                    (depth, MAX_CALLS),
+                    "retries",
+                    value.span(),
+                )
+            });
             return calls.find_map(|call| {
                 let root = object_of(call.child(0)?, &[])?.root?;
                 let turn = follow(trees, call, shape.clone(), depth + 1)?;

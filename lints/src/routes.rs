@@ -3,6 +3,7 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
+use interlock_source::internal::may_go_on;
 use interlock_source::{Body, BodyId, ChainStep, Point, Workspace};
 
 /// The maximum number of calls between a function and an event that it reaches.
@@ -45,11 +46,14 @@ impl<'w> Routes<'w> {
 
         while let Some((event, callee, n_calls)) = open.pop_front() {
             let calls = workspace.calls_of(callee);
-            for (caller, point) in
-                calls.filter(|(caller, point)| n_calls < MAX_CALLS && follows(caller, point))
-            {
+            for (caller, point) in calls.filter(|(caller, point)| {
+                follows(caller, point)
+                    && may_go_on(workspace, (n_calls, MAX_CALLS), "waits", caller.span)
+            }) {
                 let hops = reached.entry(caller.id).or_default();
-                if hops.len() < MAX_EVENTS && hops.iter().all(|hop| hop.event != event) {
+                if hops.iter().all(|hop| hop.event != event)
+                    && may_go_on(workspace, (hops.len(), MAX_EVENTS), "waits", caller.span)
+                {
                     let call = Some((point, callee));
                     hops.push(Hop { event, call });
                     open.push_back((event, caller.id, n_calls + 1));

@@ -4,13 +4,13 @@ use std::collections::BTreeMap;
 
 use interlock_lockgraph::LockGraph;
 use interlock_source::Workspace;
+use interlock_source::internal::cuts_note;
 use rayon::prelude::*;
 use sha2::{Digest, Sha256};
 
+use crate::levels::set_level;
 use crate::rules::RULES;
-use crate::{
-    Certainty, Config, Finding, Level, LintContext, Report, Step, causes, limits, suppressions,
-};
+use crate::{Config, Finding, Level, LintContext, Report, Step, causes, limits, suppressions};
 
 /// Runs all enabled lints and returns their findings, merged by cause.
 #[must_use]
@@ -46,6 +46,7 @@ pub fn join_places(workspace: &Workspace, mut report: Report) -> Report {
     set_fingerprints(report.suppressed.iter_mut().map(|(finding, _)| finding));
     report.coverage = workspace.coverage().clone();
     report.coverage.notes.extend(notes);
+    report.coverage.notes.extend(cuts_note(workspace));
     report
 }
 
@@ -68,25 +69,14 @@ pub fn run_by_place(workspace: &Workspace, graph: &LockGraph, config: &Config) -
     });
     let findings: Vec<Finding> = interlock_source::in_pool(|| found.collect());
     let reported = findings.into_iter().map(|finding| {
-        let mut finding = finding.with_primary_step().without_redundant_macro_steps();
-        finding.level = level(&finding, config);
+        let finding = set_level(finding, config)
+            .with_primary_step()
+            .without_redundant_macro_steps();
         demote_if_unused(workspace, finding)
     });
     let mut findings: Vec<Finding> = reported.collect();
     sort(&mut findings);
     suppressions::apply(workspace, config, findings)
-}
-
-/// Computes a finding's level. It starts from the lint's level, and the finding may raise that by
-/// one or cap it. A level set by the user is not raised, and an `assumed` finding is never `deny`.
-fn level(finding: &Finding, config: &Config) -> Level {
-    let level = config.level(finding.lint);
-    let is_raised = finding.raised_by.is_some() && !config.levels.contains_key(finding.lint.id);
-    let level = if is_raised { level.raised() } else { level }.min(finding.level);
-    match finding.certainty {
-        Certainty::Assumed(_) => level.min(Level::Warn),
-        Certainty::Proven | Certainty::Derived => level,
-    }
 }
 
 /// The lints whose bug needs only one thread, so that it also hangs or fails in a test.
@@ -104,7 +94,9 @@ fn demote_if_unused(workspace: &Workspace, finding: Finding) -> Finding {
     }
 
     match reason_if_unused(workspace, &finding) {
-        Some(reason) => finding.at_most(Level::Note).with_help(reason),
+        Some(reason) => finding
+            .at_most(Level::Note)
+            .with_help(format!("lowered to a note because {reason}")),
         None => finding,
     }
 }

@@ -177,7 +177,7 @@ impl LineQuestion {
     ) -> Vec<(Finding, Fate)> {
         let mut fates = Vec::new();
         for (finding, reason) in report.suppressed.iter().filter(|own| self.involves(&own.0)) {
-            let comment = suppressions::comment_for(workspace, finding.lint, finding.primary.span);
+            let comment = suppressions::comment_of(workspace, finding);
             let reason = reason.clone();
             fates.extend(
                 comment.map(|comment| (finding.clone(), Fate::Suppressed { comment, reason })),
@@ -201,7 +201,7 @@ impl LineQuestion {
         };
         note_removed(&uncut, Fate::Capped);
 
-        for finding in join_places(workspace, report).findings {
+        for finding in crate::causes::join_callers(join_places(workspace, report).findings) {
             let spans = identity(&finding).2;
             let is_member = |own: &Finding| spans.contains(&own.primary.span);
             let (story, _) = finding.story();
@@ -231,13 +231,35 @@ impl LineQuestion {
         // A condition may only change the steps of a finding, such as its other party.
         let key = |own: &Finding| (own.lint.id, own.locks.clone());
         let known: BTreeSet<_> = self.involved(all).map(key).collect();
-        let singles = Condition::ALL.iter().map(std::slice::from_ref);
 
-        for conditions in singles.chain([&Condition::ALL[..]]) {
-            let single = conditions
-                .first()
-                .copied()
-                .filter(|_| conditions.len() == 1);
+        // The last four each cost an analysis. The two rare ones are tried only for a change that
+        // the run without any condition shows, and no other run explains.
+        let usual = [
+            Condition::Exclusive,
+            Condition::Threads,
+            Condition::Opponents,
+            Condition::Paths,
+        ];
+        let rare = [Condition::Objects, Condition::Owners];
+        let mut is_raised = false;
+        for single in usual
+            .map(Some)
+            .into_iter()
+            .chain([None])
+            .chain(rare.map(Some))
+        {
+            let is_open = |(_, fate): &(Finding, Fate)| match fate {
+                Fate::RuledOut(by) => by.is_empty(),
+                _ => is_raised && *fate == Fate::Reported(Some(Lowering::ByLint)),
+            };
+            if single.is_some_and(|own| rare.contains(&own)) && !findings.iter().any(is_open) {
+                break;
+            }
+            let conditions = if single.is_some() {
+                single.as_slice()
+            } else {
+                &Condition::ALL
+            };
             for found in self.involved(&run.findings_without(conditions)) {
                 let is_new = !known.contains(&key(found));
                 let mut same = findings
@@ -247,11 +269,11 @@ impl LineQuestion {
                     (Some((_, Fate::RuledOut(by))), Some(single)) if !by.contains(&single) => {
                         by.push(single);
                     }
-                    (
-                        Some((own, Fate::Reported(Some(lowering @ Lowering::ByLint)))),
-                        Some(single),
-                    ) if found.primary.span == own.primary.span && found.level > own.level => {
-                        *lowering = Lowering::Condition(single);
+                    (Some((own, Fate::Reported(Some(lowering @ Lowering::ByLint)))), _)
+                        if found.primary.span == own.primary.span && found.level > own.level =>
+                    {
+                        is_raised = true;
+                        *lowering = single.map_or(Lowering::ByLint, Lowering::Condition);
                     }
                     (None, _) if is_new => {
                         findings
@@ -283,7 +305,14 @@ fn lowering(workspace: &Workspace, finding: &Finding, config: &Config) -> Option
     }
     let unused = run::reason_if_unused(workspace, finding);
     Some(match (unused, &finding.certainty) {
-        (Some(reason), _) if finding.help.as_ref() == Some(&reason) => Lowering::Unused(reason),
+        (Some(reason), _)
+            if finding
+                .help
+                .as_ref()
+                .is_some_and(|help| help.ends_with(&reason)) =>
+        {
+            Lowering::Unused(reason)
+        }
         (_, Certainty::Assumed(assumption)) if finding.level == Level::Warn => {
             Lowering::Assumed(assumption.clone())
         }

@@ -20,17 +20,24 @@ pub(crate) fn apply(workspace: &Workspace, config: &Config, findings: Vec<Findin
     let mut suppressions = all(workspace);
     let mut report = Report::default();
     for finding in findings {
-        let at = finding.primary.span;
-        match suppressions
-            .iter_mut()
-            .find(|suppression| covers(suppression, finding.lint, at))
-        {
-            Some(suppression) => {
-                suppression.used = true;
-                report
-                    .suppressed
-                    .push((finding, suppression.reason.clone()));
-            }
+        let mut reason_at = |at: Span| {
+            let first = suppressions.partition_point(|own| own.file < at.file);
+            let mut of_file = suppressions[first..]
+                .iter_mut()
+                .take_while(|own| own.file == at.file);
+            let found = of_file.find(|own| covers(own, finding.lint, at))?;
+            found.used = true;
+            Some(found.reason.clone())
+        };
+        // A comment at a further holder of a cycle takes effect once the others are accepted too.
+        for step in finding.steps.iter().filter(|step| step.is_further_holder()) {
+            reason_at(step.place.span);
+        }
+        let spans = holder_spans(&finding)
+            .into_iter()
+            .chain([finding.primary.span]);
+        match Vec::from_iter(spans.filter_map(reason_at)).pop() {
+            Some(reason) => report.suppressed.push((finding, reason)),
             None => report.findings.push(finding),
         }
     }
@@ -40,13 +47,40 @@ pub(crate) fn apply(workspace: &Workspace, config: &Config, findings: Vec<Findin
     report
 }
 
+/// Returns the locations at which the holders of a finding get their guards, and make the calls that
+/// lead on.
+pub(crate) fn holder_spans(finding: &Finding) -> Vec<Span> {
+    let steps = finding.story().0;
+    let mut spans = Vec::new();
+    for thread in steps
+        .split_inclusive(|step| step.ends_thread())
+        .filter(|_| !finding.locks.is_empty())
+    {
+        let calls = thread[1..]
+            .iter()
+            .filter(|step| step.calls() && step.item() == thread[0].item());
+        spans.extend(thread[..1].iter().chain(calls).map(|step| step.place.span));
+    }
+    spans
+}
+
+/// Returns the comment that suppresses a finding.
+pub(crate) fn comment_of(workspace: &Workspace, finding: &Finding) -> Option<Span> {
+    let spans = holder_spans(finding)
+        .into_iter()
+        .chain([finding.primary.span]);
+    spans
+        .rev()
+        .find_map(|at| comment_for(workspace, finding.lint, at))
+}
+
 /// Returns `true` if a comment suppresses `lint` at the span `at`.
 pub(crate) fn is_allowed(workspace: &Workspace, lint: &Lint, at: Span) -> bool {
     comment_for(workspace, lint, at).is_some()
 }
 
 /// Returns the first comment that suppresses `lint` at the span `at`.
-pub(crate) fn comment_for(workspace: &Workspace, lint: &Lint, at: Span) -> Option<Span> {
+fn comment_for(workspace: &Workspace, lint: &Lint, at: Span) -> Option<Span> {
     let found = in_file(workspace, at.file).find(|suppression| covers(suppression, lint, at))?;
     Some(Span {
         file: found.file,

@@ -1,10 +1,20 @@
 //! Sentences that describe what was and was not analysed, shared by the human-readable formats.
 
-use interlock_lints::{Finding, Level, Report};
+use interlock_lints::{Config, Finding, Level, Report, lints};
 use interlock_source::Coverage;
 
 /// The levels that are shown, most severe first.
 pub(crate) const LEVELS: [Level; 3] = [Level::Deny, Level::Warn, Level::Note];
+
+/// The best-known kinds of bug, each with the lint that looks for it.
+const KINDS: [(&str, &str); 6] = [
+    ("reentrant-lock", "locks taken twice"),
+    ("lock-order-inversion", "contradicting lock orders"),
+    ("guard-across-await", "guards across an await"),
+    ("wait-cycle", "deadlocks on channels and joins"),
+    ("blocking-in-async", "blocking calls in async code"),
+    ("check-then-act", "stale decisions after an unlock"),
+];
 
 /// Returns the result in one sentence, which distinguishes "nothing found" from "nothing analysed".
 pub(crate) fn verdict(report: &Report) -> String {
@@ -16,14 +26,42 @@ pub(crate) fn verdict(report: &Report) -> String {
         let files = counted(coverage.n_files, "file");
         return format!("nothing was analysed: no function body in {files}, so this says nothing");
     }
-    let suppressed = suppressed(report);
+    let mut omitted = suppressed(report);
+    if !coverage.unparsed.is_empty() {
+        omitted += &format!("; {} not read", counted(coverage.unparsed.len(), "part"));
+    }
     if report.findings.is_empty() {
         let bodies = counted_as(coverage.n_bodies, "function body", "function bodies");
-        return format!("nothing found in {bodies}{suppressed}");
+        return format!("nothing found in {bodies}{omitted}");
     }
     let levels = LEVELS.map(|level| format!("{} {level}", n_at(&report.findings, level)));
     let findings = counted(report.findings.len(), "finding");
-    format!("{findings}: {}{suppressed}", levels.join(", "))
+    format!("{findings}: {}{omitted}", levels.join(", "))
+}
+
+/// Returns a sentence on the meaning of a report without warnings: how much was examined, and which
+/// kinds of bug were not looked for.
+#[must_use]
+pub fn worth_of_silence(report: &Report, config: &Config) -> Option<String> {
+    let coverage = &report.coverage;
+    if coverage.n_bodies == 0 || report.findings.iter().any(|own| own.level > Level::Note) {
+        return None;
+    }
+    let off = Vec::from_iter(
+        lints()
+            .filter(|own| config.level(own) == Level::Allow)
+            .map(|own| own.id),
+    );
+    let kinds = KINDS.iter().filter(|(lint, _)| off.contains(lint));
+    let kinds: String = kinds.flat_map(|(_, kind)| [kind, ", "]).collect();
+    Some(format!(
+        "this looked at {} and followed {} of {}; it did not look for {kinds}races on atomics or in \
+         unsafe code, or bugs inside dependencies ({} off: cargo interlock lints)",
+        counted(coverage.n_receivers_lock, "lock operation"),
+        coverage.n_calls_resolved,
+        counted(coverage.n_calls_resolved + coverage.n_calls_unknown, "call"),
+        counted_as(off.len(), "lint is", "lints are"),
+    ))
 }
 
 /// Returns the number of findings at `level`.
@@ -135,7 +173,7 @@ mod tests {
     fn findings_are_counted_by_level() {
         check(
             &sample::report(),
-            "2 findings: 1 deny, 1 warn, 0 note; 1 suppressed",
+            "2 findings: 1 deny, 1 warn, 0 note; 1 suppressed; 1 part not read",
         );
     }
 
@@ -146,7 +184,10 @@ mod tests {
             coverage,
             ..Report::default()
         };
-        check(&report, "nothing found in 21 function bodies");
+        check(
+            &report,
+            "nothing found in 21 function bodies; 1 part not read",
+        );
     }
 
     #[test]

@@ -49,7 +49,7 @@ impl Excerpt<'_> {
 
         let plain = |label: LabeledSpan| {
             let (start, offset) = (listing.line_start(label.offset()), label.offset());
-            let line = listing.text[..start].matches('\n').count() + 1;
+            let line = listing.n_lines_before(start) + 1;
             let column = listing.text[start..offset].chars().count() + 1;
             let code = clipped(&listing.text[start..listing.line_end(offset)], column);
             let (path, message) = (listing.path, label.label().unwrap_or_default());
@@ -87,13 +87,15 @@ impl Diagnostic for Excerpt<'_> {
     }
 }
 
-/// The path and text of a file.
+/// The path of a file, and a part of its text.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Listing<'a> {
     /// The path, relative to the workspace root.
     pub(crate) path: &'a str,
-    /// The full text of the file.
+    /// Consecutive lines of the file.
     pub(crate) text: &'a str,
+    /// The number of lines before `text`.
+    pub(crate) n_skipped: u32,
 }
 
 impl Listing<'_> {
@@ -107,7 +109,14 @@ impl Listing<'_> {
         LabeledSpan::new_primary_with_span(Some(text), self.drawn(range))
     }
 
-    fn drawn(&self, range: TextRange) -> SourceSpan {
+    fn n_lines_before(&self, offset: usize) -> usize {
+        self.n_skipped as usize + self.text[..offset].matches('\n').count()
+    }
+
+    fn drawn(&self, mut range: TextRange) -> SourceSpan {
+        for end in [&mut range.start, &mut range.end] {
+            end.line = end.line.saturating_sub(self.n_skipped);
+        }
         byte_range(self.text, shortened(range)).into()
     }
 
@@ -171,7 +180,7 @@ impl SourceCode for Listing<'_> {
         };
         let end = self.end_with_context(self.text.floor_char_boundary(last), context_lines_after);
         let data = &self.text[start..end];
-        let line = self.text[..start].matches('\n').count();
+        let line = self.n_lines_before(start);
         let column = self.text[self.line_start(start)..start].chars().count();
 
         Ok(Box::new(MietteSpanContents::new_named(
@@ -197,6 +206,7 @@ mod tests {
     #[track_caller]
     fn check(range: TextRange, n_context: usize, expected: (&str, usize, usize, usize)) {
         let listing = Listing {
+            n_skipped: 0,
             path: "src/lib.rs",
             text: TEXT,
         };
@@ -234,6 +244,7 @@ mod tests {
     fn a_long_range_is_drawn_by_its_first_line() {
         let text = "fn long() {\n".to_owned() + &"    step();\n".repeat(9) + "}\n";
         let listing = Listing {
+            n_skipped: 0,
             path: "src/lib.rs",
             text: &text,
         };
@@ -245,6 +256,7 @@ mod tests {
     fn places_far_apart_are_two_excerpts() {
         let text = "    step();\r\n".repeat(900);
         let listing = Listing {
+            n_skipped: 0,
             path: "src/lib.rs",
             text: &text,
         };

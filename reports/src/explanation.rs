@@ -14,7 +14,10 @@ use crate::visible::visible_line;
 const N_CALLS_MAX: usize = 6;
 
 /// The maximum number of steps shown for one finding.
-const N_STEPS_MAX: usize = 40;
+pub(crate) const N_STEPS_MAX: usize = 40;
+
+/// The maximum number of steps of one finding in the default output.
+pub(crate) const N_STEPS_FOLDED: usize = 12;
 
 /// The maximum number of additional locations listed.
 const N_FURTHER_MAX: usize = 12;
@@ -33,10 +36,15 @@ pub(crate) enum Part<'a> {
 
 /// Splits a finding's explanation into sections, in order.
 pub(crate) fn parts(finding: &Finding) -> Vec<Part<'_>> {
+    folded_parts(finding, N_STEPS_MAX)
+}
+
+/// Splits a finding's explanation like [`parts`], and keeps at most `n_max` steps.
+pub(crate) fn folded_parts(finding: &Finding, n_max: usize) -> Vec<Part<'_>> {
     let steps: Vec<Numbered<'_>> = (1..).zip(finding.story().0).collect();
     let mut parts = Vec::new();
     let mut last = 0;
-    for (position, step) in shown(&steps) {
+    for (position, step) in shown(&steps, n_max) {
         if position > last + 1 {
             parts.push(Part::Omitted(last + 1..=position - 1));
         }
@@ -51,10 +59,21 @@ pub(crate) fn parts(finding: &Finding) -> Vec<Part<'_>> {
     parts
 }
 
-fn shown<'a>(steps: &[Numbered<'a>]) -> Vec<Numbered<'a>> {
-    let runs = steps.chunk_by(|left, right| left.1.calls() && right.1.calls());
-    let few: Vec<_> = runs.flat_map(|run| ends(run, N_CALLS_MAX)).collect();
-    ends(&few, N_STEPS_MAX)
+/// Selects at most `n_max` steps. Calls are omitted first, because the other steps make the argument.
+fn shown<'a>(steps: &[Numbered<'a>], n_max: usize) -> Vec<Numbered<'a>> {
+    let with_calls = |n_calls| {
+        let runs = steps.chunk_by(|left, right| left.1.calls() && right.1.calls());
+        Vec::from_iter(runs.flat_map(|run| ends(run, n_calls)))
+    };
+    match with_calls(N_CALLS_MAX) {
+        few if few.len() <= n_max => few,
+        _ => ends(&with_calls(2), n_max),
+    }
+}
+
+/// Returns the beginning of the fingerprint, by which `prove` finds a finding.
+pub(crate) fn short_id(finding: &Finding) -> &str {
+    finding.fingerprint.get(..8).unwrap_or(&finding.fingerprint)
 }
 
 /// Returns at most `n_max` steps, half from the start and half from the end.
@@ -124,7 +143,7 @@ pub(crate) fn further(finding: &Finding, files: &dyn Files) -> Option<String> {
 pub(crate) fn plain_explanation(finding: &Finding, files: &dyn Files) -> String {
     let mut lines = vec![headline(finding)];
     let steps: Vec<Numbered<'_>> = (1..).zip(finding.story().0).collect();
-    lines.extend(shown(&steps).iter().map(|(number, step)| {
+    lines.extend(shown(&steps, N_STEPS_MAX).iter().map(|(number, step)| {
         format!(
             "{number}. {}: {}",
             format_location(step.place.span, files),

@@ -3,16 +3,17 @@
 //!
 //! Excerpts follow the order of a finding's steps, with the steps of one function grouped together.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 
 use interlock_lints::{Certainty, Finding, Level, Report};
-use interlock_source::FileId;
-use miette::{GraphicalReportHandler, GraphicalTheme, LabeledSpan, Severity};
+use interlock_source::Span;
+use miette::{GraphicalReportHandler, GraphicalTheme, Severity};
 
 use crate::coverage_text::{coverage_lines, verdict};
 use crate::excerpt::{Excerpt, Listing};
-use crate::explanation::{Numbered, Part, further, parts, short, short_path};
+use crate::explanation::{
+    N_STEPS_MAX, Numbered, Part, folded_parts, further, short, short_id, short_path,
+};
 use crate::place::{Files, format_location};
 use crate::visible::{visible, visible_line};
 
@@ -33,7 +34,7 @@ pub struct HumanStyle {
 pub fn human(report: &Report, files: &dyn Files, style: HumanStyle) -> String {
     let mut text = String::new();
     for finding in &report.findings {
-        push_finding(&mut text, finding, files, style);
+        push_finding(&mut text, finding, files, style, N_STEPS_MAX);
         text.push('\n');
     }
     push_wrapped(&mut text, "", &verdict(report), style);
@@ -43,53 +44,38 @@ pub fn human(report: &Report, files: &dyn Files, style: HumanStyle) -> String {
     text
 }
 
-/// The files of one finding, with control characters replaced by visible symbols.
-struct VisibleFiles(BTreeMap<FileId, (String, String)>);
-
-impl VisibleFiles {
-    fn of(finding: &Finding, files: &dyn Files) -> VisibleFiles {
-        let ids: BTreeSet<FileId> = finding
-            .steps
-            .iter()
-            .map(|step| step.place.span.file)
-            .chain([finding.primary.span.file])
-            .collect();
-        VisibleFiles(
-            ids.into_iter()
-                .map(|id| (id, (visible_line(files.path(id)), visible(files.text(id)))))
-                .collect(),
-        )
-    }
+/// A heading, and labelled locations in one file.
+struct Section {
+    code: Option<String>,
+    message: String,
+    severity: Severity,
+    labels: Vec<(Span, String)>,
 }
 
-impl Files for VisibleFiles {
-    fn path(&self, file: FileId) -> &str {
-        &self.0[&file].0
-    }
-
-    fn text(&self, file: FileId) -> &str {
-        &self.0[&file].1
-    }
-}
-
-/// Appends one finding with its source excerpts.
+/// Appends one finding with the source of at most `n_steps_max` steps.
 pub(crate) fn push_finding(
     text: &mut String,
     finding: &Finding,
     files: &dyn Files,
     style: HumanStyle,
+    n_steps_max: usize,
 ) {
-    let files = &VisibleFiles::of(finding, files);
-    let parts = parts(finding);
+    let (parts, primary) = (folded_parts(finding, n_steps_max), finding.primary.span);
     let first = match parts.first() {
         Some(Part::Steps(steps)) => steps.as_slice(),
         _ => &[],
     };
 
-    push_excerpt(text, first_excerpt(finding, first, files), style);
+    push_section(
+        text,
+        first_section(finding, first, files),
+        primary,
+        files,
+        style,
+    );
     for part in parts.iter().skip(1) {
         match part {
-            Part::Steps(steps) => push_excerpt(text, steps_excerpt(finding, steps, files), style),
+            Part::Steps(steps) => push_section(text, later_section(steps), primary, files, style),
             Part::Omitted(steps) => {
                 text.push_str(&format!(
                     "  .. steps {} to {} lead on\n",
@@ -107,9 +93,42 @@ pub(crate) fn push_finding(
     if let Some(help) = &finding.help {
         push_wrapped(text, "  help: ", &short(help), style);
     }
+    push_wrapped(text, "  id: ", short_id(finding), style);
 }
 
-fn push_excerpt(text: &mut String, mut excerpt: Excerpt<'_>, style: HumanStyle) {
+/// Draws a section. Only the lines around its labels are read, so that the time of a finding does
+/// not grow with its file.
+fn push_section(
+    text: &mut String,
+    section: Section,
+    primary: Span,
+    files: &dyn Files,
+    style: HumanStyle,
+) {
+    let spans = || section.labels.iter().map(|(span, _)| *span);
+    let file = spans().next().unwrap_or(primary).file;
+    let first = spans().map(|own| own.range.start.line).min();
+    let n_skipped = first.unwrap_or_default().saturating_sub(2);
+    let last = spans().map(|own| own.range.end.line).max();
+    let lines = files.text_from(file, n_skipped + 1).split_inclusive('\n');
+    let lines = lines.take(last.unwrap_or_default().saturating_sub(n_skipped) as usize + 2);
+    let listing = Listing {
+        path: &visible_line(files.path(file)),
+        text: &visible(&String::from_iter(lines)),
+        n_skipped,
+    };
+
+    let label = |(span, text): (Span, String)| match span == primary {
+        true => listing.primary_label(span.range, text),
+        false => listing.label(span.range, text),
+    };
+    let mut excerpt = Excerpt {
+        code: section.code,
+        message: section.message,
+        severity: section.severity,
+        listing,
+        labels: section.labels.into_iter().map(label).collect(),
+    };
     let plain_labels = excerpt.take_undrawable_labels();
     let theme = match style.color {
         true => GraphicalTheme::unicode(),
@@ -123,80 +142,46 @@ fn push_excerpt(text: &mut String, mut excerpt: Excerpt<'_>, style: HumanStyle) 
     text.push_str(&plain_labels);
 }
 
-/// Builds the first excerpt: the headline and the first steps, or the finding's location if it has
-/// no steps.
-fn first_excerpt<'a>(
-    finding: &Finding,
-    steps: &[Numbered<'_>],
-    files: &'a dyn Files,
-) -> Excerpt<'a> {
-    let primary = finding.primary.span;
-    let file = steps
-        .first()
-        .map_or(primary.file, |(_, step)| step.place.span.file);
-    let listing = listing(file, files);
-
-    let mut labels = labels(finding, steps, listing);
-    if file == primary.file && !finding.steps.iter().any(|step| step.place.span == primary) {
+/// Builds the headline with the first steps, or with the finding's location if it has no steps.
+fn first_section(finding: &Finding, steps: &[Numbered<'_>], files: &dyn Files) -> Section {
+    let (primary, mut labels) = (finding.primary.span, labels(steps));
+    if labels.iter().all(|(span, _)| span.file == primary.file)
+        && !finding.steps.iter().any(|step| step.place.span == primary)
+    {
         let label = if steps.is_empty() {
             "here"
         } else {
             "reported here"
         };
-        labels.push(listing.primary_label(primary.range, label.to_owned()));
+        labels.push((primary, label.to_owned()));
     }
 
-    let code = Some(format!(
-        "{}[{}] {}",
-        finding.level,
-        finding.lint.id,
-        format_location(primary, files)
-    ));
-    Excerpt {
-        code,
+    let location = format_location(primary, files);
+    Section {
+        code: Some(format!("{}[{}] {location}", finding.level, finding.lint.id)),
         message: short(&finding.message),
         severity: severity(finding.level),
-        listing,
         labels,
     }
 }
 
-fn steps_excerpt<'a>(
-    finding: &Finding,
-    steps: &[Numbered<'_>],
-    files: &'a dyn Files,
-) -> Excerpt<'a> {
-    let place = &steps[0].1.place;
-    let listing = listing(place.span.file, files);
-    let message = format!("in `{}`", short_path(&place.item));
-    Excerpt {
+fn later_section(steps: &[Numbered<'_>]) -> Section {
+    Section {
         code: None,
-        message,
+        message: format!("in `{}`", short_path(&steps[0].1.place.item)),
         severity: Severity::Advice,
-        listing,
-        labels: labels(finding, steps, listing),
+        labels: labels(steps),
     }
 }
 
-fn labels(finding: &Finding, steps: &[Numbered<'_>], listing: Listing<'_>) -> Vec<LabeledSpan> {
+fn labels(steps: &[Numbered<'_>]) -> Vec<(Span, String)> {
     let label = |(position, step): &Numbered<'_>| {
-        let (range, text) = (
-            step.place.span.range,
+        (
+            step.place.span,
             format!("{position}. {}", short(&step.message)),
-        );
-        match step.place.span == finding.primary.span {
-            true => listing.primary_label(range, text),
-            false => listing.label(range, text),
-        }
+        )
     };
     steps.iter().map(label).collect()
-}
-
-fn listing(file: FileId, files: &dyn Files) -> Listing<'_> {
-    Listing {
-        path: files.path(file),
-        text: files.text(file),
-    }
 }
 
 fn severity(level: Level) -> Severity {

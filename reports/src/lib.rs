@@ -105,6 +105,8 @@ pub mod internal {
     pub use crate::audit_markdown::page_markdown;
     pub use crate::audit_report::AuditPage;
     pub use crate::audit_summary::pages_github_summary;
+    pub use crate::coverage_text::worth_of_silence;
+    pub use crate::overview::first_screen;
 }
 
 /// The metadata of the run, shown in a document's header.

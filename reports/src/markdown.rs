@@ -176,7 +176,7 @@ fn place(place: &Place, files: &dyn Files) -> String {
 }
 
 fn source(place: &Place, files: &dyn Files, indent: usize) -> String {
-    let text = files.text(place.span.file);
+    let text = files.text_from(place.span.file, place.span.range.start.line);
     let lines = excerpt_lines(text, place.span.range, N_LINES_MAX);
     match lines.as_slice() {
         [(number, first), ..] if lines.iter().any(|(_, line)| is_too_long(line)) => {

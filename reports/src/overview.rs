@@ -1,19 +1,97 @@
-//! Two terminal formats: an overview with the most important findings last, and a short format with
-//! one line per finding.
+//! The terminal formats that list a whole report: the most harmful findings first, or one line each.
 
 use std::collections::BTreeMap;
 
+use interlock_lints::internal::sort_by_harm;
 use interlock_lints::{Finding, FindingWitnesses, Level, Report, WitnessVerdict};
 
-use crate::coverage_text::{LEVELS, coverage_lines, verdict};
-use crate::explanation::{proven_mark, short as short_names};
+use crate::coverage_text::{LEVELS, counted, coverage_lines, verdict};
+use crate::explanation::{N_STEPS_FOLDED, N_STEPS_MAX, headline, short_id};
 use crate::human::{HumanStyle, push_finding, push_wrapped};
 use crate::model_text::table;
 use crate::place::{Files, format_location};
 use crate::witness_table::push_witness;
 
-/// The minimum number of characters of a truncated message that is worth showing.
-const MESSAGE_MIN: usize = 24;
+/// The number of lines within which [`first_screen`] shows findings with their source.
+const N_LINES: usize = 200;
+
+/// The maximum number of findings that [`first_screen`] lists. Only generated code has more.
+const N_LISTED_MAX: usize = 400;
+
+/// The maximum number of lines of coverage in [`first_screen`].
+const N_COVERAGE_MAX: usize = 12;
+
+/// Renders the findings at or above `shown`, the most harmful first, and counts the others. Findings
+/// have their source as long as a line is left for each of the rest. Witnesses do not count.
+#[must_use]
+pub fn first_screen(
+    report: &Report,
+    witnesses: &FindingWitnesses,
+    files: &dyn Files,
+    style: HumanStyle,
+    shown: Level,
+    remarks: &[String],
+) -> String {
+    let is_listed = |own: &&Finding| own.level >= shown || is_refuted(own, witnesses);
+    let (mut listed, notes): (Vec<&Finding>, Vec<&Finding>) =
+        report.findings.iter().partition(is_listed);
+    sort_by_harm(&mut listed);
+
+    let mut coverage = coverage_lines(&report.coverage);
+    if coverage.len() > N_COVERAGE_MAX {
+        let n_more = coverage.split_off(N_COVERAGE_MAX - 1).len();
+        coverage.push(format!(
+            "{n_more} more lines of coverage: --message-format full"
+        ));
+    }
+    let mut end = String::new();
+    if !notes.is_empty() {
+        end += &format!(
+            "{} not shown: --message-format full\n\n",
+            counted(notes.len(), "note")
+        );
+    }
+    push_summary(&mut end, report, &coverage, remarks, style);
+
+    // The list has a heading and a blank line, and stderr has the line of progress.
+    let mut n_lines = end.lines().count() + listed.len() + 3;
+    let (mut text, mut n_whole) = (String::new(), 0);
+    for finding in listed.iter().take_while(|own| own.level >= shown) {
+        let mut whole = String::new();
+        push_finding(&mut whole, finding, files, style, N_STEPS_FOLDED);
+        n_lines += whole.lines().count();
+        if n_whole > 0 && n_lines > N_LINES {
+            break;
+        }
+        text += &whole;
+        if let Some(witness) = witnesses.get(&finding.fingerprint) {
+            push_witness(&mut text, finding, witness, files, style);
+        }
+        text.push('\n');
+        n_whole += 1;
+    }
+
+    let rest = &listed[n_whole..];
+    if rest.first().is_some_and(|own| own.level >= shown) {
+        let cut = if rest.len() > N_LISTED_MAX {
+            format!(", of which {N_LISTED_MAX} follow")
+        } else {
+            String::new()
+        };
+        text += &format!(
+            "{}{cut}; see each whole: --message-format full\n",
+            counted(rest.len(), "more finding")
+        );
+    }
+    push_lines(
+        &mut text,
+        &rest[..rest.len().min(N_LISTED_MAX)],
+        witnesses,
+        files,
+        style,
+    );
+    text + &end
+}
 
 /// Renders the report for a terminal. A finding below the level `in_full` gets one line, and the
 /// others are shown with their source. The coverage, the counts and `remarks` follow.
@@ -41,37 +119,26 @@ pub fn overview_with_witnesses(
     remarks: &[String],
 ) -> String {
     let mut findings: Vec<&Finding> = report.findings.iter().collect();
-    findings.sort_by_key(|finding| finding.level);
-    let (minor, major) =
-        findings.split_at(findings.partition_point(|finding| finding.level < in_full));
+    sort_by_harm(&mut findings);
+    let (major, minor) =
+        findings.split_at(findings.partition_point(|finding| finding.level >= in_full));
 
     let mut text = String::new();
-    for finding in minor {
-        text.push_str(&line(finding, files, style.width));
-        if let Some(witness) = witnesses.get(&finding.fingerprint)
-            && matches!(witness.verdict, WitnessVerdict::CannotGetStuck(_))
-        {
-            push_witness(&mut text, finding, witness, files, style);
-        }
-    }
-    text.extend(minor.first().map(|_| '\n'));
     for finding in major {
-        push_finding(&mut text, finding, files, style);
+        push_finding(&mut text, finding, files, style, N_STEPS_MAX);
         if let Some(witness) = witnesses.get(&finding.fingerprint) {
             push_witness(&mut text, finding, witness, files, style);
         }
         text.push('\n');
     }
-
-    coverage_lines(&report.coverage)
-        .iter()
-        .for_each(|line| push_wrapped(&mut text, "  ", line, style));
-    text.push('\n');
-    push_counts(&mut text, &report.findings);
-    push_wrapped(&mut text, "", &verdict(report), style);
-    remarks
-        .iter()
-        .for_each(|remark| push_wrapped(&mut text, "  ", remark, style));
+    push_lines(&mut text, minor, witnesses, files, style);
+    push_summary(
+        &mut text,
+        report,
+        &coverage_lines(&report.coverage),
+        remarks,
+        style,
+    );
     text
 }
 
@@ -81,35 +148,70 @@ pub fn short(report: &Report, files: &dyn Files) -> String {
     report
         .findings
         .iter()
-        .map(|finding| line(finding, files, usize::MAX))
+        .map(|finding| line(finding, files) + "\n")
         .collect::<String>()
         + &verdict(report)
         + "\n"
 }
 
-/// Formats a finding as one line. The message is truncated to `width`, but the location never is.
-fn line(finding: &Finding, files: &dyn Files, width: usize) -> String {
-    let head = format!(
-        "{}: {}[{}]",
-        format_location(finding.primary.span, files),
+fn line(finding: &Finding, files: &dyn Files) -> String {
+    let location = format_location(finding.primary.span, files);
+    format!(
+        "{location}: {}[{}]: {}",
         finding.level,
-        finding.lint.id
-    );
-    let (message, room) = (
-        format!("{}{}", proven_mark(finding), short_names(&finding.message)),
-        width.saturating_sub(head.chars().count() + 2),
-    );
-    match message.chars().count() {
-        length if length <= room => format!("{head}: {message}\n"),
-        _ if room < MESSAGE_MIN => format!("{head}\n"),
-        _ => format!(
-            "{head}: {}…\n",
-            message.chars().take(room - 1).collect::<String>()
-        ),
+        finding.lint.id,
+        headline(finding)
+    )
+}
+
+/// Returns `true` if a search has shown that the finding cannot get stuck.
+fn is_refuted(finding: &Finding, witnesses: &FindingWitnesses) -> bool {
+    let witness = witnesses.get(&finding.fingerprint);
+    witness.is_some_and(|own| matches!(own.verdict, WitnessVerdict::CannotGetStuck(_)))
+}
+
+/// Appends a paragraph with one line for each finding, and the witness of each refuted one.
+fn push_lines(
+    text: &mut String,
+    findings: &[&Finding],
+    witnesses: &FindingWitnesses,
+    files: &dyn Files,
+    style: HumanStyle,
+) {
+    for finding in findings {
+        *text += &format!("{} (id {})\n", line(finding, files), short_id(finding));
+        if is_refuted(finding, witnesses) {
+            push_witness(
+                text,
+                finding,
+                &witnesses[&finding.fingerprint],
+                files,
+                style,
+            );
+        }
+    }
+    text.extend(findings.first().map(|_| '\n'));
+}
+
+fn push_summary(
+    text: &mut String,
+    report: &Report,
+    coverage: &[String],
+    remarks: &[String],
+    style: HumanStyle,
+) {
+    for line in coverage {
+        push_wrapped(text, "  ", line, style);
+    }
+    text.push('\n');
+    push_counts(text, &report.findings);
+    push_wrapped(text, "", &verdict(report), style);
+    for remark in remarks {
+        push_wrapped(text, "  ", remark, style);
     }
 }
 
-/// Appends a table of each lint's findings by level, with the most severe lint last.
+/// Appends a table of each lint's findings by level, with the most severe lint first.
 fn push_counts(text: &mut String, findings: &[Finding]) {
     let mut by_lint: BTreeMap<&str, Vec<Level>> = BTreeMap::new();
     findings.iter().for_each(|finding| {
@@ -124,7 +226,7 @@ fn push_counts(text: &mut String, findings: &[Finding]) {
         .iter()
         .map(|(lint, levels)| (count(levels), *lint))
         .collect();
-    counts.sort_unstable();
+    counts.sort_by_key(|(counts, _)| std::cmp::Reverse(*counts));
 
     let mut rows = vec![["deny", "warn", "note", "lint"].map(str::to_owned)];
     rows.extend(counts.iter().map(|([deny, warn, note], lint)| {

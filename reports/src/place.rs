@@ -13,6 +13,11 @@ pub trait Files {
     fn path(&self, file: FileId) -> &str;
     /// Returns the text that was analysed.
     fn text(&self, file: FileId) -> &str;
+    /// Returns the text from the start of a 1-based line to the end of the file.
+    fn text_from(&self, file: FileId, line: u32) -> &str {
+        let text = self.text(file);
+        nth_line(text, line).map_or("", |line| &text[line.start..])
+    }
 }
 
 impl Files for Workspace {
@@ -22,6 +27,11 @@ impl Files for Workspace {
 
     fn text(&self, file: FileId) -> &str {
         self.file(file).text()
+    }
+
+    fn text_from(&self, file: FileId, line: u32) -> &str {
+        let (file, start) = (self.file(file), LineCol { line, column: 1 });
+        &file.text()[file.bytes(TextRange { start, end: start }).start..]
     }
 }
 
@@ -114,11 +124,12 @@ pub(crate) fn clipped(line: &str, column: usize) -> String {
     format!("{before}{}{after}", shown.trim())
 }
 
-/// Returns the numbered lines that a range touches, at most `n_lines_max` of them.
+/// Returns the numbered lines that a range touches, at most `n_lines_max` of them. `text` starts
+/// with the first.
 pub(crate) fn excerpt_lines(text: &str, range: TextRange, n_lines_max: usize) -> Vec<(u32, &str)> {
     let first = range.start.line.max(1);
     (first..=range.end.line.max(first))
-        .zip(text.lines().skip(first as usize - 1))
+        .zip(text.lines())
         .take(n_lines_max)
         .collect()
 }
@@ -166,9 +177,13 @@ mod tests {
     fn an_excerpt_is_the_touched_lines_and_no_more_than_allowed() {
         let text = "one\ntwo\nthree\nfour";
         assert_eq!(
-            excerpt_lines(text, range(2, 1, 4, 2), 2),
+            excerpt_lines(
+                &text[nth_line(text, 2).unwrap().start..],
+                range(2, 1, 4, 2),
+                2
+            ),
             [(2, "two"), (3, "three")]
         );
-        assert_eq!(excerpt_lines(text, range(4, 1, 7, 2), 9), [(4, "four")]);
+        assert_eq!(excerpt_lines("four", range(4, 1, 7, 2), 9), [(4, "four")]);
     }
 }

@@ -57,7 +57,13 @@ fn diagnostic(finding: &Finding, workspace: &Workspace, style: HumanStyle) -> Va
         .map(|help| child("help", short(help), Vec::new()));
 
     let mut rendered = String::new();
-    push_finding(&mut rendered, finding, workspace, style);
+    push_finding(
+        &mut rendered,
+        finding,
+        workspace,
+        style,
+        crate::explanation::N_STEPS_MAX,
+    );
     json!({
         "$message_type": "diagnostic",
         "message": headline(finding),
@@ -72,7 +78,9 @@ fn diagnostic(finding: &Finding, workspace: &Workspace, style: HumanStyle) -> Va
 fn span(span: Span, workspace: &Workspace) -> Value {
     let (file, start, end) = (workspace.file(span.file), span.range.start, span.range.end);
     let lines = excerpt_lines(
-        file.text().trim_start_matches('\u{feff}'),
+        workspace
+            .text_from(span.file, start.line)
+            .trim_start_matches('\u{feff}'),
         span.range,
         usize::MAX,
     )

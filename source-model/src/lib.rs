@@ -25,6 +25,7 @@ mod code;
 mod comparisons;
 mod conditions;
 mod coverage;
+mod cuts;
 mod declared_tests;
 mod deprecated;
 mod drops;
@@ -126,6 +127,8 @@ pub use workspace::{Function, Reach, Workspace};
 /// Items that only the crates of this tool share. They may change in any release.
 #[doc(hidden)]
 pub mod internal {
+    pub use crate::conditions::query_without;
+    pub use crate::cuts::{count_cut, cuts_note, may_go_on};
     pub use crate::project::discover;
     pub use crate::prover::{Blind, Cause, Explanation, explain};
     pub use crate::sources::enabling::{
@@ -134,4 +137,5 @@ pub mod internal {
     pub use crate::test_code::{
         TestFunction, test_functions, test_modules, with_tests_of, without_other_tests,
     };
+    pub use crate::threads::activity;
 }

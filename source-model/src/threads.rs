@@ -90,6 +90,20 @@ impl Threads {
     }
 }
 
+/// Ranks a body by how likely it runs at a given moment. The handler of a request, in a task that is
+/// spawned again and again, ranks highest; code that runs once at start-up ranks lowest.
+#[must_use]
+pub fn activity(workspace: &Workspace, body: BodyId) -> u8 {
+    let rank = |root: &ThreadRoot| match root {
+        ThreadRoot::Spawned(start) if workspace.is_repeated(*start) => 3,
+        ThreadRoot::Spawned(_) if workspace.is_repeated(body) => 2,
+        ThreadRoot::Function(_) | ThreadRoot::Receiver(_) => 1,
+        _ => u8::from(workspace.is_repeated(body)),
+    };
+    let roots = workspace.roots().of_body(workspace.position(body));
+    roots.iter().map(rank).max().unwrap_or_default()
+}
+
 impl Workspace {
     /// Determines whether two bodies can run concurrently, each on its own thread or task. A body
     /// may run concurrently with itself.

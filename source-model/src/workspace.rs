@@ -90,6 +90,8 @@ pub struct Workspace {
     pub(crate) proved: crate::prover::Memos,
     /// The outlines on which orders are decided. They are built on first use.
     pub(crate) program: std::sync::OnceLock<crate::orders::Program>,
+    pub(crate) cuts: crate::cuts::Cuts,
+    pub(crate) suspended: crate::conditions::Suspended,
     cache_notes: Vec<String>,
     features_hint: Option<String>,
 }
@@ -113,7 +115,7 @@ impl Workspace {
     /// measure its effect.
     #[must_use]
     pub fn is_enabled(&self, condition: Condition) -> bool {
-        !self.sources.ignored.has(condition)
+        !self.sources.ignored.has(condition) && !self.suspended.has(condition)
     }
 
     /// Returns the root package's name, or the directory's name for a virtual workspace.
@@ -490,6 +492,8 @@ fn analyse(sources: Sources) -> Workspace {
         call_sites: std::sync::OnceLock::new(),
         proved: crate::prover::Memos::default(),
         program: std::sync::OnceLock::new(),
+        cuts: crate::cuts::Cuts::default(),
+        suspended: crate::conditions::Suspended::default(),
         cache_notes,
         features_hint,
     }

@@ -1,7 +1,9 @@
 //! The output formats of `check`.
 
+use interlock_lints::internal::sort_by_harm;
 use interlock_lints::{FindingWitnesses, Level, Report};
 use interlock_lockgraph::LockGraph;
+use interlock_reports::internal::first_screen;
 use interlock_reports::{self as reports, Heading, HumanStyle, RepositoryFiles};
 use interlock_source::Workspace;
 
@@ -95,18 +97,35 @@ impl Checked<'_> {
             .map(|remark| reports::visible(remark) + "\n")
             .collect();
 
-        let overview = |in_full: Level, advice: &[String]| {
-            let remarks = [&self.remarks, advice].concat();
-            reports::overview_with_witnesses(report, witnesses, workspace, style, in_full, &remarks)
+        let by_harm = |mut report: Report| {
+            sort_by_harm(&mut report.findings);
+            report
         };
 
         match target.format {
-            Format::Human if witnesses.is_empty() => overview(fail_on, &self.advice),
-            Format::Human => overview(fail_on.min(Level::Warn), &self.advice),
-            Format::Full => overview(Level::Note, &[]),
+            Format::Human => {
+                let (shown, remarks) = (
+                    fail_on.min(Level::Warn),
+                    [&self.remarks[..], &self.advice].concat(),
+                );
+                first_screen(report, witnesses, workspace, style, shown, &remarks)
+            }
+            Format::Full => reports::overview_with_witnesses(
+                report,
+                witnesses,
+                workspace,
+                style,
+                Level::Note,
+                &self.remarks,
+            ),
             Format::Short => reports::short(report, workspace) + &remarks,
             Format::Steps => {
-                reports::steps_table_with_witnesses(report, witnesses, workspace, style) + &remarks
+                reports::steps_table_with_witnesses(
+                    &by_harm(report.clone()),
+                    witnesses,
+                    workspace,
+                    style,
+                ) + &remarks
             }
             Format::Github => reports::github(report, &hosted()) + &remarks,
             Format::Gitlab => reports::gitlab(report, &hosted()),
@@ -116,7 +135,7 @@ impl Checked<'_> {
             Format::Sarif => reports::sarif(&self.with_remarks(), heading, &hosted()),
             Format::Junit => reports::junit(&self.with_remarks(), heading, workspace, fail_on),
             Format::Markdown => reports::markdown_with_witnesses(
-                &self.with_remarks(),
+                &by_harm(self.with_remarks()),
                 witnesses,
                 heading,
                 workspace,

@@ -3,7 +3,8 @@
 
 use std::collections::BTreeSet;
 
-use interlock_lints::{Baseline, BaselineEntry, Finding};
+use interlock_lints::internal::AcceptedHolders;
+use interlock_lints::{Baseline, BaselineEntry, Finding, Level, Report};
 use interlock_source::{Sources, Workspace};
 
 use super::change::Change;
@@ -21,6 +22,8 @@ pub(crate) struct KnownFindings {
     accepted: Option<Baseline>,
     /// The findings from before a change, with a description of that state.
     earlier: Option<(Baseline, String)>,
+    /// The holders that comments in callees covered, in the baseline and before the change.
+    holders: Vec<AcceptedHolders>,
 }
 
 impl KnownFindings {
@@ -33,7 +36,7 @@ impl KnownFindings {
         args: &CheckArgs,
     ) -> anyhow::Result<KnownFindings> {
         let root = &sources.project.root;
-        let accepted =
+        let mut accepted =
             match &args.baseline {
                 Some(file) => Some(baseline::read(file)?.ok_or_else(|| {
                     UsageError(format!("there is no baseline {}", file.display()))
@@ -42,6 +45,8 @@ impl KnownFindings {
                 None => baseline::read(&root.join(baseline::FILE))?,
             };
 
+        let mut holders = Vec::from_iter(accepted.as_mut().map(AcceptedHolders::take_from));
+
         let change = match (&args.since, &args.in_diff) {
             (Some(revision), _) => Change::since(sources, revision)?,
             (None, Some(file)) => Change::of_diff(file)?,
@@ -49,6 +54,7 @@ impl KnownFindings {
                 return Ok(KnownFindings {
                     accepted,
                     earlier: None,
+                    holders,
                 });
             }
         };
@@ -59,16 +65,37 @@ impl KnownFindings {
                     Workspace::analyse(settings.apply_to(before).ignoring(&args.workspace.without));
                 let mut report = levels.run_by_place(&before);
                 levels.remove_external(&mut report, &before);
+                holders.push(AcceptedHolders::of(&before, &report));
+                if accepted.is_some() {
+                    holders[0].report_later_ones(&before, &mut report);
+                }
                 Baseline::of(&before, &report.findings)
             })?;
         Ok(KnownFindings {
             accepted,
             earlier: Some((earlier, change.before)),
+            holders,
         })
     }
 
     pub(crate) fn is_empty(&self) -> bool {
         self.accepted.is_none() && self.earlier.is_none()
+    }
+
+    /// Reports the holders that are newer than the suppression in their callee. If nothing tells
+    /// their age, returns remarks on the suppressions that cover several.
+    pub(crate) fn report_later_holders(
+        &self,
+        report: &mut Report,
+        workspace: &Workspace,
+    ) -> Vec<String> {
+        if self.holders.iter().all(|own| own.entries().is_empty()) {
+            return AcceptedHolders::remarks(workspace, report);
+        }
+        for holders in &self.holders {
+            holders.report_later_ones(workspace, report);
+        }
+        Vec::new()
     }
 
     /// Removes the findings that are already known and whose level has not risen. Returns remarks
@@ -174,6 +201,7 @@ fn covered_by(
             lint,
             functions,
             subjects,
+            findings[at].level == Level::Note,
             workspace.digest_text(findings[at].primary.span),
         )
     };

@@ -26,7 +26,7 @@ fn document(scratch: &Scratch, format: &str) -> String {
 }
 
 #[test]
-fn the_terminal_ends_with_what_matters() {
+fn the_terminal_starts_with_what_matters() {
     let scratch = Scratch::new("terminal");
     scratch
         .package(&(RING.to_owned() + &lost_futures(2)))
@@ -34,8 +34,8 @@ fn the_terminal_ends_with_what_matters() {
 
     let text = document(&scratch, "human");
     let parts = [
-        "src/lib.rs:7:1: warn[",
         "deny[lock-order",
+        "warn[unawaited-future] src/lib.rs:7:1",
         "read: 1 file",
         "  2     0  unawaited",
         "3 findings",
@@ -47,7 +47,7 @@ fn the_terminal_ends_with_what_matters() {
             .is_sorted(),
         "{text}"
     );
-    assert!(!text.contains("│ sync();") && document(&scratch, "full").contains("│ sync();"));
+    assert!(text.contains("│ sync();") && document(&scratch, "full").contains("│ sync();"));
 
     assert_eq!(document(&scratch, "short").lines().count(), 4);
     assert!(

@@ -38,7 +38,7 @@ fn files_that_each_name_the_next_twice_end_in_a_gap() {
         }
         scratch.write(&format!("src/m{n_files}.rs"), BUG);
 
-        let run = check(&scratch, "human");
+        let run = check(&scratch, "full");
         run.assert_exit(1, "reentrant-lock");
         let gaps = gaps(&run);
         let reason = ":2: more than 256 modules are read from one file";

@@ -15,6 +15,7 @@ mod baselines;
 mod check;
 mod compatibility;
 mod damage;
+mod first_screen;
 mod fix;
 mod formats;
 mod hang;

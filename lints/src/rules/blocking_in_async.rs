@@ -3,6 +3,7 @@
 
 use std::collections::{BTreeSet, VecDeque};
 
+use interlock_source::internal::may_go_on;
 use interlock_source::{
     Body, BodyId, BodyKind, Call, ChainStep, Node, NodeKind, Operation, Origin, Point, PointKind,
     Primitive, Span, Trees, Workspace,
@@ -147,7 +148,10 @@ fn of_call(
         ),
         Block::Sleep => harm_of_sleep(trees.at(body.id, point)?, &route)?,
     };
-    Some(report(&route, body, point.span, name, harm).at_most(level))
+    Some(report(&route, body, point.span, name, harm).capped(
+        level,
+        "the harm depends on the runtime and on the length of the wait",
+    ))
 }
 
 fn harm_of_sleep(sleep: Node<'_>, route: &Route<'_>) -> Option<(&'static str, Level)> {
@@ -290,7 +294,13 @@ fn route_to<'w>(workspace: &'w Workspace, body: &'w Body, span: Span) -> Option<
         if matches!(callee.kind, BodyKind::AsyncFunction | BodyKind::AsyncBlock) {
             return Some(route);
         }
-        if route.chain.len() == MAX_CALLS || !seen.insert(callee.id) {
+        if !may_go_on(
+            workspace,
+            (route.chain.len(), MAX_CALLS),
+            "async callers",
+            body.span,
+        ) || !seen.insert(callee.id)
+        {
             continue;
         }
 

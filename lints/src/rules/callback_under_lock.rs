@@ -3,6 +3,7 @@
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
 
+use interlock_source::internal::may_go_on;
 use interlock_source::{
     Acquisition, Body, Call, Dispatch, Effect, Held, LockClass, LockFamily, Node, NodeKind,
     Overlap, Point, PointKind, Trees, Wait, Workspace,
@@ -168,7 +169,14 @@ fn collect<'t>(
             point,
             call,
         });
-    } else if let Some(target) = point.certain_target().filter(|_| n_calls < MAX_CALLS) {
+    } else if let Some(target) = point.certain_target().filter(|_| {
+        may_go_on(
+            workspace,
+            (n_calls, MAX_CALLS),
+            "callbacks",
+            held.acquisition.span,
+        )
+    }) {
         let callee = workspace.body(target);
         for inner in &callee.points {
             collect(

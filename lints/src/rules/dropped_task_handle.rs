@@ -96,11 +96,13 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
             None => "keep the handle, and join or abort the task when its owner stops".to_owned(),
         };
         let finding = Finding::new(&LINT, Certainty::Derived, primary, message).with_help(help);
-        findings.push(finding.at_most(if unnoticed_problem.is_some() {
-            Level::Warn
-        } else {
-            Level::Note
-        }));
+        findings.push(match unnoticed_problem {
+            Some(_) => finding.at_most(Level::Warn),
+            None => finding.capped(
+                Level::Note,
+                "no failure of the task is seen to go unnoticed",
+            ),
+        });
     }
 }
 

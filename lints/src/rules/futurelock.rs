@@ -358,9 +358,8 @@ fn finding<'t>(trees: &'t Trees<'_>, pause: &Pause<'t>) -> Option<Finding> {
             format!("the task waits for `{object}` here, for ever"),
         )
         .with_help("spawn the future so that it keeps running, or drop it before waiting");
-    Some(finding.at_most(if is_unlikely {
-        Level::Note
-    } else {
-        Level::Warn
-    }))
+    Some(match is_unlikely {
+        true => finding.capped(Level::Note, "the resource is rarely exhausted"),
+        false => finding,
+    })
 }

@@ -150,13 +150,20 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
                 _ => Level::Warn,
             };
 
+            let reason = match harm {
+                _ if !held.must => "the guard is held on only some of the paths",
+                _ if is_rare => "the await rarely suspends",
+                _ if level == Level::Note => "the function allows `clippy::await_holding_lock`",
+                Harm::Delay => "the other party is only delayed",
+                _ => "no waiter is seen to block a thread that the holder needs",
+            };
             let step_message = match harm {
                 Harm::Delay => ONLY_DELAYS,
                 _ => "waits meanwhile, and blocks the thread that the holder may need to go on",
             };
             findings.extend(
                 finding(body, held, &parked)
-                    .at_most(level)
+                    .capped(level, reason)
                     .against(opponent, step_message),
             );
         }

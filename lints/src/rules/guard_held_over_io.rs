@@ -154,7 +154,7 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
             )
             .with_help("release the guard before the I/O, or give the I/O a timeout")
             .about([class])
-            .at_most(Level::Warn);
+            .capped(Level::Warn, "the wait ends when the peer acts");
         reported.insert(lock.span);
         findings.extend(finding.against(opponent, "waits for the lock until the peer acts"));
     }

@@ -156,10 +156,15 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
             let found = finding(guard, body, place(point.span, &body.item));
             let is_permit = guard.acquisition.family == LockFamily::Semaphore;
             findings.push(match is_permit {
-                true if all_permits_discarded(context, guard) => found.at_most(Level::Warn),
-                true => found.at_most(Level::Note),
+                true if all_permits_discarded(context, guard) => {
+                    found.capped(Level::Warn, "a permit protects no data")
+                }
+                true => found.capped(
+                    Level::Note,
+                    "other code keeps its permits, so this may only wait for one",
+                ),
                 false if body.is_test || is_contended(&opponents, body, point, guard) => found,
-                false => found.at_most(Level::Warn),
+                false => found.capped(Level::Warn, "no other code is seen to compete for the lock"),
             });
         }
     }

@@ -5,9 +5,10 @@ use std::collections::BTreeSet;
 use interlock_lockgraph::Witness;
 use interlock_source::{LockClass, Name, Span};
 
-use crate::deadlock_cycles::{DeadlockCycle, Link, cycles};
+use crate::deadlock_cycles::{DeadlockCycle, Excluded, Link, cycles};
 use crate::finding::{from_guard, place};
-use crate::suppressions::is_allowed;
+use crate::run::identity;
+use crate::suppressions::{holder_spans, is_allowed};
 use crate::{Finding, Level, LintContext, Place, Subject, argument_order, declare_lint, key_order};
 
 /// The maximum number of additional locations listed per finding. The rest are only counted.
@@ -97,22 +98,27 @@ declare_lint! {
 pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
     // A suppression covers only one location. Search again without the suppressed locations, so
     // that a cycle is still reported if other code also causes it.
-    let mut suppressed = BTreeSet::new();
+    let mut suppressed = Excluded::default();
     loop {
-        let found: Vec<Finding> = causes(cycles(context, &suppressed))
-            .iter()
-            .map(|cycles| finding(cycles))
-            .collect();
-        let is_allowed = |found: &Finding| is_allowed(context.workspace, &LINT, found.primary.span);
-        let (allowed, reported): (Vec<Finding>, Vec<Finding>) =
-            found.into_iter().partition(is_allowed);
-        let places: BTreeSet<Span> = allowed.iter().map(|found| found.primary.span).collect();
-        findings.extend(allowed);
-        if places.is_subset(&suppressed) {
+        let (n_before, mut reported) = (suppressed.len(), Vec::new());
+        for cycles in causes(cycles(context, &suppressed)) {
+            let found = with_likeliest_party(context, cycles);
+            let is_allowed = |at: &Span| is_allowed(context.workspace, &LINT, *at);
+            let held = Vec::from_iter(holder_spans(&found).into_iter().filter(is_allowed));
+            if is_allowed(&found.primary.span) {
+                suppressed.acquired.insert(found.primary.span);
+            } else if held.is_empty() {
+                reported.push(found);
+                continue;
+            } else {
+                suppressed.held.extend(held);
+            }
+            findings.push(found);
+        }
+        if suppressed.len() == n_before {
             findings.extend(reported);
             break;
         }
-        suppressed.extend(places);
     }
     findings.extend(key_order::findings(context));
     findings.extend(argument_order::findings(context));
@@ -120,7 +126,7 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
 
 /// Returns the code locations that form the lock cycles that this lint reports.
 pub(crate) fn reported_edges(context: &LintContext<'_>) -> impl Iterator<Item = Witness> {
-    let links = cycles(context, &BTreeSet::new())
+    let links = cycles(context, &Excluded::default())
         .into_iter()
         .flat_map(|cycle| cycle.links);
     links.flat_map(|link| std::iter::once(link.witness).chain(link.others))
@@ -192,6 +198,26 @@ fn needs_writer(cycle: &DeadlockCycle) -> bool {
     cycle.links.iter().any(|link| link.writer.is_some())
 }
 
+/// Builds the finding with the second party that is most likely to run. A party is passed over if
+/// it would change the fingerprint or the functions by which baselines know the finding.
+fn with_likeliest_party(context: &LintContext<'_>, mut cycles: Vec<DeadlockCycle>) -> Finding {
+    let known_as = |found: &Finding| {
+        let mut functions = crate::baseline::functions(found);
+        functions.sort_unstable();
+        (identity(context.workspace, found), functions.join(","))
+    };
+    let first = finding(&cycles);
+    for at in cycles[0].likelier.clone() {
+        cycles[0].swap_second_party(at);
+        let likelier = finding(&cycles);
+        if known_as(&likelier) == known_as(&first) {
+            return likelier;
+        }
+        cycles[0].swap_second_party(at);
+    }
+    first
+}
+
 fn finding(cycles: &[DeadlockCycle]) -> Finding {
     let cycle = &cycles[0];
     let first = &cycle.links[0].witness.acquired;
@@ -221,10 +247,15 @@ fn finding(cycles: &[DeadlockCycle]) -> Finding {
         .with_help("acquire them in one order everywhere, or release the first before the second")
         .with_coverage_note(cycle.note());
     match cycle {
-        _ if cycle.is_unlikely => found.at_most(Level::Note),
+        _ if cycle.is_unlikely => found.capped(
+            Level::Note,
+            "it needs coincidences that the source does not show",
+        ),
         // This needs three threads to coincide, and readers do not queue behind a writer on every
         // platform.
-        _ if needs_writer(cycle) => found.at_most(Level::Warn),
+        _ if needs_writer(cycle) => {
+            found.capped(Level::Warn, "a third thread must queue as a writer")
+        }
         _ => found,
     }
 }

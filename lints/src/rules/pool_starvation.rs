@@ -3,6 +3,7 @@
 
 use interlock_source::{Acquisition, Body, BodyId, LockFamily, Point, PointKind, Wait as LockWait};
 
+use crate::context::Reentry;
 use crate::finding::{from_guard, place, place_of};
 use crate::pools::{Pool, jobs, pool_of};
 use crate::waits::{Awaited, Reached, Wait, Waits};
@@ -114,7 +115,7 @@ fn nested_permits(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
             finding
                 .about([&wanted.lock.class])
                 .with_help(HELP)
-                .at_most(reentry.level()),
+                .capped(reentry.level(), Reentry::DOUBT),
         );
     }
 }

@@ -145,7 +145,7 @@ fn finding(
         .through(&reentry.effect.chain)
         .about([class])
         .with_help(reentry.help())
-        .at_most(reentry.level());
+        .capped(reentry.level(), Reentry::DOUBT);
 
     let own = (reentry.body, reentry.effect.begins_at(), reentry.around);
     let writes = |wanted: &Acquisition| wanted.mode == Mode::Exclusive;
@@ -168,7 +168,7 @@ fn finding(
     let is_doubtful =
         (n_assumptions > 0 && matches!(opponent, Opponent::Perhaps(_))) || n_assumptions > 1;
     let found = if needs_two_runs {
-        found.at_most(Level::Warn)
+        found.capped(Level::Warn, "the same code must run twice at once")
     } else {
         found
     };
@@ -180,7 +180,7 @@ fn finding(
         && !workspace.is_reader(&reentry.held.acquisition.lock_type)
         && (matches!(class, LockClass::Field { .. }) || workspace.is_called(reentry.body.id));
     let found = if is_doubtful || is_unwritten {
-        found.at_most(Level::Note)
+        found.capped(Level::Note, "no writer is known to run between the reads")
     } else {
         found
     };

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
+use interlock_source::internal::count_cut;
 use interlock_source::{
     Body, BodyId, ChainStep, LazyStatic, LockClass, Node, NodeKind, Operation, Point, Primitive,
     Trees,
@@ -167,6 +168,11 @@ fn search<'t>(
             }
         }
     }
+    count_cut(
+        workspace,
+        "initialisers",
+        workspace.body(open.pop_front()?).span,
+    );
     None
 }
 

@@ -146,11 +146,15 @@ fn finding(reentry: &Reentry<'_>) -> Finding {
         .because(primary, outcome)
         .about([class])
         .with_help(reentry.help())
-        .at_most(if is_second_lookup(reentry) {
-            Level::Note
-        } else {
-            reentry.level()
-        })
+        .capped(reentry.level(), Reentry::DOUBT)
+        .capped(
+            if is_second_lookup(reentry) {
+                Level::Note
+            } else {
+                Level::Deny
+            },
+            "the first call has made the value that the second would write",
+        )
 }
 
 /// Returns `true` if a function like `get_or_init` is called again while its returned read guard is

@@ -191,7 +191,10 @@ fn registered_late<'t>(all: &[Access<'t>], act: &Access<'t>) -> Option<Finding> 
             .because(place_of(removal.site), "a quick task removes the key first")
             .because(place_of(act.site), "the entry then stays for ever")
             .with_help("hold the map's lock from before the spawn until the entry is in")
-            .at_most(if is_waiting { Level::Note } else { Level::Warn })
+            .capped(
+                if is_waiting { Level::Note } else { Level::Warn },
+                "the task must end before its spawner goes on",
+            )
     })
 }
 

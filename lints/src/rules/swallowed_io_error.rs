@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use interlock_source::internal::may_go_on;
 use interlock_source::{Body, Node, NodeId, NodeKind, Point, PointKind, Trees};
 
 use crate::finding::place_of;
@@ -162,7 +163,14 @@ fn follow<'t>(
 
     let name = call.name();
     let (message, end) = match fate(call) {
-        Fate::Returned if n_calls < MAX_CALLS => {
+        Fate::Returned
+            if may_go_on(
+                trees.workspace(),
+                (n_calls, MAX_CALLS),
+                "errors",
+                write.span(),
+            ) =>
+        {
             let calls = trees.workspace().calls_of(call.body().id);
             let calls = calls.filter(|(body, _)| !trees.workspace().is_non_production(body));
             for outer in calls.filter_map(|(body, point)| trees.at(body.id, point)) {

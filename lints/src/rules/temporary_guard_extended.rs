@@ -376,7 +376,7 @@ impl Extended<'_> {
         let found = self
             .finding(workspace)
             .against(opponent, "waits for it meanwhile")?;
-        Some(found.at_most(level))
+        Some(found.capped(level, "the other party is only delayed"))
     }
 
     fn finding(self, workspace: &Workspace) -> Finding {

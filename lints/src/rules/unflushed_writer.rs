@@ -1,5 +1,6 @@
 //! `unflushed-writer`: a buffered writer or async file is dropped without a flush.
 
+use interlock_source::internal::may_go_on;
 use interlock_source::{Body, Node, NodeKind, Point, Trees};
 
 use super::swallowed_io_error::success_after;
@@ -134,10 +135,14 @@ fn writes_of<'t>(trees: &'t Trees<'_>, writer: Node<'t>, n_calls: usize) -> Opti
     let user = writer.parent()?;
     if let Some(target) = user.point().and_then(Point::certain_target) {
         let position = user.children().position(|arg| arg == writer)?;
-        let param = trees
-            .of(target)?
-            .child(position)
-            .filter(|_| n_calls < MAX_CALLS)?;
+        let param = trees.of(target)?.child(position).filter(|_| {
+            may_go_on(
+                trees.workspace(),
+                (n_calls, MAX_CALLS),
+                "flushes",
+                writer.span(),
+            )
+        })?;
         return of_variable(param, n_calls + 1);
     }
 

@@ -1,5 +1,6 @@
 //! `unstoppable-retry`: a loop that retries or polls does not look at its task's stop signal.
 
+use interlock_source::internal::may_go_on;
 use interlock_source::{Node, NodeKind, Operation, Point, PointKind, Trees, Workspace};
 
 use crate::finding::place_of;
@@ -202,7 +203,14 @@ fn signal_around<'t>(
         .or_else(|| {
             let calls = calls_of(trees, inner.body().id).into_iter();
             calls
-                .filter(|_| n_calls < MAX_CALLS)
+                .filter(|_| {
+                    may_go_on(
+                        trees.workspace(),
+                        (n_calls, MAX_CALLS),
+                        "stop signals",
+                        inner.span(),
+                    )
+                })
                 .find_map(|call| signal_around(trees, call, n_calls + 1))
         })
 }

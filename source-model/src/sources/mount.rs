@@ -14,6 +14,9 @@ use crate::lower::encode_file;
 use crate::macros::Macros;
 use crate::span::TextRange;
 
+/// The maximum size of a source file. Parsing takes about forty times its size in memory.
+const MAX_FILE_MIB: u64 = 16;
+
 /// A file's position in the directory structure of a module tree.
 #[derive(Clone, Debug)]
 pub(super) struct ModuleLocation {
@@ -321,8 +324,12 @@ fn text_of(bytes: Vec<u8>) -> std::io::Result<String> {
 
 fn read(path: &Path) -> std::io::Result<Vec<u8>> {
     // Reading a pipe or a device could block or never end.
-    if !path.metadata()?.is_file() {
+    let metadata = path.metadata()?;
+    if !metadata.is_file() {
         return Err(std::io::Error::other("not a regular file"));
+    }
+    if metadata.len() > MAX_FILE_MIB << 20 {
+        return Err(std::io::ErrorKind::FileTooLarge.into());
     }
     std::fs::read(path)
 }
@@ -346,6 +353,7 @@ fn reason(error: &std::io::Error) -> String {
     match error.kind() {
         std::io::ErrorKind::NotFound => "no such file".to_owned(),
         std::io::ErrorKind::InvalidData => "not valid UTF-8: save it as UTF-8".to_owned(),
+        std::io::ErrorKind::FileTooLarge => format!("larger than the limit of {MAX_FILE_MIB} MiB"),
         _ => error.to_string().to_lowercase(),
     }
 }
