@@ -4,6 +4,26 @@
 //! `core` makes decisions without side effects. `disk`, `store` and `raft` make them durable and
 //! replicated, and the modules above those run the tasks. The engine uses its runtime and locks
 //! only through `interlock-sync`.
+//!
+//! Calls lead from `net` through `requests` and `engine` to `stream` and `consumer`. Both use
+//! `raft`, which uses `peer` and `disk`. A stream also uses `store`.
+//!
+//! # Components
+//!
+//! The modules are in `engine/src`:
+//!
+//! - `net` serves clients, peers and HTTP. `requests` routes each request to the responsible
+//!   server.
+//! - `engine` runs the *meta layer*, the raft group that records which streams and consumers
+//!   (*entities*) exist and on which servers (*assignments*). It starts and stops the local
+//!   entities.
+//! - `stream` and `consumer` run one replica each. A task called the *monitor* applies the
+//!   replica's committed entries, and `slot` allows one monitor per replica at a time.
+//! - `raft` has one *driver* task and one log per group. All groups share the `peer` transport.
+//! - `heartbeat` and `liveness.rs` detect silent servers and groups.
+//! - `store` holds a stream's messages. All writes go through `disk`.
+//! - `folder` locks and identifies the data directory, and keeps what was set aside.
+//! - `core` holds the state machines. It uses no clock, disk, thread or randomness.
 
 // Deny shadowing by unrelated values, and `Result` or `Option` on functions that cannot fail. Tests
 // are exempt.

@@ -10,6 +10,22 @@
 //!   no task there applies its entries.
 //! - If the member is an observer, the election fails, because an observer must not lead.
 //! - If the member follows no leader, it campaigns. Without a majority, the election times out.
+//!
+//! Independently of raft, each server sends each peer a heartbeat every 10 s (`peer_heartbeat_ms`).
+//! The heartbeat lists the raft groups that the sender leads and the peer belongs to. A group is
+//! listed only while a task applies its entries. The leader's appends and snapshots also show that
+//! a group is alive, and any frame shows that a server is alive.
+//!
+//! A scan every 5 s finds raft groups that have been silent for 30 s (`peer_silence_ms`). If the
+//! local member follows no leader, it campaigns for up to 30 s, unless it is an *observer*, which
+//! never campaigns. Pre-vote keeps it from disrupting a live leader. A group that stays silent
+//! causes one attempt and one warning per silence period. The metadata group (`__meta`) is watched
+//! but never triggers such an election.
+//!
+//! A dead peer does not fail `/healthz` by itself. The `liveness` section of `/varz` shows `alive`,
+//! `silent_ms` and `groups_led` for each peer, and counts watched groups and election triggers.
+//! `/metrics` has `interlock_peers`, `interlock_peers_alive`, `interlock_groups_watched` and
+//! `interlock_election_triggers`.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::future::Future;

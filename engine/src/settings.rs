@@ -1,4 +1,10 @@
 //! The settings that a server starts with.
+//!
+//! Each replicated stream or consumer has its own raft group. The *metadata group* (or meta layer)
+//! records which of them exist, and on which servers. By default a tick is 100 ms, leaders send a
+//! heartbeat every second, and the election timeout is 4 to 9 s. A group allows 100 000 uncommitted
+//! or unapplied entries. A request waits up to 4 s for a leader, and a publish waits up to 10 s for
+//! its commit.
 
 use std::path::PathBuf;
 
@@ -28,7 +34,7 @@ pub struct Settings {
     /// The size of a message block in bytes.
     pub block_bytes: u64,
     /// The interval between snapshots of a raft group that has new entries. Overrides the default
-    /// in `docs/engine/replication.md`. A random jitter of up to one more interval is added.
+    /// in `core::snapshot`. A random jitter of up to one more interval is added.
     pub snapshot_every: Option<Duration>,
     /// The interval at which a store is synced and reclaims space, overriding the default.
     pub sync_every: Option<Duration>,

@@ -3,6 +3,16 @@
 //!
 //! Each table is tab-separated, with a header line. `INTERLOCK_BLESS=1` rewrites the generated
 //! columns. `catalogue.rs` does the same for `scenarios.tsv`.
+//!
+//! Tests compare the tables in `engine/tests/tables/` with the source. Edit descriptions by hand,
+//! and regenerate the other columns as follows. If a scenario's tests have changed, its `verdict`
+//! column is refilled from a test log.
+//!
+//! ```text
+//! cargo test -p interlock-engine --no-fail-fast >run.log 2>&1
+//! INTERLOCK_BLESS=1 INTERLOCK_RUN=$PWD/run.log \
+//!     cargo test -p interlock-engine --test tables --test catalogue
+//! ```
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 use std::collections::{BTreeMap, BTreeSet};

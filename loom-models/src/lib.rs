@@ -22,7 +22,7 @@
 //! This declares a test in the module `two_updates`. Plain `cargo test` runs the search, compares
 //! the number of executions with `pinned`, and checks that each twin fails. The search and each
 //! twin run in their own process. `cargo interlock model` runs the same test through the protocol
-//! in `docs/model-protocol.md`.
+//! in `model-runner/src/protocol.rs`.
 //!
 //! Models need one of the features `model-shuttle` and `model-loom`. The command that runs them
 //! enables it; no manifest of this workspace does. Without either feature, this crate only provides
@@ -42,6 +42,18 @@
 //!
 //! [shuttle]: https://docs.rs/shuttle
 //! [loom]: https://docs.rs/loom
+//!
+//! In a model's process (`loom-models/src`), `model!` declares the test and `plan` selects the
+//! checker. Under shuttle (`explore/`), a `policy` picks the next task and `record` stores the
+//! schedule. Under loom (`loom_search`), a schedule is identified by its execution number.
+//! `session` records the first panic before it unwinds, and `table` turns the recorded operations
+//! into steps.
+//!
+//! The four models of a whole server of the engine have about forty tasks and, after setup, 908 to
+//! 1,842 points where the scheduler can *delay* a task (skip its turn). With one delay, each runs
+//! 872 to 1,647 executions of 11 to 26 ms, taking 11 to 29 seconds on one core. They detect five
+//! known bugs: four with no delay, and M-03 with one. Two delays (`INTERLOCK_SCALE=full`) mean
+//! about 0.4 to 1.7 million executions per model, which needs shards.
 
 mod bug_enabled;
 #[cfg(any(feature = "model-shuttle", feature = "model-loom"))]

@@ -1,4 +1,5 @@
-//! The parent process's request to a child, passed in the environment (`docs/model-protocol.md`).
+//! The parent process's request to a child, passed in the environment
+//! (`model-runner/src/protocol.rs`).
 
 use std::time::Duration;
 

@@ -1,4 +1,10 @@
 //! Builds a suite's test binaries with cargo, in a separate target directory.
+//!
+//! `--test NAME` turns on the target's `required-features`. Targets that need different features
+//! are built separately, so one command can name a shuttle target and a loom target.
+//!
+//! This repository's profile `interlock-model` builds loom and shuttle at
+//! `opt-level` 3 and the rest at 1, which saves a third of the time.
 
 use std::io::BufReader;
 use std::path::PathBuf;

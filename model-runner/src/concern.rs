@@ -4,6 +4,12 @@
 //! A step of the failure gives the line that acquires a lock, and the analyser knows which lock
 //! that is. The analyser runs only if there is a failure, and for at most [`ANALYSIS_MAX`].
 //! Anything that it cannot determine is omitted, with a note.
+//!
+//! After a failure, the static analyser reads the workspace for up to 20 seconds, with the model's
+//! cargo feature off. It names each lock by its declaration. The report's `lint` line names the
+//! matching lint and any `check` findings about the same locks. A lock gets only a kind and number
+//! if it is in the model's own body or shares a line with another lock. A lock created or acquired
+//! inside `std` (`Arc::default()`) is located at the calling code.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::mpsc;

@@ -2,8 +2,19 @@
 //! in its own process, and judges the results. It also merges the results of a run that was split
 //! across machines.
 //!
-//! `docs/model-protocol.md` describes how the runner talks to these processes. Loom and shuttle
+//! The module `protocol` describes how the runner talks to these processes. Loom and shuttle
 //! appear only in the manifests that `overlay` generates.
+//!
+//! A *model* is a test for a model checker, and a *twin* reruns it with a bug put back.
+//! `model-runner` finds the test targets (`suite`), builds them (`build`) and lists their models
+//! (`discover`). Each model and twin runs as a child process (`run`, `child`). The child reads its
+//! request from the environment and appends JSON lines to a file (protocol). Those lines and the
+//! exit status make the verdict (`model_run`). For a failure, `concern` asks the analyser which
+//! lock each step uses.
+//!
+//! `model list` gets a target's tests from `declared_tests` in `source-model`, and builds the
+//! target only if its source does not settle them (`listing`). `set_aside` decides which tests are
+//! no models.
 
 mod bound;
 mod build;

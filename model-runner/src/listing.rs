@@ -1,4 +1,17 @@
 //! Lists models from their source. A target is built only if its source does not settle its tests.
+//!
+//! `model list` reads `model!` declarations from the source, and with `--own-tests` or `--overlay`
+//! the `#[test]` and `#[tokio::test]` functions. It builds a test target only if its source does
+//! not settle the list, and prints the reason:
+//!
+//! - A macro call, or an unknown attribute on a function or module, may generate tests.
+//! - A listed field of `model!` is not a literal, or the model is written without the macro.
+//! - A test depends on a `cfg` that a build script, compiler flags or the profile may set.
+//! - The target has its own harness, or a file that cannot be parsed.
+//!
+//! Reading does not notice type errors, or tests that a derive macro or an attribute on a type
+//! generates. `--build` builds every target and asks the test binaries. Without a `Cargo.lock`, the
+//! `source` digest of a model that was read is null.
 
 use std::path::{Path, PathBuf};
 

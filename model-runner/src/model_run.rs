@@ -1,5 +1,16 @@
 //! The result of one run of a model. The verdict is derived from the JSON lines that the model's
 //! process wrote and from its exit status.
+//!
+//! The runner keeps everything the process reported, but may worsen its verdict:
+//!
+//! - **crashed:** `end` is missing, a successful verdict is followed by a signal or non-zero exit
+//!   code, or the lines exceed 64 MiB.
+//! - **hung:** no line arrives within `--hang-after`.
+//! - **cut off:** the process runs for twice its budget.
+//! - **out of memory:** the process exceeds `--memory`, or an allocation fails.
+//! - **nothing explored:** an unsharded run reports success after zero executions.
+//! - **unknown:** `failed` has no `failure` line, a required number is missing, or the kind or
+//!   protocol is unknown.
 
 use crate::bound::BoundDone;
 use crate::child::{Ended, Stop, Termination};

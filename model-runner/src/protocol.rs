@@ -1,8 +1,116 @@
 //! Version 1 of the model protocol: the request that a model's process receives and the lines that
-//! it writes (`docs/model-protocol.md`).
+//! it writes.
 //!
 //! The reader ignores unknown lines and fields, and uses defaults for fields that an older writer
 //! omits.
+//!
+//! `cargo interlock model` runs each model in a child process, because a model may abort, hang or
+//! exhaust memory. Any test that implements this protocol is a model. `loom-models/src/child.rs` is
+//! the reference implementation.
+//!
+//! The runner lists tests with `<exe> --list --format terse`. A model is a test whose path ends in
+//! `::interlock_model`; the enclosing module gives its name. A second listing with `--ignored`
+//! finds the ignored tests, which the runner starts with `--include-ignored`.
+//!
+//! ```text
+//! $ INTERLOCK_MODEL_OUT=lines.jsonl INTERLOCK_MODEL_REQUEST='{"protocol":1,"ask":"run"}' \
+//!     <exe> --exact two_updates::interlock_model --nocapture --test-threads=1
+//! ```
+//!
+//! The child appends JSON lines to the file `INTERLOCK_MODEL_OUT`. Under plain `cargo test`,
+//! neither variable is set. The test then starts child processes itself, for its search and its
+//! *twins* (runs with a bug put back). It also checks its expected number of executions (`pinned`).
+//!
+//! # The request
+//!
+//! - `protocol`: 1.
+//! - `ask`: `describe`, `run` or `replay`.
+//! - `twin`: the bug to put back, or null. The twin's `found_within` replaces the search's bound.
+//! - `budget_ms`: the time limit; by default the model's own (60,000).
+//! - `shard`: `[i, n]`, counted from 0; by default the whole search.
+//! - `scale`: `ci` (default) or `full`.
+//! - `token`: the encoded schedule to replay. `twin` must match the twin named in it.
+//!
+//! Runner and child process ignore unknown fields and lines. On an unknown `protocol` or `twin`,
+//! the child writes no line and fails with the reason on stderr.
+//!
+//! # The lines
+//!
+//! Each line is one JSON object, appended in a single write.
+//!
+//! | `line` | fields | written |
+//! | --- | --- | --- |
+//! | `model` | `protocol name question property engine search twins pinned file source` | first; `describe` ends here |
+//! | `checked` | `executions` | after shuttle's determinism check, which runs each execution twice |
+//! | `progress` | `bound executions elapsed_ms` | about once a second |
+//! | `bound` | `preemptions` or `delays`, `executions bounded` | when this shard completes a bound |
+//! | `failure` | `message execution preemptions delays scheduler token steps steps_total steps_quiet classes` | when an execution fails; `delays` only if counted |
+//! | `taken-back` | | when the last failure's panic was caught and the execution succeeded |
+//! | `refused` | `reason` | when a replay token is rejected; the test fails without `end` |
+//! | `end` | `verdict executions prefixes shard elapsed_ms notes` | last |
+//!
+//! # `model`
+//!
+//! - `engine` is `shuttle`, `loom`, or `interlock` for an overlay.
+//! - `search` is `{"kind":"bounded","preemptions":n}`, `{"kind":"delays","delays":n}`,
+//!   `{"kind":"portfolio","schedules":n}` or `{"kind":"loom","preemptions":n|null}`, for the
+//!   requested `scale`. A requested twin does not change it.
+//! - Each entry of `twins` (runs with a bug put back) is
+//!   `{"bug":"..","symptom":"..","found_within":n}`, where `n` counts preemptions, delays or
+//!   schedules. The bug is caught if the failure message contains the symptom.
+//! - `source` is a machine-independent digest of the checker versions and the Rust files of the
+//!   package and its path dependencies. Without source, it is the executable's digest, `exe-..`.
+//!
+//! # `failure`
+//!
+//! Only the last `failure` line counts. The panic hook writes one without steps before unwinding,
+//! in case the process aborts. A surviving process reruns the schedule and writes the line again
+//! with steps. A failure before the `checked` line may be superseded by one with fewer preemptions.
+//!
+//! Each entry of `steps` is `{"step":n,"task":"..","what":"..","object":".."}`:
+//!
+//! - `what` is `takes`, `waits`, `got`, `goes on` (woken, holding nothing), `leaves` (stopped
+//!   waiting), `frees`, `does`, `fires` or `STUCK` (still waiting at the end). Without the types of
+//!   `interlock-sync`, only `runs` and `interrupts` occur. An overlay adds `times out`, `panics`
+//!   and the clock's `runs ahead`.
+//! - `object` names the operation and object: `lock Mutex 1`.
+//! - Optional fields are `file`, `line`, `made` (the object's creation site, with `file` and
+//!   `line`), `held_by` (text), `holders` (each with `task operation file line`) and `quiet` (true
+//!   in setup code that runs in one fixed order). For `STUCK`, the holders are those at the end.
+//!
+//! `steps` holds at most 100,000 entries, preferring `STUCK` steps, then the latest ones outside
+//! setup. `step`, `steps_total` and `steps_quiet` count the whole execution. `classes` lists known
+//! lock declarations. It may be empty, since the runner gets them from the static analyser.
+//!
+//! A replay token has this form:
+//!
+//! ```text
+//! im1:<engine>-<version>-<interlock-models version>:<model>:<twin>:<source>:<scheduler>:<schedule>
+//! ```
+//!
+//! A schedule over 2,000 characters is saved next to the output file and replaced by `@<path>`. A
+//! replay refuses a token from another engine, version, model, twin or source. If the execution
+//! fails again, the replay writes `failure` and ends as `failed`, with any differences in `notes`.
+//! Otherwise it ends as `not-deterministic`.
+//!
+//! An overlay's token is `is1:<mode>:<seed>:<deviations>` (`scheduler/src/search/token.rs`). It
+//! names no source, so it can be replayed after a fix.
+//!
+//! # `end`
+//!
+//! The verdict has a `kind` and, for some kinds, more fields:
+//!
+//! - `complete`, `failed`, `nothing-explored`: none.
+//! - `complete-up-to`: `preemptions`, and `passed_over`: the limit on how often yields may skip a
+//!   task, or null if never reached.
+//! - `complete-up-to-delays`: `delays`, which are not comparable with preemptions.
+//! - `sampled`: `schedules`.
+//! - `cut-off`: `reason` (`budget`, `executions`, `steps`, or an overlay's own words), and
+//!   `preemptions_done` or `delays_done` (the last complete bound, or null).
+//! - `not-deterministic`: `cause`.
+//!
+//! `notes` are sentences that qualify the verdict. On shuttle, the verdict is at best
+//! `complete-up-to` if setup ran in one fixed order or random numbers came from a fixed stream.
 
 use serde::Deserialize;
 use serde_json::json;

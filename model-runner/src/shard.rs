@@ -1,4 +1,20 @@
 //! Shards: the parts into which `--shard i/n` splits a run, numbered from 0.
+//!
+//! `executions` counts only this shard's executions. `prefixes` counts executions that ran just to
+//! identify other shards' work; it is never summed.
+//!
+//! - **bounded:** schedules are assigned to shards round-robin, by their first choices (the
+//!   prefix). For each preemption bound, the shards' executions add up to an unsharded run's. Every
+//!   shard runs to the last bound. The merged search is complete at the first bound that excludes
+//!   no schedule, which every shard then reports as `"bounded": false`. Later bounds are not
+//!   summed.
+//! - **delays:** as for bounded, but a prefix ends where the schedule first skips a task. Every
+//!   shard runs the schedules that skip none. It counts those that belong to other shards under
+//!   `prefixes`.
+//! - **portfolio:** batches of 100 schedules are distributed round-robin and add up exactly. Each
+//!   shard then runs a bounded search of at most as many executions as it sampled; these counts do
+//!   not add up.
+//! - **loom:** shard 0 does everything; the others report `complete` with zero executions.
 
 use std::str::FromStr;
 

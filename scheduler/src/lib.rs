@@ -14,6 +14,15 @@
 //! Each execution therefore starts with fresh statics. The processes exchange the plan and its
 //! result through [`shared`] memory. Without a request of the model protocol, the hooks do what the
 //! originals do.
+//!
+//! `model-runner/src/instrument` runs the user's own `cargo test --no-run`, with the command as the
+//! compiler's wrapper. The command embeds the scheduler (`build.rs`), and builds it on first use.
+//!
+//! `class` tells by a function's name whether it is the code under test or a trusted library, and
+//! `execution/frames` derives the steps from that. `execution/threads` picks the next thread.
+//! Threads that have only a library's housekeeping to do run first and without a choice, which
+//! keeps tokio's workers out of the search. A schedule is a list of deviations from the default
+//! picks.
 
 #![cfg(all(target_arch = "x86_64", target_os = "linux", target_env = "gnu"))]
 

@@ -1,4 +1,4 @@
-//! The runner's request (`docs/model-protocol.md`) and the overlay's options.
+//! The runner's request (`model-runner/src/protocol.rs`) and the overlay's options.
 
 use std::path::PathBuf;
 use std::time::Duration;

@@ -3,6 +3,24 @@
 //!
 //! The task stops when leadership ends. It never deletes a clustered consumer itself, because only
 //! the meta layer (the raft group for cluster metadata) may decide that.
+//!
+//! A consumer that stays unused for its inactivity threshold is deleted. By default, ephemeral
+//! consumers have a threshold of 5 s and durable consumers have none. The engine extends a
+//! threshold by 100 ms plus a jitter below 900 ms, unless it was set explicitly for a push
+//! consumer.
+//!
+//! Every acknowledgement and every fetch counts as activity, even a fetch that does not wait. A
+//! consumer is not deleted while a fetch is waiting. If it has unacknowledged messages, its idle
+//! time counts from when the last one is due for redelivery.
+//!
+//! A standalone server deletes an inactive consumer at once. In a cluster, the leader proposes the
+//! removal to the cluster's metadata raft group. Proposals can be lost, so the leader retries until
+//! the consumer is gone. It first waits 30 to 60 s, then doubles the wait up to 300 s. New activity
+//! or a longer inactivity threshold stops the retries. The leader warns if there is no meta leader
+//! to send to, or if the consumer's assignment was replaced.
+//!
+//! A proposal to delete a consumer identifies it by stream, name, creation time and raft group, so
+//! a late proposal cannot remove a new consumer of the same name.
 
 use std::sync::Arc;
 

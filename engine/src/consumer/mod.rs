@@ -1,5 +1,24 @@
 //! One server's replica of a consumer: its state, its raft group membership and its waiting
 //! requests.
+//!
+//! # Delivery
+//!
+//! When a client fetches, the consumer's leader picks the messages that are new or whose
+//! acknowledgement is overdue. It proposes their delivery as a raft entry, and delivers them when
+//! that entry is applied. The engine confirms an acknowledgement once it is durable, in a majority
+//! of the logs or in the saved state of a single replica. The message is then never redelivered.
+//!
+//! A message is *settled* when the client acknowledges or terminates (gives up on) it. If the
+//! consumer uses no acknowledgements, delivery settles it. A message that reaches its maximum
+//! number of deliveries is not settled: it stays until a client acknowledges or removes it. The
+//! leader emits one event for each message that reaches the limit or is terminated.
+//!
+//! # Replicas
+//!
+//! Consumers run on their stream's servers and move with the stream. They leave a server before the
+//! stream does. Under interest or work-queue retention, a consumer always has as many replicas as
+//! its stream. Otherwise it has the requested number, at most the stream's. By default, a durable
+//! consumer (which outlives its clients) has the stream's number, and an ephemeral one has 1.
 
 mod apply;
 mod fetch;

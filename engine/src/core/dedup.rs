@@ -3,6 +3,10 @@
 //! The window uses the timestamps of log entries, so every replica expires an id at the same entry.
 //! Its size is bounded too, because each stream snapshot contains the window and must fit into one
 //! network frame.
+//!
+//! A repeated id counts as a rejected message (in `clfs`), but the publisher gets the original
+//! sequence, marked as a duplicate. The oldest ids are dropped early when the window exceeds 16 MiB
+//! (counting 32 extra bytes per id).
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;

@@ -3,6 +3,14 @@
 //!
 //! An entry names its originating server and proposal, so that the waiting client can be answered.
 //! It contains everything needed to apply it, including timestamps.
+//!
+//! Entries and snapshots of streams and consumers share one encoding: a version byte (1), a type
+//! byte, and the value serialized with postcard. The type is `S` or `C` for stream or consumer
+//! entries, and `s` or `c` for their snapshots. New enum variants must be appended, never
+//! reordered.
+//!
+//! A replica cannot decode an entry with a wrong length or an unknown version, type byte or enum
+//! variant. It treats this as a write error and does not advance its applied index.
 
 use bytes::Bytes;
 use serde::de::DeserializeOwned;

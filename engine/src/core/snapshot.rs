@@ -1,5 +1,16 @@
-//! The policy that decides when to snapshot a group's state so that its log can be compacted
-//! ("Snapshots" in `docs/engine/replication.md`).
+//! The policy that decides when to snapshot a group's state so that its log can be compacted.
+//!
+//! A replica writes a snapshot at shutdown and on the triggers below. A stream also writes one
+//! after it rejects published messages. Log compaction then keeps 1024 entries for slow followers.
+//! A snapshot lists the members at its index, so none is taken while a membership change awaits
+//! applying.
+//!
+//! | trigger | stream | consumer | metadata group |
+//! | --- | --- | --- | --- |
+//! | new entries | 65 536 | 1024 | – |
+//! | new bytes, more than | 8 MiB | 64 KiB | 8 MiB |
+//! | minimum interval | – | 10 s | 30 s |
+//! | timer | 2 min + jitter | 2 min + jitter | 1 min |
 
 use std::time::Duration;
 

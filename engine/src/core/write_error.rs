@@ -1,6 +1,38 @@
 //! Classification of errors on write paths, and which classes are sticky (kept until a restart).
 //!
-//! `docs/engine/write-errors.md` has the table.
+//! The engine classifies an I/O error by its kind, never by its text. A *sticky* error remains
+//! until a restart. Each component (block file, store, stream, consumer, raft node or metadata
+//! group) keeps its first sticky error. Reads continue.
+//!
+//! | class | errors | sticky | effect |
+//! | --- | --- | --- | --- |
+//! | ignored | closed store | no | none |
+//! | not found | ENOENT | if a block file in use is missing | `/healthz` fails if sticky |
+//! | read | damaged data, failed read | no | only that call fails |
+//! | permission | EACCES, EPERM, EROFS | yes | the engine shuts down, keeping its files |
+//! | out of space | ENOSPC, EDQUOT | yes | as for permission, but a single-replica stream fails alone |
+//! | other | EIO, EFBIG, failed sync, rename or close | yes | the writing component stops |
+//!
+//! After a sticky error (one that lasts until a restart), a replica transfers leadership, becomes
+//! an *observer* that never campaigns, and then stops. A single-replica stream stays readable.
+//!
+//! Clients of a single-replica stream or consumer get error 10077 at once (no reply if
+//! `store.answer_failed_writes` is false), or 10076 from a server whose engine has shut down. The
+//! error has the OS message and the class, which its `code` repeats: 507 full, 423 read-only, 403
+//! permission, 500 other. A request whose own write or sync failed "may have taken effect"; later
+//! ones "had no effect".
+//!
+//! After a write error, `/healthz` returns 503 with the path, the OS message and the error's class:
+//!
+//! ```text
+//! write error: write /d/2.blk: No space left on device (os error 28) (class: out of space)
+//! ```
+//!
+//! If a write error shut the engine down, the `/healthz` message starts with
+//! `the stream engine is not enabled`. The `/jsz` endpoint reports the error as `write_error`.
+//! `/metrics` has `interlock_engine_enabled`, `interlock_streams_failed` and
+//! `interlock_groups_failed`. Freeing space does not clear the error: fix the disk, then restart
+//! the server.
 
 use std::fmt;
 use std::io;

@@ -1,5 +1,31 @@
 //! Proposes changes to the assignments, which record the streams and consumers that exist and their
 //! servers. Works with or without a cluster.
+//!
+//! The cluster's metadata raft group decides each change. Each server then carries it out
+//! independently, in the steps listed in `engine/tests/tables/plans.tsv`. No change may lose an
+//! acknowledged entry, even if some member has not applied it yet.
+//!
+//! - **Remap** (new group name, same members): the raft node and the task that applies its entries
+//!   stop. A new node continues with the renamed log.
+//! - **Different members:** the leader adds learners, changes voters by joint consensus, and
+//!   notifies the metadata group.
+//! - **Three replicas to one:** the leader becomes the only voter and syncs its message store
+//!   before it deletes the raft log.
+//! - **One replica to three:** the server stops accepting entries, syncs its store and creates the
+//!   group from a snapshot of the store. The other servers then join.
+//!
+//! If a step of a change fails, the stream or consumer stops on that server. Its files remain, and
+//! `/healthz` reports the cause. If a single replica fails to create its new raft group, it stays
+//! open for reads only. The server retries after 1 s, doubling up to 32 s, and whenever the
+//! replica's placement changes. Each failed attempt emits an event.
+//!
+//! A restarted server sees outdated cluster metadata until it catches up. Marker files in `ended/`
+//! prevent two resulting mistakes. One is restarting a removed or renamed group with an empty log.
+//! The other is running a stream as its only replica after giving up that role.
+//!
+//! A stream or consumer whose write has failed cannot grow from one replica to three, because that
+//! replica would have to lead the new raft group. After a restart on a healthy disk, the group is
+//! created from the stored data, which includes everything acknowledged.
 
 use std::sync::Arc;
 

@@ -1,5 +1,10 @@
 //! The engine of a server. It owns the server's streams, its raft nodes and its replica of the meta
 //! layer (the raft group for cluster metadata).
+//!
+//! At shutdown a server stops its streams, each with a final snapshot, and then the meta layer (the
+//! raft group for cluster metadata). Tasks that still run after 30 s are abandoned. After a
+//! restart, the server waits for the meta layer to recover, plus 30 s. It then sets aside
+//! *orphans*: files that no assignment names, unless it has seen them deleted or moved.
 
 mod changes;
 mod direct;

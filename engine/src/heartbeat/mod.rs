@@ -1,4 +1,4 @@
-//! Failure detection by heartbeats (`docs/engine/health.md`). A table records when each partition
+//! Failure detection by heartbeats (see `liveness`). A table records when each partition
 //! was last heard from. A periodic scan finds the silent partitions and queues a *trigger* for
 //! each, and a worker then elects new leaders.
 //!

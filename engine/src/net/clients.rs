@@ -1,5 +1,10 @@
 //! The listener for clients. A connection can have many requests in flight. Responses are written
 //! in batches, in order of completion.
+//!
+//! The server starts requests in the order received, and responds in any order. It stops reading
+//! while `limits.in_flight` requests are pending. It disconnects a client after 60 s of silence;
+//! the bundled client pings every 10 s. At shutdown the server stops reading, answers pending
+//! requests for up to 5 s, and closes.
 
 use std::sync::Arc;
 

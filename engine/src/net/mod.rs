@@ -1,4 +1,4 @@
-//! A server's sockets for peers, clients and HTTP monitoring. `docs/engine/protocol.md` describes
+//! A server's sockets for peers, clients and HTTP monitoring. The module `wire` describes
 //! the wire format.
 //!
 //! This module has no engine logic. It passes frames and requests to a [`Host`] and sends back the

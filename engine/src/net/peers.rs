@@ -3,6 +3,14 @@
 //!
 //! A frame that cannot be sent at once is dropped and counted. Raft retries, and a late frame would
 //! be useless.
+//!
+//! Each server connects to every peer and sends only on its own connections, apart from pongs. It
+//! closes a connection that stays silent for the idle timeout (10 s), and pings three times per
+//! timeout. It reconnects after 50 ms, doubling up to 1 s.
+//!
+//! All frames queued for a peer go out in one write. If there is no connection or the queue is full
+//! (`limits.peer_queue_frames`, `limits.peer_queue_bytes`), a frame is dropped and counted in
+//! `interlock_peer_frames_dropped`. Raft then resends its messages, and requests time out.
 
 use std::collections::BTreeMap;
 use std::convert::Infallible;

@@ -2,6 +2,18 @@
 //!
 //! Every field is fixed-width and little-endian. A length that exceeds the input, or an unknown
 //! value, is rejected.
+//!
+//! A raft message has fixed-width fields, with sizes in bytes given in parentheses. A *blob* is a
+//! length (4) and the data.
+//!
+//! - version (1), which is 1; kind (1); rejected (1)
+//! - 8 bytes each: to, from, term, log term, index, commit, commit term, requested snapshot, reject
+//!   hint, deprecated priority, priority
+//! - context *blob*
+//! - entry count (4), then for each entry: index (8), term (8), kind (1), context *blob*, data
+//!   *blob*, sync flag (1)
+//! - snapshot flag (1), then if it is 1: index (8), term (8), membership (as in
+//!   `raft::log::format`), data *blob*
 
 use bytes::Bytes;
 use raft::eraftpb::{Message, MessageType, Snapshot};

@@ -11,6 +11,13 @@
 //!    logs, it does not campaign, and votes only for a candidate that has that log.
 //!
 //! A marker in the group's directory keeps the member in these stages across restarts.
+//!
+//! The member keeps its id. In a group of three, both others must answer. With more than four
+//! voters and one silent, it also waits out an election and then needs the leader's answer.
+//!
+//! A server with an empty directory rejoins the metadata group this way, and then every group
+//! assigned to it. It founds a new cluster only if all peers answer that they have never had a
+//! leader. Markers in `held/` tell a lost log from a new one.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;

@@ -10,6 +10,16 @@
 //!
 //! A removal record is kept until two things have happened: the message's block was rewritten or
 //! deleted, and the directory was synced.
+//!
+//! The periodic background sync deletes empty block files and atomically rewrites those that are at
+//! least half garbage. It skips the last block. With `store.sync_always`, a call that removes
+//! messages reclaims space too. The background sync also closes files unused for 30 s.
+//!
+//! A removed message stays on disk until its removal is durable. A replicated stream also keeps it
+//! until a durable snapshot covers the removal, because the raft log may be replayed from an
+//! earlier index. While a follower is catching up, the store also keeps the messages that the
+//! follower needs. That hold ends 10 s after the follower's last request, and lasts ten minutes at
+//! most.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

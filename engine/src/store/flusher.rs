@@ -1,4 +1,9 @@
 //! The background task that writes pending records when no caller flushes them.
+//!
+//! The task writes buffered records to the file once they reach 16 KiB or have waited 8 ms. It does
+//! not sync, so it limits the loss from a killed process but not from a power failure. If its write
+//! fails, the next change to the store returns the error. The stream also checks for such errors
+//! every second.
 
 use std::sync::Arc;
 

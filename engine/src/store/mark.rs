@@ -4,6 +4,10 @@
 //! The file is a row of claims, one per block. Each has its own checksum and is true by itself, so
 //! any mixture of old and new claims that a power loss leaves is true too. A claim is raised after
 //! its block was synced, without a sync of its own. It is lowered durably before the block shrinks.
+//!
+//! The file `synced` has one 32-byte claim per block: checksum (4), synced bytes (4), block number,
+//! last sequence and raft index (8 each). Invalid claims are ignored. A store without a mark gets
+//! one.
 
 use std::collections::BTreeMap;
 use std::io;

@@ -1,8 +1,7 @@
 //! The message store of a stream: block files and an in-memory index. After its first write error,
 //! a store refuses all further writes.
 //!
-//! `docs/engine/store-format.md` describes the format and the rules. A raft group's log is stored
-//! separately.
+//! `record` describes the format. A raft group's log is stored separately.
 //!
 //! Methods are synchronous and may block on the disk. `flush`, `sync_pass`, `open`, `truncate` and
 //! `close` can block for a long time, so call them inside `Disk::run`. Locks are acquired in this
@@ -11,6 +10,16 @@
 //!
 //! The store does not enforce limits, purges or expiry. `core::stream` decides those and calls
 //! [`Store::remove`] and [`Store::compact`].
+//!
+//! Each stream has a directory of block files, `<n>.blk`, numbered in ascending order. A block is
+//! 8 MiB by default. There is no index file, because rebuilding the index is fast. In
+//! memory, the index takes 24 bytes per message (20 in an idle block) and one entry per subject. A
+//! store reserves no buffers: it takes under 1 KB when empty and about 2 KB with ten messages.
+//!
+//! A failed sync is never retried, because the kernel may have dropped the dirty pages. After a
+//! failed write, the store rereads the file and keeps the complete records and batches.
+//! `Store::lost_range` reports the other messages. If a removal was not written, its messages still
+//! appear removed until a restart.
 
 mod block;
 mod compaction;

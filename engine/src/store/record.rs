@@ -1,4 +1,47 @@
-//! The format of a block file: its header and records. `docs/engine/store-format.md` has diagrams.
+//! The format of a block file: its header and records.
+//!
+//! Integers are little-endian and checksums are CRC-32C. A block starts with a 64-byte header:
+//!
+//! | offset | bytes | field |
+//! | --- | --- | --- |
+//! | 0 | 8 | `ilkstore` |
+//! | 8 | 4 | format version, 1 |
+//! | 12 | 4 | checksum of bytes 16 to 63 |
+//! | 16 | 8 | block number |
+//! | 24 | 8 | zero |
+//! | 32 | 8 | raft index of the last record before this block |
+//! | 40 | 8 | first sequence: all lower sequences are removed |
+//! | 48 | 8 | last sequence: higher sequences in earlier blocks are invalid |
+//! | 56 | 8 | zero |
+//!
+//! A block's header holds the stream's first and last sequence at the start of the block. Earlier
+//! blocks' records that move those bounds (`compact` and `skip`) are therefore no longer needed.
+//! Records follow the header:
+//!
+//! | offset | bytes | field |
+//! | --- | --- | --- |
+//! | 0 | 4 | length of the whole record, at least 40 and below 2^31 |
+//! | 4 | 4 | checksum of the block number (8 bytes), the record's file offset (8 bytes) and the record from byte 8 on |
+//! | 8 | 1 | kind |
+//! | 9 | 1 | flags. Bit 0: all earlier bytes of the block were durable when the record was created. Bit 1: the next record belongs to the same batch |
+//! | 10 | 2 | subject length |
+//! | 12 | 4 | headers length |
+//! | 16 | 8 | sequence |
+//! | 24 | 8 | raft index of the entry that caused the record, or 0 without a group |
+//! | 32 | 8 | `message`: publish time in nanoseconds since 1970. `remove`: last removed sequence |
+//! | 40 | | subject (UTF-8), headers, payload |
+//!
+//! A record's checksum covers its position, so leftover bytes, or a record embedded in a payload,
+//! never pass as valid. An atomic batch is a run of records in one block and counts only if its
+//! last record is present.
+//!
+//! The record kinds are:
+//!
+//! 1. `message` stores a message. Sequences ascend.
+//! 2. `remove` removes the messages from `sequence` to the sequence at offset 32.
+//! 3. `compact` removes everything below `sequence`. The stream's last sequence becomes at least
+//!    `sequence - 1`.
+//! 4. `skip` sets the stream's last sequence without storing a message.
 
 /// The size of a block's header.
 pub(super) const HEADER_BYTES: usize = 64;

@@ -1,4 +1,21 @@
 //! Opens a store and recovers it from any crash. Durable data is never dropped silently.
+//!
+//! Opening a store takes these steps:
+//!
+//! 1. Blocks are read in order, up to the first record or header above `replay_from`, the index
+//!    from which the raft log will be replayed.
+//! 2. On damage, the store changes nothing and refuses to open. Damage is a block that is missing
+//!    or holds less than its claim, invalid bytes before the last block, or invalid bytes before a
+//!    record whose flag bit 0 says they were synced. With `replay_from`, a missing end is only a
+//!    warning.
+//! 3. Unfinished rewrites (`<n>.new`) are removed.
+//! 4. The rest is truncated: a torn write, an incomplete batch, or changes to be replayed. This
+//!    also restores messages removed after `replay_from`.
+//! 5. An interrupted truncation can leave records with a sequence above the last sequence that a
+//!    later header states. Blocks are rewritten without those records.
+//!
+//! Before its first write or flush, a reopened store rewrites and syncs the last block and syncs
+//! the directory. A killed process or a failed sync may have left both only in the page cache.
 
 use std::collections::BTreeMap;
 use std::io;

@@ -1,4 +1,7 @@
 //! Inspects and repairs the directory of a store that is not open.
+//!
+//! A repair copies damaged files aside and rewrites them with every intact record. It reuses no
+//! claimed sequence. A message whose removal was lost comes back.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;

@@ -1,5 +1,13 @@
 //! Makes the store's data durable, either by a flush or by the periodic `sync_pass`. The latter
-//! also frees disk space (`docs/engine/store-format.md`).
+//! also frees disk space (see `compaction`).
+//!
+//! Every block but the last is durable. The store syncs a block before starting the next, and syncs
+//! the new header and the directory before adding a record.
+//!
+//! With `store.sync_always = true`, a single-replica stream syncs every change before the call
+//! returns. Otherwise a change is durable once the store is flushed or closed, or after the
+//! background sync that runs every 120 s. A replicated stream flushes before each snapshot and
+//! relies on its raft log in between.
 
 use std::sync::Arc;
 

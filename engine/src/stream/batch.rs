@@ -1,5 +1,21 @@
 //! Atomic batches on a stream's leader. The leader buffers (stages) a batch until its last message
 //! arrives, then proposes the messages consecutively. `core::stream` applies them on the replicas.
+//!
+//! The leader stages a batch in a file. When the last message arrives, the leader syncs the file
+//! and proposes the messages as consecutive entries. Replicas check and store them together when
+//! they apply the last entry. Any other entry in between, including a new leader's empty entry,
+//! aborts the batch. At most 50 batches can be open per stream and 1000 per server (error 10210).
+//!
+//! The leader abandons a batch for one of these reasons:
+//!
+//! - `timeout` (10176): 10 s have passed since the first message.
+//! - `incomplete` (10176): a message is missing, the stream stopped, or leadership moved.
+//! - `large` (10199): the batch exceeds 1000 messages or 32 MiB.
+//! - `flush_error` (19004): a write or sync of the file failed. Nothing is stored.
+//!
+//! A write error of a staged batch shuts the engine down as `core::write_error` says. Otherwise the
+//! stream keeps working, and `/healthz` fails until a later batch of the stream succeeds on that
+//! server.
 
 use std::path::PathBuf;
 use std::sync::Arc;

@@ -8,6 +8,22 @@
 //! emits an event. The follower then pauses and asks another member. Such a failure says nothing
 //! about the messages, so at first it does not count as an attempt. It counts once three unanswered
 //! attempts would have timed out.
+//!
+//! A stream snapshot contains no messages. It holds the configuration, the applied index, the first
+//! and last sequence, the ranges of removed sequences, and the message and byte totals. It also
+//! holds the count of rejected messages (`clfs`), the last message's time and id, and recent
+//! message ids for detecting duplicates.
+//!
+//! When a follower receives a snapshot, it deletes the messages that the snapshot lists as removed.
+//! It fetches the messages it lacks, trying the leader and the other members in turn, and syncs
+//! them. Only then does it install the snapshot. A message that arrives damaged causes a write
+//! error and is not requested again.
+//!
+//! A follower fetching missing messages waits 5 s for each response and makes three attempts, 2 s
+//! apart. If all fail, the messages may no longer exist, so it asks the leader for a newer
+//! snapshot. If none arrives within 20 s, or its own store has lost messages, the follower *resets*
+//! the stream: it deletes its copy and fetches everything again. Consecutive resets are 1, 2, 4, 8
+//! and then 16 s apart.
 
 use std::ops::RangeInclusive;
 use std::sync::Arc;

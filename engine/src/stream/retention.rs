@@ -14,6 +14,19 @@
 //! Nothing is removed while an assigned consumer is not yet running on the leader's server, because
 //! that consumer may want any message. A consumer's creation is confirmed only once its log records
 //! its start position.
+//!
+//! Configured limits and delete requests remove messages from any stream. The retention policy,
+//! which cannot be changed, may remove more:
+//!
+//! - **Limits** removes nothing else.
+//! - **Interest** removes a message once every consumer with a matching filter has settled
+//!   (finished with) it. Without consumers, a publish succeeds and takes a sequence number, but the
+//!   message is removed at once.
+//! - **Work queue** removes a message once its consumer has settled it. Without consumers, messages
+//!   stay. Each consumer must use explicit acknowledgements (otherwise error 10098), start at the
+//!   first message (10101), overlap with no other consumer (10099, 10100) and keep its filter.
+//!
+//! Once a consumer's creation is confirmed, it sees every later message.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

@@ -1,4 +1,12 @@
 //! Encodes and decodes the parts of a frame's body: numbers, strings, bytes and postcard values.
+//!
+//! Frame bodies use these types:
+//!
+//! - *varint*: an unsigned LEB128 integer of at most 64 bits
+//! - *bytes*: a *varint* length, then the data; *text* is *bytes* in UTF-8
+//! - *duration*: a *varint* of nanoseconds
+//! - *rest*: the remainder of the body
+//! - *value*: the remainder, in [postcard](https://postcard.jamesmunns.com/wire-format) 1
 
 use bytes::{Buf, Bytes};
 use serde::Serialize;

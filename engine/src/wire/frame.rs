@@ -1,4 +1,16 @@
 //! The frame format: length, checksum, version, kind, request number and body.
+//!
+//! Kinds are written in hexadecimal. Fixed-width integers are little-endian. Every frame has this
+//! layout:
+//!
+//! | offset | bytes | field |
+//! | --- | --- | --- |
+//! | 0 | 4 | length of the rest of the frame, at least 14 |
+//! | 4 | 4 | CRC-32C of everything after this field |
+//! | 8 | 1 | version, 1 |
+//! | 9 | 1 | kind |
+//! | 10 | 8 | request number, which the response repeats; otherwise 0 |
+//! | 18 | | body |
 
 use bytes::{Buf, Bytes, BytesMut};
 

@@ -1,4 +1,17 @@
 //! The handshake of a connection, in which the caller identifies itself and is accepted or refused.
+//!
+//! The connecting side must send `hello` within three seconds, and gets `welcome` or `refused`.
+//! Only the connecting side sends pings.
+//!
+//! - `01` hello: version *byte*, cluster *text*, role *byte* (0 client, 1 server). A server adds
+//!   its own id and the receiver's id as *varint*s.
+//! - `02` welcome: cluster *text*, server id *varint*
+//! - `03` refused: reason *text*; the connection then closes
+//! - `04` ping, `05` pong: empty
+//!
+//! A server refuses a `hello` with the wrong version, cluster name or receiver id, or the wrong
+//! role for the port. It also refuses a peer that claims the server's own id, and clients beyond
+//! `limits.clients`. A client's empty cluster name matches any cluster.
 
 use super::body::{put_number, put_text};
 use super::frame::append;

@@ -1,6 +1,6 @@
 //! The wire format: frames with a length and a checksum, and their contents.
 //!
-//! `docs/engine/protocol.md` specifies every byte. Frequent messages (publish, fetch, acknowledge,
+//! Each submodule specifies its bytes. Frequent messages (publish, fetch, acknowledge,
 //! raft) have hand-written encodings, and the rest use postcard. The input is untrusted, so invalid
 //! bytes cause an error, never a panic.
 

@@ -1,4 +1,25 @@
 //! The encoding of frames between servers.
+//!
+//! Frame kinds `10` to `2f` carry forwarded client requests and their responses. In those frames
+//! and in `32` to `34`, the requesting server chooses the request number. All other frames use 0.
+//!
+//! - `30` raft message: raft group name *text*, message *rest* (the remaining bytes)
+//! - `31` proposal for the leader: group *text*, entry *rest*
+//! - `32` catch-up request, by which a follower fetches messages it lacks: stream *text*, then
+//!   *varint*s for the stream's creation time, the follower's snapshot index, and the first and
+//!   last sequence wanted
+//! - `33` catch-up messages: next sequence to request *varint*, count *varint*, each message as
+//!   *bytes*
+//! - `34` catch-up refused: reason *text*
+//! - `35` heartbeat: count *varint*, then for each group that the sender leads, its name *text* and
+//!   a partition number *varint*, always 0
+//! - `36` caught up: stream *text*, group *text*, applied index *varint*. During a membership
+//!   change, this tells the leader that the sender has all messages up to that index.
+//!
+//! Two additions use frames that earlier releases drop. After the handshake and with each ping, a
+//! server sends a proposal for the group `server.introduction`, with its cluster's id and its
+//! address. The receiver answers a foreign, removed or unknown server with `refused`. A rejoining
+//! member's questions and their answers are the context of a raft message of kind `MsgCheckQuorum`.
 
 use super::body::{put_bytes, put_number, put_text};
 use super::frame::append;

@@ -1,5 +1,34 @@
 //! The encoding of requests and responses: hand-written for the frequent ones, postcard for the
 //! rest.
+//!
+//! Requests:
+//!
+//! - `10` publish: flags *byte*, subject *text*, headers *bytes*, payload *bytes*, then the fields
+//!   whose flags are set:
+//!   - 1: message id *text*
+//!   - 2: expected stream *text*
+//!   - 4: expected last sequence *varint*
+//!   - 8: expected last sequence of the subject *varint*
+//!   - 16: expected last message id *text*
+//!   - 32: batch id *text*, position in the batch *varint*
+//!   - 64: no field; ends the batch
+//! - `11` fetch: stream *text*, consumer *text*, message count *varint*, wait *duration*
+//! - `12` acknowledge: stream *text*, consumer *text*, sequence *varint*, action *byte* (0 done,
+//!   1 redeliver after the *duration* that follows, 2 in progress, 3 terminate)
+//! - `1f` any other request: *value* of `api::Request`
+//!
+//! Responses:
+//!
+//! - `20` published: flags *byte* (1 duplicate, 2 batch), stream *text*, sequence *varint*, and for
+//!   a batch its message count *varint*
+//! - `21` fetched: end reason *byte*, count *varint*, then the deliveries. Each is a message as in
+//!   `22` and three *varint*s: delivery sequence, delivery count and messages remaining. The end
+//!   reasons are 0 full, 1 no messages, 2 timeout, 3 too many waiting requests, 4 consumer deleted,
+//!   5 leader changed, 6 shutdown, 7 size limit (fetch again for the rest).
+//! - `22` message: sequence *varint*, time *varint* (nanoseconds since 1970), subject *text*,
+//!   headers *bytes*, payload *bytes*
+//! - `23` done: empty
+//! - `2f` any other response, including errors: *value* of `api::Response`
 
 use std::time::Duration;
 

@@ -2,7 +2,7 @@
 //! becomes read-only, and repeated kills. Every acknowledged message must survive, and the health
 //! check must report the fault for as long as it lasts.
 //!
-//! `docs/engine/testing.md` lists the outcomes. If the machine does not allow a test to set up its
+//! The outcomes are listed below. If the machine does not allow a test to set up its
 //! fault, the test is skipped and counted on stderr; with `INTERLOCK_SCALE=full` it fails instead.
 //!
 //! - **Full volume** (2 MiB, or a block linked to `/dev/full`): a single-replica stream fails but
@@ -21,6 +21,15 @@
 //!
 //! The other two replicas must elect a leader and take over its clients when a fault stops the
 //! leader of three.
+//!
+//! `cargo test -p interlock-engine --test faults` runs server processes, built with the features
+//! `mutation` and `shared-lock`, on failing disks. Each test then clears the fault and restarts the
+//! server. Every acknowledged message must be on every replica exactly once, at its acknowledged
+//! sequence and in its publisher's order. With the bug M-61 switched on, failed writes are
+//! acknowledged, and this check must find lost messages.
+//!
+//! Mounting volumes needs user namespaces or root. Killing a process leaves the page
+//! cache intact, so only the simulated disk tests power loss.
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 mod file_size;

@@ -17,6 +17,12 @@
 //! - `Engine::bare` and `Context::without_server` build an engine that runs no tasks; the test
 //!   supplies its metadata changes. `World::set_node_host` chooses whether raft nodes are owned by
 //!   one task or shared through a lock.
+//!
+//! Scenarios without their own id use `S-00`.
+//!
+//! Cluster and raft scenarios must pass twice: with each raft node owned by one task, and with the
+//! node shared through a lock (feature `shared-lock`). Mutations (switchable bugs) run with owned
+//! nodes, except M-100, M-101, M-114 and M-115, which need the lock.
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 #[macro_use]

@@ -1,5 +1,19 @@
 //! Runs the simulated cluster under many seeds, with clients, an operator and faults, and checks
 //! that no guarantee is violated.
+//!
+//! A test replays each seed of `seeds.md`. It expects the row's exact violation with the mutation,
+//! and none without it.
+//!
+//! ```text
+//! alias simulate='cargo run --release -p interlock-engine --features mutation --example simulate --'
+//! simulate seeds 0 10000    # check a range of seeds
+//! simulate replay 25 M-61   # replay one, optionally with a mutation
+//! simulate find 1000        # find a seed that detects each mutation
+//! ```
+//!
+//! `cargo test -p interlock-engine --test simulation` runs a few seeds, 40 with
+//! `INTERLOCK_SCALE=ci` and 2,000 with `full`. `INTERLOCK_SEED=25` selects one seed, and
+//! `INTERLOCK_LOG=interlock_engine=debug` prints the engine's log.
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 use interlock_engine::mutation::Mutation;

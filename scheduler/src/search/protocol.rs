@@ -1,4 +1,4 @@
-//! The lines of the model protocol (`docs/model-protocol.md`).
+//! The lines of the model protocol (`model-runner/src/protocol.rs`).
 
 use std::io::Write;
 use std::time::Instant;

@@ -1,8 +1,33 @@
-//! Evaluates a server's health from previously gathered facts, in the order given in
-//! `docs/engine/health.md`.
+//! Evaluates a server's health from previously gathered facts, in the order given below.
 //!
 //! The caller gathers the facts. It copies the assignments under the engine's lock, releases the
 //! lock, and then queries each stream and consumer. The evaluation itself takes no locks.
+//!
+//! `/healthz` runs these checks in order. The response's `status` is `ok` for HTTP 200,
+//! `unavailable` for 404 and 503, and `error` otherwise. A server also checks itself hourly and
+//! reports problems as an event.
+//!
+//! 1. 400: the query names a stream without an account, or a consumer without a stream.
+//! 2. 500: the server is not ready for connections. The option `js-server-only` stops here.
+//! 3. 503: a write error has shut the engine down. `js-enabled-only` stops here.
+//! 4. 503: the meta layer (the raft group for cluster metadata) has a write or apply error, or is
+//!    closed, rejoining, recovering, leaderless or behind, or the server
+//!    was removed. `js-meta-only` stops here.
+//! 5. 404: the named stream or consumer is not on this server.
+//! 6. 503: an assigned stream or consumer has a problem.
+//!
+//! For each stream or consumer (*entity*), health reports the first problem that applies:
+//!
+//! 1. The server failed to create or change the entity as the cluster decided.
+//! 2. The entity is not running. A new consumer has 5 s to start; a stream being restored is not
+//!    exempt.
+//! 3. An entity with one replica has a write error, or no task drives it. The remaining checks
+//!    apply only to replicated entities.
+//! 4. The engine and the entity should hold the same raft node, but one has none or they differ.
+//! 5. The node or the entity has a write error, checked in that order.
+//! 6. No task applies the entity's committed entries.
+//! 7. The entity is rejoining its group, or catching up to a snapshot.
+//! 8. The node is closed or knows no leader.
 
 #[cfg(test)]
 mod tests;

@@ -3,8 +3,8 @@
 //!
 //! A clustered consumer is never deleted locally. Its deletion is proposed, with retries, to the
 //! meta layer, the raft group for cluster metadata (O-13). The caller captures [`Facts`] under the
-//! consumer's lock and releases the lock before acting (O-14). `docs/engine/consumers.md` describes
-//! the behaviour that clients see.
+//! consumer's lock and releases the lock before acting (O-14). `consumer::inactivity_timer`
+//! describes the behaviour that clients see.
 //!
 //! When the timer fires, [`on_fire`] does nothing if the consumer is closed or another server leads
 //! it. It also does nothing for a push consumer with a listener; the timer starts when the listener

@@ -5,6 +5,22 @@
 //! top of a snapshot, so the store must still have every message that existed in that snapshot. The
 //! store has two options: undo its changes after the snapshot's index, or keep removed messages
 //! until a snapshot includes their `Remove` or `Compact`.
+//!
+//! Applying an entry is deterministic. Message expiry and duplicate detection use the entries'
+//! timestamps, which never decrease. All replicas therefore reject the same messages, and count
+//! them in the stream's `clfs` counter. The error codes are:
+//!
+//! - 10054: the message is too large.
+//! - 10077: the message exceeds the stream's capacity, or the stream is full and configured to
+//!   refuse new messages.
+//! - 10071: the last sequence of the stream or subject is not the expected one.
+//! - 10070: the last message id is not the expected one.
+//! - 10176: the atomic batch has no first message or was interrupted.
+//! - 10199: the batch exceeds 1000 messages or 32 MiB.
+//! - 10201: the batch contains a duplicate message id.
+//!
+//! When a subject is at its message limit, a new message always replaces the subject's oldest one,
+//! even in a full stream.
 
 mod step;
 #[cfg(test)]

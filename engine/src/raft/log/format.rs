@@ -1,7 +1,55 @@
 //! The format of a log segment file: a header followed by frames. A frame is a group of records
 //! (items) with one checksum.
 //!
-//! `docs/engine/log-format.md` describes every field.
+//! Integers are little-endian, checksums are CRC-32C, and numbers in parentheses are sizes in
+//! bytes.
+//!
+//! # Segments
+//!
+//! A segment holds at most 8 MiB (`Limits::segment_bytes`), or a single larger frame. Its header
+//! is:
+//!
+//! - `ilkraft` and the version, 1 (8)
+//! - segment number (8)
+//! - number of its first frame (8)
+//! - checksum (4) of the preceding 24 bytes
+//! - zero (4)
+//!
+//! Numbered frames follow the segment's header without gaps. Reading stops at the first bytes that
+//! are not the next frame. The file is preallocated with zeros, so a sync writes no file metadata.
+//! A frame that does not fit starts a new segment.
+//!
+//! A frame is the atomic unit that one sync makes durable:
+//!
+//! - `0x4d524630` (4)
+//! - checksum (4) of the rest of the frame
+//! - length of the items (4)
+//! - frame number (8), counting from 1 across segments
+//! - items: log entries and raft state
+//!
+//! An append above 16 MiB is split into separately synced frames. The hard state and all other
+//! items except log entries go in the first frame. A failed write or sync is never retried: the
+//! node records the error and closes.
+//!
+//! # Items
+//!
+//! Each item in a frame starts with its kind (1). Numbers in parentheses are sizes in bytes.
+//!
+//! 1. Hard state: term (8), vote (8), commit (8). The latest one applies.
+//! 2. Members: index of the change (8), then the *membership*: auto-leave flag (1), voters,
+//!    learners, outgoing voters and next learners. Each list is a count (4) and ids (8 each).
+//! 3. Entry: index (8), term (8), kind (1; 0 is normal, 1 and 2 are membership changes), context
+//!    and data, each with a length (4). It replaces all entries from its index on.
+//! 4. Base: index (8), term (8). The log starts after this position, and later entries remain.
+//! 5. Reset: index (8), term (8). A received snapshot at this position has replaced all entries.
+//!
+//! A frame's items are in this order: reset (a snapshot replaced the log), hard state, members,
+//! entries. An entry therefore never survives a crash without the hard state that holds its term.
+//! Each segment's first frame repeats the log's start position, the hard state and the members, so
+//! older segments can be deleted.
+//!
+//! The commit index need not be durable, so it is written with the next frame. If no frame follows,
+//! it is written once per heartbeat and at shutdown.
 
 use bytes::Bytes;
 use raft::eraftpb::{ConfState, Entry, HardState};

@@ -3,6 +3,8 @@
 //! Recovery cannot tell a lost end of the log from a torn write by the log alone. The mark is
 //! written after each sync and is not synced itself. A power loss can leave it behind the log, but
 //! never ahead.
+//!
+//! The number takes 8 bytes, and a checksum of 4 follows. A missing or torn mark is ignored.
 
 use std::io;
 use std::path::{Path, PathBuf};

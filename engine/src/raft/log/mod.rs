@@ -1,5 +1,9 @@
 //! The raft log of one group: a directory of segment and snapshot files, and an in-memory view of
 //! them.
+//!
+//! Each member of a raft group has a directory with log segments (`00000000000000000001.log`) and
+//! at most one current snapshot (`00000000000000000064-3.snapshot`). Integers are little-endian,
+//! checksums are CRC-32C, and numbers in parentheses are sizes in bytes.
 
 mod format;
 mod mark;

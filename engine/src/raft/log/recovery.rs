@@ -1,5 +1,20 @@
 //! Recovers a group's log after a shutdown or crash. Reads the complete frames, cuts off a partly
 //! written frame, and rejects a log that has lost data.
+//!
+//! A node opens its log in these steps:
+//!
+//! 1. Remove unfinished (`.new`) files. If the segment numbers have a gap, remove the segments
+//!    before it: they were deleted earlier, but a crash brought them back.
+//! 2. Read the segments in order. Frame numbers must be consecutive.
+//! 3. Truncate a torn write at the end. If a frame or segment follows the invalid bytes, or the log
+//!    ends before the mark, it is damaged. It is then set aside, and the member
+//!    rejoins.
+//! 4. Rewrite and sync the last frame, which a failed sync may have left only in the page cache.
+//! 5. Load the latest complete snapshot. If the log lacks the snapshot's index and term, discard
+//!    all entries. Refuse to start if the log begins after the snapshot.
+//! 6. Lower the commit index if it is past the last entry. Raise it if it is before the snapshot or
+//!    the start of the log.
+//! 7. Sync the directory.
 
 use std::collections::BTreeMap;
 use std::io;

@@ -1,5 +1,17 @@
 //! Snapshot files. Each is named after its log position, so an older snapshot can never overwrite a
 //! newer one.
+//!
+//! A snapshot file contains:
+//!
+//! - `ilksnap` and the version, 1 (8)
+//! - index (8) and term (8) of the last covered entry
+//! - index up to which membership changes are included (8)
+//! - membership: the voters and learners, encoded as in `format`
+//! - length (8) and data of the state machine
+//! - checksum (4) of everything before it
+//!
+//! The node writes a snapshot to a `.new` file, syncs it, renames it and syncs the directory. It
+//! then switches to that snapshot, removes older ones and compacts the log.
 
 use std::io;
 use std::path::{Path, PathBuf};
