@@ -12,6 +12,10 @@ const FORM: &str = "im1";
 /// The model checker versions that this crate is pinned to in the workspace's `Cargo.toml`.
 const SHUTTLE: &str = "0.9.9";
 const LOOM: &str = "0.7.2";
+/// The release since which a schedule has its meaning. Tokens name it instead of the crate's version,
+/// so that they outlive an upgrade.
+const SCHEDULES_SINCE: &str = "0.1.0";
+
 /// The maximum length of a schedule in a replay token. A longer one is written to a file.
 const SCHEDULE_LEN_MAX: usize = 2_000;
 
@@ -19,7 +23,7 @@ const SCHEDULE_LEN_MAX: usize = 2_000;
 /// model, the enabled bug and the source version.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Origin {
-    /// The model checker, its version and this crate's version, such as `shuttle-0.9.9-0.1.0`.
+    /// The model checker, its version and `SCHEDULES_SINCE`, such as `shuttle-0.9.9-0.1.0`.
     pub(crate) engine: String,
     pub(crate) model: String,
     /// The enabled bug, or an empty string.
@@ -30,7 +34,7 @@ pub(crate) struct Origin {
 
 impl Origin {
     pub(crate) fn new(engine: Engine, model: &Model, twin: Option<&str>, source: &str) -> Origin {
-        let engine = format!("{engine}-{}", env!("CARGO_PKG_VERSION"));
+        let engine = format!("{engine}-{SCHEDULES_SINCE}");
         let twin = twin.unwrap_or_default().to_owned();
         Origin {
             engine,
@@ -169,6 +173,11 @@ mod tests {
             n_quiet: 0,
             classes: Vec::new(),
         }
+    }
+
+    #[test]
+    fn tokens_name_the_engine_as_the_first_release_did() {
+        assert_eq!(origin().engine, "shuttle-0.9.9-0.1.0");
     }
 
     fn origin() -> Origin {

@@ -85,7 +85,7 @@
 //! A replay token has this form:
 //!
 //! ```text
-//! im1:<engine>-<version>-<interlock-models version>:<model>:<twin>:<source>:<scheduler>:<schedule>
+//! im1:<engine>-<version>-<version of schedules>:<model>:<twin>:<source>:<scheduler>:<schedule>
 //! ```
 //!
 //! A schedule over 2,000 characters is saved next to the output file and replaced by `@<path>`. A
