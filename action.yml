@@ -36,7 +36,7 @@ runs:
           LC_ALL=C sort -z | xargs -0 cat | git hash-object --stdin)
         echo "key=cargo-interlock-${ImageOS:-$RUNNER_OS}-$RUNNER_ARCH-$digest" >> "$GITHUB_OUTPUT"
 
-    - uses: actions/cache/restore@v4
+    - uses: actions/cache/restore@v6
       id: cache
       with:
         path: ${{ runner.temp }}/cargo-interlock
@@ -51,7 +51,7 @@ runs:
         cargo +1.95 install --locked --path . --root "$RUNNER_TEMP/cargo-interlock" --target-dir "$RUNNER_TEMP/interlock-build"
 
     # Before the check, so that a job with findings fills the cache too.
-    - uses: actions/cache/save@v4
+    - uses: actions/cache/save@v6
       if: steps.cache.outputs.cache-hit != 'true'
       with:
         path: ${{ runner.temp }}/cargo-interlock

@@ -27,7 +27,7 @@ jobs:
       TARGET: ${{ matrix.target }}
       SUFFIX: ${{ matrix.suffix }}
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
       - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal --target "$TARGET" --no-self-update
       - run: cargo fetch --locked # Some tests call cargo with --offline.
 
@@ -63,7 +63,7 @@ jobs:
           cp "target/$TARGET/release/cargo-interlock$SUFFIX" README.md LICENSE-* "$name"
           "$name/cargo-interlock$SUFFIX" --version
           tar -czf "$name.tar.gz" "$name"
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: ${{ matrix.target }}
           path: cargo-interlock-*.tar.gz
@@ -76,7 +76,7 @@ jobs:
     permissions:
       contents: write
     steps:
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v8
         with:
           merge-multiple: true
       - name: Attach the archives and their sums
