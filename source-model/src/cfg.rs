@@ -136,6 +136,21 @@ impl CfgSet {
             .fold(self, |cfg, flag| cfg.with_flag(flag))
     }
 
+    /// Returns the flags with which [`CfgSet::with_flags`] turns this set into `other`.
+    pub(crate) fn changes_to(&self, other: &CfgSet) -> Vec<String> {
+        let only_in = |one: &CfgSet, other: &CfgSet| -> Vec<String> {
+            let values = one.values.difference(&other.values);
+            let values = values.map(|(key, value)| format!("{key}=\"{value}\""));
+            values
+                .chain(one.flags.difference(&other.flags).cloned())
+                .collect()
+        };
+        let off = only_in(self, other)
+            .into_iter()
+            .map(|own| format!("not({own})"));
+        off.chain(only_in(other, self)).collect()
+    }
+
     /// Returns the values that are enabled for a key, such as `feature`.
     pub(crate) fn values_of<'a>(&'a self, key: &'a str) -> impl Iterator<Item = &'a str> {
         let values = self.values.iter().filter(move |(own, _)| own == key);

@@ -2,7 +2,7 @@
 //! guard, the guards held at each operation, and the locks that each function acquires.
 //!
 //! This crate knows nothing about lints or output, and starts no process other than
-//! `cargo metadata`.
+//! `cargo metadata` and, for another platform, `rustc --print cfg`.
 
 #![allow(
     clippy::clone_on_copy,
@@ -130,10 +130,15 @@ pub mod internal {
     pub use crate::conditions::query_without;
     pub use crate::cuts::{count_cut, cuts_note, may_go_on};
     pub use crate::project::discover;
+    pub use crate::project::platform::platform_cfgs;
+    pub use crate::project::selection::{
+        RELEASE_CFG, selects_package, targets_cfg, unmatched_target,
+    };
     pub use crate::prover::{Blind, Cause, Explanation, explain};
     pub use crate::sources::enabling::{
         LineState, Switches, TestedModule, compile_errors, line_states, tested_module,
     };
+    pub use crate::sources::limit_threads;
     pub use crate::test_code::{
         TestFunction, test_functions, test_modules, with_tests_of, without_other_tests,
     };

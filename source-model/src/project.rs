@@ -1,13 +1,15 @@
 //! A workspace as Cargo sees it: packages with their targets, dependencies and features. Nothing is
 //! built or run.
 
+mod cargo_config;
 mod features;
 mod lock_file;
 mod manifest;
 mod metadata;
 mod path_dependencies;
-mod platform;
+pub(crate) mod platform;
 mod rustflags;
+pub(crate) mod selection;
 #[cfg(test)]
 pub(crate) mod tests;
 
@@ -185,6 +187,7 @@ pub struct Package {
     /// The workspace manifest from which the package inherits settings. It is only set if Cargo did
     /// not resolve the inheritance.
     pub workspace_manifest: Option<PathBuf>,
+    pub(crate) version: Option<Version>,
 }
 
 impl Package {
@@ -345,7 +348,9 @@ pub fn discover(options: &LoadOptions) -> Result<Project, LoadError> {
     let by_name =
         |a: &PackageDraft, b: &PackageDraft| (&a.name, &a.manifest).cmp(&(&b.name, &b.manifest));
     draft.packages.sort_by(by_name);
-    draft.rustflags = rustflags::of(&draft.root, options, &mut draft.notes);
+    let config = cargo_config::read(&draft.root, options, &mut draft.notes);
+    draft.rustflags = rustflags::of(&config.files, options);
+    draft.target_directory = config.target_directory.or(draft.target_directory);
     let root_table = manifest::table_at(&draft.root.join("Cargo.toml")).unwrap_or_default();
     let resolver = features::Resolver::of(&root_table, &draft.rustflags, options);
     let mut search = path_dependencies::Search::of(&draft, &root_table);
@@ -358,6 +363,8 @@ pub fn discover(options: &LoadOptions) -> Result<Project, LoadError> {
     outcome?;
 
     draft.packages.sort_by(by_name);
+    draft.settings = config.files;
+    draft.settings.push(root_table);
     Ok(finish(draft, options))
 }
 
@@ -399,6 +406,8 @@ struct Draft {
     packages: Vec<PackageDraft>,
     notes: Vec<String>,
     rustflags: Vec<String>,
+    /// Cargo's configuration files, nearest first, and then the root manifest.
+    settings: Vec<toml::Table>,
     unread: Vec<(PathBuf, String)>,
 }
 
@@ -487,12 +496,14 @@ fn finish(draft: Draft, options: &LoadOptions) -> Project {
     for (mut package, dependencies) in draft.packages.into_iter().zip(dependencies) {
         let targets = targets(&package, options, &mut notes);
         let default_features = features::defaults(&mut package);
-        let mut cfgs = flag_cfgs.clone();
-        cfgs.extend(build_script_cfgs(&package, &flag_cfgs, options, &mut notes));
+        let mut cfgs = selection::profile_cfgs(options, &draft.settings, &package.name);
+        cfgs.extend_from_slice(&flag_cfgs);
+        cfgs.extend(build_script_cfgs(&package, &cfgs, options, &mut notes));
         let declared_features = package.features.keys().cloned().collect();
         let PackageDraft {
             membership,
             workspace_manifest,
+            version,
             name,
             id,
             manifest,
@@ -513,6 +524,7 @@ fn finish(draft: Draft, options: &LoadOptions) -> Project {
             declared_features,
             cfgs,
             workspace_manifest,
+            version,
         });
     }
 
@@ -608,7 +620,7 @@ fn dependencies(
     let used = package
         .dependencies
         .iter()
-        .filter(|dependency| options.all_targets || !dependency.is_dev);
+        .filter(|dependency| !dependency.is_dev || selection::has_dev_dependencies(options));
     let named: BTreeSet<Dependency> = used
         .map(|dependency| {
             let member = members
@@ -637,7 +649,7 @@ fn dependencies(
 fn targets(package: &PackageDraft, options: &LoadOptions, notes: &mut Vec<String>) -> Vec<Target> {
     let mut kept = Vec::new();
     for (target, required) in &package.targets {
-        if target.kind.is_test() && !options.all_targets {
+        if !selection::includes(options, target) {
             continue;
         }
         match required

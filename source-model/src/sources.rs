@@ -378,7 +378,7 @@ impl Sources {
 
 fn cfg_of(package: &Package, options: &LoadOptions) -> CfgSet {
     let given = CfgSet::of_package(&package.features, &package.cfgs, &options.cfgs);
-    if options.all_targets {
+    if crate::project::selection::has_tests(options) {
         given.with_flag("test")
     } else {
         given
@@ -389,11 +389,20 @@ fn file_id(position: usize) -> FileId {
     FileId(u32::try_from(position).expect("fewer than four billion files"))
 }
 
+/// The size of the thread pool, if the user has chosen one.
+static N_THREADS: OnceLock<usize> = OnceLock::new();
+
+/// Sets the number of threads of the analysis. It has no effect after the first analysis.
+pub fn limit_threads(n_threads: usize) {
+    N_THREADS.get_or_init(|| n_threads);
+}
+
 /// Runs `work` on a thread pool with stacks large enough for recursion over deeply nested code.
 pub fn in_pool<T: Send>(work: impl FnOnce() -> T + Send) -> T {
     static POOL: OnceLock<Option<rayon::ThreadPool>> = OnceLock::new();
     let build = || {
         rayon::ThreadPoolBuilder::new()
+            .num_threads(N_THREADS.get().copied().unwrap_or(0))
             .stack_size(STACK_BYTES)
             .build()
             .ok()

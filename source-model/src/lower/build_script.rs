@@ -12,7 +12,7 @@ use crate::cfg::{CfgExpr, CfgSet};
 use crate::lower::attrs::{self, Predicate};
 use crate::lower::blocks::macro_name;
 use crate::lower::{nesting, without_preamble};
-use crate::project::host_triple;
+use crate::project::{host_triple, platform};
 
 /// The maximum number of calls that are followed in one script. It also ends recursion.
 const N_CALLS_MAX: usize = 200;
@@ -43,7 +43,10 @@ enum Value {
 type Variables = BTreeMap<String, Value>;
 
 struct Walk<'a> {
+    /// The options with which the script itself is compiled.
     cfg: &'a CfgSet,
+    /// The options of the package, which the script reads from its environment.
+    target: &'a CfgSet,
     functions: BTreeMap<String, &'a syn::Block>,
     n_calls: usize,
     /// `true` if the current function has returned before the current statement.
@@ -77,7 +80,8 @@ pub(crate) fn script_cfgs(text: &str, cfg: &CfgSet) -> ScriptCfgs {
 }
 
 /// Returns every option that the script mentions, or `None` if it does not parse.
-fn options_of(text: &str, cfg: &CfgSet) -> Option<BTreeMap<String, Truth>> {
+fn options_of(text: &str, target: &CfgSet) -> Option<BTreeMap<String, Truth>> {
+    let cfg = &platform::of_build_script(target);
     if nesting::too_deep(text).is_some() {
         return None;
     }
@@ -92,6 +96,7 @@ fn options_of(text: &str, cfg: &CfgSet) -> Option<BTreeMap<String, Truth>> {
 
     let mut walk = Walk {
         cfg,
+        target,
         functions: functions.collect(),
         n_calls: 0,
         has_returned: Some(false),
@@ -198,7 +203,7 @@ impl Walk<'_> {
             }
             "cfg_aliases" => {
                 let aliases = aliases(call.tokens.clone());
-                let on = aliases_on(&aliases, self.cfg);
+                let on = aliases_on(&aliases, self.target);
                 for (name, _) in aliases {
                     let holds = Some(on.contains(&name));
                     self.set(name, and(runs, holds));
@@ -252,7 +257,7 @@ impl Walk<'_> {
                 let name = function.path.segments.last()?.ident.to_string();
                 match (name.as_str(), value(call.args.first()?)?) {
                     ("Ok" | "Some", inner) => Some(inner),
-                    ("var" | "var_os", Value::Text(name)) => environment(&name, self.cfg),
+                    ("var" | "var_os", Value::Text(name)) => environment(&name, self.target),
                     _ => None,
                 }
             }
@@ -293,7 +298,10 @@ fn environment(name: &str, cfg: &CfgSet) -> Option<Value> {
                 .map_or(Value::Absent, Value::Text),
         );
     }
-    if name == "TARGET" || name == "HOST" {
+    if name == "TARGET" {
+        return Some(Value::Text(platform::triple(cfg)));
+    }
+    if name == "HOST" {
         return Some(Value::Text(host_triple()));
     }
 

@@ -8,7 +8,7 @@ use toml::{Table, Value};
 
 use super::{
     DependencyDraft, LoadError, LoadOptions, Membership, PackageDraft, TargetKind, platform,
-    rustflags,
+    rustflags, selection,
 };
 use crate::cfg::CfgSet;
 
@@ -56,7 +56,7 @@ impl<'a> Resolver<'a> {
                 package.features_on = package.features.keys().cloned().collect();
             } else if !self.options.no_default_features {
                 enable_feature(package, "default");
-                turn_on_required(package);
+                turn_on_required(package, self.options);
             }
         }
 
@@ -75,7 +75,7 @@ impl<'a> Resolver<'a> {
 
     /// Returns `true` if a dependency of `package` is compiled on some platform.
     fn is_enabled(&self, package: &PackageDraft, dependency: &DependencyDraft) -> bool {
-        (self.options.all_targets || !dependency.is_dev)
+        (!dependency.is_dev || selection::has_dev_dependencies(self.options))
             && (!dependency.optional || is_active(package, dependency.key()))
     }
 }
@@ -93,11 +93,10 @@ pub(super) fn defaults(package: &mut PackageDraft) -> BTreeSet<String> {
 
 /// Enables the features that a package's binaries require. The package exists to build these
 /// binaries, so the code behind those features matters.
-fn turn_on_required(package: &mut PackageDraft) {
-    let binaries = package
-        .targets
-        .iter()
-        .filter(|(target, _)| target.kind == TargetKind::Bin);
+fn turn_on_required(package: &mut PackageDraft, options: &LoadOptions) {
+    let binaries = package.targets.iter().filter(|(target, _)| {
+        target.kind == TargetKind::Bin && selection::includes(options, target)
+    });
     let required: Vec<String> = binaries
         .flat_map(|(_, required)| required.iter().cloned())
         .collect();

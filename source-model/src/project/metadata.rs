@@ -1,4 +1,4 @@
-//! Reads a workspace with `cargo metadata --no-deps`, the only process that the analysis starts.
+//! Reads a workspace with `cargo metadata --no-deps`.
 
 use std::path::Path;
 
@@ -9,6 +9,10 @@ use cargo_metadata::{
 use super::{
     DependencyDraft, Draft, Edition, LoadOptions, PackageDraft, Target, TargetKind, crate_name,
 };
+
+/// The working directory of cargo and rustc. A toolchain file or a cargo configuration in or above
+/// it picks the program that runs, so neither the analysed tree nor a shared directory will do.
+pub(super) const NEUTRAL_FOLDER: &str = std::path::MAIN_SEPARATOR_STR;
 
 /// Runs `cargo metadata`. The error describes why it failed.
 pub(super) fn read(manifest: &Path, options: &LoadOptions) -> Result<Draft, String> {
@@ -28,12 +32,15 @@ pub(super) fn read(manifest: &Path, options: &LoadOptions) -> Result<Draft, Stri
 
 fn command(manifest: &Path, options: &LoadOptions) -> MetadataCommand {
     let mut command = MetadataCommand::new();
-    // Run outside the analysed project, so that neither its toolchain file nor its Cargo
-    // configuration applies.
     command
         .manifest_path(manifest)
-        .current_dir(std::env::temp_dir())
+        .current_dir(NEUTRAL_FOLDER)
         .no_deps();
+    for name in ["CARGO_HOME", "CARGO_TARGET_DIR", "CARGO_BUILD_TARGET_DIR"] {
+        if let Some(Ok(folder)) = std::env::var_os(name).map(std::path::absolute) {
+            command.env(name, folder);
+        }
+    }
     if options.all_features {
         command.features(CargoOpt::AllFeatures);
     }

@@ -1,21 +1,17 @@
 //! Finds the flags that cargo passes to the compiler, and the `cfg` options among them.
 
-use std::path::Path;
-
 use toml::{Table, Value};
 
 use super::{LoadOptions, platform};
 use crate::cfg::CfgSet;
-use crate::sources::relative;
 
 /// Returns the flags of the first source that has any: the environment, the `[target]` tables of
 /// cargo's configuration, or its `[build]` table.
-pub(super) fn of(root: &Path, options: &LoadOptions, notes: &mut Vec<String>) -> Vec<String> {
+pub(super) fn of(configs: &[Table], options: &LoadOptions) -> Vec<String> {
     if let Some(given) = &options.rustflags {
         return given.clone();
     }
 
-    let configs = configs(root, options, notes);
     let of_build = merged(configs.iter().filter_map(|config| config.get("build")));
     let targets = || {
         let tables = configs.iter().filter_map(|config| config.get("target"));
@@ -50,29 +46,6 @@ pub(super) fn cfgs(flags: &[String]) -> Vec<String> {
         }
     }
     cfgs
-}
-
-/// Reads cargo's configuration files in and above `root` and in cargo's home, nearest first.
-fn configs(root: &Path, options: &LoadOptions, notes: &mut Vec<String>) -> Vec<Table> {
-    let mut folders: Vec<_> = root.ancestors().map(|above| above.join(".cargo")).collect();
-    let home = options.cargo_home.clone();
-    folders.extend(home.filter(|home| !folders.contains(home)));
-
-    let mut configs = Vec::new();
-    for folder in folders {
-        let names = ["config", "config.toml"].map(|name| folder.join(name));
-        let Some(file) = names.iter().find(|file| file.is_file()) else {
-            continue;
-        };
-        match super::manifest::table_at(file) {
-            Ok(config) => configs.push(config),
-            Err(reason) => notes.push(format!(
-                "`{}` is not read, so its cfgs are off: {reason}",
-                relative(root, file)
-            )),
-        }
-    }
-    configs
 }
 
 /// Merges the `rustflags` values of one table from several configuration files, nearest file first.

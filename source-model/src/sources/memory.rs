@@ -89,6 +89,7 @@ fn project(name: &str, root: PathBuf, text: &str) -> Project {
         declared_features: BTreeSet::new(),
         cfgs: Vec::new(),
         workspace_manifest: None,
+        version: None,
     };
 
     Project {
