@@ -102,7 +102,7 @@ pub(crate) fn parts(page: &AuditPage<'_>) -> Vec<Part> {
     let (audit, provenance) = (page.report.audit, page.report.provenance);
     let links = Links::of(&page.report);
     let about = audit.preface.about.iter().flat_map(|own| own.split("\n\n"));
-    let about: String = about.map(|own| format!("\n{}\n", paragraph(own))).collect();
+    let about: String = about.map(|own| format!("\n{}\n", one_line(own))).collect();
     let mut opening = opening(&links, audit, provenance) + &about;
     summary::push_table(&mut opening, audit);
     let limits = footer::standing_limits(audit);
@@ -291,27 +291,6 @@ fn target(info: &TargetInfo) -> String {
 /// heading.
 fn one_line(text: &str) -> String {
     prose(&text.split_whitespace().collect::<Vec<_>>().join(" "))
-}
-
-/// Formats prose as a paragraph of its own, whose first characters cannot start another kind of
-/// block.
-fn paragraph(text: &str) -> String {
-    unmarked(&one_line(text))
-}
-
-/// Escapes a mark that would start another kind of block at the start of an escaped line.
-fn unmarked(line: &str) -> String {
-    let mut line = line.to_owned();
-    let at = line.bytes().take_while(u8::is_ascii_digit).count();
-    let marks: &[char] = if at == 0 {
-        &['#', '>', '-', '+', '=', '~', '|']
-    } else {
-        &['.', ')']
-    };
-    if line[at..].starts_with(marks) {
-        line.insert(at, '\\');
-    }
-    line
 }
 
 #[cfg(test)]

@@ -130,7 +130,7 @@ fn result(report: &AuditReport<'_>, result: &ClaimResult, rule_id: &str) -> Valu
         "message": message(&format!("{}: {}", claim.title, claim_outcome(result))),
         "locations": [{ "physicalLocation": primary }],
         "relatedLocations": related.collect::<Value>(),
-        "partialFingerprints": { "primaryLocationLineHash": format!("{}/{}", report.name, claim.id) },
+        "partialFingerprints": { "interlock/v1": format!("{}/{}", report.name, claim.id) },
         "properties": {
             "verdict": result.verdict.to_string(),
             "confidence": result.confidence.map(|own| own.to_string()),

@@ -14,6 +14,9 @@ use crate::visible::visible_line;
 /// The maximum number of annotations of one kind per workflow step. GitHub silently drops any more.
 const N_OF_KIND_MAX: usize = 10;
 
+/// The maximum size of a message. GitHub cuts one off after this many characters.
+const N_BYTES_MAX: usize = 4096;
+
 /// Renders findings as annotations, most severe first. If a level has too many, its last annotation
 /// lists the rest.
 #[must_use]
@@ -111,13 +114,25 @@ fn annotation(kind: &str, finding: &Finding, files: &dyn Files) -> String {
     )
 }
 
+/// Escapes a message. A long one loses its middle, because the end has the bug and the help.
 fn data(text: &str) -> String {
-    visible_line(
-        &text
-            .replace('%', "%25")
-            .replace('\r', "%0D")
-            .replace('\n', "%0A"),
-    )
+    const GAP: &str = "%0A.. shortened to fit an annotation ..%0A";
+    let pieces = Vec::from_iter(text.chars().map(|char| match char {
+        '%' | '\r' | '\n' => format!("%{:02X}", u32::from(char)),
+        _ => visible_line(&char.to_string()),
+    }));
+    let whole = pieces.concat();
+    if whole.len() <= N_BYTES_MAX {
+        return whole;
+    }
+
+    let fits = |n_bytes: &mut usize, piece: &String| {
+        *n_bytes += piece.len();
+        (*n_bytes <= (N_BYTES_MAX - GAP.len()) / 2).then_some(piece.len())
+    };
+    let n_first: usize = pieces.iter().scan(0, fits).sum();
+    let n_last: usize = pieces.iter().rev().scan(0, fits).sum();
+    [&whole[..n_first], GAP, &whole[whole.len() - n_last..]].concat()
 }
 
 fn property(text: &str) -> String {

@@ -107,6 +107,7 @@ pub mod internal {
     pub use crate::audit_summary::pages_github_summary;
     pub use crate::coverage_text::worth_of_silence;
     pub use crate::overview::first_screen;
+    pub use crate::visible::{visible_line, without_commands};
 }
 
 /// The metadata of the run, shown in a document's header.

@@ -2,8 +2,27 @@
 
 use crate::visible::{visible, visible_line};
 
-/// Escapes prose so that nothing outside its code spans is read as HTML or emphasis.
+/// Escapes prose so that nothing outside its code spans is read as HTML or emphasis, and its start
+/// opens no heading, list, quote or table.
 pub(crate) fn prose(text: &str) -> String {
+    let mut line = inline(text);
+    let start = line.len() - line.trim_start().len();
+    let word = line[start..].split(' ').next().unwrap_or_default();
+    let n_digits = word.bytes().take_while(u8::is_ascii_digit).count();
+    let is_mark = match n_digits {
+        0 => word.starts_with('>') || word.chars().all(|char| "#-+=|:".contains(char)),
+        _ => matches!(&word[n_digits..], "." | ")"),
+    };
+    if is_mark && word.starts_with('|') {
+        // A backslash would cancel the one that `cell` adds.
+        line.replace_range(start..=start, "&#124;");
+    } else if is_mark && !word.is_empty() {
+        line.insert(start + n_digits, '\\');
+    }
+    line
+}
+
+fn inline(text: &str) -> String {
     let text = &visible_line(&text.replace(['\r', '\n'], " "));
     let pieces: Vec<_> = text.split('`').collect();
     // An odd number of backticks, or a run of them, may open a span that is never closed, so escape

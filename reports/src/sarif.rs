@@ -104,7 +104,7 @@ fn result(finding: &Finding, files: &dyn Files) -> Value {
         "message": message(&sentences.join("; ")),
         "locations": [{ "physicalLocation": location(finding.primary.span, files) }],
         "relatedLocations": (1..=N_LOCATIONS_MAX).zip(&finding.steps).map(numbered).collect::<Value>(),
-        "partialFingerprints": { "primaryLocationLineHash": finding.fingerprint },
+        "partialFingerprints": { "interlock/v1": finding.fingerprint },
         "properties": { "certainty": finding.certainty.word(), "locks": finding.locks },
     });
 

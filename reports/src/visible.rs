@@ -28,7 +28,8 @@ pub fn visible(text: &str) -> String {
 
 /// Replaces each control character in a name or message, including line breaks, with a visible
 /// symbol. Tabs become spaces.
-pub(crate) fn visible_line(text: &str) -> String {
+#[must_use]
+pub fn visible_line(text: &str) -> String {
     text.chars()
         .map(|char| {
             if char == '\t' {
@@ -38,6 +39,32 @@ pub(crate) fn visible_line(text: &str) -> String {
             }
         })
         .collect()
+}
+
+/// Escapes the workflow commands in text for a log, which GitHub's runner would obey: `::NAME` at
+/// the start of a line, and `##[NAME` anywhere. JSON and TOML strings keep their value.
+#[must_use]
+pub fn without_commands(text: &str) -> String {
+    const NAMES: [&str; 7] = [
+        "debug", "echo", "endgroup", "error", "group", "notice", "warning",
+    ];
+    let is_command = |rest: &str| {
+        let name = rest.split([' ', ':', ']']).next().unwrap_or_default();
+        // All other commands have a hyphen, which a Rust path has not.
+        name.contains('-') || NAMES.iter().any(|own| own.eq_ignore_ascii_case(name))
+    };
+    let mut safe = String::with_capacity(text.len());
+    for line in text.split_inclusive(['\n', '\r']) {
+        if line.trim_start().strip_prefix("::").is_some_and(is_command) {
+            safe.push('\\');
+        }
+        let mut parts = line.split("##[");
+        safe.extend(parts.next());
+        for part in parts {
+            safe.extend([if is_command(part) { "#\\u0023[" } else { "##[" }, part]);
+        }
+    }
+    safe
 }
 
 /// Escapes control and text-direction characters in a JSON document, and appends a newline.

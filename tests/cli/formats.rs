@@ -79,7 +79,7 @@ fn sarif_has_a_flow_for_each_thread_and_what_github_requires() {
         result["locations"][0]["physicalLocation"]["artifactLocation"]["uri"],
         "src/lib.rs"
     );
-    assert!(result["partialFingerprints"]["primaryLocationLineHash"].is_string());
+    assert!(result["partialFingerprints"]["interlock/v1"].is_string());
     let threads = result["codeFlows"][0]["threadFlows"].as_array().unwrap();
     assert_eq!(
         threads

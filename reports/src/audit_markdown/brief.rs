@@ -360,9 +360,6 @@ impl Section<'_> {
 }
 
 fn list(label: &str, lines: &[String]) -> Option<String> {
-    let items: String = lines
-        .iter()
-        .map(|own| format!("- {}\n", super::unmarked(own)))
-        .collect();
+    let items: String = lines.iter().map(|own| format!("- {own}\n")).collect();
     (!lines.is_empty()).then(|| format!("**{label}**:\n\n{items}"))
 }

@@ -8,8 +8,8 @@ use super::control::push_controls;
 use super::evidence::{N_LISTED_MAX, push_evidence, push_sites};
 use super::execution::{outcome, push_execution};
 use super::link::Links;
+use super::one_line;
 use super::symbol::push_symbols;
-use super::{one_line, paragraph};
 use crate::audit_report::{claim_override, claim_reason};
 use crate::coverage_text::counted;
 use crate::markdown_text::{cell, code, fenced};
@@ -123,7 +123,7 @@ fn push_issue(text: &mut String, result: &ClaimResult, brief: &str) {
     for (label, value) in texts {
         if let Some(value) = value.filter(|own| !brief.contains(&one_line(own))) {
             let lines = value.lines().filter(|line| !line.trim().is_empty());
-            let lines: Vec<String> = lines.map(paragraph).collect();
+            let lines: Vec<String> = lines.map(one_line).collect();
             text.push_str(&format!("\n**{label}**: {}\n", lines.join("\\\n")));
         }
     }

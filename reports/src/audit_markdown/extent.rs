@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use interlock_claims::{Audit, Build, ClaimResult, ControlVerdict, Execution, Status, Verdict};
 
-use super::{one_line, paragraph};
+use super::one_line;
 use crate::audit_report::holds;
 use crate::coverage_text::counted;
 use crate::markdown_text::code;
@@ -15,7 +15,7 @@ pub(super) fn push_extent(text: &mut String, audit: &Audit) {
         ("What was tried", tried(audit)),
         ("What is not known", unknown(audit)),
         ("Assumed by the author, and not checked", assumptions(audit)),
-        ("Not claimed", left_out.map(|own| paragraph(own)).collect()),
+        ("Not claimed", left_out.map(|own| one_line(own)).collect()),
     ];
     for (heading, lines) in lists.iter().filter(|(_, lines)| !lines.is_empty()) {
         text.push_str(&format!("\n### {heading}\n\n"));
