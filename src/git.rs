@@ -1,4 +1,6 @@
-//! Read-only git queries.
+//! Read-only git queries, which run no program that the repository names.
+
+mod programs;
 
 use std::path::Path;
 use std::process::Command;
@@ -10,14 +12,16 @@ pub(crate) fn repository_root(folder: &Path) -> Option<&Path> {
     folder.ancestors().find(|above| above.join(".git").exists())
 }
 
-/// Creates a git command that runs in `folder`.
+/// Creates a git command that runs in `folder`. Only [`output`] may start it.
 pub(crate) fn command(folder: &Path) -> Command {
     let mut command = Command::new("git");
     command
         .args(["--no-optional-locks", "-c", "core.fsmonitor=false"])
+        .args(["-c", "core.hooksPath=/dev/null"])
         .current_dir(folder);
     // Inside a git hook, these variables point to the hook's repository.
     command
+        .env_remove("GIT_CONFIG")
         .env_remove("GIT_DIR")
         .env_remove("GIT_WORK_TREE")
         .env_remove("GIT_INDEX_FILE");
@@ -26,6 +30,16 @@ pub(crate) fn command(folder: &Path) -> Command {
 
 /// Runs a command and returns its stdout. The error contains git's own message.
 pub(crate) fn output(command: &mut Command) -> anyhow::Result<Vec<u8>> {
+    let unusual = programs::disable(command)?;
+    stdout_of(command).map_err(|error| match unusual {
+        Some(setting) if error.to_string().contains("fetch") => error.context(format!(
+            "missing files are not fetched, because the repository's setting `{setting}` could name a program"
+        )),
+        _ => error,
+    })
+}
+
+fn stdout_of(command: &mut Command) -> anyhow::Result<Vec<u8>> {
     let output = command.output().context("failed to start git")?;
     ensure!(
         output.status.success(),

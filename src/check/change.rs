@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use std::io::Read;
 use std::path::{Path, PathBuf};
 
-use anyhow::Context;
+use anyhow::{Context, ensure};
 use interlock_source::{LoadError, LoadOptions, Sources};
 
 use crate::exit_code::UsageError;
@@ -56,6 +56,7 @@ impl Change {
         let mut changed = names(&[
             "diff",
             "--no-ext-diff",
+            "--no-textconv",
             "--no-renames",
             "--name-only",
             "-z",
@@ -70,6 +71,10 @@ impl Change {
         ])?);
 
         let file = |name: &String| {
+            ensure!(
+                is_below(Path::new(name)),
+                "git lists `{name}`, which is outside the repository"
+            );
             let content = old.contains(name).then(|| {
                 output(command(top).args(["cat-file", "blob", &format!("{base}:{name}")]))
             });
@@ -139,7 +144,7 @@ impl Change {
         let mut options = LoadOptions {
             manifest_path: Some(copy.path(root).join("Cargo.toml")),
             use_cache: false,
-            // The copy has none of cargo's configuration files.
+            // The copy lacks cargo's configuration files above the repository.
             rustflags: Some(sources.project.rustflags.clone()),
             ..options.clone()
         };
@@ -180,7 +185,18 @@ fn base_of(top: &Path, revision: &str) -> anyhow::Result<String> {
     let base = git(top, &["merge-base", &commit, "HEAD"])
         .ok_or_else(|| wrong("has no commit in common with HEAD"))?;
     let is_behind = Some(&base) == commit_of(top, "HEAD").as_ref()
-        && git(top, &["diff", "--no-ext-diff", "--quiet", "HEAD", "--"]).is_some();
+        && git(
+            top,
+            &[
+                "diff",
+                "--no-ext-diff",
+                "--no-textconv",
+                "--quiet",
+                "HEAD",
+                "--",
+            ],
+        )
+        .is_some();
     Ok(if is_behind { commit } else { base })
 }
 
@@ -216,6 +232,12 @@ impl TreeCopy {
         files.extend(packages.filter_map(|package| package.workspace_manifest.clone()));
 
         let top = repository_root(root).unwrap_or(root);
+        // Cargo's configuration may change the release profile.
+        let folders = root.ancestors().take_while(|above| above.starts_with(top));
+        let configs = folders
+            .flat_map(|own| [".cargo/config", ".cargo/config.toml"].map(|name| own.join(name)));
+        files.extend(configs.filter(|file| file.is_file()));
+
         let from = top
             .ancestors()
             .find(|above| files.iter().all(|file| file.starts_with(above)))
@@ -308,12 +330,8 @@ impl TreeCopy {
                 .split('\0')
                 .filter_map(|line| line.splitn(3, '\t').nth(2))
                 .map(Path::new);
-            let below = |name: &&Path| {
-                name.components()
-                    .all(|part| matches!(part, std::path::Component::Normal(_)))
-            };
             names
-                .filter(below)
+                .filter(|name| is_below(name))
                 .try_for_each(|name| self.add(&base.join(name)))?;
             apply(&["--reverse"])
         };
@@ -375,6 +393,11 @@ fn input_suffixes(sources: &Sources) -> Vec<&str> {
         .filter(|name| !is_input(name))
         .chain(INPUTS)
         .collect()
+}
+
+fn is_below(name: &Path) -> bool {
+    name.components()
+        .all(|part| matches!(part, std::path::Component::Normal(_)))
 }
 
 fn is_input(name: &str) -> bool {
