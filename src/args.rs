@@ -1,9 +1,11 @@
 //! The command-line arguments.
 
 mod audit;
+mod cargo;
 mod fix;
 mod graph;
 mod hang;
+mod help;
 mod levels;
 mod model;
 mod prove;
@@ -14,9 +16,11 @@ use clap::{Args, Parser, Subcommand, ValueEnum};
 use interlock_source::{Condition, LoadOptions};
 
 pub(crate) use self::audit::{AuditArgs, AuditCommand, AuditDiffArgs, AuditNewArgs, DecideArgs};
+pub(crate) use self::cargo::{BuildArgs, CargoArgs, TargetArgs};
 pub(crate) use self::fix::{FixArgs, WhyArgs};
 pub(crate) use self::graph::GraphArgs;
 pub(crate) use self::hang::HangArgs;
+pub(crate) use self::help::command;
 pub(crate) use self::levels::LevelArgs;
 pub(crate) use self::model::{
     ModelArgs, ModelBuildArgs, ModelCommand, ModelLimitArgs, ModelListArgs,
@@ -147,12 +151,18 @@ pub(crate) struct WorkspaceArgs {
     /// Analyse tests, benches and examples too
     #[arg(long)]
     pub(crate) all_targets: bool,
+    #[command(flatten)]
+    pub(crate) targets: TargetArgs,
+    #[command(flatten)]
+    pub(crate) build: BuildArgs,
     /// Same as cargo's `--locked`
-    #[arg(long)]
+    #[arg(long, default_value_if("frozen", "true", "true"))]
     pub(crate) locked: bool,
     /// Same as cargo's `--offline`
-    #[arg(long)]
+    #[arg(long, default_value_if("frozen", "true", "true"))]
     pub(crate) offline: bool,
+    #[command(flatten)]
+    pub(crate) cargo: CargoArgs,
     /// Do not read or write the cache of earlier runs (`interlock/facts*.pack` in the target
     /// directory)
     #[arg(long)]
@@ -164,6 +174,9 @@ pub(crate) struct WorkspaceArgs {
     /// Do not print progress to stderr
     #[arg(long, short)]
     pub(crate) quiet: bool,
+    /// List the analysed targets and their features on stderr
+    #[arg(long, short, action = clap::ArgAction::Count, conflicts_with = "quiet")]
+    pub(crate) verbose: u8,
 }
 
 fn condition(name: &str) -> Result<Condition, String> {
@@ -187,14 +200,16 @@ impl WorkspaceArgs {
             features: split(&self.features),
             all_features: self.all_features,
             no_default_features: self.no_default_features,
-            cfgs: self.cfgs.clone(),
+            cfgs: [self.targets.cfgs(), self.build.cfgs(), self.cfgs.clone()].concat(),
             all_targets: self.all_targets,
             locked: self.locked,
             offline: self.offline,
             use_cache: !self.no_cache,
             // Make the path absolute, because cargo is run from a different directory.
-            target_directory: std::env::var_os("CARGO_TARGET_DIR")
-                .filter(|dir| !dir.is_empty())
+            target_directory: ["CARGO_TARGET_DIR", "CARGO_BUILD_TARGET_DIR"]
+                .into_iter()
+                .filter_map(std::env::var_os)
+                .find(|dir| !dir.is_empty())
                 .map(|dir| here.join(dir)),
             rustflags: rustflags(),
             cargo_home: std::env::var_os("CARGO_HOME")
@@ -219,7 +234,8 @@ pub(crate) struct CheckArgs {
     pub(crate) workspace: WorkspaceArgs,
     #[command(flatten)]
     pub(crate) extent: ExtentArgs,
-    /// Report only findings in this package (the whole workspace is still analysed)
+    /// Report only findings in this package: NAME, NAME@VERSION or a pattern with `*` and `?` (the
+    /// whole workspace is still analysed)
     #[arg(long = "package", short, value_name = "PACKAGE")]
     pub(crate) packages: Vec<String>,
     /// Exclude findings in this package from the report
@@ -250,7 +266,7 @@ pub(crate) struct CheckArgs {
     pub(crate) also_check: bool,
     /// human, full, short, steps, json, rustc-json, sarif, github, gitlab, junit, markdown or html;
     /// `FORMAT=PATH` writes to a file; may be repeated
-    #[arg(long, value_name = "FORMAT[=PATH]")]
+    #[arg(long, visible_alias = "format", value_name = "FORMAT[=PATH]")]
     pub(crate) message_format: Vec<String>,
     /// The lowest level that makes the command fail: note, warn or deny (the default)
     #[arg(long, value_name = "LEVEL")]

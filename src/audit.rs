@@ -90,7 +90,7 @@ fn record_of(loaded: &Loaded, args: &AuditArgs) -> anyhow::Result<Option<Record>
         ))
         .into()),
         Err(error) if !args.recorded => {
-            print_stderr(&format!("note: the record is ignored: {error:#}"));
+            crate::output::print_stderr_lines(&format!("note: the record is ignored: {error:#}"));
             Ok(None)
         }
         record => record,

@@ -4,19 +4,21 @@ use std::path::PathBuf;
 
 use crate::config::suggestion;
 use crate::exit_code::UsageError;
-use crate::output::{print, write_file};
+use crate::output::{print, print_exact, write_report};
 
 /// A document to write.
 pub(crate) struct Target<F> {
     pub(crate) format: F,
     /// The output file, or `None` for stdout.
     pub(crate) path: Option<PathBuf>,
+    has_annotations: bool,
 }
 
 impl<F> Target<F> {
     pub(crate) fn write(&self, text: &str) -> anyhow::Result<()> {
         match &self.path {
-            Some(path) => write_file(path, text),
+            Some(path) => write_report(path, text),
+            None if self.has_annotations => print_exact(text),
             None => print(text),
         }
     }
@@ -34,6 +36,7 @@ pub(crate) fn targets<F: Copy>(
             .map(|(_, format)| Target {
                 format: *format,
                 path: None,
+                has_annotations: false,
             })
             .collect());
     }
@@ -66,6 +69,7 @@ fn target<F: Copy>(text: &str, known: &[(&str, F)]) -> Result<Target<F>, UsageEr
         .map(|(_, format)| Target {
             format: *format,
             path,
+            has_annotations: name.eq_ignore_ascii_case("github"),
         })
         .ok_or_else(unknown)
 }

@@ -20,6 +20,7 @@ mod model_failures;
 mod model_overlay;
 mod model_progress;
 mod output;
+mod process;
 mod propose;
 mod prove;
 mod run;
@@ -28,7 +29,7 @@ mod why;
 
 use std::process::ExitCode;
 
-use clap::Parser;
+use clap::FromArgMatches;
 
 use crate::args::{Cli, Command};
 use crate::exit_code::{Outcome, of_error};
@@ -40,7 +41,7 @@ fn main() -> ExitCode {
     // A panic is a bug in this tool, so exit with the code for an internal error.
     let outcome = std::panic::catch_unwind(|| run(&arguments()));
     match outcome {
-        Ok(outcome) => outcome.into(),
+        Ok(code) => code,
         Err(_) => Outcome::Internal.into(),
     }
 }
@@ -55,21 +56,34 @@ fn arguments() -> Vec<std::ffi::OsString> {
     arguments
 }
 
-fn run(arguments: &[std::ffi::OsString]) -> Outcome {
-    let cli = match Cli::try_parse_from(arguments) {
-        Ok(cli) => cli,
+fn run(arguments: &[std::ffi::OsString]) -> ExitCode {
+    let parsed = args::command().try_get_matches_from(arguments);
+    let (cli, matches) = match parsed.and_then(|own| Ok((Cli::from_arg_matches(&own)?, own))) {
+        Ok(parsed) => parsed,
         Err(error) => {
             // Clap writes help to stdout and errors to stderr. A closed pipe is not an error.
             let _ = error.print();
             return if error.use_stderr() {
-                Outcome::Usage
+                Outcome::Usage.into()
             } else {
-                Outcome::Clean
+                Outcome::Clean.into()
             };
         }
     };
 
-    let result = match cli.command {
+    let result = match process::configure(&matches) {
+        Some(restarted) => restarted,
+        None => dispatch(cli).map(ExitCode::from),
+    };
+    result.unwrap_or_else(|error| {
+        output::print_stderr(&format!("error: {error:#}"));
+        run::note_manifests_below(&error);
+        of_error(&error).into()
+    })
+}
+
+fn dispatch(cli: Cli) -> anyhow::Result<Outcome> {
+    match cli.command {
         None => check::run(&cli.check, &[]),
         Some(Command::Check { paths, args }) => check::run(&args, &paths),
         Some(Command::Baseline(args)) => baseline::run(&args),
@@ -86,10 +100,5 @@ fn run(arguments: &[std::ffi::OsString]) -> Outcome {
         Some(Command::Config { root, .. }) => setup::show_config(&root),
         Some(Command::Completions { shell }) => setup::completions(shell),
         Some(Command::Man) => setup::man(),
-    };
-
-    result.unwrap_or_else(|error| {
-        output::print_stderr(&format!("error: {error:#}"));
-        of_error(&error)
-    })
+    }
 }

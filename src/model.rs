@@ -13,6 +13,7 @@ use interlock_model_runner::{
 use interlock_reports::{
     Heading, ModelTextStyle, model_github, model_json, model_junit, model_markdown, model_text,
 };
+use interlock_source::{LoadOptions, Membership};
 
 use crate::args::{
     Color, ModelArgs, ModelBuildArgs, ModelCommand, ModelLimitArgs, ModelListArgs, ModelOutputArgs,
@@ -273,7 +274,36 @@ fn read(args: &ModelBuildArgs) -> anyhow::Result<Built> {
     Ok(built)
 }
 
+/// Replaces the patterns and versions of `--package` with the names of members. Without a manifest,
+/// it fails as `check` does.
+fn with_package_names(mut args: ModelBuildArgs) -> anyhow::Result<ModelBuildArgs> {
+    let options = LoadOptions {
+        manifest_path: args.manifest_path.clone(),
+        dir: std::env::current_dir()?,
+        ..LoadOptions::default()
+    };
+    let has_manifest = args.manifest_path.is_some()
+        || options
+            .dir
+            .ancestors()
+            .any(|above| above.join("Cargo.toml").exists());
+    if !has_manifest
+        || args
+            .packages
+            .iter()
+            .any(|spec| spec.contains(['*', '?', '@']))
+    {
+        let mut project = interlock_source::internal::discover(&options)?;
+        project
+            .packages
+            .retain(|own| own.membership == Membership::Member);
+        args.packages = crate::run::package_names(&project, &args.packages)?;
+    }
+    Ok(args)
+}
+
 fn find_models(args: &ModelBuildArgs, find: FindModels<'_>) -> anyhow::Result<Built> {
+    let args = &with_package_names(args.clone())?;
     let options = BuildOptions {
         locked: args.locked,
         offline: args.offline,

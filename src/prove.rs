@@ -20,7 +20,7 @@ use crate::args::ProveArgs;
 use crate::documents::targets;
 use crate::exit_code::{Outcome, UsageError};
 use crate::levels::Levels;
-use crate::output::{print, print_stderr, progress, write_file};
+use crate::output::{print, print_stderr, progress, write_report};
 
 /// The beginning of the line of a test file that names the file to which it is appended.
 const APPENDED_TO: &str = "// Appended to:";
@@ -49,6 +49,10 @@ struct Attempt<'a> {
 /// Runs tests of one finding under the overlay, and records the proof if one hangs as it describes.
 pub(crate) fn run(args: &ProveArgs) -> anyhow::Result<Outcome> {
     let start = Instant::now();
+    if !args.workspace.build.cfgs().is_empty() {
+        let problem = "`prove` runs a debug build on this machine, so it takes neither --target nor --release";
+        return Err(UsageError(problem.to_owned()).into());
+    }
     let targets = targets(&args.message_format, &FORMATS)?;
     let own_test = args.with_test.as_deref().map(read_test).transpose()?;
     let (sources, settings) = crate::run::read(&args.workspace.options())?;
@@ -206,7 +210,7 @@ impl Attempt<'_> {
                     .collect();
                 text += &format!("\n#[test]\nfn trial() {{\n{calls}}}\n");
             }
-            write_file(path, &text)?;
+            write_report(path, &text)?;
         }
         Ok(())
     }

@@ -42,7 +42,7 @@ pub(crate) struct AuditArgs {
     pub(crate) out: Option<PathBuf>,
     /// markdown, html, json, sarif, junit, github-summary or in-toto; `FORMAT=PATH` writes to a
     /// file; may be repeated
-    #[arg(long, value_name = "FORMAT[=PATH]")]
+    #[arg(long, visible_alias = "format", value_name = "FORMAT[=PATH]")]
     pub(crate) message_format: Vec<String>,
     /// Save the verdicts in verdicts.json next to the manifest
     #[arg(long, conflicts_with_all = ["recorded", "claims", "no_controls", "no_run"])]
@@ -93,11 +93,13 @@ pub(crate) struct DecideArgs {
     #[arg(long, short, value_name = "N", value_parser = clap::value_parser!(u16).range(1..))]
     pub(crate) jobs: Option<u16>,
     /// Same as cargo's `--locked`, for building models and tests
-    #[arg(long)]
+    #[arg(long, default_value_if("frozen", "true", "true"))]
     pub(crate) locked: bool,
     /// Same as cargo's `--offline`, for building models and tests
-    #[arg(long)]
+    #[arg(long, default_value_if("frozen", "true", "true"))]
     pub(crate) offline: bool,
+    #[command(flatten)]
+    pub(crate) cargo: super::CargoArgs,
     /// Do not print progress to stderr
     #[arg(long, short)]
     pub(crate) quiet: bool,
@@ -115,7 +117,7 @@ pub(crate) struct AuditDiffArgs {
     #[command(flatten)]
     pub(crate) decide: DecideArgs,
     /// markdown or json; `FORMAT=PATH` writes to a file; may be repeated
-    #[arg(long, value_name = "FORMAT[=PATH]")]
+    #[arg(long, visible_alias = "format", value_name = "FORMAT[=PATH]")]
     pub(crate) message_format: Vec<String>,
 }
 

@@ -11,7 +11,7 @@ pub(crate) struct GraphArgs {
     #[command(flatten)]
     pub(crate) workspace: WorkspaceArgs,
     /// The output format; by default dot. --since and --held-at print text, or json
-    #[arg(long, value_enum)]
+    #[arg(long, visible_alias = "message-format", value_enum)]
     pub(crate) format: Option<GraphFormat>,
     /// Only this lock and its neighbours (a symbol such as `Cluster::raft_node`)
     #[arg(long, value_name = "LOCK")]

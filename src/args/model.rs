@@ -30,7 +30,7 @@ pub(crate) struct ModelBuildArgs {
     /// The workspace's Cargo.toml; by default the nearest above the current directory
     #[arg(long, value_name = "PATH")]
     pub(crate) manifest_path: Option<PathBuf>,
-    /// Only models of this package
+    /// Only models of this package: NAME, NAME@VERSION or a pattern with `*` and `?`
     #[arg(long = "package", short, value_name = "PACKAGE")]
     pub(crate) packages: Vec<String>,
     /// Build with these features instead of those that each model's test target requires
@@ -70,11 +70,13 @@ pub(crate) struct ModelBuildArgs {
     #[arg(long, requires = "overlay", conflicts_with = "OverlaySearchArgs")]
     pub(crate) keep_std: bool,
     /// Same as cargo's `--locked`
-    #[arg(long)]
+    #[arg(long, default_value_if("frozen", "true", "true"))]
     pub(crate) locked: bool,
     /// Same as cargo's `--offline`
-    #[arg(long)]
+    #[arg(long, default_value_if("frozen", "true", "true"))]
     pub(crate) offline: bool,
+    #[command(flatten)]
+    pub(crate) cargo: super::CargoArgs,
     /// Do not print progress to stderr
     #[arg(long, short)]
     pub(crate) quiet: bool,
@@ -124,6 +126,12 @@ impl ModelBuildArgs {
                 .iter()
                 .map(|feature| ("--features", feature.clone())),
         );
+        given.extend(
+            self.cargo
+                .target_dir
+                .iter()
+                .map(|dir| ("--target-dir", path(dir))),
+        );
         given.extend(self.cfgs.iter().map(|cfg| ("--cfg", cfg.clone())));
         given.extend(self.tests.iter().map(|test| ("--test", test.clone())));
         given.extend(self.add_test.iter().map(|test| ("--add-test", path(test))));
@@ -164,7 +172,7 @@ fn quoted(word: &str) -> String {
 #[derive(Args, Clone, Debug, Default)]
 pub(crate) struct ModelOutputArgs {
     /// human, github, json, junit or markdown; `FORMAT=PATH` writes to a file; may be repeated
-    #[arg(long, value_name = "FORMAT[=PATH]")]
+    #[arg(long, visible_alias = "format", value_name = "FORMAT[=PATH]")]
     pub(crate) message_format: Vec<String>,
     /// Colour in human output
     #[arg(long, value_enum, default_value_t)]

@@ -38,6 +38,11 @@ pub(crate) struct ProveArgs {
     #[command(flatten)]
     pub(crate) levels: LevelArgs,
     /// The output: human or json; `FORMAT=PATH` writes a file; may be repeated
-    #[arg(long, value_name = "FORMAT[=PATH]", requires = "fingerprint")]
+    #[arg(
+        long,
+        visible_alias = "format",
+        value_name = "FORMAT[=PATH]",
+        requires = "fingerprint"
+    )]
     pub(crate) message_format: Vec<String>,
 }

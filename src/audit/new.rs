@@ -39,6 +39,7 @@ pub(super) fn run(args: &AuditNewArgs) -> anyhow::Result<Outcome> {
 
 /// Returns the path from `folder`, which is created, to the workspace in `root`.
 pub(super) fn path_to(folder: &Path, root: &Path) -> anyhow::Result<String> {
+    crate::output::refuse_committed_links(folder)?;
     std::fs::create_dir_all(folder)
         .with_context(|| format!("failed to create {}", folder.display()))?;
     Ok(relative(&folder.canonicalize()?, root))
@@ -97,7 +98,9 @@ fn of_fix(args: &AuditNewArgs, revision: &str, build: Build) -> anyhow::Result<O
             let copies = TreeCopy::of_workspace(&today, &fix.build);
             show_verdicts(&manifest, &today, copies.with_analysis_of(&mut fix.copies));
         }
-        Err(error) => print_stderr(&format!("note: today's tree has no verdicts: {error:#}")),
+        Err(error) => crate::output::print_stderr_lines(&format!(
+            "note: today's tree has no verdicts: {error:#}"
+        )),
     }
     Ok(Outcome::Clean)
 }

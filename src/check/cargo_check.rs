@@ -30,6 +30,7 @@ pub(super) fn run(args: &CheckArgs, root: &Path, format: &str) -> anyhow::Result
             .map(|folder| ("CARGO_TARGET_DIR", folder)),
     );
 
+    cargo.args(own.targets.flags()).args(own.build.flags());
     let flags = [
         (
             "--workspace",
@@ -41,6 +42,7 @@ pub(super) fn run(args: &CheckArgs, root: &Path, format: &str) -> anyhow::Result
         ("--locked", own.locked),
         ("--offline", own.offline),
         ("--quiet", own.quiet),
+        ("--verbose", own.verbose > 0),
     ];
     cargo.args(
         flags

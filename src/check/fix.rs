@@ -14,7 +14,7 @@ use super::scope::Scope;
 use crate::args::FixArgs;
 use crate::git;
 use crate::levels::Levels;
-use crate::output::{print, print_stderr, write_file};
+use crate::output::{print, print_exact, print_stderr_lines, write_file};
 
 /// The maximum number of changed files that an error lists.
 const N_CHANGED_MAX: usize = 10;
@@ -100,9 +100,9 @@ impl Fixer<'_> {
             // A diff that another program reads must be exact.
             match std::io::stdout().is_terminal() {
                 true => print(&visible(&diff))?,
-                false => print(&diff)?,
+                false => print_exact(&diff)?,
             }
-            print_stderr(&fix_text(&fixes, edited, "would fix"));
+            print_stderr_lines(&fix_text(&fixes, edited, "would fix"));
             return Ok(None);
         }
 
@@ -119,7 +119,7 @@ impl Fixer<'_> {
                 .with_context(|| format!("failed to apply the fixes{written}"))?;
             written += &format!("; {} is already edited", old.path);
         }
-        print_stderr(&fix_text(&fixes, edited, "fixed"));
+        print_stderr_lines(&fix_text(&fixes, edited, "fixed"));
         Ok(fixes.workspace)
     }
 }

@@ -9,8 +9,9 @@ use interlock_lints::{Finding, Report};
 use interlock_source::{FileId, LoadError, LoadOptions, Sources, Workspace};
 
 use crate::args::CheckArgs;
-use crate::config::{self, Settings, suggestion};
+use crate::config::{self, Settings};
 use crate::exit_code::UsageError;
+use crate::run::package_names;
 
 /// The name and directory of each package.
 type Packages = [(String, String)];
@@ -21,6 +22,9 @@ pub(super) struct Scope<'a> {
     /// The requested paths, canonicalised.
     paths: Vec<PathBuf>,
     member: Option<String>,
+    /// The names that `--package` selects.
+    pub(super) packages: Vec<String>,
+    excluded: Vec<String>,
 }
 
 impl<'a> Scope<'a> {
@@ -40,24 +44,8 @@ impl<'a> Scope<'a> {
             read_paths(&paths, &options)?
         };
 
-        let names: Vec<&str> = sources
-            .project
-            .packages
-            .iter()
-            .map(|package| package.name.as_str())
-            .collect();
-        if let Some(name) = args
-            .packages
-            .iter()
-            .chain(&args.exclude)
-            .find(|name| !names.contains(&name.as_str()))
-        {
-            return Err(UsageError(format!(
-                "no package is called `{name}`{}",
-                suggestion(name, &names)
-            ))
-            .into());
-        }
+        let packages = package_names(&sources.project, &args.packages)?;
+        let excluded = package_names(&sources.project, &args.exclude)?;
 
         let is_open = paths.is_empty()
             && args.packages.is_empty()
@@ -71,6 +59,8 @@ impl<'a> Scope<'a> {
                 args,
                 paths,
                 member,
+                packages,
+                excluded,
             },
         ))
     }
@@ -107,15 +97,9 @@ impl<'a> Scope<'a> {
 
     /// Returns `true` if `--package` and `--exclude` select the file.
     fn is_wanted(&self, file: FileId, workspace: &Workspace, packages: &Packages) -> bool {
-        let CheckArgs {
-            packages: wanted,
-            exclude,
-            whole_workspace,
-            ..
-        } = self.args;
         owner(file, workspace, packages).is_none_or(|name| {
-            (*whole_workspace || wanted.is_empty() || wanted.contains(name))
-                && !exclude.contains(name)
+            (self.args.whole_workspace || self.packages.is_empty() || self.packages.contains(name))
+                && !self.excluded.contains(name)
         })
     }
 

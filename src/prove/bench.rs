@@ -15,7 +15,7 @@ use super::steps::move_lines;
 use crate::args::ProveArgs;
 use crate::audit::tree_copy::TreeCopy;
 use crate::exit_code::UsageError;
-use crate::output::print_stderr;
+use crate::output::{print_stderr, print_stderr_lines};
 
 /// The name of the appended module.
 const MODULE: &str = "interlock_proof";
@@ -124,7 +124,7 @@ impl<'a> Bench<'a> {
         match Vec::from_iter(errors) {
             errors if !errors.is_empty() => Ok(Ran::Errors(errors)),
             _ => {
-                print_stderr(diagnostics.trim_end());
+                print_stderr_lines(diagnostics.trim_end());
                 let package = self.workspace.owner_of(self.file).package;
                 bail!("failed to build the unit tests of `{package}` under the overlay")
             }
@@ -159,6 +159,8 @@ impl<'a> Bench<'a> {
 
         command.current_dir(root).stdin(Stdio::null());
         command.env("CARGO_TARGET_DIR", &self.target);
+        let jobs = self.args.workspace.build.n_threads;
+        command.envs(jobs.map(|n_jobs| ("CARGO_BUILD_JOBS", n_jobs.to_string())));
         command.env("CARGO_TERM_COLOR", "never");
         command.envs(["TMPDIR", "TMP", "TEMP"].map(|name| (name, self.scratch.path())));
         if !self.args.workspace.cfgs.is_empty() {

@@ -20,7 +20,7 @@ pub(crate) struct Records {
 
 impl Records {
     pub(crate) fn of(sources: &Sources, args: &WorkspaceArgs) -> Records {
-        let mut cfgs = args.cfgs.clone();
+        let mut cfgs = [args.build.cfgs(), args.cfgs.clone()].concat();
         cfgs.sort_unstable();
         Records {
             project: Arc::clone(&sources.project),

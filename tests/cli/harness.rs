@@ -3,6 +3,10 @@
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 
+/// A function with a `reentrant-lock` finding.
+pub(crate) const TWICE: &str =
+    "pub fn twice(m: &std::sync::Mutex<u8>) { let a = m.lock(); let b = m.lock(); }\n";
+
 /// A temporary directory for one test, removed on drop.
 pub(crate) struct Scratch(pub(crate) PathBuf);
 
@@ -45,6 +49,15 @@ pub(crate) struct Run {
 }
 
 pub(crate) fn interlock_in(folder: &Path, arguments: &[&str]) -> Run {
+    interlock_with(folder, &[], arguments)
+}
+
+/// Runs the command with more environment variables.
+pub(crate) fn interlock_with(
+    folder: &Path,
+    variables: &[(&str, &Path)],
+    arguments: &[&str],
+) -> Run {
     let output: Output = Command::new(env!("CARGO_BIN_EXE_cargo-interlock"))
         .arg("interlock")
         .args(arguments)
@@ -52,6 +65,7 @@ pub(crate) fn interlock_in(folder: &Path, arguments: &[&str]) -> Run {
         .env("NO_COLOR", "1")
         .env("CI", "1")
         .env("COLUMNS", "100")
+        .envs(variables.iter().copied())
         .output()
         .unwrap();
     Run {
