@@ -47,8 +47,8 @@ pub(crate) fn run(args: &CheckArgs, paths: &[PathBuf]) -> anyhow::Result<Outcome
     let fail_on = fail_on.unwrap_or(threshold).max(Level::Note);
     fix::check_version_control(&sources, &args.fix)?;
     let builds = Builds::of(sources, &args.workspace, &args.extent)?;
-    let levels =
-        Levels::of(&builds.first, &settings, &args.levels)?.reporting(&args.extent, &args.packages);
+    let levels = Levels::of(&builds.first, &settings, &args.levels)?
+        .reporting(&args.extent, &scope.packages);
     let known = KnownFindings::of(&builds.first, &settings, &levels, args)?;
     let proofs = Records::of(&builds.first, &args.workspace);
 

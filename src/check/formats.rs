@@ -4,6 +4,7 @@ use interlock_lints::internal::sort_by_harm;
 use interlock_lints::{FindingWitnesses, Level, Report};
 use interlock_lockgraph::LockGraph;
 use interlock_reports::internal::first_screen;
+use interlock_reports::internal::{visible_line, without_commands};
 use interlock_reports::{self as reports, Heading, HumanStyle, RepositoryFiles};
 use interlock_source::Workspace;
 
@@ -94,7 +95,7 @@ impl Checked<'_> {
         let remarks: String = self
             .remarks
             .iter()
-            .map(|remark| reports::visible(remark) + "\n")
+            .map(|remark| without_commands(&visible_line(remark)) + "\n")
             .collect();
 
         let by_harm = |mut report: Report| {
