@@ -168,7 +168,7 @@ pub(crate) struct WorkspaceArgs {
     #[arg(long)]
     pub(crate) no_cache: bool,
     /// Disable one of the conditions that a deadlock must meet, to measure its effect
-    /// (docs/objects-and-threads.md)
+    /// (docs/analysis.md)
     #[arg(long, value_name = "CONDITION", value_delimiter = ',', value_parser = condition, hide = true)]
     pub(crate) without: Vec<Condition>,
     /// Do not print progress to stderr

@@ -3,8 +3,8 @@
 //!
 //! Run `cargo bench -p cargo-interlock --bench against_syn -- [MANIFEST ..]`. Without arguments it
 //! measures the fixtures. The workspace is copied first and never modified. Each figure is the
-//! median of interleaved rounds, each run in its own process on two threads. `docs/cache.md` has
-//! the budgets.
+//! median of interleaved rounds, each run in its own process on two threads. `docs/precision.md`
+//! has the budgets.
 //!
 //! The time has no single cause: on tikv, allocation takes a quarter of a cold run, and no function
 //! of the tool takes more than a fortieth. The fixed memory is the program and the indexed library

@@ -3,6 +3,31 @@
 //!
 //! This crate renders nothing and does not write to the analysed tree, except in its target
 //! directory.
+//!
+//! The lints' analysis follows only resolved calls, so it can refute a claim but not prove it. For
+//! audits, **`prover`** lowers functions again, recording every expression. It then searches the
+//! graph of everything they might run (rules). `prover/reaching` finds the functions that can
+//! acquire the lock. Code that is only guessed to run is searched too, and after a second guess
+//! only if it is among them. `prover/paths` traces each doubt back to a call in the checked
+//! function. Where `flow` has no rule, it gives lints the shortest guard scope and the prover the
+//! longest. In `claims/src`, `checks/` combines counterexamples with *doubts* (calls that cannot be
+//! followed). `neighbours` looks for nearby bugs that the claim misses, `control` puts the bug
+//! back, and `verdict` decides.
+//!
+//! **`orders`** (in `source-model`) reduces each function to its control flow and calls, and runs a
+//! declared order's automaton over them. The lint and the audit check share it.
+//!
+//! `execution` runs the models and tests that checks name, through `model-runner`, once per
+//! command. `audit/controls` splits each control into a static and an executed half. An edit is
+//! analysed in memory; everything else that changes source uses a copy from
+//! `src/audit/tree_copy.rs`. `record` reads `verdicts.json`, which `reports` writes, and compares
+//! its digests with today's source. `draft` proposes the claims of `audit new`, and `draft/fix`
+//! those of a fix.
+//!
+//! In `src/audit`, `change` resolves a fix, `needed_build` picks its features, and `fix_draft`
+//! analyses it and its parent once each. `from_fix` tries the added tests and decides. `listing`
+//! (in `claims`) selects the lines that explain a fix, and `audit_markdown/brief` (in `reports`)
+//! fits each claim into 400 words.
 
 mod analysis;
 mod audit;

@@ -3,7 +3,7 @@
 //!
 //! For each lock of a cycle, one witness is chosen: code that holds this lock and acquires the
 //! next. A gate is a lock that all the threads hold, so that they cannot deadlock. These rules add
-//! to those in `docs/objects-and-threads.md`:
+//! to those in `docs/analysis.md`:
 //!
 //! - No thread may wait inside an object that another thread borrows as `&mut self`. Two objects
 //!   could still share the locks, so the cycle is `assumed`, or dropped if it also needs a waiting

@@ -1,4 +1,18 @@
 //! Proofs of findings: the calls that a test must make, and the places at which it must get stuck.
+//!
+//! | lint | parties |
+//! | --- | --- |
+//! | `reentrant-lock`, `dashmap-guard-reentry`, `dashmap-mutation-in-iteration` | the holder |
+//! | `recursive-read` | the reader and the writer, each on a thread |
+//! | `lock-order-inversion` | one thread for each part of the cycle |
+//! | `guard-across-await` | the holder and its waiter, polled by one thread |
+//!
+//! A run proves a finding if it never ends, each wait of the finding has a stuck thread or task at
+//! its line, and nothing is stuck at another acquisition. The lock's holder must be a party, with
+//! the finding's guard: the waiting thread in a double lock, and another one in an inversion. For
+//! async locks, whose holders a run does not show, the parties only have to pass the lines of their
+//! guards, so check in the steps that no other guard causes the wait. A panic, or a hang elsewhere,
+//! proves nothing.
 
 mod record;
 

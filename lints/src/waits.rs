@@ -2,6 +2,16 @@
 //!
 //! A wait under a timeout, or in a `select!` with other branches, can end in another way and is not
 //! listed.
+//!
+//! | wait | ends when | the other party is held up by |
+//! | --- | --- | --- |
+//! | send on a bounded channel | the receiver reads | a lock or wait in the receiver's loop, or before it |
+//! | receive, notification, barrier | the other side signals | a lock on the way to every signal |
+//! | reply to a request | the receiver answers | a wait in the receiver's loop |
+//! | join | the task ends | any lock or wait of the task |
+//! | permit, pooled connection | a holder releases one | a lock or second permit that the holder needs |
+//! | job of a thread pool | a thread is free | jobs that wait for the pool or a lock |
+//! | initialiser of a cell | it returns | a use of the same cell |
 
 use interlock_source::{
     Body, BodyId, ChainStep, Node, NodeKind, Operation, Origin, Point, PointKind, Primitive, Spawn,

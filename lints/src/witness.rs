@@ -1,4 +1,56 @@
 //! Witnesses of findings: the shortest interleaving of a finding's tasks that gets stuck.
+//!
+//! The formats `human`, `full`, `steps`, `markdown` and `json` show witnesses, and the page
+//! steps through them. The coverage counts the verdicts.
+//!
+//! # Verdicts
+//!
+//! | verdict | meaning | effect |
+//! | --- | --- | --- |
+//! | gets stuck | after these steps no task can move. An "if" names what the program takes for granted | none |
+//! | cannot get stuck | the program's tasks end in every interleaving. The reason is given | the finding becomes a `note`, in every format |
+//! | cut off | the search reached its limit | none |
+//! | not searched | no program describes the finding. The reason is given | none |
+//!
+//! A witness explains a finding and never raises its level or certainty. It takes from the finding
+//! that the parties lock the same objects and run at the same time. If that assumption is wrong,
+//! the witness is wrong too. A finding that lists further places is never lowered, because only the
+//! first is searched. With `--each-feature`, only findings of the first build are searched.
+//!
+//! # Programs
+//!
+//! | lint | tasks |
+//! | --- | --- |
+//! | `lock-order-inversion` | one for each lock of the cycle, and the writer that blocks a reader |
+//! | `reentrant-lock`, `recursive-read`, the two `dashmap-` lints | the holder, and the writer between two reads |
+//! | `guard-across-await` | the holder and a waiter, on one worker thread |
+//! | `guard-held-over-blocking-wait`, `wait-cycle` | one for each party of the channel, join or notification |
+//! | `futurelock` | the task and the future that it no longer polls |
+//! | `lost-wakeup` | the waiter and the notifier, if the notification comes too early |
+//!
+//! Other lints have no witnesses. A task of a cycle also takes the other guards on its way, in
+//! callees too, if a second task takes the same lock. A `try_` call gives up instead of waiting. So
+//! does an awaited lock that the holder itself races against `tokio::time::sleep` in a `select!`,
+//! outside any loop and without a precondition. Any other wait in a `select!` gets stuck only "if
+//! no other branch ends the wait". A bounded channel starts full.
+//!
+//! For the last three rows of the table, the program restates the finding: it orders the steps, but
+//! cannot refute them.
+//!
+//! | lock | policy |
+//! | --- | --- |
+//! | `Mutex` of `std` and `parking_lot` | any waiter may be next |
+//! | `ReentrantMutex` | the holder may lock again |
+//! | `RwLock` of `parking_lot`, `async-lock`, and `std` on Linux | a reader queues behind a waiting writer, except with `read_recursive` or while an upgradable read is held |
+//! | a `DashMap` shard, `spin::RwLock` | readers overtake waiting writers |
+//! | tokio's `Mutex`, `RwLock` and `Semaphore` | first come, first served, even if the waiter is no longer polled |
+//!
+//! # Evidence
+//!
+//! `lockgraph/tests/programs` has 46 programs with known answers. They also run under shuttle,
+//! through an interpreter that shares no code with the search, as do random programs. The verdicts
+//! must agree. `cargo bench -p interlock-lockgraph` times the search against 100 schedules of
+//! shuttle.
 
 mod locks;
 mod parties;

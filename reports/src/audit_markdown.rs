@@ -1,5 +1,38 @@
 //! Renders an audit as Markdown: the verdict, then a short account of each claim. All other evidence
 //! is folded away.
+//!
+//! The first lines give the verdict and its meaning. For a GUARDED claim, they list the calls that
+//! were not followed. Each claim then has these parts, if there is something to say:
+//!
+//! | part | taken from |
+//! | --- | --- |
+//! | Symptom | the claim's `symptom`, and the failure of its test at a control's commit |
+//! | Root cause | `root_cause`, whose lines of the form `file.rs:LINE: text` become steps; without such lines, the steps of the counterexample that a control produced |
+//! | In the audited code | the counterexample of a REFUTED claim |
+//! | Before, After | the first `commit` or `patch` control that was noticed, or else the first such `edit`; without one, only the audited code is shown |
+//! | Why the fix works | `fix` |
+//! | Evidence | the checks and controls |
+//! | Not shown | `limits`, calls not followed, assumptions, disabled code, and whether anything ran |
+//!
+//! In the code, `-` and `+` mark changed lines, and `┃` marks the lines in which the lock may be
+//! held, by the function or by a caller that the claim is about. A second lock gets `║`. The
+//! changed lines nearest to the counterexample are always shown, also if they are in a callee.
+//! Others are counted.
+//!
+//! A claim takes at most 400 words, with its code and its share of the opening and closing lines.
+//! Only the manifest's `about` is not counted. Longer texts are cut, and repeated in full under
+//! *All evidence*. That fold also has each check's places and doubts, each control's change, and
+//! for a model its schedules, bound and replay command. Of long lists of places and functions it
+//! has the first; the JSON report has them all.
+//!
+//! The limits that apply to every claim are stated once, at the end. The last fold has:
+//!
+//! - What was tried, what is not known, and the author's assumptions and exclusions.
+//! - The blind spots: unread files and macro arguments, unresolved receivers and calls, and items
+//!   behind a false `cfg`. A claim about a lock covers every instance of its declaration.
+//! - The provenance: the tool, command, builds, custom library models and a SHA-256 of all input.
+//!   If anything was executed, it adds the compiler, machine, duration and the environment
+//!   variables that can change a result.
 
 mod brief;
 mod claim;

@@ -2,6 +2,51 @@
 //!
 //! The findings and the picture are plain markup, readable without scripts. The scripts in `page/`
 //! add the tabs, the stepper and the exploration of the graph. They never parse text as markup.
+//!
+//! Each output is one file that loads nothing else. The page and the SVG follow the system's light
+//! or dark theme. The page quotes your source, so share it as you would share the source.
+//!
+//! # Findings
+//!
+//! Findings are listed from the most severe level. Each shows its steps with their code, one column
+//! per party, and then its help, assumption and locks. Suppressed findings follow, with their
+//! reasons. A note above the list says if a baseline or `--since` hides findings. The *Coverage*
+//! tab says which code was not analysed.
+//!
+//! With `--witness`, a finding also shows the interleaving that gets stuck. Step through it to see
+//! each step's code and the locks that every task holds.
+//!
+//! Without JavaScript, the findings, the steps of witnesses, the picture and the coverage still
+//! show.
+//!
+//! On the page, select a lock to see it between all its neighbours, including the implied ones.
+//! Select an arrow to see its call chain with code. The search matches the full paths of the locks
+//! that are drawn, and the menu shows all arrows, the solid ones or the cycles. Drag to pan; scroll
+//! or pinch to zoom.
+//!
+//! # Keys
+//!
+//! | key | where | action |
+//! | --- | --- | --- |
+//! | `/` | findings, graph | search |
+//! | Enter | search of the graph | select the first match, cycles first |
+//! | ↑ ↓, Enter | list beside the graph | move, select |
+//! | Esc | graph | undo the last selection |
+//! | arrows, `+`, `-`, `0` | picture | pan, zoom, show everything |
+//! | ← →, Home, End | witness | step |
+//!
+//! # Limits
+//!
+//! | output | limit |
+//! | --- | --- |
+//! | page, SVG | 400 locks, 2,000 arrows |
+//! | Mermaid | 120 locks, 480 arrows, which keeps it within Mermaid's default limits |
+//! | page | 4 MB of findings, 4 MB of call chains, the last 200 steps of a witness |
+//! | page | 500 entries in the lists of cycles, suppressed findings and coverage |
+//!
+//! A larger graph is drawn from its shortest cycles, and then from the locks with the most edges.
+//! Every output counts what it leaves out. `graph --focus LOCK` and `graph --from A --to B` draw
+//! any part and count the rest. The formats `json` and `dot` are complete.
 
 mod code;
 mod findings;

@@ -1,4 +1,25 @@
 //! Renders the answer of `why`.
+//!
+//! Each reason is observed, by running the lints again with other levels and conditions.
+//!
+//! `cargo interlock why FILE:LINE [LINT]` takes the options of `check` for features, levels and the
+//! baseline. The file is absolute, or relative to the current directory or the workspace. A column
+//! is accepted and ignored.
+//!
+//! | label | meaning |
+//! | --- | --- |
+//! | `reported` | the line has a finding; if it is below its lint's level, the reason follows |
+//! | `step`, `merged` | the line is a step of a finding elsewhere, or has the same cause |
+//! | `counted` | the report only counts the finding, because too many functions repeat it |
+//! | `suppressed` | a comment hides the finding; its place and reason follow |
+//! | `in the baseline`, `outside the repository` | the finding exists, and the named option shows it |
+//! | `lint is off` | the lint would report the line if it were on |
+//! | `level` | the lint's level, and the default, file, `lints-as-of` or option that sets it |
+//! | `ruled out` | the finding appears only without a condition of a deadlock |
+//! | `not analysed` | a false `cfg`, a parse error, a macro, no function, or a file in no target |
+//! | `unknown`, `no lock` | a receiver or call is unresolved, with the cause that `--stats` gives, or is no known lock |
+//! | `no finding` | none of the above hides a finding: the lint's pattern is not in the facts |
+//! | `facts` | the line's acquisitions, calls, awaits and spawns, with the guards held at each |
 
 use interlock_lints::{Fate, Finding, Level, LineAnswer, LineQuestion, Lint, Lowering};
 use interlock_source::{

@@ -18,6 +18,16 @@
 //! Held sets, summaries, the lock graph and findings are computed on every run. A pack from another
 //! version of the tool is replaced silently. The pack is written only when there is something new,
 //! and entries of deleted files are dropped then.
+//!
+//! `check` and `graph` cache their per-file results in `target/interlock/facts.pack`, so later runs
+//! parse only changed files. A target directory outside the workspace may be shared, so there the
+//! file is `facts-DIGEST.pack`, where `DIGEST` is a hash of the workspace's path. Deleting the file
+//! is safe.
+//!
+//! The cache never changes findings. Features, `cfg` and editions are evaluated on every run.
+//!
+//! A damaged cache is rebuilt and an unwritable one is skipped, with a message on stderr.
+//! Concurrent runs are safe: the last writer wins.
 
 use std::fs::File;
 use std::io::{BufWriter, Read, Seek, SeekFrom, Write};

@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicU8, Ordering};
 
 use crate::workspace::Workspace;
 
-/// A condition that a deadlock must meet. `docs/objects-and-threads.md` explains each one.
+/// A condition that a deadlock must meet. `docs/analysis.md` explains each one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Condition {
     /// The source location at which a lock is created decides whether two locks are the same

@@ -14,6 +14,15 @@
 //!   stored, unless a branch or `take` showed that there are none.
 //! - Fields and tuple parts are dropped in order, after the `Drop` of the whole.
 //! - The closure of `unwrap_or_else` runs only where no guard was returned.
+//!
+//! If a `Drop` implementation takes a lock, dropping the value counts as an acquisition. A `Drop`
+//! that runs inside a callee gives only a `note`, because callees usually move or forget the value.
+//!
+//! Limits:
+//!
+//! - A clone that is dropped before its original hides the original's `Drop`.
+//! - The result of a stub (a function that never returns) is assumed to contain everything its type
+//!   can hold.
 
 use std::collections::HashMap;
 use std::sync::Arc;

@@ -1,5 +1,5 @@
 //! Declared orders: rules such as "after `A`, `B` comes before `C`", decided on every path.
-//! `docs/orders.md` has the rules.
+//! `docs/lock-order.md` has the rules.
 //!
 //! `lower` reduces each function to its control flow and calls (`code`). `events` finds the code
 //! that can reach an order's events. `paths`, `invoke` and `deferred` run that code on the states of

@@ -18,6 +18,19 @@
 //! hold on all paths to the call. If they contradict, the acquisition is ruled out. Undecided
 //! preconditions are passed to the next caller. Facts are tracked only in functions that acquire a
 //! lock and branch on a parameter or variable.
+//!
+//! `if let Some(tag) = tag { lock }` acquires nothing when the caller passes `None`. The analysis
+//! tracks up to four such preconditions per acquisition. They concern a parameter's variant,
+//! boolean or constant value, emptiness or concrete type. A finding is marked `assumed` if a
+//! recursive call must take the same branch again, or if the path depends on a test-and-set flag.
+//!
+//! Limits:
+//!
+//! - Numbers are not compared.
+//! - Conditions on guarded data, collection elements or statics are not passed on to callers.
+//!   Neither are changes made by closures.
+//! - If a type parameter stands for `Option<X>` or `Arc<X>`, a trait call on `X` may run any
+//!   implementation.
 
 use std::sync::Arc;
 

@@ -1,5 +1,7 @@
 //! Rewrites that move the end of a guard scope. Each checks its preconditions on the function's
 //! code, tokens and types, and either returns new text or names the precondition that fails.
+//!
+//! No rewrite edits the arguments or the definition of a macro.
 
 mod bind_value;
 mod defer_removal;

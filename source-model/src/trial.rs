@@ -2,6 +2,13 @@
 //!
 //! The facts do not decide whether a trial compiles or reaches a given line. So several are written,
 //! which differ in their choices, and the compiler and the run select among them.
+//!
+//! The tests are a module at the end of a party's file, so they see its private items. Values come
+//! from constructors, `Default`, visible fields, enum variants and functions that return the type,
+//! up to 6 types deep. Up to 32 tests vary these, the methods that are called first to create
+//! state, and the caller through which a party starts. A call's arguments are different objects,
+//! but constructors that take an `Arc` of one type share it. Tests that do not compile are dropped.
+//! Each runs for at most `--budget` (5 s).
 
 mod calls;
 mod host;

@@ -1,4 +1,10 @@
 //! The change that `--from-fix` names: its two commits, its message and its Rust files.
+//!
+//! | argument | parent | message in the report |
+//! | --- | --- | --- |
+//! | a commit | its parent | its own |
+//! | `BASE..HEAD` | the merge base | that of the newest commit that changes Rust code and names a hang, race or the like; else of the newest that changes Rust code |
+//! | a merge | its first parent | as for a range |
 
 use std::path::{Path, PathBuf};
 

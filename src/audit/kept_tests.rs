@@ -1,4 +1,17 @@
 //! Moves today's tests into the files of an earlier commit, with what they need to be built.
+//!
+//! `keep_tests` sets a copy back to the commit, except for these parts of the test's package:
+//!
+//! - `tests/`, items and modules under `#[cfg(test)]`, and new data files;
+//! - `[[test]]` and the dev-dependencies, with the source of those by path that are new or have
+//!   `test` in their name.
+//!
+//! Other new or changed tests are removed from the copy, because they may not build there. A test
+//! that itself needs the fix's API cannot be kept, and one that only a macro declares is not found.
+//!
+//! Under this control, a test also fails if it takes over 15 s and over ten times as long as in the
+//! audited tree, or hangs for `--hang-after`. Within that time it runs up to five times, and one
+//! failure suffices. If it hangs in the audited tree, the claim is REFUTED.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};

@@ -1,4 +1,8 @@
 //! Chooses the features and cfgs with which the lines that a change touches are read.
+//!
+//! - **The build** gets the features and cfgs that the changed lines are behind, unless one hides
+//!   another changed line or reaches a `compile_error!`. Default features and the platform change
+//!   only if most changed lines are unread otherwise. A note names the lines that stay unread.
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;

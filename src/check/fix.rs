@@ -1,4 +1,21 @@
 //! `check --fix`: decides which files may be edited, and writes or prints the edits.
+//!
+//! `--fix` edits only the findings that the same command would report: levels, suppressions, the
+//! baseline, `--since`, `--package` and paths all apply. It prints each edit, and the reason for
+//! each finding that it leaves, to stderr. The report and the exit code then describe the edited
+//! code.
+//!
+//! | option | effect |
+//! | --- | --- |
+//! | `--dry-run` | prints a diff for `git apply` in place of the report; line numbers are those after the diff, and the exit code is that of the unedited code |
+//! | `--allow-dirty` | edits although the working tree has changes, staged or not |
+//! | `--allow-staged` | edits although the working tree has staged changes |
+//! | `--allow-no-vcs` | edits although git does not track the workspace, or ignores the file |
+//!
+//! Without the matching option, such a tree ends the command with exit code 101. Read-only files
+//! and files outside the workspace's directory are never edited. Each file is replaced atomically,
+//! and keeps its line endings, byte order mark, indentation, comments, permissions and symbolic
+//! links.
 
 use std::collections::BTreeSet;
 use std::io::IsTerminal;

@@ -1,4 +1,9 @@
 //! Tests of the HTML page and the drawings.
+//!
+//! `cargo test --test cli page` uses the page in a headless Chromium, with key and mouse events.
+//! Without `chromium` or `google-chrome` it prints `browser test NOT RUN` and passes. If
+//! `INTERLOCK_BROWSER` names a browser, the test fails unless that browser starts. `.ci/run` sets
+//! the variable, and installs Chromium with apt if it is missing.
 
 #[cfg(unix)]
 mod chromium;

@@ -1,4 +1,23 @@
 //! Drafts one claim for each bug that a change removes.
+//!
+//! Each drafted claim fails at the *parent*, which becomes its control, and does not fail at the
+//! fix. There is one for each removed bug, and each records its doubts. The first of these sources
+//! that gives a claim ends the search:
+//!
+//! 1. Removed findings of the lints that warn, `assumed` ones too. A cycle gives `acquired-before`.
+//! 2. A lock that a function no longer acquires twice, or no longer against an order used
+//!    elsewhere.
+//! 3. Removed findings of the other lints, in a changed function.
+//! 4. Calls that were added, or moved out from under a lock: of a workspace function, of a callback
+//!    in a field, or of a library function that waits or wakes. Ordinary calls count only if at
+//!    most three functions changed. Any change has such calls, so `audit --from-fix` keeps these
+//!    claims only if the message names a hang, race, lock or the like. `audit new` always drafts
+//!    them.
+//!
+//! A bug gets a note instead of a claim if the change only moves it, renames its function, adds a
+//! deadlock to that function, or keeps the offending call and hands the guard to code that is not
+//! followed. A change that rewrites the bug into a form that is only a doubt is GUARDED, like a fix
+//! that cannot be proven: read the report's first lines.
 
 use std::collections::BTreeSet;
 

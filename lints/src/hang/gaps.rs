@@ -1,4 +1,19 @@
 //! Lists the things that a dump lacks, each with its remedy.
+//!
+//! Each lack is a `note` with a remedy, and a `kind` in the JSON.
+//!
+//! | kind | the dump | what is still concluded |
+//! | --- | --- | --- |
+//! | `no-symbols` | is of a stripped program | suspects |
+//! | `no-lines` | has names only | probable locks, from the functions and what they may inline |
+//! | `inlined` | has a wait for a lock without a frame of the workspace | a probable lock, if one fits best |
+//! | `other-build` | has lines or columns that do not fit the source | probable locks, from the names |
+//! | `unknown-functions` | has functions that were not analysed | the other frames |
+//! | `other-program` | has no frame of this workspace | the kinds of waits |
+//! | `unknown-lock` | waits at a line whose lock the analysis does not know | the line |
+//! | `cut-off`, `one-thread` | lacks frames or threads | locks, but not all holders |
+//! | `no-tasks`, `no-stacks` | lacks the suspended tasks, or is deloxide's report alone | awaits under the guard; suspects |
+//! | `no-cycle`, `several-dumps` | may show a long wait; is one of several | everything else |
 
 use interlock_source::Workspace;
 

@@ -1,4 +1,9 @@
 //! Pairs the locks of two revisions, including those that were renamed or moved.
+//!
+//! A lock that disappears is taken as renamed if exactly one new lock matches it. The tests, in
+//! order: the same type and field name; the same acquisitions in functions of the same names; the
+//! same owner and lock type; the same field name and lock type. The output lists these pairs. Two
+//! locks that both revisions declare are never a pair.
 
 use std::collections::BTreeMap;
 

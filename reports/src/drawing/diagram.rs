@@ -1,5 +1,28 @@
 //! Chooses the part of a lock graph that a drawing shows: cycles first, then the locks with the
 //! most edges.
+//!
+//! An arrow A → B means that B is acquired while A is held. It stands for up to four edges of
+//! `--format json`, one for each pair of modes.
+//!
+//! | drawn as | meaning |
+//! | --- | --- |
+//! | red | part of a counted cycle |
+//! | dashed | A is held on some paths only, or the call that reaches B is assumed |
+//! | hidden | implied: a longer path also leads from A to B. Graphs of up to 24 arrows hide none |
+//! | left out | a lock without edges. The caption counts them |
+//!
+//! **A cycle is not always a deadlock.** The lint `lock-order-inversion` also checks that the code
+//! can run concurrently on the same objects. On the page of `check`, a cycle links to a finding
+//! that names its locks, even a suppressed one, or says that the page has none. Findings that a
+//! baseline, `--since`, `-p` or `-A` removes are not on the page, but their cycles are.
+//!
+//! The cycles that are counted and listed are the shortest through each arrow. Such a loop is left
+//! grey if it meets at a lock that both sides only read, or if all its parties hold one outer lock.
+//! Two reads can still deadlock behind a queued writer, so the page of `check` also draws a loop in
+//! red if a finding names its locks.
+//!
+//! A picture of more than 20 locks repeats its cycles at the top. If many cycles share locks, the
+//! 24 shortest are drawn there one by one.
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;

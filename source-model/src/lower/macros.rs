@@ -1,4 +1,26 @@
 //! Lowers the arguments of macro calls as expressions, using the syntax of well-known macros.
+//!
+//! Workspace macros are expanded. For other macros, the name decides when an argument's
+//! temporaries are dropped:
+//!
+//! - `write!`, `writeln!`, `format_args!`, `vec!`, `smallvec!`, `dbg!`, `assert_eq!`, `assert_ne!`,
+//!   `tracing` spans: at the end of the enclosing statement.
+//! - `format!`, the `println!` and `panic!` families, `anyhow!`, `eyre!`, `bail!`, `log` and
+//!   `tracing` events: at the end of the macro.
+//! - `select!`, `join!`, `try_join!`: before the first poll. A guard that a `select!` future
+//!   borrows (`&mut *m.lock()`) lives until just before the handler.
+//! - `json!`: after each field; a nested array is one expression.
+//! - Any other macro: after each argument, because the expansion is unknown.
+//!
+//! The braces of a `cfg_if!` or `cfg_select!` branch are no block, so its variables live on after
+//! it.
+//!
+//! `select!`, `join!`, `ready!` and `pin!` count as polling a future only if they come from an
+//! async library. If their origin is unknown, they count only in async code. crossbeam's `select!`
+//! blocks the thread instead.
+//!
+//! The body of `stream!` or `try_stream!` is read as an async block, unless it contains
+//! `for await`.
 
 use proc_macro2::{Spacing, TokenStream, TokenTree};
 use syn::parse::{ParseStream, Parser};

@@ -2,6 +2,21 @@
 //!
 //! The flow analysis treats a guard as released once it is passed elsewhere. That avoids false
 //! positives in lints, but is not sound enough for a proof.
+//!
+//! Where the analysis has no rule, a lint assumes the shortest guard scope and an audit the
+//! longest. In an audit, these guards may live on, which is a doubt:
+//!
+//! | the guard | example |
+//! | --- | --- |
+//! | moves into a function without a declaration, or into an unknown macro | `Cursor::new(guard)`, `keep!(guard)` |
+//! | is borrowed in a `let` by an unknown macro, or by an undeclared item with a capital letter | `let x = Wrapping(&m.lock());` |
+//! | moves into a library's container, or between two of them | `cell.set(guard)`, `mem::swap(&mut a, &mut b)` |
+//! | is in a collection from which only some elements are removed | `guards.truncate(1)` |
+//! | moves into a workspace function that stores or forgets it, or takes it as a generic type | `fn finish<T>(value: T)` |
+//! | is returned in an array, or as the error of `?` | `Err(guard)?` |
+//!
+//! A guard that a library moves into a closure ends there, unless the closure stores or returns it.
+//! So `map.get(key).map(|row| row.name())` leaves no doubt, even if the type of `name` is unknown.
 
 mod room;
 

@@ -3,6 +3,23 @@
 //! The value must borrow nothing. The `let` goes before the statement if the statement evaluates
 //! the value first, and if it does not matter that the variable outlives the statement. Otherwise a
 //! new block holds the `let` and the construct, which keeps the order of evaluation and of drops.
+//!
+//! **Bind the value of a temporary guard.** This applies to `temporary-guard-extended`,
+//! `guard-across-await`, `reentrant-lock`, `recursive-read`, `dashmap-guard-reentry` and
+//! `lock-order-inversion`, where a `match`, `if let`, `while let`, `for` or call keeps the guard.
+//!
+//! ```text
+//! -if let Some(job) = queue.lock().unwrap().pop() {
+//! +let job = queue.lock().unwrap().pop();
+//! +if let Some(job) = job {
+//! ```
+//!
+//! - The value's type is known and has no lifetime. A place, such as `*guard`, must be `Copy`.
+//! - The value is a copy, or comes from a function of the workspace or a method of the locked data.
+//! - Nothing with an effect is evaluated between the new `let` and the value's old position.
+//! - If the value has a destructor and would live longer, a new block or a `drop` ends it as
+//!   before.
+//! - `while let` becomes a `loop` with `let`-`else`, which needs Rust 1.65.
 
 use std::ops::Range;
 

@@ -3,6 +3,14 @@
 //!
 //! The loop must not notice the delay: it uses the map in no other way, calls nothing after a
 //! removal, and cannot skip the code that follows it.
+//!
+//! **Collect, then remove** (`dashmap-mutation-in-iteration`). The loop pushes the keys onto a
+//! `Vec`, and a second loop removes them.
+//!
+//! - The loop uses the map only in statements `map.remove(key);`, and the key is `Clone`.
+//! - Only printing macros and assignments follow a removal within its turn.
+//! - The loop has no `return`, `?`, `.await`, jump to an outer label, macro that may jump, or
+//!   attribute.
 
 use super::site::{Part, Site, root_of};
 use super::{Refusal, Rewrite};

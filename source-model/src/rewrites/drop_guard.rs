@@ -3,6 +3,13 @@
 //!
 //! Nothing that borrows from the guard may be used or dropped later. The statements in between are
 //! read in order: a variable that one of them binds may borrow, unless its type has no lifetime.
+//!
+//! **Drop the guard before the await** (`guard-across-await`).
+//!
+//! - No later code names the guard, not even in a format string or under a false `cfg`.
+//! - No variable that may borrow from the guard is used later or has a destructor.
+//! - The guard has been used. One that only excludes others, such as `_turn` or the guard of a
+//!   `Mutex<()>`, stays.
 
 use std::ops::Range;
 

@@ -2,6 +2,14 @@
 //!
 //! The guard then borrows its lock for longer, and the rest of the block runs under it. That code
 //! must be fully known, and must wait neither for the same lock nor for another task or thread.
+//!
+//! **Name the guard** (`let-underscore-guard`). `let _ = ..` becomes `let _guard = ..`.
+//!
+//! - The guard borrows no temporary, and no variable that later code may change or move, not even
+//!   through a reference.
+//! - The rest of the block, with everything that it calls, does not take the same lock, wait on a
+//!   channel, task or signal, run a `loop` or `while`, or make a call whose target is unknown.
+//! - The guard of a blocking lock would not be held across an await.
 
 use std::collections::BTreeSet;
 

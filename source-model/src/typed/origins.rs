@@ -3,6 +3,15 @@
 //! Both ends of a channel have one origin, as have a task's handle and its spawn. The analysis
 //! ignores the order of statements, and treats a container as its elements and a field as one slot
 //! for all values of its type.
+//!
+//! The analysis follows each channel end, task handle, `Notify`, condition variable, token and
+//! atomic from the call that creates it, its *origin*. Operations with a common origin act on one
+//! object.
+//!
+//! - A field is one slot for all values of its type, so two actors of one type look like one.
+//! - A wrapper function that creates channels gives them one origin. Their message types still tell
+//!   them apart.
+//! - A value that comes from outside the workspace has the field or parameter as its origin.
 
 use std::collections::{BTreeMap, BTreeSet};
 
