@@ -115,6 +115,9 @@ pub(crate) struct BaselineArgs {
     /// Rewrite the baseline, adding the findings that it lacks
     #[arg(long)]
     pub(crate) accept_new: bool,
+    /// Accept notes too, for a `check` that runs with `--fail-on note`
+    #[arg(long)]
+    pub(crate) notes: bool,
     #[command(flatten)]
     pub(crate) extent: ExtentArgs,
 }
@@ -271,6 +274,9 @@ pub(crate) struct CheckArgs {
     /// The lowest level that makes the command fail: note, warn or deny (the default)
     #[arg(long, value_name = "LEVEL")]
     pub(crate) fail_on: Option<String>,
+    /// Exit with 4 if a file or a part of one could not be read, and no finding fails
+    #[arg(long, conflicts_with = "propose")]
+    pub(crate) fail_on_unread: bool,
     /// Print to stderr which receivers and calls were resolved, and why the others were not, with
     /// counts and locations
     #[arg(long)]

@@ -49,8 +49,9 @@ pub(crate) fn run(args: &BaselineArgs) -> anyhow::Result<Outcome> {
     });
     holders.extend_from_slice(today.entries());
 
-    let is_wanted =
-        |entry: &BaselineEntry| entry.level > Level::Note || settings.fail_on <= Level::Note;
+    let is_wanted = |entry: &BaselineEntry| {
+        entry.level > Level::Note || args.notes || settings.fail_on <= Level::Note
+    };
     let mut baseline = Baseline::of(&workspace, &report.findings);
     let (gaps, mut n_new) = (&workspace.coverage().unparsed, 0);
     crate::run::note_gaps(&workspace);

@@ -83,7 +83,7 @@ pub(crate) fn run(args: &CheckArgs, paths: &[PathBuf]) -> anyhow::Result<Outcome
     report.findings = join_callers(report.findings);
 
     if args.fix.dry_run {
-        return Ok(outcome(&report, fail_on));
+        return Ok(outcome(&report, fail_on, args));
     }
 
     let is_for_editor = targets
@@ -96,7 +96,7 @@ pub(crate) fn run(args: &CheckArgs, paths: &[PathBuf]) -> anyhow::Result<Outcome
         .transpose()?;
     let outcome = match &compiled {
         Some(compiled) if !compiled.is_success => Outcome::Incomplete,
-        _ => outcome(&report, fail_on),
+        _ => outcome(&report, fail_on, args),
     };
     let mut advice = Vec::from_iter(worth_of_silence(&report, levels.common()));
     advice.extend(next_commands(&report, fail_on, &known));
@@ -129,7 +129,7 @@ pub(crate) fn run(args: &CheckArgs, paths: &[PathBuf]) -> anyhow::Result<Outcome
     Ok(outcome)
 }
 
-fn outcome(report: &Report, fail_on: Level) -> Outcome {
+fn outcome(report: &Report, fail_on: Level, args: &CheckArgs) -> Outcome {
     if report.coverage.n_bodies == 0 {
         return Outcome::NothingAnalysed;
     }
@@ -139,6 +139,8 @@ fn outcome(report: &Report, fail_on: Level) -> Outcome {
         .any(|finding| finding.level >= fail_on)
     {
         Outcome::Findings
+    } else if args.fail_on_unread && !report.coverage.unparsed.is_empty() {
+        Outcome::Undecided
     } else {
         Outcome::Clean
     }

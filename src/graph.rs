@@ -50,6 +50,7 @@ pub(crate) fn run(args: &GraphArgs) -> anyhow::Result<Outcome> {
     let text = if let Some((at, format)) = position {
         held_at::render(&workspace, at, format)?
     } else if workspace.coverage().n_bodies == 0 {
+        crate::run::note_gaps(&workspace);
         return Ok(Outcome::NothingAnalysed);
     } else if let Some(format) = args.propose {
         proposal(&workspace, format)

@@ -16,7 +16,8 @@ use interlock_source::{FileId, Sources, Trials, Workspace};
 use self::bench::{Bench, Ran};
 use self::records::Records;
 use self::steps::{TEST, is_stuck, stuck_tasks, task_at};
-use crate::args::ProveArgs;
+use crate::args::{CheckArgs, ProveArgs};
+use crate::check::KnownFindings;
 use crate::documents::targets;
 use crate::exit_code::{Outcome, UsageError};
 use crate::levels::Levels;
@@ -59,13 +60,26 @@ pub(crate) fn run(args: &ProveArgs) -> anyhow::Result<Outcome> {
     let levels = Levels::of(&sources, &settings, &args.levels)?;
     let workspace = crate::run::analyse(sources.clone(), &settings, &args.workspace, start);
     crate::run::note_gaps(&workspace);
-    let mut findings = join_places(&workspace, levels.run_by_place(&workspace)).findings;
+    let mut by_place = levels.run_by_place(&workspace);
+    let mut findings = join_places(&workspace, by_place.clone()).findings;
     let records = Records::of(&sources, &args.workspace);
 
     let Some(prefix) = &args.fingerprint else {
         records.mark(&workspace, &mut findings);
         return list(&findings, &workspace);
     };
+    // A merged finding has another fingerprint where `check` has left out its known locations.
+    if !findings.iter().any(|own| has_prefix(own, prefix)) {
+        let check = CheckArgs {
+            workspace: args.workspace.clone(),
+            since: args.since.clone(),
+            ..CheckArgs::default()
+        };
+        let known = KnownFindings::of(&sources, &settings, &levels, &check)?;
+        known.report_later_holders(&mut by_place, &workspace);
+        known.remove_from(&mut by_place.findings, &workspace, &levels);
+        findings = join_places(&workspace, by_place).findings;
+    }
     let finding = chosen(&findings, prefix)?;
     // The files are read first, so that an edit during the run makes the proof stale.
     let record = records.of_present(finding, &workspace);
@@ -132,18 +146,22 @@ fn list(findings: &[Finding], workspace: &Workspace) -> anyhow::Result<Outcome> 
     Ok(Outcome::Clean)
 }
 
+fn has_prefix(finding: &Finding, prefix: &str) -> bool {
+    let wanted = prefix.trim().to_ascii_lowercase();
+    !wanted.is_empty() && finding.fingerprint.starts_with(&wanted)
+}
+
 /// Returns the only finding whose fingerprint starts with `prefix`.
 fn chosen<'a>(findings: &'a [Finding], prefix: &str) -> Result<&'a Finding, UsageError> {
-    let wanted = prefix.trim().to_ascii_lowercase();
-    let fits = |own: &&Finding| !wanted.is_empty() && own.fingerprint.starts_with(&wanted);
+    let fits = |own: &&Finding| has_prefix(own, prefix);
     let problem = match findings.iter().filter(fits).collect::<Vec<_>>()[..] {
         [only] => return Ok(only),
         [] => format!("no finding's fingerprint starts with `{prefix}`"),
         ref several => format!("{} fingerprints start with `{prefix}`", several.len()),
     };
     Err(UsageError(format!(
-        "{problem}\nhelp: `cargo interlock prove` lists the fingerprints; pass it the features and \
-         levels that `check` had"
+        "{problem}\nhelp: `cargo interlock prove` lists the fingerprints; pass it the features, \
+         levels and `--since` that `check` had"
     )))
 }
 

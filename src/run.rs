@@ -87,7 +87,16 @@ pub(crate) fn analyse(
 
 /// Prints the code that could not be read to stderr.
 pub(crate) fn note_gaps(workspace: &Workspace) {
-    for gap in &workspace.coverage().unparsed {
+    const N_NAMED_MAX: usize = 10;
+
+    let gaps = &workspace.coverage().unparsed;
+    if gaps.len() > N_NAMED_MAX {
+        print_stderr(&format!(
+            "note: {} parts were not read; `check --format full` names all",
+            gaps.len()
+        ));
+    }
+    for gap in gaps.iter().take(N_NAMED_MAX) {
         crate::output::print_stderr(&format!(
             "note: not read: {}:{}: {}",
             gap.file, gap.line, gap.reason

@@ -17,10 +17,10 @@ const COMMANDS: [(&str, &str); 4] = [
 /// The groups of flags. Any other flag is its command's own, and is listed first.
 const FLAGS: [(&str, &str); 9] = [
     ("Output", "message-format format out color quiet verbose"),
-    ("Lint levels", "allow warn deny fail-on"),
+    ("Lint levels", "allow warn deny fail-on fail-on-unread"),
     (
         "Changes and baselines",
-        "since in-diff baseline no-baseline accept-new",
+        "since in-diff baseline no-baseline accept-new notes",
     ),
     ("Fixes", "fix dry-run allow-dirty allow-staged allow-no-vcs"),
     (

@@ -13,9 +13,12 @@ files and addresses that it names itself. `--export-test FILE --no-run` shows th
 #[derive(Args, Debug)]
 #[command(after_help = WARNING)]
 pub(crate) struct ProveArgs {
-    /// The finding's fingerprint, or a unique beginning of it; without one, the findings that can be
-    /// proven are listed
+    /// The finding's id, which is the beginning of its fingerprint; without one, the findings that
+    /// can be proven are listed
     pub(crate) fingerprint: Option<String>,
+    /// The revision that `check --since` had when it printed the id
+    #[arg(long, value_name = "REV", requires = "fingerprint")]
+    pub(crate) since: Option<String>,
     /// Write the test that proves the finding to this file, or else the most promising one
     #[arg(long, value_name = "FILE", requires = "fingerprint")]
     pub(crate) export_test: Option<PathBuf>,

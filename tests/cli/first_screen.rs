@@ -173,6 +173,9 @@ fn a_suppression_in_a_callee_hides_no_later_holder() {
 fn notes_enter_a_baseline_only_if_they_fail() {
     let scratch = package("notes", &[DETACHED, STORE].concat());
     scratch.run(&["baseline"]).assert_exit(0, "with 1 place");
+    scratch
+        .run(&["baseline", "--accept-new", "--notes"])
+        .assert_exit(0, "with 2 places");
     scratch.write("interlock.toml", "fail-on = \"note\"");
     scratch
         .run(&["baseline", "--accept-new"])
@@ -243,4 +246,34 @@ fn a_huge_file_and_a_huge_graph_name_their_limits() {
     scratch
         .run(&["graph", "--format", "json"])
         .assert_exit(2, "--focus");
+}
+
+#[test]
+fn a_flag_fails_on_code_that_was_not_read() {
+    let scratch = package("unread", DETACHED);
+    scratch.run(&["--fail-on-unread"]).assert_exit(0, "");
+    scratch.package(&[DETACHED, "mod missing;"].concat());
+    scratch
+        .run(&["--fail-on-unread"])
+        .assert_exit(4, "1 part not read");
+}
+
+#[test]
+fn prove_takes_the_printed_id_also_behind_a_baseline() {
+    let source = "static M: std::sync::Mutex<u8> = std::sync::Mutex::new(0);
+        fn inner() { drop(M.lock()) }\nfn outer() { inner() }
+        pub fn old() { let g = M.lock(); outer() }\n";
+    let scratch = package("id", source);
+    scratch.run(&["baseline"]);
+    scratch.package(&[source, "pub fn new() { let g = M.lock(); outer() }"].concat());
+    for options in [&[][..], &["--no-baseline"]] {
+        let out = scratch.run(options).out;
+        let id = &out.split_once("  id: ").unwrap().1[..8];
+        scratch.run(&["prove", id, "--export-test", "test.rs", "--no-run"]);
+        assert!(
+            std::fs::read_to_string(scratch.0.join("test.rs"))
+                .unwrap()
+                .contains(id)
+        );
+    }
 }
