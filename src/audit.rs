@@ -16,6 +16,7 @@ mod tree_files;
 mod write;
 
 use interlock_claims::{Audit, NotRunPolicy, Record, Verdict};
+use interlock_reports::internal::counted;
 use interlock_reports::claim_override;
 
 use crate::args::{AuditArgs, AuditCommand};
@@ -108,10 +109,10 @@ fn summarise(audit: &Audit, command: &str) {
 
     for result in &audit.claims {
         let sites = result.checks.iter().map(|check| check.outcome.sites.len());
-        let (n_sites, n_controls) = (sites.sum::<usize>(), result.controls.len());
+        let (sites, controls) = (counted(sites.sum(), "site"), counted(result.controls.len(), "control"));
         let runs = match result.executions.len() {
             0 => String::new(),
-            n_runs => format!(", {n_runs} runs"),
+            n_runs => format!(", {}", counted(n_runs, "run")),
         };
         let why = match (&result.verdict, result.confidence) {
             (Verdict::Verified, Some(confidence)) => {
@@ -127,7 +128,7 @@ fn summarise(audit: &Audit, command: &str) {
 
         let (word, id) = (result.verdict.to_string(), &result.claim.id);
         print_stderr(&format!(
-            "{word:<12} {id} ({n_sites} sites examined, {n_controls} controls{runs}){why}"
+            "{word:<12} {id} ({sites} examined, {controls}{runs}){why}"
         ));
         for note in result.remarks.iter().chain(&claim_override(result)) {
             print_stderr(&format!("  note: {note}"));

@@ -273,8 +273,9 @@ fn settings_from_raw(written: RawConfig, text: &str, file: &Path) -> anyhow::Res
     };
 
     let mut models = Vec::new();
+    let breaks = Vec::from_iter(text.match_indices('\n').map(|(at, _)| at));
     for model in &written.model {
-        models.extend(read_model(model, text, file)?);
+        models.extend(read_model(model, (text, &breaks), file)?);
     }
     for model in &models {
         check_model(model)?;
@@ -433,17 +434,21 @@ fn suite(written: RawSuite) -> Suite {
 }
 
 /// Reads the declarations that a `[[model]]` table gives inline or in files. Each text comes with
-/// its file and line, for error messages.
-fn read_model(model: &RawLibraryModel, text: &str, file: &Path) -> anyhow::Result<Vec<UserModel>> {
+/// its file and line, for error messages. `breaks` has the offsets of the line breaks in `text`.
+fn read_model(
+    model: &RawLibraryModel,
+    (text, breaks): (&str, &[usize]),
+    file: &Path,
+) -> anyhow::Result<Vec<UserModel>> {
     let krate = model.krate.replace('-', "_");
     let mut models = Vec::new();
     if let Some(source) = &model.source {
-        let before = &text[..source.span().start];
+        let n_before = breaks.partition_point(|at| *at < source.span().start);
         // A line break right after the opening quotes is not part of the text.
         let opened = text[source.span()]
             .trim_start_matches(['"', '\''])
             .starts_with(['\n', '\r']);
-        let line = u32::try_from(before.matches('\n').count()).unwrap_or(0) + 1 + u32::from(opened);
+        let line = u32::try_from(n_before).unwrap_or(0) + 1 + u32::from(opened);
         let text = source.get_ref().clone();
         models.push(UserModel {
             krate: krate.as_str().into(),

@@ -301,13 +301,20 @@ impl WhyRun for Run<'_> {
     }
 
     fn findings_without(&self, conditions: &[Condition]) -> Report {
-        query_without(self.workspace, conditions, || self.findings_of_all_lints()).unwrap_or_else(
-            || {
-                let ignored = [&self.args.workspace.without, conditions].concat();
-                let workspace = Workspace::analyse(self.sources.clone().ignoring(&ignored));
-                self.all_levels.run_by_place(&workspace)
-            },
-        )
+        // A lint that is off and finds nothing is only varied if the question names it.
+        let levels = if self.args.lint.is_some() {
+            &self.all_levels
+        } else {
+            &self.levels
+        };
+        query_without(self.workspace, conditions, || {
+            levels.run_by_place(self.workspace)
+        })
+        .unwrap_or_else(|| {
+            let ignored = [&self.args.workspace.without, conditions].concat();
+            let workspace = Workspace::analyse(self.sources.clone().ignoring(&ignored));
+            levels.run_by_place(&workspace)
+        })
     }
 
     fn remove_external(&self, report: &mut Report) {

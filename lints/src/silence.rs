@@ -29,8 +29,8 @@ pub trait WhyRun {
     /// Runs the lints with those turned on that are off.
     fn findings_of_all_lints(&self) -> Report;
 
-    /// Analyses the workspace without some deadlock conditions, and runs the lints as
-    /// [`WhyRun::findings_of_all_lints`] does.
+    /// Analyses the workspace without some deadlock conditions, and runs the lint in question, or
+    /// else at least those that are on.
     fn findings_without(&self, conditions: &[Condition]) -> Report;
 
     /// Removes the findings in path dependencies outside the repository.

@@ -151,7 +151,8 @@ fn unread(coverage: &Coverage) -> Option<String> {
 }
 
 /// Formats a count with its noun: `1 file`, `2 files`.
-pub(crate) fn counted(n: usize, noun: &str) -> String {
+#[must_use]
+pub fn counted(n: usize, noun: &str) -> String {
     counted_as(n, noun, &format!("{noun}s"))
 }
 

@@ -105,7 +105,7 @@ pub mod internal {
     pub use crate::audit_markdown::page_markdown;
     pub use crate::audit_report::AuditPage;
     pub use crate::audit_summary::pages_github_summary;
-    pub use crate::coverage_text::worth_of_silence;
+    pub use crate::coverage_text::{counted, worth_of_silence};
     pub use crate::overview::first_screen;
     pub use crate::visible::{visible_line, without_commands};
 }

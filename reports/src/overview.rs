@@ -41,13 +41,13 @@ pub fn first_screen(
     if coverage.len() > N_COVERAGE_MAX {
         let n_more = coverage.split_off(N_COVERAGE_MAX - 1).len();
         coverage.push(format!(
-            "{n_more} more lines of coverage: --message-format full"
+            "{n_more} more lines of coverage: --format full"
         ));
     }
     let mut end = String::new();
     if !notes.is_empty() {
         end += &format!(
-            "{} not shown: --message-format full\n\n",
+            "{} not shown: --format full\n\n",
             counted(notes.len(), "note")
         );
     }
@@ -79,7 +79,7 @@ pub fn first_screen(
             String::new()
         };
         text += &format!(
-            "{}{cut}; see each whole: --message-format full\n",
+            "{}{cut}; see each whole: --format full\n",
             counted(rest.len(), "more finding")
         );
     }

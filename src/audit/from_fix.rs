@@ -286,7 +286,8 @@ fn with_provenance(
     let checkout = match &fix.snapshot {
         Some(snapshot) => {
             print_stderr(&format!(
-                "note: the verdicts are those of commit {:.12}, which the working tree differs from",
+                "note: the verdicts are those of commit {:.12}, which the working tree differs from; decide \
+                 a saved manifest again before you commit it, since the code may have moved",
                 snapshot.commit
             ));
             audit.target.root.clone_from(&fix.root);

@@ -119,7 +119,7 @@ impl Checked<'_> {
                 Level::Note,
                 &self.remarks,
             ),
-            Format::Short => reports::short(report, workspace) + &remarks,
+            Format::Short => reports::short(&by_harm(report.clone()), workspace) + &remarks,
             Format::Steps => {
                 reports::steps_table_with_witnesses(
                     &by_harm(report.clone()),

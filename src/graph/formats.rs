@@ -8,7 +8,7 @@ use interlock_source::Workspace;
 use crate::exit_code::UsageError;
 
 /// The maximum number of edges and of calls behind them in a format that lists them all.
-const MAX_LISTED: usize = 100_000;
+const MAX_LISTED: usize = 250_000;
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
 pub(crate) enum GraphFormat {

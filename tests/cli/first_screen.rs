@@ -230,7 +230,7 @@ fn why_names_a_nested_workspace() {
 
 #[test]
 fn a_huge_file_and_a_huge_graph_name_their_limits() {
-    let locks = (0..1200).map(|n| format!("static M{n}: Mutex<u8> = Mutex::new(0);\npub fn f{n}() {{ let g = M{n}.lock(); f{}(); }}\n", n + 1));
+    let locks = (0..1800).map(|n| format!("static M{n}: Mutex<u8> = Mutex::new(0);\npub fn f{n}() {{ let g = M{n}.lock(); f{}(); }}\n", n + 1));
     let scratch = package(
         "huge",
         &format!(

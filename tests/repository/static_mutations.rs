@@ -163,7 +163,7 @@ fn the_source_is_silent_as_shipped_and_each_static_form_is_seen() {
     let said = String::from_utf8_lossy(&output.stderr);
     let verdicts: Vec<&str> = said
         .lines()
-        .filter(|line| line.contains(" sites examined, "))
+        .filter(|line| line.contains(" examined, "))
         .collect();
     let not_verified: Vec<&&str> = verdicts
         .iter()
