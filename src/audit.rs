@@ -16,8 +16,8 @@ mod tree_files;
 mod write;
 
 use interlock_claims::{Audit, NotRunPolicy, Record, Verdict};
-use interlock_reports::internal::counted;
 use interlock_reports::claim_override;
+use interlock_reports::internal::counted;
 
 use crate::args::{AuditArgs, AuditCommand};
 use crate::exit_code::{Outcome, UsageError};
@@ -109,7 +109,10 @@ fn summarise(audit: &Audit, command: &str) {
 
     for result in &audit.claims {
         let sites = result.checks.iter().map(|check| check.outcome.sites.len());
-        let (sites, controls) = (counted(sites.sum(), "site"), counted(result.controls.len(), "control"));
+        let (sites, controls) = (
+            counted(sites.sum(), "site"),
+            counted(result.controls.len(), "control"),
+        );
         let runs = match result.executions.len() {
             0 => String::new(),
             n_runs => format!(", {}", counted(n_runs, "run")),

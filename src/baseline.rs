@@ -85,8 +85,16 @@ pub(crate) fn run(args: &BaselineArgs) -> anyhow::Result<Outcome> {
         });
         baseline.entries.extend(kept);
     } else {
-let n_notes = baseline.entries.extract_if(.., |own| !is_wanted(own)).count();
-if n_notes > 0 { print_stderr(&format!("note: notes at {} fail nothing and are not added; `--notes` adds them", places(n_notes))); }
+        let n_notes = baseline
+            .entries
+            .extract_if(.., |own| !is_wanted(own))
+            .count();
+        if n_notes > 0 {
+            print_stderr(&format!(
+                "note: notes at {} fail nothing and are not added; `--notes` adds them",
+                places(n_notes)
+            ));
+        }
     }
 
     let n_kept = baseline.entries.len();

@@ -68,6 +68,7 @@ pub(crate) fn run(args: &CheckArgs, paths: &[PathBuf]) -> anyhow::Result<Outcome
         by_place = levels.run_by_place(&workspace);
         remarks = Vec::from_iter(levels.remove_external(&mut by_place, &workspace));
     }
+    remarks.extend(args.workspace.targets.remark());
     remarks.extend(known.report_later_holders(&mut by_place, &workspace));
     remarks.extend(known.remove_from(&mut by_place.findings, &workspace, &levels));
     let mut report = join_places(&workspace, by_place);

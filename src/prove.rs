@@ -61,6 +61,16 @@ pub(crate) fn run(args: &ProveArgs) -> anyhow::Result<Outcome> {
     let workspace = crate::run::analyse(sources.clone(), &settings, &args.workspace, start);
     crate::run::note_gaps(&workspace);
     let mut by_place = levels.run_by_place(&workspace);
+    let check = CheckArgs {
+        workspace: args.workspace.clone(),
+        since: args.since.clone(),
+        in_diff: args.in_diff.clone(),
+        baseline: args.baseline.clone(),
+        ..CheckArgs::default()
+    };
+    let known = KnownFindings::of(&sources, &settings, &levels, &check)?;
+    let without_baseline = join_places(&workspace, by_place.clone()).findings;
+    known.report_later_holders(&mut by_place, &workspace);
     let mut findings = join_places(&workspace, by_place.clone()).findings;
     let records = Records::of(&sources, &args.workspace);
 
@@ -69,17 +79,16 @@ pub(crate) fn run(args: &ProveArgs) -> anyhow::Result<Outcome> {
         return list(&findings, &workspace);
     };
     // A merged finding has another fingerprint where `check` has left out its known locations.
-    if !findings.iter().any(|own| has_prefix(own, prefix)) {
-        let check = CheckArgs {
-            workspace: args.workspace.clone(),
-            since: args.since.clone(),
-            ..CheckArgs::default()
-        };
-        let known = KnownFindings::of(&sources, &settings, &levels, &check)?;
-        known.report_later_holders(&mut by_place, &workspace);
-        known.remove_from(&mut by_place.findings, &workspace, &levels);
-        findings = join_places(&workspace, by_place).findings;
-    }
+    known.remove_from(&mut by_place.findings, &workspace, &levels);
+    let mut views = [
+        findings,
+        without_baseline,
+        join_places(&workspace, by_place).findings,
+    ]
+    .into_iter();
+    let findings = views
+        .find(|all| all.iter().any(|own| has_prefix(own, prefix)))
+        .unwrap_or_default();
     let finding = chosen(&findings, prefix)?;
     // The files are read first, so that an edit during the run makes the proof stale.
     let record = records.of_present(finding, &workspace);
@@ -161,7 +170,7 @@ fn chosen<'a>(findings: &'a [Finding], prefix: &str) -> Result<&'a Finding, Usag
     };
     Err(UsageError(format!(
         "{problem}\nhelp: `cargo interlock prove` lists the fingerprints; pass it the features, \
-         levels and `--since` that `check` had"
+         levels, `--baseline` and `--since` that `check` had"
     )))
 }
 

@@ -40,12 +40,14 @@ fn for_function(analysis: &Analysis<'_>, claim: &Claim, kind: &CheckKind) -> Opt
         return None;
     }
 
-    let edits = claim
+    let mut edits = claim
         .controls
         .iter()
         .flat_map(|control| &control.edits)
         .filter(|edit| edit.symbol == *old);
-    let mut patterns = edits.filter_map(|edit| Some(edit.change.anchor()?.1));
+    let mut patterns = edits
+        .clone()
+        .filter_map(|edit| Some(edit.change.anchor()?.1));
     let (owner, name) = last_two_segments(old)
         .split_once("::")
         .unwrap_or(("*", old));
@@ -73,8 +75,12 @@ fn for_function(analysis: &Analysis<'_>, claim: &Claim, kind: &CheckKind) -> Opt
         symbol_of(workspace, found),
         if is_from { "from" } else { "within" },
     );
+    let edit = edits
+        .next()
+        .map(|_| format!(" and `edit = \"{new}\"`"))
+        .unwrap_or_default();
     Some(format!(
-        "the code of `{old}` is in `{new}` now: write `{key} = \"{new}\"` and `edit = \"{new}\"`"
+        "the code of `{old}` is in `{new}` now: write `{key} = \"{new}\"`{edit}"
     ))
 }
 

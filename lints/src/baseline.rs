@@ -260,6 +260,11 @@ impl Baseline {
             .all(|function| self.declared.contains(function))
     }
 
+    /// Returns `true` if the workspace that this baseline was created from has the function or lock.
+    pub(crate) fn declares(&self, path: &str) -> bool {
+        self.declared.contains(path)
+    }
+
     /// Returns `true` if the given earlier lock cycle is part of a cycle in this baseline.
     #[must_use]
     pub fn has_cycle(&self, ring: &BaselineEntry) -> bool {

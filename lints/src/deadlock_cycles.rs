@@ -74,8 +74,9 @@ pub(crate) struct DeadlockCycle {
 pub(crate) struct Excluded {
     /// Acquisitions under a guard.
     pub(crate) acquired: BTreeSet<Span>,
-    /// Locations at which a holder gets its guard, or makes the call that acquires the next lock.
-    pub(crate) held: BTreeSet<Span>,
+    /// Locations at which a holder gets its guard, or makes the call that acquires the next lock,
+    /// each with that next lock.
+    pub(crate) held: BTreeSet<(Span, LockClass)>,
 }
 
 impl Excluded {
@@ -91,7 +92,10 @@ impl Excluded {
             .map(|call| call.span);
         let mut of_holder = calls.chain(held.chain.is_empty().then_some(held.acquisition.span));
         self.acquired.contains(&acquired.acquisition.span)
-            || of_holder.any(|at| self.held.contains(&at))
+            || of_holder.any(|at| {
+                self.held
+                    .contains(&(at, acquired.acquisition.lock.class.clone()))
+            })
     }
 }
 

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use interlock_source::{Span, Workspace};
 
-use crate::suppressions::{comment_of, holder_spans, is_allowed};
+use crate::suppressions::{Accepted, accepted};
 use crate::{Baseline, BaselineEntry, Finding, Level, Report};
 
 /// The maximum number of holders that a remark names.
@@ -22,7 +22,8 @@ impl AcceptedHolders {
     /// Collects the holders from a report of [`crate::run_by_place`].
     #[must_use]
     pub fn of(workspace: &Workspace, report: &Report) -> AcceptedHolders {
-        let findings = in_callees(workspace, report).map(|own| own.clone().at_most(Level::Allow));
+        let findings =
+            in_callees(workspace, report).map(|own| own.finding.clone().at_most(Level::Allow));
         AcceptedHolders(Baseline::of(workspace, &Vec::from_iter(findings)))
     }
 
@@ -53,8 +54,14 @@ impl AcceptedHolders {
         let today = AcceptedHolders::of(workspace, report).0;
         let mut entries = today.entries.iter().zip(self.0.positions_of(&today));
         let mut evidence = BTreeSet::new();
-        let is_later = |(finding, _): &mut (Finding, String)| {
-            let Some((entry, None)) = is_in_callee(workspace, finding)
+        let mut are_in_callee = Vec::from_iter(
+            accepted(workspace, report)
+                .iter()
+                .map(|own| own.is_in_callee),
+        )
+        .into_iter();
+        let is_later = |_: &mut (Finding, String)| {
+            let Some((entry, None)) = (are_in_callee.next() == Some(true))
                 .then(|| entries.next())
                 .flatten()
             else {
@@ -64,7 +71,7 @@ impl AcceptedHolders {
                 .0
                 .entries
                 .iter()
-                .find(|old| has_same_callee(old, entry));
+                .find(|old| has_same_callee(&today, old, entry));
             evidence.extend(older.cloned());
             older.is_some()
         };
@@ -77,16 +84,27 @@ impl AcceptedHolders {
         Vec::from_iter(evidence)
     }
 
-    /// Returns a remark for each comment that covers several holders.
+    /// Returns a remark for each comment that covers several holders, unless all of them are `known`.
     #[must_use]
-    pub fn remarks(workspace: &Workspace, report: &Report) -> Vec<String> {
+    pub fn remarks(
+        known: &[AcceptedHolders],
+        workspace: &Workspace,
+        report: &Report,
+    ) -> Vec<String> {
+        if report.suppressed.len() < 2 {
+            return Vec::new();
+        }
+        let today = AcceptedHolders::of(workspace, report).0;
+        let positions = Vec::from_iter(known.iter().map(|own| own.0.positions_of(&today)));
         let mut holders: BTreeMap<Span, BTreeSet<&str>> = BTreeMap::new();
-        for finding in in_callees(workspace, report) {
-            if let Some(comment) = comment_of(workspace, finding) {
-                holders
-                    .entry(comment)
-                    .or_default()
-                    .insert(finding.steps[0].item());
+        let mut with_unknown = BTreeSet::new();
+        for (at, own) in in_callees(workspace, report).enumerate() {
+            holders
+                .entry(own.comment)
+                .or_default()
+                .insert(own.finding.steps[0].item());
+            if positions.iter().all(|known| known[at].is_none()) {
+                with_unknown.insert(own.comment);
             }
         }
         let remark = |(at, holders): (Span, BTreeSet<&str>)| {
@@ -100,33 +118,25 @@ impl AcceptedHolders {
         };
         holders
             .into_iter()
-            .filter(|(_, holders)| holders.len() > 1)
+            .filter(|(at, holders)| holders.len() > 1 && with_unknown.contains(at))
             .map(remark)
             .collect()
     }
 }
 
-fn in_callees<'a>(workspace: &Workspace, report: &'a Report) -> impl Iterator<Item = &'a Finding> {
-    let suppressed = report.suppressed.iter().map(|(finding, _)| finding);
-    suppressed.filter(|finding| is_in_callee(workspace, finding))
+fn in_callees<'a>(workspace: &Workspace, report: &'a Report) -> impl Iterator<Item = Accepted<'a>> {
+    accepted(workspace, report)
+        .into_iter()
+        .filter(|own| own.is_in_callee)
 }
 
-/// Returns `true` if a suppressed finding has no comment in the function that holds its lock.
-fn is_in_callee(workspace: &Workspace, finding: &Finding) -> bool {
-    let spans = holder_spans(finding);
-    !spans.is_empty()
-        && finding.steps[0].item() != finding.primary.item
-        && !spans
-            .iter()
-            .any(|at| is_allowed(workspace, finding.lint, *at))
-}
-
-/// Returns `true` if one comment covers both entries. A cycle's entry has no callee, so its locks
-/// stand in.
-fn has_same_callee(old: &BaselineEntry, new: &BaselineEntry) -> bool {
+/// Returns `true` if one comment may cover both entries. A name that is gone `today` may have become
+/// any other. A cycle's entry has no callee.
+fn has_same_callee(today: &Baseline, old: &BaselineEntry, new: &BaselineEntry) -> bool {
+    let has_lock = |lock: &String| new.subjects.contains(lock) || !today.declares(lock);
+    let has_callee =
+        |callee: &String| new.functions.last() == Some(callee) || !today.declares(callee);
     old.lint == new.lint
-        && match old.is_cycle() {
-            true => old.subjects.iter().all(|lock| new.subjects.contains(lock)),
-            false => old.functions.last() == new.functions.last(),
-        }
+        && old.subjects.iter().all(has_lock)
+        && (old.is_cycle() || old.functions.last().is_some_and(has_callee))
 }

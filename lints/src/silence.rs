@@ -176,12 +176,11 @@ impl LineQuestion {
         run: &dyn WhyRun,
     ) -> Vec<(Finding, Fate)> {
         let mut fates = Vec::new();
-        for (finding, reason) in report.suppressed.iter().filter(|own| self.involves(&own.0)) {
-            let comment = suppressions::comment_of(workspace, finding);
-            let reason = reason.clone();
-            fates.extend(
-                comment.map(|comment| (finding.clone(), Fate::Suppressed { comment, reason })),
-            );
+        for own in suppressions::accepted(workspace, &report) {
+            if self.involves(own.finding) {
+                let (comment, reason) = (own.comment, own.reason.to_owned());
+                fates.push((own.finding.clone(), Fate::Suppressed { comment, reason }));
+            }
         }
 
         let involved = report.findings.iter().filter(|own| self.involves(own));

@@ -40,9 +40,7 @@ pub fn first_screen(
     let mut coverage = coverage_lines(&report.coverage);
     if coverage.len() > N_COVERAGE_MAX {
         let n_more = coverage.split_off(N_COVERAGE_MAX - 1).len();
-        coverage.push(format!(
-            "{n_more} more lines of coverage: --format full"
-        ));
+        coverage.push(format!("{n_more} more lines of coverage: --format full"));
     }
     let mut end = String::new();
     if !notes.is_empty() {

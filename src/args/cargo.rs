@@ -85,6 +85,16 @@ impl TargetArgs {
         flags
     }
 
+    /// Returns a remark if cargo would build the selection both with and without `cfg(test)`.
+    pub(crate) fn remark(&self) -> Option<String> {
+        let has_tests =
+            self.tests || self.benches || !self.test.is_empty() || !self.bench.is_empty();
+        has_tests.then(|| {
+            "code under `cfg(not(test))` is left out; a run that selects no test reads it"
+                .to_owned()
+        })
+    }
+
     pub(super) fn cfgs(&self) -> Vec<String> {
         self.flags().iter().map(|flag| targets_cfg(flag)).collect()
     }

@@ -19,6 +19,17 @@ pub(crate) struct ProveArgs {
     /// The revision that `check --since` had when it printed the id
     #[arg(long, value_name = "REV", requires = "fingerprint")]
     pub(crate) since: Option<String>,
+    /// The diff that `check --in-diff` had when it printed the id
+    #[arg(
+        long,
+        value_name = "FILE",
+        requires = "fingerprint",
+        conflicts_with = "since"
+    )]
+    pub(crate) in_diff: Option<PathBuf>,
+    /// The file that `check --baseline` had when it printed the id
+    #[arg(long, value_name = "FILE")]
+    pub(crate) baseline: Option<PathBuf>,
     /// Write the test that proves the finding to this file, or else the most promising one
     #[arg(long, value_name = "FILE", requires = "fingerprint")]
     pub(crate) export_test: Option<PathBuf>,

@@ -75,12 +75,12 @@ pub(super) fn run(args: &AuditArgs, revision: &str, outputs: &Outputs) -> anyhow
         (audit, listings),
         args,
     )];
-    super::summarise(&decided[0].audit, &decided[0].whole_command);
     let selection = Selection {
         folder: None,
         files: vec![(loaded.file, loaded.argument)],
     };
     outputs.write(&selection, &decided, &Vec::new())?;
+    super::summarise(&decided[0].audit, &decided[0].whole_command);
     Ok(super::outcome_of(&decided, args))
 }
 

@@ -91,7 +91,7 @@ impl Outputs {
             let file = folder.join("report.md");
             write_file(&file, &markdown(own, Some(&file)))?;
             write_file(&folder.join("report.html"), &pages_html(&[page(own)]))?;
-crate::output::print_stderr(&format!("wrote {} and report.html", file.display()));
+            crate::output::print_stderr(&format!("wrote {} and report.html", file.display()));
         }
         match selection.folder {
             Some(_) => write_file(&out.join("verdicts.md"), &overview(&reports, skipped)),

@@ -89,13 +89,10 @@ impl KnownFindings {
         report: &mut Report,
         workspace: &Workspace,
     ) -> Vec<String> {
-        if self.holders.iter().all(|own| own.entries().is_empty()) {
-            return AcceptedHolders::remarks(workspace, report);
-        }
         for holders in &self.holders {
             holders.report_later_ones(workspace, report);
         }
-        Vec::new()
+        AcceptedHolders::remarks(&self.holders, workspace, report)
     }
 
     /// Removes the findings that are already known and whose level has not risen. Returns remarks

@@ -144,6 +144,37 @@ fn a_suppression_at_a_holder_accepts_that_holder() {
 }
 
 #[test]
+fn a_suppression_at_a_guard_hides_no_second_bug_under_it() {
+    let store = STORE.replace("//GUARD\n", ALLOW);
+    let caller = "pub fn dead(store: &Store) { let all = store.items.lock(); store.push(); }";
+    let cycles = CYCLE.replace(
+        "} //LOAD\n",
+        &format!("{ALLOW} drop(a); let c = C.lock(); }}"),
+    ) + "\nstatic C: M<u8> = M::new(0); pub fn back() { let c = C.lock(); let b = B.lock(); }";
+    for source in [
+        store.replace("self.len()", "self.len();\nself.len()"),
+        store + caller,
+        cycles,
+    ] {
+        let run = package("second", &source).run(&["--message-format", "json"]);
+        run.assert_exit(1, "could mean another bug");
+    }
+}
+
+#[test]
+fn a_renamed_callee_hides_no_later_holder() {
+    let source = STORE.replace("//CALLEE\n", ALLOW);
+    let scratch = package("renamed-callee", &source);
+    scratch.commit();
+    scratch.package(
+        &(source + CLEAR)
+            .replace("fn len", "fn size")
+            .replace("self.len", "self.size"),
+    );
+    scratch.run(&["--since", "HEAD"]).assert_exit(1, "clear");
+}
+
+#[test]
 fn a_suppression_in_a_callee_hides_no_later_holder() {
     let source = STORE.replace("//CALLEE\n", ALLOW);
     let scratch = package("callee", &source);

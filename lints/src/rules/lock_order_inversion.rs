@@ -102,16 +102,21 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
     loop {
         let (n_before, mut reported) = (suppressed.len(), Vec::new());
         for cycles in causes(cycles(context, &suppressed)) {
+            let locks = Vec::from_iter(classes(&cycles[0]).cloned());
             let found = with_likeliest_party(context, cycles);
             let is_allowed = |at: &Span| is_allowed(context.workspace, &LINT, *at);
-            let held = Vec::from_iter(holder_spans(&found).into_iter().filter(is_allowed));
+            let held = Vec::from_iter(holder_spans(&found).flatten().filter(is_allowed));
             if is_allowed(&found.primary.span) {
                 suppressed.acquired.insert(found.primary.span);
             } else if held.is_empty() {
                 reported.push(found);
                 continue;
             } else {
-                suppressed.held.extend(held);
+                for lock in &locks {
+                    suppressed
+                        .held
+                        .extend(held.iter().map(|at| (*at, lock.clone())));
+                }
             }
             findings.push(found);
         }

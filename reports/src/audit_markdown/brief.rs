@@ -81,6 +81,12 @@ impl Section<'_> {
         // The author's account of the fix does not apply to code that has the bug.
         let fix = claim.fix.as_deref();
         let fix = fix.filter(|_| self.result.verdict != Verdict::Refuted);
+        let holds = self.result.verdict == Verdict::Verified || self.result.verdict.is_guarded();
+        let about_fix = if holds {
+            "Why the fix works"
+        } else {
+            "How the fix is meant to work"
+        };
         let parts = [
             Some(format!("## Claim {position}: {title}\n")),
             Some(self.status(room)),
@@ -88,7 +94,7 @@ impl Section<'_> {
             self.root_cause(room),
             self.counterexample(room),
             self.code(room),
-            fix.map(|own| format!("**Why the fix works**: {}\n", room.prose(own))),
+            fix.map(|own| format!("**{about_fix}**: {}\n", room.prose(own))),
             list("Evidence", &self.evidence(room)),
             list("Not shown", &self.limits(room)),
         ];
