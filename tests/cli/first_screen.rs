@@ -171,7 +171,9 @@ fn a_renamed_callee_hides_no_later_holder() {
             .replace("fn len", "fn size")
             .replace("self.len", "self.size"),
     );
-    scratch.run(&["--since", "HEAD"]).assert_exit(1, "clear");
+    scratch
+        .run(&["--since", "HEAD"])
+        .assert_exit(1, "src/lib.rs:13");
 }
 
 #[test]

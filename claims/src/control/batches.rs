@@ -14,6 +14,10 @@ use crate::{Assume, CheckResult, Control, ControlResult, ControlVerdict, Method}
 /// audits, because other edits would shift the line numbers in the evidence.
 const MAX_UNBATCHED: usize = 16;
 
+/// The number of edited functions at which a batch is full. Each control's listing compares all the
+/// changed lines of its batch.
+const MAX_EDITED: usize = 32;
+
 /// A control (a source edit that puts a bug back) that is ready to run, with the checks that should
 /// detect the bug.
 pub(crate) struct Trial<'a> {
@@ -109,7 +113,7 @@ impl Batch {
             trial.edited().all(|own| !self.followed.contains(&own))
                 && self.edited.is_disjoint(trial.followed)
         };
-        self.texts == trial.plan.texts || is_apart()
+        self.texts == trial.plan.texts || (self.edited.len() < MAX_EDITED && is_apart())
     }
 
     fn add(&mut self, at: usize, trial: &Trial<'_>) {
