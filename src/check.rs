@@ -99,13 +99,13 @@ pub(crate) fn run(args: &CheckArgs, paths: &[PathBuf]) -> anyhow::Result<Outcome
         Some(compiled) if !compiled.is_success => Outcome::Incomplete,
         _ => outcome(&report, fail_on, args),
     };
-    let mut advice = Vec::from_iter(worth_of_silence(&report, levels.common()));
-    advice.extend(next_commands(&report, fail_on, &known));
+    let mut advice = next_commands(&report, fail_on, &known);
     if !args.fix.fix {
         advice.extend(fix_advice(&report, &workspace));
     }
     let cargo_lines = compiled.map(|compiled| compiled.lines).unwrap_or_default();
     let checked = Checked {
+        worth_of_silence: worth_of_silence(&report, levels.common()),
         workspace: &workspace,
         report: &report,
         witnesses: &witnesses,

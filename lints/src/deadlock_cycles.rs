@@ -135,11 +135,13 @@ pub(crate) fn cycles(context: &LintContext<'_>, without: &Excluded) -> Vec<Deadl
     }
 
     let mut witnesses = graph.witnesses(workspace, &pairs);
-    witnesses.values_mut().for_each(|witnesses| {
-        witnesses
-            .kept
-            .retain(|witness| !without.has(witness) && !has_exclusive_access(workspace, witness))
-    });
+    for Witnesses { kept, n_more, .. } in witnesses.values_mut() {
+        let first = kept.first().map(|own| own.acquired.acquisition.span);
+        kept.retain(|witness| !without.has(witness) && !has_exclusive_access(workspace, witness));
+        if let Some(at) = first.filter(|_| kept.is_empty() && *n_more > 0) {
+            count_cut(workspace, "the threads of a lock cycle", at);
+        }
+    }
 
     let classes = pairs
         .iter()

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use interlock_source::{Span, Workspace};
 
 use crate::suppressions::{Accepted, accepted};
-use crate::{Baseline, BaselineEntry, Finding, Level, Report};
+use crate::{Baseline, BaselineEntry, Level, Report};
 
 /// The maximum number of holders that a remark names.
 const MAX_NAMED: usize = 8;
@@ -42,7 +42,7 @@ impl AcceptedHolders {
     }
 
     /// Reports the suppressed findings whose callee had its comment before their holder called it.
-    /// Returns the entries that show this.
+    /// Returns the entries of the holders that are gone, where they show this.
     pub fn report_later_ones(
         &self,
         workspace: &Workspace,
@@ -52,29 +52,30 @@ impl AcceptedHolders {
             return Vec::new();
         }
         let today = AcceptedHolders::of(workspace, report).0;
-        let mut entries = today.entries.iter().zip(self.0.positions_of(&today));
-        let mut evidence = BTreeSet::new();
-        let mut are_in_callee = Vec::from_iter(
-            accepted(workspace, report)
-                .iter()
-                .map(|own| own.is_in_callee),
-        )
-        .into_iter();
-        let is_later = |_: &mut (Finding, String)| {
-            let Some((entry, None)) = (are_in_callee.next() == Some(true))
-                .then(|| entries.next())
-                .flatten()
-            else {
-                return false;
-            };
-            let older = self
-                .0
-                .entries
-                .iter()
-                .find(|old| has_same_callee(&today, old, entry));
-            evidence.extend(older.cloned());
-            older.is_some()
+        let (positions, gone) = self.matched(&today);
+        let all = accepted(workspace, report);
+        let shared = || {
+            (0_usize..)
+                .zip(&all)
+                .filter(|(_, own)| own.is_in_callee)
+                .zip(&positions)
         };
+        let with_old_holder: BTreeSet<Span> = shared()
+            .filter_map(|((_, own), position)| position.map(|_| own.comment))
+            .collect();
+
+        let (mut later, mut evidence) = (BTreeSet::new(), BTreeSet::new());
+        for (((at, own), position), entry) in shared().zip(&today.entries) {
+            let replaced = gone.iter().find(|old| has_same_callee(&today, old, entry));
+            if position.is_none() && (with_old_holder.contains(&own.comment) || replaced.is_some())
+            {
+                later.insert(at);
+                evidence.extend(replaced.copied().cloned());
+            }
+        }
+
+        let mut ats = 0..;
+        let is_later = |_: &mut _| ats.next().is_some_and(|at| later.contains(&at));
         let help = "the suppression in the callee is older than this holder; mend the holder, or \
                     accept it with a comment at its own line";
         let later = report.suppressed.extract_if(.., is_later);
@@ -82,6 +83,25 @@ impl AcceptedHolders {
             .findings
             .extend(later.map(|(finding, _)| finding.with_help(help)));
         Vec::from_iter(evidence)
+    }
+
+    /// Returns the position here of each of today's holders, and the entries that match none. A
+    /// holder stays the same if its callee is renamed.
+    fn matched(&self, today: &Baseline) -> (Vec<Option<usize>>, Vec<&BaselineEntry>) {
+        let (old, mut positions) = (&self.0.entries, self.0.positions_of(today));
+        let taken = BTreeSet::from_iter(positions.iter().flatten());
+        let mut gone = Vec::from_iter((0..old.len()).filter(|at| !taken.contains(at)));
+        for (position, new) in positions.iter_mut().zip(&today.entries) {
+            let is_same = |at: &mut usize| {
+                let old = &old[*at];
+                !old.is_cycle()
+                    && (old.functions.first(), &old.subjects)
+                        == (new.functions.first(), &new.subjects)
+                    && has_same_callee(today, old, new)
+            };
+            *position = position.or_else(|| gone.extract_if(.., is_same).next());
+        }
+        (positions, gone.into_iter().map(|at| &old[at]).collect())
     }
 
     /// Returns a remark for each comment that covers several holders, unless all of them are `known`.
@@ -95,7 +115,7 @@ impl AcceptedHolders {
             return Vec::new();
         }
         let today = AcceptedHolders::of(workspace, report).0;
-        let positions = Vec::from_iter(known.iter().map(|own| own.0.positions_of(&today)));
+        let positions = Vec::from_iter(known.iter().map(|own| own.matched(&today).0));
         let mut holders: BTreeMap<Span, BTreeSet<&str>> = BTreeMap::new();
         let mut with_unknown = BTreeSet::new();
         for (at, own) in in_callees(workspace, report).enumerate() {
@@ -131,12 +151,14 @@ fn in_callees<'a>(workspace: &Workspace, report: &'a Report) -> impl Iterator<It
 }
 
 /// Returns `true` if one comment may cover both entries. A name that is gone `today` may have become
-/// any other. A cycle's entry has no callee.
+/// any other. A cycle's entry has no callee, so its locks stand in.
 fn has_same_callee(today: &Baseline, old: &BaselineEntry, new: &BaselineEntry) -> bool {
     let has_lock = |lock: &String| new.subjects.contains(lock) || !today.declares(lock);
     let has_callee =
         |callee: &String| new.functions.last() == Some(callee) || !today.declares(callee);
     old.lint == new.lint
-        && old.subjects.iter().all(has_lock)
-        && (old.is_cycle() || old.functions.last().is_some_and(has_callee))
+        && match old.is_cycle() {
+            true => old.subjects.iter().all(has_lock),
+            false => old.functions.last().is_some_and(has_callee),
+        }
 }

@@ -81,7 +81,7 @@ pub struct Project {
     /// The name and version of each dependency that has a built-in library model. Dependencies of
     /// these libraries are included if they have a library model too.
     pub(crate) modelled_dependencies: BTreeSet<(String, Version)>,
-    /// The manifests of the path dependencies that could not be read, each with the reason.
+    /// The manifests of the members and path dependencies that could not be read, with the reasons.
     pub(crate) unread: Vec<(PathBuf, String)>,
 }
 

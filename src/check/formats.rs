@@ -3,8 +3,7 @@
 use interlock_lints::internal::sort_by_harm;
 use interlock_lints::{FindingWitnesses, Level, Report};
 use interlock_lockgraph::LockGraph;
-use interlock_reports::internal::first_screen;
-use interlock_reports::internal::{visible_line, without_commands};
+use interlock_reports::internal::{first_screen, visible_line, without_commands};
 use interlock_reports::{self as reports, Heading, HumanStyle, RepositoryFiles};
 use interlock_source::Workspace;
 
@@ -65,6 +64,8 @@ pub(super) struct Checked<'a> {
     /// Remarks on the findings that were omitted.
     pub(super) remarks: Vec<String>,
     pub(super) advice: Vec<String>,
+    /// The sentence on what was looked for, if nothing was found.
+    pub(super) worth_of_silence: Option<String>,
     /// The JSON lines of `--also-check`.
     pub(super) cargo_lines: String,
 }
@@ -92,8 +93,8 @@ impl Checked<'_> {
                 repository_root(workspace.root()).unwrap_or(workspace.root()),
             )
         };
-        let remarks: String = self
-            .remarks
+        let for_people = [&self.remarks[..], self.worth_of_silence.as_slice()].concat();
+        let remarks: String = for_people
             .iter()
             .map(|remark| without_commands(&visible_line(remark)) + "\n")
             .collect();
@@ -107,7 +108,7 @@ impl Checked<'_> {
             Format::Human => {
                 let (shown, remarks) = (
                     fail_on.min(Level::Warn),
-                    [&self.remarks[..], &self.advice].concat(),
+                    [&for_people[..], &self.advice].concat(),
                 );
                 first_screen(report, witnesses, workspace, style, shown, &remarks)
             }
@@ -117,7 +118,7 @@ impl Checked<'_> {
                 workspace,
                 style,
                 Level::Note,
-                &self.remarks,
+                &for_people,
             ),
             Format::Short => reports::short(&by_harm(report.clone()), workspace) + &remarks,
             Format::Steps => {
@@ -130,20 +131,25 @@ impl Checked<'_> {
             }
             Format::Github => reports::github(report, &hosted()) + &remarks,
             Format::Gitlab => reports::gitlab(report, &hosted()),
-            Format::Json => {
-                reports::json_with_witnesses(&self.with_remarks(), witnesses, heading, workspace)
+            Format::Json => reports::json_with_witnesses(
+                &self.with_notes(&self.remarks),
+                witnesses,
+                heading,
+                workspace,
+            ),
+            Format::Sarif => reports::sarif(&self.with_notes(&self.remarks), heading, &hosted()),
+            Format::Junit => {
+                reports::junit(&self.with_notes(&self.remarks), heading, workspace, fail_on)
             }
-            Format::Sarif => reports::sarif(&self.with_remarks(), heading, &hosted()),
-            Format::Junit => reports::junit(&self.with_remarks(), heading, workspace, fail_on),
             Format::Markdown => reports::markdown_with_witnesses(
-                &by_harm(self.with_remarks()),
+                &by_harm(self.with_notes(&for_people)),
                 witnesses,
                 heading,
                 workspace,
             ),
             Format::Html => reports::html(
                 report,
-                &self.remarks,
+                &for_people,
                 witnesses,
                 &LockGraph::build(workspace),
                 heading,
@@ -167,10 +173,10 @@ impl Checked<'_> {
         }
     }
 
-    /// Returns the report with the remarks added to its coverage notes.
-    fn with_remarks(&self) -> Report {
+    /// Returns the report with `notes` added to its coverage notes.
+    fn with_notes(&self, notes: &[String]) -> Report {
         let mut report = self.report.clone();
-        report.coverage.notes.extend(self.remarks.iter().cloned());
+        report.coverage.notes.extend_from_slice(notes);
         report
     }
 }

@@ -166,14 +166,41 @@ fn a_renamed_callee_hides_no_later_holder() {
     let source = STORE.replace("//CALLEE\n", ALLOW);
     let scratch = package("renamed-callee", &source);
     scratch.commit();
-    scratch.package(
-        &(source + CLEAR)
-            .replace("fn len", "fn size")
-            .replace("self.len", "self.size"),
+    let renamed = (source + CLEAR)
+        .replace("fn len", "fn size")
+        .replace("self.len", "self.size");
+    assert_eq!(
+        holders(scratch.package(&renamed), &["--since", "HEAD"]),
+        ["sample::Store::clear"]
     );
-    scratch
-        .run(&["--since", "HEAD"])
-        .assert_exit(1, "src/lib.rs:13");
+}
+
+#[test]
+fn a_suppression_in_a_callee_hides_no_later_bug_of_another_lock() {
+    let locks = ["A", "B", "C"].map(|own| format!("static {own}: Mutex<u8> = Mutex::new(0);\n"));
+    let twice = [
+        "fn h(m: &Mutex<u8>) { drop(m.lock()) }",
+        "pub fn f() { let a = A.lock(); h(&A) }",
+        "pub fn z() { let b = B.lock(); h(&B) }",
+    ];
+    let cycle = [
+        "fn h() { drop(B.lock()) }",
+        "pub fn f() { let a = A.lock(); h() } pub fn g() { let b = B.lock(); drop(A.lock()) }",
+        "pub fn z() { let c = C.lock(); h() } pub fn y() { let b = B.lock(); drop(C.lock()) }",
+    ];
+    for [callee, old, new] in [twice, cycle] {
+        let source = format!(
+            "use std::sync::Mutex; {}{callee} {ALLOW}{old}\n",
+            locks.concat()
+        );
+        let scratch = package("another-lock", &source);
+        scratch.commit();
+        scratch.run(&[]).assert_exit(0, "1 suppressed");
+        scratch
+            .package(&(source + new))
+            .run(&["--since", "HEAD"])
+            .assert_exit(1, "older than this holder");
+    }
 }
 
 #[test]
@@ -289,6 +316,16 @@ fn a_flag_fails_on_code_that_was_not_read() {
     scratch
         .run(&["--fail-on-unread"])
         .assert_exit(4, "1 part not read");
+    scratch
+        .package(DETACHED)
+        .write("broken/Cargo.toml", "[")
+        .write(
+            "Cargo.toml",
+            "package.name = 'a'\nworkspace.members = ['broken']",
+        );
+    scratch
+        .run(&["--fail-on-unread"])
+        .assert_exit(4, "a member of the workspace");
 }
 
 #[test]

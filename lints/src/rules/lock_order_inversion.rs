@@ -100,33 +100,50 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
     // that a cycle is still reported if other code also causes it.
     let mut suppressed = Excluded::default();
     loop {
-        let (n_before, mut reported) = (suppressed.len(), Vec::new());
-        for cycles in causes(cycles(context, &suppressed)) {
-            let locks = Vec::from_iter(classes(&cycles[0]).cloned());
-            let found = with_likeliest_party(context, cycles);
-            let is_allowed = |at: &Span| is_allowed(context.workspace, &LINT, *at);
-            let held = Vec::from_iter(holder_spans(&found).flatten().filter(is_allowed));
-            if is_allowed(&found.primary.span) {
-                suppressed.acquired.insert(found.primary.span);
-            } else if held.is_empty() {
-                reported.push(found);
-                continue;
-            } else {
-                for lock in &locks {
-                    suppressed
-                        .held
-                        .extend(held.iter().map(|at| (*at, lock.clone())));
-                }
+        let found = causes(cycles(context, &suppressed))
+            .into_iter()
+            .map(|cycles| {
+                (
+                    Vec::from_iter(classes(&cycles[0]).cloned()),
+                    with_likeliest_party(context, cycles),
+                )
+            });
+        let (mut found, n_before) = (Vec::from_iter(found), suppressed.len());
+        let is_allowed = |at: &Span| is_allowed(context.workspace, &LINT, *at);
+        let primaries = found.iter().map(|(_, own)| own.primary.span);
+        suppressed.acquired.extend(primaries.filter(is_allowed));
+
+        // A comment at an acquisition covers every cycle through it, so comments at holders are
+        // applied only to the cycles that are left.
+        let are_holders_next = suppressed.len() == n_before;
+        let covered = found.extract_if(.., |(locks, own)| {
+            if !are_holders_next {
+                return is_allowed(&own.primary.span) || point_to_any(own, &suppressed.acquired);
             }
-            findings.push(found);
-        }
+            let held = Vec::from_iter(holder_spans(own).flatten().filter(is_allowed));
+            for lock in locks {
+                suppressed
+                    .held
+                    .extend(held.iter().map(|at| (*at, lock.clone())));
+            }
+            !held.is_empty()
+        });
+        findings.extend(covered.map(|(_, own)| own));
         if suppressed.len() == n_before {
-            findings.extend(reported);
+            findings.extend(found.into_iter().map(|(_, own)| own));
             break;
         }
     }
     findings.extend(key_order::findings(context));
     findings.extend(argument_order::findings(context));
+}
+
+/// Moves the primary location to one of `acquisitions`. Returns `false` if no thread waits at any.
+fn point_to_any(finding: &mut Finding, acquisitions: &BTreeSet<Span>) -> bool {
+    let mut steps = finding.steps.iter();
+    let step = steps.find(|own| own.ends_thread() && acquisitions.contains(&own.place.span));
+    step.inspect(|own| finding.primary = own.place.clone())
+        .is_some()
 }
 
 /// Returns the code locations that form the lock cycles that this lint reports.

@@ -80,9 +80,10 @@ pub(super) fn joined(folder: &Path, path: &str) -> PathBuf {
 fn add_member(draft: &mut Draft, path: &Path, inherited: &Inherited) {
     match table_at(path) {
         Ok(table) => draft.packages.extend(package(path, &table, inherited)),
-        Err(error) => draft
-            .notes
-            .push(format!("member `{}` is not read: {error}", path.display())),
+        Err(error) => draft.unread.push((
+            path.to_owned(),
+            format!("a member of the workspace: {error}"),
+        )),
     }
 }
 
