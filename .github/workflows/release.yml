@@ -46,7 +46,7 @@ jobs:
           -p interlock-source -p interlock-lockgraph -p interlock-lints -p interlock-model-runner -p interlock-claims -p interlock-reports
       - name: Test the command
         if: runner.os == 'Linux'
-        run: cargo test --locked --no-fail-fast -p cargo-interlock
+        run: cargo test --locked --no-fail-fast -p cargo-interlock --bins --test '*'
       # Models are watched through /proc, and the sandbox through strace.
       - name: Test the portable part of the command
         if: runner.os != 'Linux'

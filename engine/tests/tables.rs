@@ -182,14 +182,6 @@ fn paths_in(text: &str) -> Vec<&str> {
         .collect()
 }
 
-/// Returns the expression that `file` assigns to `constant`.
-fn constant_value(file: &str, constant: &str) -> Option<String> {
-    let text = std::fs::read_to_string(root().join(file)).ok()?;
-    let declaration = text.split(&format!("const {constant}: ")).nth(1)?;
-    let value = declaration.split_once('=')?.1.split(';').next()?;
-    Some(value.trim().trim_start_matches("Duration::").to_owned())
-}
-
 #[test]
 fn each_rule_is_cited_by_the_listed_files() {
     let sources = read_files("engine/src", "rs");
@@ -207,15 +199,6 @@ fn each_invariant_lists_the_files_that_cite_it() {
     let code = code();
     check_last_column("invariants.tsv", |row| {
         files_cell(&code, |text| cites(text, &row[0]))
-    });
-}
-
-#[test]
-fn each_constant_has_the_listed_value() {
-    check_last_column("constants.tsv", |row| {
-        let (constant, file) = (&row[0], &row[1]);
-        constant_value(file, constant)
-            .unwrap_or_else(|| panic!("{file} does not define {constant}: edit constants.tsv"))
     });
 }
 

@@ -1,7 +1,7 @@
 //! The digest of a model's source, for a model that is listed without being built.
 //!
 //! A model's process computes the same digest in `loom-models/src/source.rs`, which the runner may
-//! not link. `tests/models/model_list.rs` compares the two.
+//! not link. `tests/builds/model_list.rs` compares the two.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};

@@ -69,7 +69,7 @@ impl Outputs {
         let pages: Vec<AuditPage<'_>> = decided.iter().map(page).collect();
         if self.is_recorded {
             for (own, report) in decided.iter().zip(&reports) {
-                write_file(&record_file(&own.file), &audit_record(report))?;
+                renew_record(&record_file(&own.file), &audit_record(report))?;
             }
             update_readme(selection)?;
         }
@@ -97,6 +97,14 @@ impl Outputs {
             Some(_) => write_file(&out.join("verdicts.md"), &overview(&reports, skipped)),
             None => Ok(()),
         }
+    }
+}
+
+/// Writes a record, unless the file says the same already.
+fn renew_record(file: &Path, text: &str) -> anyhow::Result<()> {
+    match (read_record(file), Record::parse(text)) {
+        (Ok(Some(old)), Ok(new)) if old.agrees_with(&new) && !file.is_symlink() => Ok(()),
+        _ => write_file(file, text),
     }
 }
 

@@ -99,6 +99,7 @@ impl Checked<'_> {
             .map(|remark| without_commands(&visible_line(remark)) + "\n")
             .collect();
 
+        let noted = || self.with_notes(&self.remarks);
         let by_harm = |mut report: Report| {
             sort_by_harm(&mut report.findings);
             report
@@ -131,16 +132,9 @@ impl Checked<'_> {
             }
             Format::Github => reports::github(report, &hosted()) + &remarks,
             Format::Gitlab => reports::gitlab(report, &hosted()),
-            Format::Json => reports::json_with_witnesses(
-                &self.with_notes(&self.remarks),
-                witnesses,
-                heading,
-                workspace,
-            ),
-            Format::Sarif => reports::sarif(&self.with_notes(&self.remarks), heading, &hosted()),
-            Format::Junit => {
-                reports::junit(&self.with_notes(&self.remarks), heading, workspace, fail_on)
-            }
+            Format::Json => reports::json_with_witnesses(&noted(), witnesses, heading, workspace),
+            Format::Sarif => reports::sarif(&noted(), heading, &hosted()),
+            Format::Junit => reports::junit(&noted(), heading, workspace, fail_on),
             Format::Markdown => reports::markdown_with_witnesses(
                 &by_harm(self.with_notes(&for_people)),
                 witnesses,

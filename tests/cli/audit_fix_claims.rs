@@ -1,6 +1,7 @@
 //! Tests of which changes `audit --from-fix` takes for a fix, and what it claims of them.
 
-use super::audit_from_fix::{DEPOT, commit_as, fixed, one_command};
+use super::audit_from_fix::{DEPOT, fixed};
+use super::audit_subject::{commit_as, one_command};
 use super::harness::Scratch;
 
 #[test]

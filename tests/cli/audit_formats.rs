@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 
 use super::audit_subject::{EDIT, HEAD, ORDER, SWITCH, TEST, subject};
 use super::harness::Scratch;
-use super::schemas::{closed, validate};
+use super::validation::{closed, validate};
 
 const MARKUP: &str =
     "<script>x</script> </details> [a](javascript:b) ![c](http://d/e) `<i>` & \\\"";

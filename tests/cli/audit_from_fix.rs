@@ -1,6 +1,7 @@
 //! Tests of `audit --from-fix`, and of the controls that it drafts.
 
-use super::harness::{Run, Scratch, interlock_in};
+use super::audit_subject::{PACKAGE, commit_as, one_command};
+use super::harness::{Scratch, interlock_in};
 
 pub(super) const DEPOT: &str = "use std::sync::Mutex;
 pub struct Depot { shelf: Mutex<u32> }
@@ -13,38 +14,8 @@ impl Depot {
 }
 ";
 
-const PACKAGE: &str = "[package]\nname = \"sample\"\nedition = \"2021\"\n";
-
-/// A hand-off whose sender forgets to wake the receiver.
-const GATE: &str = "#![deny(warnings)]
-#[derive(Default)]
-pub struct Gate { is_open: std::sync::atomic::AtomicBool }
-impl Gate {
-    pub fn open(&self, _waiter: &std::thread::Thread) {
-        self.is_open.store(true, std::sync::atomic::Ordering::SeqCst);
-        self.log();
-    }
-    fn log(&self) {}
-    pub fn close(&self) {}
-}
-";
-
 pub(super) fn fixed(text: &str) -> String {
     text.replace("+= self.count()", "+= 1")
-}
-
-pub(super) fn one_command(scratch: &Scratch, revision: &str, more: &[&str]) -> Run {
-    scratch.run(&[&["audit", "--from-fix", revision], more].concat())
-}
-
-fn read(scratch: &Scratch, path: &str) -> String {
-    std::fs::read_to_string(scratch.0.join(path)).unwrap()
-}
-
-pub(super) fn commit_as(scratch: &Scratch, message: &str) -> String {
-    scratch.commit();
-    scratch.git(&["commit", "-q", "--amend", "-m", message]);
-    scratch.git(&["rev-parse", "HEAD"])
 }
 
 /// Commits `DEPOT` and its fix, and returns the ids.
@@ -65,7 +36,7 @@ fn one_command_drafts_decides_and_reports() {
 
     one_command(&scratch, "HEAD", &["--record"]).assert_exit(2, "add --out");
     one_command(&scratch, "HEAD", &["--out", "audits/hang", "--record"]).assert_exit(0, "wrote");
-    assert!(read(&scratch, "audits/hang/report.md").contains("restock"));
+    assert!(scratch.read("audits/hang/report.md").contains("restock"));
     scratch
         .run(&["audit", "--recorded"])
         .assert_exit(0, "VERIFIED");
@@ -82,16 +53,16 @@ fn only_an_unedited_manifest_of_the_same_fix_is_replaced() {
     let (scratch, _, fix) = depot("fix-again");
     let again = |revision: &str| one_command(&scratch, revision, &["--out", "out"]);
     again("HEAD").assert_exit(0, "VERIFIED");
-    let text = read(&scratch, "out/audit.toml");
+    let text = scratch.read("out/audit.toml");
     again("HEAD").assert_exit(0, "VERIFIED");
-    assert_eq!(read(&scratch, "out/audit.toml"), text);
+    assert_eq!(scratch.read("out/audit.toml"), text);
 
     scratch.write("notes", "").commit();
     again("HEAD").assert_exit(2, "guards another fix");
     for edited in [format!("# mine\n{text}"), format!("{text}# mine\n")] {
         scratch.write("out/audit.toml", &edited);
         again(&fix).assert_exit(2, "was edited");
-        assert_eq!(read(&scratch, "out/audit.toml"), edited);
+        assert_eq!(scratch.read("out/audit.toml"), edited);
     }
 }
 
@@ -200,7 +171,7 @@ fn the_features_and_cfgs_of_the_changed_lines_are_turned_on() {
         scratch.write("src/lib.rs", format!("// A comment is no code.\n{root}"));
         scratch.write("src/outer/depot.rs", fixed(text)).commit();
         one_command(&scratch, "HEAD", &["--out", "out"]).assert_exit(0, "wrote");
-        let manifest = read(&scratch, "out/audit.toml");
+        let manifest = scratch.read("out/audit.toml");
         assert!(manifest.contains(expected), "{manifest}");
     }
 }
@@ -232,7 +203,11 @@ fn a_package_outside_the_workspace_is_audited_or_named() {
     scratch.write("tool/src/lib.rs", DEPOT).commit();
     scratch.write("tool/src/lib.rs", fixed(DEPOT)).commit();
     one_command(&scratch, "HEAD", &["--out", "out"]).assert_exit(0, "VERIFIED ");
-    assert!(read(&scratch, "out/audit.toml").contains("path = \"../tool\""));
+    assert!(
+        scratch
+            .read("out/audit.toml")
+            .contains("path = \"../tool\"")
+    );
 
     let named = |manifest| one_command(&scratch, "HEAD", &["--manifest-path", manifest]);
     named("Cargo.toml").assert_exit(4, "`--manifest-path tool/Cargo.toml`");
@@ -263,148 +238,4 @@ fn only_the_files_that_are_analysed_are_needed() {
 
     one_command(&scratch, "HEAD", &["--out", "out"]).assert_exit(0, "VERIFIED ");
     scratch.run(&["audit", "out"]).assert_exit(0, "VERIFIED ");
-}
-
-#[test]
-fn a_test_beside_the_fix_is_kept_at_the_parent_where_it_hangs() {
-    let scratch = Scratch::new("fix-hangs");
-    scratch.package(GATE).commit();
-    let fix = GATE
-        .replace("self.log();", "self.log(); _waiter.unpark();")
-        .replace(
-            "pub fn close(&self) {}",
-            "pub fn close(&self) { self.log() }\npub fn new_api() {}",
-        );
-    let tests = "#[cfg(test)]
-mod tests {
-    use super::Gate;
-    #[test]
-    fn wakes() {
-        Gate::default().open(&std::thread::current());
-        helper::wait();
-    }
-    fn only_for_the_other() { Gate::new_api() }
-    /// This one cannot be built at the parent.
-    #[test]
-    fn other() { only_for_the_other() }
-    #[test] #[ignore]
-    fn slow() {}
-}";
-    let dev = "[workspace]\n[dev-dependencies]\nhelper = { path = \"helper\" }\n";
-    scratch.package(&format!("{fix}{tests}"));
-    scratch.write("Cargo.toml", format!("{PACKAGE}{dev}"));
-    scratch.write("helper/Cargo.toml", PACKAGE.replace("sample", "helper"));
-    scratch.write("helper/src/lib.rs", "pub fn wait() { std::thread::park() }");
-    scratch.commit();
-
-    one_command(&scratch, "HEAD", &["--out", "out", "--hang-after", "1s"])
-        .assert_exit(0, "VERIFIED     wakes-passes")
-        .assert_exit(0, "`tests::other`, because it has no result at the parent")
-        .assert_exit(0, "`tests::slow`, because it is marked `#[ignore]`");
-    let manifest = read(&scratch, "out/audit.toml");
-    assert!(manifest.contains("keep_tests = true"), "{manifest}");
-    assert_eq!(manifest.matches("[[claim]]").count(), 1, "{manifest}");
-
-    scratch.write(
-        "src/lib.rs",
-        format!("{}{tests}", fix.replace("_waiter.unpark();", "")),
-    );
-    let run = scratch.run(&["audit", "out", "--hang-after", "1s"]);
-    run.assert_exit(3, "REFUTED      wakes-passes");
-}
-
-#[test]
-fn a_test_in_a_new_module_runs_with_its_feature_in_a_copy_of_the_fix() {
-    let scratch = Scratch::new("fix-module");
-    let features = format!("{PACKAGE}[workspace]\n[features]\nextra = []\n");
-    scratch
-        .package("pub mod sum;")
-        .write("Cargo.toml", &features);
-    let parent = scratch
-        .write("src/sum.rs", "pub fn sum() -> u8 { 1 }")
-        .commit();
-    let declared = "#[cfg(all(test, feature = \"extra\"))]\nmod checks;";
-    scratch.write(
-        "src/sum.rs",
-        format!("pub fn sum() -> u8 {{ 2 }}\n{declared}"),
-    );
-    let test =
-        "#[test]\nfn adds() { assert_eq!(super::sum().to_string(), include_str!(\"../two\")) }";
-    let fix = scratch
-        .write("src/sum/checks.rs", test)
-        .write("src/two", "2")
-        .commit();
-    scratch.git(&["checkout", "-q", &parent]);
-
-    one_command(&scratch, &fix, &["--out", "out"]).assert_exit(0, "VERIFIED     adds-passes");
-    let manifest = read(&scratch, "out/audit.toml");
-    let keys = "test = \"sum::checks::adds\"\npackage = \"sample\"\ntarget = \"lib\"\nfeatures = [\"extra\"]";
-    assert!(manifest.contains(keys), "{manifest}");
-
-    scratch.write(
-        "out/audit.toml",
-        manifest.replace("keep_tests", "files = ['src']\nkeep_tests"),
-    );
-    scratch
-        .run(&["audit", "out"])
-        .assert_exit(2, "remove `files`");
-}
-
-#[test]
-fn a_test_that_fails_only_sometimes_is_not_drafted_but_serves_as_a_control() {
-    let scratch = Scratch::new("fix-flaky");
-    // Without the fix, every other run fails.
-    let mark = scratch.0.join("target/mark");
-    let flaky = format!(
-        "pub fn works() -> bool {{
-            std::fs::remove_dir({mark:?}).is_ok() || std::fs::create_dir({mark:?}).is_err()
-        }}"
-    );
-    let parent = scratch.package(&flaky).commit();
-    scratch.package("pub fn works() -> bool { true }");
-    let test = "#[test]\nfn works() { assert!(sample::works()) }";
-    scratch.write("tests/flaky.rs", test).commit();
-
-    let control = format!("[[claim.control]]\ncommit = '{parent}'\nkeep_tests = true");
-    let claim = "[[claim]]\nid = 'a'\ntitle = 'a'\n[[claim.check]]\nkind = 'test'\ntest = 'works'";
-    scratch.write(
-        "audit.toml",
-        format!("[target]\npath = '.'\n{claim}\n{control}"),
-    );
-    std::fs::create_dir_all(&mark).unwrap();
-    scratch.run(&["audit"]).assert_exit(0, "VERIFIED ");
-
-    std::fs::remove_dir(&mark).unwrap();
-    let run = one_command(&scratch, "HEAD", &[]);
-    assert!(
-        run.err.contains("overlay") || run.out.contains("overlay"),
-        "{}",
-        run.err
-    );
-}
-
-#[test]
-#[cfg(all(target_os = "linux", target_arch = "x86_64", target_env = "gnu"))]
-fn a_test_that_passes_at_the_parent_runs_under_the_overlay() {
-    let scratch = Scratch::new("fix-overlay");
-    let counter = "use std::sync::atomic::{AtomicU32, Ordering::SeqCst};
-pub fn bump(n: &AtomicU32) { n.store(n.load(SeqCst) + 1, SeqCst); }";
-    scratch.package(counter).commit();
-    scratch.package(&counter.replace("store(n.load(SeqCst) + 1", "fetch_add(1"));
-    let tests = "#[test]
-fn counts() {
-    let n = std::sync::atomic::AtomicU32::new(0);
-    std::thread::scope(|scope| { scope.spawn(|| sample::bump(&n)); sample::bump(&n) });
-    assert_eq!(n.into_inner(), 2);
-}
-#[test]
-fn incidental() {}";
-    scratch.write("tests/race.rs", tests).commit();
-
-    one_command(&scratch, "HEAD", &["--out", "out"])
-        .assert_exit(0, "VERIFIED     counts-passes")
-        .assert_exit(0, "`incidental`, because it passes at the parent too");
-    assert!(read(&scratch, "out/audit.toml").contains("overlay = true"));
-    assert!(read(&scratch, "out/report.md").contains("model run --overlay"));
-    assert!(read(&scratch, "out/report.md").contains("The root cause: a run shows"));
 }

@@ -1,7 +1,7 @@
 //! Tests of records, stale verdicts, overrides, `audit diff` and directories of audits.
 
 use super::audit_subject::{EDIT, HEAD, ORDER, SOURCE, SWITCH, TEST, TESTS, buggy, subject};
-use super::schemas::{closed, validate};
+use super::validation::{closed, validate};
 
 #[test]
 fn a_record_holds_until_what_it_rests_on_changes() {
@@ -48,6 +48,26 @@ fn a_record_holds_until_what_it_rests_on_changes() {
         .claim(&[ORDER, TEST, EDIT, SWITCH])
         .package(&buggy());
     recorded().assert_exit(3, "REFUTED");
+}
+
+#[test]
+fn deciding_again_rewrites_only_a_record_that_differs() {
+    let scratch = subject("renewed", &[ORDER, TEST, EDIT, SWITCH]);
+    let record = || {
+        scratch.commit();
+        scratch
+            .run(&["audit", "--record"])
+            .assert_exit(0, "VERIFIED");
+        scratch.read("verdicts.json")
+    };
+    let first = record();
+    assert_eq!(record(), first);
+
+    scratch.write("verdicts.json", first.replace("HIGH", "LOW"));
+    assert!(record().contains("HIGH"));
+    scratch.write("tests/remap.rs", format!("{TESTS} #[test] fn more() {{}}"));
+    record();
+    scratch.run(&["audit", "--recorded"]).assert_exit(0, "HIGH");
 }
 
 #[test]

@@ -2,7 +2,8 @@
 //! below are copied from there and must never be updated.
 
 use super::harness::{Run, Scratch, interlock_in, root};
-use super::schemas::{SOURCE, documents};
+use super::schemas::SOURCE;
+use super::validation::documents;
 
 const AUDIT: &str = r#"# The three deadlock fixes of the P0.3 document, as claims about the fixture that has them.
 

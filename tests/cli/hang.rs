@@ -6,7 +6,7 @@ use std::process::{Command, Stdio};
 use serde_json::Value;
 
 use super::harness::{Run, Scratch, root};
-use super::schemas::{closed, validate};
+use super::validation::{closed, validate};
 
 const SOURCES: [&str; 6] = ["bank", "cache", "main", "shapes", "tasks", "waits"];
 

@@ -8,8 +8,6 @@ mod audit_formats;
 mod audit_from_fix;
 mod audit_new;
 mod audit_records;
-mod audit_runs;
-mod audit_subject;
 mod audits;
 mod baselines;
 mod cargo_habits;
@@ -21,13 +19,11 @@ mod fix;
 mod formats;
 mod github;
 mod hang;
-mod harness;
 mod install;
 mod limits;
 mod lock_order;
 mod orders;
 mod page;
-mod prove;
 #[cfg(unix)]
 mod recipes;
 mod robustness;
@@ -40,3 +36,8 @@ mod untrusted_tree;
 mod why;
 mod witness;
 mod workspaces;
+
+#[path = "../support/mod.rs"]
+mod support;
+
+use support::{audit_subject, harness, page_subject, validation};

@@ -1,7 +1,7 @@
 //! Tests of `check --witness`.
 
 use crate::harness::{Scratch, check_fixture, findings};
-use crate::schemas::{closed, validate};
+use crate::validation::{closed, validate};
 
 const TIMED: &str = "
 pub struct S { m: tokio::sync::Mutex<u8> }

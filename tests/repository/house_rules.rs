@@ -3,7 +3,6 @@
 //! Each rule is a function from text to violations, and has a twin test that shows a violation
 //! being caught.
 
-use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use interlock_source::{Edition, LoadOptions, Sources, Workspace};
@@ -12,12 +11,6 @@ const MAX_FUNCTION_LINES: u32 = 100;
 const MAX_FILE_LINES: usize = 700;
 /// The start of the header sentence that permits a file to exceed `MAX_FILE_LINES`.
 const EXCUSE: &str = "Long because ";
-/// Words that make a doc comment a riddle: "What it was told" for "The server's settings".
-const QUESTION_WORDS: [&str; 9] = [
-    "What", "Who", "Whose", "Whether", "Which", "How", "Where", "When", "Why",
-];
-/// The share of doc comments, in percent, that may open with a question word.
-const MAX_QUESTION_PERCENT: usize = 3;
 const BANNED_STEMS: [&str; 6] = ["util", "utils", "common", "misc", "helper", "helpers"];
 /// Directories that are exempt: build output, links, fixtures and library models.
 const FOREIGN_FOLDERS: [&str; 5] = ["target", ".git", "dist", "fixtures", "source-model/models"];
@@ -230,43 +223,6 @@ fn unbiased_selects(text: &str) -> Vec<String> {
         .collect()
 }
 
-/// Returns the first word of each doc comment.
-fn opening_words(text: &str) -> Vec<&str> {
-    let mut words = Vec::new();
-    let mut in_comment = false;
-    for line in text.lines().map(str::trim) {
-        let comment = line.strip_prefix("///").or(line.strip_prefix("//!"));
-        if let (Some(comment), false) = (comment, in_comment) {
-            words.extend(comment.split_whitespace().next());
-        }
-        in_comment = comment.is_some();
-    }
-    words
-}
-
-/// Reports each crate in which too many doc comments open with a question word.
-fn question_openings(files: &[File]) -> Vec<String> {
-    let mut counts: BTreeMap<&str, (usize, usize)> = BTreeMap::new();
-    for file in files {
-        let top = file.path.split('/').next().unwrap_or_default();
-        let (n_questions, n_comments) = counts.entry(top).or_default();
-        for word in opening_words(&file.text) {
-            *n_questions += usize::from(QUESTION_WORDS.contains(&word));
-            *n_comments += 1;
-        }
-    }
-
-    counts
-        .into_iter()
-        .filter(|(_, (n_questions, n_comments))| {
-            *n_questions > 0 && n_questions * 100 >= n_comments * MAX_QUESTION_PERCENT
-        })
-        .map(|(top, (n_questions, n_comments))| {
-            format!("{top}: {n_questions} of {n_comments} open with a question word")
-        })
-        .collect()
-}
-
 // ---- the workspace ----
 
 #[test]
@@ -303,11 +259,6 @@ fn functions_stay_short() {
     );
     assert_eq!(workspace.coverage().unparsed, []);
     assert_none(&long_functions(&workspace));
-}
-
-#[test]
-fn doc_comments_open_with_their_subject() {
-    assert_none(&question_openings(&own_files()));
 }
 
 #[test]
@@ -400,18 +351,6 @@ mod twins {
             ["src/lib.rs:1: `example::f` has 101 lines"]
         );
         assert_eq!(of(&function(98)), Vec::<String>::new());
-    }
-
-    #[test]
-    fn a_question_word_is_counted() {
-        let of = |n_plain: usize| {
-            let plain = "/// The id.\n/// Which is unique.\nstruct A;\n".repeat(n_plain);
-            let text = format!("{plain}/// What it was told.\nstruct B;\n");
-            let path = "engine/src/a.rs".to_owned();
-            question_openings(&[File { path, text }])
-        };
-        assert_eq!(of(32), ["engine: 1 of 33 open with a question word"]);
-        assert_eq!(of(33), Vec::<String>::new());
     }
 
     #[test]

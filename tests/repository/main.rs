@@ -6,6 +6,6 @@ mod arrows;
 mod docs;
 mod house_rules;
 mod library_models;
-mod limits;
 mod locks;
+mod released_paths;
 mod static_mutations;

@@ -1,5 +1,5 @@
-//! Tests the static forms of the engine's known bugs. `audits/controls/engine.toml` restores each
-//! one in memory, and the analysis must report it while staying silent on the shipped source.
+//! Tests the lists of the engine's known bugs. `audits/controls/engine.toml` restores their static
+//! forms in memory, and `.ci/run controls` checks that the analysis reports each one.
 //!
 //! `audits/controls/README.md` lists these bugs, and those that exist only as run-time mutations
 //! (`docs/engine/testing.md`). `INTERLOCK_BLESS=1 cargo test --test repository static_mutations`
@@ -7,7 +7,6 @@
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
-use std::process::Command;
 
 use interlock_claims::{CheckKind, Claim, Manifest};
 
@@ -132,44 +131,4 @@ fn every_bug_has_a_form_and_the_page_lists_them() {
         "run `INTERLOCK_BLESS=1 cargo test --test repository static_mutations` and read what changes"
     );
     assert_eq!(page.len(), current.len());
-}
-
-/// Returns the manifest to audit and its number of claims. Each control analyses the workspace once
-/// more, so without `INTERLOCK_SCALE` a copy with only the first claim is used.
-fn scaled_manifest() -> (PathBuf, usize) {
-    if std::env::var_os("INTERLOCK_SCALE").is_some() {
-        return (CONTROLS.into(), controls().claims.len());
-    }
-
-    let text = read(CONTROLS).replace("\"../..\"", &format!("{:?}", root()));
-    let first: Vec<&str> = text.split("[[claim]]").take(2).collect();
-    let path = Path::new(env!("CARGO_TARGET_TMPDIR")).join("first-control.toml");
-    std::fs::write(&path, first.join("[[claim]]")).expect("the target directory is writable");
-    (path, 1)
-}
-
-#[test]
-fn the_source_is_silent_as_shipped_and_each_static_form_is_seen() {
-    let (manifest, n_claims) = scaled_manifest();
-    let mut audit = Command::new(env!("CARGO_BIN_EXE_cargo-interlock"));
-    let report = Path::new(env!("CARGO_TARGET_TMPDIR")).join("static-mutations");
-    audit
-        .args(["interlock", "audit"])
-        .arg(manifest)
-        .arg("--out")
-        .arg(report)
-        .current_dir(root());
-    let output = audit.output().expect("the command runs");
-    let said = String::from_utf8_lossy(&output.stderr);
-    let verdicts: Vec<&str> = said
-        .lines()
-        .filter(|line| line.contains(" examined, "))
-        .collect();
-    let not_verified: Vec<&&str> = verdicts
-        .iter()
-        .filter(|line| !line.starts_with("VERIFIED "))
-        .collect();
-    assert!(not_verified.is_empty(), "{not_verified:#?}");
-    assert_eq!(verdicts.len(), n_claims, "{said}");
-    assert_eq!(output.status.code(), Some(0), "{said}");
 }

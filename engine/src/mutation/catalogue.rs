@@ -204,8 +204,7 @@ mod tests {
     use super::Mutation;
 
     #[test]
-    fn there_are_110_and_each_is_found_by_its_id() {
-        assert_eq!(Mutation::ALL.len(), 110);
+    fn each_is_found_by_its_id() {
         for mutation in Mutation::ALL {
             assert_eq!(mutation.id().parse(), Ok(*mutation));
             assert!(

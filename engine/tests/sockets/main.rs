@@ -7,6 +7,7 @@ mod cluster;
 mod pages;
 mod peers;
 mod proxy;
+mod released_paths;
 mod start;
 mod stub_host;
 

@@ -189,12 +189,9 @@ fn a_missing_member_costs_only_itself() {
     let broken = WORKSPACE.replace("\"tool\"]", "\"tool\", \"gone\"]");
     let project = check_with(&broken, |_| {}, WORKSPACE_READ);
     assert!(
-        project
-            .notes
-            .iter()
-            .any(|note| note.contains("gone/Cargo.toml")),
+        matches!(&project.unread[..], [(path, _)] if path.ends_with("gone/Cargo.toml")),
         "{:?}",
-        project.notes
+        project.unread
     );
 }
 

@@ -29,18 +29,3 @@ pub(super) fn clonable(index: &Index) -> HashSet<Name> {
         .map(|data| data.path)
         .collect()
 }
-
-#[cfg(test)]
-mod tests {
-    use crate::{Edition, Sources, Workspace};
-
-    #[test]
-    fn derived_and_written_clones_are_known() {
-        let text = "#[cfg_attr(unix, derive(Debug, Clone))] struct Client; #[derive(Debug)] struct Port;
-            #[derive(Copy, std::clone::Clone)] enum Line { On } struct Hub<T>(T); impl<T> Clone for Hub<T> {}";
-        let workspace = Workspace::analyse(Sources::of_text("a", Edition::E2021, text));
-        let known = ["a::Client", "a::Port", "a::Line", "a::Hub"]
-            .map(|ty| workspace.can_be_cloned(ty.into()));
-        assert_eq!(known, [true, false, true, true]);
-    }
-}

@@ -279,10 +279,12 @@ fn a_workspace_that_cargo_rejects_is_read_from_its_manifests() {
     );
     assert_eq!(
         sources.project.notes.len(),
-        2,
+        1,
         "{:?}",
         sources.project.notes
     );
+    let unparsed = format!("{:?}", Workspace::analyse(sources).coverage().unparsed);
+    assert!(unparsed.contains("a member of the workspace"), "{unparsed}");
 }
 
 /// Returns the load error's message, with the directory's path replaced by `ROOT`.

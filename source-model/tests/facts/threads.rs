@@ -1,6 +1,6 @@
 //! Tests of which bodies run concurrently, based on where their threads start.
 
-use interlock_source::{Body, Condition, Edition, Overlap, Sources, Workspace};
+use interlock_source::{Body, Condition, Edition, LockClass, Overlap, Sources, Workspace};
 
 const HEAD: &str = "use std::thread::spawn;\nfn a() {}\nfn b() {}\n";
 
@@ -121,4 +121,25 @@ fn without_the_condition_everything_runs_beside_everything() {
         beside(&Workspace::analyse(sources), "a", "b"),
         Overlap::Surely
     );
+}
+
+#[test]
+fn the_clones_of_a_struct_share_its_lock() {
+    for (before, is_shared) in [
+        ("#[derive(Debug)]", false),
+        ("#[cfg_attr(all(), derive(Debug, Clone))]", true),
+        ("#[derive(Debug, std::clone::Clone)]", true),
+        ("impl<T> Clone for Hub<T> {}", true),
+    ] {
+        let workspace = workspace(&format!(
+            "use std::sync::{{Arc, Mutex}};
+            {before} struct Hub<T> {{ lock: Arc<Mutex<T>> }}
+            fn new() -> Hub<u8> {{ Hub {{ lock: Arc::new(Mutex::new(0)) }} }}"
+        ));
+        let lock = LockClass::Field {
+            owner: "example::Hub".into(),
+            field: "lock".into(),
+        };
+        assert_eq!(workspace.has_own_lock(&lock), !is_shared, "{before}");
+    }
 }

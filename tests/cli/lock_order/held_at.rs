@@ -4,7 +4,7 @@ use interlock_source::{Edition, FileId, Held, Sources, Workspace};
 
 use super::source;
 use crate::harness::{Scratch, interlock_in};
-use crate::schemas::{closed, validate};
+use crate::validation::{closed, validate};
 
 /// Checks each line that ends in `//=` and the expected guards: `a` if the function holds the lock
 /// on every path, `a?` on some, `+a` if it does later in the line, `^a` if a caller holds it, `^a~` if

@@ -2,7 +2,7 @@
 
 use super::{nested, source};
 use crate::harness::{Run, Scratch};
-use crate::schemas::{closed, validate};
+use crate::validation::{closed, validate};
 
 /// Commits `before`, and compares `after` with it.
 fn compared(name: &str, before: &str, after: &str, options: &[&str]) -> Run {

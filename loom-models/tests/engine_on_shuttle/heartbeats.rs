@@ -2,8 +2,6 @@
 //! incoming heartbeats, and those with each other. Elections race with the loop that holds the raft
 //! node's lock.
 
-mod bodies;
-
 use std::collections::BTreeSet;
 use std::future::Future;
 use std::pin::Pin;
@@ -110,7 +108,7 @@ interlock_models::model! {
         arm: Some(enable_bug),
     };
     fn body() {
-        bodies::heartbeats::two_refreshers();
+        crate::bodies::heartbeats::two_refreshers();
     }
 }
 
@@ -129,7 +127,7 @@ interlock_models::model! {
         arm: Some(enable_bug),
     };
     fn body() {
-        bodies::heartbeats::sweep_and_two_refreshers();
+        crate::bodies::heartbeats::sweep_and_two_refreshers();
     }
 }
 

@@ -108,7 +108,7 @@ fn ask(model: &str, request: &Value) -> (Vec<Value>, Output) {
     let mut command = Command::new(std::env::current_exe().expect("a test knows its executable"));
     command.args([
         "--exact",
-        &format!("{model}::interlock_model"),
+        &format!("declared::{model}::interlock_model"),
         "--nocapture",
         "--test-threads=1",
     ]);

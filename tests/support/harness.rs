@@ -48,6 +48,17 @@ pub(crate) struct Run {
     pub(crate) err: String,
 }
 
+/// Returns `cargo interlock`. All tests share one build of the scheduler.
+pub(crate) fn command() -> Command {
+    let scheduler = Path::new(env!("CARGO_TARGET_TMPDIR")).join("scheduler");
+    let mut command = Command::new(env!("CARGO_BIN_EXE_cargo-interlock"));
+    command
+        .arg("interlock")
+        .env("NO_COLOR", "1")
+        .env("INTERLOCK_SCHEDULER_DIR", scheduler);
+    command
+}
+
 pub(crate) fn interlock_in(folder: &Path, arguments: &[&str]) -> Run {
     interlock_with(folder, &[], arguments)
 }
@@ -58,11 +69,9 @@ pub(crate) fn interlock_with(
     variables: &[(&str, &Path)],
     arguments: &[&str],
 ) -> Run {
-    let output: Output = Command::new(env!("CARGO_BIN_EXE_cargo-interlock"))
-        .arg("interlock")
+    let output: Output = command()
         .args(arguments)
         .current_dir(folder)
-        .env("NO_COLOR", "1")
         .env("CI", "1")
         .env("COLUMNS", "100")
         .envs(variables.iter().copied())

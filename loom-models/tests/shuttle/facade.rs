@@ -1,11 +1,7 @@
 //! Tests the table of steps in a failure report, built from the events that `interlock-sync`
-//! records under loom.
-
-mod opposite;
+//! records under shuttle.
 
 #[test]
 fn the_table_of_a_deadlock_says_who_holds_what() {
-    opposite::check(interlock_models::Search::Loom {
-        preemptions: Some(2),
-    });
+    crate::opposite::check(interlock_models::Search::Bounded { preemptions: 2 });
 }

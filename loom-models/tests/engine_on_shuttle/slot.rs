@@ -1,9 +1,7 @@
 //! Models of `Slot` (`engine/src/slot.rs`), which allows one *monitor* task per stream or consumer.
 //! A new monitor waits until the old one has exited, and then runs.
 
-mod bodies;
-
-use bodies::slot::enable_bug;
+use crate::bodies::slot::enable_bug;
 
 interlock_models::model! {
     /// Does the successor of each stopped monitor run, with no other monitor running at the same
@@ -20,7 +18,7 @@ interlock_models::model! {
         arm: Some(enable_bug),
     };
     fn body() {
-        bodies::slot::one_remap();
+        crate::bodies::slot::one_remap();
     }
 }
 
@@ -39,7 +37,7 @@ interlock_models::model! {
         arm: Some(enable_bug),
     };
     fn body() {
-        bodies::slot::two_remaps();
+        crate::bodies::slot::two_remaps();
     }
 }
 
@@ -59,7 +57,7 @@ interlock_models::model! {
         arm: Some(enable_bug),
     };
     fn body() {
-        bodies::slot::remaps(5);
+        crate::bodies::slot::remaps(5);
     }
 }
 
@@ -73,7 +71,7 @@ interlock_models::model! {
         arm: Some(enable_bug),
     };
     fn body() {
-        bodies::slot::start_races_stop();
+        crate::bodies::slot::start_races_stop();
     }
 }
 
@@ -89,7 +87,7 @@ interlock_models::model! {
         arm: Some(enable_bug),
     };
     fn body() {
-        bodies::slot::start_races_close();
+        crate::bodies::slot::start_races_close();
     }
 }
 
@@ -106,6 +104,6 @@ interlock_models::model! {
         arm: Some(enable_bug),
     };
     fn body() {
-        bodies::slot::deletion_meets_remap();
+        crate::bodies::slot::deletion_meets_remap();
     }
 }

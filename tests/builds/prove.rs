@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use super::harness::{Run, Scratch, findings};
-use super::schemas::{closed, validate};
+use super::validation::{closed, validate};
 
 /// A double lock that needs a constructor with arguments, an entry in the map and the right variant.
 const DEPOT: &str = r#"

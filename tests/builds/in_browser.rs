@@ -1,9 +1,12 @@
 //! Uses the page in a real browser, with key and mouse events.
+//!
+//! Without `chromium` or `google-chrome`, the test prints `browser test NOT RUN` and passes. If
+//! `INTERLOCK_BROWSER` names a browser, as under `.ci/run`, it fails unless that browser starts.
 
 use serde_json::json;
 
 use super::chromium::Chromium;
-use super::{HOSTILE, READERS, bank};
+use super::page_subject::{HOSTILE, READERS, bank};
 
 #[test]
 fn the_page_works_in_a_browser() {

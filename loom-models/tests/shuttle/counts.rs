@@ -1,10 +1,8 @@
 //! Checks that the bounded search explores each schedule exactly once, by comparing its counts with
 //! a recursive count on an abstract machine.
 
-mod programs;
-
+use crate::programs::{Op, Program, counted, drawn, searched, searched_of, steps};
 use interlock_models::{Bound, Outcome, Shard, Verdict};
-use programs::{Op, Program, counted, drawn, searched, searched_of, steps};
 
 #[track_caller]
 fn check(program: &Program, bound: Bound) {

@@ -1,9 +1,7 @@
 //! Models of `Slot` (`engine/src/slot.rs`) on loom. They run the same programs as on shuttle, and
 //! also try every value that the memory model lets a thread read.
 
-mod bodies;
-
-use bodies::slot::enable_bug;
+use crate::bodies::slot::enable_bug;
 
 interlock_models::model! {
     /// Does the successor of a stopped monitor run, with no other monitor running at the same time?
@@ -18,7 +16,7 @@ interlock_models::model! {
         arm: Some(enable_bug),
     };
     fn body() {
-        bodies::slot::one_remap();
+        crate::bodies::slot::one_remap();
     }
 }
 
@@ -33,7 +31,7 @@ interlock_models::model! {
         arm: Some(enable_bug),
     };
     fn body() {
-        bodies::slot::two_remaps();
+        crate::bodies::slot::two_remaps();
     }
 }
 
@@ -47,7 +45,7 @@ interlock_models::model! {
         arm: Some(enable_bug),
     };
     fn body() {
-        bodies::slot::start_races_close();
+        crate::bodies::slot::start_races_close();
     }
 }
 
@@ -61,6 +59,6 @@ interlock_models::model! {
         arm: Some(enable_bug),
     };
     fn body() {
-        bodies::slot::start_races_stop();
+        crate::bodies::slot::start_races_stop();
     }
 }

@@ -5,11 +5,9 @@
 //! The engine runs on one server, with a single-replica consumer. The test simulates the raft group
 //! for cluster metadata.
 
-mod bodies;
-
 use std::sync::Arc;
 
-use bodies::bare::{Bare, ME, consumer, group, key, stream};
+use crate::bodies::bare::{Bare, ME, consumer, group, key, stream};
 use interlock_engine::api::{AckKind, Fetch, FetchEnd, Request, Response};
 use interlock_engine::consumer::Consumer;
 use interlock_engine::core::config::ConsumerConfig;

@@ -1,16 +1,12 @@
 //! Tests `cargo interlock model run --overlay` on a crate that was not written for model checking.
 //! Each bug must be found with its steps, and each correct variant explored completely.
 
-use std::path::{Path, PathBuf};
-use std::process::Command;
 use std::sync::OnceLock;
 
 use serde_json::Value;
 
-/// Returns the target directory shared by all tests in this file.
-fn scratch() -> PathBuf {
-    Path::new(env!("CARGO_TARGET_TMPDIR")).join("overlay")
-}
+use super::harness::command;
+use super::model_command::scratch;
 
 /// Runs the fixture's tests. Cargo may access the registry for the dependencies of the fixture and
 /// of the scheduler.
@@ -26,13 +22,11 @@ fn run(arguments: &[&str]) -> (i32, String, String) {
 }
 
 fn command_with(arguments: &[&str]) -> (i32, String, String) {
-    let output = Command::new(env!("CARGO_BIN_EXE_cargo-interlock"))
-        .args(["interlock", "model"])
+    let output = command()
+        .arg("model")
         .args(arguments)
         .current_dir(env!("CARGO_MANIFEST_DIR"))
-        .env("NO_COLOR", "1")
-        .env("INTERLOCK_SCHEDULER_DIR", scratch().join("scheduler"))
-        .env("CARGO_TARGET_DIR", scratch())
+        .env("CARGO_TARGET_DIR", scratch("target"))
         .output()
         .unwrap();
     let text = |bytes| String::from_utf8(bytes).unwrap();
@@ -434,7 +428,7 @@ fn a_test_file_from_elsewhere_is_run_alone() {
 #[test]
 fn a_library_for_benchmarks_is_not_built() {
     lines();
-    let folders = std::fs::read_dir(scratch().join("interlock"))
+    let folders = std::fs::read_dir(scratch("target").join("interlock"))
         .unwrap()
         .flatten();
     let built: Vec<String> = folders

@@ -5,9 +5,7 @@
 //! The engine runs on one server, which leads the stream's two-member group. The model plays the
 //! other member, and replies immediately.
 
-mod bodies;
-
-use bodies::bare::Bare;
+use crate::bodies::bare::Bare;
 use interlock_engine::api::Response;
 use interlock_engine::disk::{Fault, Operation};
 use interlock_engine::events::Event;

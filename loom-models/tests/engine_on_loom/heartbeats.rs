@@ -1,9 +1,7 @@
 //! Loom models of the heartbeat table. One thread updates the table while another iterates over it
 //! or updates it too.
 
-mod bodies;
-
-use bodies::slot::enable_bug;
+use crate::bodies::slot::enable_bug;
 
 interlock_models::model! {
     /// Does a sweep that races with incoming frames terminate, and remove only the partitions that
@@ -19,7 +17,7 @@ interlock_models::model! {
         arm: Some(enable_bug),
     };
     fn body() {
-        bodies::heartbeats::one_sweep();
+        crate::bodies::heartbeats::one_sweep();
     }
 }
 
@@ -33,6 +31,6 @@ interlock_models::model! {
         arm: Some(enable_bug),
     };
     fn body() {
-        bodies::heartbeats::two_refreshers();
+        crate::bodies::heartbeats::two_refreshers();
     }
 }

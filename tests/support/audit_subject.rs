@@ -1,8 +1,8 @@
 //! A small crate with a fixed bug, a test of the fix, and an audit of both.
 
-use super::harness::Scratch;
+use super::harness::{Run, Scratch};
 
-pub(super) const SOURCE: &str = r#"
+pub(crate) const SOURCE: &str = r#"
 pub struct Monitor { pub is_running: bool, pub n_starts: u8 }
 impl Monitor {
     fn retire(&mut self) {}
@@ -16,7 +16,7 @@ impl Monitor {
 }
 "#;
 
-pub(super) const TESTS: &str = r#"
+pub(crate) const TESTS: &str = r#"
 #[test]
 fn unmonitored_is_impossible() {
     let mut monitor = sample::Monitor { is_running: true, n_starts: 0 };
@@ -32,7 +32,7 @@ fn leaves() { std::process::exit(0) }
 fn waits() { loop { std::thread::park() } }
 "#;
 
-pub(super) const HEAD: &str = "
+pub(crate) const HEAD: &str = "
 [target]
 path = '.'
 bug_variable = 'BUG'
@@ -41,7 +41,7 @@ id = 'handoff'
 title = 'A remap stops the old monitor first'
 ";
 
-pub(super) const ORDER: &str = "
+pub(crate) const ORDER: &str = "
 [[claim.check]]
 kind = 'order'
 within = 'Monitor::remap'
@@ -50,32 +50,32 @@ require = ['Monitor::stop']
 before = 'Monitor::start'
 ";
 
-pub(super) const TEST: &str = "
+pub(crate) const TEST: &str = "
 [[claim.check]]
 kind = 'test'
 target = 'remap'
 test = 'unmonitored_is_impossible'
 ";
 
-pub(super) const EDIT: &str = "
+pub(crate) const EDIT: &str = "
 [[claim.control]]
 edit = 'Monitor::remap'
 replace = 'self.stop();'
 with = ''
 ";
 
-pub(super) const SWITCH: &str = "
+pub(crate) const SWITCH: &str = "
 [[claim.control]]
 bug = 'no-stop'
 symptom = 'nobody watches'
 ";
 
-pub(super) fn buggy() -> String {
+pub(crate) fn buggy() -> String {
     SOURCE.replace("        self.stop();\n", "")
 }
 
 /// Creates the crate, with a manifest whose one claim has these parts.
-pub(super) fn subject(name: &str, parts: &[&str]) -> Scratch {
+pub(crate) fn subject(name: &str, parts: &[&str]) -> Scratch {
     let scratch = Scratch::new(name);
     scratch.package(SOURCE).write("tests/remap.rs", TESTS);
     scratch.claim(parts);
@@ -83,11 +83,23 @@ pub(super) fn subject(name: &str, parts: &[&str]) -> Scratch {
 }
 
 impl Scratch {
-    pub(super) fn claim(&self, parts: &[&str]) -> &Scratch {
+    pub(crate) fn claim(&self, parts: &[&str]) -> &Scratch {
         self.write("audit.toml", format!("{HEAD}{}", parts.concat()))
     }
 
-    pub(super) fn read(&self, path: &str) -> String {
+    pub(crate) fn read(&self, path: &str) -> String {
         std::fs::read_to_string(self.0.join(path)).unwrap()
     }
+}
+
+pub(crate) const PACKAGE: &str = "[package]\nname = \"sample\"\nedition = \"2021\"\n";
+
+pub(crate) fn one_command(scratch: &Scratch, revision: &str, more: &[&str]) -> Run {
+    scratch.run(&[&["audit", "--from-fix", revision], more].concat())
+}
+
+pub(crate) fn commit_as(scratch: &Scratch, message: &str) -> String {
+    scratch.commit();
+    scratch.git(&["commit", "-q", "--amend", "-m", message]);
+    scratch.git(&["rev-parse", "HEAD"])
 }

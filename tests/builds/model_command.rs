@@ -1,16 +1,11 @@
 //! Runs the command for the model tests, which all share one target directory.
 
 use std::path::{Path, PathBuf};
-use std::process::Command;
 
 use serde_json::Value;
 
-/// The exit code and output of one run.
-pub(crate) struct Run {
-    pub(crate) code: i32,
-    pub(crate) out: String,
-    pub(crate) err: String,
-}
+pub(crate) use super::harness::Run;
+use super::harness::command;
 
 /// Returns a directory for a test's files or the command's build output.
 pub(crate) fn scratch(name: &str) -> PathBuf {
@@ -26,11 +21,9 @@ pub(crate) fn model(arguments: &[&str]) -> Run {
 
 /// Runs `cargo interlock`.
 pub(crate) fn interlock(arguments: &[&str]) -> Run {
-    let output = Command::new(env!("CARGO_BIN_EXE_cargo-interlock"))
-        .arg("interlock")
+    let output = command()
         .args(arguments)
         .current_dir(env!("CARGO_MANIFEST_DIR"))
-        .env("NO_COLOR", "1")
         .env("CI", "1")
         // Each fixture is built once for all these tests. It has so few executions that optimising
         // would cost more than it saves.

@@ -1,9 +1,9 @@
 //! Tests the table of steps in a failure report, built from the events that `interlock-sync`
-//! records under shuttle.
-
-mod opposite;
+//! records under loom.
 
 #[test]
 fn the_table_of_a_deadlock_says_who_holds_what() {
-    opposite::check(interlock_models::Search::Bounded { preemptions: 2 });
+    crate::opposite::check(interlock_models::Search::Loom {
+        preemptions: Some(2),
+    });
 }

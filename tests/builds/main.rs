@@ -1,0 +1,26 @@
+//! Tests in which the command builds models or tests, or whose page needs a browser.
+//!
+//! Plain `cargo test` leaves them out. Run `cargo test --test builds`.
+
+#![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
+
+mod audit_fix_tests;
+mod audit_runs;
+mod audits;
+#[cfg(unix)]
+mod chromium;
+#[cfg(unix)]
+mod in_browser;
+mod model;
+mod model_command;
+mod model_failures;
+mod model_list;
+mod model_set_aside;
+#[cfg(all(target_arch = "x86_64", target_os = "linux", target_env = "gnu"))]
+mod overlay;
+mod prove;
+
+#[path = "../support/mod.rs"]
+mod support;
+
+use support::{audit_subject, harness, page_subject, validation};

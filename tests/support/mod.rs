@@ -1,0 +1,7 @@
+//! Code that the test binaries `cli` and `builds` share.
+#![allow(dead_code, reason = "each binary uses a part")]
+
+pub(crate) mod audit_subject;
+pub(crate) mod harness;
+pub(crate) mod page_subject;
+pub(crate) mod validation;
