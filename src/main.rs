@@ -34,9 +34,6 @@ use clap::FromArgMatches;
 use crate::args::{Cli, Command};
 use crate::exit_code::{Outcome, of_error};
 
-#[global_allocator]
-static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
-
 fn main() -> ExitCode {
     if let Some(code) = model_overlay::wrap_compiler() {
         return code;

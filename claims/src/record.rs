@@ -158,27 +158,6 @@ impl Record {
         self.claims.iter().find(|claim| claim.id == id)
     }
 
-    /// Returns `true` if both records have the same results and rest on the same code. They may
-    /// differ in when, where and at which commit they were made, and in the details of their runs.
-    #[must_use]
-    pub fn agrees_with(&self, other: &Record) -> bool {
-        let substance = |record: &Record| {
-            let Record {
-                title,
-                environment,
-                mut claims,
-                ..
-            } = record.clone();
-            claims.iter_mut().for_each(|own| own.executions.clear());
-            (
-                title,
-                claims,
-                environment.map(|own| (own.variables, own.folders, own.files)),
-            )
-        };
-        substance(self) == substance(other)
-    }
-
     /// Describes when and from what source the record was made.
     #[must_use]
     pub fn origin(&self) -> String {

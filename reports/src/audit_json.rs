@@ -27,6 +27,30 @@ pub fn audit_record(report: &AuditReport<'_>) -> String {
     ))
 }
 
+/// Returns `true` if two records have the same results and digests. They may differ in when, where
+/// and at which commit they were made, and in the messages of their runs.
+#[must_use]
+pub fn records_agree(one: &str, other: &str) -> bool {
+    let remove = |value: &mut Value, keys: &[&str]| {
+        if let Value::Object(fields) = value {
+            fields.retain(|key, _| !keys.contains(&key.as_str()));
+        }
+    };
+    let substance = |text: &str| {
+        let mut record: Value = serde_json::from_str(text).ok()?;
+        remove(&mut record, &["version", "date", "commit", "dirty"]);
+        remove(
+            record.get_mut("environment")?,
+            &["rustc", "machine", "started", "duration_s"],
+        );
+        for claim in record.get_mut("claims")?.as_array_mut()? {
+            remove(claim, &["executions"]);
+        }
+        Some(record)
+    };
+    substance(one).is_some_and(|one| Some(one) == substance(other))
+}
+
 /// Lists each function once, with the 1-based positions of the claims that rest on it.
 fn functions(report: &AuditReport<'_>) -> impl Iterator<Item = Value> {
     let mut users: BTreeMap<(&String, &String), Vec<usize>> = BTreeMap::new();

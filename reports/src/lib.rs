@@ -102,6 +102,7 @@ pub use why_text::{LevelSetting, why_text, why_unloaded_text};
 #[doc(hidden)]
 pub mod internal {
     pub use crate::audit_html::pages_html;
+    pub use crate::audit_json::records_agree;
     pub use crate::audit_markdown::page_markdown;
     pub use crate::audit_report::AuditPage;
     pub use crate::audit_summary::pages_github_summary;

@@ -3,7 +3,9 @@
 use std::path::{Path, PathBuf};
 
 use interlock_claims::Record;
-use interlock_reports::internal::{AuditPage, page_markdown, pages_github_summary, pages_html};
+use interlock_reports::internal::{
+    AuditPage, page_markdown, pages_github_summary, pages_html, records_agree,
+};
 use interlock_reports::{
     AuditReport, audit_in_toto, audit_json, audit_junit, audit_overview, audit_record, audit_sarif,
 };
@@ -102,8 +104,8 @@ impl Outputs {
 
 /// Writes a record, unless the file says the same already.
 fn renew_record(file: &Path, text: &str) -> anyhow::Result<()> {
-    match (read_record(file), Record::parse(text)) {
-        (Ok(Some(old)), Ok(new)) if old.agrees_with(&new) && !file.is_symlink() => Ok(()),
+    match read_optional(file) {
+        Ok(Some(old)) if records_agree(&old, text) && !file.is_symlink() => Ok(()),
         _ => write_file(file, text),
     }
 }

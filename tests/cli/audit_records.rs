@@ -63,8 +63,10 @@ fn deciding_again_rewrites_only_a_record_that_differs() {
     let first = record();
     assert_eq!(record(), first);
 
-    scratch.write("verdicts.json", first.replace("HIGH", "LOW"));
-    assert!(record().contains("HIGH"));
+    for (right, wrong) in [("HIGH", "LOW"), ("\"override\": null", "\"override\": {}")] {
+        scratch.write("verdicts.json", first.replace(right, wrong));
+        assert!(record().contains(right), "{wrong}");
+    }
     scratch.write("tests/remap.rs", format!("{TESTS} #[test] fn more() {{}}"));
     record();
     scratch.run(&["audit", "--recorded"]).assert_exit(0, "HIGH");

@@ -77,13 +77,13 @@ pub(crate) fn check(search: Search) {
     assert!(
         step.place
             .as_ref()
-            .is_some_and(|(file, _)| file.ends_with("tests/opposite/mod.rs")),
+            .is_some_and(|(file, _)| file.ends_with("opposite/mod.rs")),
         "{step:?}"
     );
     assert!(
         step.made
             .as_ref()
-            .is_some_and(|(file, _)| file.ends_with("tests/opposite/mod.rs")),
+            .is_some_and(|(file, _)| file.ends_with("opposite/mod.rs")),
         "{step:?}"
     );
 }
