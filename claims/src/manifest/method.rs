@@ -120,18 +120,18 @@ pub enum Restoration {
         /// The files and directories to set back, relative to the target. Empty means all.
         files: Vec<String>,
     },
-    /// A copy of the target is set back to an earlier commit, but keeps today's test code. A hang
-    /// of the test then counts as its failure.
-    CommitWithTests {
-        /// The git revision.
-        revision: String,
-    },
     /// A bug that the target keeps behind a run-time switch is switched on.
     Switch {
         /// The bug's name: a twin of a model, or the value of `variable`.
         bug: String,
         /// The environment variable that switches the bug on in a test.
         variable: Option<String>,
+    },
+    /// A copy of the target is set back to an earlier commit, but keeps today's test code. A hang
+    /// of the test then counts as its failure.
+    CommitWithTests {
+        /// The git revision.
+        revision: String,
     },
 }
 

@@ -107,8 +107,10 @@ mod tests {
                 [0, null, {"SemaphoreRelease": [3, 1]}, null, null],
                 [0, null, "Tick", null, null],
                 [1, null, {"SemaphoreTryAcquire": [3, 1, false]}, null, [0, 1]],
-                [1, null, "Tick", null, null],
                 [1, null, "TaskTerminated", null, null],
+                // No task is picked after this scheduling point, so the task is torn down.
+                [0, null, "Tick", null, [0]],
+                [0, null, "TaskTerminated", null, null],
                 [0, null, {"SemaphoreRelease": [3, 1]}, null, null],
             ],
         });
@@ -117,7 +119,8 @@ mod tests {
             trace.time_slices,
             [
                 vec![(0, Event::Takes(3)), (0, Event::Frees(3))],
-                vec![(1, Event::Tries(3, false)), (1, Event::Ends)]
+                vec![(1, Event::Tries(3, false)), (1, Event::Ends)],
+                vec![],
             ]
         );
     }
