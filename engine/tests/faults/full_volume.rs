@@ -120,15 +120,20 @@ async fn a_leader_of_three_goes_down_and_the_others_go_on() {
     servers.until_all_have("T", compared.n_kept + compared.n_unacknowledged);
 }
 
-/// Needs no privileges: the next block file is a symlink to `/dev/full`.
+/// Only the next block file is on a full volume.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_block_that_takes_no_byte() {
     let mut servers = Servers::lay_out("full-block", 1, 32_000);
-    servers.start_all(&directly());
+    let folder = servers.data(1).with_file_name("full");
+    let Some(volume) = PrivateVolume::mount("full_volume: block", &folder, "64k") else {
+        return;
+    };
+    volume.fill();
+    servers.start_all(&volume.enter());
     let mut publisher = servers.stream("T", 1, None, 1000).await;
     publisher.publish_up_to(10).await;
     let block = servers.block_of_only_stream(2);
-    symlink("/dev/full", &block).unwrap();
+    symlink(folder.join("block"), &block).unwrap();
     let refused = publisher.publish_until_refused().await;
     assert!(
         matches!(&refused, ClientError::Refused(error) if error.err_code == ApiError::STORE_FAILED.err_code
@@ -150,12 +155,17 @@ async fn a_block_that_takes_no_byte() {
 #[tokio::test(flavor = "multi_thread")]
 async fn failed_writes_that_are_acknowledged_are_missing() {
     let mut servers = Servers::lay_out("full-lies", 1, 32_000);
+    let folder = servers.data(1).with_file_name("full");
+    let Some(volume) = PrivateVolume::mount("full_volume: lies", &folder, "64k") else {
+        return;
+    };
+    volume.fill();
     servers.mutation = Some("M-61");
-    servers.start_all(&directly());
+    servers.start_all(&volume.enter());
     let mut publisher = servers.stream("T", 1, None, 1000).await;
     publisher.publish_up_to(10).await;
     let block = servers.block_of_only_stream(2);
-    symlink("/dev/full", &block).unwrap();
+    symlink(folder.join("block"), &block).unwrap();
     publisher.publish_up_to(100).await;
     servers.kill(1);
     std::fs::remove_file(block).unwrap();

@@ -5,12 +5,12 @@
 //! The outcomes are listed below. If the machine does not allow a test to set up its
 //! fault, the test is skipped and counted on stderr; with `INTERLOCK_SCALE=full` it fails instead.
 //!
-//! - **Full volume** (2 MiB, or a block linked to `/dev/full`): a single-replica stream fails but
+//! - **Full volume** (2 MiB, or one block on a full volume): a single-replica stream fails but
 //!   stays readable. If the leader of three replicas fills its volume (6 MiB), its engine shuts
 //!   down, and does so again if restarted without free space.
 //! - **File size limit** (`ulimit -f`, SIGXFSZ ignored): only the stream's store, or the leader's
 //!   raft node, fails.
-//! - **Read-only volume** (`mount -o bind,ro`, or a block linked into `/sys`): open files stay
+//! - **Read-only volume** (`mount -o bind,ro`, or a write-protected folder): open files stay
 //!   writable, and creating the next file shuts the engine down. A server started on such a volume
 //!   serves reads until its first write.
 //! - **`kill -9`:** each round kills a random server. A quarter of the rounds kill two, and another

@@ -113,6 +113,12 @@ impl PrivateVolume {
         );
     }
 
+    /// Uses up the volume's free space.
+    #[track_caller]
+    pub(crate) fn fill(&self) {
+        self.run(&["sh", "-c", r#"! yes > "$0/filler""#]);
+    }
+
     /// Changes the size of the volume.
     #[track_caller]
     pub(crate) fn resize(&self, size: &str) {

@@ -1,7 +1,8 @@
 //! Tests with a volume that becomes read-only (EROFS) and a file that may not be created (EACCES):
 //! the server's engine shuts down and keeps its data.
 
-use std::os::unix::fs::symlink;
+use std::fs::DirBuilder;
+use std::os::unix::fs::{DirBuilderExt, MetadataExt, symlink};
 
 use crate::private_volume::PrivateVolume;
 use crate::publishers::check;
@@ -106,16 +107,22 @@ async fn a_server_that_starts_on_it_is_read_until_something_is_written() {
     );
 }
 
-/// Needs no privileges: the next block file is a symlink into `/sys`, where not even root can
-/// create a file.
+/// Needs no privileges: the next block file is a symlink into a write-protected folder.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_block_that_may_not_be_made() {
     let mut servers = Servers::lay_out("read-only-block", 1, 32_000);
-    servers.start_all(&directly());
+    let folder = servers.data(1).with_file_name("protected");
+    DirBuilder::new().mode(0o555).create(&folder).unwrap();
+    // Root ignores a folder's mode, unless it gives up this capability.
+    let unprivileged = "setpriv --bounding-set=-dac_override --inh-caps=-dac_override";
+    servers.start_all(&match folder.metadata().unwrap().uid() {
+        0 => unprivileged.split(' ').map(str::to_owned).collect(),
+        _ => directly(),
+    });
     let mut publisher = servers.stream("T", 1, None, 1000).await;
     publisher.publish_up_to(10).await;
     let block = servers.block_of_only_stream(2);
-    symlink("/sys/no-such-block", &block).unwrap();
+    symlink(folder.join("block"), &block).unwrap();
     publisher.publish_until_refused().await;
     expect_engine_down(&servers, NOT_PERMITTED);
     servers.kill(1);
