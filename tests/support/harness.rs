@@ -55,6 +55,8 @@ pub(crate) fn command() -> Command {
     command
         .arg("interlock")
         .env("NO_COLOR", "1")
+        // The tests expect the searches of one scale, whatever their own is.
+        .env_remove("INTERLOCK_SCALE")
         .env("INTERLOCK_SCHEDULER_DIR", scheduler);
     command
 }
