@@ -6,6 +6,7 @@
 
 mod blockers;
 mod blocking;
+mod call_trees;
 mod columns;
 mod deloxide;
 mod diagnosis;
@@ -116,6 +117,12 @@ pub fn explain_hang(workspace: &Workspace, dump: &Dump) -> Result<Hang, DumpErro
     hang.verdict = verdict(&hang);
     if hang.findings.is_empty() && hang.parties.iter().all(|party| party.wait.is_none()) {
         hang.suspects = suspects(findings, &graph, &sightings);
+    } else if hang.findings.is_empty() && hang.cycles.is_empty() {
+        let waits = hang.parties.iter().filter_map(|party| party.wait.as_ref());
+        hang.suspects = about(
+            findings,
+            &waits.map(|own| own.lock.class.to_string()).collect(),
+        );
     }
     hang.gaps = [
         gaps::of_build(&sightings, dump),
@@ -291,7 +298,7 @@ fn is_shown(
 
 /// Returns the findings about locks that a dump without a named lock does not rule out.
 fn suspects(
-    mut findings: Vec<Finding>,
+    findings: Vec<Finding>,
     graph: &LockGraph,
     sightings: &[Sighting<'_, '_>],
 ) -> Vec<Finding> {
@@ -305,7 +312,14 @@ fn suspects(
         let krate = node.lock_type.split("::").next().unwrap_or_default();
         sightings.is_empty() || sightings.iter().any(|own| may_wait_for(own, krate))
     });
-    let locks: BTreeSet<String> = nodes.map(|node| node.class.to_string()).collect();
+    about(
+        findings,
+        &nodes.map(|node| node.class.to_string()).collect(),
+    )
+}
+
+/// Returns the findings about these locks, without notes, highest level first.
+fn about(mut findings: Vec<Finding>, locks: &BTreeSet<String>) -> Vec<Finding> {
     findings.retain(|finding| {
         finding.level >= Level::Warn && finding.locks.iter().any(|lock| locks.contains(lock))
     });

@@ -551,3 +551,32 @@ fn a_dash_reads_stdin() {
     let output = child.wait_with_output().unwrap();
     assert!(output.stdout.starts_with(b"deadlock: thread 1"));
 }
+
+#[test]
+fn call_trees_of_macos_are_stacks_and_a_lone_waiter_has_suspects() {
+    let sample = "Call graph:
+    50 Thread_41: teller
+    + 50 thread_start  (in libsystem_pthread.dylib) + 8  [0x18]
+    +   50 hung::bank::Bank::count::h0123456789abcdef  (in hung) + 52  [0x10]  bank.rs:41
+    +     49 std::sys::sync::mutex::pthread::Mutex::lock::h0123456789abcdef  (in hung) + 4  [0x11]
+    +     ! 49 __psynch_mutexwait  (in libsystem_kernel.dylib) + 8  [0x19]
+    +     1 write  (in libsystem_kernel.dylib) + 8  [0x20]
+
+Total number in stack:
+        50 hung::bank::Bank::audit::h0123456789abcdef  (in hung) + 0  [0x12]  bank.rs:31
+";
+    let spindump = r#"  Thread 0x29    Thread name "teller"    50 samples (1-50)    priority 31
+  50  thread_start + 8 (libsystem_pthread.dylib + 80) [0x18] 1-50
+    50  hung::bank::Bank::count::h0123456789abcdef + 52 (bank.rs:41,23 in hung + 9) [0x10] 1-50
+      50  std::sys::sync::mutex::pthread::Mutex::lock::h0123456789abcdef + 4 (hung + 7) [0x11] 1-50
+        50  __psynch_mutexwait + 8 (libsystem_kernel.dylib + 17) [0x19] 1-50
+         *50  ??? (kernel + 70) [0xff] 1-50
+"#;
+    let scratch = package("call-trees");
+    for text in [sample, spindump] {
+        let run = Explained::of(&scratch, text).run;
+        run.assert_exit(1, "thread 41 \"teller\"")
+            .assert_exit(1, "waits for `Bank::accounts`")
+            .assert_exit(1, "suspect: lock-order-inversion");
+    }
+}

@@ -22,7 +22,7 @@ pub struct Hang {
     pub detected: Vec<DetectedCycle>,
     /// The findings that the stacks show.
     pub findings: Vec<Finding>,
-    /// The findings that could explain a dump in which no lock is named.
+    /// The findings that could explain a dump which shows no finding and no cycle.
     pub suspects: Vec<Finding>,
     /// The pairs of a held and a wanted lock.
     pub edges: Vec<HangEdge>,

@@ -36,7 +36,7 @@ const STARTS: [&str; 9] = [
 pub enum DumpFormat {
     /// gdb, or a tool that numbers frames as it does.
     Gdb,
-    /// lldb.
+    /// lldb, or macOS's `sample` or `spindump`.
     Lldb,
     /// Backtraces that the process printed, such as those of parking_lot's deadlock detector.
     Backtrace,
@@ -120,6 +120,7 @@ impl Dump {
     /// Fails if the text has no stacks, or too many.
     pub fn parse(text: &str) -> Result<Dump, DumpError> {
         let text = cleaned(text);
+        let text = super::call_trees::as_lldb(&text).unwrap_or(text);
         // A cut before a column leaves its colon.
         let text = text
             .strip_suffix(':')
