@@ -1,0 +1,311 @@
+//! Threads and tasks, with their guards and waits.
+
+use std::cell::RefCell;
+use std::collections::{BTreeSet, HashMap, HashSet};
+use std::hash::{BuildHasherDefault, Hash, Hasher};
+use std::sync::atomic::{AtomicBool, AtomicU32, Ordering::Relaxed};
+use std::sync::{Arc, Mutex, MutexGuard};
+use std::task::Waker;
+
+use crate::clock::Clock;
+use crate::hooks::{Peer, Probe};
+use crate::settings::SETTINGS;
+use crate::site::{Line, Mode, Site};
+use crate::system::IS_FORKED;
+use crate::{locked, watch};
+
+/// The most waits that are kept for one actor.
+const N_WAITS_MAX: usize = 16;
+
+/// A thread or task.
+pub(crate) struct Actor {
+    pub(crate) id: u32,
+    /// The name of the root thread from which the actor descends. In a test, that is the test's name.
+    pub(crate) test: &'static str,
+    pub(crate) role: Role,
+    pub(crate) spawned_at: Option<Line>,
+    /// The spawner, and its epoch at the spawn.
+    pub(crate) parent: (u32, u32),
+    /// `true` while the last entry of `held` is only waited for.
+    pub(crate) is_acquiring: AtomicBool,
+    pub(crate) n_sent: AtomicU32,
+    /// Locked briefly by the actor, its handle and the watching thread. Only the record's locks come
+    /// after it.
+    state: Mutex<State>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Role {
+    /// The main thread, a test's thread, or one that foreign code has started.
+    Root,
+    Thread,
+    /// A thread of the scope with this address.
+    Scoped(usize),
+    Task,
+    /// A task that only one thread can run.
+    LocalTask,
+}
+
+#[derive(Clone, Default)]
+pub(crate) struct State {
+    pub(crate) held: Vec<Hold>,
+    pub(crate) waits: Vec<Wait>,
+    pub(crate) status: Status,
+    /// The [`Local::thread`] that ran the actor last.
+    pub(crate) thread: u32,
+    /// The time of the last event.
+    pub(crate) active_ms: u64,
+    pub(crate) epoch: u32,
+    pub(crate) clock: Clock,
+    /// The task's waker, while it waits for a lock or a join.
+    pub(crate) waker: Option<Waker>,
+    pub(crate) probe: Probe,
+    pub(crate) handle: HandleState,
+}
+
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
+pub(crate) enum Status {
+    /// Running, or blocked in a way that is not recorded.
+    #[default]
+    Running,
+    /// Blocked in its last wait.
+    Blocked,
+    Suspended,
+    Ended(End),
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum End {
+    Returned,
+    Failed,
+    Panicked,
+    Cancelled,
+}
+
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
+pub(crate) enum HandleState {
+    #[default]
+    Unread,
+    Read,
+    Dropped,
+}
+
+/// A guard.
+#[derive(Clone, Copy)]
+pub(crate) struct Hold {
+    pub(crate) lock: u32,
+    /// The lock's address, by which a condition variable finds the guard.
+    pub(crate) address: usize,
+    pub(crate) site: &'static Site,
+    pub(crate) since_ms: u64,
+    /// The holder's epoch and count of sends at the acquisition. A later spawn or send may have moved
+    /// the guard.
+    pub(crate) epoch: u32,
+    pub(crate) n_sent: u32,
+}
+
+#[derive(Clone, Copy)]
+pub(crate) struct Wait {
+    pub(crate) target: Target,
+    pub(crate) at: Line,
+    pub(crate) since_ms: u64,
+    /// The data pointer of the waker that the wait has stored, or 0 if it blocks.
+    pub(crate) waker: usize,
+    /// `true` if the running poll has not come to this wait yet.
+    pub(crate) is_stale: bool,
+}
+
+/// The thing that is waited for.
+#[derive(Clone, Copy)]
+pub(crate) enum Target {
+    Lock(u32, &'static Site),
+    Join(u32),
+    /// The end of all threads of the scope with this address.
+    Scope(usize),
+    /// An event such as "a message". Anyone may cause it, so this wait closes no cycle.
+    Event(&'static str, Option<Peer>),
+}
+
+/// The data of one thread.
+pub(crate) struct Local {
+    /// The running task, or else the thread itself.
+    pub(crate) actor: Arc<Actor>,
+    /// The thread's number. Each `block_on` has a new one, because its runtime may afterwards move.
+    pub(crate) thread: u32,
+    pub(crate) sites: HashMap<u64, &'static Site, BuildHasherDefault<Mixer>>,
+    /// The hashes of facts that need not be written again.
+    pub(crate) known: HashSet<u64, BuildHasherDefault<Mixer>>,
+}
+
+/// A fast hasher of numbers and addresses.
+#[derive(Default)]
+pub(crate) struct Mixer(u64);
+
+thread_local!(static LOCAL: RefCell<Option<Local>> = const { RefCell::new(None) });
+
+/// Runs `action` with the thread's data. Returns `None` if nothing is recorded, if the thread is
+/// exiting, or if the runtime itself is the caller, as through an allocator that locks.
+#[inline]
+pub(crate) fn with_local<R>(action: impl FnOnce(&mut Local) -> R) -> Option<R> {
+    with_local_or(root, action)
+}
+
+/// Like [`with_local`]. On the thread's first call, `actor` gives its actor.
+#[inline]
+pub(crate) fn with_local_or<R>(
+    actor: impl FnOnce() -> Option<Arc<Actor>>,
+    action: impl FnOnce(&mut Local) -> R,
+) -> Option<R> {
+    if IS_FORKED.load(Relaxed) {
+        return None;
+    }
+    let run = |cell: &RefCell<Option<Local>>| {
+        let mut local = cell.try_borrow_mut().ok()?;
+        if local.is_none() {
+            *local = Some(Local::new(actor()?));
+        }
+        local.as_mut().map(action)
+    };
+    LOCAL.try_with(run).ok()?
+}
+
+/// Runs `action` without recording the locks that it takes.
+pub(crate) fn unrecorded(action: impl Fn()) {
+    let run = |cell: &RefCell<Option<Local>>| {
+        let _borrowed = cell.try_borrow_mut();
+        action();
+    };
+    LOCAL.try_with(run).unwrap_or_else(|_| action());
+}
+
+fn root() -> Option<Arc<Actor>> {
+    static NAMES: Mutex<BTreeSet<&'static str>> = Mutex::new(BTreeSet::new());
+    SETTINGS.folder.as_ref()?;
+    let name = std::thread::current()
+        .name()
+        .unwrap_or("unnamed")
+        .replace('\t', " ");
+    let mut names = locked(&NAMES);
+    let test = names.get(&*name).copied().unwrap_or_else(|| name.leak());
+    names.insert(test);
+    Some(watch::register(Actor::new(test, Role::Root)))
+}
+
+pub(crate) fn next_id() -> u32 {
+    static NEXT: AtomicU32 = AtomicU32::new(1);
+    NEXT.fetch_add(1, Relaxed)
+}
+
+pub(crate) fn hash(value: impl Hash) -> u64 {
+    let mut mixer = Mixer::default();
+    value.hash(&mut mixer);
+    mixer.finish()
+}
+
+impl Local {
+    /// Gives the thread another number, and returns the old one.
+    pub(crate) fn renumber(&mut self, thread: u32) -> u32 {
+        self.actor.act().thread = thread;
+        std::mem::replace(&mut self.thread, thread)
+    }
+
+    fn new(actor: Arc<Actor>) -> Local {
+        actor.act().thread = actor.id;
+        Local {
+            thread: actor.id,
+            actor,
+            sites: HashMap::default(),
+            known: HashSet::default(),
+        }
+    }
+}
+
+impl Actor {
+    pub(crate) fn new(test: &'static str, role: Role) -> Actor {
+        Actor {
+            id: next_id(),
+            test,
+            role,
+            spawned_at: None,
+            parent: (0, 0),
+            is_acquiring: AtomicBool::new(false),
+            n_sent: AtomicU32::new(0),
+            state: Mutex::default(),
+        }
+    }
+
+    pub(crate) fn state(&self) -> MutexGuard<'_, State> {
+        locked(&self.state)
+    }
+
+    /// Returns the state, for an event of the actor itself.
+    pub(crate) fn act(&self) -> MutexGuard<'_, State> {
+        let mut state = self.state();
+        state.active_ms = watch::now_ms();
+        state
+    }
+}
+
+impl State {
+    /// Adds a wait. One that an earlier poll has added keeps its start.
+    pub(crate) fn begin_wait(&mut self, target: Target, at: Line, waker: usize) {
+        let earlier = self.end_wait(target, at);
+        if self.waits.len() == N_WAITS_MAX {
+            self.waits.remove(0);
+        }
+        let since_ms = earlier.map_or_else(watch::now_ms, |wait| wait.since_ms);
+        self.waits.push(Wait {
+            target,
+            at,
+            since_ms,
+            waker,
+            is_stale: false,
+        });
+    }
+
+    pub(crate) fn end_wait(&mut self, target: Target, at: Line) -> Option<Wait> {
+        let is_it = |wait: &Wait| std::ptr::eq(wait.at, at) && wait.target.id() == target.id();
+        Some(self.waits.remove(self.waits.iter().position(is_it)?))
+    }
+}
+
+impl Hold {
+    pub(crate) fn mode(&self) -> Mode {
+        self.site.call.mode
+    }
+}
+
+impl Target {
+    /// Returns the number of the lock or actor.
+    pub(crate) fn id(self) -> Option<u32> {
+        match self {
+            Target::Lock(id, _) | Target::Join(id) => Some(id),
+            Target::Scope(_) | Target::Event(..) => None,
+        }
+    }
+}
+
+impl Hasher for Mixer {
+    fn write(&mut self, bytes: &[u8]) {
+        bytes
+            .iter()
+            .for_each(|byte| self.write_u64(u64::from(*byte)));
+    }
+
+    fn write_u32(&mut self, number: u32) {
+        self.write_u64(u64::from(number));
+    }
+
+    fn write_usize(&mut self, number: usize) {
+        self.write_u64(number as u64);
+    }
+
+    fn write_u64(&mut self, number: u64) {
+        let product = u128::from(!self.0 ^ number) * 0x9e37_79b9_7f4a_7c15;
+        self.0 = product as u64 ^ (product >> 64) as u64;
+    }
+
+    fn finish(&self) -> u64 {
+        self.0
+    }
+}

@@ -1,0 +1,104 @@
+//! Records the acquisitions that are made under guards. Those with the same sites have one *shape*.
+//! Each shape gets one call stack, and in each test a few samples of its objects and actors.
+
+use std::backtrace::Backtrace;
+use std::collections::{BTreeMap, HashSet};
+use std::hash::BuildHasher;
+use std::path::Path;
+use std::sync::Mutex;
+
+use crate::actor::{Actor, State, hash};
+use crate::settings::SETTINGS;
+use crate::site::Site;
+use crate::{locked, record};
+
+const N_SAMPLES_MAX: usize = 16;
+const N_SHAPES_MAX: usize = 20_000;
+/// The most guards of one nesting. The outermost half of them may be gates, and the rest are the latest.
+const N_HELD_MAX: usize = 12;
+const N_FRAMES_MAX: usize = 32;
+
+/// The hashes of the samples that are written, by shape and test.
+static SAMPLES: Mutex<BTreeMap<u64, BTreeMap<&str, Vec<u64>>>> = Mutex::new(BTreeMap::new());
+
+/// The stacks that are not written yet. Finding their lines would delay a thread that holds a lock.
+static STACKS: Mutex<Vec<(u64, Backtrace)>> = Mutex::new(Vec::new());
+
+/// Records that an actor may wait for a lock while it holds its guards.
+pub(crate) fn add(
+    known: &mut HashSet<u64, impl BuildHasher>,
+    (actor, state): (&Actor, &mut State),
+    (lock, site): (u32, &Site),
+) {
+    let (outer, rest) = state.held.split_at(state.held.len().min(N_HELD_MAX / 2));
+    let held = outer
+        .iter()
+        .chain(&rest[rest.len().saturating_sub(N_HELD_MAX / 2)..]);
+    let shape = held.clone().fold(hash(site.id), |shape, hold| {
+        hash((shape, hold.site.id, hold.lock == lock))
+    });
+    let in_test = hash((shape, actor.test.as_ptr()));
+    let start = hash((in_test, lock, actor.id, state.epoch));
+    let sample = held
+        .clone()
+        .fold(start, |sample, hold| hash((sample, hold.lock)));
+    if known.contains(&in_test) || known.contains(&sample) {
+        return;
+    }
+
+    let mut shapes = locked(&SAMPLES);
+    let is_new = !shapes.contains_key(&shape);
+    if is_new && shapes.len() == N_SHAPES_MAX {
+        return record::note(&format!(
+            "only {N_SHAPES_MAX} different nestings are recorded"
+        ));
+    }
+    let samples = shapes
+        .entry(shape)
+        .or_default()
+        .entry(actor.test)
+        .or_default();
+    if samples.contains(&sample) {
+        known.insert(sample);
+        return;
+    }
+    if samples.len() == N_SAMPLES_MAX {
+        known.insert(in_test);
+        record::write_once(&format!("cut\t{shape}"));
+        return;
+    }
+    samples.push(sample);
+    drop(shapes);
+
+    if state.held.len() > N_HELD_MAX {
+        record::write_once(&format!("cut\t{shape}"));
+    }
+    let held = String::from_iter(held.map(|hold| format!(" {}:{}", hold.site.id, hold.lock)));
+    record::write(&format!(
+        "nest\t{shape}\t{}\t{}:{}{}\t{}:{lock}{held}",
+        actor.test, actor.id, state.epoch, state.clock, site.id
+    ));
+    state.clock.advance(actor.id, state.epoch);
+    if is_new {
+        let stack = Backtrace::force_capture();
+        locked(&STACKS).push((shape, stack));
+    }
+}
+
+/// Writes the workspace's lines of the stacks that were captured since the last call.
+pub(crate) fn write_stacks() {
+    // An exiting process waits here for the stacks that the watching thread has taken.
+    static WRITING: Mutex<()> = Mutex::new(());
+    let _writing = locked(&WRITING);
+    let stacks = std::mem::take(&mut *locked(&STACKS));
+    let Some(root) = SETTINGS.root() else { return };
+    for (shape, stack) in stacks {
+        let text = format!("{stack:#}");
+        let lines = text
+            .lines()
+            .filter_map(|line| line.trim().strip_prefix("at "));
+        let own = lines.filter_map(|line| Path::new(line).strip_prefix(root).ok()?.to_str());
+        let frames = String::from_iter(own.take(N_FRAMES_MAX).map(|line| format!("\t{line}")));
+        record::write(&format!("stack\t{shape}{frames}"));
+    }
+}
