@@ -1,5 +1,5 @@
-//! Generates the list of sources that the command embeds for overlays, taken from the checkout or
-//! from their copies in a package.
+//! Generates the list of sources that the command embeds for overlays and recorded builds, taken from
+//! the checkout or from their copies in a package.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -15,7 +15,7 @@ fn main() -> io::Result<()> {
     let mut code = format!(
         "const MANIFEST: &str = include_str!({manifest:?});\nconst FILES: &[(&str, &[u8])] = &[\n"
     );
-    for part in ["sync", "loom-models", "scheduler"] {
+    for part in ["sync", "loom-models", "scheduler", "recorder/src"] {
         println!("cargo::rerun-if-changed={}", library.join(part).display());
         for file in files_below(&library.join(part))? {
             let name = file

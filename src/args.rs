@@ -9,6 +9,7 @@ mod help;
 mod levels;
 mod model;
 mod prove;
+mod record;
 
 use std::path::PathBuf;
 
@@ -27,13 +28,14 @@ pub(crate) use self::model::{
 };
 pub(crate) use self::model::{ModelOutputArgs, ModelReplayArgs, ModelRunArgs, OverlaySearchArgs};
 pub(crate) use self::prove::ProveArgs;
+pub(crate) use self::record::{RecordedBuildArgs, RunArgs, TestArgs, separate_cargo_arguments};
 
 const EXIT_CODES: &str = "Exit codes: 0 clean · 1 findings at or above the threshold, a failed model, a twin not caught, a new cycle, a hang explained, a finding proven · \
 2 usage or configuration · 3 a claim refuted · 4 a claim inconclusive, stale or not run, a model not explored as asked, a hang not explained, a finding not proven · \
 5 nothing analysed, no model found · 70 internal error · 101 could not complete";
 
-/// Finds and documents concurrency bugs in Rust workspaces. Only `model`, `prove`, and audits that
-/// name a model or test, compile and run them.
+/// Finds and documents concurrency bugs in Rust workspaces. Only `test`, `run`, `build`, `model`,
+/// `prove`, and audits that name a model or test, compile and run them.
 #[derive(Debug, Parser)]
 #[command(name = "cargo interlock", bin_name = "cargo interlock", version, about, after_help = EXIT_CODES)]
 #[command(args_conflicts_with_subcommands = true)]
@@ -58,6 +60,13 @@ pub(crate) enum Command {
     /// Accept the current findings, so that `check` reports only new ones; when run again, remove
     /// those that are fixed
     Baseline(BaselineArgs),
+    /// Run `cargo test` with its locks recorded, predict deadlocks, and explain a hang: this runs code
+    /// of the workspace
+    Test(TestArgs),
+    /// Like `test`, for `cargo run`
+    Run(RunArgs),
+    /// Build a program that records its locks and explains its hangs on another machine
+    Build(RecordedBuildArgs),
     /// Print or draw the lock-order graph, or compare it with that of an earlier revision
     Graph(GraphArgs),
     /// Read the backtraces of a hung process, and name the locks that its threads wait for
@@ -131,6 +140,19 @@ pub(crate) struct ExtentArgs {
     /// Report findings in path dependencies outside the repository, too
     #[arg(long)]
     pub(crate) external_paths: bool,
+    #[command(flatten)]
+    pub(crate) recorded: RecordChoice,
+}
+
+/// The options that select the recorded runs which are joined with the source.
+#[derive(Args, Clone, Debug, Default)]
+pub(crate) struct RecordChoice {
+    /// Use the records in this directory, instead of the latest recorded run; may be repeated
+    #[arg(long, value_name = "DIR")]
+    pub(crate) record: Vec<PathBuf>,
+    /// Do not use the latest recorded run
+    #[arg(long, conflicts_with = "record")]
+    pub(crate) no_record: bool,
 }
 
 /// The options that select the code to analyse.
@@ -292,6 +314,9 @@ pub(crate) struct CheckArgs {
     pub(crate) witness: bool,
     #[command(flatten)]
     pub(crate) fix: FixArgs,
+    /// `true` to report only the findings that a recorded run supports.
+    #[arg(skip)]
+    pub(crate) only_recorded: bool,
     /// Colour in human output
     #[arg(long, value_enum, default_value_t)]
     pub(crate) color: Color,

@@ -10,14 +10,14 @@ mod scope;
 use std::path::PathBuf;
 use std::time::Instant;
 
-use interlock_lints::internal::{join_callers, sort_by_harm};
+use interlock_lints::internal::{is_recorded, join_callers, sort_by_harm};
 use interlock_lints::{FindingWitnesses, Level, Report, join_places, may_have_fix};
 use interlock_reports::internal::worth_of_silence;
 use interlock_reports::stats;
 use interlock_source::Workspace;
 
 use crate::args::CheckArgs;
-use crate::config::parse_level;
+use crate::config::{Settings, parse_level};
 use crate::documents::targets;
 use crate::each_feature::Builds;
 use crate::exit_code::Outcome;
@@ -39,14 +39,11 @@ pub(crate) fn run(args: &CheckArgs, paths: &[PathBuf]) -> anyhow::Result<Outcome
     if args.propose {
         return crate::propose::run(sources, &settings, &args.workspace, start);
     }
-    let threshold = if args.levels.denies_warnings {
-        settings.fail_on.min(Level::Warn)
-    } else {
-        settings.fail_on
-    };
-    let fail_on = fail_on.unwrap_or(threshold).max(Level::Note);
+    let fail_on = threshold(fail_on, args, &settings);
     fix::check_version_control(&sources, &args.fix)?;
-    let builds = Builds::of(sources, &args.workspace, &args.extent)?;
+    let mut builds = Builds::of(sources, &args.workspace, &args.extent)?;
+    builds.lists_nestings = args.stats;
+    let has_hung = builds.record.as_ref().is_some_and(|own| own.has_hung);
     let levels = Levels::of(&builds.first, &settings, &args.levels)?
         .reporting(&args.extent, &scope.packages);
     let known = KnownFindings::of(&builds.first, &settings, &levels, args)?;
@@ -71,6 +68,9 @@ pub(crate) fn run(args: &CheckArgs, paths: &[PathBuf]) -> anyhow::Result<Outcome
     remarks.extend(args.workspace.targets.remark());
     remarks.extend(known.report_later_holders(&mut by_place, &workspace));
     remarks.extend(known.remove_from(&mut by_place.findings, &workspace, &levels));
+    if args.only_recorded {
+        remarks.extend(keep_recorded(&mut by_place));
+    }
     let mut report = join_places(&workspace, by_place);
     remarks.extend(scope.narrow(&mut report, &workspace));
 
@@ -97,15 +97,17 @@ pub(crate) fn run(args: &CheckArgs, paths: &[PathBuf]) -> anyhow::Result<Outcome
         .transpose()?;
     let outcome = match &compiled {
         Some(compiled) if !compiled.is_success => Outcome::Incomplete,
+        _ if has_hung && args.only_recorded => Outcome::Findings,
         _ => outcome(&report, fail_on, args),
     };
     let mut advice = next_commands(&report, fail_on, &known);
-    if !args.fix.fix {
+    if !args.fix.fix && !args.only_recorded {
         advice.extend(fix_advice(&report, &workspace));
     }
     let cargo_lines = compiled.map(|compiled| compiled.lines).unwrap_or_default();
     let checked = Checked {
-        worth_of_silence: worth_of_silence(&report, levels.common()),
+        worth_of_silence: worth_of_silence(&report, levels.common())
+            .filter(|_| !args.only_recorded),
         workspace: &workspace,
         report: &report,
         witnesses: &witnesses,
@@ -118,16 +120,39 @@ pub(crate) fn run(args: &CheckArgs, paths: &[PathBuf]) -> anyhow::Result<Outcome
     for target in &targets {
         target.write(&checked.render(target, args.color))?;
     }
-    if !targets
-        .iter()
-        .any(|target| target.path.is_none() && target.format.has_coverage())
-    {
+    let mut printed = targets.iter().filter(|target| target.path.is_none());
+    if !printed.any(|target| target.format.has_coverage()) {
         crate::run::note_gaps(&workspace);
     }
-    if args.stats {
+    if args.stats && !args.only_recorded {
         print_stderr(stats(&report.coverage, &workspace).trim_end());
     }
     Ok(outcome)
+}
+
+/// Checks the formats and the level, for a command that does long work before it reports.
+pub(crate) fn validate(args: &CheckArgs) -> anyhow::Result<()> {
+    targets(&args.message_format, &FORMATS)?;
+    args.fail_on.as_deref().map(parse_level).transpose()?;
+    Ok(())
+}
+
+/// Returns the lowest level that fails the run.
+fn threshold(chosen: Option<Level>, args: &CheckArgs, settings: &Settings) -> Level {
+    let configured = if args.levels.denies_warnings {
+        settings.fail_on.min(Level::Warn)
+    } else {
+        settings.fail_on
+    };
+    chosen.unwrap_or(configured).max(Level::Note)
+}
+
+/// Removes the findings that no recorded run supports, and returns a remark on them.
+fn keep_recorded(report: &mut Report) -> Option<String> {
+    report.suppressed.retain(|(own, _)| is_recorded(own));
+    let others = report.findings.extract_if(.., |own| !is_recorded(own));
+    let n_others = others.filter(|own| own.level >= Level::Warn).count();
+    (n_others > 0).then(|| "the source has findings that this run does not show: cargo interlock check --all-targets".to_owned())
 }
 
 fn outcome(report: &Report, fail_on: Level, args: &CheckArgs) -> Outcome {

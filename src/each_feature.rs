@@ -4,13 +4,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Instant;
 
 use anyhow::Context;
+use interlock_lints::internal::{Joined, Record};
 use interlock_lints::{Finding, Level, Report};
+use interlock_lockgraph::LockGraph;
 use interlock_source::{LoadOptions, Sources, Span, Workspace};
 
 use crate::args::{ExtentArgs, WorkspaceArgs};
 use crate::config::Settings;
 use crate::levels::Levels;
-use crate::output::progress;
+use crate::output::{print_stderr, progress};
+use crate::record::store::Store;
 
 /// The lint that reports a suppression without a finding.
 const UNUSED_SUPPRESSION: &str = "unused-suppression";
@@ -26,6 +29,12 @@ pub(crate) struct Builds {
     first_flags: String,
     /// The other builds with their flags, starting with the one that the command line selects.
     others: Vec<(String, Sources)>,
+    /// The recorded run that is joined with the first build.
+    pub(crate) record: Option<Record>,
+    /// The reason why the latest recorded run is not used.
+    unused_record: Option<String>,
+    /// `true` to print the nestings that only the recorded run has.
+    pub(crate) lists_nestings: bool,
 }
 
 impl Builds {
@@ -35,12 +44,16 @@ impl Builds {
         args: &WorkspaceArgs,
         extent: &ExtentArgs,
     ) -> anyhow::Result<Builds> {
+        let (record, unused_record) = Store::of(&sources).read(&extent.recorded)?;
         let mut packages = sources.project.packages.iter();
         if !extent.each_feature || packages.all(|own| own.declared_features.is_empty()) {
             return Ok(Builds {
                 first: sources,
                 first_flags: String::new(),
                 others: Vec::new(),
+                record,
+                unused_record,
+                lists_nestings: false,
             });
         }
 
@@ -55,6 +68,9 @@ impl Builds {
             first,
             first_flags,
             others,
+            record,
+            unused_record,
+            lists_nestings: false,
         })
     }
 
@@ -68,8 +84,22 @@ impl Builds {
         start: Instant,
     ) -> (Workspace, Report, Vec<String>) {
         let workspace = crate::run::analyse(self.first, settings, args, start);
-        let mut report = levels.run_by_place(&workspace);
-        let mut remarks = Vec::new();
+        let graph = LockGraph::build(&workspace);
+        let joined = self
+            .record
+            .as_ref()
+            .map(|record| Joined::new(&workspace, &graph, record));
+        let mut report = levels.run_joined(&workspace, &graph, joined.as_ref());
+        let mut remarks =
+            Vec::from_iter(joined.as_ref().map(Joined::coverage).or(self.unused_record));
+        remarks.extend(self.record.iter().flat_map(|own| own.notes.iter().cloned()));
+        for line in joined
+            .iter()
+            .filter(|_| self.lists_nestings)
+            .flat_map(Joined::missing_nestings)
+        {
+            print_stderr(&line);
+        }
         if !self.others.is_empty() {
             let counted = match self.first_flags.as_str() {
                 "" => "the selected features".to_owned(),

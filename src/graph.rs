@@ -6,6 +6,7 @@ mod order_faults;
 mod since;
 
 use clap::ValueEnum;
+use interlock_lints::internal::Joined;
 use interlock_lockgraph::LockGraph;
 use interlock_reports::{Heading, lock_order_markdown, lock_order_tables};
 use interlock_source::Workspace;
@@ -18,6 +19,7 @@ use crate::config::lock_orders::manifest_has_settings;
 use crate::config::suggestion;
 use crate::exit_code::{Outcome, UsageError};
 use crate::output::{print, print_stderr};
+use crate::record::store::Store;
 
 /// The form of a proposed lock order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
@@ -46,6 +48,7 @@ pub(crate) fn run(args: &GraphArgs) -> anyhow::Result<Outcome> {
 
     let start = std::time::Instant::now();
     let (sources, settings) = crate::run::read(&args.workspace.options())?;
+    let store = Store::of(&sources);
     let workspace = crate::run::analyse(sources, &settings, &args.workspace, start);
     let text = if let Some((at, format)) = position {
         held_at::render(&workspace, at, format)?
@@ -55,7 +58,15 @@ pub(crate) fn run(args: &GraphArgs) -> anyhow::Result<Outcome> {
     } else if let Some(format) = args.propose {
         proposal(&workspace, format)
     } else {
-        let whole = LockGraph::build(&workspace);
+        let mut whole = LockGraph::build(&workspace);
+        let (record, mut remark) = store.read(&args.recorded)?;
+        if let Some(record) = &record {
+            let joined = Joined::new(&workspace, &whole, record);
+            (remark, whole) = (Some(joined.coverage()), joined.graph());
+        }
+        if let Some(remark) = remark {
+            print_stderr(&format!("note: {remark}"));
+        }
         let graph = selected(whole.clone(), &workspace, args)?;
         let format = args.format.unwrap_or_default();
         formats::refuse_too_large(format, &graph)?;

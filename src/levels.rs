@@ -4,7 +4,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
-use interlock_lints::{Config, Finding, Level, Report, run_by_place};
+use interlock_lints::internal::{Joined, run_joined};
+use interlock_lints::{Config, Finding, Level, Report};
 use interlock_lockgraph::LockGraph;
 use interlock_source::{FileId, Membership, Sources, Workspace};
 
@@ -120,7 +121,17 @@ impl Levels {
     /// Runs the lints once for each distinct configuration. Each run contributes only the findings
     /// in the packages that use its configuration.
     pub(crate) fn run_by_place(&self, workspace: &Workspace) -> Report {
-        let (graph, mut all) = (LockGraph::build(workspace), Report::default());
+        self.run_joined(workspace, &LockGraph::build(workspace), None)
+    }
+
+    /// Like [`Self::run_by_place`], but adds the findings of a recorded run.
+    pub(crate) fn run_joined(
+        &self,
+        workspace: &Workspace,
+        graph: &LockGraph,
+        joined: Option<&Joined<'_>>,
+    ) -> Report {
+        let mut all = Report::default();
         let configs: BTreeMap<_, _> = self
             .by_package
             .values()
@@ -128,7 +139,7 @@ impl Levels {
             .map(|config| (&config.levels, config))
             .collect();
         for config in configs.into_values() {
-            let report = run_by_place(workspace, &graph, config);
+            let report = run_joined(workspace, graph, config, joined);
             let is_own = |finding: &Finding| {
                 self.by_package.is_empty() || self.config_of(workspace, finding) == config
             };

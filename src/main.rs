@@ -23,6 +23,7 @@ mod output;
 mod process;
 mod propose;
 mod prove;
+mod record;
 mod run;
 mod setup;
 mod why;
@@ -57,7 +58,9 @@ fn arguments() -> Vec<std::ffi::OsString> {
 }
 
 fn run(arguments: &[std::ffi::OsString]) -> ExitCode {
-    let parsed = args::command().try_get_matches_from(arguments);
+    let parser = args::command();
+    let arguments = args::separate_cargo_arguments(&parser, arguments);
+    let parsed = parser.try_get_matches_from(arguments);
     let (cli, matches) = match parsed.and_then(|own| Ok((Cli::from_arg_matches(&own)?, own))) {
         Ok(parsed) => parsed,
         Err(error) => {
@@ -87,6 +90,9 @@ fn dispatch(cli: Cli) -> anyhow::Result<Outcome> {
         None => check::run(&cli.check, &[]),
         Some(Command::Check { paths, args }) => check::run(&args, &paths),
         Some(Command::Baseline(args)) => baseline::run(&args),
+        Some(Command::Test(args)) => record::test(&args),
+        Some(Command::Run(args)) => record::run(&args),
+        Some(Command::Build(args)) => record::build(&args),
         Some(Command::Graph(args)) => graph::run(&args),
         Some(Command::Hang(args)) => hang::run(&args),
         Some(Command::Prove(args)) => prove::run(&args),

@@ -5,6 +5,7 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use anyhow::Context;
+use interlock_model_runner::internal::run_as_recording_compiler;
 use interlock_model_runner::{
     BuildOptions, InstrumentError, Instrumentation, ModelKind, Overlay, OverlayError,
     OverlayLibrary, OverlayRequest, Suite, can_instrument, instrument, overlay, run_as_compiler,
@@ -25,20 +26,23 @@ const SCHEDULER: &str = "scheduler/";
 /// let another thread go first.
 const MAX_DELAY: Duration = Duration::from_millis(5);
 
-/// Runs the compiler and returns its exit code, if cargo started this process as an overlay's
-/// compiler wrapper.
+/// Runs the compiler and returns its exit code, if cargo started this process as the compiler
+/// wrapper of an overlay or a recorded build.
 pub(crate) fn wrap_compiler() -> Option<ExitCode> {
-    let arguments: Vec<_> = std::env::args_os().skip(1).collect();
-    Some(match run_as_compiler(&arguments)? {
-        Ok(status) => status
-            .code()
-            .and_then(|code| u8::try_from(code).ok())
-            .map_or(ExitCode::FAILURE, ExitCode::from),
-        Err(error) => {
-            print_stderr(&format!("error: failed to run the compiler: {error}"));
-            ExitCode::FAILURE
-        }
-    })
+    let arguments: Vec<_> = std::env::args_os().collect();
+    let recording = run_as_recording_compiler(&arguments);
+    Some(
+        match recording.or_else(|| run_as_compiler(arguments.get(1..)?))? {
+            Ok(status) => status
+                .code()
+                .and_then(|code| u8::try_from(code).ok())
+                .map_or(ExitCode::FAILURE, ExitCode::from),
+            Err(error) => {
+                print_stderr(&format!("error: failed to run the compiler: {error}"));
+                ExitCode::FAILURE
+            }
+        },
+    )
 }
 
 /// Builds the user's unchanged crate for the checker, and discovers its tests.
@@ -115,15 +119,23 @@ fn create(
 
 /// Returns the tools of an instrumented overlay, with the default search.
 pub(crate) fn instrumentation() -> anyhow::Result<Instrumentation> {
-    let scheduler = FILES.iter().filter_map(|(path, bytes)| {
-        Some((path.strip_prefix(SCHEDULER)?.to_owned(), bytes.to_vec()))
-    });
+    let scheduler = embedded(SCHEDULER)
+        .into_iter()
+        .map(|(path, bytes)| (path.to_owned(), bytes.to_vec()));
     Ok(Instrumentation {
         wrapper: std::env::current_exe().context("failed to find this command's own file")?,
         scheduler: scheduler.collect(),
         max_delay: MAX_DELAY,
         ..Instrumentation::default()
     })
+}
+
+/// Returns the embedded files below a directory, by their paths in it.
+pub(crate) fn embedded(folder: &str) -> Vec<(&'static str, &'static [u8])> {
+    FILES
+        .iter()
+        .filter_map(|(path, bytes)| Some((path.strip_prefix(folder)?, *bytes)))
+        .collect()
 }
 
 /// Converts an error. One that the command line caused is a usage error.
@@ -142,7 +154,7 @@ fn overlay_error(error: OverlayError) -> anyhow::Error {
 fn library() -> OverlayLibrary {
     let files = FILES
         .iter()
-        .filter(|(path, _)| !path.starts_with(SCHEDULER))
+        .filter(|(path, _)| !path.starts_with(SCHEDULER) && !path.starts_with("recorder/"))
         .map(|(path, bytes)| ((*path).to_owned(), bytes.to_vec()))
         .collect();
     OverlayLibrary {

@@ -46,6 +46,8 @@ pub(crate) struct Reentry<'a> {
     /// `true` if the function that makes the second acquisition first read-locks the same lock, and
     /// may return in between.
     pub(crate) reads_first: bool,
+    /// `true` if a run has shown the two acquisitions.
+    pub(crate) is_recorded: bool,
 }
 
 impl LintContext<'_> {
@@ -139,6 +141,7 @@ impl LintContext<'_> {
                             certainty,
                             n_assumptions,
                             reads_first,
+                            is_recorded: false,
                         });
                     }
                 }
@@ -272,6 +275,9 @@ impl Reentry<'_> {
     /// acquires the lock, or if several assumptions are needed. It is also `Note` if two callees
     /// each lock an element of a collection, because the elements usually differ.
     pub(crate) fn level(&self) -> Level {
+        if self.is_recorded {
+            return Level::Deny;
+        }
         let path = self.effect.acquisition.lock.path.as_ref();
         let is_open = path.is_some_and(|path| !path.is_exact());
         let last = path.and_then(|path| path.projections.last());

@@ -36,7 +36,8 @@ use interlock_source::{
     Workspace,
 };
 
-use self::fit::{Fit, RUN_CONCURRENTLY, SAME_OBJECTS, TWO_RUNS};
+pub(crate) use self::fit::{Conditions, Meeting, SAME_OBJECTS};
+use self::fit::{Fit, RUN_CONCURRENTLY, TWO_RUNS};
 use crate::context::is_dropped_by_callee;
 use crate::finding::place;
 use crate::holders::ObjectOrigins;
@@ -539,7 +540,7 @@ fn is_descent(chosen: &[&Witness]) -> bool {
 
 /// Returns `true` if the held lock and the acquired lock are both reached from the same variable by
 /// exact access paths. Two statics or two plain locals also qualify.
-fn has_one_owner(witness: &Witness) -> bool {
+pub(crate) fn has_one_owner(witness: &Witness) -> bool {
     let exact = |lock: &LockRef| {
         lock.path
             .clone()

@@ -127,7 +127,7 @@ impl Step {
 
     /// Returns `true` if the step shows a waiting writer that blocks a reader of a cycle.
     pub(crate) fn queues_readers(&self) -> bool {
-        self.message.ends_with("queue behind it")
+        self.message.contains("readers queue behind it")
     }
 
     /// Returns `true` if the step exists only to show the primary location.

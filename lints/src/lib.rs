@@ -29,6 +29,7 @@ mod opponents;
 mod polled;
 mod pools;
 mod proof;
+mod recorded;
 mod registry;
 mod report;
 mod retries;
@@ -73,5 +74,7 @@ pub use witness::{FindingWitness, FindingWitnesses, WitnessStep, WitnessVerdict,
 pub mod internal {
     pub use crate::causes::join_callers;
     pub use crate::levels::sort_by_harm;
+    pub use crate::recorded::{Joined, Record, RecordError, is_recorded, lock_names};
+    pub use crate::run::run_joined;
     pub use crate::shared_suppressions::AcceptedHolders;
 }

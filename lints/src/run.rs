@@ -9,6 +9,7 @@ use rayon::prelude::*;
 use sha2::{Digest, Sha256};
 
 use crate::levels::set_level;
+use crate::recorded::Joined;
 use crate::rules::RULES;
 use crate::{Config, Finding, Level, LintContext, Report, Step, causes, limits, suppressions};
 
@@ -54,6 +55,17 @@ pub fn join_places(workspace: &Workspace, mut report: Report) -> Report {
 /// fingerprinting.
 #[must_use]
 pub fn run_by_place(workspace: &Workspace, graph: &LockGraph, config: &Config) -> Report {
+    run_joined(workspace, graph, config, None)
+}
+
+/// Like [`run_by_place`], but adds the findings of a recorded run.
+#[must_use]
+pub fn run_joined(
+    workspace: &Workspace,
+    graph: &LockGraph,
+    config: &Config,
+    joined: Option<&Joined<'_>>,
+) -> Report {
     let context = LintContext {
         workspace,
         graph,
@@ -75,6 +87,10 @@ pub fn run_by_place(workspace: &Workspace, graph: &LockGraph, config: &Config) -
         demote_if_unused(workspace, finding)
     });
     let mut findings: Vec<Finding> = reported.collect();
+    if let Some(joined) = joined {
+        sort(&mut findings);
+        joined.add_findings(config, &mut findings);
+    }
     sort(&mut findings);
     suppressions::apply(workspace, config, findings)
 }

@@ -7,7 +7,7 @@ use interlock_source::{
     Acquisition, Body, Effect, Held, LockClass, LockFamily, Mode, Point, PointKind, Wait, Workspace,
 };
 
-use crate::{Edge, LockGraph, Node};
+use crate::{Edge, LockGraph, Node, Witness};
 
 /// The key of an edge: the held and the acquired lock class, and their modes.
 type EdgeKey = (LockClass, LockClass, Mode, Mode);
@@ -28,6 +28,39 @@ impl LockGraph {
         }
         finish(nodes, edges)
     }
+}
+
+/// Returns the graph with an edge for each of the witnesses.
+pub fn with_witnesses<'a>(
+    graph: &LockGraph,
+    witnesses: impl Iterator<Item = &'a Witness>,
+) -> LockGraph {
+    let edges = graph
+        .edges
+        .iter()
+        .map(|own| (key(&own.held, &own.acquired), own.clone()));
+    let mut edges = edges.collect();
+    for own in witnesses {
+        add_edge(&own.item, &own.held, &own.acquired, &own.gates, &mut edges);
+    }
+    finish(
+        graph
+            .nodes
+            .iter()
+            .map(|own| (own.class.clone(), own.clone()))
+            .collect(),
+        edges,
+    )
+}
+
+fn key(held: &Held, effect: &Effect) -> EdgeKey {
+    let (from, to) = (&held.acquisition, &effect.acquisition);
+    (
+        from.lock.class.clone(),
+        to.lock.class.clone(),
+        from.mode,
+        to.mode,
+    )
 }
 
 fn record_node(point: &Point, nodes: &mut BTreeMap<LockClass, Node>) {
@@ -56,7 +89,7 @@ fn record_edges(
     for effect in workspace.effects_where(body, point, waits) {
         for held in &point.held {
             if is_edge(held, &effect) {
-                add_edge(body, held, &effect, &point.held, edges);
+                add_edge(&body.item, held, &effect, &point.held, edges);
             }
         }
     }
@@ -79,19 +112,13 @@ pub(crate) fn is_edge(held: &Held, effect: &Effect) -> bool {
 }
 
 fn add_edge(
-    body: &Body,
+    item: &str,
     held: &Held,
     effect: &Effect,
     all: &[Held],
     edges: &mut BTreeMap<EdgeKey, Edge>,
 ) {
-    let (from, to) = (&held.acquisition, &effect.acquisition);
-    let key = (
-        from.lock.class.clone(),
-        to.lock.class.clone(),
-        from.mode,
-        to.mode,
-    );
+    let (from, key) = (&held.acquisition, key(held, effect));
     let gates = all
         .iter()
         .filter(|gate| gate.must && gate.acquisition.mode == Mode::Exclusive)
@@ -101,7 +128,7 @@ fn add_edge(
     let candidate = Edge {
         from: 0,
         to: 0,
-        item: body.item.to_string(),
+        item: item.to_owned(),
         held: held.clone(),
         acquired: effect.clone(),
         gates,

@@ -29,55 +29,17 @@ impl LockGraph {
     /// node leads back to the first.
     #[must_use]
     pub fn rings(&self) -> Vec<Vec<usize>> {
-        let component = self.components();
-        let mut successors: Vec<Vec<usize>> = vec![Vec::new(); self.nodes.len()];
-        let mut predecessors: Vec<Vec<usize>> = vec![Vec::new(); self.nodes.len()];
-
-        for edge in self
-            .edges
-            .iter()
-            .filter(|edge| component[edge.from] == component[edge.to])
-        {
-            // Edges are sorted, so edges that differ only in their modes are adjacent.
-            if successors[edge.from].last() != Some(&edge.to) {
-                successors[edge.from].push(edge.to);
-                predecessors[edge.to].push(edge.from);
-            }
-        }
-
-        let mut rings: BTreeSet<Vec<usize>> = BTreeSet::new();
-        let mut came_from = vec![usize::MAX; self.nodes.len()];
-        for (start, closing) in predecessors
-            .iter()
-            .enumerate()
-            .filter(|(_, closing)| !closing.is_empty())
-        {
-            search(start, closing, &successors, &mut came_from);
-            for end in closing {
-                rings.insert(rotated(path(start, *end, &came_from)));
-            }
-        }
-
-        rings.into_iter().collect()
+        rings(self.nodes.len(), &self.ends())
     }
 
     /// Returns the index of each node's strongly connected component.
     #[must_use]
     pub fn components(&self) -> Vec<usize> {
-        let mut graph: DiGraph<(), ()> = DiGraph::with_capacity(self.nodes.len(), self.edges.len());
-        for _ in &self.nodes {
-            graph.add_node(());
-        }
-        for edge in &self.edges {
-            graph.add_edge(NodeIndex::new(edge.from), NodeIndex::new(edge.to), ());
-        }
-        let mut component = vec![0; self.nodes.len()];
-        for (at, members) in tarjan_scc(&graph).into_iter().enumerate() {
-            for member in members {
-                component[member.index()] = at;
-            }
-        }
-        component
+        components(self.nodes.len(), &self.ends())
+    }
+
+    fn ends(&self) -> Vec<(usize, usize)> {
+        self.edges.iter().map(|edge| (edge.from, edge.to)).collect()
     }
 
     /// Chooses an edge between each two consecutive nodes of `ring`, so that the threads can block
@@ -122,6 +84,57 @@ impl LockGraph {
         let conflicts = (0..edges.len()).all(|at| excludes(edge(at), edge(at + 1)));
         conflicts && common_gate(edges.iter().map(|at| &self.edges[*at])).is_none()
     }
+}
+
+/// Computes [`LockGraph::rings`] for any graph. `edges` must be sorted.
+#[must_use]
+pub fn rings(n_nodes: usize, edges: &[(usize, usize)]) -> Vec<Vec<usize>> {
+    let component = components(n_nodes, edges);
+    let mut successors: Vec<Vec<usize>> = vec![Vec::new(); n_nodes];
+    let mut predecessors: Vec<Vec<usize>> = vec![Vec::new(); n_nodes];
+
+    for &(from, to) in edges
+        .iter()
+        .filter(|(from, to)| component[*from] == component[*to])
+    {
+        // Edges are sorted, so edges that differ only in their modes are adjacent.
+        if successors[from].last() != Some(&to) {
+            successors[from].push(to);
+            predecessors[to].push(from);
+        }
+    }
+
+    let mut rings: BTreeSet<Vec<usize>> = BTreeSet::new();
+    let mut came_from = vec![usize::MAX; n_nodes];
+    for (start, closing) in predecessors
+        .iter()
+        .enumerate()
+        .filter(|(_, closing)| !closing.is_empty())
+    {
+        search(start, closing, &successors, &mut came_from);
+        for end in closing {
+            rings.insert(rotated(path(start, *end, &came_from)));
+        }
+    }
+
+    rings.into_iter().collect()
+}
+
+fn components(n_nodes: usize, edges: &[(usize, usize)]) -> Vec<usize> {
+    let mut graph: DiGraph<(), ()> = DiGraph::with_capacity(n_nodes, edges.len());
+    for _ in 0..n_nodes {
+        graph.add_node(());
+    }
+    for &(from, to) in edges {
+        graph.add_edge(NodeIndex::new(from), NodeIndex::new(to), ());
+    }
+    let mut component = vec![0; n_nodes];
+    for (at, members) in tarjan_scc(&graph).into_iter().enumerate() {
+        for member in members {
+            component[member.index()] = at;
+        }
+    }
+    component
 }
 
 /// Searches breadth-first from `start`, recording each node's predecessor in `came_from`, until all

@@ -15,3 +15,10 @@ pub use order::{
     Precedence, ProposedOrder, Revision,
 };
 pub use witnesses::{Witness, Witnesses};
+
+/// Items that only the crates of this workspace use. They may change in any release.
+#[doc(hidden)]
+pub mod internal {
+    pub use crate::build::with_witnesses;
+    pub use crate::cycles::rings;
+}

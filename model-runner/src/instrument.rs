@@ -4,8 +4,9 @@
 
 pub(crate) mod environment;
 mod graph;
+pub(crate) mod library_copy;
 mod mirror;
-mod scheduler;
+pub(crate) mod scheduler;
 mod tokio_patch;
 mod wrapper;
 
@@ -281,7 +282,7 @@ fn asked(
 }
 
 /// Returns a hash for a directory's name. It may differ between releases of this command.
-fn digest(value: impl Hash) -> String {
+pub(crate) fn digest(value: impl Hash) -> String {
     let mut hasher = DefaultHasher::new();
     value.hash(&mut hasher);
     format!("{:016x}", hasher.finish())

@@ -34,6 +34,7 @@ mod overlay;
 mod part;
 mod process;
 mod protocol;
+mod recording;
 mod replay_token;
 mod run;
 mod set_aside;
@@ -74,6 +75,9 @@ pub use verdict::{Judgement, Verdict};
 #[doc(hidden)]
 pub mod internal {
     pub use crate::instrument::instrument_in;
+    pub use crate::recording::{
+        RECORD_VARIABLE, RecordedBuild, built_programs, run_as_recording_compiler,
+    };
 }
 
 /// Returns `true` if the memory of a model's process can be monitored on this system.

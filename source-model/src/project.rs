@@ -1,7 +1,7 @@
 //! A workspace as Cargo sees it: packages with their targets, dependencies and features. Nothing is
 //! built or run.
 
-mod cargo_config;
+pub(crate) mod cargo_config;
 mod features;
 mod lock_file;
 mod manifest;

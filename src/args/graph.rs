@@ -10,6 +10,8 @@ use crate::graph::{GraphFormat, Position, ProposalFormat};
 pub(crate) struct GraphArgs {
     #[command(flatten)]
     pub(crate) workspace: WorkspaceArgs,
+    #[command(flatten)]
+    pub(crate) recorded: super::RecordChoice,
     /// The output format; by default dot. --since and --held-at print text, or json
     #[arg(long, visible_alias = "message-format", value_enum)]
     pub(crate) format: Option<GraphFormat>,

@@ -4,8 +4,9 @@ use clap::{Command, CommandFactory};
 
 use super::Cli;
 
-const COMMANDS: [(&str, &str); 4] = [
+const COMMANDS: [(&str, &str); 5] = [
     ("Find bugs", "check explain why baseline"),
+    ("Record a run", "test run build"),
     ("Investigate a bug", "prove hang graph"),
     ("Verify a fix", "audit model"),
     (

@@ -114,6 +114,6 @@ impl Records {
 }
 
 /// Reads a file, unless it is a pipe or device, which could block.
-fn regular_file(path: PathBuf) -> Option<Vec<u8>> {
+pub(crate) fn regular_file(path: PathBuf) -> Option<Vec<u8>> {
     path.is_file().then(|| std::fs::read(path).ok()).flatten()
 }

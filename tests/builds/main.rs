@@ -19,6 +19,8 @@ mod model_set_aside;
 #[cfg(all(target_arch = "x86_64", target_os = "linux", target_env = "gnu"))]
 mod overlay;
 mod prove;
+#[cfg(unix)]
+mod recorder;
 
 #[path = "../support/mod.rs"]
 mod support;

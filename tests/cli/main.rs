@@ -26,6 +26,7 @@ mod orders;
 mod page;
 #[cfg(unix)]
 mod recipes;
+mod records;
 mod robustness;
 #[cfg(unix)]
 mod sandbox;

@@ -4,10 +4,10 @@
 use interlock_lockgraph::Witness;
 use interlock_source::{
     Acquisition, Aliasing, Assumption, Held, LockClass, LockFamily, LockRef, Mode, Name, Overlap,
-    Projection, Root,
+    Projection, Root, Workspace,
 };
 
-use super::{Search, Writer};
+use super::{ObjectOrigins, Search, Writer, has_exclusive_access};
 use crate::context::exclusive_on_either_side;
 use crate::gates::{Guarded, gate_between};
 
@@ -35,7 +35,39 @@ enum Receiver {
 
 pub(super) const RUN_CONCURRENTLY: &str = "both places run at the same time";
 pub(super) const TWO_RUNS: &str = "the one function that leads to both places runs twice at once";
-pub(super) const SAME_OBJECTS: &str = "both places mean the same objects";
+pub(crate) const SAME_OBJECTS: &str = "both places mean the same objects";
+const TWO_OWNERS: &str = "two objects of one type share these locks";
+
+/// The source's conditions on threads, gates and exclusive access, for witnesses from a run.
+pub(crate) struct Conditions<'a>(Search<'a>);
+
+/// Whether two threads can be at two places at the same time.
+pub(crate) enum Meeting {
+    Never,
+    /// One of them borrows the locks' owner exclusively.
+    OnlyWithSecondOwner,
+    Possible,
+}
+
+impl<'a> Conditions<'a> {
+    pub(crate) fn of(workspace: &'a Workspace) -> Conditions<'a> {
+        Conditions(Search {
+            workspace,
+            holders: ObjectOrigins::of(workspace),
+            writers: [].into(),
+        })
+    }
+
+    pub(crate) fn meeting(&self, first: &Witness, second: &Witness) -> Meeting {
+        let is_exclusive = |own| has_exclusive_access(self.0.workspace, own);
+        match self.0.concurrency(first, second) {
+            Fit::Never => Meeting::Never,
+            Fit::Perhaps(TWO_OWNERS) => Meeting::OnlyWithSecondOwner,
+            _ if is_exclusive(first) || is_exclusive(second) => Meeting::OnlyWithSecondOwner,
+            _ => Meeting::Possible,
+        }
+    }
+}
 
 impl Search<'_> {
     /// Decides if `wants` waits for the lock that `holds` holds.
@@ -112,7 +144,7 @@ impl Search<'_> {
             _ if self.borrows_against(&receivers.0, second)
                 || self.borrows_against(&receivers.1, first) =>
             {
-                Fit::Perhaps("two objects of one type share these locks")
+                Fit::Perhaps(TWO_OWNERS)
             }
             _ if concurrency == Overlap::Perhaps => Fit::Perhaps(RUN_CONCURRENTLY),
             _ if self

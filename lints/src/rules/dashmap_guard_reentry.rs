@@ -106,7 +106,7 @@ pub(crate) fn may_deadlock(held: &Acquisition, wanted: &Acquisition) -> bool {
         && !dashmap_mutation_in_iteration::mutates(held, wanted)
 }
 
-fn finding(reentry: &Reentry<'_>) -> Finding {
+pub(crate) fn finding(reentry: &Reentry<'_>) -> Finding {
     let (held, wanted) = (&reentry.held.acquisition, &reentry.effect.acquisition);
     let class = &wanted.lock.class;
     let primary = place(wanted.span, &reentry.effect.item);

@@ -64,7 +64,7 @@ pub(crate) fn mutates(held: &Acquisition, wanted: &Acquisition) -> bool {
         && wanted.wait != Wait::Never
 }
 
-fn finding(reentry: &Reentry<'_>) -> Finding {
+pub(crate) fn finding(reentry: &Reentry<'_>) -> Finding {
     let wanted = &reentry.effect.acquisition;
     let class = &wanted.lock.class;
     let primary = place(wanted.span, &reentry.effect.item);

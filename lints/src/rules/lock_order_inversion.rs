@@ -240,7 +240,7 @@ fn with_likeliest_party(context: &LintContext<'_>, mut cycles: Vec<DeadlockCycle
     first
 }
 
-fn finding(cycles: &[DeadlockCycle]) -> Finding {
+pub(crate) fn finding(cycles: &[DeadlockCycle]) -> Finding {
     let cycle = &cycles[0];
     let first = &cycle.links[0].witness.acquired;
     let primary = place(first.acquisition.span, &first.item);

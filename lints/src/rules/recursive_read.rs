@@ -5,7 +5,7 @@ use interlock_source::{Acquisition, Body, LockClass, LockFamily, Mode, Wait, Wor
 use crate::context::{Reentry, exclusive_on_either_side};
 use crate::finding::place;
 use crate::opponents::{Opponent, Opponents};
-use crate::{Finding, Level, LintContext, Subject, declare_lint};
+use crate::{Finding, Level, LintContext, Place, Subject, declare_lint};
 
 declare_lint! {
     /// ## What it finds
@@ -107,6 +107,8 @@ declare_lint! {
     }
 }
 
+const WRITER_WAITS: &str = "waits between the two reads, for the first of them";
+
 pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
     let opponents = Opponents::of(context.workspace);
     findings.extend(
@@ -128,25 +130,12 @@ pub(crate) fn may_deadlock(held: &Acquisition, wanted: &Acquisition) -> bool {
         && !exclusive_on_either_side(held, wanted)
 }
 
-fn finding(
+pub(crate) fn finding(
     workspace: &Workspace,
     reentry: &Reentry<'_>,
     opponents: &Opponents<'_>,
 ) -> Option<Finding> {
-    let class = &reentry.effect.acquisition.lock.class;
-    let primary = place(reentry.effect.acquisition.span, &reentry.effect.item);
-    let message = format!("`{class}` is read while this thread already reads it");
-    let found = Finding::new(&LINT, reentry.certainty.clone(), primary.clone(), message)
-        .because(
-            place(reentry.held.acquisition.span, &reentry.body.item),
-            reentry.held_message(),
-        )
-        .through_held(reentry.held)
-        .through(&reentry.effect.chain)
-        .about([class])
-        .with_help(reentry.help())
-        .capped(reentry.level(), Reentry::DOUBT);
-
+    let (class, found) = (&reentry.effect.acquisition.lock.class, first_read(reentry));
     let own = (reentry.body, reentry.effect.begins_at(), reentry.around);
     let writes = |wanted: &Acquisition| wanted.mode == Mode::Exclusive;
     let is_apart = |writer: &Body| !workspace.have_common_dominator(reentry.body.id, writer.id);
@@ -185,12 +174,34 @@ fn finding(
         found
     };
 
-    let found = found.against(
-        opponent,
-        "waits between the two reads, for the first of them",
-    )?;
-    Some(found.because(
+    found.against(opponent, WRITER_WAITS).map(with_second_read)
+}
+
+/// Returns the finding for a writer that is known to use the same lock.
+pub(crate) fn behind(reentry: &Reentry<'_>, writer: Place) -> Finding {
+    with_second_read(first_read(reentry).raised_because(writer, format!("a write {WRITER_WAITS}")))
+}
+
+fn first_read(reentry: &Reentry<'_>) -> Finding {
+    let class = &reentry.effect.acquisition.lock.class;
+    let primary = place(reentry.effect.acquisition.span, &reentry.effect.item);
+    let message = format!("`{class}` is read while this thread already reads it");
+    Finding::new(&LINT, reentry.certainty.clone(), primary, message)
+        .because(
+            place(reentry.held.acquisition.span, &reentry.body.item),
+            reentry.held_message(),
+        )
+        .through_held(reentry.held)
+        .through(&reentry.effect.chain)
+        .about([class])
+        .with_help(reentry.help())
+        .capped(reentry.level(), Reentry::DOUBT)
+}
+
+fn with_second_read(found: Finding) -> Finding {
+    let primary = found.primary.clone();
+    found.because(
         primary,
         "this read queues behind a writer that waits for the other one: all of them hang",
-    ))
+    )
 }

@@ -123,7 +123,7 @@ pub(crate) fn deadlocks(held: &Acquisition, wanted: &Acquisition) -> bool {
         && (exclusive_on_either_side(held, wanted) || (held.upgradable && wanted.upgradable))
 }
 
-fn finding(reentry: &Reentry<'_>) -> Finding {
+pub(crate) fn finding(reentry: &Reentry<'_>) -> Finding {
     let wanted = &reentry.effect.acquisition;
     let class = &wanted.lock.class;
     let primary = place(wanted.span, &reentry.effect.item);

@@ -81,7 +81,7 @@ fn build(files: &[(String, Vec<u8>)], cache: &Path, options: BuildOptions) -> io
 }
 
 /// Replaces a file in one step, unless it has this content.
-pub(super) fn replace(path: &Path, bytes: &[u8]) -> io::Result<()> {
+pub(crate) fn replace(path: &Path, bytes: &[u8]) -> io::Result<()> {
     if std::fs::read(path).is_ok_and(|before| before == bytes) {
         return Ok(());
     }

@@ -1,10 +1,7 @@
 //! The edits that an overlay makes to a copy of tokio 1. With them, the scheduler can give worker
 //! threads to a test's current-thread runtime, so that its tasks run in parallel.
 
-use std::io;
-use std::path::Path;
-
-use super::scheduler::replace;
+use super::library_copy::LibraryCopy;
 
 /// A file below `src`, a piece of its text, and the replacement. No edit changes a line's number.
 type Edit = (&'static str, &'static str, &'static str);
@@ -37,38 +34,11 @@ pub(super) const EDITS: [Edit; 3] = [
     ),
 ];
 
-/// Writes the edited copy of the directory `source` to `copy`. Returns `false` if this release is
-/// not understood; a test's verdict then says that its tasks ran in one order.
-pub(super) fn write(source: &Path, copy: &Path) -> io::Result<bool> {
-    let (file, required, _) = EDITS[0];
-    let builder = std::fs::read_to_string(source.join(file)).unwrap_or_default();
-    if !builder.contains(required) || !builder.contains("start_paused: bool") {
-        return Ok(false);
-    }
-    copy_folder(source, copy, Path::new(""))?;
-    Ok(true)
-}
-
-fn copy_folder(source: &Path, copy: &Path, folder: &Path) -> io::Result<()> {
-    for entry in std::fs::read_dir(source.join(folder))? {
-        let path = folder.join(entry?.file_name());
-        if source.join(&path).is_dir() {
-            copy_folder(source, copy, &path)?;
-            continue;
-        }
-        let mut bytes = std::fs::read(source.join(&path))?;
-        for (_, old, new) in EDITS.iter().filter(|(file, ..)| path == Path::new(file)) {
-            bytes = String::from_utf8_lossy(&bytes)
-                .replace(old, new)
-                .into_bytes();
-        }
-        replace(&copy.join(&path), &bytes)?;
-        // Cargo builds a crate again if one of its files is newer than the start of its last build.
-        let modified = std::fs::metadata(source.join(&path))?.modified()?;
-        std::fs::File::options()
-            .write(true)
-            .open(copy.join(&path))?
-            .set_modified(modified)?;
-    }
-    Ok(())
+/// Edits the copy. Returns `None` if this release is not understood; a test's verdict then says that
+/// its tasks ran in one order.
+pub(super) fn apply(mut copy: LibraryCopy) -> Option<LibraryCopy> {
+    copy.text(EDITS[0].0)
+        .filter(|builder| builder.contains("start_paused: bool"))?;
+    let [required, ..] = EDITS.map(|(file, old, new)| copy.replace(file, old, new));
+    required.map(|()| copy)
 }

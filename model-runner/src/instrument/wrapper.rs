@@ -6,7 +6,8 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, ExitStatus};
 
 use super::environment::{self, RUNNER_ARGUMENT};
-use super::{digest, mirror, tokio_patch};
+use super::library_copy::LibraryCopy;
+use super::{mirror, tokio_patch};
 
 /// The environment variable that makes the command act as the wrapper. It names the overlay's target
 /// directory.
@@ -114,28 +115,14 @@ fn instrumented(given: &[OsString], folder: &Path) -> io::Result<Vec<OsString>> 
 
 /// Makes the arguments compile an edited copy of tokio, with its multi-thread runtime.
 fn patch_tokio(arguments: &mut Vec<OsString>, folder: &Path) -> io::Result<()> {
-    let Some(root) = arguments
-        .iter_mut()
-        .find(|argument| Path::new(argument).ends_with("src/lib.rs"))
-    else {
-        return Ok(());
-    };
-    let source = Path::new(root)
-        .parent()
-        .map(Path::to_owned)
-        .unwrap_or_default();
-    let copy = folder.join("tokio").join(digest(&source));
-    if tokio_patch::write(&source, &copy)? {
-        *root = copy.join("lib.rs").into();
-        arguments.extend([
-            remap(&copy, &source),
-            "--cfg=feature=\"rt-multi-thread\"".into(),
-        ]);
+    if let Some(copy) = LibraryCopy::of(arguments).and_then(tokio_patch::apply) {
+        copy.substitute(&folder.join("tokio"), arguments)?;
+        arguments.push("--cfg=feature=\"rt-multi-thread\"".into());
     }
     Ok(())
 }
 
-fn remap(from: &Path, to: &Path) -> OsString {
+pub(super) fn remap(from: &Path, to: &Path) -> OsString {
     OsString::from_iter([
         "--remap-path-prefix=".as_ref(),
         from.as_os_str(),

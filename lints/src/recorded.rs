@@ -1,0 +1,230 @@
+//! The join of a recorded run with the source. The run knows which acquisitions took one object, and
+//! where stored callbacks lead. The source knows the locks' names, the branches that never ran, and
+//! which code can run at the same time.
+
+mod columns;
+mod cycles;
+mod deadlocks;
+mod edges;
+mod guards;
+mod record;
+mod sites;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use interlock_lockgraph::{LockGraph, Witness, internal::with_witnesses};
+use interlock_source::{LockFamily, PointKind, Span, Workspace};
+
+use self::edges::Edge;
+pub use self::record::{Record, RecordError};
+use self::sites::Sites;
+pub use self::sites::lock_names;
+use crate::levels::set_level;
+use crate::{Certainty, Config, Finding, Level};
+
+/// A record, resolved against a workspace.
+pub struct Joined<'a> {
+    workspace: &'a Workspace,
+    graph: &'a LockGraph,
+    record: &'a Record,
+    sites: Sites<'a>,
+    edges: Vec<Edge<'a>>,
+}
+
+/// A finding that rests on the run.
+struct Observed {
+    finding: Finding,
+    /// The acquisitions that another finding must have to be about the same bug.
+    acquisitions: Vec<Span>,
+    /// The locations that ran as the finding describes, each with its test.
+    ran: BTreeMap<Span, String>,
+    /// `false` if the run only confirms a finding of the source.
+    stands_alone: bool,
+}
+
+const RAN: &str = " (ran in `";
+const RAN_APART: &str = " (ran at another time)";
+const NOT_RUN: &str = " (from the source)";
+
+impl<'a> Joined<'a> {
+    /// Names the record's locks, and finds the code of its nestings.
+    #[must_use]
+    pub fn new(workspace: &'a Workspace, graph: &'a LockGraph, record: &'a Record) -> Joined<'a> {
+        let sites = Sites::of(workspace, record);
+        let edges = edges::of(&sites, record);
+        Joined {
+            workspace,
+            graph,
+            record,
+            sites,
+            edges,
+        }
+    }
+
+    /// Returns the source's graph with the edges that only the run has.
+    #[must_use]
+    pub fn graph(&self) -> LockGraph {
+        with_witnesses(self.graph, self.nestings().1.into_iter())
+    }
+
+    /// Returns a sentence on how much of the source ran.
+    #[must_use]
+    pub fn coverage(&self) -> String {
+        let bodies = self
+            .workspace
+            .bodies()
+            .iter()
+            .filter(|own| !self.workspace.is_non_production(own));
+        let all = BTreeSet::from_iter(bodies.flat_map(|own| &own.points).filter_map(|point| {
+            match &point.kind {
+                PointKind::Acquire(own) if own.family != LockFamily::Cell => Some(own.span),
+                _ => None,
+            }
+        }));
+        let n_ran = all.iter().filter(|span| self.sites.has_run(**span)).count();
+        let (n_nestings, missing) = self.nestings();
+        let cut = match self.record.n_cut {
+            0 => String::new(),
+            n_cut => format!("; lists of objects or joins that were cut: {n_cut}"),
+        };
+        format!(
+            "the recorded run made {n_ran} of {} acquisitions; the source has {} of its {n_nestings} nestings{cut}",
+            all.len(),
+            n_nestings - missing.len()
+        )
+    }
+
+    /// Returns a line for each nesting that ran and that the source's graph lacks.
+    #[must_use]
+    pub fn missing_nestings(&self) -> Vec<String> {
+        let line = |witness: &Witness| {
+            let [held, acquired] =
+                [&witness.held.acquisition, &witness.acquired.acquisition].map(|own| {
+                    let file = &self.workspace.file(own.span.file).path;
+                    format!(
+                        "`{}` ({file}:{})",
+                        own.lock.class, own.span.range.start.line
+                    )
+                });
+            format!("only the run has {held} -> {acquired}")
+        };
+        self.nestings().1.into_iter().map(line).collect()
+    }
+
+    /// Adds the run's findings to those of the source. A finding that both have keeps the source's
+    /// steps, so that its fingerprint and its entry in a baseline stay the same.
+    pub(crate) fn add_findings(&self, config: &Config, findings: &mut Vec<Finding>) {
+        let all = [
+            cycles::findings(self),
+            guards::findings(self),
+            deadlocks::findings(self),
+        ];
+        for observed in all.into_iter().flatten() {
+            let mut new = set_level(observed.finding, config)
+                .with_primary_step()
+                .without_redundant_macro_steps();
+            let is_proven = new.certainty == Certainty::Proven;
+            // A lint's default level allows for false alarms, and a deadlock that happened is none.
+            if is_proven && !config.levels.contains_key(new.lint.id) {
+                new.level = Level::Deny;
+            }
+            let known = findings.iter_mut().find(|known| {
+                let has = |span: &Span| known.story().0.iter().any(|step| step.place.span == *span);
+                known.lint == new.lint && observed.acquisitions.iter().all(has)
+            });
+            if let Some(known) = known {
+                mark_steps(known, &self.sites, &observed.ran);
+                if is_proven || (new.level == Level::Deny && known.level < Level::Deny) {
+                    known.help = new
+                        .help
+                        .filter(|_| known.level != new.level)
+                        .or(known.help.take());
+                    (known.level, known.certainty) = (new.level.max(known.level), new.certainty);
+                }
+            } else if observed.stands_alone && new.level > Level::Allow {
+                mark_steps(&mut new, &self.sites, &observed.ran);
+                findings.push(new);
+            }
+        }
+    }
+
+    /// Counts the pairs of lines that nested two locks outside tests. Returns those that the source
+    /// lacks, too.
+    fn nestings(&self) -> (usize, Vec<&Witness>) {
+        let class = |node: usize| &self.graph.nodes[node].class;
+        let known = BTreeSet::from_iter(
+            self.graph
+                .edges
+                .iter()
+                .map(|own| (class(own.from), class(own.to))),
+        );
+        let mut all: BTreeMap<[Span; 2], Option<&Witness>> = BTreeMap::new();
+        for edge in self
+            .edges
+            .iter()
+            .filter(|own| !own.is_in_test && !own.has_once_cell())
+        {
+            let [from, to] = edge.classes();
+            // The graph leaves out tests, and so the locks that their callbacks take.
+            let wanted = edge
+                .run
+                .as_ref()
+                .and_then(|run| self.sites.get(run.shape.sites[0]));
+            if from != to && wanted.is_some_and(|own| !own.body.is_test) {
+                let missing = all.entry(edge.spans()).or_insert(Some(&edge.witness));
+                missing.take_if(|_| edge.is_in_source || known.contains(&(from, to)));
+            }
+        }
+        (all.len(), all.into_values().flatten().collect())
+    }
+}
+
+/// Returns `true` if a recorded run supports the finding.
+#[must_use]
+pub fn is_recorded(finding: &Finding) -> bool {
+    let mut steps = finding.steps.iter();
+    steps.any(|step| {
+        [RAN, RAN_APART, NOT_RUN]
+            .iter()
+            .any(|mark| step.message.contains(mark))
+    })
+}
+
+fn mark_steps(finding: &mut Finding, sites: &Sites<'_>, ran: &BTreeMap<Span, String>) {
+    let steps = finding.steps.iter_mut().chain(&mut finding.raised_by);
+    for step in steps.filter(|own| !own.message.contains(RAN) && !own.only_marks_primary()) {
+        let text = step
+            .message
+            .trim_end_matches(NOT_RUN)
+            .trim_end_matches(RAN_APART);
+        step.message = match ran.get(&step.place.span) {
+            Some(test) => format!("{text}{RAN}{test}`)"),
+            None if step.is_further() => continue,
+            None if sites.has_run(step.place.span) => format!("{text}{RAN_APART}"),
+            None => format!("{text}{NOT_RUN}"),
+        };
+    }
+}
+
+impl Observed {
+    fn of(finding: Finding, parties: &[(&Edge<'_>, Option<&str>)]) -> Observed {
+        let mut ran = BTreeMap::new();
+        for (edge, test) in parties {
+            let calls = edge
+                .witness
+                .held
+                .chain
+                .iter()
+                .chain(&edge.witness.acquired.chain);
+            let spans = calls.map(|call| call.span).chain(edge.spans());
+            ran.extend(spans.filter_map(|span| Some((span, (*test)?.to_owned()))));
+        }
+        let acquisitions = parties.iter().flat_map(|(edge, _)| edge.spans()).collect();
+        Observed {
+            finding,
+            acquisitions,
+            ran,
+            stands_alone: true,
+        }
+    }
+}

@@ -1,0 +1,138 @@
+//! The run's findings about one guard: its lock was taken again, or its task was suspended.
+
+use std::collections::BTreeMap;
+
+use interlock_source::BodyKind;
+
+use super::edges::Edge;
+use super::record::{Access, Kind};
+use super::sites::{Located, is_named};
+use super::{Joined, Observed};
+use crate::context::Reentry;
+use crate::opponents::Opponents;
+use crate::rules::{
+    dashmap_guard_reentry, dashmap_mutation_in_iteration, guard_across_await, recursive_read,
+    reentrant_lock,
+};
+use crate::{Certainty, Finding, Level};
+
+pub(super) fn findings(joined: &Joined<'_>) -> Vec<Observed> {
+    let opponents = Opponents::of(joined.workspace);
+    let reentries = joined
+        .edges
+        .iter()
+        .filter_map(|edge| reentry(joined, &opponents, edge));
+    let suspended = joined
+        .record
+        .suspended
+        .iter()
+        .filter_map(|(site_idx, (is_task, test))| {
+            let located = joined.sites.get(*site_idx)?;
+            let is_async = matches!(
+                located.body.kind,
+                BodyKind::AsyncFunction | BodyKind::AsyncBlock
+            );
+            let stands_alone = (*is_task || is_async) && !joined.record.moved.contains(site_idx);
+            (!located.body.is_test).then(|| Observed {
+                stands_alone,
+                ..suspension(located, test)
+            })
+        });
+    reentries.chain(suspended).collect()
+}
+
+fn reentry(joined: &Joined<'_>, opponents: &Opponents<'_>, edge: &Edge<'_>) -> Option<Observed> {
+    let (run, witness) = (
+        edge.run.as_ref().filter(|_| !edge.is_in_test)?,
+        &edge.witness,
+    );
+    let same = run
+        .samples
+        .iter()
+        .find(|own| own.locks[0] == own.locks[run.held_idx]);
+    let [held, wanted] = edge.classes().map(|own| joined.sites.merged(own));
+    // With another key or seed, two shards are one. An iterator takes the next shard under the last.
+    let may_be_one_shard = run.sites[0].kind == Kind::Map
+        && held == wanted
+        && is_named(joined.workspace, held)
+        && run.sites[0].position != run.sites[run.held_idx].position;
+    let certainty = match same {
+        Some(_) => Certainty::Derived,
+        None => may_be_one_shard.then(|| Certainty::Assumed("both are the same map".to_owned()))?,
+    };
+    let reentry = Reentry {
+        body: joined.workspace.body(witness.body),
+        held: &witness.held,
+        around: &witness.gates,
+        effect: witness.acquired.clone(),
+        certainty,
+        n_assumptions: 0,
+        reads_first: false,
+        is_recorded: true,
+    };
+
+    let finding = match (edge.held, edge.wanted, run.sites[0].kind) {
+        (Access::Read | Access::RecursiveRead, Access::Read, _) => {
+            second_read(joined, opponents, &reentry)?
+        }
+        (_, Access::Reentrant, _) | (_, _, Kind::Once) => return None,
+        (held, wanted, _) if !wanted.waits_for(held) => return None,
+        _ if dashmap_mutation_in_iteration::mutates(
+            &witness.held.acquisition,
+            &witness.acquired.acquisition,
+        ) =>
+        {
+            dashmap_mutation_in_iteration::finding(&reentry)
+        }
+        (_, _, Kind::Map) => dashmap_guard_reentry::finding(&reentry),
+        _ => reentrant_lock::finding(&reentry),
+    };
+    let test = &same.unwrap_or(&run.samples[0]).test;
+    // If the source sees both calls and reports nothing, it knows them for two maps.
+    let stands_alone = same.is_some() || !edge.is_in_source;
+    Some(Observed {
+        stands_alone,
+        ..Observed::of(finding, &[(edge, Some(test))])
+    })
+}
+
+/// Lets the source judge a second read, unless only the run knows its writer.
+fn second_read(
+    joined: &Joined<'_>,
+    opponents: &Opponents<'_>,
+    reentry: &Reentry<'_>,
+) -> Option<Finding> {
+    let lock = &reentry.held.acquisition.lock;
+    let is_hidden = |writer: &&Located<'_>| {
+        let written = &writer.acquisition.lock;
+        written.class != lock.class || written.path.is_none() || lock.path.is_none()
+    };
+    match joined.sites.writer(&lock.class).filter(is_hidden) {
+        Some(writer) => Some(recursive_read::behind(reentry, writer.place())),
+        None => recursive_read::finding(joined.workspace, reentry, opponents),
+    }
+}
+
+fn suspension(located: &Located<'_>, test: &str) -> Observed {
+    let (class, span) = (&located.acquisition.lock.class, located.acquisition.span);
+    let message = format!("guard of `{class}` was held while its task was suspended");
+    let finding = Finding::new(
+        &guard_across_await::LINT,
+        Certainty::Derived,
+        located.place(),
+        message,
+    )
+    .because(located.place(), "guard acquired here")
+    .about([class])
+    .with_help("drop the guard before the task awaits")
+    .capped(
+        Level::Warn,
+        "no waiter is seen to block a thread that the holder needs",
+    );
+    Observed {
+        finding,
+        acquisitions: vec![span],
+        ran: BTreeMap::from([(span, test.to_owned())]),
+        stands_alone: true,
+    }
+}

@@ -1,0 +1,349 @@
+//! Reads and merges the files that recorded processes write.
+//!
+//! Version 1 has the heading `cargo interlock record 1`, and then one fact a line, with tabs between
+//! its fields. Numbers hold within one file. A last line without a line end was cut off, and is ignored.
+//!
+//! | fact | fields |
+//! | --- | --- |
+//! | `source` | the digest and files of the source that the folder's programs were built from, if known |
+//! | `site` | number, `FILE:LINE:COLUMN`, mode, kind of lock, whether it waits, guarded type |
+//! | `same` | two sites that took one lock |
+//! | `nest` | shape, test, `ACTOR:EPOCH` and those before it, the wanted `SITE:LOCK` and the held ones |
+//! | `stack` | shape, and the positions of its callers, innermost first |
+//! | `cut` | a shape whose samples are incomplete, or `clock` if an early spawn or join is forgotten |
+//! | `moved` | a site whose guard another thread or task released |
+//! | `suspend` | the site of a blocking guard that a suspended future held, test, whether it was a task |
+//! | `stuck` | test, and for each party `guard WANTED:HELD`, `queue SITE`, `join POSITION` or `thread` |
+//! | `hang` | none; the process was ended for making no progress |
+//! | `note` | a remark for the user |
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use interlock_source::LineCol;
+
+const HEADING: &str = "cargo interlock record ";
+
+/// The merged facts of many processes. Sites are referred to by their index.
+#[derive(Debug, Default)]
+#[non_exhaustive]
+pub struct Record {
+    /// The digests of the sources that the processes were built from.
+    pub sources: BTreeSet<String>,
+    /// Remarks on failed tasks and long holds.
+    pub notes: BTreeSet<String>,
+    /// `true` if a process deadlocked, or was ended as hanging.
+    pub has_hung: bool,
+    pub(super) sites: Vec<Site>,
+    pub(super) same: BTreeSet<(usize, usize)>,
+    pub(super) nestings: BTreeMap<Shape, Vec<Sample>>,
+    pub(super) moved: BTreeSet<usize>,
+    /// For a site, whether a task held its guard while it was suspended, and the test.
+    pub(super) suspended: BTreeMap<usize, (bool, String)>,
+    pub(super) deadlocks: BTreeMap<Vec<Stuck>, String>,
+    pub(super) n_cut: usize,
+    indices: BTreeMap<Site, usize>,
+    n_processes: usize,
+}
+
+/// An error while reading a record's file.
+#[derive(Debug, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
+pub enum RecordError {
+    /// The heading is missing.
+    #[error("it is no record, or is not in UTF-8")]
+    NoRecord,
+    /// A later release wrote the file.
+    #[error("it has version {0}, and this release reads version 1")]
+    Version(String),
+    /// A line cannot be read.
+    #[error("line {0} is damaged")]
+    Damaged(usize),
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Position {
+    pub(super) file: String,
+    pub(super) at: LineCol,
+}
+
+/// A call that took a lock.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Site {
+    pub(super) position: Position,
+    pub(super) access: Access,
+    pub(super) kind: Kind,
+    pub(super) waits: bool,
+    pub(super) guarded: String,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Access {
+    Write,
+    Read,
+    /// A read that does not queue behind a waiting writer.
+    RecursiveRead,
+    Upgradable,
+    Upgrade,
+    Reentrant,
+    Permit,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Kind {
+    Blocking,
+    Once,
+    Map,
+    Async,
+}
+
+/// The code of a nesting.
+#[derive(Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Shape {
+    /// The wanted site, followed by the held ones.
+    pub(super) sites: Vec<usize>,
+    pub(super) stack: Vec<Position>,
+}
+
+/// One run of a nesting.
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Sample {
+    pub(super) test: String,
+    pub(super) process: usize,
+    /// The object of each site of the shape.
+    pub(super) locks: Vec<u32>,
+    /// The thread or task and its epoch, followed by those that spawns and joins put before it.
+    clock: Vec<(u32, u32)>,
+}
+
+/// The wait of one party of a deadlock.
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Stuck {
+    Guard { wanted: usize, held: usize },
+    Queue(usize),
+    Join(Position),
+    Thread,
+}
+
+/// The numbered items of one file.
+#[derive(Default)]
+struct Process<'t> {
+    sites: BTreeMap<u32, usize>,
+    shapes: BTreeMap<&'t str, (Shape, Vec<Sample>)>,
+}
+
+impl Record {
+    /// Adds the file of one process.
+    ///
+    /// # Errors
+    /// The text is no record of version 1.
+    pub fn add(&mut self, text: &str) -> Result<(), RecordError> {
+        let text = text.trim_start_matches('\u{feff}');
+        if format!("{HEADING}1\r").starts_with(text) {
+            return Ok(());
+        }
+        let mut lines = text[..text.rfind('\n').map_or(0, |at| at + 1)].lines();
+        match lines.next().and_then(|line| line.strip_prefix(HEADING)) {
+            Some("1") => {}
+            Some(other) => return Err(RecordError::Version(other.to_owned())),
+            None => return Err(RecordError::NoRecord),
+        }
+
+        self.n_processes += 1;
+        let mut process = Process::default();
+        for (line_idx, line) in lines.enumerate() {
+            let fields = Vec::from_iter(line.split('\t'));
+            self.add_fact(&mut process, &fields)
+                .ok_or(RecordError::Damaged(line_idx + 2))?;
+        }
+        for (shape, samples) in process
+            .shapes
+            .into_values()
+            .filter(|(_, own)| !own.is_empty())
+        {
+            self.nestings.entry(shape).or_default().extend(samples);
+        }
+        Ok(())
+    }
+
+    fn add_fact<'t>(&mut self, process: &mut Process<'t>, fields: &[&'t str]) -> Option<()> {
+        match *fields {
+            ["source", digest] => _ = self.sources.insert(digest.to_owned()),
+            ["site", number, position, access, kind, waits, guarded] => {
+                let site = Site {
+                    position: Position::parse(position)?,
+                    access: Access::parse(access)?,
+                    kind: Kind::parse(kind)?,
+                    waits: waits.parse().ok()?,
+                    guarded: guarded.to_owned(),
+                };
+                let site_idx = self.indices.entry(site.clone()).or_insert_with(|| {
+                    self.sites.push(site);
+                    self.sites.len() - 1
+                });
+                process.sites.insert(number.parse().ok()?, *site_idx);
+            }
+            ["same", one, other] => {
+                _ = self.same.insert((process.site(one)?, process.site(other)?))
+            }
+            ["nest", shape, test, clock, locks] => {
+                let (sites, locks): (Vec<u32>, _) = pairs(locks)?.into_iter().unzip();
+                let sites: Vec<usize> = sites
+                    .iter()
+                    .map(|own| process.sites.get(own).copied())
+                    .collect::<Option<_>>()?;
+                let (shape, samples) = process.shapes.entry(shape).or_default();
+                shape.sites =
+                    Some(sites).filter(|own| samples.is_empty() || *own == shape.sites)?;
+                samples.push(Sample {
+                    test: test.to_owned(),
+                    process: self.n_processes,
+                    locks,
+                    clock: pairs(clock)?,
+                });
+            }
+            ["stack", shape, ref frames @ ..] => {
+                let stack = frames
+                    .iter()
+                    .filter_map(|own| Position::parse(own))
+                    .collect();
+                process.shapes.entry(shape).or_default().0.stack = stack;
+            }
+            ["cut", _] => self.n_cut += 1,
+            ["moved", site] => _ = self.moved.insert(process.site(site)?),
+            ["suspend", site, test, is_task] => {
+                let known = self.suspended.entry(process.site(site)?).or_default();
+                *known = known.clone().max((is_task.parse().ok()?, test.to_owned()));
+            }
+            ["stuck", test, ref parties @ ..] => {
+                let parties = parties
+                    .iter()
+                    .map(|own| process.stuck(own))
+                    .collect::<Option<_>>()?;
+                self.deadlocks.insert(parties, test.to_owned());
+                self.has_hung = true;
+            }
+            ["hang"] => {
+                self.has_hung = true;
+                self.notes.insert(
+                    "a test waited too long and was ended; its output lists the waits".to_owned(),
+                );
+            }
+            ["note", text] => _ = self.notes.insert(text.to_owned()),
+            _ => return None,
+        }
+        Some(())
+    }
+}
+
+impl Process<'_> {
+    fn site(&self, number: &str) -> Option<usize> {
+        self.sites.get(&number.parse().ok()?).copied()
+    }
+
+    fn stuck(&self, text: &str) -> Option<Stuck> {
+        match text.split_once(' ').unwrap_or((text, "")) {
+            ("guard", sites) => {
+                let (wanted, held) = sites.split_once(':')?;
+                Some(Stuck::Guard {
+                    wanted: self.site(wanted)?,
+                    held: self.site(held)?,
+                })
+            }
+            ("queue", site) => self.site(site).map(Stuck::Queue),
+            ("join", position) => Position::parse(position).map(Stuck::Join),
+            ("thread", "") => Some(Stuck::Thread),
+            _ => None,
+        }
+    }
+}
+
+/// Parses `1:2 3:4`. The list is never empty.
+fn pairs(text: &str) -> Option<Vec<(u32, u32)>> {
+    let pair = |own: &str| {
+        let (first, second) = own.split_once(':')?;
+        first.parse().ok().zip(second.parse().ok())
+    };
+    text.split(' ').map(pair).collect()
+}
+
+impl Position {
+    /// Parses `FILE:LINE:COLUMN`. Debug information may lack the column.
+    fn parse(text: &str) -> Option<Position> {
+        fn last_number(text: &str) -> Option<(&str, u32)> {
+            let (rest, number) = text.rsplit_once(':')?;
+            Some((rest, number.parse().ok()?))
+        }
+        let (rest, last) = last_number(text)?;
+        let ((file, line), column) =
+            last_number(rest).map_or(((rest, last), u32::MAX), |own| (own, last));
+
+        let mut parts = Vec::new();
+        for part in file.split(['/', '\\']).filter(|own| *own != ".") {
+            if part != ".." || parts.pop_if(|own| *own != "..").is_none() {
+                parts.push(part);
+            }
+        }
+        Some(Position {
+            file: parts.join("/"),
+            at: LineCol { line, column },
+        })
+    }
+}
+
+impl Access {
+    fn parse(text: &str) -> Option<Access> {
+        use Access::{Permit, Read, RecursiveRead, Reentrant, Upgradable, Upgrade, Write};
+        let all = [
+            Write,
+            Read,
+            RecursiveRead,
+            Upgradable,
+            Upgrade,
+            Reentrant,
+            Permit,
+        ];
+        all.into_iter().find(|own| format!("{own:?}") == text)
+    }
+
+    /// Returns `true` if this access may wait for another thread's guard.
+    pub(super) fn waits_for(self, held: Access) -> bool {
+        use Access::{Read, RecursiveRead, Upgradable, Upgrade};
+        !matches!(
+            (self, held),
+            (Read | RecursiveRead | Upgradable, Read | RecursiveRead)
+                | (Read | RecursiveRead | Upgrade, Upgradable)
+        )
+    }
+}
+
+impl Kind {
+    fn parse(text: &str) -> Option<Kind> {
+        match text {
+            "Std" | "Raw" => Some(Kind::Blocking),
+            "Once" => Some(Kind::Once),
+            "Map" => Some(Kind::Map),
+            "Async" | "Owned" => Some(Kind::Async),
+            _ => None,
+        }
+    }
+}
+
+impl Sample {
+    pub(super) fn has_actor_of(&self, other: &Sample) -> bool {
+        (self.process, self.clock[0].0) == (other.process, other.clock[0].0)
+    }
+
+    /// Returns `true` if spawns and joins keep the two from running at the same time. One thread's own
+    /// order does not count, because a test's calls stand for those of many callers.
+    pub(super) fn is_ordered_with(&self, other: &Sample) -> bool {
+        let follows = |later: &Sample, (actor, epoch): (u32, u32)| {
+            later
+                .clock
+                .iter()
+                .any(|own| own.0 == actor && own.1 >= epoch)
+        };
+        self.process == other.process
+            && !self.has_actor_of(other)
+            && (follows(self, other.clock[0]) || follows(other, self.clock[0]))
+    }
+}

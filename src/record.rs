@@ -1,0 +1,174 @@
+//! `cargo interlock test`, `run` and `build`: cargo's commands, with a build that records its locks.
+
+pub(crate) mod store;
+
+use std::ffi::OsString;
+use std::process::Command;
+use std::time::Instant;
+
+use anyhow::Context;
+use clap::Parser;
+use interlock_model_runner::internal::{RECORD_VARIABLE, RecordedBuild, built_programs};
+use interlock_source::LoadOptions;
+use interlock_source::internal::configured_program;
+
+use self::store::Store;
+use crate::args::{CheckArgs, Cli, RecordedBuildArgs, RunArgs, TestArgs};
+use crate::exit_code::{Outcome, UsageError};
+use crate::model_overlay::embedded;
+use crate::output::{print_stderr, write_file};
+
+/// A recorded build that is ready to start.
+struct Prepared {
+    build: RecordedBuild,
+    options: LoadOptions,
+    store: Store,
+    /// The file from which the program takes the names of its locks.
+    names: String,
+}
+
+pub(crate) fn test(args: &TestArgs) -> anyhow::Result<Outcome> {
+    let subcommand: &[&str] = if args.nextest {
+        &["nextest", "run"]
+    } else {
+        &["test"]
+    };
+    execute(subcommand, &args.run)
+}
+
+pub(crate) fn run(args: &RunArgs) -> anyhow::Result<Outcome> {
+    execute(&["run"], args)
+}
+
+pub(crate) fn build(args: &RecordedBuildArgs) -> anyhow::Result<Outcome> {
+    let prepared = prepare(&analysis(&["build"], args)?)?;
+    let status = prepared
+        .cargo(&["build"], &args.cargo)
+        .status()
+        .context("failed to run cargo")?;
+    anyhow::ensure!(status.success(), "`cargo build` ended with {status}");
+
+    let mut again = prepared.cargo(&["build"], &args.without_message_format());
+    let programs = built_programs(&mut again).context("failed to ask cargo for its programs")?;
+    for note in prepared.uninstrumented() {
+        print_stderr(&format!("warning: {note}"));
+    }
+    for program in programs {
+        let names = program.with_extension("interlock");
+        write_file(&names, &prepared.names)?;
+        print_stderr(&format!(
+            "built {}; keep {} beside it",
+            program.display(),
+            names.display()
+        ));
+    }
+    Ok(Outcome::Clean)
+}
+
+/// Runs cargo, and reports the findings that the run supports.
+fn execute(subcommand: &[&str], args: &RunArgs) -> anyhow::Result<Outcome> {
+    let mut check = CheckArgs {
+        message_format: args.format.clone(),
+        fail_on: args.fail_on.clone(),
+        stats: args.stats,
+        only_recorded: true,
+        whole_workspace: true,
+        ..analysis(subcommand, &args.build)?
+    };
+    crate::check::validate(&check)?;
+    let prepared = prepare(&check)?;
+    let folder = prepared
+        .store
+        .begin_run(args.record.as_deref(), &prepared.names)?;
+
+    let mut cargo = prepared.cargo(subcommand, &args.build.cargo);
+    cargo.env(RECORD_VARIABLE, &folder);
+    cargo.envs(runs_tests(subcommand).then_some(("INTERLOCK_RECORDS_TESTS", "1")));
+    for (name, time) in [
+        ("INTERLOCK_HANG_AFTER_MS", args.hang_after),
+        ("INTERLOCK_HELD_OVER_MS", args.held_over),
+    ] {
+        cargo.envs(time.map(|time| (name, time.as_millis().to_string())));
+    }
+    let status = cargo.status().context("failed to run cargo")?;
+    // After a failed build, a report without findings would mislead.
+    if status.success() || !store::files_in(&folder)?.is_empty() {
+        store::add_notes(&folder, &prepared.uninstrumented())?;
+        check.extent.recorded.record = vec![folder];
+        check.workspace.quiet = true;
+        let outcome = crate::check::run(&check, &[])?;
+        if status.success() || outcome == Outcome::Findings {
+            return Ok(outcome);
+        }
+    }
+    anyhow::bail!("`cargo {}` ended with {status}", subcommand.join(" "))
+}
+
+fn runs_tests(subcommand: &[&str]) -> bool {
+    !matches!(subcommand, ["run" | "build"])
+}
+
+/// Returns the options with which `check` reads the code that cargo builds.
+fn analysis(subcommand: &[&str], args: &RecordedBuildArgs) -> Result<CheckArgs, UsageError> {
+    let words = ["cargo interlock".into()]
+        .into_iter()
+        .chain(args.for_analysis());
+    let usage = |error: clap::Error| {
+        UsageError(
+            error
+                .to_string()
+                .lines()
+                .next()
+                .unwrap_or_default()
+                .replacen("error: ", "", 1),
+        )
+    };
+    let mut check = Cli::try_parse_from(words).map_err(usage)?.check;
+    let mut flags = args
+        .cargo
+        .iter()
+        .take_while(|own| *own != "--")
+        .map(|own| own.to_string_lossy());
+    let is_extra = |flag: &str| {
+        ["--example", "--test", "--bench", "--all-targets"]
+            .iter()
+            .any(|own| flag.starts_with(own))
+    };
+    check.workspace.all_targets = runs_tests(subcommand) || flags.any(|own| is_extra(&own));
+    Ok(check)
+}
+
+fn prepare(check: &CheckArgs) -> anyhow::Result<Prepared> {
+    let (start, options) = (Instant::now(), check.workspace.options());
+    let (sources, settings) = crate::run::read(&options)?;
+    let store = Store::of(&sources);
+    let command = std::env::current_exe().context("failed to find this command's own file")?;
+    let build = RecordedBuild::prepare(store.parent(), &command, &embedded("recorder/src/"))
+        .with_context(|| format!("failed to write to {}", store.parent().display()))?;
+
+    let names = store.names(&crate::run::analyse(
+        sources,
+        &settings,
+        &check.workspace,
+        start,
+    ));
+    Ok(Prepared {
+        build,
+        options,
+        store,
+        names,
+    })
+}
+
+impl Prepared {
+    fn cargo(&self, subcommand: &[&str], arguments: &[OsString]) -> Command {
+        self.build.cargo(subcommand, arguments, |key| {
+            configured_program(&self.options, key)
+        })
+    }
+
+    fn uninstrumented(&self) -> Vec<String> {
+        let lock_file = std::fs::read_to_string(self.store.root().join("Cargo.lock"));
+        self.build.uninstrumented(&lock_file.unwrap_or_default())
+    }
+}

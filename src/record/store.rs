@@ -1,0 +1,166 @@
+//! The records of a workspace: the latest run in the target directory, or folders that the user names.
+
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+
+use anyhow::Context;
+use interlock_lints::ProofRecord;
+use interlock_lints::internal::{Record, lock_names};
+use interlock_source::{Sources, Workspace};
+
+use crate::args::RecordChoice;
+use crate::exit_code::UsageError;
+use crate::output::write_file;
+
+/// The file that names the locks for the processes of one folder.
+const NAMES: &str = "names";
+
+/// The separator of the digest and the files in a record's `source`.
+const SEPARATOR: &str = "|";
+
+/// The place of a workspace's records.
+pub(crate) struct Store {
+    root: PathBuf,
+    parent: PathBuf,
+}
+
+impl Store {
+    pub(crate) fn of(sources: &Sources) -> Store {
+        Store {
+            root: sources.project.root.clone(),
+            parent: sources.project.target_directory.join("interlock"),
+        }
+    }
+
+    pub(super) fn root(&self) -> &Path {
+        &self.root
+    }
+
+    /// Returns the directory of the recorded builds and of the latest run.
+    pub(super) fn parent(&self) -> &Path {
+        &self.parent
+    }
+
+    /// Returns the text that tells a program its source, its root and the names of its locks.
+    pub(super) fn names(&self, workspace: &Workspace) -> String {
+        let files = workspace
+            .bodies()
+            .iter()
+            .map(|body| workspace.file(body.span.file).path.as_str());
+        let files = Vec::from_iter(BTreeSet::from_iter(files));
+        let source = ProofRecord::new("", &files, |file| self.source(file));
+        format!(
+            "{}\n{}\n{}",
+            source.text().replace('\n', SEPARATOR),
+            self.root.display(),
+            lock_names(workspace)
+        )
+    }
+
+    /// Returns the folder for a new run. Without a chosen one, it removes the latest run.
+    pub(super) fn begin_run(&self, chosen: Option<&Path>, names: &str) -> anyhow::Result<PathBuf> {
+        let latest = self.latest();
+        if chosen.is_none() && latest.exists() {
+            std::fs::remove_dir_all(&latest)
+                .with_context(|| format!("failed to remove {}", latest.display()))?;
+        }
+        let folder = std::path::absolute(chosen.unwrap_or(&latest))?;
+        write_file(&folder.join(NAMES), names)?;
+        Ok(folder)
+    }
+
+    /// Reads the chosen records, or else the latest run. The second value says why that is not used.
+    pub(crate) fn read(
+        &self,
+        choice: &RecordChoice,
+    ) -> anyhow::Result<(Option<Record>, Option<String>)> {
+        if !choice.record.is_empty() {
+            let record = self
+                .merge(&choice.record)
+                .map_err(|error| UsageError(format!("{error:#}")))?;
+            return Ok((Some(record), None));
+        }
+        if choice.no_record || !self.latest().exists() {
+            return Ok((None, None));
+        }
+        Ok(match self.merge(&[self.latest()]) {
+            Ok(record) => (Some(record), None),
+            Err(error) => (
+                None,
+                Some(format!("the latest recorded run is not used: {error:#}")),
+            ),
+        })
+    }
+
+    fn merge(&self, folders: &[PathBuf]) -> anyhow::Result<Record> {
+        let mut record = Record::default();
+        for folder in folders {
+            let files = files_in(folder)?;
+            anyhow::ensure!(
+                !files.is_empty() || folder.join(NAMES).exists(),
+                "{} has no record",
+                folder.display()
+            );
+            for file in files {
+                let bytes = std::fs::read(&file).with_context(|| failed(&file))?;
+                record
+                    .add(&String::from_utf8_lossy(&bytes))
+                    .with_context(|| failed(&file))?;
+            }
+        }
+
+        if record.sources.remove("") {
+            let note =
+                "a recorded program lacked its `.interlock` file, so its source is not compared";
+            record.notes.insert(note.to_owned());
+        }
+        let is_current = |own: &String| {
+            ProofRecord::is_current(&own.replace(SEPARATOR, "\n"), "", |file| self.source(file))
+        };
+        anyhow::ensure!(
+            record.sources.iter().all(is_current),
+            "the source has changed since it was recorded"
+        );
+        Ok(record)
+    }
+
+    fn latest(&self) -> PathBuf {
+        self.parent.join("record")
+    }
+
+    /// Reads a source file. Line ends may differ between the machines of one record.
+    fn source(&self, file: &str) -> Option<Vec<u8>> {
+        let mut bytes = crate::prove::records::regular_file(self.root.join(file))?;
+        bytes.retain(|byte| *byte != b'\r');
+        Some(bytes)
+    }
+}
+
+/// Stores the build's remarks with a run, so that every report on it has them.
+pub(super) fn add_notes(folder: &Path, notes: &[String]) -> anyhow::Result<()> {
+    let lines = String::from_iter(notes.iter().map(|own| format!("note\t{own}\n")));
+    write_file(
+        &folder.join("build.record"),
+        &format!("cargo interlock record 1\n{lines}"),
+    )
+}
+
+/// Returns the record files of a folder.
+pub(super) fn files_in(folder: &Path) -> anyhow::Result<BTreeSet<PathBuf>> {
+    let entries = folder.read_dir().with_context(|| failed(folder))?;
+    let is_record = |file: &PathBuf| {
+        file.is_file()
+            && file
+                .extension()
+                .is_some_and(|own| own.eq_ignore_ascii_case("record"))
+    };
+    Ok(entries
+        .flatten()
+        .map(|entry| entry.path())
+        .filter(is_record)
+        .collect())
+}
+
+fn failed(path: &Path) -> String {
+    format!("failed to read {}", path.display())
+}

@@ -1,0 +1,220 @@
+//! Tests `cargo interlock test`, `run` and `build` on real threads and libraries.
+
+use std::collections::BTreeSet;
+use std::io::{BufRead, BufReader};
+use std::os::unix::fs::PermissionsExt;
+use std::process::{Command, Stdio};
+
+use super::harness::{Run, Scratch, interlock_with, root};
+use super::model_command::scratch;
+
+/// A program that takes two locks in both orders, and hangs if it is told to.
+const PROGRAM: &str = r#"use std::sync::Mutex;
+static A: Mutex<()> = Mutex::new(());
+static B: Mutex<()> = Mutex::new(());
+fn main() {
+    let 其他 = std::thread::spawn(|| drop((A.lock(), B.lock())));
+    while !其他.is_finished() {}
+    let _both = (B.lock(), A.lock());
+    println!("{:?} {:?}", option_env!("WRAPPED"), ["RUN", "SET"].map(std::env::var));
+    if std::env::args().any(|own| own == "hang") { drop(A.lock()) }
+}
+"#;
+
+fn interlock(folder: &std::path::Path, line: &str) -> Run {
+    interlock_with(
+        folder,
+        &[("CARGO_TARGET_DIR", &scratch("target"))],
+        &Vec::from_iter(line.split('|')),
+    )
+}
+
+/// Runs the fixture's tests that match a filter, with a record of their own.
+fn test(filter: &str, options: &str) -> Run {
+    let record = Scratch::new(&format!("record-{filter}"));
+    let line = format!(
+        "test|--locked|--format=short|{filter}|--record|{}{options}",
+        record.0.display()
+    );
+    let run = interlock(&root().join("fixtures/recorded"), &line);
+    assert!(!run.out.contains("is not recorded"), "{}", run.out);
+    run
+}
+
+/// Writes the program with tabs, which rustc and the analyser count differently.
+fn program(name: &str) -> Scratch {
+    let package = Scratch::new(name);
+    let manifest = format!("[package]\nname = '{name}'\nedition = '2021'\n[workspace]\n");
+    package
+        .write("Cargo.toml", manifest)
+        .write("src/main.rs", PROGRAM.replace("    ", "\t"));
+    package
+}
+
+#[test]
+fn passing_tests_predict_the_marked_bugs() {
+    let source = std::fs::read_to_string(root().join("fixtures/recorded/src/lib.rs")).unwrap();
+    let marked = source.lines().zip(1..).filter_map(|(line, number)| {
+        Some(format!(
+            "{number} {}]",
+            line.split_once("//~ ")?.1.replace(' ', "[")
+        ))
+    });
+    let run = test("bug_", "|--tests");
+    let found = run.out.lines().filter_map(|line| {
+        let parts = Vec::from_iter(line.strip_prefix("src/lib.rs:")?.split(':'));
+        Some([parts[0], parts[2]].concat())
+    });
+
+    run.assert_exit(1, "5 passed");
+    assert_eq!(BTreeSet::from_iter(found), BTreeSet::from_iter(marked));
+}
+
+#[test]
+fn their_correct_twins_have_no_finding() {
+    test("fine_", "|--tests|--fail-on=note").assert_exit(0, "6 passed");
+}
+
+#[test]
+fn two_tests_with_one_order_each_make_a_cycle() {
+    test("half_", "|--tests").assert_exit(0, "warn[lock-order-inversion]");
+    test("half_back", "|--tests").assert_exit(0, "nothing found");
+}
+
+#[test]
+fn doctests_link_the_recorded_library() {
+    test("--doc", "").assert_exit(0, "1 passed");
+}
+
+#[test]
+fn a_cycle_of_waits_fails_the_test_and_proves_a_finding() {
+    for (name, lint, text) in [
+        (
+            "stuck_two",
+            "lock-order-inversion",
+            "waits.rs:18:40 for `waits::stuck_two_threads::a`",
+        ),
+        (
+            "stuck_read",
+            "recursive-read",
+            "behind the write of thread 2 (spawned at tests/waits.rs:27:15)",
+        ),
+        (
+            "stuck_init",
+            "reentrant-init",
+            "which it has held since tests/waits.rs:37",
+        ),
+        (
+            "stuck_join",
+            "wait-cycle",
+            "waits at tests/waits.rs:44:58 for the end of task",
+        ),
+        ("stuck_scope", "wait-cycle", "for the end of thread 2"),
+        ("stuck_only", "guard-across-await", "blocks its only thread"),
+    ] {
+        let run = test(name, "|--tests|--hang-after=20s");
+        run.assert_exit(1, text)
+            .assert_exit(1, &format!("deny[{lint}]: proven"));
+    }
+}
+
+#[test]
+fn a_hang_lists_every_wait_and_unread_task() {
+    let run = test("idle", "|--tests|--hang-after=1s");
+    for text in [
+        "waits.rs:65:20 for a message; the other end from tests/waits.rs:63:34 was last used by thread `idle_channels`",
+        "waits.rs:58:36 for a message",
+        "waits.rs:60:34 for room in a channel",
+        "waits.rs:61:64 for a notification",
+        "(spawned at tests/waits.rs:62:18)\n    ended",
+    ] {
+        run.assert_exit(1, text);
+    }
+}
+
+#[test]
+fn slow_waits_are_no_deadlock_and_long_holds_and_lost_failures_are_listed() {
+    let run = test("slow", "|--tests|--held-over=300ms|--|--test-threads=8");
+    run.assert_exit(0, "waits.rs:71:23, was held for over 300 ms")
+        .assert_exit(0, "waits.rs:114:5 returned an `Err`")
+        .assert_exit(0, "waits.rs:115:5 panicked");
+    assert_eq!(run.out.matches("handle was not read").count(), 2);
+    assert!(!run.out.contains("::free`"), "{}", run.out);
+}
+
+#[test]
+fn a_run_keeps_the_users_settings_and_is_used_until_the_source_changes() {
+    let package = program("recorded-run");
+    let config =
+        "build.rustc-wrapper = './wrap'\nenv.SET = 'c'\ntarget.'cfg(unix)'.runner = 'env RUN=b'\n";
+    package
+        .write(".cargo/config.toml", config)
+        .write("wrap", "#!/bin/sh\nWRAPPED=a exec \"$@\"\n");
+    std::fs::set_permissions(package.0.join("wrap"), PermissionsExt::from_mode(0o755)).unwrap();
+
+    package
+        .run(&["run", "own", "--format", "own"])
+        .assert_exit(1, r#"Some("a") [Ok("b"), Ok("c")]"#);
+    package
+        .run(&["check"])
+        .assert_exit(1, "the recorded run made 4 of 5");
+    package.write("src/main.rs", format!("\n{PROGRAM}"));
+    package
+        .run(&["check"])
+        .assert_exit(1, "the source has changed");
+}
+
+#[test]
+fn a_release_build_explains_its_hang_elsewhere_and_its_record_survives_a_kill() {
+    let package = program("recorded-build");
+    let built = interlock(&package.0, "build|--release|--message-format|short");
+    let path = built
+        .err
+        .split_once("built ")
+        .unwrap()
+        .1
+        .split_once(';')
+        .unwrap()
+        .0;
+    let mut command = Command::new(path);
+    command
+        .arg("hang")
+        .current_dir(&package.0)
+        .stdout(Stdio::null());
+    let mut child = command.stderr(Stdio::piped()).spawn().unwrap();
+    let mut lines = BufReader::new(child.stderr.take().unwrap())
+        .lines()
+        .map(Result::unwrap);
+
+    let deadlock = lines.find(|line| line.starts_with("  ")).unwrap();
+    Command::new("kill")
+        .args(["-QUIT", &child.id().to_string()])
+        .status()
+        .unwrap();
+    let listed = lines.find(|line| line.starts_with("    has held"));
+    child.kill().unwrap();
+    child.wait().unwrap();
+
+    assert!(
+        deadlock.ends_with("`recorded_build::A`, which it has held since src/main.rs:7:30"),
+        "{deadlock}"
+    );
+    assert!(listed.unwrap().contains("`recorded_build::B`"));
+    package
+        .run(&["check", "--record", "interlock-record"])
+        .assert_exit(1, "proven");
+}
+
+#[test]
+fn a_library_that_cannot_be_edited_is_named() {
+    let package = program("recorded-unknown");
+    let manifest = package.read("Cargo.toml") + "[dependencies]\nlock_api.path = 'api'\n";
+    package
+        .write("Cargo.toml", manifest)
+        .write("api/src/lib.rs", "");
+    package.write(
+        "api/Cargo.toml",
+        "[package]\nname = 'lock_api'\nversion = '9.0.0'\n",
+    );
+    interlock(&package.0, "build").assert_exit(0, "lock_api 9.0.0 is not recorded");
+}

@@ -1,0 +1,105 @@
+//! Tests how `check`, `baseline` and `graph` read the stored records of runs.
+
+use super::harness::{Run, Scratch};
+
+const SOURCE: &str = "use std::sync::Mutex;
+pub struct S { a: Mutex<u8>, b: Mutex<u8> }
+impl S {
+    pub fn forth(&self) { let _a = self.a.lock(); other::call(); }
+    pub fn called(&self) { let _b = self.b.lock(); }
+    pub fn back(&self) { let _b = self.b.lock(); let _a = self.a.lock(); }
+}
+";
+
+/// A record of version 1, which every later release must read.
+const RECORD: &str = "cargo interlock record 1
+site\t1\tsrc/lib.rs:4:43\tWrite\tStd\ttrue\tu8
+site\t2\tsrc/lib.rs:5:44\tWrite\tStd\ttrue\tu8
+nest\t7\tone\t1:0\t2:2 1:1
+stack\t7\tsrc/lib.rs:5:44\tsrc/lib.rs:4:51
+site\t3\tsrc/lib.rs:6:42\tWrite\tStd\ttrue\tu8
+site\t4\tsrc/lib.rs:6:66\tWrite\tStd\ttrue\tu8
+same\t1\t4
+nest\t8\ttwo\t2:0\t4:1 3:2
+";
+
+fn check(scratch: &Scratch, record: impl AsRef<[u8]>) -> Run {
+    scratch
+        .write("run/1.record", record)
+        .run(&["check", "--record", "run"])
+}
+
+#[test]
+fn a_record_adds_an_ordinary_finding_and_an_edge() {
+    let scratch = Scratch::new("records-finding");
+    scratch
+        .package(SOURCE)
+        .run(&["check"])
+        .assert_exit(0, "nothing found");
+    check(&scratch, RECORD).assert_exit(1, "(ran in `one`)");
+    assert!(!scratch.run(&["graph"]).out.contains("lib.rs:5"));
+    scratch
+        .run(&["graph", "--record", "run"])
+        .assert_exit(0, "lib.rs:5");
+
+    scratch.package(&SOURCE.replace(
+        "call(); }",
+        "call(); } // interlock: allow(lock-order-inversion): known",
+    ));
+    check(&scratch, RECORD).assert_exit(0, "suppressed");
+    scratch
+        .package(SOURCE)
+        .run(&["baseline", "--record", "run"]);
+    check(&scratch, RECORD).assert_exit(0, "baseline");
+}
+
+#[test]
+fn a_spawn_between_the_two_orders_rules_the_cycle_out() {
+    let scratch = Scratch::new("records-spawn");
+    check(scratch.package(SOURCE), RECORD.replace("2:0", "2:0 1:0"))
+        .assert_exit(0, "nothing found");
+}
+
+#[test]
+fn a_record_is_read_as_people_save_it_or_refused_with_the_cause() {
+    let scratch = Scratch::new("records-saved");
+    let clean = check(scratch.package(SOURCE), RECORD).out;
+    assert_eq!(
+        check(
+            &scratch,
+            format!("\u{feff}{}", RECORD.replace('\n', "\r\n"))
+        )
+        .out,
+        clean
+    );
+    assert_eq!(
+        check(&scratch, format!("{RECORD}nest\t9\tcut o")).out,
+        clean
+    );
+
+    check(&scratch, RECORD.replace("record 1", "record 2")).assert_exit(2, "version 2");
+    check(&scratch, RECORD.replace("4:1", "5:1")).assert_exit(2, "line 9 is damaged");
+    check(&scratch, b"\xff\xfec\0\n\0").assert_exit(2, "UTF-8");
+    scratch
+        .run(&["check", "--record", "src"])
+        .assert_exit(2, "has no record");
+}
+
+#[test]
+fn every_start_of_a_record_is_one_and_no_lost_byte_causes_a_panic() {
+    use interlock_lints::internal::{Joined, Record};
+    use interlock_source::{Edition, Sources, Workspace};
+
+    let workspace = Workspace::analyse(Sources::of_text("example", Edition::E2024, SOURCE));
+    let graph = interlock_lockgraph::LockGraph::build(&workspace);
+    for at in 0..RECORD.len() {
+        assert_eq!(Record::default().add(&RECORD[..at]), Ok(()));
+        let mut record = Record::default();
+        if record
+            .add(&[&RECORD[..at], &RECORD[at + 1..]].concat())
+            .is_ok()
+        {
+            assert!(Joined::new(&workspace, &graph, &record).graph().edges.len() <= 2);
+        }
+    }
+}
