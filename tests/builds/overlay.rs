@@ -252,6 +252,7 @@ fn time_jumps_when_nobody_can_run() {
         "a_wait_that_ends_in_time",
         "a_time_out_of_a_door_that_stays_shut",
         "a_first_price_is_told",
+        "a_short_sleep_beside_a_long_one",
     ];
     check_verdict("sampled", &waits);
     assert_eq!(
