@@ -75,7 +75,8 @@ impl Tally {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[repr(u8)]
 pub(crate) enum Strategy {
-    /// The given deviations, and otherwise the default decisions.
+    /// The given deviations, and otherwise the default decisions. Timers fire early while the plan
+    /// allows a delay.
     #[default]
     Given,
     /// Like `Given`, but every decision is reported with its alternatives.

@@ -97,6 +97,9 @@ impl Sampler {
     /// Returns a delay of at most `left_ns`, which is usually 0. A step is delayed until the next
     /// timer, and a reading of the clock by any amount.
     pub(super) fn delay_ns(&mut self, next_timer_ns: Option<u64>, left_ns: u64) -> u64 {
+        if self.strategy == Strategy::Given {
+            return next_timer_ns.filter(|own| *own <= left_ns).unwrap_or(0);
+        }
         if left_ns == 0 || !self.random.one_in(self.delay_period) {
             return 0;
         }

@@ -115,6 +115,7 @@ impl Search<'_> {
             return self.systematic(with_grain(Grain::Around), bound, u64::MAX);
         }
         self.sample(settings.n_schedules.min(N_FIRST_SAMPLES))?;
+        self.probe_timers(first.schedule.plan)?;
         // The coarse search gets further, but only the fine one can be complete.
         self.systematic(
             with_grain(Grain::Reduced),
@@ -157,6 +158,26 @@ impl Search<'_> {
         Ok(if self.is_parallel { parallel } else { run })
     }
 
+    /// Runs the default order while each timer fires as early as it can. Few samples have a long
+    /// delay, so they can all miss even a sleep that stands in for a join.
+    fn probe_timers(&mut self, plan: Plan) -> Result<(), Halt> {
+        for max_delay_ns in PROBED_DELAYS_NS {
+            if self.probes() {
+                self.judge(&Schedule::of(Plan {
+                    max_delay_ns,
+                    is_parallel: self.is_parallel,
+                    ..plan
+                }))?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns `true` while delays beyond `--max-delay` are worth trying.
+    fn probes(&self) -> bool {
+        self.coverage.seen.has(Seen::TIME) && self.coverage.late_failure.is_none()
+    }
+
     /// Samples schedules until `n` have been sampled in all.
     fn sample(&mut self, n: u64) -> Result<(), Halt> {
         while self.coverage.n_sampled < n {
@@ -171,10 +192,10 @@ impl Search<'_> {
     fn draw_plan(&mut self) -> Plan {
         use Grain::{Around, Inside, Operations, Reduced};
         use Strategy::{Pct, Pos, Sites};
+        let probes = self.probes();
         let random = &mut self.random;
         let grain = random.among(&[Reduced, Operations, Operations, Around, Around, Inside]);
         let allowed_ns = self.runs.settings.max_delay_ns;
-        let probes = self.coverage.seen.has(Seen::TIME) && self.coverage.late_failure.is_none();
         let max_delay_ns = match random.below(8) {
             0 if probes => random.among(&PROBED_DELAYS_NS).max(allowed_ns),
             0..5 => allowed_ns,
