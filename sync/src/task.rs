@@ -15,6 +15,7 @@ pub use tokio::task::{JoinError, JoinHandle, JoinSet, yield_now};
 
 /// Spawns a task. Dropping the handle leaves the task running.
 #[cfg(not(any(feature = "model-loom", feature = "model-shuttle")))]
+#[track_caller]
 pub fn spawn<F>(future: F) -> JoinHandle<F::Output>
 where
     F: Future + Send + 'static,
@@ -103,6 +104,7 @@ impl Default for Tracker {
 impl Tracker {
     /// Spawns a task unless the tracker is closed. Returns `true` if the task was spawned.
     #[must_use]
+    #[track_caller]
     pub fn spawn(&self, future: impl Future<Output = ()> + Send + 'static) -> bool {
         let counted = self.state.send_if_modified(|tracked| {
             tracked.n_running += usize::from(!tracked.is_closed);
