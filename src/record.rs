@@ -1,16 +1,20 @@
 //! `cargo interlock test`, `run` and `build`: cargo's commands, with a build that records its locks.
 
+pub(crate) mod evidence;
 pub(crate) mod store;
 
 use std::ffi::OsString;
+use std::path::Path;
 use std::process::Command;
 use std::time::Instant;
 
 use anyhow::Context;
 use clap::Parser;
-use interlock_model_runner::internal::{RECORD_VARIABLE, RecordedBuild, built_programs};
-use interlock_source::LoadOptions;
+use interlock_model_runner::internal::{
+    RECORD_VARIABLE, RecordedBuild, TESTS_VARIABLE, built_programs,
+};
 use interlock_source::internal::configured_program;
+use interlock_source::{LoadOptions, Workspace};
 
 use self::store::Store;
 use crate::args::{CheckArgs, Cli, RecordedBuildArgs, RunArgs, TestArgs};
@@ -41,7 +45,7 @@ pub(crate) fn run(args: &RunArgs) -> anyhow::Result<Outcome> {
 }
 
 pub(crate) fn build(args: &RecordedBuildArgs) -> anyhow::Result<Outcome> {
-    let prepared = prepare(&analysis(&["build"], args)?)?;
+    let (prepared, _) = prepare(&analysis(&["build"], args)?, None)?;
     let status = prepared
         .cargo(&["build"], &args.cargo)
         .status()
@@ -76,14 +80,14 @@ fn execute(subcommand: &[&str], args: &RunArgs) -> anyhow::Result<Outcome> {
         ..analysis(subcommand, &args.build)?
     };
     crate::check::validate(&check)?;
-    let prepared = prepare(&check)?;
+    let (prepared, _) = prepare(&check, None)?;
     let folder = prepared
         .store
         .begin_run(args.record.as_deref(), &prepared.names)?;
 
     let mut cargo = prepared.cargo(subcommand, &args.build.cargo);
     cargo.env(RECORD_VARIABLE, &folder);
-    cargo.envs(runs_tests(subcommand).then_some(("INTERLOCK_RECORDS_TESTS", "1")));
+    cargo.envs(runs_tests(subcommand).then_some((TESTS_VARIABLE, "1")));
     for (name, time) in [
         ("INTERLOCK_HANG_AFTER_MS", args.hang_after),
         ("INTERLOCK_HELD_OVER_MS", args.held_over),
@@ -138,26 +142,25 @@ fn analysis(subcommand: &[&str], args: &RecordedBuildArgs) -> Result<CheckArgs, 
     Ok(check)
 }
 
-fn prepare(check: &CheckArgs) -> anyhow::Result<Prepared> {
+/// Prepares a build below `parent`, or else in the workspace's target directory.
+fn prepare(check: &CheckArgs, parent: Option<&Path>) -> anyhow::Result<(Prepared, Workspace)> {
     let (start, options) = (Instant::now(), check.workspace.options());
     let (sources, settings) = crate::run::read(&options)?;
     let store = Store::of(&sources);
     let command = std::env::current_exe().context("failed to find this command's own file")?;
-    let build = RecordedBuild::prepare(store.parent(), &command, &embedded("recorder/src/"))
-        .with_context(|| format!("failed to write to {}", store.parent().display()))?;
+    let parent = parent.unwrap_or(store.parent());
+    let build = RecordedBuild::prepare(parent, &command, &embedded("recorder/src/"))
+        .with_context(|| format!("failed to write to {}", parent.display()))?;
 
-    let names = store.names(&crate::run::analyse(
-        sources,
-        &settings,
-        &check.workspace,
-        start,
-    ));
-    Ok(Prepared {
+    let workspace = crate::run::analyse(sources, &settings, &check.workspace, start);
+    let names = store.names(&workspace);
+    let prepared = Prepared {
         build,
         options,
         store,
         names,
-    })
+    };
+    Ok((prepared, workspace))
 }
 
 impl Prepared {

@@ -46,7 +46,7 @@ pub(crate) fn run(context: &CheckContext<'_, '_>, method: &Method) -> Outcome {
                 check,
             )
         }
-        Method::Model(_) | Method::Test(_) | Method::OverlaidTest(_) => {
+        Method::Model(_) | Method::Test(_) | Method::OverlaidTest(_) | Method::RecordedTest(_) => {
             not_run("this audit does not run models and tests")
         }
         // A check that only lacks keys is a placeholder. One with a mistake was meant to run.

@@ -2,6 +2,7 @@
 
 mod model_runs;
 mod overlay_runs;
+mod recording;
 mod runner;
 mod test_runs;
 
@@ -10,6 +11,7 @@ use std::collections::BTreeMap;
 use serde::Deserialize;
 
 use crate::outcome::Status;
+pub use recording::{Recorder, Recording};
 pub use runner::{Runner, RunnerOptions};
 pub(crate) use test_runs::expects_hang;
 

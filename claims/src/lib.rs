@@ -83,6 +83,7 @@ pub use verdict::{Confidence, Grounds, Verdict, recorded_verdict};
 pub mod internal {
     pub use crate::audit::run_with_listings;
     pub use crate::draft::added_tests::offer_tests;
+    pub use crate::execution::{Recorder, Recording};
     pub use crate::listing::{ListedLine, Listing};
 }
 

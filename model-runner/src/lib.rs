@@ -76,7 +76,7 @@ pub use verdict::{Judgement, Verdict};
 pub mod internal {
     pub use crate::instrument::instrument_in;
     pub use crate::recording::{
-        RECORD_VARIABLE, RecordedBuild, built_programs, run_as_recording_compiler,
+        RECORD_VARIABLE, RecordedBuild, TESTS_VARIABLE, built_programs, run_as_recording_compiler,
     };
 }
 

@@ -20,6 +20,9 @@ use crate::instrument::scheduler::replace;
 /// The variable that names the folder of a process's record. An empty value turns recording off.
 pub const RECORD_VARIABLE: &str = "INTERLOCK_RECORD";
 
+/// The variable that tells a recorded process that it runs tests, so that a deadlock ends it.
+pub const TESTS_VARIABLE: &str = "INTERLOCK_RECORDS_TESTS";
+
 /// A program of the build that the command stands in for.
 struct StandIn {
     /// The name under which cargo starts the command.

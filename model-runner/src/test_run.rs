@@ -10,6 +10,7 @@ use cargo_metadata::Message;
 use crate::build::BuildOptions;
 use crate::child::{self, Ended, Limits, Liveness, Stop, Termination};
 use crate::discover::LIST_LIMITS;
+use crate::recording::{RECORD_VARIABLE, TESTS_VARIABLE};
 use crate::run::{KEPT_BYTES, RunOptions};
 use crate::suite::ModelWorkspace;
 
@@ -95,16 +96,31 @@ impl TestBinaries {
         target_directory: Option<&Path>,
         options: BuildOptions,
     ) -> std::io::Result<TestBinaries> {
-        let cargo = || {
+        TestBinaries::build_with(workspace, target, options, &|| {
             let cargo = std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into());
             let mut command = Command::new(cargo);
-            command.current_dir(&workspace.root).stdin(Stdio::null());
-            command.arg("test").args(target.arguments());
-            command.args(options.locked.then_some("--locked"));
-            command.args(options.offline.then_some("--offline"));
+            command.arg("test");
             if let Some(folder) = target_directory {
                 command.arg("--target-dir").arg(folder);
             }
+            command
+        })
+    }
+
+    /// Builds `target` with a prepared `cargo test`.
+    #[doc(hidden)]
+    pub fn build_with(
+        workspace: &ModelWorkspace,
+        target: &TestTarget,
+        options: BuildOptions,
+        cargo_test: &dyn Fn() -> Command,
+    ) -> std::io::Result<TestBinaries> {
+        let cargo = || {
+            let mut command = cargo_test();
+            command.current_dir(&workspace.root).stdin(Stdio::null());
+            command.args(target.arguments());
+            command.args(options.locked.then_some("--locked"));
+            command.args(options.offline.then_some("--offline"));
             command
         };
         let mut child = cargo()
@@ -168,6 +184,19 @@ impl TestBinaries {
         variable: Option<(&str, &str)>,
         options: &RunOptions,
     ) -> TestVerdict {
+        self.run_with(name, variable, None, options)
+    }
+
+    /// Runs a test. A recorded build writes to the folder `record`.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn run_with(
+        &self,
+        name: &str,
+        variable: Option<(&str, &str)>,
+        record: Option<&Path>,
+        options: &RunOptions,
+    ) -> TestVerdict {
         let Some(binary) = self.0.iter().find(|binary| binary.tests.contains(name)) else {
             return TestVerdict::NoResult("no binary lists the test".to_owned());
         };
@@ -178,6 +207,11 @@ impl TestBinaries {
             // A backtrace names functions, which could be mistaken for the expected symptom.
             .env("RUST_BACKTRACE", "0")
             .envs(variable);
+        if let Some(folder) = record {
+            command
+                .env(RECORD_VARIABLE, folder)
+                .env(TESTS_VARIABLE, "1");
+        }
 
         let limits = Limits {
             time: options.budget,
@@ -199,7 +233,9 @@ impl Binary {
 
     fn listed(&self) -> BTreeSet<String> {
         let mut command = self.command();
-        command.args(["--list", "--format", "terse"]);
+        command
+            .args(["--list", "--format", "terse"])
+            .env(RECORD_VARIABLE, "");
         let ended = child::run(
             &mut command,
             None,
@@ -217,7 +253,9 @@ impl Binary {
 /// run through cargo, because its child could then be neither watched nor stopped. The result is
 /// empty without a Unix shell, or if the workspace has a runner of its own.
 fn environments(mut cargo_test: Command) -> BTreeMap<String, BTreeMap<String, String>> {
-    cargo_test.args(["--config", PRINTING_RUNNER, "--", "--list"]);
+    cargo_test
+        .args(["--config", PRINTING_RUNNER, "--", "--list"])
+        .env(RECORD_VARIABLE, "");
     let printed = cargo_test
         .output()
         .map(|own| own.stdout)

@@ -115,6 +115,11 @@ fn check(method: &Method) -> String {
             let intro = "An ordinary run passes with the bug, so many schedules are tried.";
             return check(&Method::Test(test.clone())) + &comment(intro) + "overlay = true\n";
         }
+        Method::RecordedTest(test) => {
+            let intro =
+                "An ordinary run passes with the bug, but the record of its locks shows it.";
+            return check(&Method::Test(test.clone())) + &comment(intro) + "recorded = true\n";
+        }
         Method::Test(test) => {
             key("test", &test.name)
                 + &optional("package", &test.target.package)

@@ -101,6 +101,13 @@ pub(crate) fn separate_cargo_arguments(
 }
 
 impl RecordedBuildArgs {
+    pub(crate) fn of(cargo: Vec<OsString>) -> RecordedBuildArgs {
+        RecordedBuildArgs {
+            target_dir: None,
+            cargo,
+        }
+    }
+
     /// Returns those of cargo's arguments that the analysis needs in order to read the same code.
     pub(crate) fn for_analysis(&self) -> Vec<OsString> {
         let takes_value = |flag: &str| match flag {

@@ -23,6 +23,7 @@ use crate::config;
 use crate::exit_code::UsageError;
 use crate::model_overlay::instrumentation;
 use crate::output::progress;
+use crate::record::evidence::recorder;
 
 /// The use that an audit makes of its record.
 #[derive(Clone, Copy)]
@@ -262,7 +263,7 @@ pub(super) fn new_runner(root: &Path, args: &DecideArgs) -> anyhow::Result<Runne
         jobs: args.jobs.map_or_else(available, usize::from),
         say: |text| progress(false, text),
     };
-    Ok(Runner::new(root, options).with_overlay(instrumentation()?))
+    Ok(Runner::new(root, options).with_tools(instrumentation()?, recorder))
 }
 
 fn analyse_builds(

@@ -139,7 +139,7 @@ impl<'a> Trial<'a> {
     }
 
     /// Claims the offered tests that pass at the fix and fail at the parent. One that passes at both
-    /// is tried again under the overlay. The runner remembers every run for the audit.
+    /// is recorded, and then tried under the overlay. The runner remembers every run for the audit.
     fn try_tests(&mut self) -> anyhow::Result<()> {
         let mut open = std::mem::take(&mut self.fix.draft.tests);
         let (mut holding, mut remarks) = (Vec::new(), Vec::new());
@@ -154,15 +154,14 @@ impl<'a> Trial<'a> {
                 MANIFEST,
                 &audit_draft(&draft, ".", &self.fix.build),
             )?);
-            for (claim, result) in draft.claims.into_iter().zip(&audit.claims) {
-                match &claim.check {
-                    _ if result.verdict == Verdict::Verified => holding.push(claim),
-                    Method::Test(test) if passes_at_parent(result) => {
-                        let mut overlaid = claim.clone();
-                        overlaid.check = Method::OverlaidTest(test.clone());
-                        open.push(overlaid);
-                    }
-                    _ => remarks.push(why_left_out(&claim, result)),
+            for (mut claim, result) in draft.claims.into_iter().zip(&audit.claims) {
+                if result.verdict == Verdict::Verified {
+                    holding.push(claim);
+                } else if let Some(next) = next_method(&claim.check, result) {
+                    claim.check = next;
+                    open.push(claim);
+                } else {
+                    remarks.push(why_left_out(&claim, result));
                 }
             }
         }
@@ -180,6 +179,15 @@ impl<'a> Trial<'a> {
         draft.claims.extend(holding);
         draft.remarks.extend(remarks);
         Ok(())
+    }
+}
+
+/// Returns the next dearer way to run a test that has not told the fix from its parent.
+fn next_method(tried: &Method, result: &ClaimResult) -> Option<Method> {
+    match tried {
+        Method::Test(test) if passes_at_parent(result) => Some(Method::RecordedTest(test.clone())),
+        Method::RecordedTest(test) => Some(Method::OverlaidTest(test.clone())),
+        _ => None,
     }
 }
 

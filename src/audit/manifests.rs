@@ -126,7 +126,9 @@ impl Loaded {
             build.cfgs.extend(args.cfgs.iter().cloned());
         }
         for method in manifest.claims.iter_mut().flat_map(|own| &mut own.methods) {
-            if let Method::Test(test) | Method::OverlaidTest(test) = method {
+            if let Method::Test(test) | Method::OverlaidTest(test) | Method::RecordedTest(test) =
+                method
+            {
                 test.target.features.extend(features.iter().cloned());
             }
         }

@@ -92,7 +92,7 @@ impl Store {
         })
     }
 
-    fn merge(&self, folders: &[PathBuf]) -> anyhow::Result<Record> {
+    pub(super) fn merge(&self, folders: &[PathBuf]) -> anyhow::Result<Record> {
         let mut record = Record::default();
         for folder in folders {
             let files = files_in(folder)?;

@@ -168,3 +168,30 @@ fn incidental() {}";
             .contains("The root cause: a run shows")
     );
 }
+
+#[test]
+fn a_test_that_passes_at_the_parent_is_claimed_if_its_record_shows_the_bug() {
+    let scratch = Scratch::new("fix-recorded");
+    let buggy = "pub type Lock = std::sync::Mutex<()>;
+pub fn one(a: &Lock, b: &Lock) { let _both = (a.lock(), b.lock()); }
+pub fn other(x: &Lock, y: &Lock) { let _both = (y.lock(), x.lock()); }";
+    scratch.package(buggy).commit();
+    scratch.package(&buggy.replace("y.lock(), x.lock()", "x.lock(), y.lock()"));
+    let test = "#[test]
+fn both() {
+    let (a, b) = Default::default();
+    sample::one(&a, &b);
+    sample::other(&a, &b);
+}";
+    scratch.write("tests/orders.rs", test).commit();
+
+    one_command(&scratch, "HEAD", &["--out", "out"]).assert_exit(0, "VERIFIED     both-passes");
+    assert!(scratch.read("out/audit.toml").contains("recorded = true"));
+
+    let audit = ["audit", "out", "--claim", "both-passes"];
+    let allowed = "// interlock: allow(lock-order-inversion): hidden\npub fn";
+    scratch.package(&buggy.replace("pub fn", allowed));
+    scratch.run(&audit).assert_exit(3, "lock-order-inversion");
+    scratch.write("tests/orders.rs", "#[test]\nfn both() {}");
+    scratch.run(&audit).assert_exit(4, "acquired no lock");
+}

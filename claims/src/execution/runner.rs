@@ -13,7 +13,7 @@ use interlock_model_runner::{
 use super::model_runs::Models;
 use super::overlay_runs::OverlaidTests;
 use super::test_runs::{Request, Tests};
-use super::{Environment, Observed};
+use super::{Environment, Observed, Recorder};
 use crate::record::file_digests;
 use crate::{ControlMode, Method, Restoration, RestoredBug};
 
@@ -72,6 +72,7 @@ pub(super) struct Site {
     pub(super) test_target: Option<PathBuf>,
     /// The tools for tests under the overlay.
     pub(super) overlay: Option<Instrumentation>,
+    pub(super) recorder: Option<Recorder>,
     /// The time after which a test hangs, even if it is busy.
     pub(super) patience: Option<Duration>,
     /// `true` if the runs choose the tests for a manifest.
@@ -86,12 +87,13 @@ impl Runner {
         Runner::of(Site::load(root, options, None))
     }
 
-    /// Returns the runner with the tools that tests under the overlay need.
+    /// Returns the runner with the tools that overlaid and recorded tests need.
     #[doc(hidden)]
     #[must_use]
-    pub fn with_overlay(mut self, tools: Instrumentation) -> Runner {
+    pub fn with_tools(mut self, overlay: Instrumentation, recorder: Recorder) -> Runner {
         if let Ok(site) = &mut self.site {
-            site.overlay = Some(tools);
+            site.overlay = Some(overlay);
+            site.recorder = Some(recorder);
         }
         self
     }
@@ -139,6 +141,7 @@ impl Runner {
             options.build.locked = false;
             Ok(Site {
                 overlay: site.overlay.clone(),
+                recorder: site.recorder,
                 is_drafting: site.is_drafting,
                 ..Site::load(root, options, Some(site.workspace.target.join("copies")))?
             })
@@ -166,7 +169,7 @@ impl Runner {
         if let (Ok(site), true) = (&mut runner.site, keeps_tests) {
             let today = methods
                 .iter()
-                .filter_map(|own| self.tests.duration(own.test()?));
+                .filter_map(|own| self.tests.duration(&Request::of(own)?));
             site.patience = today
                 .max()
                 .map(|own| PATIENCE_MIN.max(own * PATIENCE_FACTOR));
@@ -187,9 +190,8 @@ impl Runner {
         for method in methods {
             match method {
                 Method::Model(model) => models.push(model),
-                Method::Test(test) => tests.push(Request::plain(test)),
                 Method::OverlaidTest(test) => overlaid.push(test),
-                _ => {}
+                _ => tests.extend(Request::of(method)),
             }
         }
         self.tests.run(site, tests);
@@ -199,10 +201,9 @@ impl Runner {
 
     /// Runs tests with bugs switched on, in parallel.
     pub(crate) fn prepare_switched(&mut self, runs: &[(&Method, &RestoredBug)]) {
-        let requests = runs.iter().filter_map(|(method, bug)| match method {
-            Method::Test(test) => Request::switched(test, bug).ok(),
-            _ => None,
-        });
+        let requests = runs
+            .iter()
+            .filter_map(|(method, bug)| Request::of(method)?.under(Some(bug)).ok());
         if let Ok(site) = &self.site {
             self.tests.run(site, requests.collect());
         }
@@ -220,18 +221,15 @@ impl Runner {
                 self.models.twin(model, bug)
             }
             (Method::Model(model), _) => self.models.observed(model, symptom),
-            (Method::Test(test), Some((bug, Restoration::Switch { .. }))) => {
-                match Request::switched(test, bug) {
-                    Ok(request) => self.tests.observed(&request, Some(bug)),
-                    Err(why) => Observed::nothing(why),
-                }
-            }
-            (Method::Test(test), _) => self.tests.observed(&Request::plain(test), bug),
             (Method::OverlaidTest(_), Some((_, Restoration::Switch { .. }))) => {
                 Observed::nothing("a test under the overlay has no switch for a bug")
             }
             (Method::OverlaidTest(test), _) => self.overlaid.observed(test, bug),
-            _ => Observed::nothing("it is not executed"),
+            _ => match Request::of(method).map(|own| own.under(bug)) {
+                Some(Ok(request)) => self.tests.observed(&request, bug),
+                Some(Err(why)) => Observed::nothing(why),
+                None => Observed::nothing("it is not executed"),
+            },
         }
     }
 
@@ -246,9 +244,8 @@ impl Runner {
         let root = &site.workspace.root;
         let packages = methods.iter().filter_map(|method| match method {
             Method::Model(model) => self.models.package(model),
-            Method::Test(test) => self.tests.package(test),
             Method::OverlaidTest(test) => self.overlaid.package(test),
-            _ => None,
+            _ => self.tests.package(&Request::of(method)?),
         });
         let folders: BTreeSet<String> = packages
             .flat_map(|package| site.workspace.source_folders(package))
@@ -303,6 +300,7 @@ impl Site {
             run,
             test_target: target,
             overlay: None,
+            recorder: None,
             patience: None,
             is_drafting: false,
         })

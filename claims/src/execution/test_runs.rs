@@ -7,10 +7,10 @@ use std::time::{Duration, Instant};
 use interlock_model_runner::{RunOptions, TestBinaries, TestTarget, TestVerdict};
 
 use super::runner::Site;
-use super::{Execution, Observed, portable, shell_word};
+use super::{Execution, Observed, Recording, portable, shell_word};
 use crate::nearest::{did_you_mean, nearest};
 use crate::outcome::Status;
-use crate::{Restoration, RestoredBug, TestCheck};
+use crate::{Method, Restoration, RestoredBug, TestCheck};
 
 /// The number of runs of a test that is kept at an earlier commit, if they are quick.
 const N_RUNS_MAX: usize = 5;
@@ -18,37 +18,57 @@ const N_RUNS_MAX: usize = 5;
 /// The test binaries that have been built, and their runs.
 #[derive(Default)]
 pub(super) struct Tests {
-    built: BTreeMap<TestTarget, Result<TestBinaries, String>>,
+    built: BTreeMap<(TestTarget, BuildKind), Result<Built, String>>,
     runs: BTreeMap<Request, (TestVerdict, Duration)>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum BuildKind {
+    Plain,
+    Recorded,
+}
+
+struct Built {
+    binaries: TestBinaries,
+    recording: Option<Box<dyn Recording>>,
 }
 
 /// A test to run, with the environment variable and value that switch a bug on.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Request {
     test: TestCheck,
+    kind: BuildKind,
     switch: Option<(String, String)>,
 }
 
 impl Request {
-    pub(super) fn plain(test: &TestCheck) -> Request {
-        Request {
-            test: test.clone(),
+    /// Returns the run that a check asks for, unless it is no test or needs the overlay.
+    pub(super) fn of(method: &Method) -> Option<Request> {
+        let (test, kind) = match method {
+            Method::Test(test) => (test.clone(), BuildKind::Plain),
+            Method::RecordedTest(test) => (test.clone(), BuildKind::Recorded),
+            _ => return None,
+        };
+        Some(Request {
+            test,
+            kind,
             switch: None,
-        }
+        })
     }
 
-    pub(super) fn switched(test: &TestCheck, restored: &RestoredBug) -> Result<Request, String> {
-        let Restoration::Switch {
-            bug,
-            variable: Some(variable),
-        } = &restored.by
-        else {
-            return Err("`[target]` has no `bug_variable` to switch the bug on".to_owned());
-        };
-        Ok(Request {
-            test: test.clone(),
-            switch: Some((variable.clone(), bug.clone())),
-        })
+    /// Returns the request with the bug switched on, if it has a switch.
+    pub(super) fn under(mut self, bug: Option<&RestoredBug>) -> Result<Request, &'static str> {
+        if let Some(Restoration::Switch { bug, variable }) = bug.map(|own| &own.by) {
+            let variable = variable
+                .clone()
+                .ok_or("`[target]` has no `bug_variable` to switch the bug on")?;
+            self.switch = Some((variable, bug.clone()));
+        }
+        Ok(self)
+    }
+
+    fn build(&self) -> (TestTarget, BuildKind) {
+        (self.test.target.clone(), self.kind)
     }
 
     fn command(&self) -> String {
@@ -56,7 +76,10 @@ impl Request {
         let mut words: Vec<String> = switch
             .map(|(variable, bug)| format!("{variable}={}", shell_word(bug)))
             .collect();
-        words.push("cargo test".to_owned());
+        words.push(match self.kind {
+            BuildKind::Plain => "cargo test".to_owned(),
+            BuildKind::Recorded => "cargo interlock test --fail-on warn".to_owned(),
+        });
         let arguments = self.test.target.arguments();
         words.extend(arguments.iter().map(|word| shell_word(word)));
         words.push(format!("-- --exact {}", shell_word(&self.test.name)));
@@ -66,23 +89,23 @@ impl Request {
 
 impl Tests {
     pub(super) fn run(&mut self, site: &Site, requests: Vec<Request>) {
-        for target in requests.iter().map(|request| &request.test.target) {
-            let built = self.built.entry(target.clone());
-            built.or_insert_with(|| build(site, target));
+        for request in &requests {
+            let built = self.built.entry(request.build());
+            built.or_insert_with(|| build(site, &request.test.target, request.kind));
         }
         let requests: BTreeSet<Request> = requests.into_iter().collect();
-        let new: Vec<(&Request, &TestBinaries)> = requests
+        let new: Vec<(&Request, &Built)> = requests
             .iter()
             .filter(|request| !self.runs.contains_key(request))
-            .filter_map(|request| Some((request, self.find(&request.test).ok()?.0)))
+            .filter_map(|request| Some((request, self.find(request).ok()?.0)))
             .collect();
 
         // A plain counter: each index is taken once, and nothing else is ordered by it.
         let next = AtomicUsize::new(0);
         let take = || new.get(next.fetch_add(1, Ordering::Relaxed));
-        let run = |(request, binaries): &(&Request, &TestBinaries)| {
+        let run = |(request, built): &(&Request, &Built)| {
             site.say(&request.command());
-            ((*request).clone(), run_repeatedly(site, binaries, request))
+            ((*request).clone(), run_repeatedly(site, built, request))
         };
         let done: Vec<(Request, (TestVerdict, Duration))> = std::thread::scope(|scope| {
             let work = || std::iter::from_fn(take).map(run).collect::<Vec<_>>();
@@ -96,20 +119,20 @@ impl Tests {
         self.runs.extend(done);
     }
 
-    pub(super) fn package(&self, test: &TestCheck) -> Option<&str> {
-        Some(self.find(test).ok()?.1)
+    pub(super) fn package(&self, request: &Request) -> Option<&str> {
+        Some(self.find(request).ok()?.1)
     }
 
     /// Returns the time that a test took without any bug.
-    pub(super) fn duration(&self, test: &TestCheck) -> Option<Duration> {
-        Some(self.runs.get(&Request::plain(test))?.1)
+    pub(super) fn duration(&self, request: &Request) -> Option<Duration> {
+        Some(self.runs.get(request)?.1)
     }
 
     /// Returns the result of a run. A hang may be the machine's fault, so it counts as a failure
     /// only if `bug` expects it.
     pub(super) fn observed(&self, request: &Request, bug: Option<&RestoredBug>) -> Observed {
         let symptom = bug.and_then(|bug| bug.symptom.as_deref());
-        let verdict = match (self.find(&request.test), self.runs.get(request)) {
+        let verdict = match (self.find(request), self.runs.get(request)) {
             (Ok(_), Some((verdict, _))) => verdict,
             (Ok(_), None) => return Observed::nothing("the test gave no result"),
             (Err(why), _) => return Observed::nothing(why),
@@ -153,15 +176,19 @@ impl Tests {
     }
 
     /// Returns the binaries that contain the test, and its package. The name must be unique.
-    fn find(&self, test: &TestCheck) -> Result<(&TestBinaries, &str), String> {
-        let name = &test.name;
-        let built = self.built.get(&test.target).ok_or("it was not built")?;
+    fn find(&self, request: &Request) -> Result<(&Built, &str), String> {
+        let name = &request.test.name;
+        let built = self.built.get(&request.build()).ok_or("it was not built")?;
         let built = built.as_ref().map_err(String::clone)?;
-        let found: Vec<_> = built.tests().filter(|(own, _)| own == name).collect();
+        let found: Vec<_> = built
+            .binaries
+            .tests()
+            .filter(|(own, _)| own == name)
+            .collect();
         match found[..] {
             [(_, package)] => Ok((built, package)),
             [] => {
-                let all = || built.tests().map(|(own, _)| own);
+                let all = || built.binaries.tests().map(|(own, _)| own);
                 let suffix = format!("::{name}");
                 let mut near: Vec<&str> = all().filter(|own| own.ends_with(&suffix)).collect();
                 near.extend(nearest(name, all(), 1));
@@ -187,12 +214,8 @@ pub(crate) fn expects_hang(bug: Option<&RestoredBug>, why: &str) -> bool {
 
 /// Runs a test, and repeats one that is kept at an earlier commit, where it may only lose a race. For
 /// a draft it must fail in every run, so that later audits can count on a failure in one of them.
-fn run_repeatedly(
-    site: &Site,
-    binaries: &TestBinaries,
-    request: &Request,
-) -> (TestVerdict, Duration) {
-    let (start, mut last) = (Instant::now(), run_one(site, binaries, request));
+fn run_repeatedly(site: &Site, built: &Built, request: &Request) -> (TestVerdict, Duration) {
+    let (start, mut last) = (Instant::now(), run_one(site, built, request));
     for _ in 1..N_RUNS_MAX {
         let is_open = match last.0 {
             TestVerdict::Failed { .. } => site.is_drafting,
@@ -206,12 +229,12 @@ fn run_repeatedly(
         {
             break;
         }
-        last = run_one(site, binaries, request);
+        last = run_one(site, built, request);
     }
     last
 }
 
-fn run_one(site: &Site, binaries: &TestBinaries, request: &Request) -> (TestVerdict, Duration) {
+fn run_one(site: &Site, built: &Built, request: &Request) -> (TestVerdict, Duration) {
     let switch = request.switch.as_ref();
     let switch = switch.map(|(variable, bug)| (variable.as_str(), bug.as_str()));
     let patience = site.patience.unwrap_or(Duration::MAX);
@@ -221,7 +244,13 @@ fn run_one(site: &Site, binaries: &TestBinaries, request: &Request) -> (TestVerd
     };
 
     let start = Instant::now();
-    let verdict = binaries.run(&request.test.name, switch, &options);
+    let (name, binaries) = (&request.test.name, &built.binaries);
+    let verdict = match &built.recording {
+        Some(recording) => {
+            recording.judge(&|folder| binaries.run_with(name, switch, Some(folder), &options))
+        }
+        None => binaries.run(name, switch, &options),
+    };
     match (verdict, start.elapsed()) {
         (TestVerdict::NoResult(_), took) if took >= patience => {
             let why = format!("hung: it did not end within {} s", patience.as_secs());
@@ -231,10 +260,25 @@ fn run_one(site: &Site, binaries: &TestBinaries, request: &Request) -> (TestVerd
     }
 }
 
-fn build(site: &Site, target: &TestTarget) -> Result<TestBinaries, String> {
+fn build(site: &Site, target: &TestTarget, kind: BuildKind) -> Result<Built, String> {
     let arguments = target.arguments().join(" ");
     site.say(&format!("building the tests ({arguments})"));
-    let folder = site.test_target.as_deref();
-    TestBinaries::build(&site.workspace, target, folder, site.options.build)
-        .map_err(|error| format!("failed to build the tests ({arguments}): {error}"))
+    let (workspace, options) = (&site.workspace, site.options.build);
+    let recording = match kind {
+        BuildKind::Plain => None,
+        BuildKind::Recorded => {
+            let recorder = site.recorder.ok_or("this audit has no recorder")?;
+            Some(recorder(workspace, target)?)
+        }
+    };
+    let binaries = match &recording {
+        Some(own) => TestBinaries::build_with(workspace, target, options, &|| own.cargo_test()),
+        None => TestBinaries::build(workspace, target, site.test_target.as_deref(), options),
+    };
+    let binaries =
+        binaries.map_err(|error| format!("failed to build the tests ({arguments}): {error}"))?;
+    Ok(Built {
+        binaries,
+        recording,
+    })
 }

@@ -63,6 +63,8 @@ pub enum Method {
         /// The problems with the keys.
         why: String,
     },
+    /// A test passes in a recorded build, and its record supports no finding.
+    RecordedTest(TestCheck),
 }
 
 /// The order that a check of kind `order` requires.
@@ -156,7 +158,7 @@ impl Method {
             Method::LintAbsentFor { .. } => "lint-absent",
             Method::Guarded { check, .. } => check.word(),
             Method::Model(_) => "model",
-            Method::Test(_) | Method::OverlaidTest(_) => "test",
+            Method::Test(_) | Method::OverlaidTest(_) | Method::RecordedTest(_) => "test",
             Method::Incomplete { kind, .. } => kind,
         }
     }
@@ -198,11 +200,13 @@ impl Method {
         matches!(self, Method::Model(_)) || self.test().is_some()
     }
 
-    /// Returns the test that the check runs, with or without the overlay.
+    /// Returns the test that the check runs, in whichever build.
     #[must_use]
     pub fn test(&self) -> Option<&TestCheck> {
         match self {
-            Method::Test(test) | Method::OverlaidTest(test) => Some(test),
+            Method::Test(test) | Method::OverlaidTest(test) | Method::RecordedTest(test) => {
+                Some(test)
+            }
             _ => None,
         }
     }
@@ -257,6 +261,11 @@ impl fmt::Display for Method {
             Method::OverlaidTest(test) => {
                 write!(f, "the test `{}` passes under the overlay", test.name)
             }
+            Method::RecordedTest(test) => write!(
+                f,
+                "a recorded run of the test `{}` has no finding",
+                test.name
+            ),
             Method::Incomplete { kind, .. } => write!(f, "a check of kind `{kind}`"),
         }
     }

@@ -34,6 +34,9 @@ pub(super) fn method(table: &Table<'_>, kind: &str, defaults: &Defaults) -> Meth
             _ if table.flag("overlay") == Some(true) => {
                 Method::OverlaidTest(test(table, &defaults.build))
             }
+            _ if table.flag("recorded") == Some(true) => {
+                Method::RecordedTest(test(table, &defaults.build))
+            }
             _ => Method::Test(test(table, &defaults.build)),
         };
         if !method.is_executed() {

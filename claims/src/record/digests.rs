@@ -24,7 +24,7 @@ pub(crate) fn definition(claim: &Claim, builds: &[Build], workspace: &Workspace)
         }
         match method.unguarded() {
             Method::Model(model) => lines.extend(model.package.clone()),
-            Method::Test(test) | Method::OverlaidTest(test) => {
+            Method::Test(test) | Method::OverlaidTest(test) | Method::RecordedTest(test) => {
                 lines.extend(test.target.arguments())
             }
             Method::Order {

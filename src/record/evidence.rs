@@ -1,0 +1,90 @@
+//! Recorded runs as the evidence of an audit.
+
+use std::panic::AssertUnwindSafe;
+use std::path::Path;
+use std::process::Command;
+
+use interlock_claims::internal::Recording;
+use interlock_lints::internal::{Joined, is_recorded, run_joined};
+use interlock_lints::{Config, Finding, Level};
+use interlock_lockgraph::LockGraph;
+use interlock_model_runner::{ModelWorkspace, TestTarget, TestVerdict};
+use interlock_source::Workspace;
+
+use super::{Prepared, analysis, prepare};
+use crate::args::RecordedBuildArgs;
+
+struct RecordedTests {
+    prepared: Prepared,
+    /// The analysis, which is only read.
+    workspace: AssertUnwindSafe<Workspace>,
+}
+
+pub(crate) fn recorder(
+    workspace: &ModelWorkspace,
+    target: &TestTarget,
+) -> Result<Box<dyn Recording>, String> {
+    let manifest = workspace.root.join("Cargo.toml");
+    let mut cargo = vec!["--quiet".into(), "--manifest-path".into(), manifest.into()];
+    cargo.extend(target.arguments().into_iter().map(Into::into));
+    let check = analysis(&["test"], &RecordedBuildArgs::of(cargo)).map_err(|error| error.0)?;
+    let (prepared, analysed) =
+        prepare(&check, Some(&workspace.target)).map_err(|error| format!("{error:#}"))?;
+    Ok(Box::new(RecordedTests {
+        prepared,
+        workspace: AssertUnwindSafe(analysed),
+    }))
+}
+
+impl Recording for RecordedTests {
+    fn cargo_test(&self) -> Command {
+        self.prepared.cargo(&["test"], &[])
+    }
+
+    fn judge(&self, run: &dyn Fn(&Path) -> TestVerdict) -> TestVerdict {
+        self.verdict(run)
+            .unwrap_or_else(|error| TestVerdict::NoResult(format!("{error:#}")))
+    }
+}
+
+impl RecordedTests {
+    fn verdict(&self, run: &dyn Fn(&Path) -> TestVerdict) -> anyhow::Result<TestVerdict> {
+        let (store, scratch) = (&self.prepared.store, tempfile::tempdir()?);
+        let folder = store.begin_run(Some(scratch.path()), &self.prepared.names)?;
+        let verdict = run(&folder);
+        let record = store.merge(&[folder])?;
+
+        // As in the static checks, neither a level nor a suppression hides a finding.
+        let graph = LockGraph::build(&self.workspace);
+        let joined = Joined::new(&self.workspace, &graph, &record);
+        let report = run_joined(&self.workspace, &graph, &Config::default(), Some(&joined));
+        let findings = report
+            .findings
+            .iter()
+            .chain(report.suppressed.iter().map(|(own, _)| own));
+        let supported = findings.filter(|own| own.level >= Level::Warn && is_recorded(own));
+        let lines = Vec::from_iter(supported.map(|own| self.line(own)));
+        if let Some(first) = lines.first() {
+            return Ok(TestVerdict::Failed {
+                message: first.clone(),
+                output: lines.join("\n"),
+            });
+        }
+
+        if verdict == TestVerdict::Passed {
+            let is_complete = self.prepared.uninstrumented().is_empty();
+            anyhow::ensure!(
+                is_complete,
+                "a library is not recorded; `cargo interlock test` names it"
+            );
+            anyhow::ensure!(!record.is_empty(), "the recorded run acquired no lock");
+        }
+        Ok(verdict)
+    }
+
+    fn line(&self, finding: &Finding) -> String {
+        let span = finding.primary.span;
+        let (file, line) = (&self.workspace.file(span.file).path, span.range.start.line);
+        format!("{}: {} ({file}:{line})", finding.lint.id, finding.message)
+    }
+}
