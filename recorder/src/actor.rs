@@ -102,6 +102,9 @@ pub(crate) struct Hold {
     /// the guard.
     pub(crate) epoch: u32,
     pub(crate) n_sent: u32,
+    /// The number of guards, which only for permits is above 1. A server hands thousands of them to
+    /// its tasks, and an entry for each would crowd the locks out of its nestings.
+    pub(crate) count: usize,
 }
 
 #[derive(Clone, Copy)]

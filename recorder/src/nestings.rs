@@ -35,14 +35,17 @@ pub(crate) fn add(
         .iter()
         .chain(&rest[rest.len().saturating_sub(N_HELD_MAX / 2)..]);
     let shape = held.clone().fold(hash(site.id), |shape, hold| {
-        hash((shape, hold.site.id, hold.lock == lock))
+        hash((shape, hold.site.id << 1 | u32::from(hold.lock == lock)))
     });
     let in_test = hash((shape, actor.test.as_ptr()));
+    if known.contains(&in_test) {
+        return;
+    }
     let start = hash((in_test, lock, actor.id, state.epoch));
     let sample = held
         .clone()
         .fold(start, |sample, hold| hash((sample, hold.lock)));
-    if known.contains(&in_test) || known.contains(&sample) {
+    if known.contains(&sample) {
         return;
     }
 

@@ -110,13 +110,15 @@ fn live_actors() -> Vec<Arc<Actor>> {
     for actor in &actors {
         let mut state = actor.state();
         let wanted = actor.is_acquiring.load(Relaxed).then(|| state.held.pop());
-        state.held.retain(|hold| {
+        state.held.retain_mut(|hold| {
             let Some(n_moved @ 1..) = moved.get_mut(&hold.lock) else {
                 return true;
             };
-            *n_moved -= 1;
+            let n_released = hold.count.min(*n_moved);
+            *n_moved -= n_released;
+            hold.count -= n_released;
             mark_moved(hold);
-            false
+            hold.count > 0
         });
         state.held.extend(wanted.flatten());
     }

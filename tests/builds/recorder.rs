@@ -66,7 +66,7 @@ fn passing_tests_predict_the_marked_bugs() {
         Some([parts[0], parts[2]].concat())
     });
 
-    run.assert_exit(1, "5 passed");
+    run.assert_exit(1, "6 passed");
     assert_eq!(BTreeSet::from_iter(found), BTreeSet::from_iter(marked));
 }
 

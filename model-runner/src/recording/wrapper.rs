@@ -146,7 +146,12 @@ fn runtime_flags(rustc: &OsStr, given: &[OsString], folder: &Path) -> io::Result
                 "--crate-type=rlib",
                 "--edition=2021",
             ])
-            .args(["-Copt-level=2", "--cap-lints=allow", "--out-dir"])
+            .args([
+                "-Copt-level=3",
+                "-Ccodegen-units=1",
+                "--cap-lints=allow",
+                "--out-dir",
+            ])
             .args([&unfinished, &sources.join("lib.rs")])
             .args(
                 target

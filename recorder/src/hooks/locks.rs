@@ -123,6 +123,11 @@ impl Lock {
                 watch::release_moved(lock);
                 return None;
             };
+            let hold = &mut state.held[at];
+            if hold.count > 1 {
+                hold.count -= 1;
+                return None;
+            }
             Some(state.held.remove(at))
         })?
     }
@@ -157,6 +162,13 @@ impl Request {
     }
 
     fn add_hold(self, actor: &Actor, state: &mut State) {
+        if self.site.call.mode == Mode::Permit {
+            let is_same = |own: &&mut Hold| own.lock == self.lock && own.site.id == self.site.id;
+            if let Some(hold) = state.held.iter_mut().find(is_same) {
+                (hold.count, hold.since_ms) = (hold.count + 1, watch::now_ms());
+                return;
+            }
+        }
         if state.held.len() == N_HELD_MAX {
             watch::mark_moved(&state.held.remove(0));
         }
@@ -167,6 +179,7 @@ impl Request {
             since_ms: watch::now_ms(),
             epoch: state.epoch,
             n_sent: actor.n_sent.load(Relaxed),
+            count: 1,
         });
     }
 }
