@@ -218,3 +218,26 @@ fn a_library_that_cannot_be_edited_is_named() {
     );
     interlock(&package.0, "build").assert_exit(0, "lock_api 9.0.0 is not recorded");
 }
+
+#[test]
+fn the_records_of_nextests_partitions_merge() {
+    let nextest = Command::new("cargo")
+        .args(["nextest", "--version"])
+        .output()
+        .unwrap();
+    if !nextest.status.success() {
+        return eprintln!("skipped: nextest is not installed");
+    }
+    let (fixture, records) = (
+        root().join("fixtures/recorded"),
+        Scratch::new("record-partitions"),
+    );
+    let mut check = "check|--all-targets|--format=steps".to_owned();
+    for part in 1..=2 {
+        let record = format!("|--record|{}/{part}", records.0.display());
+        let line = format!("test|--nextest|--locked|half_|--partition|count:{part}/2{record}");
+        interlock(&fixture, &line).assert_exit(0, "nothing found");
+        check += &record;
+    }
+    interlock(&fixture, &check).assert_exit(1, "(ran in `half_back`)");
+}

@@ -16,6 +16,18 @@ pub(super) fn in_characters(file: &SourceFile, at: LineCol) -> u32 {
     found.map_or(at.column, |(_, column)| column)
 }
 
+/// Returns the `for` of the loop whose iterated value begins at `value`. That is the caller of the
+/// value's `into_iter`.
+pub(super) fn loop_start(file: &SourceFile, value: LineCol) -> Option<LineCol> {
+    let start = LineCol { column: 1, ..value };
+    let before = &file.text()[file.bytes(TextRange { start, end: value })];
+    let (indent, _) = before.trim_end().strip_suffix(" in")?.rsplit_once("for ")?;
+    Some(LineCol {
+        column: indent.chars().count() as u32 + 1,
+        ..value
+    })
+}
+
 /// Returns the first cell of each character of a line.
 fn cells(file: &SourceFile, line: u32) -> impl Iterator<Item = u32> {
     let start = LineCol { line, column: 1 };

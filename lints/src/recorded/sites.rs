@@ -38,6 +38,7 @@ pub fn lock_names(workspace: &Workspace) -> String {
     for point in workspace.bodies().iter().flat_map(|body| &body.points) {
         if let PointKind::Acquire(own) = &point.kind {
             names.insert(own.span, &own.lock);
+            names.extend(loop_span(workspace, own.span).map(|span| (span, &own.lock)));
         }
         // A wrapper with `#[track_caller]` reports its caller's line.
         let returned = point
@@ -59,6 +60,12 @@ pub fn lock_names(workspace: &Workspace) -> String {
         format!("{}:{line}:{column}\t{class}{mark}\n", file.path)
     };
     names.into_iter().map(line).collect()
+}
+
+/// Extends the span of an iterated value back to its loop's `for`.
+fn loop_span(workspace: &Workspace, mut value: Span) -> Option<Span> {
+    value.range.start = columns::loop_start(workspace.file(value.file), value.range.start)?;
+    Some(value)
 }
 
 /// Returns `true` if a class stands for one role. A parameter, a variable or the field of a generic
@@ -183,6 +190,18 @@ impl<'a> Sites<'a> {
 
     fn locate(&self, site: &'a Site) -> Option<Located<'a>> {
         let (body, span) = self.caller_at(&site.position)?;
+        let is_iterated = |value: &Span| {
+            loop_span(self.workspace, *value).is_some_and(|own| own.range.start == span.range.start)
+        };
+        let acquisitions = body
+            .points
+            .iter()
+            .filter(|own| matches!(own.kind, PointKind::Acquire(_)));
+        let span = acquisitions
+            .map(|own| own.span)
+            .find(is_iterated)
+            .unwrap_or(span);
+
         let near = body
             .points
             .iter()
