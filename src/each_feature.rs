@@ -92,6 +92,7 @@ impl Builds {
         let mut report = levels.run_joined(&workspace, &graph, joined.as_ref());
         let mut remarks =
             Vec::from_iter(joined.as_ref().map(Joined::coverage).or(self.unused_record));
+        remarks.extend(joined.as_ref().and_then(Joined::unread));
         remarks.extend(self.record.iter().flat_map(|own| own.notes.iter().cloned()));
         for line in joined
             .iter()

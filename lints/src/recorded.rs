@@ -5,17 +5,20 @@
 mod columns;
 mod cycles;
 mod deadlocks;
+mod declared;
 mod edges;
 mod guards;
 mod record;
 mod sites;
 
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use interlock_lockgraph::{LockGraph, Witness, internal::with_witnesses};
 use interlock_source::{LockFamily, PointKind, Span, Workspace};
 
 use self::edges::Edge;
+use self::record::{Access, Kind};
 pub use self::record::{Record, RecordError};
 use self::sites::Sites;
 pub use self::sites::lock_names;
@@ -94,6 +97,34 @@ impl<'a> Joined<'a> {
         )
     }
 
+    /// Returns a remark on the lines that nested locks or suspended a guard outside the analysed code.
+    #[must_use]
+    pub fn unread(&self) -> Option<String> {
+        let nested = self.record.nestings.keys().flat_map(|own| &own.sites);
+        let unread = nested
+            .chain(self.record.suspended.keys())
+            .filter(|own| self.sites.get(**own).is_none());
+        let positions = unread.map(|own| &self.record.sites[*own].position);
+        let lines = BTreeSet::from_iter(positions.map(|own| (&own.file, own.at.line)));
+        let (file, line) = lines.last()?;
+        Some(format!(
+            "recorded lines that are not judged, because the analysis lacks their code: {}, such as {file}:{line}",
+            lines.len()
+        ))
+    }
+
+    /// Returns the reason why a lack of findings says too little about this run, if there is one.
+    #[must_use]
+    pub fn doubt(&self) -> Option<String> {
+        let mut sites = self.record.sites.iter();
+        if sites.all(|own| own.kind == Kind::Once || own.access == Access::Permit) {
+            return Some("the recorded run acquired no lock".to_owned());
+        }
+        let cut = "the record was cut, because too many objects or threads nested locks";
+        self.unread()
+            .or((self.record.n_cut > 0).then(|| cut.to_owned()))
+    }
+
     /// Returns a line for each nesting that ran and that the source's graph lacks.
     #[must_use]
     pub fn missing_nestings(&self) -> Vec<String> {
@@ -117,6 +148,7 @@ impl<'a> Joined<'a> {
         let all = [
             cycles::findings(self),
             guards::findings(self),
+            declared::findings(self, config),
             deadlocks::findings(self),
         ];
         for observed in all.into_iter().flatten() {
@@ -128,9 +160,16 @@ impl<'a> Joined<'a> {
             if is_proven && !config.levels.contains_key(new.lint.id) {
                 new.level = Level::Deny;
             }
-            let known = findings.iter_mut().find(|known| {
-                let has = |span: &Span| known.story().0.iter().any(|step| step.place.span == *span);
-                known.lint == new.lint && observed.acquisitions.iter().all(has)
+            let known = findings
+                .iter_mut()
+                .filter(|known| known.lint == new.lint && has_all(known, &observed.acquisitions));
+            // Several callers can share the acquisitions, and only some of them ran.
+            let known = known.min_by_key(|known| {
+                let ran = known
+                    .steps
+                    .iter()
+                    .filter(|own| observed.ran.contains_key(&own.place.span));
+                Reverse((ran.count(), is_recorded(known)))
             });
             if let Some(known) = known {
                 mark_steps(known, &self.sites, &observed.ran);
@@ -188,6 +227,15 @@ pub fn is_recorded(finding: &Finding) -> bool {
             .iter()
             .any(|mark| step.message.contains(mark))
     })
+}
+
+/// Returns `true` if the finding is about these acquisitions. Those of its opponent do not count.
+fn has_all(finding: &Finding, acquisitions: &[Span]) -> bool {
+    let mut steps = finding.story().0;
+    steps.retain(|own| finding.raised_by.as_ref() != Some(*own));
+    acquisitions
+        .iter()
+        .all(|span| steps.iter().any(|own| own.place.span == *span))
 }
 
 fn mark_steps(finding: &mut Finding, sites: &Sites<'_>, ran: &BTreeMap<Span, String>) {

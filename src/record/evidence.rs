@@ -63,10 +63,15 @@ impl RecordedTests {
             .iter()
             .chain(report.suppressed.iter().map(|(own, _)| own));
         let supported = findings.filter(|own| own.level >= Level::Warn && is_recorded(own));
-        let lines = Vec::from_iter(supported.map(|own| self.line(own)));
-        if let Some(first) = lines.first() {
+        let mut lines = Vec::from_iter(supported.map(|own| self.line(own)));
+        if let Some(message) = lines.first().cloned() {
+            // A control's symptom may be that of the plain test.
+            lines.extend(record.has_hung.then(|| "hung".to_owned()));
+            if let TestVerdict::Failed { output, .. } | TestVerdict::Hung(output) = verdict {
+                lines.push(output);
+            }
             return Ok(TestVerdict::Failed {
-                message: first.clone(),
+                message,
                 output: lines.join("\n"),
             });
         }
@@ -77,7 +82,7 @@ impl RecordedTests {
                 is_complete,
                 "a library is not recorded; `cargo interlock test` names it"
             );
-            anyhow::ensure!(!record.is_empty(), "the recorded run acquired no lock");
+            return Ok(joined.doubt().map_or(verdict, TestVerdict::NoResult));
         }
         Ok(verdict)
     }

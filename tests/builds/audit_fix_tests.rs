@@ -192,6 +192,11 @@ fn both() {
     let allowed = "// interlock: allow(lock-order-inversion): hidden\npub fn";
     scratch.package(&buggy.replace("pub fn", allowed));
     scratch.run(&audit).assert_exit(3, "lock-order-inversion");
+    scratch.package(&buggy.replace("pub fn other", "#[cfg(not(test))] pub fn other"));
+    scratch.run(&audit).assert_exit(4, "not judged");
+    let many = "#[test] fn both() { for _ in 0..20 { sample::one(&().into(), &().into()) } }";
+    scratch.write("tests/orders.rs", many);
+    scratch.run(&audit).assert_exit(4, "was cut");
     scratch.write("tests/orders.rs", "#[test]\nfn both() {}");
     scratch.run(&audit).assert_exit(4, "acquired no lock");
 }

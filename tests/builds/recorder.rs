@@ -241,3 +241,12 @@ fn the_records_of_nextests_partitions_merge() {
     }
     interlock(&fixture, &check).assert_exit(1, "(ran in `half_back`)");
 }
+
+#[test]
+fn a_nesting_against_the_declared_order_is_reported() {
+    let package = program("recorded-order");
+    package
+        .write("src/main.rs", PROGRAM.replace("(A.lock(), B.lock())", "0"))
+        .write("interlock.toml", "[[lock-order]]\nlocks = ['A', 'B']\n");
+    package.run(&["run"]).assert_exit(1, "lock-order-violation");
+}

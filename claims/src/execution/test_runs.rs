@@ -155,7 +155,7 @@ impl Tests {
                 ("hung", Some(why.clone()), Status::Fail)
             }
             TestVerdict::Hung(why) => ("hung", Some(why.clone()), Status::Unresolved(why.clone())),
-            TestVerdict::NoResult(why) => ("no-result", None, Status::Unresolved(why.clone())),
+            TestVerdict::NoResult(why) => ("no-result", None, Status::Unresolved(portable(why))),
             _ => return Observed::nothing("the test's verdict is not understood"),
         };
 

@@ -31,6 +31,12 @@ pub(super) fn method(table: &Table<'_>, kind: &str, defaults: &Defaults) -> Meth
                 name: table.required("model").value,
                 package: table.optional("package"),
             }),
+            _ if ["overlay", "recorded"].map(|key| table.flag(key)) == [Some(true); 2] => {
+                return Method::Incomplete {
+                    kind: kind.to_owned(),
+                    why: "`overlay` and `recorded` exclude each other".to_owned(),
+                };
+            }
             _ if table.flag("overlay") == Some(true) => {
                 Method::OverlaidTest(test(table, &defaults.build))
             }

@@ -132,12 +132,6 @@ struct Process<'t> {
 }
 
 impl Record {
-    /// Returns `true` if no process reached a lock.
-    #[must_use]
-    pub fn is_empty(&self) -> bool {
-        self.sites.is_empty()
-    }
-
     /// Adds the file of one process.
     ///
     /// # Errors
