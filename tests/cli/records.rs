@@ -103,3 +103,21 @@ fn every_start_of_a_record_is_one_and_no_lost_byte_causes_a_panic() {
         }
     }
 }
+
+#[test]
+fn a_later_acquisition_in_a_known_callee_adds_nothing_to_the_source() {
+    let scratch = Scratch::new("records-known-callee");
+    let source = SOURCE.replace("other::call()", "self.called()").replace(
+        "let _b = self.b.lock(); }",
+        "drop(self.b.lock()); drop(self.b.lock()); }",
+    );
+    let forth = RECORD
+        .split("site\t3")
+        .next()
+        .unwrap()
+        .replace("5:44", "5:61");
+    scratch.package(&source).write("run/1.record", forth);
+    let run = scratch.run(&["check", "--record", "run", "--format", "full"]);
+    run.assert_exit(1, "1 of its 1 nestings");
+    assert!(!run.out.contains("ran in"), "{}", run.out);
+}

@@ -117,9 +117,18 @@ fn holder(
             else {
                 continue;
             };
-            let mut effects = sites.workspace.effects(body, point).into_iter();
-            let effect = effects.find(|own| wanted.is(&own.acquisition, &own.chain));
-            let is_in_source = effect.is_some();
+            let effects = sites.workspace.effects(body, point);
+            // A summary keeps one acquisition of a lock for all that a callee makes.
+            let has_lock = effects.iter().any(|own| {
+                let (known, ran) = (&own.acquisition, &wanted.acquisition);
+                own.assumed.is_none()
+                    && known.lock.class == ran.lock.class
+                    && known.mode == ran.mode
+            });
+            let effect = effects
+                .into_iter()
+                .find(|own| wanted.is(&own.acquisition, &own.chain));
+            let is_in_source = has_lock || effect.is_some();
             let acquired = effect.unwrap_or_else(|| effect_through(&frames[..=frame_idx], wanted));
             let witness = Witness {
                 body: body.id,
