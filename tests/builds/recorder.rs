@@ -220,6 +220,7 @@ fn a_library_that_cannot_be_edited_is_named() {
 }
 
 #[test]
+#[expect(clippy::print_stderr, reason = "a test that cannot run says so")]
 fn the_records_of_nextests_partitions_merge() {
     let nextest = Command::new("cargo")
         .args(["nextest", "--version"])

@@ -117,7 +117,7 @@ fn a_later_acquisition_in_a_known_callee_adds_nothing_to_the_source() {
         .unwrap()
         .replace("5:44", "5:61");
     scratch.package(&source).write("run/1.record", forth);
-    let run = scratch.run(&["check", "--record", "run", "--format", "full"]);
-    run.assert_exit(1, "1 of its 1 nestings");
+    let run = scratch.run(&["check", "--record", "run", "--format", "json"]);
+    run.assert_exit(1, "lock-order-inversion");
     assert!(!run.out.contains("ran in"), "{}", run.out);
 }
