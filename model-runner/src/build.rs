@@ -7,17 +7,21 @@
 //! `opt-level` 3 and the rest at 1, which saves a third of the time.
 
 use std::io::BufReader;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use cargo_metadata::{Message, Package};
 
 use crate::instrument::environment::{self, Environment};
 use crate::suite::{ModelWorkspace, Suite, SuiteError};
+use crate::test_run::environments;
 
 /// The environment variable that marks a build as intended for model checking. `interlock-sync`
 /// refuses its model features without it, so they cannot slip into a production build.
 pub(crate) const BUILD_VARIABLE: &str = "INTERLOCK_MODEL_BUILD";
+
+/// The variable for cargo's `build.build-dir`. Unlike that key, it causes no warning in an older cargo.
+pub(crate) const BUILD_DIR_VARIABLE: &str = "CARGO_BUILD_BUILD_DIR";
 
 /// The default build profile: optimised, with assertions, overflow checks and line tables. A
 /// workspace can replace it by defining the profile `interlock-model`. It inherits from `dev`,
@@ -67,7 +71,7 @@ pub(crate) struct TestBinary {
     /// The target's name.
     pub(crate) name: String,
     pub(crate) executable: PathBuf,
-    /// The variables that cargo sets for the test, if it is instrumented.
+    /// The variables that cargo sets for the test.
     pub(crate) environment: Environment,
 }
 
@@ -79,11 +83,13 @@ pub(crate) fn build(
     options: BuildOptions,
 ) -> Result<Vec<TestBinary>, BuildError> {
     let package = workspace.package(&suite.package)?;
-    let mut command = command(workspace, package, suite, options);
-    if let Some(instrumented) = &workspace.instrumented {
-        instrumented.prepare(&mut command, &workspace.target, options)?;
+    let mut cargo = command(workspace, package, suite, options);
+    match &workspace.instrumented {
+        Some(instrumented) => instrumented.prepare(&mut cargo, &workspace.target, options)?,
+        None => _ = cargo.arg("--no-run"),
     }
-    let mut child = command
+    let mut child = cargo
+        .arg("--message-format=json-render-diagnostics")
         .stdin(Stdio::null())
         .stdout(Stdio::piped())
         .spawn()?;
@@ -122,8 +128,30 @@ pub(crate) fn build(
         });
     }
 
+    if workspace.instrumented.is_none() {
+        let mut all = environments(command(workspace, package, suite, options));
+        for binary in &mut binaries {
+            binary.environment = all
+                .remove(&*binary.executable.to_string_lossy())
+                .unwrap_or_default();
+            // Cargo's own variables describe this build, which may be that of a copy.
+            binary.environment.retain(|name, value| {
+                !name.starts_with("CARGO_") && std::env::var(name).as_ref() != Ok(value)
+            });
+        }
+    }
     binaries.sort_by(|a, b| (&a.name, &a.executable).cmp(&(&b.name, &b.executable)));
     Ok(binaries)
+}
+
+/// Keeps all files of a build in `folder`. In a configured `build.build-dir`, they would replace those
+/// of the user's own builds.
+pub(crate) fn build_in(cargo: &mut Command, folder: &Path) {
+    cargo.arg("--target-dir").arg(folder);
+    // Cargo would read a brace as the start of a template.
+    if !folder.to_string_lossy().contains(['{', '}']) {
+        cargo.env(BUILD_DIR_VARIABLE, folder);
+    }
 }
 
 /// Stores the environment that a line of cargo's output reports for one of the binaries.
@@ -145,19 +173,14 @@ fn command(
 ) -> Command {
     let mut command = Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
     // Cargo reads its configuration from the working directory and its ancestors.
-    command
-        .current_dir(&workspace.root)
-        .args(["test", "--message-format=json-render-diagnostics"]);
+    command.current_dir(&workspace.root).arg("test");
     command
         .arg("--manifest-path")
         .arg(&package.manifest_path)
         .args(["-p", &package.id.repr]);
-    command
-        .arg("--target-dir")
-        .arg(target_directory(workspace, suite));
+    build_in(&mut command, &target_directory(workspace, suite));
     let instrumented = workspace.instrumented.as_ref();
     if instrumented.is_none() {
-        command.arg("--no-run");
         select_model_build(&mut command, workspace, suite);
     }
     let is_mirrored = instrumented.is_some_and(|instrumented| instrumented.is_mirrored);

@@ -28,6 +28,13 @@ const TRACE_FILE_VARIABLE: &str = "SHUTTLE_ANNOTATION_FILE";
 const NOT_REPRODUCIBLE: &str = "the failing schedule, run alone in a process, does not fail: something outlives an execution and \
                      changes the next, as a `static` does";
 
+/// The same under the scheduler, whose executions share no memory.
+const DEPENDS_ON_OUTSIDE: &str = "the failing schedule does not fail in a new process: the test depends on something \
+                     outside, such as a file, a port or a signal";
+
+/// The time beyond its budget that the scheduler takes to examine a failure.
+const REPORT_TIME: Duration = Duration::from_secs(15);
+
 /// The options for running models.
 #[derive(Clone, Debug)]
 pub struct RunOptions {
@@ -422,6 +429,11 @@ fn confirm(at: usize, job: &Job<'_>, mut run: ModelRun, options: &RunOptions) ->
     let Some(token) = token.filter(|_| is_asked) else {
         return run;
     };
+    let cause = if token.contains("is1:") {
+        DEPENDS_ON_OUTSIDE
+    } else {
+        NOT_REPRODUCIBLE
+    };
     let again = Job {
         model: job.model,
         run: job.run.clone(),
@@ -430,7 +442,7 @@ fn confirm(at: usize, job: &Job<'_>, mut run: ModelRun, options: &RunOptions) ->
     let again = run_one(at, &again, options, &|_| ());
     // A replay that timed out or did not run proves nothing.
     if matches!(again.verdict, Verdict::NotDeterministic(_)) {
-        run.verdict = Verdict::NotDeterministic(NOT_REPRODUCIBLE.to_owned());
+        run.verdict = Verdict::NotDeterministic(cause.to_owned());
     }
     run
 }
@@ -440,7 +452,8 @@ fn confirm(at: usize, job: &Job<'_>, mut run: ModelRun, options: &RunOptions) ->
 /// exactly the budget.
 fn limits(options: &RunOptions, kind: ModelKind) -> Limits {
     let time = match kind {
-        ModelKind::Interlock | ModelKind::Overlaid => options.budget + options.silence,
+        ModelKind::Interlock => options.budget + options.silence,
+        ModelKind::Overlaid => options.budget + options.silence + REPORT_TIME,
         ModelKind::OwnTest => options.budget,
     };
     Limits {

@@ -7,7 +7,7 @@ use std::process::{Command, Stdio};
 
 use cargo_metadata::Message;
 
-use crate::build::BuildOptions;
+use crate::build::{BUILD_DIR_VARIABLE, BuildOptions, build_in};
 use crate::child::{self, Ended, Limits, Liveness, Stop, Termination};
 use crate::discover::LIST_LIMITS;
 use crate::recording::{RECORD_VARIABLE, TESTS_VARIABLE};
@@ -101,7 +101,7 @@ impl TestBinaries {
             let mut command = Command::new(cargo);
             command.arg("test");
             if let Some(folder) = target_directory {
-                command.arg("--target-dir").arg(folder);
+                build_in(&mut command, folder);
             }
             command
         })
@@ -252,7 +252,7 @@ impl Binary {
 /// Returns the environment that `cargo test` gives each binary, by the binary's path. Tests are not
 /// run through cargo, because its child could then be neither watched nor stopped. The result is
 /// empty without a Unix shell, or if the workspace has a runner of its own.
-fn environments(mut cargo_test: Command) -> BTreeMap<String, BTreeMap<String, String>> {
+pub(crate) fn environments(mut cargo_test: Command) -> BTreeMap<String, BTreeMap<String, String>> {
     cargo_test
         .args(["--config", PRINTING_RUNNER, "--", "--list"])
         .env(RECORD_VARIABLE, "");
@@ -267,8 +267,8 @@ fn environments(mut cargo_test: Command) -> BTreeMap<String, BTreeMap<String, St
     for (name, value) in entries {
         match (name, all.last_mut()) {
             (BINARY_VARIABLE, _) => all.push((value.to_owned(), BTreeMap::new())),
-            // The job server that this names has ended with cargo.
-            ("CARGO_MAKEFLAGS", _) | (_, None) => {}
+            // The job server has ended with cargo, and a test's own builds belong elsewhere.
+            ("CARGO_MAKEFLAGS" | BUILD_DIR_VARIABLE, _) | (_, None) => {}
             (_, Some((_, variables))) => drop(variables.insert(name.to_owned(), value.to_owned())),
         }
     }

@@ -185,6 +185,8 @@ impl Seen {
     pub(crate) const OUTPUT_LOCK: Seen = Seen(1 << 17);
     /// A yield of the test function waited for the tasks.
     pub(crate) const SETTLED: Seen = Seen(1 << 18);
+    /// A hook ran on the first thread, as it does for the `main` of an instrumented test.
+    pub(crate) const INSTRUMENTED: Seen = Seen(1 << 19);
     /// The code under test ran on a thread other than the test's.
     pub(crate) const THREADS: Seen = Seen(1);
 

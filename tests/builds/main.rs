@@ -18,6 +18,8 @@ mod model_list;
 mod model_set_aside;
 #[cfg(all(target_arch = "x86_64", target_os = "linux", target_env = "gnu"))]
 mod overlay;
+#[cfg(all(target_os = "linux", target_arch = "x86_64", target_env = "gnu"))]
+mod overlay_machines;
 mod prove;
 #[cfg(unix)]
 mod recorder;

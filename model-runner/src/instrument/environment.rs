@@ -8,6 +8,7 @@ use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
 use super::wrapper::FOLDER_VARIABLE;
+use crate::build::BUILD_DIR_VARIABLE;
 
 /// The first argument of the runner.
 pub(super) const RUNNER_ARGUMENT: &str = "--interlock-print-environment";
@@ -32,7 +33,7 @@ pub(super) fn print(test: &OsStr) -> io::Result<()> {
 pub(crate) fn parse(line: &str) -> Option<(PathBuf, Environment)> {
     let (test, mut variables): (PathBuf, Environment) = serde_json::from_str(line).ok()?;
     variables.retain(|name, value| {
-        ![FOLDER_VARIABLE, "RUSTC_WRAPPER"].contains(&name.as_str())
+        ![FOLDER_VARIABLE, BUILD_DIR_VARIABLE, "RUSTC_WRAPPER"].contains(&name.as_str())
             && std::env::var(name).as_ref() != Ok(value)
     });
     Some((test, variables))

@@ -142,6 +142,9 @@ impl Execution {
         self.shared.outcome.n_calls += 1;
         let (class, parent) = (self.symbols.class(address), self.top(me));
         let is_user = class.owner == Owner::User;
+        if me == 0 {
+            self.saw(Seen::INSTRUMENTED);
+        }
         // The first caller is in the C library, whose address differs between machines.
         let offset = if parent.stack == 0 {
             0

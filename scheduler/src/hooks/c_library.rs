@@ -30,6 +30,7 @@ system_calls! {
     epoll_wait => SYS_epoll_wait,
     flock => SYS_flock,
     getrandom => SYS_getrandom,
+    kill => SYS_kill,
     nanosleep => SYS_nanosleep,
     poll => SYS_poll,
     read => SYS_read,

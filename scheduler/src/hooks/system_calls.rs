@@ -32,6 +32,10 @@ pub(super) unsafe fn make(number: i64, arguments: Arguments) -> isize {
             libc::SYS_clock_nanosleep if b as c_int & libc::TIMER_ABSTIME == 0 => sleep(after(c)),
             libc::SYS_clock_nanosleep => sleep(at(a as c_int, c)),
             libc::SYS_sched_yield => yield_now(),
+            // The kernel would pick a thread that waits for its turn, and run the handler at any time.
+            libc::SYS_kill if a as c_int == libc::getpid() && accepts_signal(b as c_int) => {
+                libc::raise(b as c_int) as isize
+            }
             libc::SYS_getrandom => fill_random(a as *mut u8, b),
             libc::SYS_sched_getaffinity => set_processors(b, c as *mut u8),
             libc::SYS_timerfd_settime => set_alarm(arguments),
@@ -77,6 +81,16 @@ pub(super) unsafe fn make(number: i64, arguments: Arguments) -> isize {
             }
             _ => kernel::call(number, arguments),
         }
+    }
+}
+
+/// Returns `true` if the calling thread does not block a signal.
+fn accepts_signal(signal: c_int) -> bool {
+    // SAFETY: the set is a local variable, for which zero bytes are valid.
+    unsafe {
+        let mut blocked: libc::sigset_t = std::mem::zeroed();
+        libc::pthread_sigmask(libc::SIG_BLOCK, std::ptr::null(), &raw mut blocked);
+        libc::sigismember(&raw const blocked, signal) == 0
     }
 }
 

@@ -25,12 +25,11 @@ pub(super) fn report(runs: &mut Runs<'_>, run: Run) {
     let schedule = simple
         .as_ref()
         .map_or(&run.schedule, |simple| &simple.schedule);
-    match runs
-        .record(schedule)
-        .filter(|again| again.ending == run.ending)
-    {
-        Some(again) => write(runs, &again),
-        None => {
+    match runs.record(schedule) {
+        Some(again) if again.ending == run.ending => write_recorded(runs, &again),
+        // A lack of time says nothing about the failure.
+        None => write(runs, &run, &first_output, None),
+        Some(_) => {
             let cause = format!(
                 "an execution failed, but not when its schedule was repeated: {}",
                 message(&run, &first_output, &runs.settings.test)
@@ -64,7 +63,7 @@ pub(super) fn replay(runs: &mut Runs<'_>, token: &str) {
                     | Ending::Threads
             ) =>
         {
-            return write(runs, &run);
+            return write_recorded(runs, &run);
         }
         Some(run) => {
             let (n_applied, n_given) = (run.outcome.n_applied, schedule.deviations.len());
@@ -125,10 +124,18 @@ fn simplify(runs: &mut Runs<'_>, run: &Run) -> Option<Run> {
 }
 
 /// Writes the failure of the last execution, which was recorded, and the verdict.
-fn write(runs: &mut Runs<'_>, run: &Run) {
-    let mut message = message(run, &runs.server.output(), &runs.settings.test);
+fn write_recorded(runs: &mut Runs<'_>, run: &Run) {
+    let output = runs.server.output();
     let table = steps::table(runs.server.shared(), runs.settings, run.ending);
-    if run.ending == Ending::Deadlock {
+    write(runs, run, &output, Some(table));
+}
+
+fn write(runs: &Runs<'_>, run: &Run, output: &str, table: Option<steps::Table>) {
+    let lacks_steps = "there was no time to record the steps; a replay shows them";
+    let mut notes = Vec::from_iter(table.is_none().then(|| lacks_steps.to_owned()));
+    let table = table.unwrap_or_default();
+    let mut message = message(run, output, &runs.settings.test);
+    if run.ending == Ending::Deadlock && !table.stuck.is_empty() {
         message = message.replacen(
             '!',
             &format!("! blocked tasks: [{}]", table.stuck.join(", ")),
@@ -142,7 +149,6 @@ fn write(runs: &mut Runs<'_>, run: &Run) {
     });
     protocol::write(runs.settings, &line);
 
-    let mut notes = Vec::new();
     let seen = run.outcome.seen;
     if seen.has(Seen::MADE_PARALLEL) && seen.has(Seen::TASKS) {
         notes.push("tasks ran in parallel, though the test asks for a current-thread runtime; if it relies on their order, pass --keep-runtime".to_owned());

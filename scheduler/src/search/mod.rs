@@ -142,6 +142,11 @@ impl Search<'_> {
             ..Plan::default()
         };
         let run = self.judge(&Schedule::of(plan))?;
+        if !run.outcome.seen.has(Seen::INSTRUMENTED) {
+            return Err(Halt::CutOff(
+                "the test was built without instrumentation".to_owned(),
+            ));
+        }
         self.is_parallel &= run.outcome.seen.has(Seen::RUNTIME);
         if !self.is_parallel {
             self.coverage.seen = run.outcome.seen;

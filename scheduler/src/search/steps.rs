@@ -11,6 +11,7 @@ use crate::settings::Settings;
 use crate::shared::{Event, EventKind, Shared};
 
 /// A finished table.
+#[derive(Default)]
 pub(super) struct Table {
     pub(super) rows: Vec<Value>,
     /// The names of the tasks that are stuck.
