@@ -14,7 +14,6 @@ use cargo_metadata::{Message, Package};
 
 use crate::instrument::environment::{self, Environment};
 use crate::suite::{ModelWorkspace, Suite, SuiteError};
-use crate::test_run::environments;
 
 /// The environment variable that marks a build as intended for model checking. `interlock-sync`
 /// refuses its model features without it, so they cannot slip into a production build.
@@ -71,7 +70,7 @@ pub(crate) struct TestBinary {
     /// The target's name.
     pub(crate) name: String,
     pub(crate) executable: PathBuf,
-    /// The variables that cargo sets for the test.
+    /// The variables that cargo sets for the test, if it is instrumented.
     pub(crate) environment: Environment,
 }
 
@@ -83,13 +82,11 @@ pub(crate) fn build(
     options: BuildOptions,
 ) -> Result<Vec<TestBinary>, BuildError> {
     let package = workspace.package(&suite.package)?;
-    let mut cargo = command(workspace, package, suite, options);
-    match &workspace.instrumented {
-        Some(instrumented) => instrumented.prepare(&mut cargo, &workspace.target, options)?,
-        None => _ = cargo.arg("--no-run"),
+    let mut command = command(workspace, package, suite, options);
+    if let Some(instrumented) = &workspace.instrumented {
+        instrumented.prepare(&mut command, &workspace.target, options)?;
     }
-    let mut child = cargo
-        .arg("--message-format=json-render-diagnostics")
+    let mut child = command
         .stdin(Stdio::null())
         .stdout(Stdio::piped())
         .spawn()?;
@@ -128,18 +125,6 @@ pub(crate) fn build(
         });
     }
 
-    if workspace.instrumented.is_none() {
-        let mut all = environments(command(workspace, package, suite, options));
-        for binary in &mut binaries {
-            binary.environment = all
-                .remove(&*binary.executable.to_string_lossy())
-                .unwrap_or_default();
-            // Cargo's own variables describe this build, which may be that of a copy.
-            binary.environment.retain(|name, value| {
-                !name.starts_with("CARGO_") && std::env::var(name).as_ref() != Ok(value)
-            });
-        }
-    }
     binaries.sort_by(|a, b| (&a.name, &a.executable).cmp(&(&b.name, &b.executable)));
     Ok(binaries)
 }
@@ -173,7 +158,9 @@ fn command(
 ) -> Command {
     let mut command = Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
     // Cargo reads its configuration from the working directory and its ancestors.
-    command.current_dir(&workspace.root).arg("test");
+    command
+        .current_dir(&workspace.root)
+        .args(["test", "--message-format=json-render-diagnostics"]);
     command
         .arg("--manifest-path")
         .arg(&package.manifest_path)
@@ -181,6 +168,7 @@ fn command(
     build_in(&mut command, &target_directory(workspace, suite));
     let instrumented = workspace.instrumented.as_ref();
     if instrumented.is_none() {
+        command.arg("--no-run");
         select_model_build(&mut command, workspace, suite);
     }
     let is_mirrored = instrumented.is_some_and(|instrumented| instrumented.is_mirrored);

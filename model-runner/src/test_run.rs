@@ -252,7 +252,7 @@ impl Binary {
 /// Returns the environment that `cargo test` gives each binary, by the binary's path. Tests are not
 /// run through cargo, because its child could then be neither watched nor stopped. The result is
 /// empty without a Unix shell, or if the workspace has a runner of its own.
-pub(crate) fn environments(mut cargo_test: Command) -> BTreeMap<String, BTreeMap<String, String>> {
+fn environments(mut cargo_test: Command) -> BTreeMap<String, BTreeMap<String, String>> {
     cargo_test
         .args(["--config", PRINTING_RUNNER, "--", "--list"])
         .env(RECORD_VARIABLE, "");

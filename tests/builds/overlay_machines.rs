@@ -116,11 +116,3 @@ esac"#;
     script(&scratch, "rustup", rustup);
     run().assert_exit(101, "asked to run b cargo build");
 }
-
-#[test]
-fn the_configured_environment_is_set_without_the_overlay_too() {
-    let source = "#[test]\nfn reads() { std::env::var(\"SET\").unwrap(); }";
-    package("machine-env", source, "env.SET = 'a'")
-        .run(&["model", "run", "--own-tests", "--lib"])
-        .assert_exit(0, "1 model as asked");
-}
