@@ -5,6 +5,8 @@
 //! that takes a lock. The runtime writes facts about sites (`record`), from which the command predicts
 //! deadlocks. A thread of its own (`watch`) reports those that happen.
 //!
+//! The crate is not published, and its exports promise only what those of `std` do.
+//!
 //! Atomics are `Relaxed`, because none of them publishes other data.
 
 pub use ::std::*;

@@ -52,6 +52,7 @@ pub(crate) fn add(
     let mut shapes = locked(&SAMPLES);
     let is_new = !shapes.contains_key(&shape);
     if is_new && shapes.len() == N_SHAPES_MAX {
+        record::write_once("cut\tshapes");
         return record::note(&format!(
             "only {N_SHAPES_MAX} different nestings are recorded"
         ));

@@ -59,15 +59,18 @@ fn create() -> io::Result<File> {
         let path = folder.join(name + ".record");
         let mut file = File::options().append(true).create_new(true).open(path)?;
         file.write_all(format!("cargo interlock record 1\n{facts}").as_bytes())?;
-        Ok(file)
+        io::Result::Ok(file)
     };
 
     // The digest lists every source file, so only the first process of a build writes it.
     let source = SETTINGS.source_digest();
-    let _ = begin(
+    let written = begin(
         format!("source-{:x}", hash(source)),
         format!("source\t{source}\n"),
     );
+    if matches!(&written, Err(error) if error.kind() != io::ErrorKind::AlreadyExists) {
+        return written;
+    }
     let now_ns = UNIX_EPOCH.elapsed().unwrap_or_default().as_nanos();
     begin(format!("{now_ns}-{}", std::process::id()), String::new())
 }
