@@ -2,10 +2,11 @@
 //! order.
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
+mod ports;
+
 use std::io::{BufRead, BufReader};
 use std::path::{Path, PathBuf};
 use std::process::{Child, ChildStdout, Command, ExitStatus, Stdio};
-use std::sync::atomic::{AtomicU16, Ordering};
 use std::sync::mpsc;
 use std::time::{Duration, Instant};
 
@@ -29,7 +30,7 @@ impl Cluster {
         if folder.exists() {
             std::fs::remove_dir_all(&folder).unwrap();
         }
-        let port = free_ports();
+        let port = crate::ports::free_ports();
 
         let mut command = Command::new(ENGINE);
         command.args([
@@ -147,24 +148,6 @@ fn lines_of(stdout: ChildStdout) -> mpsc::Receiver<String> {
     receiver
 }
 
-/// Returns a base port such that the ports of three nodes are free: three consecutive ports each at
-/// offsets 0, 100 and 200. No two calls return the same port, and all ports are below the ephemeral
-/// range.
-fn free_ports() -> u16 {
-    static N_CALLS: AtomicU16 = AtomicU16::new(0);
-    let call = N_CALLS.fetch_add(1, Ordering::Relaxed);
-    let is_free = |port: u16| std::net::TcpListener::bind(("127.0.0.1", port)).is_ok();
-    let spread = u16::try_from(std::process::id() % 40).unwrap() * 300 + call * 10;
-    let mut candidates = (0..5_u16).map(|step| 20_000 + spread + step * 2);
-    candidates
-        .find(|port| {
-            [0, 100, 200]
-                .iter()
-                .all(|above| (0..3).all(|node| is_free(port + above + node)))
-        })
-        .unwrap()
-}
-
 fn kill(signal: &str, process: &str) {
     assert!(
         Command::new("kill")
@@ -269,7 +252,7 @@ fn a_server_that_is_asked_to_end_ends_well_and_has_everything_after() {
     let folder = PathBuf::from(env!("CARGO_TARGET_TMPDIR")).join("alone");
     let _there_or_not = std::fs::remove_dir_all(&folder);
     std::fs::create_dir_all(&folder).unwrap();
-    let port = free_ports();
+    let port = crate::ports::free_ports();
     let first = Alone::start(&folder, port);
     first.client(&["stream", "add", "ORDERS"]);
     first.client(&["publish", "ORDERS", "--count", "500"]);

@@ -35,6 +35,8 @@
 mod file_size;
 mod full_volume;
 mod killed;
+#[path = "../ports/mod.rs"]
+mod ports;
 mod private_volume;
 mod publishers;
 mod read_only;

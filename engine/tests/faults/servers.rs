@@ -2,10 +2,9 @@
 
 use std::fs::File;
 use std::io::{Read, Write};
-use std::net::{TcpListener, TcpStream};
+use std::net::TcpStream;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
-use std::sync::atomic::{AtomicU16, Ordering};
 use std::time::Duration;
 
 use interlock_engine::client::{Client, ClientOptions};
@@ -57,7 +56,7 @@ impl Servers {
             std::fs::remove_dir_all(&folder).unwrap();
         }
 
-        let first = free_ports();
+        let first = crate::ports::free_ports();
         let mut nodes = Vec::new();
         for at in 0..n_servers {
             let node = Node {
@@ -316,24 +315,4 @@ fn configuration(at: u16, n_servers: u16, first: u16, block_bytes: u64) -> Strin
         );
     }
     text
-}
-
-/// Returns a base port such that the ports of three servers are free: three consecutive ports each
-/// at offsets 0, 100 and 200. Each call starts its search at a different port, and all ports are
-/// below the ephemeral range.
-fn free_ports() -> u16 {
-    static N_CALLS: AtomicU16 = AtomicU16::new(0);
-    /// Number of port triples that fit into a range of 100 ports.
-    const N_PLACES: u16 = 33;
-    let call = N_CALLS.fetch_add(1, Ordering::Relaxed);
-    let is_free = |port: u16| TcpListener::bind(("127.0.0.1", port)).is_ok();
-    let first = 20_000 + u16::try_from(std::process::id() % 40).unwrap() * 300;
-    let mut candidates = (0..N_PLACES).map(|step| first + (call + step) % N_PLACES * 3);
-    candidates
-        .find(|port| {
-            [0, 100, 200]
-                .iter()
-                .all(|above| (0..3).all(|node| is_free(port + above + node)))
-        })
-        .unwrap()
 }

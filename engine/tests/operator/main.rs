@@ -9,6 +9,8 @@ mod cluster_mistakes;
 mod folder_mistakes;
 mod losses;
 mod manual;
+#[path = "../ports/mod.rs"]
+mod ports;
 mod simulated_mistakes;
 mod site;
 mod upgrades;

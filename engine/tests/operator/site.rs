@@ -3,11 +3,10 @@
 use std::collections::BTreeMap;
 use std::fs::File;
 use std::io::{Read, Write};
-use std::net::{TcpListener, TcpStream};
+use std::net::TcpStream;
 use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
-use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::{Duration, Instant};
 
 /// The number of messages with which [`Site::fill`] fills a stream.
@@ -38,7 +37,7 @@ pub(crate) struct Site {
 impl Site {
     /// Configures `n_servers` servers without starting them.
     pub(crate) fn lay_out(n_servers: u16) -> Self {
-        let first_port = free_ports();
+        let first_port = crate::ports::free_ports();
         let name = format!("operator/{}-{first_port}", std::process::id());
         let site = Self {
             folder: Path::new(env!("CARGO_TARGET_TMPDIR")).join(name),
@@ -403,26 +402,4 @@ pub(crate) fn within(limit: Duration, holds: impl Fn() -> bool) -> bool {
 #[track_caller]
 pub(crate) fn assert_has(text: &str, part: &str) {
     assert!(text.contains(part), "`{part}` is not in: {text}");
-}
-
-/// Returns the first client port of a site. No two calls return the same ports, and all are below
-/// those of the other test targets.
-fn free_ports() -> u16 {
-    static N_TRIED: AtomicU32 = AtomicU32::new(0);
-    const SITES_PER_RANGE: u16 = PEERS_ABOVE / N_PLACES;
-    const N_SITES: u32 = 24 * SITES_PER_RANGE as u32;
-
-    let mut candidates = (0..N_SITES).map(|_| {
-        // Only the uniqueness of the numbers matters.
-        let n_tried = N_TRIED.fetch_add(1, Ordering::Relaxed);
-        let site = u16::try_from((std::process::id() % 8 * 60 + n_tried) % N_SITES).unwrap();
-        10_000 + site / SITES_PER_RANGE * 300 + site % SITES_PER_RANGE * N_PLACES
-    });
-    let is_free = |first: &u16| {
-        let mut ports = [0, PEERS_ABOVE, HTTP_ABOVE]
-            .into_iter()
-            .flat_map(|above| (0..N_PLACES).map(move |place| first + above + place));
-        ports.all(|port| TcpListener::bind(("127.0.0.1", port)).is_ok())
-    };
-    candidates.find(is_free).unwrap()
 }
