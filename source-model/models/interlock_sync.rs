@@ -1,6 +1,7 @@
 // Library model of `interlock_sync` 0.1. In a production build, its types are aliases of library
 // types.
 
+pub mod atomic { pub use std::sync::atomic::*; }
 pub mod lock {
     pub use parking_lot::{Condvar, Mutex, MutexGuard, RwLock, RwLockReadGuard, RwLockWriteGuard};
     pub use tokio::sync::{Mutex as AsyncMutex, MutexGuard as AsyncMutexGuard, OwnedSemaphorePermit, Semaphore};

@@ -19,6 +19,7 @@ const _: () = assert!(
 /// then disabled, because the checker can itself pause a task at any synchronisation operation.
 pub const IS_MODEL: bool = cfg!(any(feature = "model-loom", feature = "model-shuttle"));
 
+pub mod atomic;
 pub mod channel;
 pub mod lock;
 pub mod map;

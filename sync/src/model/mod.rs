@@ -28,6 +28,7 @@
 //!   is a step only if time may advance while a task is runnable.
 //! - Under shuttle, the step before an operation is skipped if the task has done nothing since it
 //!   was scheduled.
+//! - Each access to one of the facade's atomics is a step.
 //! - `std` atomics and other state shared outside the facade are not steps: no task can run between
 //!   such an access and the preceding step.
 //!
@@ -44,7 +45,7 @@
 //! cancellation tokens and tasks are modelled. Time is not: timers are tokio's, and panic without a
 //! runtime. Random choices are not modelled either: [`choose`] always returns 0, and the keys of a
 //! map share a shard unless [`Config`] says otherwise. Releasing a lock creates no ordering for
-//! loom's own atomics and cells, so the data that a lock protects must be stored inside the lock.
+//! atomics and loom's cells, so the data that a lock protects must be stored inside the lock.
 
 #[cfg(feature = "model-loom")]
 #[path = "loom.rs"]
@@ -54,6 +55,7 @@ mod platform;
 mod platform;
 
 pub(crate) mod async_lock;
+pub(crate) mod atomic;
 #[cfg(feature = "model-shuttle")]
 mod clock;
 pub(crate) mod lock;

@@ -30,7 +30,8 @@ impl Object {
         Self::of(kind, Gate::new(), Location::caller())
     }
 
-    /// Creates the state of a blocking lock, whose waiters are parked by a `Monitor`.
+    /// Creates the state of a blocking lock, whose waiters are parked by a `Monitor`, or of an
+    /// atomic. Under loom, both have a scheduling point of their own.
     pub(crate) fn of_monitor(kind: &'static str, made: Place) -> Self {
         Self::of(kind, Gate::of_monitor(), made)
     }

@@ -3,6 +3,8 @@
 
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
+#[path = "../programs/atomics.rs"]
+mod atomics;
 mod locks;
 mod map;
 mod places;
