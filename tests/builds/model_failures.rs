@@ -3,6 +3,7 @@
 
 use std::path::Path;
 
+use crate::harness::Scratch;
 use crate::model_command::{Run, lines, model, scratch};
 use serde_json::Value;
 
@@ -139,15 +140,9 @@ fn the_page_shows_what_the_first_model_shows() {
     let shown = block(&page, "```console\n$ cargo interlock model run\n");
     assert_eq!(comparable(&run.out), comparable(shown), "{}", run.out);
 
-    for (code, file) in [
-        ("use interlock_sync::lock::Mutex;", "src/lib.rs"),
-        ("use interlock_sync::model::{", "tests/models.rs"),
-    ] {
+    for file in ["src/lib.rs", "tests/models.rs"] {
         let whole = text(&format!("fixtures/first-model/{file}"));
-        let quoted = format!("{code}{}", block(&page, &format!("```rust\n{code}")));
-        for line in quoted.lines().filter(|line| !line.trim().is_empty()) {
-            assert!(whole.contains(line), "{file} has no line `{line}`");
-        }
+        assert!(page.contains(&format!("```rust\n{whole}```")), "{file}");
     }
 
     let token = run
@@ -186,9 +181,9 @@ fn a_failure_names_its_locks_and_its_lints() {
 
 // ---- workspace suites ----
 
-/// Copies the `first-model` fixture to its own workspace with the given settings, optionally with
-/// its bug fixed. Returns the manifest path.
-fn bank(name: &str, is_mended: bool, settings: &str) -> String {
+/// Copies the `first-model` fixture to its own workspace with the given settings. Returns the
+/// manifest path.
+fn bank(name: &str, settings: &str) -> String {
     let (root, folder) = (Path::new(env!("CARGO_MANIFEST_DIR")), scratch(name));
     let from = root.join("fixtures/first-model");
     for below in ["src", "tests"] {
@@ -203,17 +198,6 @@ fn bank(name: &str, is_mended: bool, settings: &str) -> String {
         text = text.replace("name = \"bank\"", &format!("name = \"bank-{name}\""));
         if file == "Cargo.toml" {
             text.push_str("\n[lib]\nname = \"bank\"\n");
-        }
-        if is_mended && file == "src/lib.rs" {
-            let given =
-                "    let mut from = from.balance.lock();\n    let mut to = to.balance.lock();\n";
-            assert!(text.contains(given), "the fixture has its bug");
-            // The fix locks in address order, whichever way the money moves.
-            let mended = "    let is_first = std::ptr::from_ref(from) < std::ptr::from_ref(to);\n    \
-                          let (first, second) = if is_first { (from, to) } else { (to, from) };\n    \
-                          let (first, second) = (first.balance.lock(), second.balance.lock());\n    \
-                          let (mut from, mut to) = if is_first { (first, second) } else { (second, first) };\n";
-            text = text.replace(given, mended);
         }
         std::fs::write(folder.join(file), text).unwrap();
     }
@@ -235,9 +219,62 @@ fn run_bank(manifest: &str) -> (Run, Vec<Value>) {
     (run, lines)
 }
 
+/// Commits the working tree's libraries to a repository of their own, and returns its URL and the
+/// commit. Both stay the same while the libraries do, so cargo keeps its checkout and its build.
+fn published_libraries() -> (String, String) {
+    let repository = scratch("libraries.git").display().to_string();
+    let scratch = Scratch::new("libraries");
+    scratch.git(&["init", "-q", "--bare", &repository]);
+    let of_tree = [
+        "-C",
+        env!("CARGO_MANIFEST_DIR"),
+        "--git-dir",
+        &repository,
+        "--work-tree=.",
+    ];
+    let git = |arguments: &[&str]| scratch.git(&[&of_tree, arguments].concat());
+    git(&["add", "-A", "Cargo.toml", "sync", "loom-models"]);
+    if !git(&["diff", "--cached", "--name-only"]).is_empty() {
+        git(&["commit", "-q", "-m", "libraries"]);
+    }
+    (format!("file://{repository}"), git(&["rev-parse", "HEAD"]))
+}
+
 #[test]
-fn locked_in_one_order_the_first_model_is_complete_after_as_many_executions_as_the_page_says() {
-    let (run, lines) = run_bank(&bank("mended", true, ""));
+fn the_page_can_be_followed_to_its_end_with_git_dependencies() {
+    let (page, (url, commit)) = (text("docs/models.md"), published_libraries());
+    let manifest = bank("mended", "");
+    let edit = |file: &str, change: &dyn Fn(String) -> String| {
+        let file = Path::new(&manifest).with_file_name(file);
+        std::fs::write(&file, change(std::fs::read_to_string(&file).unwrap())).unwrap();
+    };
+    let tables = block(&page, "```toml\n");
+    let tables = tables
+        .replace("URL", &url)
+        .replace("[dev-dependencies]", "");
+    edit("Cargo.toml", &|mut text| {
+        text.replace_range(
+            text.find("[features]").unwrap()..text.find("\n[lib]").unwrap(),
+            &tables,
+        );
+        text
+    });
+    // With a complete lock file, cargo does not ask the registry.
+    edit("Cargo.lock", &|text| {
+        let name = "name = \"interlock-";
+        text.replace(name, &format!("source = \"git+{url}#{commit}\"\n{name}"))
+    });
+    edit("src/lib.rs", &|text| {
+        let kept = text.split_inclusive("pub fn transfer").next().unwrap();
+        kept.to_owned() + block(&page, "```rust\npub fn transfer")
+    });
+    edit("tests/models.rs", &|text| {
+        let fields = block(&page, "```rust\npinned");
+        text.replace("search:", &format!("pinned{fields} search:"))
+    });
+
+    let (run, lines) = run_bank(&manifest);
+    assert!(run.out.contains("given-order"), "{}{}", run.out, run.err);
     assert_eq!(run.code, 0, "{}{}", run.out, run.err);
     let line = lines.iter().find(|line| line["reason"] == "model").unwrap();
     assert_eq!(line["verdict"]["kind"], "complete", "{line}");
@@ -245,7 +282,7 @@ fn locked_in_one_order_the_first_model_is_complete_after_as_many_executions_as_t
         "the same model is `complete` after {} executions",
         line["executions"]
     );
-    assert!(text("docs/models.md").contains(&said), "{said}");
+    assert!(page.contains(&said), "{said}");
 }
 
 #[test]
@@ -254,7 +291,7 @@ fn a_suite_of_the_settings_is_run_as_it_says() {
         format!("[[model-suite]]\npackage = \"bank-suite\"\nfeatures = [\"model-shuttle\"]\n{more}")
     };
 
-    let (run, lines) = run_bank(&bank("suite", false, &suite("test = [\"models\"]\n")));
+    let (run, lines) = run_bank(&bank("suite", &suite("test = [\"models\"]\n")));
     assert_eq!(run.code, 1, "{}{}", run.out, run.err);
     let models: Vec<&Value> = lines
         .iter()
@@ -268,7 +305,6 @@ fn a_suite_of_the_settings_is_run_as_it_says() {
     // Run as a plain test, the model reports only pass or fail, and it fails.
     let (run, lines) = run_bank(&bank(
         "suite",
-        false,
         &suite("test = [\"models\"]\nown-tests = true\n"),
     ));
     assert_eq!(run.code, 1, "{}{}", run.out, run.err);
@@ -278,10 +314,6 @@ fn a_suite_of_the_settings_is_run_as_it_says() {
         .unwrap();
     assert_eq!(own["verdict"]["kind"], "failed");
 
-    let (run, _) = run_bank(&bank(
-        "suite",
-        false,
-        &suite("test = [\"no-such-target\"]\n"),
-    ));
+    let (run, _) = run_bank(&bank("suite", &suite("test = [\"no-such-target\"]\n")));
     assert_eq!(run.code, 101, "{}{}", run.out, run.err);
 }
