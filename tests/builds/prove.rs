@@ -332,3 +332,51 @@ fn no_value_is_made_by_a_function_that_acts_outside_the_test() {
         assert!(!test.contains(call), "{test}");
     }
 }
+
+#[test]
+fn mutable_fields_borrow_clones_of_one_object() {
+    let source = "
+        use std::sync::{Arc, Mutex};
+        #[derive(Clone, Default)]
+        pub struct Context { a: Arc<Mutex<u8>>, b: Arc<Mutex<u8>> }
+        pub struct Up<'a> {
+            /** Not & mut. */ name: &'a str,
+            context: &'a mut Context,
+            rest: (&'a str, Option<&'a mut [u8]>, &'a mut dyn std::fmt::Debug),
+        }
+        pub struct Down<'a>(&'a mut Context);
+        impl Up<'_> {
+            pub fn go(&mut self) { let _a = self.context.a.lock(); let _b = self.context.b.lock(); }
+        }
+        impl<'a> Down<'a> {
+            pub fn new(_: &str, _: &mut u8, context: &'a mut Context) -> Self { Down(context) }
+            pub fn go(&self) { let _b = self.0.b.lock(); let _a = self.0.a.lock(); }
+        }";
+    prove(&package("mutable", source), &[]).assert_exit(1, "proven: trial_01");
+}
+
+#[test]
+fn returned_futures_are_awaited() {
+    let source = "
+        use std::{future::Future, pin::Pin, sync::Mutex};
+        type Later<'a> = Pin<Box<dyn Future<Output = ()> + Send + 'a>>;
+        pub struct Log(Mutex<bool>);
+        impl Log {
+            pub fn new() -> impl Future<Output = Log> { async { Log(false.into()) } }
+            pub fn soil(&self) -> Later<'_> { Box::pin(async { *self.0.lock().unwrap() = true }) }
+        }
+        pub trait Sink { type Done<'a> where Self: 'a; fn flush(&self) -> Self::Done<'_>; }
+        impl Sink for Log {
+            type Done<'a> = Later<'a>;
+            fn flush(&self) -> Self::Done<'_> {
+                Box::pin(async move {
+                    let is_dirty = self.0.lock().unwrap();
+                    if *is_dirty { let _again = self.0.lock(); }
+                })
+            }
+        }";
+    prove(&package("futures", source), &[])
+        .assert_exit(1, "block_on(Log::new())")
+        .assert_exit(1, "block_on(the_log.soil())")
+        .assert_exit(1, "block_on(the_log.flush())");
+}

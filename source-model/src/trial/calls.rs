@@ -5,6 +5,7 @@ use super::kinds::{Bindings, Kind, Scope};
 use super::values::{Writer, Written};
 use crate::index::{Def, FnData, Owner};
 use crate::ir::{Name, Pat, SelfParam};
+use crate::tokens::joined_tokens;
 use crate::types::FnId;
 
 impl Writer<'_> {
@@ -22,6 +23,13 @@ impl Writer<'_> {
             true => self.blocked_on(&call),
             false => call,
         })
+    }
+
+    /// Returns `true` if the trial awaits the future that a plain function returns. The call itself
+    /// may do the work while the future never ends, so some trials drop the future.
+    pub(super) fn awaits_result(&mut self, function: FnId) -> bool {
+        let data = self.host.index.fn_data(function);
+        self.host.returns_future(data) && self.choose("futures", 2) == 0
     }
 
     /// Fails if a function is known to act outside the test.
@@ -152,23 +160,16 @@ impl Writer<'_> {
             self.passed.push(own.clone());
             return Ok(field);
         }
+        if !is_in_place {
+            return self.clone_of_object(own);
+        }
         let object_idx = self.object(own)?;
-        let object = &self.objects[object_idx];
-        Ok(match (is_in_place, object.is_arc) {
-            (true, _) => object.name.clone(),
-            (false, true) => format!("(*{}).clone()", object.name),
-            (false, false) => format!("{}.clone()", object.name),
-        })
+        Ok(self.objects[object_idx].name.clone())
     }
 
     fn arguments(&mut self, data: &FnData, scope: &Scope) -> Written {
-        // The IR does not tell `&mut T` from `&T`.
-        let text = self.host.text(data.span);
-        let signature: String = text
-            .split('{')
-            .take(1)
-            .flat_map(str::split_whitespace)
-            .collect();
+        let tokens = joined_tokens(self.host.text(data.span)).replace(" : : ", "::");
+        let mut signature = tokens.split(" { ").next().unwrap_or_default();
 
         let mut arguments = Vec::new();
         for param in &data.def.params {
@@ -176,18 +177,12 @@ impl Writer<'_> {
                 Pat::Bind { name, .. } => *name,
                 _ => Name::new("_"),
             };
-            let label = self.label;
-            let starts_with = |start: &str| {
-                let mut declarations = ['(', ','].iter().map(|own| format!("{own}{label}:{start}"));
-                declarations.any(|own| signature.contains(&own))
-            };
-            arguments.push(match self.host.kind(scope, &param.ty) {
-                Kind::Ref(inner) if starts_with("&mut") => {
-                    format!("&mut {}", self.referent(&inner)?)
-                }
-                _ if starts_with("Option<&mut") => "None".to_owned(),
-                kind => self.value(&kind)?,
-            });
+            let mut kind = self.host.kind(scope, &param.ty);
+            if let Some((_, rest)) = signature.split_once(&format!(" {} : ", self.label)) {
+                signature = rest;
+                kind = kind.with_mutability(rest.split(" : ").next().unwrap_or_default());
+            }
+            arguments.push(self.value(&kind)?);
         }
         Ok(arguments.join(", "))
     }

@@ -123,10 +123,14 @@ impl<'a> Host<'a> {
 
     /// Returns `true` if the host can see the declaration at `range` in `module`.
     pub(super) fn sees(&self, module: ModuleId, range: TextRange) -> bool {
+        self.sees_text(module, self.declaration(module, range))
+    }
+
+    /// Returns the text of the declaration at `range` in `module`.
+    pub(super) fn declaration(&self, module: ModuleId, range: TextRange) -> &'a str {
         let file = self.index.module(module).file;
         let span = self.index.in_definition(file, range);
-        let span = span.unwrap_or_else(|| self.index.span(file, range));
-        self.sees_text(module, self.text(span))
+        self.text(span.unwrap_or_else(|| self.index.span(file, range)))
     }
 
     pub(super) fn text(&self, span: Span) -> &'a str {

@@ -24,6 +24,8 @@ pub(super) enum Kind {
     Scalar(Name),
     Str,
     Ref(Box<Kind>),
+    /// A mutable reference.
+    Mut(Box<Kind>),
     Tuple(Vec<Kind>),
     Slice(Box<Kind>),
     /// A struct or enum of the workspace.
@@ -67,6 +69,41 @@ impl Kind {
         match self {
             Kind::Library(_, args) if self.library_name() == Some(name) => args.first(),
             _ => None,
+        }
+    }
+
+    /// Returns the output of `impl Future` or of a pinned, boxed future.
+    pub(super) fn output(&self) -> Option<&Kind> {
+        match self {
+            Kind::Future(output) => Some(output),
+            Kind::Dyn(chosen) => chosen.output(),
+            _ => self.inside("Pin")?.inside("Box")?.output(),
+        }
+    }
+
+    /// Marks the references that are mutable in the joined `tokens` of the type's declaration. The
+    /// IR does not tell `&mut T` from `&T`.
+    pub(super) fn with_mutability(mut self, tokens: &str) -> Kind {
+        let is_mutable =
+            |rest: &str| rest.split(' ').find(|own| !own.starts_with('\'')) == Some("mut");
+        self.mark(&mut tokens.split("& ").skip(1).map(is_mutable));
+        self
+    }
+
+    fn mark(&mut self, are_mutable: &mut dyn Iterator<Item = bool>) {
+        match self {
+            Kind::Ref(inner) => {
+                let is_mutable = are_mutable.next() == Some(true);
+                inner.mark(are_mutable);
+                if is_mutable {
+                    *self = Kind::Mut(inner.clone());
+                }
+            }
+            Kind::Slice(item) => item.mark(are_mutable),
+            Kind::Tuple(parts) | Kind::Library(_, parts) | Kind::Own(_, parts) => {
+                parts.iter_mut().for_each(|part| part.mark(are_mutable));
+            }
+            _ => {}
         }
     }
 
@@ -159,6 +196,27 @@ impl Host<'_> {
         scope.bindings.extend(own.map(|own| ("Self".into(), own)));
         self.choose_params(&mut scope, &data.def.generics);
         scope
+    }
+
+    /// Returns a function's declared result, in which each type parameter stands for itself.
+    pub(super) fn result_of(&self, data: &FnData) -> Kind {
+        let mut ty = &data.def.ret;
+        if let (TypeRef::Path(path), Some(of_impl)) = (ty, self.impl_of(data))
+            && let [first, last] = &path.segments[..]
+            && first.name == "Self"
+        {
+            ty = of_impl.assoc.get(&last.name).unwrap_or(ty);
+        }
+        self.kind(&self.open_scope(data), ty)
+    }
+
+    /// Returns `true` if a function is not async, but returns a future.
+    pub(super) fn returns_future(&self, data: &FnData) -> bool {
+        match self.result_of(data) {
+            _ if data.is_async => false,
+            Kind::Own(id, _) => self.implements(id, "Future"),
+            result => result.output().is_some(),
+        }
     }
 
     pub(super) fn impl_of(&self, data: &FnData) -> Option<&ImplData> {
@@ -291,7 +349,9 @@ impl Host<'_> {
                     }
                     ("Into" | "Borrow", Some(target)) => target,
                     ("IntoIterator", Some(item)) => library("std::vec::Vec", vec![item]),
-                    ("Future", Some(output)) => Kind::Future(Box::new(output)),
+                    ("Future", output) => {
+                        Kind::Future(Box::new(output.unwrap_or(Kind::Tuple(Vec::new()))))
+                    }
                     ("ToSocketAddrs", _) => library("std::net::SocketAddr", Vec::new()),
                     (name, _) => Kind::Unknown(format!("a type that implements `{name}`")),
                 },

@@ -15,6 +15,7 @@ impl Writer<'_> {
             Kind::Scalar(name) => self.scalar(name),
             Kind::Str => self.text(),
             Kind::Ref(inner) => self.reference(inner)?,
+            Kind::Mut(inner) => self.mutable_reference(inner)?,
             Kind::Tuple(parts) => {
                 let parts = parts.iter().map(|part| self.value(part));
                 match &parts.collect::<Written<Vec<String>>>()?[..] {
@@ -37,7 +38,7 @@ impl Writer<'_> {
     }
 
     /// Returns the expression that follows `&` or `&mut` in a reference to a new value.
-    pub(super) fn referent(&mut self, kind: &Kind) -> Written {
+    fn referent(&mut self, kind: &Kind) -> Written {
         match kind {
             Kind::Slice(item) => Ok(format!("[{}]", self.item(item).unwrap_or_default())),
             _ => self.value(kind),
@@ -55,6 +56,20 @@ impl Writer<'_> {
             _ => self.referent(inner)?,
         };
         Ok(format!("&{name}"))
+    }
+
+    /// Two parties cannot borrow one object mutably, but its clones usually share its locks.
+    fn mutable_reference(&mut self, inner: &Kind) -> Written {
+        let is_clone = matches!(inner, Kind::Own(id, _) if self.host.implements(*id, "Clone"));
+        let value = match is_clone && self.choose("clones", 2) == 0 {
+            true => self.clone_of_object(inner)?,
+            false => self.referent(inner)?,
+        };
+        Ok(match self.open.is_empty() {
+            true => format!("&mut {value}"),
+            // The value that keeps the reference may outlive its statement.
+            false => format!("Box::leak(Box::new({value}))"),
+        })
     }
 
     fn scalar(&mut self, name: &str) -> String {

@@ -121,7 +121,7 @@ impl Writer<'_> {
                     self.obstacles.push(obstacle);
                 }
             }
-            Some((call.ok()?, data.is_async))
+            Some((call.ok()?, data.is_async || self.awaits_result(*entry)))
         })
     }
 
@@ -165,9 +165,12 @@ impl Writer<'_> {
         let mut statements = Vec::new();
         for own in chosen {
             let call: Written = self.attempt(|writer| {
-                writer.helper_call(own.function, own.bindings.clone(), Some(&own.receiver))
+                let call =
+                    writer.helper_call(own.function, own.bindings.clone(), Some(&own.receiver))?;
+                let is_future = writer.awaits_result(own.function);
+                Ok(writer.finished(&(call, is_future)))
             });
-            statements.extend(call.map(|call| format!("let _ = {call};")));
+            statements.extend(call);
         }
         if !statements.is_empty() {
             // Some time passes, so that a time limit of zero has expired.
@@ -212,8 +215,11 @@ impl Writer<'_> {
     fn rank_of_change(&self, function: FnId) -> Option<u8> {
         let (workspace, data) = (self.host.workspace, self.host.index.fn_data(function));
         let param = data.def.self_param.as_ref().filter(|own| own.by_ref)?;
-        let body = workspace.bodies_of(function.0).first()?;
-        let effects = workspace.summaries.effects_of(body.id).into_iter();
+        let (body, nested) = workspace.bodies_of(function.0).split_first()?;
+        let awaited = nested.iter().filter(|_| self.host.returns_future(data));
+        let effects = awaited
+            .chain([body])
+            .flat_map(|own| workspace.summaries.effects_of(own.id));
         let written: Vec<String> = effects
             .filter(|own| own.acquisition.mode == Mode::Exclusive)
             .map(|own| own.acquisition.lock.class.to_string())

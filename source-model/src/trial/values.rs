@@ -7,6 +7,7 @@ use super::host::{Host, last_segment};
 use super::kinds::{Bindings, Kind};
 use crate::index::{Owner, Shape, position};
 use crate::ir::{Field, Name, Variant};
+use crate::tokens::joined_tokens;
 use crate::types::{FnId, TypeId};
 
 /// The maximum number of the workspace's types that are nested in one value.
@@ -163,6 +164,16 @@ impl<'a> Writer<'a> {
         Ok(self.objects.len() - 1)
     }
 
+    /// Returns a clone of an object.
+    pub(super) fn clone_of_object(&mut self, kind: &Kind) -> Written {
+        let object_idx = self.object(kind)?;
+        let object = &self.objects[object_idx];
+        Ok(match object.is_arc {
+            true => format!("(*{}).clone()", object.name),
+            false => format!("{}.clone()", object.name),
+        })
+    }
+
     /// Returns the name of an object, after putting the object into an `Arc` if it is in none.
     pub(super) fn object_in_arc(&mut self, kind: &Kind) -> Written {
         let object_idx = self.object(kind)?;
@@ -317,13 +328,16 @@ impl<'a> Writer<'a> {
 
     fn made_by(&mut self, function: FnId, id: TypeId, args: &[Kind]) -> Written<(String, bool)> {
         let (host, data) = (self.host, self.host.index.fn_data(function));
-        let result = host.kind(&host.open_scope(data), &data.def.ret);
-        let (made, suffix, is_arc) = unwrapped(&result);
+        let result = host.result_of(data);
+        let (made, suffix, is_arc) = unwrapped(result.output().unwrap_or(&result));
         let mut bindings = Bindings::new();
         if !made.unify(&Kind::Own(id, args.to_vec()), &mut bindings) {
             return Err(format!("`{}` has other type arguments", data.name));
         }
-        let call = self.helper_call(function, bindings, None)?;
+        let mut call = self.helper_call(function, bindings, None)?;
+        if result.output().is_some() {
+            call = self.blocked_on(&call);
+        }
         Ok((call + &suffix, is_arc))
     }
 
@@ -339,7 +353,9 @@ impl<'a> Writer<'a> {
         let (mut parts, mut is_tuple) = (Vec::new(), false);
         for field in fields {
             self.label = field.name;
-            let value = self.value(&host.kind_of_field(id, args, field))?;
+            let tokens = joined_tokens(host.declaration(module, field.range));
+            let value =
+                self.value(&host.kind_of_field(id, args, field).with_mutability(&tokens))?;
             is_tuple = field.name.starts_with(|char: char| char.is_ascii_digit());
             parts.push(match is_tuple {
                 true => value,
@@ -364,8 +380,8 @@ impl Host<'_> {
             if data.is_model || data.is_test || is_of_trait {
                 continue;
             }
-            let result = self.kind(&self.open_scope(data), &data.def.ret);
-            if let (Kind::Own(id, _), ..) = unwrapped(&result) {
+            let result = self.result_of(data);
+            if let (Kind::Own(id, _), ..) = unwrapped(result.output().unwrap_or(&result)) {
                 makers.entry(*id).or_default().push(FnId(position(at)));
             }
         }
