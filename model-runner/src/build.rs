@@ -11,6 +11,8 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use cargo_metadata::{Message, Package};
+use interlock_source::LoadOptions;
+use interlock_source::internal::configured_environment;
 
 use crate::instrument::environment::{self, Environment};
 use crate::suite::{ModelWorkspace, Suite, SuiteError};
@@ -70,7 +72,8 @@ pub(crate) struct TestBinary {
     /// The target's name.
     pub(crate) name: String,
     pub(crate) executable: PathBuf,
-    /// The variables that cargo sets for the test, if it is instrumented.
+    /// The variables that cargo sets for the test: all if it is instrumented, and otherwise those
+    /// of the table `env`.
     pub(crate) environment: Environment,
 }
 
@@ -101,7 +104,7 @@ pub(crate) fn build(
                     binaries.extend(executable.map(|path| TestBinary {
                         name: artifact.target.name,
                         executable: path.into(),
-                        environment: Environment::new(),
+                        environment: env_table(&workspace.root),
                     }));
                 }
                 Message::TextLine(line) => add_environment(&mut binaries, &line),
@@ -137,6 +140,20 @@ pub(crate) fn build_in(cargo: &mut Command, folder: &Path) {
     if !folder.to_string_lossy().contains(['{', '}']) {
         cargo.env(BUILD_DIR_VARIABLE, folder);
     }
+}
+
+/// Returns the variables of cargo's table `env`. The files are read directly: asking cargo would
+/// start the tests without any limit if the workspace has a runner of its own.
+fn env_table(root: &Path) -> Environment {
+    let home = std::env::var_os("CARGO_HOME").filter(|home| !home.is_empty());
+    let options = LoadOptions {
+        dir: root.to_owned(),
+        cargo_home: home
+            .map(|home| root.join(home))
+            .or_else(|| Some(std::env::home_dir()?.join(".cargo"))),
+        ..LoadOptions::default()
+    };
+    configured_environment(&options, |name| std::env::var_os(name).is_some())
 }
 
 /// Stores the environment that a line of cargo's output reports for one of the binaries.

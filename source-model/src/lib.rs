@@ -129,7 +129,7 @@ pub use workspace::{Function, Reach, Workspace};
 pub mod internal {
     pub use crate::conditions::query_without;
     pub use crate::cuts::{count_cut, cuts_note, may_go_on};
-    pub use crate::project::cargo_config::configured_program;
+    pub use crate::project::cargo_config::{configured_environment, configured_program};
     pub use crate::project::discover;
     pub use crate::project::platform::platform_cfgs;
     pub use crate::project::selection::{

@@ -116,3 +116,33 @@ esac"#;
     script(&scratch, "rustup", rustup);
     run().assert_exit(101, "asked to run b cargo build");
 }
+
+#[test]
+fn the_configured_environment_is_set_without_the_overlay_too() {
+    // Cargo gives the compiler the same variables, so `env!` has the right answers.
+    let source = r#"#[test] fn reads() {
+        macro_rules! same { ($($name:literal)*) => { $(assert_eq!(std::env::var($name).unwrap(), env!($name));)* } }
+        same!("NEAR" "FAR" "KEPT" "FORCED" "RELATIVE" "MERGED");
+    }"#;
+    let near = "target.'cfg(all())'.runner = 'false'
+        [env]
+        NEAR = 'near'
+        KEPT = 'near'
+        FORCED = { value = 'near', force = true }
+        MERGED.value = 'near'";
+    let far = "[env]
+        NEAR = 'far'
+        FAR = 'far'
+        RELATIVE = { value = 'far', relative = true }
+        MERGED = { value = 'far', relative = true }";
+    let scratch = package("machine-env", source, near);
+    scratch.write("far/home/config.toml", far);
+    let home = scratch.0.join("far/home");
+    let inherited = ["CARGO_HOME", "KEPT", "FORCED"].map(|name| (name, &*home));
+    interlock_with(
+        &scratch.0,
+        &inherited,
+        &["model", "run", "--own-tests", "--lib"],
+    )
+    .assert_exit(0, "1 model as asked");
+}

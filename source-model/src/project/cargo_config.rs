@@ -1,8 +1,9 @@
 //! Reads cargo's configuration files. Cargo itself runs elsewhere and does not see those of the tree.
 
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use toml::Table;
+use toml::{Table, Value};
 
 use super::LoadOptions;
 use crate::sources::relative;
@@ -28,6 +29,44 @@ pub fn configured_program(options: &LoadOptions, key: &str) -> Option<PathBuf> {
             given.into()
         })
     })
+}
+
+/// Returns the variables that the table `env` of cargo's files sets for a test. A variable for which
+/// `is_inherited` holds is left out, unless it has `force`.
+#[must_use]
+pub fn configured_environment(
+    options: &LoadOptions,
+    is_inherited: impl Fn(&str) -> bool,
+) -> BTreeMap<String, String> {
+    // Cargo merges a variable's keys over all files, and a relative path starts at the nearest one.
+    let mut variables: BTreeMap<String, (PathBuf, Table)> = BTreeMap::new();
+    for (folder, file) in files(&options.dir, options) {
+        let mut table = super::manifest::table_at(&file).unwrap_or_default();
+        let Some(Value::Table(env)) = table.remove("env") else {
+            continue;
+        };
+        for (name, given) in env {
+            let keys = match given {
+                Value::Table(keys) => keys,
+                value => Table::from_iter([("value".to_owned(), value)]),
+            };
+            let (_, merged) = variables
+                .entry(name)
+                .or_insert((folder.clone(), Table::new()));
+            let nearer = std::mem::replace(merged, keys);
+            merged.extend(nearer);
+        }
+    }
+
+    let set = variables.into_iter().filter_map(|(name, (folder, keys))| {
+        let is_on = |key: &str| keys.get(key) == Some(&Value::Boolean(true));
+        let mut value = keys.get("value")?.as_str()?.to_owned();
+        if is_on("relative") {
+            value = folder.parent()?.join(value).display().to_string();
+        }
+        (is_on("force") || !is_inherited(&name)).then_some((name, value))
+    });
+    set.collect()
 }
 
 /// Returns the files that hold in a directory, nearest first, each after its folder.
