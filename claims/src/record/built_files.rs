@@ -57,7 +57,8 @@ impl Search<'_> {
             let (path, own) = (entry.path(), entry.file_name());
             let own = own.to_string_lossy();
             if entry.file_type().is_ok_and(|kind| kind.is_dir()) {
-                let marks = ["Cargo.toml", "CACHEDIR.TAG"];
+                // Cargo tags only a target directory that it created itself.
+                let marks = ["Cargo.toml", "CACHEDIR.TAG", ".rustc_info.json"];
                 if !own.starts_with('.') && !marks.iter().any(|mark| path.join(mark).exists()) {
                     self.add_folder(&joined(folder, &own));
                 }
