@@ -31,6 +31,14 @@ pub(crate) struct AuditArgs {
     /// With --from-fix: do not enable the default features
     #[arg(long, requires = "from_fix", conflicts_with = "manifest")]
     pub(crate) no_default_features: bool,
+    /// With --from-fix: also try this test, which the commit does not add; may be repeated
+    #[arg(
+        long = "test",
+        value_name = "NAME",
+        requires = "from_fix",
+        conflicts_with = "manifest"
+    )]
+    pub(crate) tests: Vec<String>,
     /// With --from-fix: the largest number of static claims, and of tests that are tried
     #[arg(long, value_name = "N", default_value_t = 20, requires = "from_fix", conflicts_with = "manifest", value_parser = clap::value_parser!(u16).range(1..))]
     pub(crate) limit: u16,

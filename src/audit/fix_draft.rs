@@ -12,7 +12,7 @@ use interlock_source::{LoadError, LoadOptions, Project, Workspace};
 use super::change::{Change, ChangedFile};
 use super::decide::{analysed, load};
 use super::needed_build::{Candidate, Lines, needed_build};
-use super::new_tests::{Edited, new_tests};
+use super::new_tests::{Edited, named_tests, new_tests};
 use super::tree_copy::{Origin, Snapshot, TreeCopy};
 use super::tree_files::{Extent, normalised, relative};
 use crate::exit_code::{Outcome, UsageError};
@@ -23,6 +23,8 @@ pub(super) struct Request<'a> {
     pub(super) manifest_path: Option<&'a Path>,
     /// The features and cfgs that the user asks for.
     pub(super) build: Build,
+    /// The existing tests that are offered beside the added ones.
+    pub(super) tests: &'a [String],
     pub(super) limit: usize,
     pub(super) quiet: bool,
 }
@@ -263,8 +265,14 @@ impl FixDraft {
                 old_text: change.old_text(file),
             })
         };
-        let edited = Vec::from_iter(change.files.iter().filter_map(edited));
-        let (tests, left_out) = new_tests(&fixed_root, &build, &edited)?;
+        let changed = Vec::from_iter(change.files.iter().filter_map(edited));
+        let (mut tests, left_out) = new_tests(&fixed_root, &build, &changed)?;
+        for name in request.tests {
+            let files = Vec::from_iter(files_naming(&change, name).iter().filter_map(edited));
+            let named = named_tests(&fixed_root, &build, &files, name)?;
+            tests.retain(|own| !named.contains(own));
+            tests.splice(..0, named);
+        }
         let n_tests = tests.len();
         let mut draft = offer_tests(draft, tests, &change.commit(), request.limit);
         remarks.extend(left_out);
@@ -341,6 +349,7 @@ impl FixDraft {
              - tests that it adds: {tests}\n\
              next, one of:\n  \
              - commit a test that fails or hangs without the fix, and run `cargo interlock audit --from-fix {parent:.12}..HEAD`\n  \
+             - name an existing test with `--test NAME`; `cargo interlock model run --overlay` at the parent may find one\n  \
              - if the fix takes several commits, name them all as BASE..HEAD\n  \
              - at the parent, `cargo interlock why FILE:LINE` says why no lint sees the bug\n  \
              - write the claim yourself, with the control `commit = \"{parent:.12}\"`",
@@ -348,6 +357,29 @@ impl FixDraft {
             parent = self.change.parent,
         )
     }
+}
+
+/// Returns the Rust files of the fix that contain the last segment of a test's name.
+fn files_naming(change: &Change, test: &str) -> Vec<ChangedFile> {
+    let word = test.rsplit("::").next().unwrap_or_default();
+    let search = [
+        "grep",
+        "-lzwF",
+        "--no-color",
+        "-e",
+        word,
+        &change.id,
+        "--",
+        "*.rs",
+    ];
+    let found = crate::git::git(&change.repository, &search).unwrap_or_default();
+    let files = found.split('\0').filter_map(|own| own.split_once(':'));
+    files
+        .map(|(_, name)| ChangedFile {
+            name: name.to_owned(),
+            lines: Vec::new(),
+        })
+        .collect()
 }
 
 /// Returns the manifest nearest above the file `name` in the tree at `top`.

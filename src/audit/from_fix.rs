@@ -49,6 +49,7 @@ pub(super) fn run(args: &AuditArgs, revision: &str, outputs: &Outputs) -> anyhow
             no_default_features: args.no_default_features,
             ..given_build(&args.decide.features, &args.decide.cfgs)
         },
+        tests: &args.tests,
         limit: args.limit.into(),
         quiet: args.decide.quiet,
     };
@@ -309,6 +310,11 @@ fn with_provenance(
         if let Some(path) = &args.manifest_path {
             words += &format!(" --manifest-path {}", shell_word(&path.to_string_lossy()));
         }
+        words.extend(
+            args.tests
+                .iter()
+                .map(|name| format!(" --test {}", shell_word(name))),
+        );
         words.extend(args.no_default_features.then_some(" --no-default-features"));
         let named = format!("audit {}", shell_word(&loaded.argument.to_string_lossy()));
         decided.command = decided

@@ -75,6 +75,7 @@ fn of_fix(args: &AuditNewArgs, revision: &str, build: Build) -> anyhow::Result<O
     let request = Request {
         manifest_path: args.manifest_path.as_deref(),
         build,
+        tests: &[],
         limit: args.limit.into(),
         quiet: args.quiet,
     };

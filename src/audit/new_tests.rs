@@ -1,4 +1,4 @@
-//! Finds the tests that a change adds, and the way to build each, without analysing anything.
+//! Finds the tests that a change adds or the user names, and the way to build each, without analysing anything.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -12,6 +12,7 @@ use interlock_source::{LoadOptions, Sources};
 
 use super::decide::load_options;
 use super::needed_build::needed_build;
+use crate::exit_code::UsageError;
 
 /// A changed file of a package, in the tree of the fix.
 pub(super) struct Edited {
@@ -28,7 +29,36 @@ pub(super) fn new_tests(
     build: &Build,
     files: &[Edited],
 ) -> anyhow::Result<(Vec<TestCheck>, Vec<String>)> {
-    let added = added(files);
+    checks(root, build, &added(files))
+}
+
+/// Returns a check for each test in `files` whose path ends in `name`.
+pub(super) fn named_tests(
+    root: &Path,
+    build: &Build,
+    files: &[Edited],
+    name: &str,
+) -> anyhow::Result<Vec<TestCheck>> {
+    let mut found = Vec::new();
+    for file in files {
+        let mut tests = test_functions(&std::fs::read_to_string(&file.path).unwrap_or_default());
+        tests.retain(|test| test.path.rsplit("::").next() == name.rsplit("::").next());
+        found.extend(tests.into_iter().map(|test| (file, test)));
+    }
+    let (mut checks, remarks) = checks(root, build, &found)?;
+    checks.retain(|own| own.name == name || own.name.ends_with(&format!("::{name}")));
+    if checks.is_empty() {
+        let why = String::from_iter(remarks.iter().map(|own| format!("; {own}")));
+        return Err(UsageError(format!("the fix has no test `{name}` that can run{why}")).into());
+    }
+    Ok(checks)
+}
+
+fn checks(
+    root: &Path,
+    build: &Build,
+    added: &[(&Edited, TestFunction)],
+) -> anyhow::Result<(Vec<TestCheck>, Vec<String>)> {
     if added.is_empty() {
         return Ok(Default::default());
     }

@@ -158,6 +158,11 @@ fn incidental() {}";
         .assert_exit(0, "`incidental`, because it passes at the parent too");
     assert!(scratch.read("out/audit.toml").contains("overlay = true"));
     assert!(
+        !scratch
+            .read("out/report.md")
+            .contains("changes in `target/")
+    );
+    assert!(
         scratch
             .read("out/report.md")
             .contains("model run --overlay")
@@ -167,6 +172,15 @@ fn incidental() {}";
             .read("out/report.md")
             .contains("The root cause: a run shows")
     );
+
+    // A later fix of the same bug adds no test.
+    scratch.package(counter).commit();
+    scratch
+        .package(&counter.replace("store(n.load(SeqCst) + 1", "fetch_add(1"))
+        .commit();
+    one_command(&scratch, "HEAD", &["--test", "counts"])
+        .assert_exit(0, "VERIFIED     counts-passes");
+    one_command(&scratch, "HEAD", &["--test", "bump"]).assert_exit(2, "the fix has no test `bump`");
 }
 
 #[test]
