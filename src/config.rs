@@ -36,6 +36,8 @@ pub(crate) struct Settings {
     pub(crate) orders: Vec<DeclaredOrder>,
     pub(crate) lock_orders: Vec<LockOrder>,
     pub(crate) suites: Vec<Suite>,
+    /// The overlaid tests whose tasks run in tokio's own order.
+    pub(crate) keeps_task_order: Vec<String>,
 }
 
 impl Settings {
@@ -62,6 +64,8 @@ struct RawConfig {
     lock_orders: Vec<Spanned<RawLockOrder>>,
     #[serde(default, rename = "model-suite")]
     suites: Vec<RawSuite>,
+    #[serde(default, rename = "keep-task-order")]
+    keeps_task_order: Vec<String>,
     #[serde(rename = "lints-as-of")]
     as_of: Option<String>,
     #[serde(default)]
@@ -138,7 +142,8 @@ struct Metadata {
 /// The tables of a manifest whose `metadata.interlock` may hold the configuration.
 const SECTIONS: [&str; 2] = ["workspace", "package"];
 
-const KEYS: [&str; 8] = [
+const KEYS: [&str; 9] = [
+    "keep-task-order",
     "lints",
     "fail-on",
     "lints-as-of",
@@ -293,6 +298,7 @@ fn settings_from_raw(written: RawConfig, text: &str, file: &Path) -> anyhow::Res
         orders: orders_of(written.order, file)?,
         lock_orders: lock_orders::read(&written.lock_orders, text, file)?,
         suites,
+        keeps_task_order: written.keeps_task_order,
     })
 }
 

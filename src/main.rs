@@ -17,6 +17,7 @@ mod input;
 mod levels;
 mod model;
 mod model_failures;
+mod model_guidance;
 mod model_overlay;
 mod model_progress;
 mod output;

@@ -2,8 +2,10 @@
 
 use std::fs::File;
 use std::path::Path;
+use std::time::Duration;
 
 use anyhow::Context;
+use interlock_model_runner::internal::{catch_interrupt, is_interrupted, run_in_turns};
 use interlock_model_runner::{
     BuildError, BuildOptions, Discovery, FoundModel, ListEvent, ModelCommand as Done, ModelKind,
     ModelReport, ModelWorkspace, ReplayToken, RunEvent, RunOptions, Shard, ShardResults, Suite,
@@ -23,6 +25,7 @@ use crate::config::{self, Settings, suggestion};
 use crate::documents::{Target, targets};
 use crate::exit_code::{Outcome, UsageError};
 use crate::model_failures::Failures;
+use crate::model_guidance::guidance;
 use crate::model_overlay;
 use crate::model_progress::{ModelProgress, explain_no_models};
 use crate::output::{progress, wants_color};
@@ -30,6 +33,9 @@ use crate::output::{progress, wants_color};
 /// The subdirectory of the target directory in which each model's process writes its results as
 /// JSON lines.
 const LINES_FOLDER: &str = "lines";
+
+/// The default of `--suite-budget`.
+const SUITE_BUDGET: Duration = Duration::from_secs(300);
 
 /// The note on a list of test functions that was read from the source.
 const READ_FROM_SOURCE: &str = "the tests were read from the source: any that a derive macro or an \
@@ -83,7 +89,7 @@ pub(crate) struct Built {
 fn list(args: &ModelListArgs) -> anyhow::Result<Outcome> {
     let documents = Documents::of(&args.output)?;
     let built = match args.builds_all {
-        true => build(&args.build)?,
+        true => find_models(&args.build, &mut discover)?,
         false => read(&args.build)?,
     };
     let limits = ModelLimitArgs::default();
@@ -103,6 +109,11 @@ fn run_models(args: &ModelRunArgs) -> anyhow::Result<Outcome> {
     };
     let mut built = build(&args.build)?;
     built.discovery.models = chosen(&built.discovery, &args.names)?;
+    let is_skipped = |model: &FoundModel| args.skip.iter().any(|text| model.name.contains(text));
+    if !built.discovery.models.is_empty() && built.discovery.models.iter().all(is_skipped) {
+        return Err(UsageError("--skip leaves no model".to_owned()).into());
+    }
+    built.discovery.models.retain(|model| !is_skipped(model));
     for model in &mut built.discovery.models {
         if args.include_ignored || args.names.iter().any(|name| model.is_called(name)) {
             model.include_ignored();
@@ -113,25 +124,49 @@ fn run_models(args: &ModelRunArgs) -> anyhow::Result<Outcome> {
         built.discovery.empty.clear();
     }
 
-    let options = options(
+    let mut options = options(
         &built,
         &args.limits,
         args.jobs,
         args.shard.unwrap_or_default(),
     );
+    let shared = suite_budget(args);
+    options.budget = shared.unwrap_or(options.budget);
     let mut told = ModelProgress::new(args.build.quiet, options.budget);
+    told.n_sharing = shared.map(|_| built.discovery.models.len());
     let mut failures = Failures::new(&built, &args.build, documents.with_twins);
-    let result = run_all(&built.discovery.models, &options, &mut |mut event| {
+    catch_interrupt().context("failed to handle interrupts")?;
+    let run = if shared.is_some() {
+        run_in_turns
+    } else {
+        run_all
+    };
+    let result = run(&built.discovery.models, &options, &mut |mut event| {
         if let RunEvent::Finished(run) = &mut event {
             failures.post_process(run);
         }
         told.handle_event(event);
     });
+    told.clear();
     failures.error.map_or(Ok(()), Err)?;
 
     let mut report = report(&built, &options, Done::Run);
     (report.runs, report.elsewhere) = (result.runs, result.elsewhere);
+    report
+        .problems
+        .extend(is_interrupted().then(|| "the run was interrupted".to_owned()));
     finish(&report, &built, &documents)
+}
+
+/// Returns the budget that all tests share, unless a search of some size is asked for each.
+fn suite_budget(args: &ModelRunArgs) -> Option<Duration> {
+    let search = &args.build.search;
+    let is_sized = args.limits.budget.is_some()
+        || search.schedules.is_some()
+        || search.preemptions.is_some()
+        || scale() == "full";
+    let budget = args.suite_budget.or((!is_sized).then_some(SUITE_BUDGET));
+    budget.filter(|_| model_overlay::is_instrumented(&args.build))
 }
 
 /// Returns the models that `names` select, or all models if `names` is empty.
@@ -249,7 +284,14 @@ pub(crate) fn usage(error: SuiteError) -> anyhow::Error {
 
 /// Builds the requested suites and discovers their models.
 fn build(args: &ModelBuildArgs) -> anyhow::Result<Built> {
-    find_models(args, &mut discover)
+    let mut built = find_models(args, &mut discover)?;
+    if model_overlay::is_instrumented(args) {
+        let file = built.workspace.target.join("hints.json");
+        guidance(args, &built.workspace.root, &mut built.notes)?
+            .give_to(&mut built.discovery.models, &file)
+            .with_context(|| format!("failed to write {}", file.display()))?;
+    }
+    Ok(built)
 }
 
 /// Reads the models of the requested suites from their source, and builds only the targets whose
@@ -386,7 +428,7 @@ fn explicit(args: &ModelBuildArgs) -> Suite {
 fn options(built: &Built, limits: &ModelLimitArgs, jobs: Option<u16>, shard: Shard) -> RunOptions {
     let available = || std::thread::available_parallelism().map_or(1, std::num::NonZero::get);
     RunOptions {
-        budget: limits.budget,
+        budget: limits.budget(),
         silence: limits.hang_after,
         memory_bytes: limits.memory,
         jobs: jobs.map_or_else(available, usize::from),

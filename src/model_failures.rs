@@ -1,9 +1,11 @@
 //! Post-processes a failed model as soon as its process exits. It looks up the names of the locks
 //! involved, and writes output that is too long to print to files.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
-use interlock_model_runner::{ConcernOptions, Concerns, ModelKind, ModelRun};
+use interlock_model_runner::{ConcernOptions, Concerns, Failure, ModelKind, ModelRun, StepRow};
+use interlock_reports::internal::STEPS_SHOWN;
 use interlock_reports::model_steps_text;
 use interlock_source::LoadOptions;
 
@@ -13,10 +15,13 @@ use crate::output::write_file;
 
 /// The maximum length of a printed replay token. A longer one is written to a file.
 const TOKEN_CHARACTERS_MAX: usize = 160;
+/// The number of characters that are quoted of a line of source.
+const QUOTED_CHARACTERS_MAX: usize = 100;
 
 /// The post-processor for the failures of a run.
 pub(crate) struct Failures {
     concerns: Concerns,
+    root: PathBuf,
     /// The directory for replay token files and step tables.
     folder: PathBuf,
     /// The options that the models were built with.
@@ -31,14 +36,8 @@ pub(crate) struct Failures {
 impl Failures {
     pub(crate) fn new(built: &Built, args: &ModelBuildArgs, with_twins: bool) -> Failures {
         let load = LoadOptions {
-            manifest_path: Some(built.workspace.root.join("Cargo.toml")),
-            dir: built.workspace.root.clone(),
-            no_default_features: args.no_default_features,
-            locked: args.locked,
-            offline: args.offline,
-            use_cache: true,
             target_directory: Some(built.workspace.target.clone()),
-            ..LoadOptions::default()
+            ..args.load_options(&built.workspace.root)
         };
 
         let settings = built
@@ -54,6 +53,7 @@ impl Failures {
 
         Failures {
             concerns,
+            root: built.workspace.root.clone(),
             folder: built.workspace.target.join("replay"),
             options: args.to_shell_words(),
             with_twins,
@@ -65,9 +65,14 @@ impl Failures {
     /// long output to files.
     pub(crate) fn post_process(&mut self, run: &mut ModelRun) {
         run.replay_options = self.options.clone();
-        // With `--overlay`, the recorded steps cannot be matched to the locks that the static
-        // analysis knows.
-        if run.kind != ModelKind::Overlaid && (self.with_twins || !run.is_fine()) {
+        // The scheduler of an overlay has named the locks.
+        if run.kind == ModelKind::Overlaid {
+            run.notes.extend(
+                run.failure
+                    .as_ref()
+                    .and_then(|failure| quoted_source(failure, &self.root)),
+            );
+        } else if self.with_twins || !run.is_fine() {
             self.concerns.name(run);
         }
         if let Err(error) =
@@ -76,6 +81,33 @@ impl Failures {
             self.error.get_or_insert(error);
         }
     }
+}
+
+/// Returns a note with the source of the steps that are shown. Atomics and channels have no other names.
+fn quoted_source(failure: &Failure, root: &Path) -> Option<String> {
+    let mut files: BTreeMap<&str, BTreeSet<u32>> = BTreeMap::new();
+    for row in failure.step_rows(STEPS_SHOWN) {
+        if let StepRow::Step(step) = row
+            && let Some(file) = &step.file
+        {
+            files.entry(file).or_default().extend(step.line);
+        }
+    }
+    let mut quotes = String::new();
+    for (file, numbers) in files {
+        let text = std::fs::read_to_string(root.join(file)).unwrap_or_default();
+        let lines = Vec::from_iter(text.lines().map(str::trim));
+        for number in numbers {
+            // A call in a chain is quoted from the chain's start.
+            let above = lines.get(..number as usize).unwrap_or_default();
+            if let Some(start) = above.iter().rposition(|line| !line.starts_with('.')) {
+                let quote =
+                    String::from_iter(above[start..].concat().chars().take(QUOTED_CHARACTERS_MAX));
+                quotes += &format!("\n  {file}:{number}  {quote}");
+            }
+        }
+    }
+    (!quotes.is_empty()).then(|| format!("the source of the steps:{quotes}"))
 }
 
 /// Writes a long replay token to a file, whose name is then printed instead.

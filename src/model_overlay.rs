@@ -78,6 +78,19 @@ pub(crate) fn build(
     )
 }
 
+/// Returns `true` if the tests run under the scheduler, and not against stand-ins or as models.
+pub(crate) fn is_instrumented(args: &ModelBuildArgs) -> bool {
+    let folder = args
+        .manifest_path
+        .as_deref()
+        .and_then(Path::parent)
+        .filter(|folder| folder.is_dir());
+    args.overlay
+        && !args.stand_ins
+        && !args.keep_std
+        && can_instrument(folder.unwrap_or(Path::new(".")))
+}
+
 /// Prepares the overlay: an instrumented one where the platform and the options allow it, and
 /// otherwise one of stand-ins.
 fn create(
@@ -87,10 +100,7 @@ fn create(
 ) -> anyhow::Result<Overlay> {
     let waits = || print_stderr("waiting for another run, which has the overlay's folder");
     let manifest = args.manifest_path.as_deref();
-    let folder = manifest
-        .and_then(Path::parent)
-        .filter(|folder| folder.is_dir());
-    if args.stand_ins || args.keep_std || !can_instrument(folder.unwrap_or(Path::new("."))) {
+    if !is_instrumented(args) {
         if args.search != OverlaySearchArgs::default() {
             return Err(UsageError(
                 "the options of an overlay's search need x86-64 Linux".to_owned(),

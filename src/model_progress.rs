@@ -23,6 +23,10 @@ pub(crate) struct ModelProgress {
     /// The running models, each with its latest progress text and the time when progress was last
     /// printed.
     running: BTreeMap<String, (String, Instant)>,
+    /// The number of tests, if they share the budget. The suite then has one status.
+    pub(crate) n_sharing: Option<usize>,
+    n_finished: usize,
+    start: Instant,
 }
 
 impl ModelProgress {
@@ -34,12 +38,25 @@ impl ModelProgress {
             is_terminal,
             budget,
             running: BTreeMap::new(),
+            n_sharing: None,
+            n_finished: 0,
+            start: Instant::now(),
         }
     }
 
     /// Updates the display for an event.
     pub(crate) fn handle_event(&mut self, event: RunEvent<'_>) {
         match event {
+            RunEvent::Started { name } | RunEvent::Progress { name, .. }
+                if let Some(n_tests) = self.n_sharing =>
+            {
+                let (elapsed, budget) = (self.start.elapsed().as_secs(), self.budget.as_secs());
+                let words = format!(
+                    "{} of {n_tests} tests done, {elapsed} of {budget} s; running {name}",
+                    self.n_finished
+                );
+                self.say(String::new(), words);
+            }
             RunEvent::Started { name } => {
                 self.running.insert(name.clone(), (name, Instant::now()));
             }
@@ -97,7 +114,17 @@ impl ModelProgress {
             false => String::new(),
         };
         let ms = run.elapsed_ms;
-        progress(self.quiet, &format!("{name}: {shown}{counted} in {ms} ms"));
+        let failure = run.failure.as_ref().filter(|_| run.is_failure());
+        let message =
+            failure.and_then(|failure| Some(format!(": {}", failure.message.lines().next()?)));
+        progress(
+            self.quiet,
+            &format!(
+                "{name}: {shown}{counted} in {ms} ms{}",
+                message.unwrap_or_default()
+            ),
+        );
+        self.n_finished += 1;
         self.running.remove(&name);
     }
 
@@ -120,7 +147,7 @@ impl ModelProgress {
         }
     }
 
-    fn clear(&self) {
+    pub(crate) fn clear(&self) {
         if self.is_terminal {
             let _ = write!(std::io::stderr().lock(), "\r\x1b[K");
         }

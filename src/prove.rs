@@ -8,8 +8,9 @@ mod steps;
 use std::path::Path;
 use std::time::Instant;
 
+use interlock_lints::internal::waiting_lines;
 use interlock_lints::{Finding, ProofGoal, join_places};
-use interlock_model_runner::{Failure, ModelRun, Verdict};
+use interlock_model_runner::{Failure, ModelRun, Verdict, can_instrument};
 use interlock_reports::{Heading, ProofReport, proof_json, proof_text, provable_text};
 use interlock_source::{FileId, Sources, Trials, Workspace};
 
@@ -175,6 +176,35 @@ fn chosen<'a>(findings: &'a [Finding], prefix: &str) -> Result<&'a Finding, Usag
 }
 
 impl Attempt<'_> {
+    fn bench(&self, file: FileId) -> anyhow::Result<Bench<'_>> {
+        Bench::new(
+            self.args,
+            self.sources,
+            self.workspace,
+            file,
+            waiting_lines(self.workspace, &self.goal),
+        )
+    }
+
+    fn run_package_tests(
+        &self,
+        bench: &mut Bench<'_>,
+        report: &mut ProofReport,
+    ) -> anyhow::Result<()> {
+        progress(self.args.workspace.quiet, "running the package's own tests");
+        match bench.run_package_tests()? {
+            Ok(failed) => self.judge(failed, report),
+            Err(_) => report
+                .obstacles
+                .push("the package's own tests did not build under the overlay".to_owned()),
+        }
+        if report.proof.is_some() {
+            report.file = None;
+            report.obstacles.clear();
+        }
+        Ok(())
+    }
+
     /// Runs the tests of a user's file.
     fn run_own(&self, text: &str, report: &mut ProofReport) -> anyhow::Result<()> {
         let mut lines = text.lines();
@@ -184,7 +214,7 @@ impl Attempt<'_> {
         };
         report.file = Some(self.workspace.file(file).path.clone());
 
-        let mut bench = Bench::new(self.args, self.sources, self.workspace, file)?;
+        let mut bench = self.bench(file)?;
         match bench.run(text, &[])? {
             Ran::Tests(runs) => self.judge(runs, report),
             Ran::Errors(errors) => {
@@ -213,7 +243,7 @@ impl Attempt<'_> {
         })
     }
 
-    /// Writes tests, drops those that do not compile, and runs the others until one proves.
+    /// Runs the package's own tests, and then written ones that compile, until one proves.
     fn run_generated(&self, report: &mut ProofReport) -> anyhow::Result<()> {
         let Some(trials) = self.workspace.trials(self.goal.plan()) else {
             let reason = "a party of the finding is not in a function";
@@ -224,9 +254,16 @@ impl Attempt<'_> {
         report.obstacles.clone_from(&trials.obstacles);
 
         let mut kept: Vec<usize> = (0..trials.bodies.len()).collect();
-        if !self.args.no_run && !kept.is_empty() {
-            let first = self.run_trials(&trials, &mut kept, report)?;
-            kept = vec![first];
+        let tries_package =
+            self.args.export_test.is_none() && can_instrument(&self.sources.project.root);
+        if !self.args.no_run && (tries_package || !kept.is_empty()) {
+            let mut bench = self.bench(trials.file)?;
+            if tries_package {
+                self.run_package_tests(&mut bench, report)?;
+            }
+            if report.proof.is_none() && !kept.is_empty() {
+                kept = vec![self.run_trials(&mut bench, &trials, &mut kept, report)?];
+            }
         }
         if let Some(path) = &self.args.export_test {
             let mut text = trials.module(&self.heading(trials.file), &kept).text;
@@ -245,11 +282,11 @@ impl Attempt<'_> {
     /// Returns the index of the trial that proves the finding, or else of the most promising one.
     fn run_trials(
         &self,
+        bench: &mut Bench<'_>,
         trials: &Trials,
         kept: &mut Vec<usize>,
         report: &mut ProofReport,
     ) -> anyhow::Result<usize> {
-        let mut bench = Bench::new(self.args, self.sources, self.workspace, trials.file)?;
         let (heading, mut n_run) = (self.heading(trials.file), 0);
         while n_run < kept.len() && report.proof.is_none() {
             let round = &kept[n_run..kept.len().min(2 * n_run + N_FIRST_TRIALS)];

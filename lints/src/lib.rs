@@ -74,6 +74,7 @@ pub use witness::{FindingWitness, FindingWitnesses, WitnessStep, WitnessVerdict,
 pub mod internal {
     pub use crate::causes::join_callers;
     pub use crate::levels::sort_by_harm;
+    pub use crate::proof::aims::{SourceLines, locking_lines, waiting_lines};
     pub use crate::recorded::{Joined, Record, RecordError, is_recorded, lock_names};
     pub use crate::run::run_joined;
     pub use crate::shared_suppressions::AcceptedHolders;

@@ -10,10 +10,11 @@
 //! A run proves a finding if it never ends, each wait of the finding has a stuck thread or task at
 //! its line, and nothing is stuck at another acquisition. The lock's holder must be a party, with
 //! the finding's guard: the waiting thread in a double lock, and another one in an inversion. For
-//! async locks, whose holders a run does not show, the parties only have to pass the lines of their
+//! a lock whose holders a run does not show, the parties only have to pass the lines of their
 //! guards, so check in the steps that no other guard causes the wait. A panic, or a hang elsewhere,
 //! proves nothing.
 
+pub(crate) mod aims;
 mod record;
 
 use std::ops::RangeInclusive;

@@ -12,6 +12,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use crate::capture::{Capture, captured};
+use crate::interrupt::is_interrupted;
 use crate::process::{cpu_ms, memory_bytes};
 use crate::protocol::Line;
 
@@ -56,6 +57,7 @@ pub(crate) enum Stop {
         bytes: u64,
     },
     TooManyLines,
+    Interrupted,
 }
 
 /// The way in which a process ended.
@@ -181,6 +183,11 @@ fn watch(
     let (mut alive_at, mut cpu_at_life) = (start, cpu_ms(child.id()));
     loop {
         match child.try_wait() {
+            // A terminal interrupts the child too, which is no crash.
+            _ if is_interrupted() => {
+                stopped(child, Stop::Interrupted);
+                return Termination::Stopped(Stop::Interrupted);
+            }
             Ok(Some(status)) => return Termination::Ended(status),
             Ok(None) => {}
             Err(error) => {

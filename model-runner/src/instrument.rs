@@ -4,6 +4,7 @@
 
 pub(crate) mod environment;
 mod graph;
+pub(crate) mod guidance;
 pub(crate) mod library_copy;
 mod mirror;
 pub(crate) mod scheduler;
@@ -141,7 +142,7 @@ pub fn instrument_in(
     });
     notes.extend(native);
 
-    let flavour = digest((wrapper::FLAGS, tokio_patch::EDITS));
+    let flavour = digest((wrapper::FLAGS, tokio_patch::HOOKS, tokio_patch::EDITS));
     workspace
         .target
         .push(format!("instrumented-{}", &flavour[..8]));

@@ -25,6 +25,7 @@ mod deprecated;
 mod discover;
 mod features;
 mod instrument;
+mod interrupt;
 mod known_cfg;
 mod listing;
 mod merge;
@@ -74,10 +75,13 @@ pub use verdict::{Judgement, Verdict};
 /// Items that only the crates of this tool share. They may change in any release.
 #[doc(hidden)]
 pub mod internal {
+    pub use crate::instrument::guidance::{Guidance, assumes_order};
     pub use crate::instrument::instrument_in;
+    pub use crate::interrupt::{catch_interrupt, is_interrupted};
     pub use crate::recording::{
         RECORD_VARIABLE, RecordedBuild, TESTS_VARIABLE, built_programs, run_as_recording_compiler,
     };
+    pub use crate::run::run_in_turns;
 }
 
 /// Returns `true` if the memory of a model's process can be monitored on this system.

@@ -82,6 +82,15 @@ impl ModelRun {
         }
     }
 
+    /// Returns the run as one that was cut off before it began.
+    pub(crate) fn cut_off(self, reason: &str) -> ModelRun {
+        let verdict = Verdict::CutOff {
+            reason: reason.to_owned(),
+            done: None,
+        };
+        ModelRun { verdict, ..self }
+    }
+
     /// Returns `true` if this kind of test reports its number of executions.
     #[must_use]
     pub fn counts_executions(&self) -> bool {
@@ -365,6 +374,10 @@ fn stopped(stop: Stop, bounds: &[BoundDone]) -> Verdict {
             }
         }
         Stop::OutOfMemory { bytes } => Verdict::OutOfMemory(format!("it had {} MiB", bytes >> 20)),
+        Stop::Interrupted => Verdict::CutOff {
+            reason: crate::interrupt::REASON.to_owned(),
+            done: bounds.last().map(|done| done.bound),
+        },
         Stop::TooManyLines => {
             Verdict::Crashed("it was stopped: it wrote more lines than anyone can read".to_owned())
         }

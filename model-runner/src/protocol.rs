@@ -30,6 +30,7 @@
 //! - `shard`: `[i, n]`, counted from 0; by default the whole search.
 //! - `scale`: `ci` (default) or `full`.
 //! - `token`: the encoded schedule to replay. `twin` must match the twin named in it.
+//! - `confirms`: `true` if the steps of a replay are not needed.
 //!
 //! Runner and child process ignore unknown fields and lines. On an unknown `protocol` or `twin`,
 //! the child writes no line and fails with the reason on stderr.
@@ -72,7 +73,8 @@
 //! - `what` is `takes`, `waits`, `got`, `goes on` (woken, holding nothing), `leaves` (stopped
 //!   waiting), `frees`, `does`, `fires` or `STUCK` (still waiting at the end). Without the types of
 //!   `interlock-sync`, only `runs` and `interrupts` occur. An overlay adds `times out`, `panics`
-//!   and the clock's `runs ahead`.
+//!   and the clock's `runs ahead`. Its `OVERTAKEN` is the step that a passing schedule takes there,
+//!   and its `repeats` stands for periodic steps.
 //! - `object` names the operation and object: `lock Mutex 1`.
 //! - Optional fields are `file`, `line`, `made` (the object's creation site, with `file` and
 //!   `line`), `held_by` (text), `holders` (each with `task operation file line`) and `quiet` (true
@@ -449,6 +451,8 @@ pub(crate) enum RequestKind {
     Describe,
     Run,
     Replay(String),
+    /// A replay whose steps are not needed.
+    Confirm(String),
 }
 
 /// A request to a model's process.
@@ -467,7 +471,7 @@ impl Request<'_> {
         let (ask, token) = match self.ask {
             RequestKind::Describe => ("describe", None),
             RequestKind::Run => ("run", None),
-            RequestKind::Replay(token) => ("replay", Some(token)),
+            RequestKind::Replay(token) | RequestKind::Confirm(token) => ("replay", Some(token)),
         };
         let Request {
             twin,
@@ -480,6 +484,7 @@ impl Request<'_> {
         json!({
             "protocol": PROTOCOL, "ask": ask, "twin": twin, "budget_ms": budget_ms,
             "shard": shard, "scale": scale, "token": token,
+            "confirms": matches!(self.ask, RequestKind::Confirm(_)),
         })
         .to_string()
     }

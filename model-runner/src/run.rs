@@ -1,6 +1,8 @@
 //! Runs models in parallel. Each model has its own process, and so does each twin (a rerun with a
 //! known bug switched on).
 
+mod turns;
+
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::mpsc;
@@ -9,6 +11,7 @@ use std::time::Duration;
 use crate::build::BUILD_VARIABLE;
 use crate::child::{self, Limits, Liveness};
 use crate::discover::{FoundModel, ModelId};
+use crate::interrupt::{self, is_interrupted};
 use crate::model_run::{ModelRun, Transcript};
 use crate::protocol::{Line, OUT_VARIABLE, REQUEST_VARIABLE, Request, RequestKind, Twin};
 use crate::set_aside::SetAside;
@@ -33,7 +36,7 @@ const DEPENDS_ON_OUTSIDE: &str = "the failing schedule does not fail in a new pr
                      outside, such as a file, a port or a signal";
 
 /// The time beyond its budget that the scheduler takes to examine a failure.
-const REPORT_TIME: Duration = Duration::from_secs(15);
+const REPORT_TIME: Duration = Duration::from_secs(20);
 
 /// The options for running models.
 #[derive(Clone, Debug)]
@@ -99,11 +102,15 @@ enum WorkerMessage {
 }
 
 /// A process to run.
+#[derive(Clone)]
 struct Job<'a> {
     model: &'a FoundModel,
     run: ModelRun,
     ask: RequestKind,
 }
+
+/// A way to run jobs.
+type Perform = fn(Vec<Job<'_>>, &RunOptions, &mut dyn FnMut(RunEvent<'_>)) -> Vec<ModelRun>;
 
 /// Requests each model's description. A model that does not respond gets a verdict with the reason.
 pub fn describe_all(
@@ -144,7 +151,17 @@ pub fn run_all(
     options: &RunOptions,
     on_event: &mut dyn FnMut(RunEvent<'_>),
 ) -> Runs {
-    run_some(models, options, |_| true, on_event)
+    run_some(models, options, |_| true, perform, on_event)
+}
+
+/// Runs the tests of an instrumented overlay, which share `options.budget`. A test may be `Started`
+/// several times.
+pub fn run_in_turns(
+    models: &[FoundModel],
+    options: &RunOptions,
+    on_event: &mut dyn FnMut(RunEvent<'_>),
+) -> Runs {
+    run_some(models, options, |_| false, turns::perform, on_event)
 }
 
 /// Runs each model once, without any of its known bugs.
@@ -153,13 +170,14 @@ pub fn run_without_twins(
     options: &RunOptions,
     on_event: &mut dyn FnMut(RunEvent<'_>),
 ) -> Runs {
-    run_some(models, options, |_| false, on_event)
+    run_some(models, options, |_| false, perform, on_event)
 }
 
 fn run_some(
     models: &[FoundModel],
     options: &RunOptions,
     is_wanted: fn(&&Twin) -> bool,
+    perform: Perform,
     on_event: &mut dyn FnMut(RunEvent<'_>),
 ) -> Runs {
     let described = describe_all(models, options, &mut |_| ());
@@ -282,27 +300,34 @@ fn perform(
     options: &RunOptions,
     on_event: &mut dyn FnMut(RunEvent<'_>),
 ) -> Vec<ModelRun> {
-    let mut results: Vec<Option<ModelRun>> = jobs.iter().map(|_| None).collect();
+    let work = |at, say: &dyn Fn(RunEvent<'static>)| run_confirmed(at, &jobs[at], options, say);
+    in_parallel(jobs.len(), options, &work, on_event)
+}
+
+/// Calls `work` with each index below `n_jobs`, on as many threads as `options` allows.
+fn in_parallel(
+    n_jobs: usize,
+    options: &RunOptions,
+    work: &(impl Fn(usize, &dyn Fn(RunEvent<'static>)) -> ModelRun + Sync),
+    on_event: &mut dyn FnMut(RunEvent<'_>),
+) -> Vec<ModelRun> {
+    let mut results: Vec<Option<ModelRun>> = vec![None; n_jobs];
     let next = AtomicUsize::new(0);
+    // A plain counter: each index is taken once, and nothing else is ordered by it.
+    let take = || Some(next.fetch_add(1, Ordering::Relaxed)).filter(|at| *at < n_jobs);
 
     std::thread::scope(|scope| {
         let (sender, receiver) = mpsc::channel();
-        for _ in 0..options.jobs.clamp(1, jobs.len().max(1)) {
-            let (sender, next, jobs) = (sender.clone(), &next, &jobs);
-            // A plain counter: each index is taken once, and nothing else is ordered by it.
+        for _ in 0..options.jobs.clamp(1, n_jobs.max(1)) {
+            let sender = sender.clone();
             scope.spawn(move || {
-                while let Some((at, job)) = take(next, jobs) {
+                while let Some(at) = take() {
                     let say = |word| {
                         // This cannot fail: the receiver outlives all senders.
                         let _ = sender.send((at, word));
                     };
-                    say(WorkerMessage::Event(RunEvent::Started {
-                        name: full_name(&job.run),
-                    }));
-                    let run = run_one(at, job, options, &|event| say(WorkerMessage::Event(event)));
-                    say(WorkerMessage::Done(Box::new(confirm(
-                        at, job, run, options,
-                    ))));
+                    let run = work(at, &|event| say(WorkerMessage::Event(event)));
+                    say(WorkerMessage::Done(Box::new(run)));
                 }
             });
         }
@@ -322,9 +347,19 @@ fn perform(
     results.into_iter().flatten().collect()
 }
 
-fn take<'a, 'b>(next: &AtomicUsize, jobs: &'a [Job<'b>]) -> Option<(usize, &'a Job<'b>)> {
-    let at = next.fetch_add(1, Ordering::Relaxed);
-    jobs.get(at).map(|job| (at, job))
+fn run_confirmed(
+    at: usize,
+    job: &Job<'_>,
+    options: &RunOptions,
+    say: &dyn Fn(RunEvent<'static>),
+) -> ModelRun {
+    if is_interrupted() {
+        return job.run.clone().cut_off(interrupt::REASON);
+    }
+    say(RunEvent::Started {
+        name: full_name(&job.run),
+    });
+    confirm(at, job, run_one(at, job, options, say), options)
 }
 
 /// Returns the model's name, followed by `+BUG` if a known bug is switched on.
@@ -437,7 +472,7 @@ fn confirm(at: usize, job: &Job<'_>, mut run: ModelRun, options: &RunOptions) ->
     let again = Job {
         model: job.model,
         run: job.run.clone(),
-        ask: RequestKind::Replay(token),
+        ask: RequestKind::Confirm(token),
     };
     let again = run_one(at, &again, options, &|_| ());
     // A replay that timed out or did not run proves nothing.

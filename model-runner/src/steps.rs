@@ -4,6 +4,7 @@
 //! never end, the steps that acquired the awaited locks, and the last steps. Set-up steps that ran
 //! in one fixed order (marked `quiet`) are dropped first.
 
+use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use std::path::Path;
 
@@ -12,6 +13,9 @@ use crate::protocol::{Failure, FailureStep, HolderAt};
 /// The number of a failure's steps that are kept in memory and in JSON, once all steps are written
 /// to a file.
 const KEPT_MAX: usize = 2_000;
+
+/// The number of steps that are shown at an execution's end, and on each side of an overtaken one.
+const N_AT_END: usize = 8;
 
 /// A row of an abridged step table.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -85,7 +89,8 @@ impl Failure {
 
     /// Returns the rows of a table of about `max` steps, in order. Waits that never end are always
     /// included, even beyond `max`, as are the steps that acquired the awaited locks. The latest
-    /// steps fill the remaining room. Set-up and clean-up steps (`quiet`) have the lowest priority.
+    /// steps, or those nearest to an overtaken one, fill the remaining room.
+    /// Set-up and clean-up steps (`quiet`) have the lowest priority.
     #[must_use]
     pub fn step_rows(&self, max: usize) -> Vec<StepRow<'_>> {
         let shown = self.chosen(max);
@@ -122,14 +127,57 @@ impl Failure {
     }
 
     fn chosen(&self, max: usize) -> Vec<bool> {
-        let needed = self.needed();
+        let mut needed = self.needed();
+        let departure = self.steps.iter().position(|step| step.what == "OVERTAKEN");
+        needed.extend(departure.iter().flat_map(|at| self.around_departure(*at)));
+        let nearness = |idx: usize| Reverse(idx.abs_diff(departure.unwrap_or(usize::MAX)));
         let mut order: Vec<usize> = (0..self.steps.len()).collect();
-        order.sort_by_key(|idx| (needed.contains(idx), !self.steps[*idx].quiet, *idx));
+        order.sort_by_key(|idx| {
+            (
+                needed.contains(idx),
+                !self.steps[*idx].quiet,
+                nearness(*idx),
+            )
+        });
         let mut chosen = vec![false; self.steps.len()];
         for idx in order.into_iter().rev().take(max.max(needed.len())) {
             chosen[idx] = true;
         }
         chosen
+    }
+
+    /// Returns the indices of the nearest steps of the task that is overtaken at `at`, and of the last
+    /// steps.
+    fn around_departure(&self, at: usize) -> Vec<usize> {
+        let n_steps = self.steps.len();
+        let is_overtaken = |idx: &usize| self.steps[*idx].task == self.steps[at].task;
+        (0..at)
+            .rev()
+            .filter(is_overtaken)
+            .take(N_AT_END)
+            .chain((at..n_steps).filter(is_overtaken).take(N_AT_END))
+            .chain(n_steps.saturating_sub(N_AT_END)..n_steps)
+            .chain(self.before_hang())
+            .collect()
+    }
+
+    /// Returns the indices of the last wait of each stuck task, with the steps just before it, and of the
+    /// steps around the last notification.
+    fn before_hang(&self) -> Vec<usize> {
+        let (steps, mut indices) = (&self.steps, Vec::new());
+        for stuck in steps.iter().filter(|step| step.is_stuck()).take(N_AT_END) {
+            let own = (0..steps.len())
+                .rev()
+                .filter(|idx| steps[*idx].task == stuck.task);
+            indices.extend(own.take(N_AT_END / 2));
+        }
+        let notified = steps
+            .iter()
+            .rposition(|step| step.object.starts_with("notify"));
+        if let Some(at) = notified.filter(|_| !indices.is_empty()) {
+            indices.extend(at.saturating_sub(N_AT_END / 2)..steps.len().min(at + 2 * N_AT_END));
+        }
+        indices
     }
 
     /// Returns the indices of the steps that a report must show: the waits that never end, and the

@@ -297,6 +297,7 @@ fn verdict(ended: &Ended, options: &RunOptions) -> TestVerdict {
         Termination::Stopped(Stop::OutOfMemory { bytes }) => {
             format!("it was stopped at {} MiB of memory", bytes >> 20)
         }
+        Termination::Stopped(Stop::Interrupted) => "it was interrupted".to_owned(),
         Termination::Stopped(Stop::OutOfTime | Stop::TooManyLines) => {
             format!("it was still busy after {:?}", options.budget)
         }

@@ -34,6 +34,7 @@ mod markdown_text;
 mod model_json;
 mod model_junit;
 mod model_markdown;
+mod model_suite;
 mod model_text;
 mod model_words;
 mod overview;
@@ -107,6 +108,7 @@ pub mod internal {
     pub use crate::audit_report::AuditPage;
     pub use crate::audit_summary::pages_github_summary;
     pub use crate::coverage_text::{counted, worth_of_silence};
+    pub use crate::model_words::STEPS_SHOWN;
     pub use crate::overview::first_screen;
     pub use crate::visible::{visible_line, without_commands};
 }

@@ -1,13 +1,17 @@
 //! Model results for a terminal: a table of all runs, and the steps and replay token of each
 //! failure.
 
-use interlock_model_runner::{ModelCommand, ModelReport, ModelRun, Verdict};
+use interlock_model_runner::{ModelCommand, ModelKind, ModelReport, ModelRun, Verdict};
 
+use crate::model_suite;
 use crate::model_words::{
     STEP_HEADER, all_step_rows, asked, found, full_name, left_out, lint_lines, message, remarks,
     row_name, seconds, shown, step_rows, summary, twin_expectation,
 };
 use crate::visible::{visible, visible_line};
+
+/// The number of overlaid tests up to which each has a row.
+const N_LISTED_TESTS: usize = 20;
 
 /// The formatting options for model results in a terminal.
 #[derive(Clone, Copy, Debug, Default)]
@@ -15,15 +19,19 @@ pub struct ModelTextStyle {
     /// `true` if ANSI colours are used.
     pub color: bool,
     /// `true` if expected failures are shown too: those of twins, which rerun a model with a known
-    /// bug put back.
+    /// bug put back. Each overlaid test is then listed with its notes.
     pub with_twins: bool,
 }
 
 /// Renders model results as text.
 #[must_use]
 pub fn model_text(report: &ModelReport, style: ModelTextStyle) -> String {
+    let is_suite = report.command != ModelCommand::List
+        && !style.with_twins
+        && report.runs.iter().any(is_overlaid);
     let mut text = match report.command {
         ModelCommand::List => listing(report),
+        _ if is_suite => String::new(),
         _ => results(report, style),
     };
     for run in report
@@ -33,6 +41,15 @@ pub fn model_text(report: &ModelReport, style: ModelTextStyle) -> String {
     {
         push_failure(&mut text, run, style);
     }
+    if is_suite {
+        let verdicts = match report.runs.len() {
+            ..=N_LISTED_TESTS => results(report, style),
+            _ => model_suite::verdicts(&report.runs),
+        };
+        let parts = [text, verdicts, model_suite::notes(&report.runs)];
+        text = Vec::from_iter(parts.into_iter().filter(|part| !part.is_empty())).join("\n");
+    }
+    text.extend(model_suite::order_help(&report.runs).map(|help| format!("\n{help}")));
 
     for empty in &report.empty {
         let built = if empty.suite.is_empty() {
@@ -58,6 +75,10 @@ pub fn model_text(report: &ModelReport, style: ModelTextStyle) -> String {
 
     text.push_str(&format!("\n{}\n", summary(report)));
     text
+}
+
+fn is_overlaid(run: &ModelRun) -> bool {
+    run.kind == ModelKind::Overlaid
 }
 
 /// Returns `true` if a run's failure is shown: it is unexpected, or the user asked for it.
@@ -128,6 +149,9 @@ fn results(report: &ModelReport, style: ModelTextStyle) -> String {
         let verdict = shown(run);
         text.push_str(&line.replacen(&verdict, &painted(&verdict, paint(run), style), 1));
         text.push('\n');
+        if is_overlaid(run) && (run.failure.is_some() || !style.with_twins) {
+            continue;
+        }
         for remark in remarks(run) {
             text.push_str(&format!("      {}\n", visible(&remark)));
         }
@@ -217,6 +241,12 @@ fn push_failure(text: &mut String, run: &ModelRun, style: ModelTextStyle) {
         }
     }
 
+    for remark in remarks(run).iter().filter(|_| is_overlaid(run)) {
+        text.push_str(&format!(
+            "\n  note: {}\n",
+            visible(remark).replace('\n', "\n  ")
+        ));
+    }
     if let Some(command) = run.replay_command() {
         text.push_str(&format!("\n  replay: {command}\n"));
     }

@@ -1,6 +1,7 @@
 //! Text shared by all documents about models: the requested search, the result of a run, and the
 //! step table.
 
+use interlock_model_runner::internal::assumes_order;
 use interlock_model_runner::{
     Bound, Failure, LintConcerned, ModelCommand, ModelReport, ModelRun, SearchPlan, SetAside,
     StepRow, Twin,
@@ -37,6 +38,7 @@ pub(crate) fn shown(run: &ModelRun) -> String {
     match (run.judgement(), run.set_aside()) {
         (Some(judgement), _) => judgement.to_string(),
         (None, Some(reason)) => reason.to_string(),
+        (None, None) if assumes_order(run) => "failed (assumes the order of tasks)".to_owned(),
         (None, None) => run.verdict.to_string(),
     }
 }
@@ -112,7 +114,7 @@ pub(crate) const STEP_HEADER: [&str; 6] = ["step", "task", "where", "what", "obj
 
 /// The usual limit on the steps shown per failure. Steps that are needed to understand the failure
 /// are shown even if they exceed it.
-const STEPS_SHOWN: usize = 60;
+pub const STEPS_SHOWN: usize = 60;
 
 /// The maximum number of characters shown of a failure's message.
 const MESSAGE_MAX: usize = 4_000;
@@ -159,8 +161,14 @@ pub(crate) fn left_out(failure: &Failure) -> Option<String> {
         n => format!(", {n} of them quiet"),
     };
     let n_steps = failure.n_steps();
+    let departs = failure.steps.iter().any(|step| step.what == "OVERTAKEN");
+    let around = if departs {
+        "those around OVERTAKEN, "
+    } else {
+        ""
+    };
     Some(format!(
-        "{n_told} of {n_steps} steps{quiet}: all that are STUCK, who took what they wait for, and the last ones"
+        "{n_told} of {n_steps} steps{quiet}: {around}all that are STUCK, who took what they wait for, and the last ones"
     ))
 }
 
@@ -194,6 +202,7 @@ fn step_row(step_rows: StepRow<'_>) -> [String; 6] {
             let made = made.map(|made| format!(", {made}")).unwrap_or_default();
             format!("{operation} {} ({noun}{made})", declared(class))
         }
+        (Some(class), None) => format!("{} ({})", declared(class), step.object),
         _ => format!(
             "{}{}",
             step.object,

@@ -22,6 +22,13 @@ const STANDARD_SYNC: [&str; 5] = [
     "alloc::sync::",
     "alloc::task::",
 ];
+/// The beginnings of the paths of tokio's acquisitions.
+const ASYNC_LOCKS: [&str; 3] = [
+    "sync::mutex::Mutex::lock",
+    "sync::rwlock::RwLock::read",
+    "sync::rwlock::RwLock::write",
+];
+
 /// The meaning of a function to the scheduler.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Class {
@@ -77,6 +84,32 @@ pub(crate) enum Role {
     ReadsOutside,
     /// A call that uses files or pipes, or changes the environment.
     UsesOutside,
+    Awaits(Awaits),
+    /// The bookkeeping of threads or a runtime, which touches no object of the test.
+    Manages,
+    /// A call that affects or observes another thread, task or future without a common atomic.
+    Communicates,
+    /// `thread::scope`, and the start of a thread in it.
+    Scopes,
+    SpawnsScoped,
+    /// The beginning of a poll. In the code under test, it is a poll by hand.
+    StartsPoll,
+    PollsTimeout,
+    Elapses,
+}
+
+/// The object that a call may wait for. A write lock counts as a mutex.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Awaits {
+    StdMutex,
+    StdRead,
+    /// A lock of `lock_api`, on which `parking_lot` and `dashmap` are built.
+    Mutex,
+    Read,
+    /// An exclusive lock that is only taken if it is free.
+    Attempt,
+    AsyncLock,
+    Task,
 }
 
 /// A demangled name without generic arguments.
@@ -198,8 +231,31 @@ impl Name {
             Role::Commutes
         } else if parent == "Condvar" && function.starts_with("wait") {
             Role::Opaque
+        } else if self.path.starts_with("std::thread::") {
+            match function {
+                "scope" => Role::Scopes,
+                "spawn_scoped" => Role::SpawnsScoped,
+                "spawn" | "join" => Role::Manages,
+                "unpark" | "is_finished" => Role::Communicates,
+                _ => Role::None,
+            }
         } else {
-            Role::None
+            self.blocking_lock()
+                .filter(|_| is_blocking)
+                .map_or(Role::None, Role::Awaits)
+        }
+    }
+
+    fn blocking_lock(&self) -> Option<Awaits> {
+        let (mutex, read) = match self.path.starts_with("std::") {
+            true => (Awaits::StdMutex, Awaits::StdRead),
+            false => (Awaits::Mutex, Awaits::Read),
+        };
+        match (self.parent(), self.function()) {
+            ("Mutex", "lock") | ("RwLock", "write") => Some(mutex),
+            ("RwLock", "read") => Some(read),
+            ("Mutex", "try_lock") | ("RwLock", "try_write") => Some(Awaits::Attempt),
+            _ => None,
         }
     }
 
@@ -217,6 +273,12 @@ impl Name {
             {
                 Role::UsesOutside
             }
+            ("Context", "from_waker") | ("PollOnce", "poll") => Role::StartsPoll,
+            ("MaybeDone" | "TryMaybeDone" | "Select" | "FuturesUnordered", _)
+                if self.path.starts_with("futures") =>
+            {
+                Role::Communicates
+            }
             ("random", "gen_index") => Role::Draws,
             _ => Role::None,
         }
@@ -232,6 +294,14 @@ fn tokio_role(path: &str) -> Option<Role> {
         "macros::support::thread_rng_n" => Role::Draws,
         "runtime::task::UnownedTask::run" => Role::RunsBlockingTask,
         "runtime::handle::Handle::spawn_blocking" => Role::SpawnsBlockingTask,
+        "runtime::task::join::JoinHandle::poll" => Role::Awaits(Awaits::Task),
+        "time::error::Elapsed::new" => Role::Elapses,
+        "time::timeout::Timeout::poll" => Role::PollsTimeout,
+        "runtime::task::new_task" | "future::maybe_done::maybe_done" => Role::Communicates,
+        _ if ASYNC_LOCKS.iter().any(|lock| path.starts_with(lock)) && path.ends_with('}') => {
+            Role::Awaits(Awaits::AsyncLock)
+        }
+        _ if path.ends_with("::block_on") => Role::Manages,
         _ if path.ends_with("::worker::Launch::launch") => Role::StartsWorkers,
         _ if path.ends_with("::worker::run") => Role::RunsWorker,
         _ if path.starts_with("time::") && path.contains("::sleep::") => Role::Sleeps,

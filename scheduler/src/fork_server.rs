@@ -1,9 +1,12 @@
 //! The process that forks once per execution. It never allocates, so every execution starts from the
 //! same memory.
+//!
+//! It never reads the request either, whose length would move every address on the heap. Locks of
+//! `parking_lot` behave by their address, so a replay would then differ from its search.
 
 use std::ffi::{CString, OsString};
 use std::fs::File;
-use std::io::{Read, Seek, Write};
+use std::io::{BufRead, BufReader, Read, Seek, Write};
 use std::os::fd::{AsRawFd, FromRawFd};
 use std::os::unix::ffi::OsStringExt;
 use std::os::unix::net::UnixStream;
@@ -15,6 +18,7 @@ use std::sync::OnceLock;
 use crate::kernel;
 use crate::settings::Settings;
 use crate::shared::Shared;
+use crate::symbols::Symbols;
 
 /// The number of bytes that are read from the end of an execution's output.
 const OUTPUT_BYTES_MAX: u64 = 64 << 10;
@@ -25,8 +29,8 @@ static TEMPORARY: OnceLock<PathBuf> = OnceLock::new();
 
 /// The part that a process plays after the forks.
 pub(crate) enum Role {
-    Search(ForkServer),
-    Execution(&'static mut Shared),
+    Search(ForkServer, Box<Settings>),
+    Execution(&'static mut Shared, Symbols),
 }
 
 /// The search's connection to the fork server.
@@ -54,6 +58,9 @@ pub(crate) fn fix_addresses() {
         // If this fails, the search goes on with random addresses.
         let _ = Command::new(program)
             .args(std::env::args_os().skip(1))
+            // Adding these later would copy the environment to the heap.
+            .env("TMPDIR", std::env::temp_dir())
+            .env("RUST_BACKTRACE", "0")
             .exec();
     }
 }
@@ -70,7 +77,6 @@ pub(crate) fn start() -> Result<Role, String> {
     );
     // SAFETY: the mapping and the descriptor are new. Before `main`, there is only one thread.
     unsafe {
-        Settings::hide_from_test();
         std::env::set_var("TMPDIR", temporary);
         let shared = libc::mmap(
             std::ptr::null_mut(),
@@ -90,17 +96,38 @@ pub(crate) fn start() -> Result<Role, String> {
             ..0 => Err(failed("fork")),
             0 => {
                 drop(socket);
+                Settings::hide_from_test();
+                let symbols = read_symbols(&theirs)?;
                 serve(theirs, &output);
-                Ok(Role::Execution(&mut *shared))
+                Ok(Role::Execution(&mut *shared, symbols))
             }
-            process @ 1.. => Ok(Role::Search(ForkServer {
-                process,
-                shared,
-                socket,
-                output,
-            })),
+            process @ 1.. => {
+                drop(theirs);
+                let mut server = ForkServer {
+                    process,
+                    shared,
+                    socket,
+                    output,
+                };
+                let settings = Settings::from_environment()?;
+                server
+                    .introduce(&settings)
+                    .map_err(|_| "the fork server has ended")?;
+                Ok(Role::Search(server, Box::new(settings)))
+            }
         }
     }
+}
+
+/// Receives the names of the test and of the tested crates, and classifies the functions by them.
+fn read_symbols(socket: &UnixStream) -> Result<Symbols, String> {
+    let mut line = String::new();
+    BufReader::new(socket)
+        .read_line(&mut line)
+        .map_err(|error| error.to_string())?;
+    let (test, crates): (String, Vec<String>) =
+        serde_json::from_str(&line).map_err(|error| error.to_string())?;
+    Symbols::of_executable(&test, &crates)
 }
 
 /// Creates a private directory among the system's temporary files.
@@ -134,7 +161,8 @@ fn serve(mut socket: UnixStream, output: &File) {
         libc::mallopt(libc::M_ARENA_MAX, 1);
         libc::dup2(output.as_raw_fd(), 1);
         libc::dup2(output.as_raw_fd(), 2);
-        while socket.read_exact(&mut [0]).is_ok() {
+        let is_ready = socket.write_all(&[0]).is_ok();
+        while is_ready && socket.read_exact(&mut [0]).is_ok() {
             let mut status = libc::SIGKILL;
             match libc::fork() {
                 ..0 => {}
@@ -176,6 +204,16 @@ fn stay_on_one_processor() {
 }
 
 impl ForkServer {
+    /// Sends the line that `read_symbols` reads, and waits until the server is ready.
+    fn introduce(&mut self, settings: &Settings) -> std::io::Result<()> {
+        let line = format!(
+            "{}\n",
+            serde_json::json!([settings.test, settings.tested_crates])
+        );
+        self.socket.write_all(line.as_bytes())?;
+        self.socket.read_exact(&mut [0])
+    }
+
     /// Returns the shared memory. No execution may be running.
     pub(crate) fn shared(&mut self) -> &mut Shared {
         // SAFETY: the mapping is never removed, and `run` returns only after the execution ended or

@@ -47,17 +47,13 @@ static START: extern "C" fn() = start;
 /// no request.
 #[cfg_attr(test, expect(dead_code, reason = "unit tests are not scheduled"))]
 extern "C" fn start() {
-    let Some(settings) = settings::Settings::from_environment() else {
+    if !settings::is_requested() {
         return;
-    };
+    }
     fork_server::fix_addresses();
-    let started = settings.and_then(|settings| {
-        let symbols = symbols::Symbols::of_executable(&settings)?;
-        Ok((settings, symbols, fork_server::start()?))
-    });
-    match started {
-        Ok((_, symbols, fork_server::Role::Execution(shared))) => execution::begin(shared, symbols),
-        Ok((settings, _, fork_server::Role::Search(server))) => {
+    match fork_server::start() {
+        Ok(fork_server::Role::Execution(shared, symbols)) => execution::begin(shared, symbols),
+        Ok(fork_server::Role::Search(server, settings)) => {
             search::answer(&settings, server);
             kernel::exit(0)
         }

@@ -1,5 +1,6 @@
 //! The runner's request (`model-runner/src/protocol.rs`) and the overlay's options.
 
+use std::ffi::CString;
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -8,10 +9,15 @@ use serde_json::Value;
 const OUT: &str = "INTERLOCK_MODEL_OUT";
 const REQUEST: &str = "INTERLOCK_MODEL_REQUEST";
 const OPTIONS: &str = "INTERLOCK_OVERLAY";
+const HINTS: &str = "INTERLOCK_OVERLAY_HINTS";
+const KEEP_ORDER: &str = "INTERLOCK_OVERLAY_KEEP_ORDER";
+const TURN: &str = "INTERLOCK_OVERLAY_TURN";
 
 /// The numbers of sampled schedules at the scales `ci` and `full`.
 const N_SCHEDULES: u64 = 1_000;
 const N_SCHEDULES_FULL: u64 = 20_000;
+/// The number of executions from which a test that shares its suite's budget counts as sampled.
+pub(crate) const N_EXECUTIONS_MIN: u64 = 100;
 
 /// The settings of one search.
 #[derive(Clone, Debug, Default)]
@@ -22,13 +28,15 @@ pub(crate) struct Settings {
     pub(crate) out: PathBuf,
     /// The schedule to replay, if no search is requested.
     pub(crate) token: Option<String>,
+    /// `true` if a replay only checks that the failure recurs, and needs no steps.
+    pub(crate) only_confirms: bool,
     pub(crate) budget: Duration,
     pub(crate) n_schedules: u64,
     /// The bound of a systematic search that replaces sampling.
     pub(crate) preemptions: Option<u32>,
     /// The longest time for which threads may be held back in an execution that counts.
     pub(crate) max_delay_ns: u64,
-    /// `true` if tokio runtimes are built exactly as the test asks.
+    /// `true` if tokio runtimes are built exactly as the test asks, and keep their order of tasks.
     pub(crate) keeps_runtime: bool,
     /// The crates that are never treated as trusted libraries.
     pub(crate) tested_crates: Vec<String>,
@@ -37,15 +45,35 @@ pub(crate) struct Settings {
     pub(crate) sources: Vec<(PathBuf, Option<String>)>,
     /// `true` if the test links code in another language.
     pub(crate) has_native_code: bool,
+    /// The file with the analyser's hints.
+    pub(crate) hints: Option<PathBuf>,
+    /// The test's turn, if it shares its suite's budget.
+    pub(crate) turn: Option<Turn>,
+}
+
+/// A share of a suite's budget (`model-runner/src/run/turns.rs`).
+#[derive(Clone, Debug)]
+pub(crate) struct Turn {
+    /// The file that holds the search's progress between two turns.
+    pub(crate) file: PathBuf,
+    /// The time after which no further execution starts.
+    pub(crate) slice: Duration,
+    /// `true` if the turn ends at `N_EXECUTIONS_MIN`.
+    pub(crate) is_basic: bool,
+    /// The time after which the search ends if it shows no new orders.
+    pub(crate) spare: Duration,
 }
 
 impl Settings {
-    /// Reads the settings, or returns `None` if the binary was started without a request.
-    pub(crate) fn from_environment() -> Option<Result<Settings, String>> {
+    pub(crate) fn from_environment() -> Result<Settings, String> {
         let json = |name| serde_json::from_str::<Value>(&std::env::var(name).ok()?).ok();
-        let (out, request, options) = (std::env::var_os(OUT)?, json(REQUEST)?, json(OPTIONS)?);
+        let (Some(out), Some(request), Some(options)) =
+            (std::env::var_os(OUT), json(REQUEST), json(OPTIONS))
+        else {
+            return Err("the request is no JSON".to_owned());
+        };
         if request["protocol"] != 1 {
-            return Some(Err(format!("protocol {} is unknown", request["protocol"])));
+            return Err(format!("protocol {} is unknown", request["protocol"]));
         }
 
         let text = |value: &Value| value.as_str().map(str::to_owned);
@@ -56,23 +84,34 @@ impl Settings {
             N_SCHEDULES
         };
         let test = std::env::args().skip_while(|word| word != "--exact").nth(1);
-        Some(Ok(Settings {
+        Ok(Settings {
             test: test.unwrap_or_default(),
             out: out.into(),
             token: text(&request["token"]),
+            only_confirms: request["confirms"] == true,
             budget: Duration::from_millis(request["budget_ms"].as_u64().unwrap_or(60_000)),
             n_schedules: options["schedules"].as_u64().unwrap_or(by_scale),
             preemptions: options["preemptions"]
                 .as_u64()
                 .and_then(|n| n.try_into().ok()),
             max_delay_ns: options["max_delay_ns"].as_u64().unwrap_or_default(),
-            keeps_runtime: options["keep_runtime"] == true,
+            keeps_runtime: options["keep_runtime"] == true
+                || std::env::var_os(KEEP_ORDER).is_some(),
+            hints: std::env::var_os(HINTS).map(PathBuf::from),
+            turn: json(TURN).and_then(|turn| {
+                Some(Turn {
+                    file: text(&turn["file"])?.into(),
+                    slice: Duration::from_millis(turn["slice_ms"].as_u64()?),
+                    is_basic: turn["basic"] == true,
+                    spare: Duration::from_millis(turn["spare_ms"].as_u64()?),
+                })
+            }),
             tested_crates: list("crates").filter_map(text).chain(own_crate()).collect(),
             has_native_code: options["native_code"] == true,
             sources: list("sources")
                 .filter_map(|pair| Some((text(&pair[0])?.into(), text(&pair[1]))))
                 .collect(),
-        }))
+        })
     }
 
     /// Removes the request from the environment, so that programs which the test starts do not
@@ -81,13 +120,23 @@ impl Settings {
     /// # Safety
     /// The process must have only one thread.
     pub(crate) unsafe fn hide_from_test() {
-        for name in [OUT, REQUEST, OPTIONS] {
+        for name in [OUT, REQUEST, OPTIONS, HINTS, KEEP_ORDER, TURN] {
             // SAFETY: no other thread reads the environment.
             unsafe { std::env::remove_var(name) };
         }
         // SAFETY: as above. A backtrace takes longer than a hundred executions.
         unsafe { std::env::set_var("RUST_BACKTRACE", "0") };
     }
+}
+
+/// Returns `true` if the binary was started with a request. No value is copied to the heap.
+pub(crate) fn is_requested() -> bool {
+    // SAFETY: the name is a C string, and before `main` no other thread changes the environment.
+    let is_set = |name: CString| !unsafe { libc::getenv(name.as_ptr()) }.is_null();
+    [OUT, REQUEST, OPTIONS]
+        .into_iter()
+        .flat_map(CString::new)
+        .all(is_set)
 }
 
 /// Returns the name of the test's own crate, which may be that of a trusted library.

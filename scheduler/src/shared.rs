@@ -4,11 +4,15 @@
 /// The number of decisions that one execution can be given, and can report.
 pub(crate) const DECISIONS_MAX: usize = 1 << 19;
 /// The number of events that can be recorded.
-pub(crate) const EVENTS_MAX: usize = 1 << 13;
+pub(crate) const EVENTS_MAX: usize = 1 << 14;
 /// The number of stack frames that an event keeps, counted from the innermost.
 pub(crate) const FRAMES_MAX: usize = 160;
 /// The number of threads that one execution may start.
 pub(crate) const THREADS_MAX: usize = 1_024;
+/// The size of the set of orders, in words.
+pub(crate) const ORDER_WORDS: usize = 1 << 11;
+/// The number of calls that are known to take a lock.
+const ACQUISITIONS_MAX: usize = 1 << 13;
 
 /// The whole shared memory.
 pub(crate) struct Shared {
@@ -26,6 +30,54 @@ pub(crate) struct Shared {
     pub(crate) events: [Event; EVENTS_MAX],
     /// The names of the threads, padded with null bytes.
     pub(crate) names: [[u8; 16]; THREADS_MAX],
+    /// The number of the event around which events are recorded too.
+    pub(crate) focus: usize,
+    /// One bit for each order that the search has shown (`execution/objects.rs`).
+    pub(crate) orders: [u64; ORDER_WORDS],
+    pub(crate) acquisitions: Acquisitions,
+}
+
+/// The calls through which the executions so far have taken a lock.
+pub(crate) struct Acquisitions {
+    n_calls: usize,
+    calls: [Acquisition; ACQUISITIONS_MAX],
+}
+
+/// A call that takes a lock.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Acquisition {
+    pub(crate) address: usize,
+    /// `true` once the search has looked up the call's line.
+    pub(crate) is_located: bool,
+    /// `true` if that line is part of a finding.
+    pub(crate) is_aimed: bool,
+}
+
+impl Acquisitions {
+    /// Returns the calls, sorted by address.
+    pub(crate) fn all(&mut self) -> &mut [Acquisition] {
+        &mut self.calls[..self.n_calls]
+    }
+
+    /// Adds a call unless it is known. Returns `true` if the search aims at it.
+    pub(crate) fn add(&mut self, address: usize) -> bool {
+        match self
+            .all()
+            .binary_search_by_key(&address, |call| call.address)
+        {
+            Ok(at) => return self.calls[at].is_aimed,
+            Err(at) if self.n_calls < ACQUISITIONS_MAX => {
+                self.calls.copy_within(at..self.n_calls, at + 1);
+                self.calls[at] = Acquisition {
+                    address,
+                    ..Acquisition::default()
+                };
+                self.n_calls += 1;
+            }
+            Err(_) => {}
+        }
+        false
+    }
 }
 
 /// The plan of one execution.
@@ -37,10 +89,23 @@ pub(crate) struct Plan {
     pub(crate) grain: Grain,
     /// `true` if tokio's tasks run in parallel, even on a current-thread runtime.
     pub(crate) is_parallel: bool,
+    /// `true` if the tasks of one thread run in tokio's own order, and yield only where they must.
+    pub(crate) keeps_order: bool,
+    /// The number of steps after which the execution is cut, or 0 for the general limit.
+    pub(crate) steps_max: u64,
+    /// `true` if the general limit holds only for an execution that mostly waits.
+    pub(crate) is_unlimited: bool,
+    /// `true` if time never speeds up.
+    pub(crate) is_unhurried: bool,
     /// The total time for which a sampler may hold threads back.
     pub(crate) max_delay_ns: u64,
     /// The expected number of choices between threads.
     pub(crate) n_choices: u64,
+    /// The number of first decisions that the sampler leaves alone, and a further seed for it.
+    pub(crate) n_fixed: u64,
+    pub(crate) variant: u64,
+    /// The number of the decision around which events are recorded too.
+    pub(crate) focus: u64,
     pub(crate) n_given: usize,
     pub(crate) recording: Recording,
 }
@@ -89,6 +154,10 @@ pub(crate) enum Strategy {
     Pos,
     /// Priorities that change at a few random call sites, however rarely these run.
     Sites,
+    /// Threads that hold a lock are held back before another, at some call sites, while timers fire.
+    Nested,
+    /// Like `Nested`, at the lines of the analyser's findings.
+    Aimed,
 }
 
 /// The places at which an execution may switch threads.
@@ -129,6 +198,32 @@ pub(crate) struct Outcome {
     pub(crate) test_thread: usize,
     /// The start function of a thread that foreign code started.
     pub(crate) foreign_start: usize,
+    /// The number of threads that have not ended.
+    pub(crate) n_running: usize,
+    pub(crate) has_new_order: bool,
+    /// `true` if most steps so far were spent on waiting, and not on work.
+    pub(crate) was_waiting: bool,
+    /// The certainty that the current waits form a cycle.
+    pub(crate) cycle: Certainty,
+    /// The step by which that cycle had closed, and the other threads had come to rest.
+    pub(crate) cycle_step: u64,
+    /// The number of events before the decision in focus.
+    pub(crate) focus: usize,
+    /// The number of all decisions, reported or not.
+    pub(crate) n_decided: u64,
+}
+
+/// The certainty that only the threads and tasks of a cycle could end its waits.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+#[repr(u8)]
+pub(crate) enum Certainty {
+    #[default]
+    None,
+    /// An `await` takes part, which can be cancelled or be one of several.
+    Possible,
+    /// A lock of `lock_api` takes part, whose guard can be sent to another thread.
+    Likely,
+    Certain,
 }
 
 /// The reason why the scheduler ended an execution.
@@ -140,6 +235,8 @@ pub(crate) enum Stop {
     None,
     /// No thread can run, and no timer is pending.
     Deadlock,
+    /// Waits form a cycle, although other threads may go on.
+    Cycle,
     /// Timers keep firing, but the test does not go on.
     OnlyTimers,
     /// No thread can run, but something outside the process might end the wait.
@@ -152,7 +249,7 @@ pub(crate) enum Stop {
 
 /// The things that an execution did which qualify a verdict.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Seen(u32);
+pub(crate) struct Seen(pub(crate) u32);
 
 impl Seen {
     /// The test read the clock, or a timer was pending while a thread ran.
@@ -187,6 +284,18 @@ impl Seen {
     pub(crate) const SETTLED: Seen = Seen(1 << 18);
     /// A hook ran on the first thread, as it does for the `main` of an instrumented test.
     pub(crate) const INSTRUMENTED: Seen = Seen(1 << 19);
+    /// Tokio asked which task of a run queue is next, which an unknown release does not.
+    pub(crate) const RUN_QUEUE: Seen = Seen(1 << 20);
+    /// A task could have yielded or been overtaken.
+    pub(crate) const TASK_CHOICE: Seen = Seen(1 << 21);
+    /// The holder of a lock took another, or reached an `await`.
+    pub(crate) const NESTING: Seen = Seen(1 << 22);
+    /// Two threads had an object in common, or there were tasks or branches of a `select!`.
+    pub(crate) const SHARING: Seen = Seen(1 << 23);
+    /// Time was sped up, while threads computed or seemed to wait.
+    pub(crate) const SPED_UP: Seen = Seen(1 << 24);
+    /// A `timeout` of tokio elapsed.
+    pub(crate) const ELAPSED: Seen = Seen(1 << 25);
     /// The code under test ran on a thread other than the test's.
     pub(crate) const THREADS: Seen = Seen(1);
 
@@ -223,6 +332,21 @@ pub(crate) enum Choice {
     Wake,
     /// The nanoseconds by which the clock jumps.
     Delay,
+    /// The position of the next task in a thread's run queue.
+    Task,
+    /// 1 if a thread interrupts its batch of tasks.
+    Batch,
+    /// 1 if a task's budget is spent.
+    Yield,
+}
+
+impl Choice {
+    pub(crate) const COUNT: usize = Choice::Yield as usize + 1;
+
+    /// Returns `true` if the decision concerns the order of tasks on one thread.
+    pub(crate) fn orders_tasks(self) -> bool {
+        matches!(self, Choice::Task | Choice::Batch | Choice::Yield)
+    }
 }
 
 /// A decision other than the default one.
@@ -237,6 +361,8 @@ pub(crate) struct Deviation {
 pub(crate) struct Decision {
     pub(crate) key: Key,
     pub(crate) value: u64,
+    /// The position among all decisions, from 1.
+    pub(crate) number: u64,
     pub(crate) is_default: bool,
     /// The threads that could have been picked instead, as bits.
     pub(crate) others: u64,
@@ -251,6 +377,10 @@ pub(crate) struct Event {
     pub(crate) thread: usize,
     /// The tokio task that the thread was polling, or 0.
     pub(crate) task: usize,
+    /// The address of that task, or 0.
+    pub(crate) header: usize,
+    /// The position among all events, from 1.
+    pub(crate) number: usize,
     /// The address of the object, or the nanoseconds of a delay.
     pub(crate) value: u64,
     pub(crate) n_frames: usize,
@@ -271,4 +401,10 @@ pub(crate) enum EventKind {
     Suspends,
     /// The thread or task ended.
     Ends,
+    /// The last operation got an async lock.
+    Acquires,
+    /// The last operation found an async lock held.
+    Awaits,
+    /// The next operation releases an async lock.
+    Releases,
 }

@@ -6,7 +6,6 @@ use object::read::elf::ElfFile64;
 use object::{Object, ObjectSection, ObjectSymbol, SymbolKind};
 
 use crate::class::{Class, Name, Owner};
-use crate::settings::Settings;
 
 /// The number of bytes of code that share an entry. A function calls its first hook after more
 /// bytes than this, so the entry of that call is always the function's own.
@@ -76,7 +75,7 @@ fn demangled(mangled: &str) -> Name {
 
 impl Symbols {
     /// Classifies the functions of the running program.
-    pub(crate) fn of_executable(settings: &Settings) -> Result<Symbols, String> {
+    pub(crate) fn of_executable(test: &str, tested_crates: &[String]) -> Result<Symbols, String> {
         let Functions { code, all } = Functions::of_executable()?;
         let mut symbols = Symbols {
             start: code.start,
@@ -85,7 +84,7 @@ impl Symbols {
             thread_starts: Vec::new(),
         };
 
-        let test = settings.test.replace("r#", "");
+        let test = test.replace("r#", "");
         let mut mains = Vec::new();
         for (range, mangled) in all
             .into_iter()
@@ -101,7 +100,7 @@ impl Symbols {
             if name.function() == "main" && name.path.matches("::").count() == 1 {
                 mains.push(entries.clone());
             }
-            symbols.set(entries, name.class(&settings.tested_crates, &test));
+            symbols.set(entries, name.class(tested_crates, &test));
         }
         if symbols.thread_starts.is_empty() && mains.is_empty() {
             return Err("the test binary has no symbols".to_owned());

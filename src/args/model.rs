@@ -1,10 +1,12 @@
 //! The command-line arguments of the `model` subcommand.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::{Args, Subcommand};
+use interlock_lints::internal::SourceLines;
 use interlock_model_runner::Shard;
+use interlock_source::LoadOptions;
 
 use super::Color;
 
@@ -60,6 +62,12 @@ pub(crate) struct ModelBuildArgs {
     /// With --overlay: treat a dependency, NAME or NAME@VERSION, as code under test, and show its steps
     #[arg(long, value_name = "PACKAGE", requires = "overlay")]
     pub(crate) also: Vec<String>,
+    /// For `prove`: aim the search at these lines, and do not analyse the workspace
+    #[arg(long, hide = true)]
+    pub(crate) aim: Vec<SourceLines>,
+    /// For `prove`: run a test only once if it takes no lock in those lines
+    #[arg(long, hide = true, requires = "aim")]
+    pub(crate) only_aimed: bool,
     #[command(flatten)]
     pub(crate) search: OverlaySearchArgs,
     /// With --overlay: build against shuttle's stand-ins for std and tokio, as on systems other than
@@ -96,7 +104,7 @@ pub(crate) struct OverlaySearchArgs {
     /// With --overlay: the longest time by which the clock may run ahead of a thread [default: 5ms]
     #[arg(long, value_name = "TIME", conflicts_with = "preemptions", value_parser = delay)]
     pub(crate) max_delay: Option<Duration>,
-    /// With --overlay: do not run the tasks of a test's current-thread runtime in parallel
+    /// With --overlay: run the tasks of a current-thread runtime or a `LocalSet` only in tokio's own order
     #[arg(long)]
     pub(crate) keep_runtime: bool,
 }
@@ -107,6 +115,19 @@ fn delay(text: &str) -> Result<Duration, String> {
 }
 
 impl ModelBuildArgs {
+    /// Returns the options with which the analyser reads the workspace at `root`.
+    pub(crate) fn load_options(&self, root: &Path) -> LoadOptions {
+        LoadOptions {
+            manifest_path: Some(root.join("Cargo.toml")),
+            dir: root.to_owned(),
+            no_default_features: self.no_default_features,
+            locked: self.locked,
+            offline: self.offline,
+            use_cache: true,
+            ..LoadOptions::default()
+        }
+    }
+
     /// Returns the options that select and build the models, quoted for a shell.
     pub(crate) fn to_shell_words(&self) -> Vec<String> {
         let path = |path: &PathBuf| path.display().to_string();
@@ -181,9 +202,9 @@ pub(crate) struct ModelOutputArgs {
 
 #[derive(Args, Clone, Debug)]
 pub(crate) struct ModelLimitArgs {
-    /// Time budget for each model, twin and test, such as 90s or 5m
-    #[arg(long, value_name = "TIME", default_value = "60s", value_parser = duration)]
-    pub(crate) budget: Duration,
+    /// Time budget for each model, twin and test, such as 90s or 5m [default: 60s]
+    #[arg(long, value_name = "TIME", value_parser = duration)]
+    pub(crate) budget: Option<Duration>,
     /// Stop a process that shows no sign of life for this long, with the verdict `hung`
     #[arg(long, value_name = "TIME", default_value = "30s", value_parser = duration)]
     pub(crate) hang_after: Duration,
@@ -192,11 +213,17 @@ pub(crate) struct ModelLimitArgs {
     pub(crate) memory: u64,
 }
 
+impl ModelLimitArgs {
+    pub(crate) fn budget(&self) -> Duration {
+        self.budget.unwrap_or(Duration::from_secs(60))
+    }
+}
+
 impl Default for ModelLimitArgs {
     /// Returns the same defaults as the clap attributes.
     fn default() -> ModelLimitArgs {
         ModelLimitArgs {
-            budget: Duration::from_secs(60),
+            budget: None,
             hang_after: Duration::from_secs(30),
             memory: 4 << 30,
         }
@@ -225,6 +252,13 @@ pub(crate) struct ModelRunArgs {
     /// Also run the tests marked `#[ignore]`; one that is named in full always runs
     #[arg(long, conflicts_with = "merge")]
     pub(crate) include_ignored: bool,
+    /// Leave out the models whose names contain this text
+    #[arg(long, value_name = "TEXT", conflicts_with = "merge")]
+    pub(crate) skip: Vec<String>,
+    /// With --overlay: the time that all tests share, unless --budget, --schedules or --preemptions
+    /// gives each its own search [default: 5m]
+    #[arg(long, value_name = "TIME", value_parser = duration, requires = "overlay", conflicts_with_all = ["budget", "schedules", "preemptions", "stand_ins", "keep_std"])]
+    pub(crate) suite_budget: Option<Duration>,
     /// Run only shard I of N, counted from 0
     #[arg(long, value_name = "I/N")]
     pub(crate) shard: Option<Shard>,
@@ -234,7 +268,7 @@ pub(crate) struct ModelRunArgs {
     /// Do not build or run anything: merge the JSON lines of all shards, and report what is missing
     #[arg(long, value_name = "FILE", num_args = 1.., conflicts_with_all = ["names", "all", "shard", "jobs"])]
     pub(crate) merge: Vec<PathBuf>,
-    /// Also print the steps of twins that were caught
+    /// Also print the steps of twins that were caught, and each overlaid test with its notes
     #[arg(long, short)]
     pub(crate) verbose: bool,
     #[command(flatten)]

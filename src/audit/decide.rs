@@ -257,7 +257,7 @@ pub(super) fn new_runner(root: &Path, args: &DecideArgs) -> anyhow::Result<Runne
             quiet: args.quiet,
         },
         suites: config::load(root)?.suites,
-        budget: args.limits.budget,
+        budget: args.limits.budget(),
         silence: args.limits.hang_after,
         memory_bytes: args.limits.memory,
         jobs: args.jobs.map_or_else(available, usize::from),

@@ -267,8 +267,8 @@ pub(crate) fn command_line(manifest: &Path, claims: &[String], args: &DecideArgs
                 .map(|value| format!(" {option} {}", shell_word(value))),
         );
     }
-    if args.limits.budget != ModelLimitArgs::default().budget {
-        line += &format!(" --budget {}s", args.limits.budget.as_secs().max(1));
+    if args.limits.budget() != ModelLimitArgs::default().budget() {
+        line += &format!(" --budget {}s", args.limits.budget().as_secs().max(1));
     }
     line.extend(args.no_controls.then_some(" --no-controls"));
     line.extend(args.no_run.then_some(" --no-run"));

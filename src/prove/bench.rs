@@ -6,6 +6,7 @@ use std::process::{Command, Stdio};
 
 use anyhow::{Context, anyhow, bail};
 use interlock_claims::{Build, Copies, TreeChange};
+use interlock_lints::internal::SourceLines;
 use interlock_model_runner::{ModelRun, ShardResults, can_instrument, merge};
 use interlock_source::{FileId, Sources, Workspace};
 use tempfile::TempDir;
@@ -23,12 +24,17 @@ const MODULE: &str = "interlock_proof";
 /// The exit code of `model run` for a build without any test.
 const NO_MODEL: i32 = 5;
 
+/// The factor by which the budget of all the package's own tests exceeds that of one written test.
+const SUITE_BUDGET_FACTOR: u128 = 12;
+
 /// A copy of a workspace, and the options with which it is built.
 pub(super) struct Bench<'a> {
     args: &'a ProveArgs,
     sources: &'a Sources,
     workspace: &'a Workspace,
     file: FileId,
+    /// The lines at which the finding's parties wait.
+    aims: Vec<SourceLines>,
     copy: TreeCopy,
     /// The root of the copy, and the tests that it has, once it is made.
     made: Option<(PathBuf, String)>,
@@ -54,6 +60,7 @@ impl<'a> Bench<'a> {
         sources: &'a Sources,
         workspace: &'a Workspace,
         file: FileId,
+        aims: Vec<SourceLines>,
     ) -> anyhow::Result<Bench<'a>> {
         let target = sources
             .project
@@ -74,12 +81,35 @@ impl<'a> Bench<'a> {
             sources,
             workspace,
             file,
+            aims,
             copy: TreeCopy::of_workspace(workspace, &Build::default()),
             made: None,
             scratch: scratch.context("failed to make a temporary folder")?,
             target,
             _lock: lock,
         })
+    }
+
+    /// Runs the package's own tests, and returns those that failed. Only those that reach the finding's
+    /// lines are explored.
+    pub(super) fn run_package_tests(&mut self) -> anyhow::Result<Result<Vec<ModelRun>, String>> {
+        let root = self.copy_with(&[])?;
+        let budget_ms = SUITE_BUDGET_FACTOR * self.args.budget.as_millis();
+        let runs = self.run_overlay(
+            &root,
+            &[
+                "--only-aimed".to_owned(),
+                format!("--suite-budget={budget_ms}ms"),
+            ],
+        )?;
+        Ok(runs.map(|runs| runs.into_iter().filter(ModelRun::is_failure).collect()))
+    }
+
+    fn copy_with(&mut self, edited: &[(PathBuf, String)]) -> anyhow::Result<PathBuf> {
+        let copy = self.copy.change(TreeChange::Files(edited));
+        Ok(copy
+            .map_err(|reason| anyhow!("failed to copy the workspace: {reason}"))?
+            .root)
     }
 
     /// Appends `tests` as a module, and runs those with the given names, or else all.
@@ -91,17 +121,18 @@ impl<'a> Bench<'a> {
         );
         let root = match self.made.take() {
             Some((root, known)) if known == tests => root,
-            _ => {
-                let edited = [(file.absolute.clone(), format!("{above}{tests}\n}}\n"))];
-                let copy = self.copy.change(TreeChange::Files(&edited));
-                copy.map_err(|reason| anyhow!("failed to copy the workspace: {reason}"))?
-                    .root
-            }
+            _ => self.copy_with(&[(file.absolute.clone(), format!("{above}{tests}\n}}\n"))])?,
         };
         self.made = Some((root.clone(), tests.to_owned()));
 
+        let mut selection = vec![format!("--budget={}ms", self.args.budget.as_millis())];
+        selection
+            .extend((self.workspace.owner_of(self.file).kind == "lib").then(|| "--lib".to_owned()));
+        selection.extend(names.iter().map(|name| format!("{MODULE}::{name}")));
+        selection.extend(names.is_empty().then(|| format!("{MODULE}::")));
+
         let n_above = above.lines().count();
-        let diagnostics = match self.run_overlay(&root, names)? {
+        let diagnostics = match self.run_overlay(&root, &selection)? {
             Ok(mut runs) if !runs.is_empty() => {
                 runs.iter_mut()
                     .for_each(|run| move_lines(run, (&file.path, n_above)));
@@ -138,7 +169,7 @@ impl<'a> Bench<'a> {
     fn run_overlay(
         &self,
         root: &Path,
-        names: &[String],
+        selection: &[String],
     ) -> anyhow::Result<Result<Vec<ModelRun>, String>> {
         let mut command = Command::new(std::env::current_exe()?);
         command.args([
@@ -153,9 +184,8 @@ impl<'a> Bench<'a> {
         command.args(self.build_options());
         // Tasks that share one thread must not run in parallel, or the hang could be the overlay's.
         command.args(can_instrument(root).then_some("--keep-runtime"));
-        command.arg(format!("--budget={}ms", self.args.budget.as_millis()));
-        command.args(names.iter().map(|name| format!("{MODULE}::{name}")));
-        command.args(names.is_empty().then(|| format!("{MODULE}::")));
+        command.args(self.aims.iter().map(|lines| format!("--aim={lines}")));
+        command.args(selection);
 
         command.current_dir(root).stdin(Stdio::null());
         command.env("CARGO_TARGET_DIR", &self.target);
@@ -197,7 +227,6 @@ impl<'a> Bench<'a> {
             options.extend(features.map(|feature| format!("--features={feature}")));
         }
         let flags = [
-            ("--lib", owner.kind == "lib"),
             ("--no-default-features", given.no_default_features),
             ("--locked", given.locked),
             ("--offline", given.offline),

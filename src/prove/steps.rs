@@ -59,11 +59,6 @@ pub(super) fn move_lines(run: &mut ModelRun, (file, n_lines): (&str, usize)) {
         if let (Some(own), Some(line)) = (&mut step.file, &mut step.line) {
             move_line(own, line);
         }
-        if step.holders.is_empty()
-            && let Some(text) = &step.held_by
-        {
-            step.holders.extend(text.split("; ").filter_map(holder_in));
-        }
 
         let mut texts = Vec::new();
         for own in &mut step.holders {
@@ -74,16 +69,4 @@ pub(super) fn move_lines(run: &mut ModelRun, (file, n_lines): (&str, usize)) {
             step.held_by = Some(texts.join("; "));
         }
     }
-}
-
-/// Reads a holder that a step gives only as text: `main, since src/lib.rs:7`.
-fn holder_in(text: &str) -> Option<HolderAt> {
-    let (task, place) = text.split_once(", since ")?;
-    let (file, line) = place.rsplit_once(':')?;
-    Some(HolderAt {
-        task: task.to_owned(),
-        file: file.to_owned(),
-        line: line.parse().ok()?,
-        ..HolderAt::default()
-    })
 }

@@ -20,6 +20,8 @@ mod model_set_aside;
 mod overlay;
 #[cfg(all(target_os = "linux", target_arch = "x86_64", target_env = "gnu"))]
 mod overlay_machines;
+#[cfg(all(target_os = "linux", target_arch = "x86_64", target_env = "gnu"))]
+mod overlay_suites;
 mod prove;
 #[cfg(unix)]
 mod recorder;

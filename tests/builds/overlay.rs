@@ -10,7 +10,7 @@ use super::model_command::scratch;
 
 /// Runs the fixture's tests. Cargo may access the registry for the dependencies of the fixture and
 /// of the scheduler.
-fn run(arguments: &[&str]) -> (i32, String, String) {
+pub(super) fn run(arguments: &[&str]) -> (i32, String, String) {
     let of_the_fixture = [
         "run",
         "--overlay",
@@ -47,7 +47,7 @@ fn lines() -> &'static [Value] {
     })
 }
 
-fn run_as_json(arguments: &[&str]) -> (i32, Vec<Value>) {
+pub(super) fn run_as_json(arguments: &[&str]) -> (i32, Vec<Value>) {
     let (code, out, err) = run(&[arguments, &["--message-format", "json"]].concat());
     assert!(!out.is_empty(), "{err}");
     let lines = out.lines().map(|line| serde_json::from_str(line).unwrap());
@@ -64,7 +64,7 @@ fn run_one(name: &str, options: &[&str]) -> (i32, Value) {
 }
 
 #[track_caller]
-fn line_of(name: &str) -> &'static Value {
+pub(super) fn line_of(name: &str) -> &'static Value {
     lines()
         .iter()
         .find(|line| line["name"] == name)
@@ -74,7 +74,7 @@ fn line_of(name: &str) -> &'static Value {
 /// Asserts that the test `name` fails with `message`, and that its last steps equal `last`, given
 /// as task, location, action and object.
 #[track_caller]
-fn check_found(name: &str, message: &str, last: &[[&str; 4]]) {
+pub(super) fn check_found(name: &str, message: &str, last: &[[&str; 4]]) {
     let line = line_of(name);
     assert_eq!(line["verdict"]["kind"], "failed", "{line}");
     let failure = &line["failure"];
@@ -119,7 +119,7 @@ fn check_verdict(kind: &str, names: &[&str]) {
 }
 
 #[track_caller]
-fn check_passes(names: &[&str]) {
+pub(super) fn check_passes(names: &[&str]) {
     for line in names.iter().map(|name| line_of(name)) {
         let kind = line["verdict"]["kind"].as_str();
         assert!(matches!(kind, Some("complete" | "sampled")), "{line}");
@@ -127,7 +127,7 @@ fn check_passes(names: &[&str]) {
 }
 
 #[track_caller]
-fn check_note(name: &str, text: &str) {
+pub(super) fn check_note(name: &str, text: &str) {
     let notes = line_of(name)["notes"].to_string();
     assert!(notes.contains(text), "{notes}");
 }
@@ -332,7 +332,7 @@ fn tokio_is_the_real_one_and_its_tasks_run_in_parallel_unless_refused() {
     check_found(relies, "another order", &[]);
     check_note(relies, "--keep-runtime");
     let (code, line) = run_one(relies, &["--keep-runtime"]);
-    assert_eq!((code, &line["failure"]), (4, &Value::Null), "{line}");
+    assert_eq!((code, &line["failure"]), (0, &Value::Null), "{line}");
 }
 
 #[test]
@@ -378,10 +378,6 @@ fn a_gap_is_named() {
             .as_str()
             .unwrap_or_default()
     };
-    assert_eq!(
-        reason("tasks_on_a_paused_clock"),
-        "the order of tasks on one thread was not explored"
-    );
     assert!(reason("a_foreign_thread").starts_with("wake-ups through the foreign thread"));
     assert_eq!(run_one("a_foreign_thread", &[]).0, 4);
     check_verdict("sampled", &["a_blocking_socket"]);

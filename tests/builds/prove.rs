@@ -101,6 +101,19 @@ fn a_proof_shows_in_every_format_until_the_source_changes() {
 }
 
 #[test]
+#[cfg(all(target_os = "linux", target_arch = "x86_64", target_env = "gnu"))]
+fn a_test_of_the_package_proves_what_no_written_one_reaches() {
+    let scratch = package("own-test", &BANK.replace("GATE", "year == 1999"));
+    let test = "#[test]
+fn year_end() {
+    let bank = sample::Bank::default();
+    std::thread::scope(|scope| { scope.spawn(|| bank.audit(1999)); bank.deposit() });
+}";
+    scratch.write("tests/bank.rs", test);
+    prove(&scratch, &[]).assert_exit(1, "proven: year_end");
+}
+
+#[test]
 fn an_inversion_is_proven_only_by_a_test_that_reaches_it() {
     let scratch = package("bank", &BANK.replace("GATE", "year == 1999"));
     prove(&scratch, &["--export-test=test.rs"]).assert_exit(4, "did not get stuck");

@@ -15,6 +15,8 @@ const READ_NS: u64 = 1_000;
 /// The number of steps without a pause after which time speeds up, so that a loop that polls for a
 /// timer's effect ends.
 const BUSY_STEPS: u64 = 3_000;
+/// The number of such steps after which an unlimited execution slows time down again.
+const LONG_BUSY_STEPS: u64 = 20_000;
 /// The number of readings of the clock after which a loop that polls it yields.
 const READS_PER_YIELD: u64 = 64;
 
@@ -163,10 +165,18 @@ impl Execution {
     fn busy_step_ns(&mut self) -> u64 {
         let clock = &mut self.clock;
         clock.n_busy_steps += 1;
+        if self.shared.plan.is_unhurried || clock.n_busy_steps <= BUSY_STEPS {
+            return STEP_NS;
+        }
+        self.shared.outcome.seen.add(Seen::SPED_UP);
         let is_waiting =
             clock.n_waiting_steps * 16 > clock.n_busy_steps || self.n_quiet_steps > BUSY_STEPS / 2;
         let extra_ns =
             clock.n_busy_steps.saturating_sub(BUSY_STEPS) * if is_waiting { 10 } else { 1 };
+        // Otherwise the timeouts of a stress test would fire before its end.
+        let is_capped =
+            self.shared.plan.is_unlimited && !is_waiting && clock.n_busy_steps > LONG_BUSY_STEPS;
+        let extra_ns = if is_capped { READ_NS } else { extra_ns };
         clock.hurried_ns += if is_waiting { 0 } else { extra_ns };
         STEP_NS + extra_ns
     }

@@ -21,7 +21,9 @@ impl Execution {
             .filter(|value| options.contains(value));
         self.shared.outcome.n_applied += usize::from(given.is_some());
         let picked = match given {
-            None if !self.is_long() => self.sampler.pick(kind, options, default),
+            None if !self.is_long() && self.shared.outcome.n_decided > self.shared.plan.n_fixed => {
+                self.sampler.pick(kind, options, default)
+            }
             _ => given.unwrap_or(default),
         };
 
@@ -36,6 +38,7 @@ impl Execution {
                 .sum();
             self.report(Decision {
                 key,
+                number: self.shared.outcome.n_decided,
                 value: picked as u64,
                 is_default: picked == default,
                 others,
@@ -56,10 +59,13 @@ impl Execution {
             .plan
             .max_delay_ns
             .saturating_sub(self.shared.outcome.delay_ns);
-        let value = given.unwrap_or_else(|| self.sampler.delay_ns(next_timer_ns, left_ns));
+        let mut runnable = (0..self.threads.len()).filter(|thread| self.is_runnable(*thread));
+        let only = runnable.next().filter(|_| runnable.next().is_none());
+        let value = given.unwrap_or_else(|| self.sampler.delay_ns(only, next_timer_ns, left_ns));
         if value > 0 {
             self.report(Decision {
                 key,
+                number: self.shared.outcome.n_decided,
                 value,
                 ..Decision::default()
             });
@@ -68,6 +74,10 @@ impl Execution {
     }
 
     fn next_key(&mut self, kind: Choice, thread: usize) -> Key {
+        self.shared.outcome.n_decided += 1;
+        if self.shared.outcome.n_decided == self.shared.plan.focus {
+            self.shared.outcome.focus = self.shared.tally.all;
+        }
         let count = &mut self.threads[thread].n_decisions[kind as usize];
         *count += 1;
         Key {

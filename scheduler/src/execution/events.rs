@@ -5,8 +5,10 @@ use crate::shared::{EVENTS_MAX, EventKind, FRAMES_MAX, Recording, Shared, THREAD
 
 /// The number of events that are recorded at the end of an execution, and at the end of each thread
 /// and task, which may have been stuck for long.
-const LAST_EVENTS: usize = EVENTS_MAX / 2;
+const LAST_EVENTS: usize = EVENTS_MAX / 4;
 const LAST_OWN_EVENTS: usize = 24;
+/// The number of events that are recorded before the focus. `LAST_EVENTS` follow it.
+const EARLIER_EVENTS: usize = 512;
 
 impl Execution {
     /// Records an event of the calling thread if the plan asks for that, and returns its index.
@@ -15,7 +17,10 @@ impl Execution {
             return None;
         }
         let frame = self.top(me);
-        let has_place = !matches!(kind, EventKind::Ends | EventKind::Suspends);
+        let has_place = !matches!(
+            kind,
+            EventKind::Ends | EventKind::Suspends | EventKind::Releases
+        );
         if has_place && !frame.has_user && kind != EventKind::Delay {
             return None;
         }
@@ -29,6 +34,7 @@ impl Execution {
             totals,
             plan,
             outcome,
+            focus,
             ..
         } = &mut *self.shared;
         tally.all += 1;
@@ -36,9 +42,12 @@ impl Execution {
         let index = outcome.n_events;
         let is_late = tally.all + LAST_EVENTS > totals.all;
         let is_actors_last = tally.each[actor] + LAST_OWN_EVENTS > totals.each[actor]
-            && index < EVENTS_MAX - LAST_EVENTS;
+            && index < EVENTS_MAX - 2 * LAST_EVENTS - EARLIER_EVENTS;
+        let number = tally.all;
+        let is_in_focus =
+            (focus.saturating_sub(EARLIER_EVENTS)..*focus + LAST_EVENTS).contains(&number);
         if plan.recording == Recording::Counts
-            || !(is_late || is_actors_last)
+            || !(is_late || is_in_focus || is_actors_last)
             || index == EVENTS_MAX
         {
             return None;
@@ -46,7 +55,9 @@ impl Execution {
         self.shared.outcome.n_events += 1;
         let event = &mut self.shared.events[index];
         (event.kind, event.thread, event.task, event.value) = (kind, me, frame.task, value);
-        event.n_frames = 0;
+        let header = self.tasks.iter().find(|(_, task)| **task == frame.task);
+        event.header = header.map_or(0, |(address, _)| *address);
+        (event.number, event.n_frames) = (number, 0);
         if has_place {
             // SAFETY: no other thread runs. The synchronised variant would take a lock of `std`.
             unsafe {

@@ -1,9 +1,10 @@
 //! Each thread's stack of instrumented functions. It tells where an operation of a trusted library
 //! begins and ends, and so at which atomic accesses a step is due.
 
+use super::objects::OUTSIDE;
 use super::threads::{Pause, Wait, step, yield_now};
 use super::{Execution, N_PROCESSORS, block, switch, with};
-use crate::class::{Class, Owner, Role};
+use crate::class::{Awaits, Class, Owner, Role};
 use crate::shared::{EventKind, Grain, Seen, Stop};
 
 /// The number of atomic accesses after which an operation is taken to be spinning.
@@ -13,7 +14,7 @@ const ACCESSES_MAX: u32 = 2_000;
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Frame {
     /// The stack pointer, by which frames that a panic unwound are recognised.
-    stack: usize,
+    pub(super) stack: usize,
     /// A hash of the call sites that lead here.
     pub(super) site: u64,
     /// `true` if this is the code under test, or general code that it called.
@@ -23,12 +24,32 @@ pub(super) struct Frame {
     /// `true` if the only code under test on the stack is the test's own function.
     is_in_test: bool,
     /// `true` on a worker thread of tokio.
-    is_in_worker: bool,
+    pub(super) is_in_worker: bool,
+    /// `true` if the function itself is code under test.
+    is_owned: bool,
+    /// The return address in the innermost caller that is code under test.
+    pub(super) user_call: usize,
+    /// `true` if atomic accesses are to the test's objects, and not to a runtime's or a logger's.
+    pub(super) touches: bool,
+    /// The object that the innermost acquisition or join of the code under test is after.
+    pub(super) awaits: Option<Awaits>,
     /// The tokio task that is being polled, or 0.
     pub(super) task: usize,
-    role: Role,
+    pub(super) role: Role,
     /// The number of operations that the thread had performed when the function was entered.
     n_operations: u32,
+}
+
+impl Frame {
+    /// Returns `true` if a callee needs no frame, because it would inherit everything. Most do.
+    #[inline]
+    fn includes(&self, callee: Class) -> bool {
+        match (callee.owner, callee.role) {
+            (Owner::Caller, Role::None) => !self.is_owned && self.role != Role::UsesOutside,
+            (Owner::Library, Role::None | Role::Composite) => !self.is_user,
+            _ => false,
+        }
+    }
 }
 
 /// The state of a thread's current operation of a trusted library.
@@ -68,15 +89,22 @@ enum Then {
 }
 
 impl Then {
-    #[inline]
+    #[inline(always)]
     fn run(then: Option<Then>) {
-        match then {
-            None | Some(Then::GoOn) => {}
-            Some(Then::Step) => step(),
-            Some(Then::Switch) => switch(Pause::Step),
-            Some(Then::Settle) => _ = block(Wait::Others, None),
-            Some(Then::Yield) => yield_now(),
-            Some(Then::Access) => access(0, Access::Write, || ((), true)),
+        if let Some(then) = then.filter(|then| !matches!(then, Then::GoOn)) {
+            then.act();
+        }
+    }
+
+    #[inline(never)]
+    fn act(self) {
+        match self {
+            Then::GoOn => {}
+            Then::Step => step(),
+            Then::Switch => switch(Pause::Step),
+            Then::Settle => _ = block(Wait::Others, None),
+            Then::Yield => yield_now(),
+            Then::Access => access(0, Access::Write, || ((), true)),
         }
     }
 }
@@ -140,8 +168,17 @@ impl Execution {
     fn enter(&mut self, me: usize, caller: usize, address: usize, stack: usize) -> Then {
         self.unwind(me, stack + 1);
         self.shared.outcome.n_calls += 1;
-        let (class, parent) = (self.symbols.class(address), self.top(me));
-        let is_user = class.owner == Owner::User;
+        let class = self.symbols.class(address);
+        let is_coarse = self.shared.plan.grain != Grain::Inside;
+        match self.threads[me].frames.last() {
+            Some(parent) if is_coarse && parent.includes(class) => Then::GoOn,
+            _ => self.push_frame(me, class, caller, stack),
+        }
+    }
+
+    #[inline(never)]
+    fn push_frame(&mut self, me: usize, class: Class, caller: usize, stack: usize) -> Then {
+        let (is_user, parent) = (class.owner == Owner::User, self.top(me));
         if me == 0 {
             self.saw(Seen::INSTRUMENTED);
         }
@@ -164,6 +201,26 @@ impl Execution {
                 parent.is_in_test
             },
             is_in_worker: parent.is_in_worker || class.role == Role::RunsWorker,
+            is_owned: is_user,
+            user_call: if parent.is_owned {
+                caller
+            } else {
+                parent.user_call
+            },
+            touches: is_user
+                || (parent.touches
+                    && !matches!(
+                        class.role,
+                        Role::Logs
+                            | Role::Manages
+                            | Role::Scopes
+                            | Role::SpawnsScoped
+                            | Role::PollsTask
+                    )),
+            awaits: match class.role {
+                Role::Awaits(awaits) if parent.is_user => Some(awaits),
+                _ => parent.awaits,
+            },
             task: parent.task,
             role: class.role,
         });
@@ -192,26 +249,46 @@ impl Execution {
 
     fn enter_special(&mut self, me: usize, class: Class, parent: Frame) -> Then {
         match class.role {
-            Role::Opaque if self.threads[me].operation.is_due => return Then::Step,
+            Role::Opaque if self.threads[me].operation.is_due => {
+                self.saw(Seen::SHARING);
+                self.enters_condition(me);
+                return Then::Step;
+            }
+            Role::Awaits(awaits) if parent.is_user => {
+                if matches!(awaits, Awaits::AsyncLock | Awaits::Task) {
+                    self.saw(Seen::TOKIO);
+                }
+                self.starts_awaiting(me, awaits);
+            }
+            Role::Communicates if parent.touches && !self.is_within(me, Role::StartsWorkers) => {
+                self.saw(Seen::SHARING)
+            }
+            Role::Elapses => self.saw(Seen::ELAPSED),
+            Role::PollsTimeout => self.saw(Seen::SHARING),
+            Role::StartsPoll => self.threads[me].batch.polls_by_hand = parent.is_user,
+            Role::Test if parent.task == 0 => self.threads[me].batch.settles = false,
             Role::ReadsOutside | Role::UsesOutside
                 if parent.is_user && parent.role != Role::UsesOutside =>
             {
                 if class.role == Role::UsesOutside {
                     self.saw(Seen::OUTSIDE);
+                    self.touch(me, OUTSIDE, Access::Write);
                 }
+                self.touch(me, OUTSIDE, Access::Read);
                 self.threads[me].operation = Operation::default();
                 return Then::Step;
             }
-            Role::SpawnsBlockingTask
-                if self.threads[me]
-                    .frames
-                    .iter()
-                    .all(|frame| frame.role != Role::StartsWorkers) =>
-            {
-                self.saw(Seen::BLOCKING_TASKS);
+            Role::SpawnsBlockingTask if !self.is_within(me, Role::StartsWorkers) => {
+                self.saw(Seen::BLOCKING_TASKS)
             }
             Role::RunsBlockingTask if self.has_seen(Seen::BLOCKING_TASKS) => return Then::Switch,
-            Role::Atomic => return Then::Access,
+            Role::Atomic => {
+                // The address is unknown, so any other thread may use it too.
+                if self.has_seen(Seen::THREADS) || self.shared.outcome.n_running > 2 {
+                    self.saw(Seen::SHARING);
+                }
+                return Then::Access;
+            }
             Role::PollsTask => {
                 self.saw(Seen::TASKS);
                 self.saw(if parent.has_user {
@@ -228,10 +305,13 @@ impl Execution {
             }
             Role::EndsTask if parent.task > 0 => {
                 self.tasks.retain(|_, task| *task != parent.task);
+                self.goes_on(self.actor(me));
                 self.record(me, EventKind::Ends, 0);
             }
             Role::Yields => {
                 self.threads[me].operation.is_due = false;
+                self.threads[me].batch.settles |=
+                    parent.task == 0 && me == self.shared.outcome.test_thread;
                 if self.has_seen(Seen::MADE_PARALLEL) && self.runs_test_function(me) {
                     self.saw(Seen::SETTLED);
                     self.settles_since = Some(self.shared.outcome.n_steps);
@@ -248,7 +328,10 @@ impl Execution {
             Role::UnlocksOutput if parent.is_user => self.saw(Seen::OUTPUT_LOCK),
             Role::Sleeps => self.saw(Seen::TIME),
             Role::ReadsClock if parent.is_user => self.saw(Seen::TIME),
-            Role::Draws if parent.is_user => self.saw(Seen::RANDOM),
+            Role::Draws if parent.is_user => {
+                self.saw(Seen::RANDOM);
+                self.saw(Seen::SHARING);
+            }
             Role::SeedsHasher if parent.is_user => self.saw(Seen::HASHER),
             _ => {}
         }
@@ -258,12 +341,28 @@ impl Execution {
     #[inline]
     fn leave(&mut self, me: usize, stack: usize) -> Then {
         self.unwind(me, stack);
+        match self.threads[me].frames.last() {
+            Some(frame) if frame.stack == stack => self.pop_frame(me, stack),
+            _ => Then::GoOn,
+        }
+    }
+
+    #[inline(never)]
+    fn pop_frame(&mut self, me: usize, stack: usize) -> Then {
         let frame = self.top(me);
         if frame.role == Role::PollsTask {
             self.record(me, EventKind::Suspends, 0);
         }
         self.unwind(me, stack + 1);
-        match (frame.is_user, self.top(me).is_user) {
+        let returns_to_user = self.top(me).is_user;
+        match frame.role {
+            _ if !returns_to_user => {}
+            Role::Awaits(Awaits::StdMutex | Awaits::Mutex) => self.acquired_alone(me),
+            Role::Awaits(Awaits::StdRead | Awaits::Read) => self.acquired(me),
+            Role::Opaque => self.leaves_condition(me),
+            _ => {}
+        }
+        match (frame.is_user, returns_to_user) {
             // After a callback that took steps, the rest of the library's work is a new operation.
             (true, false)
                 if frame.n_operations != self.threads[me].n_operations
@@ -317,6 +416,8 @@ impl Execution {
             self.name_task(me, address, poll);
         }
         self.locate_object(me, address, kind);
+        self.touch(me, address, kind);
+        self.follow_access(me, address, has_changed);
         match self.shared.plan.grain == Grain::Around && self.top(me).is_user {
             true => Then::Switch,
             false => Then::GoOn,
@@ -341,6 +442,11 @@ impl Execution {
                 break;
             }
         }
+    }
+
+    pub(super) fn is_within(&self, me: usize, role: Role) -> bool {
+        let mut frames = self.threads[me].frames.iter();
+        frames.any(|frame| frame.role == role)
     }
 
     fn runs_test_function(&self, me: usize) -> bool {

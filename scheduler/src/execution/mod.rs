@@ -4,18 +4,23 @@
 //! hands its turn to another thread.
 
 mod clock;
+mod current;
 mod decisions;
 mod events;
 mod frames;
+mod locks;
+mod objects;
 mod sampler;
+mod tasks;
 mod threads;
 mod waits;
 
-use std::cell::{Cell, UnsafeCell};
+use std::cell::UnsafeCell;
 use std::collections::BTreeMap;
 
 use clock::Clock;
 pub(crate) use frames::{Access, access, enter, leave};
+use rustc_hash::FxHashMap;
 use sampler::Sampler;
 use threads::{Pause, Thread};
 pub(crate) use threads::{Wait, step_if_due, step_outside, yield_now};
@@ -45,6 +50,8 @@ pub(crate) struct Execution {
     /// The numbers of tokio's tasks that have not ended, by address.
     tasks: BTreeMap<usize, usize>,
     n_polls: usize,
+    locks: locks::Locks,
+    objects: FxHashMap<usize, objects::Touch>,
     /// The step since which the test function waits for the tasks to settle.
     settles_since: Option<u64>,
     /// The descriptors of the sockets that the test has opened.
@@ -52,6 +59,8 @@ pub(crate) struct Execution {
     /// A reusable buffer for the threads among which a decision picks.
     options: Vec<usize>,
     n_waits: u64,
+    /// The number of steps that waits for timers count as.
+    n_timer_steps: u64,
     patience: waits::Patience,
     pub(crate) clock: Clock,
     sampler: Sampler,
@@ -67,11 +76,6 @@ unsafe impl Sync for Global {}
 static EXECUTION: Global = Global(UnsafeCell::new(None));
 static TURNS: [Turn; THREADS_MAX] = [const { Turn::new() }; THREADS_MAX];
 
-thread_local! {
-    /// The index of this thread, if it is scheduled and not inside `with`.
-    static ME: Cell<Option<usize>> = const { Cell::new(None) };
-}
-
 /// Makes this process an execution, with the calling thread as its first.
 pub(crate) fn begin(shared: &'static mut Shared, symbols: Symbols) {
     shared.outcome.test_thread = usize::from(symbols.has_harness);
@@ -86,6 +90,9 @@ pub(crate) fn begin(shared: &'static mut Shared, symbols: Symbols) {
         n_quiet_steps: 0,
         tasks: BTreeMap::new(),
         n_polls: 0,
+        locks: locks::Locks::default(),
+        objects: FxHashMap::default(),
+        n_timer_steps: 0,
         settles_since: None,
         sockets: Vec::new(),
         options: Vec::new(),
@@ -96,24 +103,22 @@ pub(crate) fn begin(shared: &'static mut Shared, symbols: Symbols) {
         entropy: Random(mix(plan.seed, 1)),
     };
     execution.add_thread();
-    // SAFETY: there is only one thread, and no hook looks at the value before `ME` is set.
+    // SAFETY: there is only one thread, and no hook looks at the value before its index is set.
     unsafe { *EXECUTION.0.get() = Some(execution) };
     crate::hooks::install(end_of_code);
-    ME.set(Some(0));
+    current::replace(Some(0));
 }
 
 /// Calls `action` with the execution and the calling thread's index. Returns `None` if the thread
 /// is not scheduled. Hooks that `action` reaches, or that a signal handler does, have no effect.
-#[inline]
+#[inline(always)]
 pub(crate) fn with<T>(action: impl FnOnce(&mut Execution, usize) -> T) -> Option<T> {
-    ME.with(|cell| {
-        let me = cell.take()?;
-        // SAFETY: a thread whose index is set has the turn, and the index is unset during the borrow.
-        let execution = unsafe { (*EXECUTION.0.get()).as_mut() }?;
-        let result = action(execution, me);
-        cell.set(Some(me));
-        Some(result)
-    })
+    let me = current::replace(None)?;
+    // SAFETY: a thread whose index is set has the turn, and the index is unset during the borrow.
+    let execution = unsafe { (*EXECUTION.0.get()).as_mut() }?;
+    let result = action(execution, me);
+    current::replace(Some(me));
+    Some(result)
 }
 
 /// Lets the scheduler pick the next thread. Returns when it is the calling thread's turn again.
@@ -122,7 +127,7 @@ fn switch(pause: Pause) {
         return;
     };
     if next != me {
-        ME.set(None);
+        current::replace(None);
         TURNS[next].give();
         wait_for_turn(me);
     }
@@ -131,12 +136,12 @@ fn switch(pause: Pause) {
 /// Blocks the calling thread until it is picked.
 pub(crate) fn wait_for_turn(me: usize) {
     TURNS[me].wait();
-    ME.set(Some(me));
+    current::replace(Some(me));
 }
 
 /// Stops scheduling the calling thread, which is the only one of a process that the test forked.
 pub(crate) extern "C" fn leave_execution() {
-    ME.set(None);
+    current::replace(None);
 }
 
 /// Blocks the calling thread until its wait ends or the clock reaches `deadline_ns`. Returns `false`

@@ -5,6 +5,12 @@ use crate::shared::{Choice, Plan, Strategy};
 
 /// The lowest priority that a thread starts with. Demoted threads get ever lower ones.
 const BASE_PRIORITY: u64 = 1 << 32;
+/// The number of times that threads are held back before a lock.
+const HOLDS_MAX: u32 = 32;
+/// The numbers of timers that may fire during the first hold: at a finding, and elsewhere. Each later
+/// hold gets less.
+const AIMED_TIMERS: [u32; 3] = [16, 128, 512];
+const NESTED_TIMERS: [u32; 3] = [8, 8, 64];
 
 /// The random state of one execution.
 pub(super) struct Sampler {
@@ -17,11 +23,21 @@ pub(super) struct Sampler {
     /// The mean number of opportunities between two delays.
     delay_period: usize,
     salt: u64,
+    /// The mean numbers of opportunities between two overtaking tasks, and between two forced yields.
+    task_period: usize,
+    yield_period: usize,
+    /// The number of polls for which the first task of a run queue is still passed over.
+    n_stalls: usize,
+    /// `true` if the task that may yield next holds a lock.
+    pub(super) yield_is_promising: bool,
+    /// For each thread that is held back, the number of timers that may still fire.
+    held: Vec<Option<u32>>,
+    n_holds: u32,
 }
 
 impl Sampler {
     pub(super) fn new(plan: &Plan) -> Sampler {
-        let mut random = Random(plan.seed);
+        let mut random = Random(plan.seed ^ plan.variant);
         let n_choices = plan.n_choices.max(2) as usize;
         let period = match plan.strategy {
             Strategy::Random => random.among(&[1, 2, 4, 16]),
@@ -35,6 +51,12 @@ impl Sampler {
             period,
             delay_period: random.among(&[2, 8, 32, n_choices]),
             salt: random.next(),
+            task_period: random.among(&[1, 2, 4, 16]),
+            yield_period: random.among(&[4, 16, 64, usize::MAX]),
+            n_stalls: 0,
+            yield_is_promising: false,
+            held: Vec::new(),
+            n_holds: 0,
             random,
         }
     }
@@ -42,6 +64,29 @@ impl Sampler {
     pub(super) fn add_thread(&mut self) {
         let priority = self.new_priority();
         self.priorities.push(priority);
+        self.held.push(None);
+    }
+
+    /// Notes that a thread holds a lock, and is about to take another at a call site.
+    pub(super) fn nests(&mut self, thread: usize, site: u64, is_aimed: bool) {
+        let is_held = match self.strategy {
+            Strategy::Aimed => is_aimed && !self.random.one_in(8),
+            Strategy::Nested => mix(self.salt, site).is_multiple_of(2),
+            _ => false,
+        };
+        if is_held && self.n_holds < HOLDS_MAX {
+            self.n_holds += 1;
+            let limits = if is_aimed {
+                &AIMED_TIMERS
+            } else {
+                &NESTED_TIMERS
+            };
+            self.held[thread] = Some(self.random.among(limits).div_ceil(self.n_holds));
+        }
+    }
+
+    pub(super) fn lets_go(&mut self, thread: usize) {
+        self.held[thread] = None;
     }
 
     fn new_priority(&mut self) -> u64 {
@@ -59,7 +104,7 @@ impl Sampler {
             Strategy::Sites => {
                 mix(self.salt, site).is_multiple_of(self.period as u64) && !self.random.one_in(4)
             }
-            Strategy::Given | Strategy::Systematic | Strategy::Random => false,
+            _ => false,
         };
         if is_demoted {
             self.demote(thread);
@@ -78,26 +123,63 @@ impl Sampler {
         self.priorities[thread] = self.lowest;
     }
 
-    /// Picks one of the threads.
+    /// Picks one of the options of a decision.
     pub(super) fn pick(&mut self, kind: Choice, options: &[usize], default: usize) -> usize {
         match self.strategy {
             Strategy::Given | Strategy::Systematic => default,
             _ if kind == Choice::Wake => self.random.among(options),
+            _ if kind == Choice::Task => self.pick_task(options),
+            _ if kind == Choice::Yield && self.yield_is_promising => {
+                let period = if self.holds_threads() {
+                    2
+                } else {
+                    self.yield_period.min(8)
+                };
+                usize::from(self.random.one_in(period))
+            }
+            _ if kind.orders_tasks() => usize::from(self.random.one_in(self.yield_period)),
             Strategy::Random if self.random.one_in(self.period) => self.random.among(options),
             Strategy::Random => default,
-            Strategy::Pct | Strategy::Pos | Strategy::Sites => {
-                let highest = options
-                    .iter()
-                    .max_by_key(|thread| self.priorities[**thread]);
+            _ => {
+                let highest = options.iter().max_by_key(|thread| {
+                    (self.held[**thread].is_none(), self.priorities[**thread])
+                });
                 highest.copied().unwrap_or(default)
             }
         }
     }
 
+    fn holds_threads(&self) -> bool {
+        matches!(self.strategy, Strategy::Nested | Strategy::Aimed)
+    }
+
+    fn pick_task(&mut self, positions: &[usize]) -> usize {
+        if self.n_stalls > 0 {
+            self.n_stalls -= 1;
+            return 1;
+        }
+        if !self.random.one_in(self.task_period) {
+            return 0;
+        }
+        self.n_stalls = self.random.among(&[0, 0, 0, 0, 2, 16]);
+        self.random.among(positions)
+    }
+
     /// Returns a delay of at most `left_ns`, which is usually 0. A step is delayed until the next
-    /// timer, and a reading of the clock by any amount.
-    pub(super) fn delay_ns(&mut self, next_timer_ns: Option<u64>, left_ns: u64) -> u64 {
-        if self.strategy == Strategy::Given {
+    /// timer, and a reading of the clock by any amount. `only` is the thread that can run, if only one can.
+    pub(super) fn delay_ns(
+        &mut self,
+        only: Option<usize>,
+        next_timer_ns: Option<u64>,
+        left_ns: u64,
+    ) -> u64 {
+        if self.holds_threads() {
+            match only.map(|thread| &mut self.held[thread]) {
+                Some(Some(n_timers @ 1..)) => *n_timers -= 1,
+                _ => return 0,
+            }
+        }
+        if self.strategy == Strategy::Given || self.holds_threads() {
             return next_timer_ns.filter(|own| *own <= left_ns).unwrap_or(0);
         }
         if left_ns == 0 || !self.random.one_in(self.delay_period) {

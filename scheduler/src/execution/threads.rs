@@ -1,7 +1,9 @@
 //! The threads of an execution, and the choice of the next one to run.
 
 use super::frames::{Frame, Operation};
-use super::{Execution, switch, with};
+use super::objects::OUTSIDE;
+use super::tasks::Batch;
+use super::{Access, Execution, switch, with};
 use crate::random::mix;
 use crate::shared::{Choice, EventKind, Seen, Stop, THREADS_MAX};
 
@@ -33,7 +35,12 @@ pub(super) struct Thread {
     pub(super) has_timed_out: bool,
     /// `true` if a signal has ended the thread's wait for descriptors.
     pub(super) is_interrupted: bool,
-    pub(super) n_decisions: [u32; 3],
+    pub(super) n_decisions: [u32; Choice::COUNT],
+    pub(super) batch: Batch,
+    /// The address of the lock or task that the thread's last acquisition or join was after.
+    pub(super) awaited: Option<usize>,
+    /// `true` if a lock was held when that call began.
+    pub(super) nests: bool,
     pub(super) handle: libc::pthread_t,
     /// The value that the thread's start function returned.
     pub(super) result: usize,
@@ -75,6 +82,9 @@ pub(super) enum Pause {
 pub(super) fn step() {
     let commutes = with(|execution, me| {
         execution.note_progress(me);
+        if execution.top(me).touches {
+            execution.goes_on(execution.actor(me));
+        }
         let Thread {
             operation,
             n_operations,
@@ -111,7 +121,10 @@ pub(crate) fn step_if_due() {
 /// Takes a step if the code under test itself reads or writes a file, pipe or socket.
 pub(crate) fn step_outside() {
     if with(|execution, me| execution.top(me).is_user) == Some(true) {
-        with(|execution, _| execution.saw(Seen::OUTSIDE));
+        with(|execution, me| {
+            execution.saw(Seen::OUTSIDE);
+            execution.touch(me, OUTSIDE, Access::Write);
+        });
         step_if_due();
     }
 }
@@ -135,6 +148,7 @@ impl Execution {
             ..Thread::default()
         });
         self.sampler.add_thread();
+        self.shared.outcome.n_running += 1;
         self.threads.len() - 1
     }
 
@@ -176,7 +190,7 @@ impl Execution {
         self.threads[me].operation.is_due = false;
     }
 
-    fn is_runnable(&self, thread: usize) -> bool {
+    pub(super) fn is_runnable(&self, thread: usize) -> bool {
         matches!(self.threads[thread].state, State::Runnable)
     }
 
@@ -214,9 +228,13 @@ impl Execution {
         let outcome = &mut self.shared.outcome;
         outcome.n_steps += 1;
         outcome.digest = mix(outcome.digest ^ site, me as u64);
-        if outcome.n_choices > CHOICES_MAX || outcome.n_steps > STEPS_MAX {
+        outcome.was_waiting = 2 * (self.n_timer_steps + self.n_quiet_steps) > outcome.n_steps;
+        let is_cut = (1..outcome.n_steps).contains(&self.shared.plan.steps_max);
+        let is_over = outcome.n_choices > CHOICES_MAX || outcome.n_steps > STEPS_MAX;
+        if is_cut || (is_over && (outcome.was_waiting || !self.shared.plan.is_unlimited)) {
             self.stop(Stop::Steps);
         }
+        self.stop_at_cycle();
         self.n_quiet_steps += 1;
         if pause == Pause::Yields {
             self.yielding = Some(me);

@@ -3,7 +3,7 @@
 use super::Execution;
 use super::threads::{State, Wait};
 use crate::kernel;
-use crate::shared::{Choice, EventKind, Seen, Stop};
+use crate::shared::{Certainty, Choice, EventKind, Seen, Stop};
 
 /// The virtual time for which the test's thread may wait while timers keep firing, and the number
 /// of timers after which that counts as a hang.
@@ -35,6 +35,9 @@ impl Execution {
         };
         self.record(me, EventKind::Blocks, address as u64);
         self.n_waits += 1;
+        if deadline_ns.is_none() {
+            self.blocks_on(me, &wait);
+        }
         let thread = &mut self.threads[me];
         thread.has_timed_out = false;
         thread.state = State::Blocked {
@@ -74,6 +77,7 @@ impl Execution {
     }
 
     pub(super) fn wake(&mut self, thread: usize) {
+        self.unblocks(thread);
         self.threads[thread].is_eager = !self.top(thread).has_user;
         self.threads[thread].state = State::Runnable;
     }
@@ -82,6 +86,7 @@ impl Execution {
     pub(super) fn finish(&mut self, me: usize) {
         self.record(me, EventKind::Ends, 0);
         self.threads[me].state = State::Finished;
+        self.shared.outcome.n_running -= 1;
         for joiner in self.waiters(|wait| matches!(wait, Wait::Thread(thread) if *thread == me)) {
             self.wake(joiner);
         }
@@ -96,6 +101,10 @@ impl Execution {
             waiters = vec![self.decide(Choice::Wake, me, &waiters, waiters[0], false)];
         }
         waiters.truncate(n);
+        // The atomics of a `Barrier` or a `Condvar` are in precompiled code.
+        if waiters.iter().any(|waiter| self.is_in_user_code(*waiter)) {
+            self.saw(Seen::SHARING);
+        }
         for waiter in &waiters {
             self.wake(*waiter);
         }
@@ -178,6 +187,11 @@ impl Execution {
             .seen
             .has_any(&[Seen::PROCESS, Seen::FOREIGN_THREAD]);
 
+        let cycle = self.shared.outcome.cycle;
+        if cycle != Certainty::None && (deadline_ns.is_some() || is_open) {
+            self.idles_beside_cycle();
+        }
+
         // A process takes real time. Data on a loopback socket arrives at once, unless the kernel
         // holds it back to fill a packet.
         let until_ms = deadline_ns.map_or(u64::MAX, |deadline_ns| {
@@ -185,11 +199,9 @@ impl Execution {
         });
         let patience_ms = if is_open {
             until_ms.min(OUTSIDE_WAIT_MS)
-        } else if self
-            .sockets
-            .iter()
-            .any(|socket| deadline_ns.is_none() || has_unsent_data(*socket))
-        {
+        } else if self.sockets.iter().any(|socket| {
+            (deadline_ns.is_none() && cycle < Certainty::Likely) || has_unsent_data(*socket)
+        }) {
             until_ms.min(SOCKET_WAIT_MS)
         } else {
             0
@@ -201,6 +213,7 @@ impl Execution {
             Some(deadline_ns) => {
                 self.patience.n_timers += 1;
                 self.shared.outcome.n_steps += TIMER_STEPS;
+                self.n_timer_steps += TIMER_STEPS;
                 self.sleep_until(deadline_ns);
             }
             None if is_open => self.stop(Stop::WaitsOutside),

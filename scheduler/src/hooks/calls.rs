@@ -1,8 +1,7 @@
-//! The hooks at the entry and exit of each function, and those that an overlay adds to tokio.
+//! The hooks at the entry and exit of each function, and at a panic.
 
 use crate::execution::{self, with};
 use crate::kernel::Original;
-use crate::shared::Seen;
 
 /// Calls `entered` with the return address and the stack pointer added.
 #[unsafe(no_mangle)]
@@ -29,22 +28,6 @@ extern "C" fn left(stack: usize) {
 /// Does nothing. The call only keeps the compiler from leaving out the two hooks above.
 #[unsafe(no_mangle)]
 extern "C" fn __sanitizer_cov_trace_pc() {}
-
-/// Returns the number of workers to give to a current-thread runtime, or 0.
-#[unsafe(no_mangle)]
-extern "C" fn __interlock_tokio_workers() -> usize {
-    with(|execution, me| execution.workers_for_runtime(me)).unwrap_or(0)
-}
-
-/// Returns `true` if a task that another task wakes may run on any worker at once.
-#[unsafe(no_mangle)]
-extern "C" fn __interlock_tokio_is_parallel() -> bool {
-    let is_parallel = with(|execution, _| {
-        execution.saw(Seen::RUNTIME);
-        execution.shared.plan.is_parallel
-    });
-    is_parallel.unwrap_or(false)
-}
 
 /// Records a panic, and then unwinds.
 #[unsafe(no_mangle)]

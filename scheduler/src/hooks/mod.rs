@@ -6,6 +6,7 @@ mod calls;
 mod pthread_locks;
 mod system_calls;
 mod threads;
+mod tokio;
 mod traps;
 
 /// Prepares the first thread of an execution. `end_of_code` is the end of the test binary's code.

@@ -82,9 +82,11 @@ unsafe extern "C" fn pthread_create(
     ) -> c_int;
     static ORIGINAL: Original = Original::new(c"pthread_create");
     step_if_due();
-    let thread = with(|execution, _| {
+    let thread = with(|execution, me| {
         if execution.symbols.starts_rust_thread(function as usize) {
-            return Some(execution.add_thread());
+            let child = execution.add_thread();
+            execution.spawned(me, child);
+            return Some(child);
         }
         // Foreign code blocks on locks that have no hooks, so its threads must run freely.
         execution.saw(Seen::FOREIGN_THREAD);

@@ -5,30 +5,50 @@ use std::time::{Duration, Instant};
 use serde_json::json;
 
 use super::runs::{Ending, Run, Runs};
+use super::steps::Rows;
+use super::table::{self, Table};
 use super::token::Schedule;
-use super::{protocol, steps};
-use crate::shared::Seen;
+use super::{departure, protocol};
+use crate::shared::{Choice, Seen};
 
 /// The time and the number of executions that are spent on simplifying a failure.
 const SIMPLIFY_TIME: Duration = Duration::from_secs(5);
 const SIMPLIFY_RUNS: usize = 300;
+/// The number of executions that are spent on a failure which is only a note.
+const LATE_RUNS: usize = 12;
 /// The time that a failure is given beyond the search's budget.
-const REPORT_TIME: Duration = Duration::from_secs(15);
+const REPORT_TIME: Duration = Duration::from_secs(20);
 /// The number of characters of a message.
 const MESSAGE_CHARS_MAX: usize = 2_000;
+
+/// The note by which the runner recognises a test that fails over its own assumption.
+const ASSUMES_ORDER: &str =
+    "the test's own code seems to assume the order in which one thread polls tasks";
 
 /// Reports a failure that the search found.
 pub(super) fn report(runs: &mut Runs<'_>, run: Run) {
     runs.deadline = Instant::now() + REPORT_TIME;
     let first_output = runs.server.output();
-    let simple = simplify(runs, &run);
-    let schedule = simple
-        .as_ref()
-        .map_or(&run.schedule, |simple| &simple.schedule);
-    match runs.record(schedule) {
-        Some(again) if again.ending == run.ending => write_recorded(runs, &again),
+    let simple = simplify(runs, &run, SIMPLIFY_RUNS);
+    let simple = shorten_delays(runs, simple.as_ref().unwrap_or(&run)).or(simple);
+    match record(runs, simple.as_ref().unwrap_or(&run)) {
+        Some((again, nearest)) if again.ending == run.ending => {
+            write_recorded(runs, &again, nearest)
+        }
         // A lack of time says nothing about the failure.
-        None => write(runs, &run, &first_output, None),
+        None => {
+            let notes =
+                vec!["there was no time to record the steps; a replay shows them".to_owned()];
+            write(
+                runs,
+                &run,
+                &first_output,
+                Table {
+                    notes,
+                    ..Table::default()
+                },
+            );
+        }
         Some(_) => {
             let cause = format!(
                 "an execution failed, but not when its schedule was repeated: {}",
@@ -50,8 +70,9 @@ pub(super) fn replay(runs: &mut Runs<'_>, token: &str) {
         return protocol::write(runs.settings, &json!({"line": "refused", "reason": reason}));
     };
     runs.n_executions = 1;
-    let run = runs.record(&schedule);
-    eprint!("{}", runs.server.output());
+    let run = runs.run(&schedule);
+    let output = runs.server.output();
+    eprint!("{output}");
     let verdict = match run {
         None => json!({"kind": "cut-off", "reason": "budget"}),
         Some(run)
@@ -63,7 +84,15 @@ pub(super) fn replay(runs: &mut Runs<'_>, token: &str) {
                     | Ending::Threads
             ) =>
         {
-            return write_recorded(runs, &run);
+            return match (!runs.settings.only_confirms)
+                .then(|| record(runs, &run))
+                .flatten()
+            {
+                Some((again, nearest)) if again.ending == run.ending => {
+                    write_recorded(runs, &again, nearest)
+                }
+                _ => write(runs, &run, &output, Table::default()),
+            };
         }
         Some(run) => {
             let (n_applied, n_given) = (run.outcome.n_applied, schedule.deviations.len());
@@ -79,7 +108,7 @@ pub(super) fn replay(runs: &mut Runs<'_>, token: &str) {
 /// Returns the note on a failure that needs a longer delay than is allowed.
 pub(super) fn late(runs: &mut Runs<'_>, run: &Run) -> String {
     let message = message(run, &runs.server.output(), &runs.settings.test);
-    let simple = simplify(runs, run);
+    let simple = simplify(runs, run, LATE_RUNS);
     let delay_ms = simple
         .as_ref()
         .unwrap_or(run)
@@ -88,17 +117,17 @@ pub(super) fn late(runs: &mut Runs<'_>, run: &Run) -> String {
         .div_ceil(1_000_000);
     let summary = message.lines().next().unwrap_or_default();
     format!(
-        "a failure that needs a thread to be {delay_ms} ms late is not counted (--max-delay {delay_ms}ms counts it): {summary}"
+        "a failure that needs a long delay is not counted: {summary} (--max-delay {delay_ms}ms counts it)"
     )
 }
 
 /// Removes deviations from a failing schedule, in ever smaller chunks, while it fails alike. Returns
 /// `None` if none can be removed.
-fn simplify(runs: &mut Runs<'_>, run: &Run) -> Option<Run> {
+fn simplify(runs: &mut Runs<'_>, run: &Run, n_runs: usize) -> Option<Run> {
     let until = Instant::now() + SIMPLIFY_TIME;
     let mut best: Option<Run> = None;
     let (mut size, mut end) = (run.schedule.deviations.len(), run.schedule.deviations.len());
-    for _ in 0..SIMPLIFY_RUNS {
+    for _ in 0..n_runs {
         let current = best.as_ref().unwrap_or(run);
         let mut schedule = current.schedule.clone();
         let n = schedule.deviations.len();
@@ -111,29 +140,110 @@ fn simplify(runs: &mut Runs<'_>, run: &Run) -> Option<Run> {
         let stop = end.min(n);
         end = stop.saturating_sub(size);
         schedule.deviations.drain(end..stop);
-        let is_alike = |again: &Run| {
-            again.ending == run.ending
-                && again.outcome.delay_ns <= current.outcome.delay_ns
-                && again.outcome.seen.has(Seen::HURRIED) == run.outcome.seen.has(Seen::HURRIED)
-        };
-        if let Some(again) = runs.run(&schedule).filter(is_alike) {
-            best = Some(again);
-        }
+        best = fails_alike(runs, current, &schedule).or(best);
     }
     best
 }
 
-/// Writes the failure of the last execution, which was recorded, and the verdict.
-fn write_recorded(runs: &mut Runs<'_>, run: &Run) {
-    let output = runs.server.output();
-    let table = steps::table(runs.server.shared(), runs.settings, run.ending);
-    write(runs, run, &output, Some(table));
+/// Halves the longest delay of a failing schedule while it fails alike. Returns `None` if it needs all.
+fn shorten_delays(runs: &mut Runs<'_>, run: &Run) -> Option<Run> {
+    let until = Instant::now() + SIMPLIFY_TIME / 5;
+    let mut best: Option<Run> = None;
+    while Instant::now() < until {
+        let current = best.as_ref().unwrap_or(run);
+        let mut schedule = current.schedule.clone();
+        let delays = schedule
+            .deviations
+            .iter_mut()
+            .filter(|own| own.key.kind == Choice::Delay);
+        let Some(longest) = delays.max_by_key(|own| own.value) else {
+            break;
+        };
+        longest.value /= 2;
+        let Some(again) = fails_alike(runs, current, &schedule) else {
+            break;
+        };
+        best = Some(again);
+    }
+    best
 }
 
-fn write(runs: &Runs<'_>, run: &Run, output: &str, table: Option<steps::Table>) {
-    let lacks_steps = "there was no time to record the steps; a replay shows them";
-    let mut notes = Vec::from_iter(table.is_none().then(|| lacks_steps.to_owned()));
-    let table = table.unwrap_or_default();
+/// Runs a schedule, and returns the execution if it fails as `run` does, without a longer delay.
+fn fails_alike(runs: &mut Runs<'_>, run: &Run, schedule: &Schedule) -> Option<Run> {
+    let kind = |own: &Run| {
+        (
+            own.ending,
+            own.has_cycle(),
+            own.outcome.seen.has(Seen::HURRIED),
+        )
+    };
+    runs.run(schedule)
+        .filter(|again| kind(again) == kind(run) && again.outcome.delay_ns <= run.outcome.delay_ns)
+}
+
+/// Records a failure, with its focus on the nearest passing schedule, which is returned too. The holders
+/// of a cycle need no such explanation.
+fn record(runs: &mut Runs<'_>, run: &Run) -> Option<(Run, Option<Schedule>)> {
+    let nearest = (!run.has_cycle())
+        .then(|| departure::nearest(runs, run))
+        .flatten();
+    let mut schedule = run.schedule.clone();
+    schedule.plan.focus = nearest.as_ref().map_or(0, |own| own.plan.focus);
+    Some((runs.record(&schedule)?, nearest))
+}
+
+/// Writes the failure of the last execution, which was recorded, and the verdict.
+fn write_recorded(runs: &mut Runs<'_>, run: &Run, nearest: Option<Schedule>) {
+    let output = runs.server.output();
+    let rows = Rows::of_last_execution(runs).ending_in(run);
+    let shared = runs.server.shared();
+    let is_partial = shared.outcome.n_events < shared.tally.all;
+    let name = |bytes: &[u8; 16]| {
+        String::from_utf8_lossy(bytes)
+            .trim_end_matches('\0')
+            .to_owned()
+    };
+    let mut threads = Vec::from_iter(shared.names.iter().map(name));
+    threads[run.outcome.test_thread] = "main".to_owned();
+
+    let departure = nearest.and_then(|nearest| departure::compare(runs, &nearest, &rows));
+    let mut table = table::render(&rows, departure.as_ref(), &threads);
+    if changed_order(run).is_some()
+        && departure::concerns_only_the_test(&rows, departure.as_ref())
+        && departure::is_settled_by_order(runs, run)
+    {
+        table.notes.push(ASSUMES_ORDER.to_owned());
+    }
+    if rows.is_empty() {
+        table
+            .notes
+            .push("no step is in the workspace's own source".to_owned());
+    }
+    if is_partial {
+        table
+            .notes
+            .push("only some of the steps were recorded".to_owned());
+    }
+    write(runs, run, &output, table);
+}
+
+/// Describes how an execution left the order of a current-thread runtime or a `LocalSet`.
+fn changed_order(run: &Run) -> Option<&'static str> {
+    let seen = run.outcome.seen;
+    let kinds = || run.schedule.deviations.iter().map(|own| own.key.kind);
+    if seen.has(Seen::MADE_PARALLEL) && seen.has(Seen::TASKS) && seen.has(Seen::THREADS) {
+        Some("tasks ran in parallel, though the test asks for a current-thread runtime")
+    } else if kinds().any(|kind| kind == Choice::Yield) {
+        Some("a task yielded at an `await`, as it does when its budget is spent")
+    } else {
+        kinds().any(Choice::orders_tasks).then_some(
+            "the tasks of one thread were polled in another order than tokio's usual one",
+        )
+    }
+}
+
+fn write(runs: &Runs<'_>, run: &Run, output: &str, table: Table) {
+    let mut notes = table.notes;
     let mut message = message(run, output, &runs.settings.test);
     if run.ending == Ending::Deadlock && !table.stuck.is_empty() {
         message = message.replacen(
@@ -145,18 +255,27 @@ fn write(runs: &Runs<'_>, run: &Run, output: &str, table: Option<steps::Table>) 
     let line = json!({
         "line": "failure", "message": message, "execution": runs.n_executions, "scheduler": "overlay",
         "preemptions": run.outcome.n_preemptions, "token": run.schedule.token(),
-        "steps_total": table.rows.len(), "steps": table.rows,
+        "steps_total": table.steps.len(), "steps": table.steps, "classes": table.classes,
     });
     protocol::write(runs.settings, &line);
 
     let seen = run.outcome.seen;
-    if seen.has(Seen::MADE_PARALLEL) && seen.has(Seen::TASKS) {
-        notes.push("tasks ran in parallel, though the test asks for a current-thread runtime; if it relies on their order, pass --keep-runtime".to_owned());
+    if runs.n_executions == 1 && runs.settings.token.is_none() {
+        notes
+            .push("the very first execution failed, so plain `cargo test` may fail too".to_owned());
     }
+    notes.extend(changed_order(run).map(|change| {
+        format!("{change}; `keep-task-order` in interlock.toml or --keep-runtime rules that out")
+    }));
     if run.outcome.delay_ns > 0 {
         let delay = Duration::from_nanos(run.outcome.delay_ns);
+        let limit = if run.has_cycle() {
+            ""
+        } else {
+            "; --max-delay limits that"
+        };
         notes.push(format!(
-            "time ran ahead of a thread by {delay:?}, as on a busy machine; --max-delay limits that"
+            "time ran ahead of a thread by {delay:.1?}, as on a busy machine{limit}"
         ));
     }
     if seen.has(Seen::TIME) && seen.has_any(&[Seen::OUTSIDE, Seen::SOCKET, Seen::PROCESS]) {
@@ -164,9 +283,6 @@ fn write(runs: &Runs<'_>, run: &Run, output: &str, table: Option<steps::Table>) 
             "the test's clock is virtual, but files, sockets and other processes keep real time"
                 .to_owned(),
         );
-    }
-    if table.is_partial {
-        notes.push("only the last steps were recorded".to_owned());
     }
     protocol::end(runs, &json!({"kind": "failed"}), &notes);
 }

@@ -1,12 +1,16 @@
 //! The search: it plans executions, judges them, and writes the lines of the model protocol.
 
+mod departure;
 mod failure;
+mod hints;
 mod places;
 mod protocol;
 mod runs;
 mod steps;
 mod systematic;
+mod table;
 mod token;
+mod turns;
 mod verdict;
 
 use std::time::Instant;
@@ -18,7 +22,7 @@ use verdict::Coverage;
 
 use crate::fork_server::ForkServer;
 use crate::random::{Random, mix};
-use crate::settings::Settings;
+use crate::settings::{N_EXECUTIONS_MIN, Settings};
 use crate::shared::{Grain, Plan, Seen, Strategy};
 
 /// The number of schedules that are sampled before the systematic search, whatever that covers.
@@ -29,6 +33,14 @@ const N_HASH_SEEDS: u64 = 100;
 const PROBED_DELAYS_NS: [u64; 3] = [50_000_000, 2_000_000_000, 100_000_000_000];
 /// The factor by which an endless execution must outlast all others to count as a livelock.
 const LIVELOCK_FACTOR: u64 = 20;
+/// The number of first samples that hold threads back before a second lock, and the time for which
+/// they may: a day.
+const N_FIRST_HOLDING: u64 = 6;
+const HELD_NS: u64 = 86_400_000_000_000;
+/// The number of steps beyond which a test is a stress test, and the number to which its first samples
+/// are cut when it shares a budget.
+const STRESS_STEPS: u64 = 20_000;
+const STRESS_SAMPLE_STEPS: u64 = 5_000;
 
 /// The reason why a search ends early.
 enum Halt {
@@ -37,6 +49,22 @@ enum Halt {
     FailedAgain(Box<Run>),
     /// A limit was reached, or the test cannot be explored further, for this reason.
     CutOff(String),
+    /// The budget or the turn is over.
+    OutOfTime,
+    /// The executions show no new orders.
+    Saturated,
+    /// The first execution is enough, for this reason.
+    PassedOnce(&'static str),
+}
+
+impl Halt {
+    /// Returns the halt of a schedule that has passed before.
+    fn after_pass(self) -> Halt {
+        match self {
+            Halt::Failed(run) => Halt::FailedAgain(run),
+            other => other,
+        }
+    }
 }
 
 /// A search in progress.
@@ -50,12 +78,26 @@ struct Search<'a> {
     n_choices: [u64; 4],
     /// The number of steps of the longest execution that ended.
     longest: Option<u64>,
+    /// `true` if the test shares a budget, and has been seen to end after many steps.
+    is_stress: bool,
+    /// The number of the last execution that showed a new order.
+    last_new_order: u64,
+    /// `true` once the systematic search has begun.
+    has_searched: bool,
+    /// The progress of the last turn, until the search has resumed from it.
+    last_turn: Option<serde_json::Value>,
 }
 
 /// Answers the runner's request.
 pub(crate) fn answer(settings: &Settings, server: ForkServer) {
     let mut runs = Runs::new(settings, server);
-    protocol::describe(settings);
+    protocol::describe(
+        settings,
+        settings
+            .turn
+            .as_ref()
+            .map_or(settings.n_schedules, |_| N_EXECUTIONS_MIN),
+    );
     if let Some(token) = &settings.token {
         return failure::replay(&mut runs, token);
     }
@@ -64,19 +106,40 @@ pub(crate) fn answer(settings: &Settings, server: ForkServer) {
         .test
         .bytes()
         .fold(0, |seed, byte| mix(seed, byte.into()));
+    let last_turn = settings.turn.as_ref().and_then(turns::take_progress);
     let mut search = Search {
         runs,
         random: Random(seed),
         coverage: Coverage {
             has_native_code: settings.has_native_code,
+            has_choice: true,
             ..Coverage::default()
         },
         is_parallel: !settings.keeps_runtime,
         n_choices: [0; 4],
         longest: None,
+        is_stress: last_turn.as_ref().is_some_and(|own| own["stress"] == true),
+        last_new_order: 0,
+        has_searched: false,
+        last_turn,
     };
     match search.explore() {
-        Ok(()) => verdict::passed(&search.runs, &search.coverage),
+        Ok(()) | Err(Halt::Saturated) => verdict::passed(&search.runs, &search.coverage),
+        Err(Halt::PassedOnce(reason)) => verdict::passed_once(&search.runs, reason),
+        Err(Halt::OutOfTime) => {
+            search.resume();
+            match settings
+                .turn
+                .as_ref()
+                .map_or(Ok(()), |turn| search.save(turn))
+            {
+                Ok(()) => verdict::out_of_time(&search.runs, &search.coverage),
+                Err(error) => {
+                    let reason = format!("its progress could not be saved: {error}");
+                    verdict::cut_off(&search.runs, &search.coverage, &reason);
+                }
+            }
+        }
         Err(Halt::CutOff(reason)) => verdict::cut_off(&search.runs, &search.coverage, &reason),
         Err(Halt::FailedAgain(run)) => {
             let message = failure::message(&run, &search.runs.server.output(), &settings.test);
@@ -90,21 +153,20 @@ impl Search<'_> {
     fn explore(&mut self) -> Result<(), Halt> {
         let first = self.first_run()?;
         let (seen, settings) = (first.outcome.seen, self.runs.settings);
-        let may_vary = seen.has_any(&[Seen::TIME, Seen::RANDOM, Seen::THREADS]);
-        self.coverage.has_choice = first.outcome.n_choices > 0 || may_vary;
+        self.coverage.has_choice = has_choice(&first) || first.ending != Ending::Passed;
         if !self.coverage.has_choice {
-            let n_seeds = if seen.has(Seen::HASHER) {
-                N_HASH_SEEDS
-            } else {
-                0
-            };
+            let n_seeds =
+                if seen.has(Seen::HASHER) && (settings.turn.is_none() || seen.has(Seen::NESTING)) {
+                    N_HASH_SEEDS
+                } else {
+                    0
+                };
+            self.resume();
             return self.sample(settings.n_schedules.min(n_seeds));
         }
-        let again = self.judge(&first.schedule).map_err(|halt| match halt {
-            Halt::Failed(run) => Halt::FailedAgain(run),
-            other => other,
-        })?;
-        self.coverage.is_erratic = again.outcome.digest != first.outcome.digest;
+        let again = self.judge(&first.schedule).map_err(Halt::after_pass)?;
+        self.coverage.is_erratic = !self.is_stress && again.outcome.digest != first.outcome.digest;
+        self.resume();
 
         let with_grain = |grain| Plan {
             strategy: Strategy::Systematic,
@@ -114,8 +176,14 @@ impl Search<'_> {
         if let Some(bound) = settings.preemptions {
             return self.systematic(with_grain(Grain::Around), bound, u64::MAX);
         }
+        if self.coverage.n_sampled < N_FIRST_HOLDING {
+            self.sample(settings.n_schedules.min(N_FIRST_HOLDING))?;
+            self.probe_timers(first.schedule.plan)?;
+        }
         self.sample(settings.n_schedules.min(N_FIRST_SAMPLES))?;
-        self.probe_timers(first.schedule.plan)?;
+        if std::mem::replace(&mut self.has_searched, true) {
+            return self.sample(settings.n_schedules);
+        }
         // The coarse search gets further, but only the fine one can be complete.
         self.systematic(
             with_grain(Grain::Reduced),
@@ -139,13 +207,38 @@ impl Search<'_> {
         let plan = Plan {
             seed: self.random.next(),
             grain: Grain::Operations,
+            keeps_order: self.runs.keeps_order(),
             ..Plan::default()
         };
-        let run = self.judge(&Schedule::of(plan))?;
+        let is_unlimited = self.runs.settings.turn.is_some() && !self.is_stress;
+        let has_passed = self
+            .last_turn
+            .as_ref()
+            .is_some_and(|own| own["executions"] != 0);
+        let mut run = self
+            .judge(&Schedule::of(Plan {
+                is_unlimited,
+                ..plan
+            }))
+            .map_err(|halt| if has_passed { halt.after_pass() } else { halt })?;
+        run.schedule.plan.is_unlimited = false;
         if !run.outcome.seen.has(Seen::INSTRUMENTED) {
             return Err(Halt::CutOff(
                 "the test was built without instrumentation".to_owned(),
             ));
+        }
+        if self.runs.places.hints.only_aimed && run.ending == Ending::Passed && !self.runs.aim() {
+            return Err(Halt::PassedOnce(
+                "the test takes no lock in the aimed lines",
+            ));
+        }
+        if self.runs.settings.turn.is_some() && shares_nothing(&run) {
+            return match has_choice(&run) || run.outcome.seen.has(Seen::RUNTIME) {
+                true => Err(Halt::PassedOnce(
+                    "no two threads or tasks touch a common object, so one execution is enough",
+                )),
+                false => Ok(run),
+            };
         }
         self.is_parallel &= run.outcome.seen.has(Seen::RUNTIME);
         if !self.is_parallel {
@@ -186,8 +279,11 @@ impl Search<'_> {
     /// Samples schedules until `n` have been sampled in all.
     fn sample(&mut self, n: u64) -> Result<(), Halt> {
         while self.coverage.n_sampled < n {
-            let plan = self.draw_plan();
-            let run = self.judge(&Schedule::of(plan))?;
+            // The next turn must draw an unfinished sample again: a long one may be the hang.
+            let (before, plan) = (self.random.clone(), self.draw_plan());
+            let run = self
+                .judge(&Schedule::of(plan))
+                .inspect_err(|_| self.random = before)?;
             self.n_choices[plan.grain as usize] = run.outcome.n_choices;
             self.coverage.n_sampled += 1;
         }
@@ -198,19 +294,30 @@ impl Search<'_> {
         use Grain::{Around, Inside, Operations, Reduced};
         use Strategy::{Pct, Pos, Sites};
         let probes = self.probes();
+        let n_sampled = self.coverage.n_sampled;
+        let holds = self.coverage.seen.has(Seen::NESTING)
+            && (n_sampled < N_FIRST_HOLDING || n_sampled.is_multiple_of(8));
+        let aims =
+            holds && self.runs.aim() && (n_sampled < N_FIRST_HOLDING || self.random.one_in(2));
         let random = &mut self.random;
         let grain = random.among(&[Reduced, Operations, Operations, Around, Around, Inside]);
         let allowed_ns = self.runs.settings.max_delay_ns;
         let max_delay_ns = match random.below(8) {
+            _ if holds => HELD_NS,
             0 if probes => random.among(&PROBED_DELAYS_NS).max(allowed_ns),
             0..5 => allowed_ns,
             _ => 0,
         };
         Plan {
             seed: random.next(),
-            strategy: random.among(&[Strategy::Random, Pct, Pos, Sites]),
+            strategy: match holds {
+                true if aims => Strategy::Aimed,
+                true => Strategy::Nested,
+                false => random.among(&[Strategy::Random, Pct, Pos, Sites]),
+            },
+            keeps_order: self.runs.keeps_order(),
             grain,
-            is_parallel: self.is_parallel && !random.one_in(8),
+            is_parallel: self.is_parallel && !random.one_in(3),
             max_delay_ns,
             n_choices: self.n_choices[grain as usize],
             ..Plan::default()
@@ -228,7 +335,7 @@ impl Search<'_> {
         while let Some(deviations) = frontier.next() {
             let run = self.judge(&Schedule { plan, deviations })?;
             self.coverage.is_erratic |= run.outcome.n_applied != run.schedule.deviations.len();
-            self.coverage.is_pruned |= run.outcome.seen.has_any(&[Seen::PRUNED, Seen::LOCAL_TASKS]);
+            self.coverage.is_pruned |= run.outcome.seen.has(Seen::PRUNED);
             frontier.extend(&run.decisions);
             self.coverage.searched = frontier.searched();
             // The samples cover the fine grain better than a part of its search would.
@@ -240,13 +347,53 @@ impl Search<'_> {
         Ok(())
     }
 
+    /// Replaces a failure by a pass if it is only due to the speeding up of time. Busy threads that
+    /// often read the clock look as if they waited for it.
+    fn without_hurry(&mut self, run: Run) -> Result<Run, Halt> {
+        let is_suspect =
+            matches!(run.ending, Ending::Failed(_)) && run.outcome.seen.has(Seen::SPED_UP);
+        if !is_suspect || run.outcome.delay_ns > self.runs.settings.max_delay_ns {
+            return Ok(run);
+        }
+        let mut calm = run.schedule.clone();
+        (calm.plan.is_unhurried, calm.plan.is_unlimited) = (true, true);
+        let was_working = run.outcome.seen.has(Seen::HURRIED);
+        if !(was_working && run.schedule.plan.is_unlimited) {
+            calm.plan.steps_max = LIVELOCK_FACTOR * run.outcome.n_steps;
+        }
+        let calm = self.runs.run(&calm).ok_or(Halt::OutOfTime)?;
+        Ok(match calm.ending {
+            Ending::Passed => Run {
+                schedule: run.schedule,
+                decisions: run.decisions,
+                ..calm
+            },
+            Ending::Failed(_) if was_working => calm,
+            _ => run,
+        })
+    }
+
     /// Runs a schedule, and halts the search if it shows a failure or a limit.
     fn judge(&mut self, schedule: &Schedule) -> Result<Run, Halt> {
-        let run = self
-            .runs
-            .run(schedule)
-            .ok_or_else(|| Halt::CutOff("budget".to_owned()))?;
+        let turn = self.runs.settings.turn.as_ref();
+        if let Some(turn) = turn.filter(|_| self.runs.n_executions > 0) {
+            self.check_turn(turn)?;
+        }
+        let mut schedule = schedule.clone();
+        let is_shortened =
+            self.is_stress && (self.last_turn.is_some() || turn.is_some_and(|turn| turn.is_basic));
+        if is_shortened {
+            schedule.plan.steps_max = STRESS_SAMPLE_STEPS;
+        }
+        let run = self.runs.run(&schedule).ok_or(Halt::OutOfTime)?;
+        let run = self.without_hurry(run)?;
         self.runs.n_executions += 1;
+        if run.outcome.has_new_order || is_shortened {
+            self.last_new_order = self.runs.n_executions;
+        }
+        let is_long = (run.ending == Ending::Passed && run.outcome.n_steps > STRESS_STEPS)
+            || run.ending == Ending::Threads;
+        self.is_stress |= is_long && turn.is_some() && self.runs.n_executions <= 2;
         if schedule.plan.is_parallel == self.is_parallel {
             self.coverage.seen.add(run.outcome.seen);
         }
@@ -256,15 +403,25 @@ impl Search<'_> {
             .longest
             .is_some_and(|longest| longest * LIVELOCK_FACTOR <= run.outcome.n_steps);
         let cut_off = |reason: &str| Err(Halt::CutOff(reason.to_owned()));
+        // A test that never ends must not pass as a stress test.
+        let may_be_cut = turn.is_some()
+            && (self.is_stress || self.longest.is_some())
+            && !run.outcome.was_waiting;
+        let is_holding = matches!(schedule.plan.strategy, Strategy::Aimed | Strategy::Nested);
         match run.ending {
             Ending::Passed => self.longest = self.longest.max(Some(run.outcome.n_steps)),
             Ending::NeedsCurrentThread => self.is_parallel = false,
+            _ if run.has_cycle() => return Err(Halt::Failed(Box::new(run))),
+            Ending::Steps if is_shortened => self.coverage.n_cut += 1,
             Ending::Steps | Ending::Threads | Ending::WaitsOutside if is_late => {}
+            _ if is_late && is_holding => {}
             _ if is_late => self.coverage.late_failure = Some(failure::late(&mut self.runs, &run)),
             Ending::Steps if is_endless => return Err(Halt::Failed(Box::new(run))),
+            Ending::Steps | Ending::Threads if may_be_cut => self.coverage.n_cut += 1,
             Ending::Steps => return cut_off("steps"),
             Ending::Threads => return cut_off("threads"),
             Ending::WaitsOutside => return cut_off(&verdict::gap(&self.coverage)),
+            _ if run.outcome.seen.has(Seen::HURRIED) && may_be_cut => self.coverage.n_cut += 1,
             _ if run.outcome.seen.has(Seen::HURRIED) => {
                 return cut_off("steps: a timer fired during a long computation");
             }
@@ -272,4 +429,27 @@ impl Search<'_> {
         }
         Ok(run)
     }
+}
+
+fn has_choice(first: &Run) -> bool {
+    let sources = [
+        Seen::TIME,
+        Seen::RANDOM,
+        Seen::THREADS,
+        Seen::TASKS,
+        Seen::TASK_CHOICE,
+        Seen::SHARING,
+    ];
+    first.outcome.n_choices > 0 || first.outcome.seen.has_any(&sources)
+}
+
+/// Returns `true` if the order of an execution's steps cannot matter. Nested locks can, even on one
+/// thread: they may belong to joined futures, or be shards that a hash picks.
+fn shares_nothing(run: &Run) -> bool {
+    let seen = run.outcome.seen;
+    run.ending == Ending::Passed
+        && run.outcome.n_running == 1
+        && !seen.has_any(&[Seen::SHARING, Seen::TASKS, Seen::FOREIGN_THREAD])
+        && !(seen.has(Seen::SOCKET) && seen.has(Seen::THREADS))
+        && !(seen.has(Seen::NESTING) && seen.has_any(&[Seen::HASHER, Seen::TASK_CHOICE]))
 }

@@ -1,27 +1,55 @@
 //! The reading of an event's stack trace: where in the source it happened, and in which operation.
 //! The search has the addresses of its executions, because they are its forks.
 
+use std::cell::OnceCell;
 use std::collections::BTreeMap;
 use std::ffi::c_void;
 use std::path::Path;
 
-use crate::class::{Name, Owner};
+use super::hints::Hints;
+use crate::class::{Awaits, Name, Owner, Role};
 use crate::settings::Settings;
 use crate::symbols::Functions;
+
+/// The modules of channels, tasks and timers.
+const MESSAGES: [&str; 10] = [
+    "tokio::sync::mpsc",
+    "tokio::sync::oneshot",
+    "tokio::sync::watch",
+    "tokio::sync::broadcast",
+    "tokio::task",
+    "tokio::runtime",
+    "tokio::time",
+    "futures_",
+    "std::sync::mpsc",
+    "tracing",
+];
+
+/// A file and a line.
+pub(super) type Place = (String, u32);
 
 /// A function on a stack.
 struct Symbol {
     name: Name,
     owner: Owner,
     /// The file and line, if they are in the source that steps show.
-    place: Option<(String, u32)>,
+    place: Option<Place>,
+    role: Role,
+    /// `true` if the function is in the test's module, or in a directory of tests.
+    is_test_code: bool,
 }
 
 /// The call that an event belongs to.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Call {
-    /// The innermost position in the source that steps show.
-    pub(super) place: (String, u32),
+    /// The innermost position in the source that steps show, outside any wrapper of a lock.
+    pub(super) place: Place,
+    /// `true` if that position is in test code.
+    pub(super) is_in_test: bool,
+    /// `true` if the object is a channel, a task or a timer, whose order nothing promises.
+    pub(super) is_message: bool,
+    /// The name of the lock that the call takes.
+    pub(super) class: Option<String>,
     /// The function that is called there.
     pub(super) operation: String,
     pub(super) effect: Effect,
@@ -51,6 +79,8 @@ pub(super) enum Effect {
     Waits,
     /// The call only counts the owners of an `Arc` or a waker.
     Counts,
+    /// The result depends on the number of owners of an `Arc`.
+    ReadsCounts,
     /// The call is the work of an executor, between two polls.
     Drives,
 }
@@ -58,7 +88,8 @@ pub(super) enum Effect {
 /// The symbols of the addresses seen so far.
 pub(super) struct Places<'a> {
     settings: &'a Settings,
-    functions: Option<Functions>,
+    pub(super) hints: Hints,
+    functions: OnceCell<Option<Functions>>,
     /// The functions at each address, inlined ones first.
     known: BTreeMap<usize, Vec<Symbol>>,
 }
@@ -67,24 +98,44 @@ impl<'a> Places<'a> {
     pub(super) fn new(settings: &'a Settings) -> Places<'a> {
         Places {
             settings,
-            functions: Functions::of_executable().ok(),
+            hints: settings
+                .hints
+                .as_deref()
+                .and_then(Hints::read)
+                .unwrap_or_default(),
+            functions: OnceCell::new(),
             known: BTreeMap::new(),
         }
     }
 
+    fn look_up(&mut self, address: usize) {
+        let functions = self
+            .functions
+            .get_or_init(|| Functions::of_executable().ok());
+        self.known
+            .entry(address)
+            .or_insert_with(|| resolve(address, functions.as_ref(), self.settings));
+    }
+
+    /// Returns `true` if a return address is in a line of a finding.
+    pub(super) fn is_aimed(&mut self, address: usize) -> bool {
+        self.look_up(address);
+        let mut places = self.known[&address].iter().flat_map(|symbol| &symbol.place);
+        places.any(|place| self.hints.aims_at(place))
+    }
+
     /// Returns the call of a stack, or `None` if it has no frame in the source that steps show.
     pub(super) fn call(&mut self, frames: &[usize]) -> Option<Call> {
-        for address in frames {
-            self.known
-                .entry(*address)
-                .or_insert_with(|| resolve(*address, self.functions.as_ref(), self.settings));
-        }
+        frames.iter().for_each(|address| self.look_up(*address));
         let stack: Vec<&Symbol> = frames
             .iter()
             .flat_map(|address| &self.known[address])
+            .take_while(|symbol| symbol.role != Role::PollsTask)
             .collect();
         let at = stack.iter().position(|symbol| symbol.place.is_some())?;
-        let inner = || stack[..at].iter().rev().copied();
+        // The closures of a macro such as `select!` have its lines, but belong to their function.
+        let is_other = |symbol: &&Symbol| symbol.name.segments().ne(stack[at].name.segments());
+        let inner = || stack[..at].iter().rev().copied().filter(is_other);
         let is_named = |symbol: &&Symbol| {
             [
                 "core::sync::atomic",
@@ -97,6 +148,12 @@ impl<'a> Places<'a> {
             .any(|module| symbol.name.path.starts_with(module))
         };
         let called = inner().find(|symbol| symbol.owner != Owner::Caller || is_named(symbol));
+        // A logger's work is noise, but a future in one of its spans is not.
+        if called
+            .is_some_and(|symbol| symbol.role == Role::Logs && symbol.name.function() != "poll")
+        {
+            return None;
+        }
         let is_repeating = called
             .is_none_or(|symbol| symbol.owner == Owner::User || symbol.name.function() == "load");
         let called = called.map(|symbol| &symbol.name);
@@ -123,13 +180,27 @@ impl<'a> Places<'a> {
             Some((_, function)) => function.trim_start_matches("atomic_").to_owned(),
             None => String::new(),
         };
-        let effect = if operation == "block_on" {
+        let effect = if matches!(&*operation, "block_on" | "run_until") {
             Effect::Drives
         } else {
             effect
         };
+        let locks = effect == Effect::Locks
+            || inner().any(|symbol| symbol.role == Role::Awaits(Awaits::AsyncLock));
+        let mut places = stack.iter().flat_map(|symbol| &symbol.place);
+        let outside = places.find(|place| locks && !self.hints.is_in_wrapper(place));
+        let place = outside.or(stack[at].place.as_ref())?;
         Some(Call {
-            place: stack[at].place.clone()?,
+            place: place.clone(),
+            is_in_test: stack[at].is_test_code,
+            is_message: inner().any(|symbol| {
+                MESSAGES
+                    .iter()
+                    .any(|module| symbol.name.path.starts_with(module))
+            }),
+            class: outside
+                .and_then(|place| self.hints.lock_at(place))
+                .map(str::to_owned),
             operation,
             effect,
             is_custom,
@@ -165,6 +236,8 @@ fn effect(name: &Name) -> Effect {
         ("Arc" | "Weak", "clone" | "drop" | "downgrade")
     ) {
         Effect::Counts
+    } else if matches!(parent, "Arc" | "Weak") {
+        Effect::ReadsCounts
     } else {
         Effect::None
     }
@@ -181,6 +254,8 @@ fn resolve(address: usize, functions: Option<&Functions>, settings: &Settings) -
         name: Name::parse(""),
         owner: Owner::Caller,
         place,
+        role: Role::None,
+        is_test_code: false,
     };
     let mut places = Vec::new();
     backtrace::resolve(address as *mut c_void, |symbol| {
@@ -191,10 +266,23 @@ fn resolve(address: usize, functions: Option<&Functions>, settings: &Settings) -
                 .zip(symbol.lineno()),
         );
     });
+    let (class, place) = (
+        name.class(&settings.tested_crates, &settings.test),
+        places.pop().flatten(),
+    );
+    let module = settings
+        .test
+        .rsplit_once("::")
+        .map(|(module, _)| format!("::{module}::"));
+    let is_in_tests = |(file, _): &Place| file.split('/').any(|folder| folder == "tests");
     let own = Symbol {
-        owner: name.owner(&settings.tested_crates),
+        is_test_code: class.role == Role::Test
+            || module.is_some_and(|module| name.path.contains(&module))
+            || place.as_ref().is_some_and(is_in_tests),
+        owner: class.owner,
+        role: class.role,
         name,
-        place: places.pop().flatten(),
+        place,
     };
     places.into_iter().map(inlined).chain([own]).collect()
 }

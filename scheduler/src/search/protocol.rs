@@ -21,10 +21,11 @@ pub(super) fn write(settings: &Settings, line: &Value) {
     }
 }
 
-pub(super) fn describe(settings: &Settings) {
+/// Writes the description. The verdict answers it if at least `n_schedules` are sampled.
+pub(super) fn describe(settings: &Settings, n_schedules: u64) {
     let search = match settings.preemptions {
         Some(preemptions) => json!({"kind": "bounded", "preemptions": preemptions}),
-        None => json!({"kind": "portfolio", "schedules": settings.n_schedules}),
+        None => json!({"kind": "portfolio", "schedules": n_schedules}),
     };
     let line = json!({
         "line": "model", "protocol": 1, "name": settings.test, "engine": "interlock", "search": search,

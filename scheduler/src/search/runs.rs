@@ -3,18 +3,20 @@
 use std::os::unix::process::ExitStatusExt;
 use std::time::{Duration, Instant, SystemTime};
 
+use super::places::Places;
 use super::protocol;
 use super::token::Schedule;
 use crate::fork_server::ForkServer;
 use crate::settings::Settings;
 use crate::shared::{
-    DECISIONS_MAX, Decision, Deviation, Outcome, Plan, Recording, Stop, Strategy, Tally,
+    Certainty, DECISIONS_MAX, Decision, Deviation, Outcome, Plan, Recording, Stop, Strategy, Tally,
 };
 
 /// The executions of one test, with their time budget.
 pub(super) struct Runs<'a> {
     pub(super) settings: &'a Settings,
     pub(super) server: ForkServer,
+    pub(super) places: Places<'a>,
     pub(super) started: Instant,
     pub(super) deadline: Instant,
     /// The number of executions of the search, without those that examine a failure.
@@ -58,6 +60,7 @@ impl<'a> Runs<'a> {
         Runs {
             settings,
             server,
+            places: Places::new(settings),
             started,
             deadline: started + settings.budget,
             n_executions: 0,
@@ -71,13 +74,47 @@ impl<'a> Runs<'a> {
         self.execute(schedule, Recording::Off)
     }
 
-    /// Runs a schedule twice: to count its events, and to record the last ones.
+    /// Runs a schedule to count its events, and again to record the last ones and those around its
+    /// focus. The steps after a cycle has closed are left out.
     pub(super) fn record(&mut self, schedule: &Schedule) -> Option<Run> {
-        self.server.shared().tally = Tally::ZERO;
-        self.execute(schedule, Recording::Counts)?;
+        let whole = self.execute(schedule, Recording::Counts)?;
+        let mut schedule = schedule.clone();
+        if whole.goes_on_beside_cycle() {
+            schedule.plan.steps_max = whole.outcome.cycle_step;
+            self.execute(&schedule, Recording::Counts)?;
+        }
         let shared = self.server.shared();
-        shared.totals = std::mem::replace(&mut shared.tally, Tally::ZERO);
+        (shared.totals, shared.focus) = (shared.tally, whole.outcome.focus);
+        let recorded = self.execute(&schedule, Recording::Records)?;
+        Some(if whole.goes_on_beside_cycle() {
+            whole
+        } else {
+            recorded
+        })
+    }
+
+    /// Runs a schedule, and records only its events around the focus of the last recording.
+    pub(super) fn record_focus(&mut self, schedule: &Schedule) -> Option<Run> {
+        let totals = &mut self.server.shared().totals;
+        totals.all = usize::MAX;
+        totals.each.fill(usize::MAX);
         self.execute(schedule, Recording::Records)
+    }
+
+    pub(super) fn keeps_order(&self) -> bool {
+        self.settings.keeps_runtime && !self.places.hints.reorders
+    }
+
+    /// Marks the calls that have taken a lock in a line of a finding. Returns `true` if there is one.
+    pub(super) fn aim(&mut self) -> bool {
+        if !self.places.hints.has_aims() {
+            return false;
+        }
+        let calls = self.server.shared().acquisitions.all();
+        for call in calls.iter_mut().filter(|call| !call.is_located) {
+            (call.is_located, call.is_aimed) = (true, self.places.is_aimed(call.address));
+        }
+        calls.iter().any(|call| call.is_aimed)
     }
 
     fn execute(&mut self, schedule: &Schedule, recording: Recording) -> Option<Run> {
@@ -93,7 +130,7 @@ impl<'a> Runs<'a> {
             recording,
             ..schedule.plan
         };
-        shared.outcome = Outcome::default();
+        (shared.outcome, shared.tally) = (Outcome::default(), Tally::ZERO);
 
         // An execution that calls no function writes no lines, so that the runner sees it hang.
         let (settings, n_executions, started, deadline) = (
@@ -128,6 +165,7 @@ impl<'a> Runs<'a> {
             strategy: Strategy::Given,
             max_delay_ns: 0,
             n_choices: 0,
+            steps_max: 0,
             ..schedule.plan
         };
         Some(Run {
@@ -136,18 +174,36 @@ impl<'a> Runs<'a> {
                 deviations: deviations.collect(),
             },
             outcome: shared.outcome,
-            ending: ending(shared.outcome.stop, status),
+            ending: ending(&schedule.plan, &shared.outcome, status),
             decisions,
         })
     }
 }
 
-fn ending(stop: Stop, status: std::process::ExitStatus) -> Ending {
-    match (stop, status.code()) {
+impl Run {
+    /// Returns `true` if the execution ended in a cycle of waits.
+    pub(super) fn has_cycle(&self) -> bool {
+        self.ending == Ending::Deadlock && self.outcome.cycle != Certainty::None
+    }
+
+    /// Returns `true` if timers or other threads could go on beside that cycle.
+    pub(super) fn goes_on_beside_cycle(&self) -> bool {
+        self.has_cycle() && self.outcome.stop != Stop::Deadlock
+    }
+}
+
+fn ending(plan: &Plan, outcome: &Outcome, status: std::process::ExitStatus) -> Ending {
+    let is_endless = outcome.stop == Stop::OnlyTimers
+        || (outcome.stop == Stop::Steps
+            && plan.steps_max == 0
+            && outcome.cycle_step < outcome.n_steps / 2);
+    match (outcome.stop, status.code()) {
+        _ if is_endless && outcome.cycle != Certainty::None => Ending::Deadlock,
+        (Stop::None, _) if outcome.cycle >= Certainty::Likely => Ending::Deadlock,
         (Stop::None, Some(0)) => Ending::Passed,
         (Stop::None, Some(code)) => Ending::Failed(code),
         (Stop::None, None) => Ending::Killed(status.signal().unwrap_or_default()),
-        (Stop::Deadlock, _) => Ending::Deadlock,
+        (Stop::Deadlock | Stop::Cycle, _) => Ending::Deadlock,
         (Stop::OnlyTimers, _) => Ending::OnlyTimers,
         (Stop::WaitsOutside, _) => Ending::WaitsOutside,
         (Stop::Steps, _) => Ending::Steps,

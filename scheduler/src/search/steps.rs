@@ -1,48 +1,42 @@
-//! The table of steps of a failure, built from the events of its execution.
+//! The steps of an execution, built from its events.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use serde_json::{Value, json};
-
-use super::places::{Call, Effect, Places};
-use super::runs::Ending;
-use crate::settings::Settings;
-use crate::shared::{Event, EventKind, Shared};
-
-/// A finished table.
-#[derive(Default)]
-pub(super) struct Table {
-    pub(super) rows: Vec<Value>,
-    /// The names of the tasks that are stuck.
-    pub(super) stuck: Vec<String>,
-    /// `true` if the execution had earlier events than those recorded.
-    pub(super) is_partial: bool,
-}
+use super::places::{Call, Effect};
+use super::runs::{Ending, Run, Runs};
+use crate::shared::{Event, EventKind};
 
 /// A thread, or a task of tokio.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-enum Actor {
+pub(super) enum Actor {
     Thread(usize),
     Task(usize),
     Clock,
 }
 
+/// A step.
 #[derive(Clone, Debug)]
-struct Row {
-    actor: Actor,
-    what: &'static str,
-    call: Call,
+pub(super) struct Row {
+    pub(super) actor: Actor,
+    pub(super) what: &'static str,
+    pub(super) call: Call,
     /// The address of the lock.
-    lock: Option<u64>,
+    pub(super) lock: Option<u64>,
     /// The rows in which the lock's holders took it.
-    holders: Vec<usize>,
+    pub(super) holders: Vec<usize>,
+    /// The number of the step's first event.
+    pub(super) event: usize,
+    /// The address of the task, or 0.
+    pub(super) header: usize,
+    /// The address of the object, or 0.
+    pub(super) object: u64,
 }
 
-/// A table under construction.
+/// The steps so far.
 #[derive(Default)]
-struct Rows {
-    rows: Vec<Row>,
+pub(super) struct Rows {
+    pub(super) rows: Vec<Row>,
     /// The last row of each actor that has not ended.
     last: BTreeMap<Actor, usize>,
     /// The rows in which the locks that are held were taken.
@@ -51,50 +45,82 @@ struct Rows {
     released: BTreeMap<Actor, usize>,
 }
 
-/// Builds the table of the last execution.
-pub(super) fn table(shared: &Shared, settings: &Settings, ending: Ending) -> Table {
-    let n_events = shared.outcome.n_events;
-    let mut places = Places::new(settings);
-    let mut rows = Rows::default();
-    for event in &shared.events[..n_events] {
-        rows.add(event, places.call(&event.frames[..event.n_frames]));
-    }
-
-    match ending {
-        Ending::Deadlock | Ending::OnlyTimers | Ending::Steps => rows.add_stuck(),
-        // The steps after the test's last panic only unwind.
-        _ => {
-            let main = Actor::Thread(shared.outcome.test_thread);
-            let last = rows
-                .rows
-                .iter()
-                .rposition(|row| row.what == "panics" && row.actor == main);
-            rows.rows.truncate(
-                last.filter(|_| matches!(ending, Ending::Failed(_)))
-                    .map_or(usize::MAX, |last| last + 1),
-            );
-        }
-    }
-    let names = names(&rows.rows, shared);
-    let stuck = rows.rows.iter().filter(|row| row.what == "STUCK");
-    Table {
-        stuck: stuck.map(|row| names[&row.actor].clone()).collect(),
-        rows: render(&rows.rows, &names),
-        is_partial: n_events < shared.tally.all,
-    }
-}
-
 impl Rows {
+    pub(super) fn of_last_execution(runs: &mut Runs<'_>) -> Rows {
+        let (shared, mut rows) = (runs.server.shared(), Rows::default());
+        let events = &shared.events[..shared.outcome.n_events];
+        let calls = Vec::from_iter(
+            events
+                .iter()
+                .map(|event| runs.places.call(&event.frames[..event.n_frames])),
+        );
+        // The two counts of an `Arc` share 16 aligned bytes. They are noise unless the code looks at them.
+        let has =
+            |call: &Option<Call>, effect| call.as_ref().is_some_and(|call| call.effect == effect);
+        let readers = events
+            .iter()
+            .zip(&calls)
+            .filter(|(_, call)| has(call, Effect::ReadsCounts));
+        let read = BTreeSet::from_iter(readers.map(|(event, _)| event.value / 16));
+        for (event, call) in events.iter().zip(calls) {
+            let call = call
+                .filter(|call| call.effect != Effect::Counts || read.contains(&(event.value / 16)));
+            let n_before = rows.rows.len();
+            rows.add(event, call);
+            for row in &mut rows.rows[n_before..] {
+                (row.event, row.header, row.object) = (event.number, event.header, event.value);
+            }
+        }
+        rows
+    }
+
+    /// Returns the steps up to a failure.
+    pub(super) fn ending_in(mut self, run: &Run) -> Vec<Row> {
+        let main = Actor::Thread(run.outcome.test_thread);
+        match run.ending {
+            Ending::Deadlock | Ending::OnlyTimers | Ending::Steps => {
+                if run.goes_on_beside_cycle() {
+                    let holds = |actor| self.held.iter().any(|row| self.rows[*row].actor == actor);
+                    self.last.retain(|actor, row| {
+                        let Row { what, lock, .. } = self.rows[*row];
+                        what == "waits" && (lock.is_some() || holds(*actor) || *actor == main)
+                    });
+                }
+                self.add_stuck();
+            }
+            // The steps after the test's last panic only unwind.
+            Ending::Failed(_) => {
+                let last = self
+                    .rows
+                    .iter()
+                    .rposition(|row| row.what == "panics" && row.actor == main);
+                self.rows.truncate(last.map_or(usize::MAX, |last| last + 1));
+            }
+            _ => {}
+        }
+        self.rows
+    }
+
     fn add(&mut self, event: &Event, call: Option<Call>) {
         let actor = if event.task > 0 {
             Actor::Task(event.task)
         } else {
             Actor::Thread(event.thread)
         };
-        let call = call.filter(|call| call.effect != Effect::Counts);
         match (event.kind, call) {
             (EventKind::Ends, _) => drop(self.last.remove(&actor)),
             (EventKind::Suspends, _) => self.suspend(actor),
+            (EventKind::Releases, _) => self.release(actor, event.value),
+            (EventKind::Acquires, Some(call)) => {
+                let hold = (actor, Some(event.value));
+                self.held
+                    .retain(|row| (self.rows[*row].actor, self.rows[*row].lock) != hold);
+                self.poll_lock(actor, call, event.value);
+            }
+            (EventKind::Awaits, Some(call)) => {
+                self.poll_lock(actor, call.clone(), event.value);
+                self.block(actor, call);
+            }
             (EventKind::Delay, _) => {
                 let operation = format!("{:?}", Duration::from_nanos(event.value));
                 self.push(
@@ -122,6 +148,7 @@ impl Rows {
                 "panics",
                 Call {
                     place: call.place,
+                    is_in_test: call.is_in_test,
                     ..Call::default()
                 },
                 None,
@@ -143,6 +170,9 @@ impl Rows {
             call,
             lock,
             holders: Vec::new(),
+            event: 0,
+            header: 0,
+            object: 0,
         });
     }
 
@@ -158,12 +188,7 @@ impl Rows {
             Effect::Locks | Effect::Unlocks if call.is_custom && continues => {}
             Effect::Locks => self.push(actor, "takes", call, Some(address)),
             Effect::Unlocks => {
-                let holders = self.holders(Some(address));
-                let own = holders
-                    .iter()
-                    .rfind(|row| self.rows[**row].actor == actor)
-                    .or(holders.first());
-                self.held.retain(|row| Some(row) != own);
+                self.release(actor, address);
                 self.push(
                     actor,
                     "frees",
@@ -186,6 +211,26 @@ impl Rows {
                 None,
             ),
             _ => self.push(actor, "does", call, None),
+        }
+    }
+
+    fn release(&mut self, actor: Actor, lock: u64) {
+        let holders = self.holders(Some(lock));
+        let own = holders.iter().rfind(|row| self.rows[**row].actor == actor);
+        let own = own.or(holders.first());
+        self.held.retain(|row| Some(row) != own);
+    }
+
+    /// Makes an actor's last operation the acquisition of an async lock.
+    fn poll_lock(&mut self, actor: Actor, call: Call, lock: u64) {
+        let is_same =
+            |row: &usize| self.rows[*row].call.is_at(&call) && self.rows[*row].what == "does";
+        match self.last.get(&actor).copied().filter(is_same) {
+            Some(row) => {
+                (self.rows[row].what, self.rows[row].lock) = ("takes", Some(lock));
+                self.held.push(row);
+            }
+            None => self.push(actor, "takes", call, Some(lock)),
         }
     }
 
@@ -244,74 +289,10 @@ impl Rows {
             let row = self.rows[row].clone();
             self.rows.push(Row {
                 what: "STUCK",
-                holders: self.holders(row.lock),
+                event: usize::MAX,
+                holders: self.holders(row.lock.filter(|_| row.what == "waits")),
                 ..row
             });
         }
     }
-}
-
-/// Names the actors. Those without a name of their own are numbered in the order in which they
-/// were started, and so are those that share one.
-fn names(rows: &[Row], shared: &Shared) -> BTreeMap<Actor, String> {
-    let mut names: BTreeMap<Actor, String> = BTreeMap::new();
-    let mut counts: BTreeMap<String, usize> = BTreeMap::new();
-    for actor in rows
-        .iter()
-        .map(|row| row.actor)
-        .collect::<BTreeSet<Actor>>()
-    {
-        names.entry(actor).or_insert_with(|| {
-            let own = match actor {
-                Actor::Clock => "clock".into(),
-                Actor::Thread(thread) if thread == shared.outcome.test_thread => "main".into(),
-                Actor::Thread(thread) => String::from_utf8_lossy(&shared.names[thread]),
-                Actor::Task(_) => "".into(),
-            };
-            let own = own.trim_end_matches('\0');
-            let own = if own.is_empty() || own.starts_with("tokio-r") {
-                "task"
-            } else {
-                own
-            };
-            let count = counts.entry(own.to_owned()).or_default();
-            *count += 1;
-            match (own, *count) {
-                ("task", n) => format!("task {n}"),
-                (_, 1) => own.to_owned(),
-                (_, n) => format!("{own} ({n})"),
-            }
-        });
-    }
-    names
-}
-
-fn render(rows: &[Row], names: &BTreeMap<Actor, String>) -> Vec<Value> {
-    let mut locks: BTreeMap<u64, usize> = BTreeMap::new();
-    let mut render = |(index, row): (usize, &Row)| {
-        let next = locks.len() + 1;
-        let number = row
-            .lock
-            .map(|lock| format!(" #{}", locks.entry(lock).or_insert(next)));
-        let object = format!("{}{}", row.call.operation, number.unwrap_or_default());
-        let mut step = json!({"step": index + 1, "task": names[&row.actor], "what": row.what, "object": object.trim()});
-        if row.actor != Actor::Clock {
-            (step["file"], step["line"]) = (json!(row.call.place.0), json!(row.call.place.1));
-        }
-        let holder = |held: &usize| {
-            let (file, line) = &rows[*held].call.place;
-            format!("{}, since {file}:{line}", names[&rows[*held].actor])
-        };
-        if !row.holders.is_empty() {
-            step["held_by"] = json!(
-                row.holders
-                    .iter()
-                    .map(holder)
-                    .collect::<Vec<_>>()
-                    .join("; ")
-            );
-        }
-        step
-    };
-    rows.iter().enumerate().map(&mut render).collect()
 }

@@ -147,6 +147,7 @@ mod tests {
                 decisions.push(Decision {
                     key,
                     value: last,
+                    number: 0,
                     is_default,
                     others,
                     would_preempt: true,

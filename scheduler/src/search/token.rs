@@ -1,5 +1,6 @@
-//! Schedules, and their text: `is1:<grain><runtime>:<seed>:<deviation>,..`. A deviation is a letter
-//! for its kind, then its thread, index and value, separated by dots.
+//! Schedules, and their text: `is1:<grain><runtime>[u][c]:<seed>:<deviation>,..`. A deviation is a letter
+//! for its kind, then its thread, index and value, separated by dots. `u` lifts the limit on steps,
+//! and `c` keeps time from speeding up.
 
 use crate::shared::{Choice, Deviation, Grain, Key, Plan};
 
@@ -10,10 +11,13 @@ const GRAINS: [(Grain, char); 4] = [
     (Grain::Around, 'a'),
     (Grain::Inside, 'i'),
 ];
-const KINDS: [(Choice, char); 3] = [
+const KINDS: [(Choice, char); Choice::COUNT] = [
     (Choice::Run, 'r'),
     (Choice::Wake, 'w'),
     (Choice::Delay, 'd'),
+    (Choice::Task, 't'),
+    (Choice::Batch, 'b'),
+    (Choice::Yield, 'y'),
 ];
 
 /// A plan with the decisions that it prescribes.
@@ -47,8 +51,10 @@ impl Schedule {
         };
         let deviations: Vec<String> = self.deviations.iter().map(text).collect();
         let runtime = if is_parallel { 'p' } else { 'k' };
+        let limit = if self.plan.is_unlimited { "u" } else { "" };
+        let pace = if self.plan.is_unhurried { "c" } else { "" };
         format!(
-            "{VERSION}:{}{runtime}:{seed:x}:{}",
+            "{VERSION}:{}{runtime}{limit}{pace}:{seed:x}:{}",
             GRAINS[grain as usize].1,
             deviations.join(",")
         )
@@ -60,11 +66,15 @@ impl Schedule {
             return None;
         };
         let (grain, runtime) = letter(&GRAINS, mode)?;
-        let (is_parallel, "") = letter(&[(true, 'p'), (false, 'k')], runtime)? else {
+        let (is_parallel, flags @ ("" | "u" | "c" | "uc")) =
+            letter(&[(true, 'p'), (false, 'k')], runtime)?
+        else {
             return None;
         };
         let plan = Plan {
             seed: u64::from_str_radix(seed, 16).ok()?,
+            is_unlimited: flags.contains('u'),
+            is_unhurried: flags.contains('c'),
             grain,
             is_parallel,
             ..Plan::default()
@@ -113,6 +123,8 @@ mod tests {
                 seed: random.next(),
                 grain: random.among(&GRAINS).0,
                 is_parallel: random.one_in(2),
+                is_unlimited: random.one_in(2),
+                is_unhurried: random.one_in(2),
                 ..Plan::default()
             };
             let n = random.below(4);

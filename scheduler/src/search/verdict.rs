@@ -7,13 +7,15 @@ use serde_json::json;
 use super::runs::Runs;
 use super::systematic::Searched;
 use super::{places, protocol};
+use crate::settings::N_EXECUTIONS_MIN;
 use crate::shared::Seen;
 
 /// The note by which the runner recognises a test that passed and has only one schedule.
 const NO_CHOICE: &str = "there was no step at which two tasks could go on, and nothing was chosen";
 
 /// The things that a systematic search does not vary.
-const NOT_VARIED: [Seen; 11] = [
+const NOT_VARIED: [Seen; 12] = [
+    Seen::LOCAL_TASKS,
     Seen::TOKIO,
     Seen::OUTPUT_LOCK,
     Seen::OUTSIDE,
@@ -34,6 +36,8 @@ pub(super) struct Coverage {
     pub(super) has_native_code: bool,
     pub(super) has_choice: bool,
     pub(super) n_sampled: u64,
+    /// The number of executions that were cut short.
+    pub(super) n_cut: u64,
     pub(super) searched: Searched,
     /// `true` if the systematic search was not offered every choice.
     pub(super) is_pruned: bool,
@@ -70,7 +74,7 @@ pub(super) fn passed(runs: &Runs<'_>, coverage: &Coverage) {
     if seen.has(Seen::FOREIGN_THREAD) {
         return cut_off(runs, coverage, &gap(coverage));
     }
-    if seen.has(Seen::LOCAL_TASKS) {
+    if seen.has(Seen::LOCAL_TASKS) && !seen.has(Seen::RUN_QUEUE) && !runs.keeps_order() {
         return cut_off(
             runs,
             coverage,
@@ -84,6 +88,9 @@ pub(super) fn passed(runs: &Runs<'_>, coverage: &Coverage) {
             json!({"kind": "nothing-explored"})
         }
         _ if coverage.is_complete() => json!({"kind": "complete"}),
+        (None, _) if runs.settings.turn.is_some() => {
+            json!({"kind": "sampled", "schedules": runs.n_executions})
+        }
         (None, _) => json!({"kind": "sampled", "schedules": coverage.n_sampled}),
         (Some(_), _) if coverage.is_erratic => {
             json!({"kind": "not-deterministic", "cause": ERRATIC})
@@ -95,6 +102,24 @@ pub(super) fn passed(runs: &Runs<'_>, coverage: &Coverage) {
         (Some(_), _) => return cut_off(runs, coverage, "executions"),
     };
     protocol::end(runs, &verdict, &notes);
+}
+
+/// Ends a search after its first execution, for a reason.
+pub(super) fn passed_once(runs: &Runs<'_>, reason: &str) {
+    protocol::describe(runs.settings, 1);
+    protocol::end(
+        runs,
+        &json!({"kind": "sampled", "schedules": 1}),
+        &[reason.to_owned()],
+    );
+}
+
+/// Ends a search whose budget or turn is over.
+pub(super) fn out_of_time(runs: &Runs<'_>, coverage: &Coverage) {
+    match runs.settings.turn.is_some() && runs.n_executions >= N_EXECUTIONS_MIN {
+        true => passed(runs, coverage),
+        false => cut_off(runs, coverage, "budget"),
+    }
 }
 
 /// Ends a search that did less than was asked.
@@ -171,10 +196,23 @@ fn notes(runs: &Runs<'_>, coverage: &Coverage) -> Vec<String> {
             "other processes ran outside the scheduler",
         ),
         (coverage.is_erratic, ERRATIC),
+        (
+            seen.has(Seen::LOCAL_TASKS) && runs.keeps_order(),
+            "tasks on one thread ran only in tokio's own order, as asked",
+        ),
     ];
     let notes = notes
         .into_iter()
         .filter(|(applies, _)| *applies)
         .map(|(_, note)| note.to_owned());
-    notes.chain(coverage.late_failure.clone()).collect()
+    let cut = (coverage.n_cut > 0).then(|| {
+        format!(
+            "long executions were sampled only as far as a limit on steps: {} of {}",
+            coverage.n_cut, runs.n_executions
+        )
+    });
+    notes
+        .chain(cut)
+        .chain(coverage.late_failure.clone())
+        .collect()
 }

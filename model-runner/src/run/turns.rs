@@ -1,0 +1,150 @@
+//! One budget for a suite of overlaid tests. They take turns, each of which is a process
+//! (`scheduler/src/search/turns.rs`):
+//!
+//! 1. every test gets an equal share, for its first 100 executions;
+//! 2. those that fell short catch up, the quickest first;
+//! 3. the rest of the time is shared by the tests that still show new orders.
+
+use std::path::PathBuf;
+use std::time::{Duration, Instant};
+
+use serde_json::json;
+
+use super::{Job, RunEvent, RunOptions, in_parallel, run_confirmed};
+use crate::instrument::digest;
+use crate::interrupt::is_interrupted;
+use crate::model_run::ModelRun;
+use crate::verdict::Verdict;
+
+const TURN_VARIABLE: &str = "INTERLOCK_OVERLAY_TURN";
+
+/// The number of executions from which a test counts as sampled.
+const N_EXECUTIONS_MIN: u64 = 100;
+/// The part of the budget that tests may use without showing new orders. A small suite so gets its
+/// whole search.
+const SPARE_PART: f64 = 0.2;
+/// The shortest turn that is worth a process.
+const SLICE_MIN: Duration = Duration::from_secs(1);
+/// The number of shares by which an execution may outlast its turn.
+const OVERTIME_SHARES: u32 = 2;
+/// The least number of shares into which the budget is divided before every test is sampled.
+const BASIC_TURNS_MIN: u32 = 16;
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Round {
+    First,
+    CatchUp,
+    Further,
+}
+
+/// Runs the jobs within `options.budget`.
+pub(super) fn perform(
+    jobs: Vec<Job<'_>>,
+    options: &RunOptions,
+    on_event: &mut dyn FnMut(RunEvent<'_>),
+) -> Vec<ModelRun> {
+    let start = Instant::now();
+    let share_among = |time: Duration, n_tests: usize| {
+        time.mul_f64((options.jobs as f64 / n_tests.max(1) as f64).min(1.0))
+    };
+    let spare_ms = share_among(options.budget.mul_f64(SPARE_PART), jobs.len()).as_millis() as u64;
+    let left = || options.budget.saturating_sub(start.elapsed());
+    let goes_on = |run: &ModelRun| progress_file(run, options).exists();
+    let (mut open, mut done) = (Vec::new(), Vec::new());
+    for job in jobs {
+        // A run that was killed may have left the file.
+        let _ = std::fs::remove_file(progress_file(&job.run, options));
+        open.push((job.run.clone().cut_off("budget"), job));
+    }
+
+    for round in [Round::First, Round::CatchUp, Round::CatchUp]
+        .into_iter()
+        .chain(std::iter::repeat(Round::Further))
+    {
+        if open.is_empty() || is_interrupted() || (left() < SLICE_MIN && round != Round::First) {
+            break;
+        }
+        open.sort_by_key(|(last, _)| time_to_catch_up(last));
+        let equal_share = share_among(left(), open.len()).max(SLICE_MIN);
+        let take_turn = |at: usize, say: &dyn Fn(RunEvent<'static>)| {
+            let ((last, job), left) = (&open[at], left());
+            // Tests that will never catch up must leave time for the others' further turns.
+            let share = share_among(left, open.len() - at).min(options.budget / BASIC_TURNS_MIN);
+            let is_basic = last.executions < N_EXECUTIONS_MIN;
+            let slice = match round {
+                _ if left.is_zero() => return last.clone(),
+                Round::First => share / 2,
+                Round::CatchUp if !is_basic => return last.clone(),
+                Round::CatchUp
+                    if last.executions == 0 && last.elapsed_ms >= 2 * share.as_millis() as u64 =>
+                {
+                    return last.clone();
+                }
+                Round::CatchUp if last.executions == 0 => share,
+                Round::CatchUp => share.max((2 * time_to_catch_up(last)).min(left / 4)),
+                Round::Further => equal_share,
+            };
+            let turn = json!({
+                "file": progress_file(last, options).to_string_lossy(), "slice_ms": slice.as_millis() as u64,
+                "basic": is_basic, "spare_ms": spare_ms.saturating_sub(last.elapsed_ms),
+            });
+            let mut model = job.model.clone();
+            model
+                .environment
+                .insert(TURN_VARIABLE.to_owned(), turn.to_string());
+            let job = Job {
+                model: &model,
+                ..job.clone()
+            };
+            let options = RunOptions {
+                budget: left.min(slice + OVERTIME_SHARES * share.max(SLICE_MIN)),
+                ..options.clone()
+            };
+            after(last, run_confirmed(at, &job, &options, say))
+        };
+        let runs = in_parallel(open.len(), options, &take_turn, &mut |event| match event {
+            RunEvent::Finished(run) if goes_on(run) => {}
+            event => on_event(event),
+        });
+        for ((_, job), run) in std::mem::take(&mut open).into_iter().zip(runs) {
+            match goes_on(&run) {
+                true => open.push((run, job)),
+                false => done.push(run),
+            }
+        }
+    }
+
+    for (mut run, _) in open {
+        let _ = std::fs::remove_file(progress_file(&run, options));
+        on_event(RunEvent::Finished(&mut run));
+        done.push(run);
+    }
+    done
+}
+
+/// Returns the file that a test's search leaves if it should go on.
+fn progress_file(run: &ModelRun, options: &RunOptions) -> PathBuf {
+    options.folder.join(format!(
+        "{}-{}.turn",
+        std::process::id(),
+        digest(run.id.to_string())
+    ))
+}
+
+/// Estimates the time until a test counts as sampled.
+fn time_to_catch_up(run: &ModelRun) -> Duration {
+    Duration::from_millis(
+        run.elapsed_ms * N_EXECUTIONS_MIN.saturating_sub(run.executions) / run.executions.max(1),
+    )
+}
+
+/// Returns a test's result after a further turn. An interrupted turn takes nothing away.
+fn after(last: &ModelRun, run: ModelRun) -> ModelRun {
+    let elapsed_ms = last.elapsed_ms + run.elapsed_ms;
+    let is_lost =
+        is_interrupted() && last.is_fine() && matches!(run.verdict, Verdict::CutOff { .. });
+    ModelRun {
+        elapsed_ms,
+        ..if is_lost { last.clone() } else { run }
+    }
+}

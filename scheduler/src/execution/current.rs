@@ -1,0 +1,35 @@
+//! The index of the calling thread, while it is scheduled and outside the scheduler.
+//!
+//! Every function call of the test reads it twice. In a shared library, `thread_local!` would call the
+//! dynamic loader each time; this library is loaded at the start, so its offset is fixed.
+
+use std::arch::{asm, global_asm};
+
+// One word per thread: the index plus one, or zero.
+global_asm!(
+    ".pushsection .tbss,\"awT\",@nobits",
+    ".balign 8",
+    ".globl interlock_current_thread",
+    ".hidden interlock_current_thread",
+    "interlock_current_thread: .zero 8",
+    ".popsection",
+);
+
+/// Stores the calling thread's index, and returns the former one.
+#[inline(always)]
+pub(super) fn replace(index: Option<usize>) -> Option<usize> {
+    let before: usize;
+    // SAFETY: the word belongs to the calling thread, and nothing else refers to it.
+    unsafe {
+        asm!(
+            "mov {offset}, [rip + interlock_current_thread@GOTTPOFF]",
+            "mov {before}, fs:[{offset}]",
+            "mov fs:[{offset}], {after}",
+            offset = out(reg) _,
+            before = out(reg) before,
+            after = in(reg) index.map_or(0, |index| index + 1),
+            options(nostack, preserves_flags),
+        );
+    }
+    before.checked_sub(1)
+}

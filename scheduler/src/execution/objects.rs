@@ -1,0 +1,61 @@
+//! The objects that threads and tasks have in common, and the orders in which they touch them.
+//!
+//! An *order* is a pair of calls in the code under test that touch one object one after the other,
+//! for different threads or tasks. A search that finds no new ones has little left to show.
+
+use super::locks::Actor;
+use super::{Access, Execution};
+use crate::class::Role;
+use crate::random::mix;
+use crate::shared::{ORDER_WORDS, Seen};
+
+/// The address that stands for all files, pipes and sockets, and for the environment.
+pub(super) const OUTSIDE: usize = 1;
+
+/// The last use of an object.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Touch {
+    actor: Actor,
+    call: usize,
+    is_written: bool,
+    has_several_users: bool,
+}
+
+impl Execution {
+    /// Notes that a thread touches the object at `address`.
+    pub(super) fn touch(&mut self, me: usize, address: usize, kind: Access) {
+        let frame = self.top(me);
+        // A lock also reads the global count of panics, which connects nothing.
+        let is_locking = frame.awaits.is_some() || frame.role == Role::Commutes;
+        if !frame.touches || (is_locking && kind == Access::Read) {
+            return;
+        }
+        let actor = self.actor(me);
+        let call = frame.user_call.wrapping_sub(self.symbols.start);
+        let last = self.objects.entry(address).or_insert(Touch {
+            actor,
+            call,
+            is_written: false,
+            has_several_users: false,
+        });
+        last.is_written |= kind == Access::Write;
+        last.has_several_users |= last.actor != actor;
+        let before = *last;
+        (last.actor, last.call) = (actor, call);
+        if !before.has_several_users {
+            return;
+        }
+
+        // Readers share too, since the write of a `Once` is in precompiled code.
+        self.saw(Seen::SHARING);
+        if before.is_written && before.actor != actor {
+            let order = mix(before.call as u64, call as u64) as usize;
+            let (word, bit) = (
+                &mut self.shared.orders[order / 64 % ORDER_WORDS],
+                1 << (order % 64),
+            );
+            self.shared.outcome.has_new_order |= *word & bit == 0;
+            *word |= bit;
+        }
+    }
+}

@@ -1,0 +1,75 @@
+//! The order of tokio's tasks on one thread. Each decision's default is tokio's own behaviour.
+
+use super::Execution;
+use crate::class::Role;
+use crate::shared::{Choice, Seen};
+
+/// The positions in a run queue from which the next task can be taken.
+const POSITIONS: [usize; 8] = [0, 1, 2, 3, 4, 5, 6, 7];
+
+/// The state of the runtime or `LocalSet` that a thread drives.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Batch {
+    /// `true` if a task was polled since the batch could last have ended.
+    has_polled: bool,
+    /// `true` while the test function is in `yield_now` or `time::advance`, after which it expects
+    /// the tasks to have run.
+    pub(super) settles: bool,
+    /// `true` once the code under test has polled a future itself, as `now_or_never` does.
+    pub(super) polls_by_hand: bool,
+}
+
+impl Execution {
+    /// Returns the position in the run queue of the task that is polled next.
+    pub(crate) fn next_task(&mut self, me: usize, n_queued: usize) -> usize {
+        self.saw(Seen::RUN_QUEUE);
+        self.threads[me].batch.has_polled = n_queued > 0;
+        self.vary(Choice::Task, me, n_queued)
+    }
+
+    /// Returns `true` if the timers, the sockets and the future of `block_on` get their turn before
+    /// the queued tasks, as they do after 61 polls.
+    pub(crate) fn ends_batch(&mut self, me: usize) -> bool {
+        let batch = &mut self.threads[me].batch;
+        std::mem::take(&mut batch.has_polled)
+            && !batch.settles
+            && self.vary(Choice::Batch, me, 2) == 1
+    }
+
+    /// Returns `true` if the running task's budget is spent, so that it yields at this `await`. Tests
+    /// poll futures by hand and expect them to be ready, so the future of `block_on` only yields while
+    /// it holds a lock.
+    pub(crate) fn spends_budget(&mut self, me: usize) -> bool {
+        let frame = self.top(me);
+        // An acquisition may have its own lock already.
+        let holds_lock = frame
+            .awaits
+            .map_or(self.holds_lock(me), |_| self.threads[me].nests);
+        if !frame.has_user || self.threads[me].batch.settles || (frame.task == 0 && !holds_lock) {
+            return false;
+        }
+        // A poll by hand is no `await`, and a timeout that is due takes a yield for a late result.
+        if self.threads[me].batch.polls_by_hand || self.is_within(me, Role::PollsTimeout) {
+            return false;
+        }
+        if holds_lock {
+            self.saw(Seen::NESTING);
+        }
+        self.sampler.yield_is_promising = holds_lock;
+        self.vary(Choice::Yield, me, 2) == 1
+    }
+
+    fn vary(&mut self, kind: Choice, me: usize, n_options: usize) -> usize {
+        if n_options < 2 || self.shared.plan.keeps_order {
+            return 0;
+        }
+        if n_options > POSITIONS.len() {
+            self.saw(Seen::PRUNED);
+        }
+        self.saw(Seen::TASK_CHOICE);
+        let options = &POSITIONS[..n_options.min(POSITIONS.len())];
+        let picked = self.decide(kind, me, options, 0, true);
+        self.shared.outcome.n_preemptions += u32::from(picked != 0);
+        picked
+    }
+}

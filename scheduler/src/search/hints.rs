@@ -1,0 +1,74 @@
+//! The analyser's knowledge of the source: the names of locks, and the lines of its findings.
+
+use std::ops::RangeInclusive;
+use std::path::Path;
+
+use serde_json::Value;
+
+use super::places::Place;
+
+/// Some lines of a file.
+struct Lines(String, RangeInclusive<u64>);
+
+impl Lines {
+    fn of(entry: &Value) -> Option<Lines> {
+        Some(Lines(
+            entry[0].as_str()?.to_owned(),
+            entry[1].as_u64()?..=entry[2].as_u64()?,
+        ))
+    }
+
+    fn has(&self, (file, line): &Place) -> bool {
+        self.1.contains(&u64::from(*line)) && self.0 == *file
+    }
+}
+
+/// The content of the file that `model-runner/src/instrument/guidance.rs` writes.
+#[derive(Default)]
+pub(super) struct Hints {
+    /// The acquisitions, each with the name of its lock. One inside a wrapper has none.
+    locks: Vec<(Lines, Option<String>)>,
+    aims: Vec<Lines>,
+    /// `true` if a test that takes no lock in the aimed lines is not explored.
+    pub(super) only_aimed: bool,
+    /// `true` if the order of tasks on one thread is varied even where the runtime is kept.
+    pub(super) reorders: bool,
+}
+
+impl Hints {
+    pub(super) fn read(path: &Path) -> Option<Hints> {
+        let hints: Value = serde_json::from_slice(&std::fs::read(path).ok()?).ok()?;
+        let list = |name: &str| hints[name].as_array().into_iter().flatten();
+        let lock = |entry: &Value| Some((Lines::of(entry)?, entry[3].as_str().map(str::to_owned)));
+        Some(Hints {
+            locks: list("locks").filter_map(lock).collect(),
+            aims: list("aims").filter_map(Lines::of).collect(),
+            only_aimed: hints["only_aimed"] == true,
+            reorders: hints["reorders"] == true,
+        })
+    }
+
+    pub(super) fn has_aims(&self) -> bool {
+        !self.aims.is_empty()
+    }
+
+    pub(super) fn aims_at(&self, place: &Place) -> bool {
+        self.aims.iter().any(|lines| lines.has(place))
+    }
+
+    /// Returns the name of the only lock that is taken in a line.
+    pub(super) fn lock_at(&self, place: &Place) -> Option<&str> {
+        let mut names = self.names_at(place);
+        let first = names.next()??;
+        names.all(|other| other == Some(first)).then_some(first)
+    }
+
+    pub(super) fn is_in_wrapper(&self, place: &Place) -> bool {
+        self.names_at(place).max() == Some(None)
+    }
+
+    fn names_at(&self, place: &Place) -> impl Iterator<Item = Option<&str>> {
+        let here = self.locks.iter().filter(|(lines, _)| lines.has(place));
+        here.map(|(_, name)| name.as_deref())
+    }
+}

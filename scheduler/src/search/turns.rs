@@ -1,0 +1,61 @@
+//! The turns of a test that shares its suite's budget. Each turn is a process, which leaves its
+//! progress in a file if the search should go on.
+
+use serde_json::{Value, json};
+
+use super::{Halt, Search};
+use crate::settings::{N_EXECUTIONS_MIN, Turn};
+use crate::shared::Seen;
+
+impl Search<'_> {
+    /// Halts the search if its turn is over, or if the second half of it has shown no new order.
+    pub(super) fn check_turn(&self, turn: &Turn) -> Result<(), Halt> {
+        let n_executions = self.runs.n_executions;
+        if self.runs.started.elapsed() >= turn.spare
+            && n_executions >= N_EXECUTIONS_MIN.max(2 * self.last_new_order)
+        {
+            Err(Halt::Saturated)
+        } else if (turn.is_basic && n_executions >= N_EXECUTIONS_MIN)
+            || self.runs.started.elapsed() >= turn.slice
+        {
+            Err(Halt::OutOfTime)
+        } else {
+            Ok(())
+        }
+    }
+
+    pub(super) fn save(&mut self, turn: &Turn) -> std::io::Result<()> {
+        let coverage = &self.coverage;
+        let progress = json!({
+            "random": self.random.0, "executions": self.runs.n_executions,
+            "last_new_order": self.last_new_order, "searched": self.has_searched, "stress": self.is_stress,
+            "sampled": coverage.n_sampled, "cut": coverage.n_cut, "seen": coverage.seen.0,
+            "late_failure": coverage.late_failure, "orders": self.runs.server.shared().orders[..],
+        });
+        std::fs::write(&turn.file, progress.to_string())
+    }
+
+    /// Continues from the last turn, if there was one. The executions so far only repeated its first.
+    pub(super) fn resume(&mut self) -> Option<()> {
+        let progress = self.last_turn.take()?;
+        let number = |name: &str| progress[name].as_u64();
+        (self.random.0, self.runs.n_executions) = (number("random")?, number("executions")?);
+        (self.coverage.n_sampled, self.coverage.n_cut) = (number("sampled")?, number("cut")?);
+        self.last_new_order = number("last_new_order")?;
+        self.has_searched = progress["searched"] == true;
+        self.coverage.seen.add(Seen(number("seen")? as u32));
+        self.coverage.late_failure = progress["late_failure"].as_str().map(str::to_owned);
+        let orders = self.runs.server.shared().orders.iter_mut();
+        for (word, saved) in orders.zip(progress["orders"].as_array()?) {
+            *word |= saved.as_u64()?;
+        }
+        Some(())
+    }
+}
+
+/// Reads and removes the progress of the last turn.
+pub(super) fn take_progress(turn: &Turn) -> Option<Value> {
+    let bytes = std::fs::read(&turn.file).ok()?;
+    std::fs::remove_file(&turn.file).ok()?;
+    serde_json::from_slice(&bytes).ok()
+}

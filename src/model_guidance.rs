@@ -1,0 +1,61 @@
+//! The guidance of an overlay's search, from the configuration and from the findings that `check`
+//! reports, with those of the last recorded run.
+
+use std::path::Path;
+
+use interlock_lints::ProofGoal;
+use interlock_lints::internal::{Joined, locking_lines, run_joined, waiting_lines};
+use interlock_lockgraph::LockGraph;
+use interlock_model_runner::internal::Guidance;
+use interlock_source::{LoadOptions, Workspace};
+
+use crate::args::{ModelBuildArgs, RecordChoice};
+use crate::record::store::Store;
+
+/// Returns the guidance for the workspace at `root`. The search works without the analyser, so its
+/// failure only adds a note.
+pub(crate) fn guidance(
+    args: &ModelBuildArgs,
+    root: &Path,
+    notes: &mut Vec<String>,
+) -> anyhow::Result<Guidance> {
+    let mut guidance = Guidance {
+        aims: args.aim.clone(),
+        only_aimed: args.only_aimed,
+        // A proof is a hang at given lines, which no assumption of a test can fake.
+        reorders: !args.aim.is_empty(),
+        keeps_order: crate::config::load(root)?.keeps_task_order,
+        ..Guidance::default()
+    };
+    if args.aim.is_empty()
+        && let Err(error) = add_analysis(args, root, &mut guidance)
+    {
+        notes.push(format!("the search is not aimed at findings: {error:#}"));
+    }
+    Ok(guidance)
+}
+
+fn add_analysis(args: &ModelBuildArgs, root: &Path, guidance: &mut Guidance) -> anyhow::Result<()> {
+    let (sources, settings) = crate::run::read(&LoadOptions {
+        features: args.features.clone(),
+        all_targets: true,
+        ..args.load_options(root)
+    })?;
+    let store = Store::of(&sources);
+    let workspace = Workspace::analyse(settings.apply_to(sources));
+    guidance.locks = locking_lines(&workspace);
+
+    let graph = LockGraph::build(&workspace);
+    let (record, _) = store.read(&RecordChoice::default())?;
+    let joined = record
+        .as_ref()
+        .map(|record| Joined::new(&workspace, &graph, record));
+    let findings = run_joined(&workspace, &graph, &settings.lints, joined.as_ref()).findings;
+    let goals = findings
+        .iter()
+        .flat_map(|finding| ProofGoal::of(&workspace, finding));
+    guidance
+        .aims
+        .extend(goals.flat_map(|goal| waiting_lines(&workspace, &goal)));
+    Ok(())
+}
