@@ -481,12 +481,14 @@ impl Request<'_> {
             ..
         } = self;
         let shard = [shard.index, shard.count];
-        json!({
+        let mut request = json!({
             "protocol": PROTOCOL, "ask": ask, "twin": twin, "budget_ms": budget_ms,
             "shard": shard, "scale": scale, "token": token,
-            "confirms": matches!(self.ask, RequestKind::Confirm(_)),
-        })
-        .to_string()
+        });
+        if matches!(self.ask, RequestKind::Confirm(_)) {
+            request["confirms"] = true.into();
+        }
+        request.to_string()
     }
 }
 
