@@ -244,6 +244,8 @@ fn a_large_suite_has_a_short_summary_which_an_interrupt_keeps() {
     let scratch = Scratch::new("overlay-interrupted");
     scratch.package(&(String::from_iter(quick) + "#[test] fn slow() { loop {} }"));
     let mut run = command();
+    // Progress is not printed in CI.
+    run.env_remove("CI");
     run.args(["model", "run", "--overlay", "-j1", "--skip=quick_00"])
         .current_dir(&scratch.0);
     let mut child = run
