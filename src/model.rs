@@ -287,9 +287,14 @@ fn build(args: &ModelBuildArgs) -> anyhow::Result<Built> {
     let mut built = find_models(args, &mut discover)?;
     if model_overlay::is_instrumented(args) {
         let file = built.workspace.target.join("hints.json");
-        guidance(args, &built.workspace.root, &mut built.notes)?
-            .give_to(&mut built.discovery.models, &file)
-            .with_context(|| format!("failed to write {}", file.display()))?;
+        guidance(
+            args,
+            &built.workspace.root,
+            &built.discovery.models,
+            &mut built.notes,
+        )?
+        .give_to(&mut built.discovery.models, &file)
+        .with_context(|| format!("failed to write {}", file.display()))?;
     }
     Ok(built)
 }

@@ -6,6 +6,7 @@ use std::path::Path;
 use interlock_lints::ProofGoal;
 use interlock_lints::internal::{Joined, locking_lines, run_joined, waiting_lines};
 use interlock_lockgraph::LockGraph;
+use interlock_model_runner::FoundModel;
 use interlock_model_runner::internal::Guidance;
 use interlock_source::{LoadOptions, Workspace};
 
@@ -17,6 +18,7 @@ use crate::record::store::Store;
 pub(crate) fn guidance(
     args: &ModelBuildArgs,
     root: &Path,
+    models: &[FoundModel],
     notes: &mut Vec<String>,
 ) -> anyhow::Result<Guidance> {
     let mut guidance = Guidance {
@@ -31,6 +33,16 @@ pub(crate) fn guidance(
         && let Err(error) = add_analysis(args, root, &mut guidance)
     {
         notes.push(format!("the search is not aimed at findings: {error:#}"));
+    }
+
+    // A name may belong to a package or target that was not built.
+    let is_whole = args.packages.is_empty() && args.tests.is_empty() && !args.lib;
+    for name in &guidance.keeps_order {
+        if is_whole && !models.iter().any(|model| model.is_called(name)) {
+            notes.push(format!(
+                "`keep-task-order` names `{name}`, which is no test of this build"
+            ));
+        }
     }
     Ok(guidance)
 }

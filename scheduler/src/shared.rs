@@ -59,6 +59,11 @@ impl Acquisitions {
         &mut self.calls[..self.n_calls]
     }
 
+    /// Returns `true` if further calls are not added.
+    pub(crate) fn is_full(&self) -> bool {
+        self.n_calls == ACQUISITIONS_MAX
+    }
+
     /// Adds a call unless it is known. Returns `true` if the search aims at it.
     pub(crate) fn add(&mut self, address: usize) -> bool {
         match self
@@ -66,7 +71,7 @@ impl Acquisitions {
             .binary_search_by_key(&address, |call| call.address)
         {
             Ok(at) => return self.calls[at].is_aimed,
-            Err(at) if self.n_calls < ACQUISITIONS_MAX => {
+            Err(at) if !self.is_full() => {
                 self.calls.copy_within(at..self.n_calls, at + 1);
                 self.calls[at] = Acquisition {
                     address,

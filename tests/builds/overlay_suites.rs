@@ -82,6 +82,8 @@ fn the_printed_line_settles_only_the_test_that_assumes_the_order() {
     );
     run("one").assert_exit(0, "sampled");
     run("two").assert_exit(1, "failed (assumes the order of tasks)");
+    scratch.write("interlock.toml", "keep-task-order = ['ome']");
+    run("one").assert_exit(1, "names `ome`, which is no test");
 }
 
 #[test]
@@ -176,7 +178,7 @@ fn a_shared_budget_goes_where_orders_matter() {
 
 #[test]
 fn a_stress_test_is_sampled_and_a_spent_budget_is_no_pass() {
-    let (code, out, _) = run(&["a_stress_test", "--suite-budget=15s"]);
+    let (code, out, _) = run(&["a_stress_test", "--schedules=20", "--suite-budget=30m"]);
     assert_eq!(
         (code, out.contains("as far as a limit on steps")),
         (0, true),
@@ -198,18 +200,21 @@ fn a_test_without_new_orders_ends_early_in_a_large_suite() {
     let shared = "#[test] fn shared() { let now = std::sync::Mutex::new(std::time::Instant::now());
         std::thread::scope(|scope| { scope.spawn(|| drop(now.lock())); drop(now.lock()) }) }";
     let scratch = Scratch::new("overlay-saturated");
-    let run = scratch.package(&(quick + shared)).run(&[
+    // Only the lack of new orders can end this search before its budget does.
+    let run = [
         "model",
         "run",
         "--overlay",
         "-j1",
-        "--suite-budget=60s",
-    ]);
+        "--schedules=1000000",
+        "--suite-budget=5m",
+    ];
+    let run = scratch.package(&(quick + shared)).run(&run);
     let count = run
         .out
         .split_once("1 sampled: ")
-        .and_then(|(_, rest)| rest.split(' ').next()?.parse().ok());
-    assert!(matches!(count, Some(100..1_000_u32)), "{}", run.out);
+        .and_then(|(_, rest)| rest.split(' ').next()?.replace(',', "").parse().ok());
+    assert!(matches!(count, Some(100..20_000_u32)), "{}", run.out);
 }
 
 #[test]

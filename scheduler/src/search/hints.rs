@@ -33,19 +33,23 @@ pub(super) struct Hints {
     pub(super) only_aimed: bool,
     /// `true` if the order of tasks on one thread is varied even where the runtime is kept.
     pub(super) reorders: bool,
+    /// `true` if the file could not be read.
+    pub(super) are_lost: bool,
 }
 
 impl Hints {
-    pub(super) fn read(path: &Path) -> Option<Hints> {
-        let hints: Value = serde_json::from_slice(&std::fs::read(path).ok()?).ok()?;
+    pub(super) fn read(path: &Path) -> Hints {
+        let bytes = std::fs::read(path).unwrap_or_default();
+        let hints: Value = serde_json::from_slice(&bytes).unwrap_or_default();
         let list = |name: &str| hints[name].as_array().into_iter().flatten();
         let lock = |entry: &Value| Some((Lines::of(entry)?, entry[3].as_str().map(str::to_owned)));
-        Some(Hints {
+        Hints {
             locks: list("locks").filter_map(lock).collect(),
             aims: list("aims").filter_map(Lines::of).collect(),
             only_aimed: hints["only_aimed"] == true,
             reorders: hints["reorders"] == true,
-        })
+            are_lost: hints.is_null(),
+        }
     }
 
     pub(super) fn has_aims(&self) -> bool {

@@ -101,7 +101,7 @@ impl<'a> Places<'a> {
             hints: settings
                 .hints
                 .as_deref()
-                .and_then(Hints::read)
+                .map(Hints::read)
                 .unwrap_or_default(),
             functions: OnceCell::new(),
             known: BTreeMap::new(),

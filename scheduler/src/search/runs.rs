@@ -24,6 +24,8 @@ pub(super) struct Runs<'a> {
     last_progress: Instant,
     /// `true` once an execution was abandoned, which leaves the server unusable.
     is_abandoned: bool,
+    /// `true` if the test takes locks through more calls than the search can aim at.
+    pub(super) has_missed_aims: bool,
 }
 
 /// A finished execution.
@@ -66,6 +68,7 @@ impl<'a> Runs<'a> {
             n_executions: 0,
             last_progress: started,
             is_abandoned: false,
+            has_missed_aims: false,
         }
     }
 
@@ -105,16 +108,17 @@ impl<'a> Runs<'a> {
         self.settings.keeps_runtime && !self.places.hints.reorders
     }
 
-    /// Marks the calls that have taken a lock in a line of a finding. Returns `true` if there is one.
+    /// Marks the calls that have taken a lock in a line of a finding. Returns `true` if there may be one.
     pub(super) fn aim(&mut self) -> bool {
         if !self.places.hints.has_aims() {
             return false;
         }
+        self.has_missed_aims = self.server.shared().acquisitions.is_full();
         let calls = self.server.shared().acquisitions.all();
         for call in calls.iter_mut().filter(|call| !call.is_located) {
             (call.is_located, call.is_aimed) = (true, self.places.is_aimed(call.address));
         }
-        calls.iter().any(|call| call.is_aimed)
+        self.has_missed_aims || calls.iter().any(|call| call.is_aimed)
     }
 
     fn execute(&mut self, schedule: &Schedule, recording: Recording) -> Option<Run> {

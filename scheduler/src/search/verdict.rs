@@ -197,6 +197,14 @@ fn notes(runs: &Runs<'_>, coverage: &Coverage) -> Vec<String> {
         ),
         (coverage.is_erratic, ERRATIC),
         (
+            runs.places.hints.are_lost,
+            "the search is not aimed at findings: the analyser's hints could not be read",
+        ),
+        (
+            runs.has_missed_aims,
+            "the search may miss a finding's lines: the test takes locks through too many calls",
+        ),
+        (
             seen.has(Seen::LOCAL_TASKS) && runs.keeps_order(),
             "tasks on one thread ran only in tokio's own order, as asked",
         ),
