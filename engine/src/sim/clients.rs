@@ -8,13 +8,14 @@ use interlock_sync::random::Random;
 use interlock_sync::task;
 use interlock_sync::time::{Duration, Instant, sleep, timeout};
 
-use super::consumer_clients;
 use super::history::{Attempt, Batch, History, LastSeqRead, Purge, Removal};
 use super::swarm::{Swarm, TestStream};
 use super::world::Servers;
+use super::{Connection, consumer_clients, pipeline};
 use crate::api::{Expectations, Publish, Request, Response};
 use crate::core::api_error::{ApiError, Effect};
 use crate::core::entry::BatchPart;
+use crate::server::Server;
 
 /// The time that a client waits for a response.
 const TIMEOUT: Duration = Duration::from_secs(5);
@@ -68,11 +69,24 @@ impl Clients {
         let Some(server) = server else {
             return Response::Silence;
         };
-        let response = timeout(TIMEOUT, server.handle(request))
-            .await
-            .unwrap_or(Response::Silence);
+        match request {
+            Request::Publish(_) => {
+                self.receive(&server, Connection::to(&server).send(request))
+                    .await
+            }
+            _ => self.receive(&server, server.handle(request)).await,
+        }
+    }
+
+    /// Waits for an answer of `server`, as long as a client does.
+    pub(super) async fn receive(
+        &self,
+        server: &Arc<Server>,
+        answer: impl Future<Output = Response>,
+    ) -> Response {
+        let response = timeout(TIMEOUT, answer).await.unwrap_or(Response::Silence);
         // A response from a server that has lost power never reaches the client.
-        if self.servers.is_running(&server) {
+        if self.servers.is_running(server) {
             response
         } else {
             Response::Silence
@@ -84,7 +98,7 @@ impl Clients {
         self.history.lock().impossible.push(what);
     }
 
-    fn some_stream(&self, random: &mut Random) -> &'static str {
+    pub(super) fn some_stream(&self, random: &mut Random) -> &'static str {
         let n_parts = self.parts.len() as u64;
         self.parts[usize::try_from(random.below(n_parts)).unwrap_or(0)].name()
     }
@@ -127,6 +141,12 @@ impl Clients {
             tasks.push(task::spawn(consumer_clients::process_slowly(
                 self.clone(),
                 random("sloth"),
+            )));
+        }
+        if swarm.has_bursts {
+            tasks.push(task::spawn(pipeline::publish_in_bursts(
+                self.clone(),
+                random("bursts"),
             )));
         }
         if swarm.has_deletions {
@@ -257,10 +277,10 @@ async fn publish(clients: &Arc<Clients>, random: &mut Random, sending: Sending) 
     clients.history.lock().attempts.push(attempt);
 }
 
-/// Returns `true` for a write error that promises that the message is not stored. After any other
-/// write error the message may or may not be stored.
-fn had_no_effect(response: &Response) -> bool {
-    matches!(response, Response::Error(error) if error.effect() == Some(Effect::None))
+/// Returns `true` for an error that promises that the message is not stored.
+pub(super) fn had_no_effect(response: &Response) -> bool {
+    matches!(response, Response::Error(error) if error.effect() == Some(Effect::None)
+        || error.err_code == ApiError::UNAVAILABLE.err_code)
 }
 
 fn is_wrong_sequence(response: &Response) -> bool {

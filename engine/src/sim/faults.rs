@@ -31,6 +31,8 @@ const LINGER_MS: u64 = 400;
 const STRIKES_WITHIN: Duration = Duration::from_secs(3);
 /// The longest delay between a disk fault and the power loss, in milliseconds.
 const CRASH_WITHIN_MS: u64 = 600;
+/// The chance that an operator's request is soon followed by another of its kind.
+const OVERLAP_PERCENT: u64 = 40;
 /// Substrings of the paths whose disk access can be made to hang.
 const STALLED: [&str; 3] = ["streams", "groups", "consumers"];
 
@@ -141,7 +143,15 @@ impl FaultInjector<'_> {
             }
             operation => {
                 let request = self.operation(operation, id);
-                self.ask(request)
+                let mut text = self.ask(request);
+                while self.random.chance(OVERLAP_PERCENT) {
+                    let within_ms = *self.pick(&[3, 30, 1_200]);
+                    sleep(Duration::from_millis(self.random.below(within_ms))).await;
+                    let other = self.some_server();
+                    let next = self.operation(operation, other);
+                    text = format!("{text}, then {}", self.ask(next));
+                }
+                text
             }
         })
     }
@@ -186,9 +196,10 @@ impl FaultInjector<'_> {
                 peers: vec![id],
             },
             Action::Scale => {
-                let replicas = if self.random.chance(50) { 1 } else { 3 };
                 Request::StreamUpdate(StreamConfig {
-                    replicas,
+                    replicas: *self.pick(&[1, 1, 2, 3, 3]),
+                    // This limit is never reached. It tells the configurations apart.
+                    max_msgs: Some(1_000_000 + self.random.below(1_000)),
                     ..TestStream::B.config()
                 })
             }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use super::history::{Contents, Violation};
 use super::world::World;
-use crate::core::assignment::RaftGroup;
+use crate::core::assignment::{RaftGroup, StreamAssignment};
 use crate::core::health::Options;
 use crate::core::names::{ConsumerKey, GroupName, ServerId};
 use crate::core::write_error::{ErrorClass, WriteError};
@@ -221,6 +221,7 @@ fn errors(engine: &Engine) -> Vec<(String, WriteError)> {
 /// Checks the invariants that always hold: one leader per term, no error without a fault, accurate
 /// health reports, and no panics.
 pub(super) fn check_while_running(world: &World) -> Result<(), Violation> {
+    check_group_sizes(world)?;
     check_leaders(world)?;
     check_handlers(world)?;
 
@@ -397,6 +398,7 @@ pub(super) fn check_at_rest(world: &World) -> Result<(), Violation> {
     check_settled(world)?;
     check_monitors(world)?;
     check_voters(world)?;
+    check_copies(world)?;
     check_folders(world)
 }
 
@@ -473,6 +475,46 @@ fn check_voters(world: &World) -> Result<(), Violation> {
                     "{id} leads {key} with the voters {voters:?} of {wanted:?}"
                 ));
             }
+        }
+    }
+    Ok(())
+}
+
+/// Checks that a settled group has as many members as configured (I-S26).
+fn check_group_sizes(world: &World) -> Result<(), Violation> {
+    let wrong = |StreamAssignment { config, group, .. }: &StreamAssignment| {
+        let (name, n_members, n_wanted) = (&config.name, group.peers.len(), config.replicas);
+        (group.target.is_none() && n_members != usize::from(n_wanted))
+            .then(|| format!("{name} has settled with {n_members} of {n_wanted} replicas"))
+    };
+    let mut engines = world.ids().iter().filter_map(|id| world.engine(*id));
+    engines
+        .find_map(|engine| engine.find_assigned(wrong))
+        .map_or(Ok(()), broken)
+}
+
+/// Checks that every stream has settled, with its configuration on as many members as that asks
+/// for (I-S26).
+fn check_copies(world: &World) -> Result<(), Violation> {
+    let Some(engine) = world.meta_leader().and_then(|id| world.engine(id)) else {
+        return broken("nobody leads the meta layer".to_owned());
+    };
+    for stream in engine.assignments().streams() {
+        let (config, group) = (&stream.assignment.config, &stream.assignment.group);
+        let name = &config.name;
+        if let Some(target) = &group.target {
+            return broken(format!("{name} never settles on {target:?}"));
+        }
+        let copies = Vec::from_iter(world.ids().iter().filter_map(|id| world.stream(*id, name)));
+        if copies.len() != usize::from(config.replicas) {
+            return broken(format!(
+                "{name} runs on {} of {} servers",
+                copies.len(),
+                config.replicas
+            ));
+        }
+        if copies.iter().any(|copy| copy.config() != *config) {
+            return broken(format!("{name} runs with an outdated configuration"));
         }
     }
     Ok(())

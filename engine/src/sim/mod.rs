@@ -18,10 +18,11 @@
 //!   and deleted.
 //! - **Servers** take snapshots and sync at production intervals, or every few seconds. A tenth of
 //!   the runs cannot sync directories, and a quarter share each raft node through a lock.
-//! - **Clients** publish (plainly, with ids and retries, with expected sequences, or in batches
-//!   that sometimes time out), read, delete and purge. They also create, use, abandon, remap and
-//!   delete consumers.
+//! - **Clients** publish (plainly, with ids and retries, with expected sequences, in bursts on one
+//!   connection, or in batches that sometimes time out), read, delete and purge. They also create,
+//!   use, abandon, remap and delete consumers.
 //! - **An operator** transfers leadership, remaps, moves and scales streams, and restarts servers.
+//!   A change often follows another that is still under way.
 //! - **Mistakes** occur in three runs of ten, which have only streams with three replicas. One
 //!   server at a time gets an empty disk, another's directory, or a cut or flipped file. A fourth
 //!   server may replace one. In these runs, the marks of synced data survive a power loss.
@@ -39,23 +40,27 @@
 //!   healthy majority has a leader.
 //! - **After the restart:** all servers are healthy, replicas agree, and no stale directory
 //!   remains. Nothing was rebuilt unless it was damaged. No task outlives the shutdown, and the
-//!   final snapshot covers every applied entry.
+//!   final snapshot covers every applied entry. Every stream has settled as it is configured.
 //! - **In the clients' history:** no acknowledged message is lost, and none is duplicated or
 //!   invented. Appends and reads of the last sequence are linearizable, and batches are atomic.
 //!   Deletes, purges and limits remove the right messages. Consumers deliver every message, and
 //!   never again once its acknowledgement is confirmed. Exactly the inactive consumers are deleted.
+//!   A connection's acknowledged publishes are in order.
 
 mod clients;
+mod connection;
 mod consumer_clients;
 mod faults;
 pub mod history;
 mod invariants;
 mod network;
 mod operator;
+mod pipeline;
 pub mod plan;
 mod rest;
 mod swarm;
 mod world;
 
+pub use connection::Connection;
 pub use network::{Link, SimulatedNetwork};
 pub use world::{Adjust, Servers, World};

@@ -168,6 +168,8 @@ pub(super) struct Swarm {
     pub has_ephemerals: bool,
     /// `true` if the run deletes single messages and occasionally purges streams.
     pub has_deletions: bool,
+    /// `true` if a client pipelines its publishes.
+    pub has_bursts: bool,
     /// The snapshot interval, if the run takes frequent snapshots.
     pub snapshot_every: Option<Duration>,
     /// The interval at which the stores sync and free disk space, if the run uses a short one.
@@ -214,6 +216,7 @@ impl Swarm {
                 .chance(60)
                 .then(|| Duration::from_millis(500 + random.below(4_000))),
             has_folder_syncs: !random.chance(10),
+            has_bursts: random.chance(50),
             actions,
         };
 
