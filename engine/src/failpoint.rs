@@ -36,6 +36,19 @@ macro_rules! mutant {
     }};
 }
 
+/// Like `mutant!`, for a bug of an earlier release.
+macro_rules! regressed {
+    ($id:ident) => {{
+        #[cfg(feature = "mutation")]
+        let active =
+            $crate::mutation::Regression::active() == Some($crate::mutation::Regression::$id);
+        #[cfg(not(feature = "mutation"))]
+        let active = false;
+        active
+    }};
+}
+pub(crate) use regressed;
+
 #[cfg(feature = "mutation")]
 mod points {
     use std::cell::RefCell;

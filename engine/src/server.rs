@@ -244,6 +244,9 @@ impl Server {
             for kept in running.iter().flat_map(|found| found.set_aside()) {
                 report.warn(kept.to_string());
             }
+            for moving in running.iter().flat_map(|found| found.lasting_moves()) {
+                report.warn(moving);
+            }
         }
         report
     }

@@ -1,14 +1,18 @@
 //! Typed client methods, one for each kind of request.
 
-use interlock_sync::time::Duration;
+use interlock_sync::time::{Duration, Instant, sleep};
 
 use super::{Answer, Client, ClientError, ResponseResult};
 use crate::api::{
     AckKind, ConsumerInfo, Delivery, Fetch, FetchEnd, Message, MessageAt, PubAck, Publish, Request,
     Response, ServerInfo, StreamInfo,
 };
+use crate::core::api_error::ApiError;
 use crate::core::config::{ConsumerConfig, StreamConfig};
 use crate::core::names::ServerId;
+
+/// The delay before a configuration that has changed meanwhile is read again.
+const REREAD_PAUSE: Duration = Duration::from_millis(20);
 
 /// Extracts the expected variant from a response, or returns the matching error.
 macro_rules! expect {
@@ -54,6 +58,39 @@ impl Client {
     /// Fails if the server rejects the request or no response arrives.
     pub async fn update_stream(&self, config: StreamConfig) -> Result<StreamInfo, ClientError> {
         stream(self.request(Request::StreamUpdate(config)).await)
+    }
+
+    /// Changes a stream's current configuration. If another update comes between the reading and
+    /// the writing, `change` is called again.
+    ///
+    /// # Errors
+    /// Fails if the server rejects the request or no response arrives.
+    pub async fn change_stream(
+        &self,
+        name: &str,
+        change: impl Fn(StreamConfig) -> StreamConfig,
+    ) -> Result<StreamInfo, ClientError> {
+        let begun = Instant::now();
+        loop {
+            let before = self.stream_info(name).await?.config;
+            let mut config = StreamConfig {
+                name: before.conditional_name(),
+                ..change(before)
+            };
+            match self.update_stream(config.clone()).await {
+                Err(ClientError::Refused(error))
+                    if error.is(&ApiError::CONFIG_CHANGED) && begun.elapsed() < self.timeout =>
+                {
+                    sleep(REREAD_PAUSE).await;
+                }
+                // Servers of earlier releases have no conditional update.
+                Err(ClientError::Refused(error)) if error.is(&ApiError::STREAM_NOT_FOUND) => {
+                    name.clone_into(&mut config.name);
+                    return self.update_stream(config).await;
+                }
+                answered => return answered,
+            }
+        }
     }
 
     /// Returns a stream's state.

@@ -109,6 +109,9 @@ fixed! {
     /// The acknowledged message was never delivered, or its delivery was lost in a crash and will
     /// be repeated. This code is specific to the engine.
     NOT_DELIVERED = 404 19002 "the message was not delivered";
+    /// A conditional update was based on a configuration that has changed since. This code is
+    /// specific to the engine.
+    CONFIG_CHANGED = 409 19021 "the stream's configuration has changed meanwhile";
     /// The stream's servers are unreachable.
     STREAM_OFFLINE = 500 10118 "stream is offline";
     /// The consumer's servers are unreachable.
@@ -144,6 +147,17 @@ fixed! {
 }
 
 impl ApiError {
+    /// Adds a cause to the description.
+    pub(crate) fn because(mut self, cause: impl fmt::Display) -> Self {
+        self.description = format!("{}: {cause}", self.description).into();
+        self
+    }
+
+    /// Returns `true` if both errors have the same code, whatever their causes.
+    pub(crate) fn is(&self, other: &Self) -> bool {
+        self.err_code == other.err_code
+    }
+
     /// Adds the class and the OS message of a write error, but not its path. The class also sets
     /// the status.
     pub fn caused_by(self, error: &WriteError) -> Self {

@@ -4,6 +4,8 @@
 //! A plan is an ordered list of steps, which `engine/placement.rs` executes.
 //! `engine/tests/tables/plans.tsv` lists the plan for each change.
 
+use std::collections::BTreeSet;
+
 use serde::{Deserialize, Serialize};
 
 use super::config::{ConsumerConfig, StreamConfig};
@@ -49,6 +51,15 @@ impl RaftGroup {
     /// Returns `true` if `server` holds a replica.
     pub fn has(&self, server: ServerId) -> bool {
         self.peers.contains(&server)
+    }
+
+    /// Returns the servers that hold a replica once a pending move is complete. Earlier releases
+    /// let an operator name a server twice.
+    pub(crate) fn wanted(&self) -> Vec<ServerId> {
+        let mut wanted = self.target.as_ref().unwrap_or(&self.peers).clone();
+        let mut seen = BTreeSet::new();
+        wanted.retain(|server| seen.insert(*server));
+        wanted
     }
 
     /// Returns `true` if the group starts from the data of `server`, with the other peers joining

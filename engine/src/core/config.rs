@@ -61,6 +61,18 @@ pub struct StreamConfig {
     pub allow_atomic: bool,
 }
 
+impl StreamConfig {
+    /// Returns the name under which an update applies only to this configuration: `NAME.DIGEST`.
+    /// No stream's name has a dot, so earlier releases answer that the stream is not found.
+    pub(crate) fn conditional_name(&self) -> String {
+        format!(
+            "{}.{:08x}",
+            self.name,
+            crc32c::crc32c(&super::meta::encode(self))
+        )
+    }
+}
+
 impl Default for StreamConfig {
     fn default() -> Self {
         Self {

@@ -67,6 +67,11 @@ pub fn refuse_name(name: &str) -> Option<&'static str> {
     }
 }
 
+/// Formats servers as `s1, s2`.
+pub(crate) fn list_servers(servers: &[ServerId]) -> String {
+    Vec::from_iter(servers.iter().map(ServerId::to_string)).join(", ")
+}
+
 #[cfg(test)]
 mod tests {
     use super::refuse_name;

@@ -126,7 +126,9 @@ impl Engine {
             consumer: assigned.consumer.clone(),
             n_replicas: assigned.group.peers.len(),
             age: Duration::from_nanos(age_ns),
-            assignment_error: self.assignment_error(&assigned.asset),
+            assignment_error: self
+                .assignment_error(&assigned.asset)
+                .or_else(|| self.lack_of_copies(&assigned.asset)),
             node: self
                 .node(&assigned.group.name)
                 .map(|node| node_facts(&node)),

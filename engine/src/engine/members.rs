@@ -59,8 +59,11 @@ fn next_membership_step(
 
     let has_almost_all = |server: &ServerId| {
         let peer = status.peers.iter().find(|peer| peer.server == *server);
+        // A server that has just left the group was heard recently, but has nothing when it returns.
         let has_log = || {
-            peer.is_some_and(|peer| peer.heard && peer.matched + MAX_LEARNER_LAG >= status.commit)
+            peer.is_some_and(|peer| {
+                peer.heard && peer.matched > 0 && peer.matched + MAX_LEARNER_LAG >= status.commit
+            })
         };
         *server == me || voters.contains(server) && has_log() || has_log() && is_caught_up(*server)
     };
@@ -147,7 +150,7 @@ impl Engine {
         if node.group() != &group.name {
             return false;
         }
-        let wanted = group.target.clone().unwrap_or_else(|| group.peers.clone());
+        let wanted = group.wanted();
         let status = node.status();
 
         let outcome = match next_membership_step(self.me(), &wanted, &status, |server| {

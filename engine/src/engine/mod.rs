@@ -16,6 +16,7 @@ pub mod meta;
 mod orphan_recovery;
 mod orphans;
 mod placement;
+mod reconcile;
 mod removal;
 mod resets;
 mod retry;
@@ -109,6 +110,8 @@ struct State {
     released: Option<BTreeSet<PathBuf>>,
     /// The replicas to start again once the metadata is up to date, each with its group.
     retries: BTreeMap<AssetKey, GroupName>,
+    /// The replicas led here that are not as wanted, each with the time since when.
+    differences: BTreeMap<AssetKey, (Instant, reconcile::Difference)>,
     set_aside: Vec<SetAside>,
     /// The cluster's id in the data directory.
     stored_cluster_id: Option<u64>,

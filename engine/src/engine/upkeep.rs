@@ -1,5 +1,5 @@
-//! The engine's periodic task. It follows the roster, retries replicas that could not start, and
-//! keeps the list of data that was set aside up to date.
+//! The engine's periodic task. It follows the roster, reconciles replicas, retries those that could
+//! not start, and keeps the list of data that was set aside up to date.
 
 use std::sync::Arc;
 
@@ -15,7 +15,7 @@ use crate::raft::mark_rejoining;
 /// The pause between two rounds.
 const PAUSE: Duration = Duration::from_millis(500);
 
-/// The number of rounds between the checks that access the disk.
+/// The number of rounds between the checks that access the disk or every replica.
 const DISK_ROUNDS: u64 = 10;
 
 impl Engine {
@@ -28,6 +28,7 @@ impl Engine {
                 sleep(PAUSE).await;
                 self.follow_roster().await;
                 if checks_disk {
+                    self.reconcile().await;
                     self.list_set_aside().await;
                 }
                 checks_disk

@@ -6,12 +6,14 @@
 
 mod catalogue;
 mod deprecated;
+mod regression;
 
 use std::cell::Cell;
 use std::str::FromStr;
 use std::sync::OnceLock;
 
 pub use catalogue::{MISSED, Mutation};
+pub use regression::Regression;
 
 /// The environment variable that switches on a known bug for a whole process:
 /// `INTERLOCK_MUTATION=M-61`.

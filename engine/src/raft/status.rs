@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use crate::core::names::ServerId;
+use crate::core::names::{ServerId, list_servers};
 
 /// The role of a node in its group.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -47,12 +47,6 @@ pub enum Rejoining {
 
 impl fmt::Display for Rejoining {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let list = |ids: &[ServerId]| {
-            ids.iter()
-                .map(ServerId::to_string)
-                .collect::<Vec<_>>()
-                .join(", ")
-        };
         match self {
             Self::CatchingUp => f.write_str("its log is catching up"),
             Self::Asking { silent, empty } if silent.is_empty() && !empty.is_empty() => write!(
@@ -60,7 +54,7 @@ impl fmt::Display for Rejoining {
                 "its log is lost here and on {}; bring a disk back, or, if any server has the \
                  log, accept the loss with \
                  `interlock-engine folder repair DIR --accept-loss`",
-                list(empty)
+                list_servers(empty)
             ),
             Self::Asking { silent, .. } if silent.is_empty() => {
                 f.write_str("its log is new or old, and no peer has a better one yet")
@@ -68,7 +62,7 @@ impl fmt::Display for Rejoining {
             Self::Asking { silent, .. } => write!(
                 f,
                 "its log is new or old, and has no vote until it hears from {}",
-                list(silent)
+                list_servers(silent)
             ),
         }
     }

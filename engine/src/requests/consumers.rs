@@ -3,9 +3,7 @@
 
 use std::sync::Arc;
 
-use interlock_sync::time::{Duration, Instant, sleep};
-
-use super::placing::{n_replicas_in, servers_of_consumer};
+use super::placing::{n_replicas_in, renamed_group, servers_of_consumer};
 use crate::api::{Request, Response};
 use crate::core::admission::{refuse_change, refuse_config, refuse_consumer};
 use crate::core::api_error::ApiError;
@@ -14,9 +12,6 @@ use crate::core::config::{ConsumerConfig, Retention};
 use crate::core::meta::{Identity, MetaChange};
 use crate::core::names::{ConsumerKey, refuse_name};
 use crate::engine::Engine;
-
-const START_LIMIT: Duration = Duration::from_secs(10);
-const START_PAUSE: Duration = Duration::from_millis(20);
 
 impl Engine {
     pub(super) async fn create_consumer(
@@ -89,13 +84,9 @@ impl Engine {
             return Err(error);
         }
 
-        let peers = of_stream
-            .group
-            .target
-            .as_ref()
-            .unwrap_or(&of_stream.group.peers);
+        let peers = &of_stream.group.wanted();
         let n_replicas = n_replicas(&config, of_stream.config.retention, peers.len())?;
-        let current = old.group.target.as_ref().unwrap_or(&old.group.peers);
+        let current = &old.group.wanted();
         if n_replicas == current.len() {
             return Ok(ConsumerAssignment { config, ..old });
         }
@@ -114,11 +105,7 @@ impl Engine {
         of_stream: &StreamAssignment,
         config: ConsumerConfig,
     ) -> Result<ConsumerAssignment, ApiError> {
-        let peers = of_stream
-            .group
-            .target
-            .as_ref()
-            .unwrap_or(&of_stream.group.peers);
+        let peers = &of_stream.group.wanted();
         let n_replicas = n_replicas(&config, of_stream.config.retention, peers.len())?;
 
         let created_ns = self.context().clock.now_ns();
@@ -152,20 +139,14 @@ impl Engine {
     }
 
     async fn consumer_info_once_it_runs(self: &Arc<Self>, key: &ConsumerKey) -> Response {
-        let deadline = Instant::now() + START_LIMIT;
-        loop {
-            let request = Request::ConsumerInfo {
-                stream: key.stream.clone(),
-                consumer: key.name.clone(),
-            };
-            let response = Box::pin(self.handle(request)).await;
-            let is_early = matches!(&response, Response::Error(error) if error.write_class().is_none())
-                && self.consumer_assignment(key).is_some();
-            if !is_early || Instant::now() >= deadline || self.is_stopping() {
-                return response;
-            }
-            sleep(START_PAUSE).await;
-        }
+        let request = Request::ConsumerInfo {
+            stream: key.stream.clone(),
+            consumer: key.name.clone(),
+        };
+        self.info_after_change(&request, |info| {
+            self.consumer_assignment(key).is_none() || matches!(info, Response::Consumer(_))
+        })
+        .await
     }
 
     pub(super) async fn delete_consumer(self: &Arc<Self>, key: ConsumerKey) -> Response {
@@ -192,7 +173,7 @@ impl Engine {
             return Response::Error(ApiError::CONSUMER_NOT_FOUND);
         };
         let name = self.new_group_name("C", &format!("{}-{}", key.stream, key.name));
-        let group = self.moved_group(&old.group, old.group.peers.clone(), name);
+        let group = renamed_group(&old.group, name);
         match self
             .change(MetaChange::AssignConsumer(ConsumerAssignment {
                 group,

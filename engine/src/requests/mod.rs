@@ -10,7 +10,7 @@ use std::sync::Arc;
 
 use interlock_sync::time::{Duration, Instant, sleep};
 
-use crate::api::{AckKind, MessageAt, Request, Response};
+use crate::api::{AckKind, MessageAt, Request, Response, StreamInfo};
 use crate::consumer::Consumer;
 use crate::core::api_error::ApiError;
 use crate::core::meta::Assignments;
@@ -340,7 +340,7 @@ impl Engine {
             Request::StreamInfo(_) => stream
                 .until_current()
                 .await
-                .map(|()| Response::Stream(Box::new(stream.info()))),
+                .map(|()| Response::Stream(Box::new(self.info_of(&stream)))),
             Request::StreamFill { messages, .. } => Ok(stream.fill(messages).await),
             Request::StreamPurge { filter, keep, .. } => stream.purge(filter, keep).await,
             Request::StreamStepDown { preferred, .. } => step_down(&stream, preferred).await,
@@ -356,6 +356,18 @@ impl Engine {
             _ => Err(NoAnswer::NotLeader),
         };
         answered.unwrap_or_else(|no_answer| self.response_for_failure(stream.member(), &no_answer))
+    }
+
+    /// Returns a stream's state. After a write error it applies no further configuration, but
+    /// updates must build on the last one.
+    fn info_of(&self, stream: &Arc<Stream>) -> StreamInfo {
+        let mut info = stream.info();
+        if stream.member().write_error.is_set()
+            && let Some(assigned) = self.stream_assignment(stream.name())
+        {
+            info.config = assigned.config;
+        }
+        info
     }
 
     async fn handle_for_consumer(self: &Arc<Self>, request: Request) -> Response {
@@ -500,6 +512,11 @@ async fn step_down(
     stream: &Arc<Stream>,
     preferred: Option<ServerId>,
 ) -> Result<Response, NoAnswer> {
+    if let Some(error) =
+        streams::refuse_servers(preferred.as_slice(), &stream.member().group().peers)
+    {
+        return Ok(Response::Error(error));
+    }
     match stream.member().node() {
         Some(node) if node.status().is_leader() => {
             node.step_down(preferred)

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use crate::core::assignment::{ConsumerAssignment, RaftGroup, StreamAssignment};
-use crate::core::config::{ConsumerConfig, Retention};
+use crate::core::config::{ConsumerConfig, Retention, StreamConfig};
 use crate::core::meta::{AssignedStream, MetaChange};
 use crate::core::names::{GroupName, ServerId};
 use crate::engine::Engine;
@@ -37,6 +37,7 @@ impl Engine {
             peers
                 .iter()
                 .any(|peer| peer.server == server && !peer.heard)
+                || (server != self.me() && !self.context().network.is_reachable(server))
         };
         let mut others: Vec<(bool, usize, ServerId)> = n_assets
             .into_iter()
@@ -62,7 +63,33 @@ impl Engine {
         ))
     }
 
+    /// Returns a stream's group with as many replicas as `config` asks for, or `None` if there are
+    /// too few servers.
+    pub(crate) fn resized_group(
+        &self,
+        old: &RaftGroup,
+        config: &StreamConfig,
+        leader: Option<ServerId>,
+    ) -> Option<RaftGroup> {
+        let (mut keep, n_replicas) = (old.wanted(), usize::from(config.replicas));
+        let n_planned = match crate::failpoint::regressed!(UpdateIgnoresTarget) {
+            true => old.peers.len(),
+            false => keep.len(),
+        };
+        if n_planned == n_replicas {
+            return Some(old.clone());
+        }
+
+        // The leader has every acknowledged message, and a server that was to leave has most.
+        keep.sort_by_key(|server| Some(*server) != leader);
+        let mut leaving = self.open_servers();
+        leaving.retain(|server| old.has(*server) && !keep.contains(server));
+        let servers = self.choose_servers(n_replicas, &[keep, leaving].concat())?;
+        Some(self.moved_group(old, servers, self.new_group_name("S", &config.name)))
+    }
+
     /// Returns the group that results from moving the replicas of `old` to the `wanted` servers.
+    /// The move replaces one that is under way.
     pub(super) fn moved_group(
         &self,
         old: &RaftGroup,
@@ -71,24 +98,12 @@ impl Engine {
     ) -> RaftGroup {
         let mut peers = old.peers.clone();
         peers.extend(wanted.iter().filter(|server| !old.peers.contains(server)));
-        let is_same = wanted.len() == old.peers.len()
+        let is_same = old.target.is_none()
+            && wanted.len() == old.peers.len()
             && wanted.iter().all(|server| old.peers.contains(server));
 
         match (old.is_replicated(), is_same) {
-            // Only the name changes, so the group keeps its existing log.
-            (true, true) => {
-                let mut predecessors = old.predecessors.clone();
-                predecessors.push(old.name.clone());
-                // Keep `founders`. If the group has not started yet, only those servers hold the
-                // data.
-                RaftGroup {
-                    name,
-                    predecessors,
-                    target: None,
-                    ..old.clone()
-                }
-            }
-            (false, true) => old.clone(),
+            (_, true) => renamed_group(old, name),
             // The leader changes the membership step by step, then reports to the meta layer.
             (true, false) => {
                 // Once a founder has left, the group has run. If that founder returns, it must join like
@@ -152,15 +167,11 @@ impl Engine {
 
     fn consumers_to_move(&self, assigned: &AssignedStream) -> Vec<ConsumerAssignment> {
         let StreamAssignment { config, group, .. } = &assigned.assignment;
-        let servers = group.target.as_ref().unwrap_or(&group.peers);
+        let servers = &group.wanted();
 
         let mut moved = Vec::new();
         for consumer in assigned.consumers.values() {
-            let current = consumer
-                .group
-                .target
-                .as_ref()
-                .unwrap_or(&consumer.group.peers);
+            let current = &consumer.group.wanted();
             let n_replicas = n_replicas_in(&consumer.config, config.retention, servers.len());
             if current.len() == n_replicas && current.iter().all(|server| servers.contains(server))
             {
@@ -176,6 +187,18 @@ impl Engine {
         }
         moved
     }
+}
+
+/// Returns a group under a new name. It keeps its log and any move that is under way, and also its
+/// `founders`: if it has not started yet, only those hold the data.
+pub(super) fn renamed_group(old: &RaftGroup, name: GroupName) -> RaftGroup {
+    let mut group = old.clone();
+    if old.is_replicated() {
+        group
+            .predecessors
+            .push(std::mem::replace(&mut group.name, name));
+    }
+    group
 }
 
 /// Returns the number of replicas for a consumer whose stream has `of_stream` replicas. The default

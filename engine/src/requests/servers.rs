@@ -173,7 +173,7 @@ impl Engine {
 
         for stream in assignments.streams() {
             let old = &stream.assignment;
-            let current = old.group.target.as_ref().unwrap_or(&old.group.peers);
+            let current = &old.group.wanted();
             if !current.contains(&leaving) {
                 continue;
             }

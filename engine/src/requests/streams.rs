@@ -11,7 +11,7 @@ use crate::core::api_error::{ApiError, Effect};
 use crate::core::assignment::{RaftGroup, RequestOrigin, StreamAssignment};
 use crate::core::config::StreamConfig;
 use crate::core::meta::{MetaChange, Refused};
-use crate::core::names::{ServerId, refuse_name};
+use crate::core::names::{ServerId, list_servers, refuse_name};
 use crate::core::subject::refuse_filter;
 use crate::engine::{ChangeError, Engine};
 
@@ -32,6 +32,20 @@ fn error_of(error: ChangeError) -> ApiError {
         ChangeError::Unknown => ApiError::OUTCOME_UNKNOWN,
         ChangeError::Unavailable(_) => ApiError::UNAVAILABLE,
     }
+}
+
+/// Returns an error if an operator has named a server twice, or one that is not `eligible`.
+pub(super) fn refuse_servers(named: &[ServerId], eligible: &[ServerId]) -> Option<ApiError> {
+    let cause = named.iter().enumerate().find_map(|(idx, server)| {
+        if eligible.contains(server) {
+            named[..idx]
+                .contains(server)
+                .then(|| format!("{server} is named twice"))
+        } else {
+            Some(format!("{server} is not among {}", list_servers(eligible)))
+        }
+    })?;
+    Some(ApiError::NO_SUITABLE_PEERS.because(cause))
 }
 
 impl Engine {
@@ -120,15 +134,44 @@ impl Engine {
             .map(|()| ApiError::SUBJECT_OVERLAP)
     }
 
-    /// Waits until a stream is running, and returns the state that its leader reports.
+    /// Waits until a stream runs with its configuration, and returns the state that its leader
+    /// reports.
     async fn info_once_it_runs(self: &Arc<Self>, name: &str) -> Response {
+        self.info_after_change(&Request::StreamInfo(name.to_owned()), |response| {
+            self.stream_assignment(name).is_none_or(|assigned| {
+                matches!(response, Response::Stream(info) if info.config == assigned.config)
+            })
+        })
+        .await
+    }
+
+    /// Asks for the state of a stream or consumer until `is_final` accepts it.
+    pub(super) async fn info_after_change(
+        self: &Arc<Self>,
+        request: &Request,
+        is_final: impl Fn(&Response) -> bool,
+    ) -> Response {
         let deadline = Instant::now() + START_LIMIT;
         loop {
-            let response = Box::pin(self.handle(Request::StreamInfo(name.to_owned()))).await;
-            let is_early = matches!(&response, Response::Error(error) if error.write_class().is_none())
-                && self.stream_assignment(name).is_some();
-            if !is_early || Instant::now() >= deadline || self.is_stopping() {
-                return response;
+            let response = Box::pin(self.handle_borrowed(request)).await;
+            let has_failed =
+                matches!(&response, Response::Error(error) if error.write_class().is_some());
+            if has_failed || is_final(&response) || Instant::now() >= deadline || self.is_stopping()
+            {
+                return match response {
+                    // This error would promise that the change had no effect.
+                    Response::Error(error) if error.is(&ApiError::UNAVAILABLE) => {
+                        Response::Error(ApiError {
+                            description: format!(
+                                "accepted, but not carried out yet: {}",
+                                error.description
+                            )
+                            .into(),
+                            ..ApiError::OUTCOME_UNKNOWN
+                        })
+                    }
+                    response => response,
+                };
             }
             sleep(START_PAUSE).await;
         }
@@ -139,12 +182,17 @@ impl Engine {
             return Response::Error(ApiError::NOT_LEADER);
         }
 
+        let asked = config.name.clone();
+        config.name.truncate(asked.find('.').unwrap_or(asked.len()));
         if config.subjects.is_empty() {
             config.subjects = vec![config.name.clone()];
         }
         let Some(old) = self.stream_assignment(&config.name) else {
             return Response::Error(ApiError::STREAM_NOT_FOUND);
         };
+        if asked != config.name && asked != old.config.conditional_name() {
+            return Response::Error(ApiError::CONFIG_CHANGED);
+        }
         if let Some(error) = self.refuse_stream(&config) {
             return Response::Error(error);
         }
@@ -154,29 +202,11 @@ impl Engine {
             ));
         }
 
-        let mut keep = old
-            .group
-            .target
-            .clone()
-            .unwrap_or_else(|| old.group.peers.clone());
-        // Keep the leader, because it has every acknowledged message.
-        if let Some(leader) = self.leader_of_stream(&config.name).await {
-            keep.sort_by_key(|server| *server != leader);
-        }
-        let Some(servers) = self.choose_servers(usize::from(config.replicas), &keep) else {
+        let leader = self.leader_of_stream(&config.name).await;
+        let Some(group) = self.resized_group(&old.group, &config, leader) else {
             return Response::Error(ApiError::NO_SUITABLE_PEERS);
         };
-
-        let is_moved = servers.len() != old.group.peers.len();
-        let group = if is_moved {
-            self.moved_group(
-                &old.group,
-                servers.clone(),
-                self.new_group_name("S", &config.name),
-            )
-        } else {
-            old.group.clone()
-        };
+        let is_moved = group != old.group;
 
         let name = config.name.clone();
         let changed = self
@@ -222,10 +252,12 @@ impl Engine {
             return Response::Error(ApiError::STREAM_NOT_FOUND);
         };
 
-        let known = self.open_servers();
-        let are_known = peers.iter().all(|peer| known.contains(peer));
-        if peers.len() != usize::from(old.config.replicas) || !are_known {
-            return Response::Error(ApiError::NO_SUITABLE_PEERS);
+        if let Some(error) = refuse_servers(&peers, &self.open_servers()) {
+            return Response::Error(error);
+        }
+        if peers.len() != usize::from(old.config.replicas) {
+            let cause = format!("stream {name} has {} replicas", old.config.replicas);
+            return Response::Error(ApiError::NO_SUITABLE_PEERS.because(cause));
         }
 
         let group = self.moved_group(&old.group, peers.clone(), self.new_group_name("S", name));

@@ -53,6 +53,7 @@ mod raft_node;
 mod raft_random;
 mod raft_requests;
 mod raft_world;
+mod reconciling;
 mod rejoining;
 mod requests;
 mod restarts;

@@ -6,14 +6,14 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::mpsc::{self, RecvTimeoutError};
 use std::time::Duration;
 
-use interlock_engine::mutation::{self, Mutation};
+use interlock_engine::mutation::{self, Mutation, Regression};
 use interlock_engine::sim::plan::{self, Failure, RunStats};
 
 /// Time after which a thread counts as hung if its runtime has not parked. A working run parks
 /// thousands of times per second.
 const LIMIT: Duration = Duration::from_secs(5);
 
-/// Runs a seed, optionally with a mutation enabled.
+/// Runs a seed, optionally with a mutation enabled, and with the calling thread's regression.
 ///
 /// # Errors
 /// Returns the violation and the log that led to it. A panic or a hung thread is also an error.
@@ -23,10 +23,12 @@ pub(crate) fn run(seed: u64, bug: Option<Mutation>) -> Result<RunStats, (String,
     let listener = tracing::dispatcher::get_default(Clone::clone);
     let n_parks = Arc::new(AtomicU64::new(0));
     let counted = n_parks.clone();
+    let regression = Regression::active();
 
     let running = move || {
         let _listening = tracing::dispatcher::set_default(&listener);
         mutation::set(bug);
+        Regression::set(regression);
         let mut runtime = tokio::runtime::Builder::new_current_thread();
         runtime
             .enable_time()

@@ -21,8 +21,8 @@ pub(crate) async fn run(args: StreamArgs) -> anyhow::Result<()> {
             print(&client.create_stream(changed(created, &config)).await?);
         }
         StreamCommand::Update(config) => {
-            let before = client.stream_info(&config.name).await?.config;
-            print(&client.update_stream(changed(before, &config)).await?);
+            let change = |before| changed(before, &config);
+            print(&client.change_stream(&config.name, change).await?);
         }
         StreamCommand::Info { name } => print(&client.stream_info(&name).await?),
         StreamCommand::Rm { name } => {

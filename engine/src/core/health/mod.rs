@@ -18,7 +18,8 @@
 //!
 //! For each stream or consumer (*entity*), health reports the first problem that applies:
 //!
-//! 1. The server failed to create or change the entity as the cluster decided.
+//! 1. The server failed to create or change the entity as the cluster decided, or it leads an
+//!    entity that has had too few copies for 30 s.
 //! 2. The entity is not running. A new consumer has 5 s to start; a stream being restored is not
 //!    exempt.
 //! 3. An entity with one replica has a write error, or no task drives it. The remaining checks
