@@ -51,6 +51,16 @@ pub struct Publish {
     pub batch: Option<BatchPart>,
 }
 
+impl Publish {
+    /// Estimates the bytes that the publish takes in a frame or a log.
+    pub(crate) fn estimated_bytes(&self) -> usize {
+        const FIXED: usize = 64;
+        let texts = [&self.msg_id, &self.expect.stream, &self.expect.last_msg_id];
+        let n_text: usize = texts.into_iter().flatten().map(String::len).sum();
+        FIXED + n_text + self.subject.len() + self.headers.len() + self.payload.len()
+    }
+}
+
 /// A selector for the message to read.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum MessageAt {
@@ -250,6 +260,22 @@ pub enum Request {
         /// The name of the recovered stream.
         new_name: String,
     },
+}
+
+impl Request {
+    /// Returns the stream whose messages or state the request reads or changes by name.
+    pub(crate) fn stream(&self) -> Option<&str> {
+        match self {
+            Self::StreamInfo(stream)
+            | Self::StreamFill { stream, .. }
+            | Self::StreamPurge { stream, .. }
+            | Self::StreamStepDown { stream, .. }
+            | Self::MessageGet { stream, .. }
+            | Self::MessageGetDirect { stream, .. }
+            | Self::MessageDelete { stream, .. } => Some(stream),
+            _ => None,
+        }
+    }
 }
 
 /// The acknowledgement of a publish.

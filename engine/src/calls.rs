@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use interlock_sync::channel::oneshot;
 use interlock_sync::lock::Mutex;
-use interlock_sync::time::{Duration, timeout};
+use interlock_sync::time::{Duration, Instant, timeout};
 use interlock_sync::token::CancellationToken;
 
 use crate::core::names::ServerId;
@@ -166,6 +166,18 @@ impl<T> Call<'_, T> {
     /// Waits for the response. Returns `None` if the call times out or is abandoned.
     pub async fn wait(self, limit: Duration) -> Option<T> {
         self.outcome(limit).await.ok()
+    }
+
+    /// Like [`Self::wait`], up to a deadline that several calls share.
+    pub(crate) async fn wait_until(mut self, deadline: Instant) -> Option<T> {
+        match self.receiver.try_recv() {
+            Ok(answer) => Some(answer),
+            Err(oneshot::error::TryRecvError::Closed) => None,
+            Err(oneshot::error::TryRecvError::Empty) => {
+                self.wait(deadline.saturating_duration_since(Instant::now()))
+                    .await
+            }
+        }
     }
 
     /// Waits for the response for at most `limit`.

@@ -127,4 +127,9 @@ pub trait PeerNetwork: Send + Sync + 'static {
     fn knows_rosters(&self, _server: ServerId) -> Option<bool> {
         None
     }
+
+    /// Returns `true` if `server` has shown that its release takes several publishes in one frame.
+    fn takes_runs(&self, _server: ServerId) -> bool {
+        false
+    }
 }

@@ -7,18 +7,27 @@
 //! - one driver per raft node, and one flusher per open store;
 //! - one task per stream or consumer, which applies committed entries if there is a raft group;
 //! - on a leader, one task for a stream's staged batches or for a consumer's inactivity timer;
-//! - one task per peer connection and two per client connection.
+//! - one task per peer connection and two per client connection, and one for each stream that such
+//!   a connection is publishing to.
 //!
 //! Cancellations and committed entries are never lost. Node status and assignment updates may be
 //! coalesced, but the latest value is always read. Frames between servers may be dropped.
+
+#[cfg_attr(
+    not(any(feature = "server", feature = "mutation")),
+    allow(dead_code, reason = "only a listener or a simulation has connections")
+)]
+pub(crate) mod lanes;
 
 use std::sync::Arc;
 
 use interlock_sync::channel::mpsc;
 use interlock_sync::lock::RwLock;
+use interlock_sync::task::Tracker;
 use interlock_sync::time::{Duration, Instant, WallClock, sleep_until, timeout};
 
-use crate::api::{Request, Response};
+use crate::api::{Publish, Request, Response};
+use crate::calls::Seen;
 pub use crate::context::Context;
 use crate::context::FatalError;
 use crate::core::api_error::{ApiError, Effect};
@@ -34,6 +43,7 @@ use crate::peer::{CatchupAnswer, PeerFrame, PeerNetwork};
 use crate::requests::is_served_only_by;
 pub use crate::settings::Settings;
 use crate::sticky::Sticky;
+use crate::wire::RunFrame;
 
 /// The time after which a shutdown abandons the tasks that are still running.
 const SHUTDOWN_LIMIT: Duration = Duration::from_secs(30);
@@ -59,6 +69,10 @@ pub struct Server {
     stopped_by: Sticky<Arc<Stop>>,
     /// The liveness of the other servers, or `None` on a standalone server.
     liveness: Option<Liveness>,
+    /// The tasks of lanes and of forwarded runs. It is never closed, so that each gets an answer.
+    publishing: Tracker,
+    /// The numbers of the runs that other servers forwarded recently.
+    seen_runs: Seen,
 }
 
 impl Server {
@@ -93,6 +107,8 @@ impl Server {
             context: context.clone(),
             engine: RwLock::new(None),
             stopped_by: Sticky::default(),
+            publishing: Tracker::default(),
+            seen_runs: Seen::default(),
         });
 
         let engine = Engine::start(context.clone()).await?;
@@ -147,8 +163,41 @@ impl Server {
                     .catchups
                     .answer(id, CatchupAnswer::Refused(reason));
             }
+            PeerFrame::Proposal { group, data } if RunFrame::reserves(&group) => {
+                match RunFrame::decode(&group, data) {
+                    Ok(RunFrame::Publishes { id, stream, run }) => {
+                        self.answer_run(from, id, stream, run)
+                    }
+                    Ok(RunFrame::Answers { id, responses }) => {
+                        let _awaited = self
+                            .engine()
+                            .is_some_and(|engine| engine.runs.answer(id, responses));
+                    }
+                    Err(error) => tracing::warn!("{from} has sent {error}"),
+                }
+            }
             asked => self.deliver_to_engine(from, asked),
         }
+    }
+
+    /// Handles a run of publishes that another server forwarded.
+    fn answer_run(&self, from: ServerId, id: u64, stream: String, run: Vec<Publish>) {
+        if !self.seen_runs.is_first(from, id) {
+            return;
+        }
+        let network = self.context.network.clone();
+        let Some(engine) = self.engine() else {
+            let errors = run
+                .into_iter()
+                .map_while(|publish| self.final_error_for_peer(&Request::Publish(publish)));
+            let responses = Vec::from_iter(errors.map(Response::Error));
+            return network.send(from, RunFrame::answers(id, &responses));
+        };
+        let _started = self.publishing.spawn(async move {
+            let responses = engine.publish_run_here(&stream, &run).await;
+            engine.until_reachable(from).await;
+            network.send(from, RunFrame::answers(id, &responses));
+        });
     }
 
     /// Handles a lost connection to `peer`. Pending requests to `peer` end with an unknown outcome.
@@ -158,6 +207,9 @@ impl Server {
         self.context.requests.abandon_calls_to(peer);
         self.context.catchups.abandon_calls_to(peer);
         self.context.served.end(peer);
+        if let Some(engine) = self.engine() {
+            engine.runs.abandon_calls_to(peer);
+        }
     }
 
     fn deliver_to_engine(&self, from: ServerId, frame: PeerFrame) {
@@ -181,13 +233,9 @@ impl Server {
                 },
             ) => engine.record_caught_up(from, &stream, &group, applied),
             (None, PeerFrame::Request { id, request }) => {
-                // The peer's own engine runs, so it must not pass `NOT_ENABLED` on to its client.
-                let error = match self.final_error(&request) {
-                    Some(cause) => ApiError::STORE_FAILED
-                        .caused_by(&cause)
-                        .with_effect(Effect::None),
-                    None => ApiError::NOT_ENABLED,
-                };
+                let error = self
+                    .final_error_for_peer(&request)
+                    .unwrap_or(ApiError::NOT_ENABLED);
                 let response = Box::new(Response::Error(error));
                 self.context
                     .network
@@ -209,11 +257,15 @@ impl Server {
             Some(engine) => engine.handle_borrowed(&request).await,
             None => Response::Error(ApiError::NOT_ENABLED),
         };
+        self.with_final_error(&request, response)
+    }
 
+    /// Replaces a refusal by the write error behind it, if no other server can serve `request`.
+    fn with_final_error(&self, request: &Request, response: Response) -> Response {
         // An engine that is still shutting down answers `UNAVAILABLE`.
         if let Response::Error(error) = &response
-            && (*error == ApiError::NOT_ENABLED || *error == ApiError::UNAVAILABLE)
-            && let Some(cause) = self.final_error(&request)
+            && (*error == ApiError::NOT_ENABLED || error.is(&ApiError::UNAVAILABLE))
+            && let Some(cause) = self.final_error(request)
         {
             return Response::Error(ApiError::NOT_ENABLED.caused_by(&cause));
         }
@@ -228,6 +280,17 @@ impl Server {
         let is_final =
             !settings.is_clustered() || is_served_only_by(&stop.assignments, settings.id, request);
         (is_final && settings.answers_failed_writes).then(|| stop.error.clone())
+    }
+
+    /// Like [`Self::final_error`], for a peer. Its own engine runs, so it must not pass `NOT_ENABLED`
+    /// on to its client.
+    fn final_error_for_peer(&self, request: &Request) -> Option<ApiError> {
+        let cause = self.final_error(request)?;
+        Some(
+            ApiError::STORE_FAILED
+                .caused_by(&cause)
+                .with_effect(Effect::None),
+        )
     }
 
     /// Evaluates the server's health.

@@ -12,6 +12,9 @@ const NO_EFFECT: &str = "; the request had no effect";
 /// The end of the description of a request whose own write or sync failed.
 const UNKNOWN_EFFECT: &str = "; the request may have taken effect";
 
+/// The end of the description of a request that only the asked server cannot serve.
+const TRY_ANOTHER: &str = "; try another server";
+
 /// The effect of a request that met a write error.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Effect {
@@ -52,7 +55,8 @@ macro_rules! fixed {
 fixed! {
     /// Too few servers are available to host the stream or consumer.
     NO_SUITABLE_PEERS = 400 10005 "no suitable peers for placement";
-    /// There is currently no leader.
+    /// No server takes the request. Clients get this error with its cause added, so match it by
+    /// `err_code`.
     UNAVAILABLE = 503 10008 "JetStream system temporarily unavailable";
     /// The request reached a server that is not the leader.
     NOT_LEADER = 500 10009 "JetStream cluster can not handle request";
@@ -156,6 +160,17 @@ impl ApiError {
     /// Returns `true` if both errors have the same code, whatever their causes.
     pub(crate) fn is(&self, other: &Self) -> bool {
         self.err_code == other.err_code
+    }
+
+    /// Returns the error of a server that cannot serve a request which another server might.
+    pub(crate) fn unavailable_here(cause: impl fmt::Display) -> Self {
+        Self::UNAVAILABLE.because(format!("{cause}{TRY_ANOTHER}"))
+    }
+
+    /// Returns `true` if the request had no effect, and the client should turn to another server.
+    pub fn suggests_another_server(&self) -> bool {
+        self.is(&Self::NOT_ENABLED)
+            || (self.is(&Self::UNAVAILABLE) && self.description.ends_with(TRY_ANOTHER))
     }
 
     /// Adds the class and the OS message of a write error, but not its path. The class also sets

@@ -135,6 +135,8 @@ pub struct Engine {
     cluster_quit: CancellationToken,
     /// Pending assignment changes that this server proposed.
     changes: Calls<Result<(), Refused>>,
+    /// Pending runs of publishes that this server forwarded.
+    pub(crate) runs: Calls<Vec<crate::api::Response>>,
     /// Serializes assignment changes on a standalone server. Acquired before `placing`.
     standalone: interlock_sync::lock::AsyncMutex<()>,
     /// Serializes the starting, changing and removing of local replicas. Held while an assignment
@@ -172,6 +174,7 @@ impl Engine {
     fn new(context: Arc<Context>) -> Arc<Self> {
         let changes = Calls::numbered_from(context.clock.now_ns());
         Arc::new(Self {
+            runs: Calls::numbered_from(context.clock.now_ns()),
             context,
             state: RwLock::new(State {
                 released: Some(BTreeSet::new()),
@@ -393,7 +396,7 @@ impl Engine {
 
     /// Waits until `server` is reachable. A server that has just started may send a request before
     /// the connection back to it exists.
-    async fn until_reachable(&self, server: ServerId) {
+    pub(crate) async fn until_reachable(&self, server: ServerId) {
         let reaching = async {
             while !self.context.network.is_reachable(server) {
                 sleep(REACH_PAUSE).await;
@@ -448,6 +451,7 @@ impl Engine {
             }
         }
 
+        self.runs.abandon_all();
         let mut state = self.state.write();
         state.meta = None;
         state.streams.clear();

@@ -82,7 +82,9 @@ impl Engine {
 
     async fn try_recover_orphan(self: &Arc<Self>, name: &str) -> Result<(), ApiError> {
         if !self.sync_assignments().await {
-            return Err(ApiError::UNAVAILABLE);
+            return Err(
+                ApiError::UNAVAILABLE.because("this server has no contact with the meta leader")
+            );
         }
         let _no_sweep_meanwhile = self.orphans.lock().await;
         let (kept, created_ns) = self.find_orphan(name).await?;

@@ -9,6 +9,8 @@ use std::cell::Cell;
 pub enum Regression {
     /// An update ignores a pending move, and nothing compares configuration and group later.
     UpdateIgnoresTarget,
+    /// Each publish of a connection is forwarded and retried alone.
+    PublishesRetryAlone,
 }
 
 thread_local! {

@@ -21,6 +21,7 @@ use super::peers::refuse;
 use super::{Counters, Host};
 use crate::api::{Request, Response};
 use crate::core::names::ServerId;
+use crate::server::lanes::{Lanes, Reply};
 use crate::wire::{
     Frame, Greeting, HEADER_BYTES, Hello, Limit, WireError, greeting_of, put_greeting,
     put_response, request_of,
@@ -87,6 +88,8 @@ enum Outgoing {
 /// The state that the tasks handling one connection's requests share.
 struct Connection<H> {
     host: Arc<H>,
+    lanes: Option<Arc<Lanes<Ticket>>>,
+    tasks: Tracker,
     in_flight: Arc<Semaphore>,
     sender: mpsc::UnboundedSender<Outgoing>,
     /// Cancelled when the client disconnects, so that fetches stop waiting for messages.
@@ -224,12 +227,14 @@ impl Clients {
     ) -> ConnectionError {
         let (sender, receiver) = mpsc::unbounded_channel();
         let in_flight = Arc::new(Semaphore::new(self.limits.n_in_flight));
-        let connection = Connection {
+        let connection = Arc::new(Connection {
+            lanes: host.server().map(Lanes::new),
             host,
+            tasks: self.tasks.clone(),
             in_flight: in_flight.clone(),
             sender,
             gone: CancellationToken::new(),
-        };
+        });
         let writer = Writer {
             half: write_half,
             counters: self.counters.clone(),
@@ -258,7 +263,7 @@ impl Clients {
     async fn read<H: Host>(
         &self,
         source: &mut FrameSource,
-        connection: &Connection<H>,
+        connection: &Arc<Connection<H>>,
     ) -> ConnectionError {
         loop {
             let accepted = match source.next_within(self.limits.idle).await {
@@ -279,7 +284,7 @@ impl Clients {
     async fn take<H: Host>(
         &self,
         frame: &Frame,
-        connection: &Connection<H>,
+        connection: &Arc<Connection<H>>,
     ) -> Result<(), ConnectionError> {
         if let Some(request) = request_of(frame)? {
             self.counters.client_requests.inc();
@@ -295,13 +300,12 @@ impl Clients {
         }
     }
 
-    /// Starts handling a request. Its future is polled once here, so that requests start in the
-    /// order of arrival. If the future is not ready, a spawned task completes it.
+    /// Waits until the connection has room for a request, and passes it on.
     async fn begin_request<H: Host>(
         &self,
         number: u64,
         request: Request,
-        connection: &Connection<H>,
+        connection: &Arc<Connection<H>>,
     ) -> Result<(), ConnectionError> {
         let permit = connection
             .in_flight
@@ -309,50 +313,64 @@ impl Clients {
             .acquire_owned()
             .await
             .map_err(|_| ConnectionError::Closed)?;
-        let waits_for_messages = matches!(request, Request::Fetch { .. });
-        let answer = match begin(connection.host.clone().handle(request)) {
-            Ok(response) => return respond(&connection.sender, number, response, permit),
-            Err(waits) => waits,
+        let ticket = Ticket {
+            sender: connection.sender.clone(),
+            number,
+            permit,
         };
+        match (&connection.lanes, request) {
+            (Some(lanes), Request::Publish(publish)) => lanes.publish(publish, ticket),
+            (Some(lanes), other) => {
+                let connection = connection.clone();
+                lanes.after_publishes(other, move |started| connection.start(started, ticket));
+            }
+            (None, other) => connection.start(other, ticket),
+        }
+        Ok(())
+    }
+}
 
-        let (sender, gone) = (connection.sender.clone(), connection.gone.clone());
-        let is_started = self.tasks.spawn(async move {
-            let response = if waits_for_messages {
-                select! {
-                    biased;
-                    // Stop fetching, because messages for a disconnected client would count as
-                    // delivered.
-                    () = gone.cancelled() => return,
-                    response = answer => response,
-                }
-            } else {
-                answer.await
-            };
-            // A disconnected client needs no response.
-            let _gone = respond(&sender, number, response, permit);
-        });
-
-        if is_started {
-            Ok(())
-        } else {
-            Err(ConnectionError::Closed)
+impl<H: Host> Connection<H> {
+    /// Starts handling a request. Its future is polled once here, so that requests start in the
+    /// order of arrival. If the future is not ready, a spawned task completes it.
+    fn start(self: &Arc<Self>, request: Request, ticket: Ticket) {
+        let connection = self.clone();
+        let answering = async move {
+            let is_fetch = matches!(request, Request::Fetch { .. });
+            select! {
+                biased;
+                // Messages for a disconnected client would count as delivered.
+                () = connection.gone.cancelled(), if is_fetch => {}
+                response = connection.host.clone().handle(request) => ticket.send(response),
+            }
+        };
+        if begin(answering).is_err_and(|pending| !self.tasks.spawn(pending)) {
+            self.gone.cancel();
         }
     }
 }
 
-fn respond(
-    sender: &mpsc::UnboundedSender<Outgoing>,
+/// The right to answer one request.
+struct Ticket {
+    sender: mpsc::UnboundedSender<Outgoing>,
     number: u64,
-    response: Response,
     permit: OwnedSemaphorePermit,
-) -> Result<(), ConnectionError> {
-    sender
-        .send(Outgoing::Response {
+}
+
+impl Reply for Ticket {
+    fn send(self, response: Response) {
+        let Self {
+            sender,
+            number,
+            permit,
+        } = self;
+        // A disconnected client needs no response.
+        let _gone = sender.send(Outgoing::Response {
             number,
             response,
             permit,
-        })
-        .map_err(|_| ConnectionError::Closed)
+        });
+    }
 }
 
 /// The task that writes a connection's responses, batching all that are queued.

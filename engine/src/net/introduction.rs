@@ -19,6 +19,8 @@ pub(super) struct Introduction {
     cluster_id: Option<u64>,
     /// The address with which the server was added. It lets a peer that missed the addition reply.
     pub(super) address: Option<String>,
+    /// `true` if the server takes runs of publishes. Earlier releases neither send nor read this.
+    pub(super) takes_runs: bool,
 }
 
 impl Introduction {
@@ -27,6 +29,7 @@ impl Introduction {
         Self {
             cluster_id: roster.cluster_id,
             address: listed.and_then(|listed| listed.address.clone()),
+            takes_runs: true,
         }
     }
 
@@ -34,7 +37,8 @@ impl Introduction {
     pub(super) fn of(frame: &PeerFrame) -> Option<Self> {
         match frame {
             PeerFrame::Proposal { group, data } if group.as_str() == GROUP => {
-                postcard::from_bytes(data).ok()
+                // The added zero stands for a missing `takes_runs`.
+                postcard::from_bytes(&[data, &[0][..]].concat()).ok()
             }
             _ => None,
         }

@@ -40,6 +40,11 @@ pub trait Host: Send + Sync + 'static {
     /// Requests of one connection run concurrently. Only the first poll of each future happens in
     /// request order, so work that depends on that order must precede the first await.
     fn handle(self: Arc<Self>, request: Request) -> impl Future<Output = Response> + Send;
+    /// Returns the real server. A connection's publishes then go to it directly, in order, and not
+    /// through [`Self::handle`].
+    fn server(&self) -> Option<Arc<crate::server::Server>> {
+        None
+    }
     /// Runs a health check.
     fn health(&self, options: &health::Options) -> impl Future<Output = health::Report> + Send;
     /// Returns the server's statistics for `/varz`.

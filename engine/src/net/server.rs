@@ -106,6 +106,10 @@ impl Host for Served {
         self.server.handle(request).await
     }
 
+    fn server(&self) -> Option<Arc<Server>> {
+        Some(self.server.clone())
+    }
+
     async fn health(&self, options: &health::Options) -> health::Report {
         self.server.health(options)
     }

@@ -368,11 +368,7 @@ impl Driver {
                 reply,
             } => {
                 self.shared.n_proposals.fetch_sub(1, Ordering::Relaxed);
-                let mut entries = entries.into_iter();
-                answer(
-                    reply,
-                    entries.try_for_each(|data| machine.propose(term, data).map(|_| ())),
-                );
+                answer(reply, machine.propose_all(term, entries).map(|_| ()));
             }
             Input::Change { change, reply } => answer(reply, machine.change_members(change)),
             Input::Read { reply } => {

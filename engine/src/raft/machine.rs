@@ -297,6 +297,15 @@ impl Machine {
         term: Option<u64>,
         data: Bytes,
     ) -> Result<Proposed, ProposeError> {
+        self.propose_all(term, [data])
+    }
+
+    /// Like [`Self::propose`], for all of the entries or none. Returns the position of the last.
+    pub(super) fn propose_all(
+        &mut self,
+        term: Option<u64>,
+        entries: impl IntoIterator<Item = Bytes>,
+    ) -> Result<Proposed, ProposeError> {
         if !self.is_leader() {
             return Err(ProposeError::NotLeader {
                 leader: self.leader(),
@@ -306,23 +315,28 @@ impl Machine {
         if term.is_some_and(|term| term != own_term) {
             return Err(ProposeError::StaleTerm { term: own_term });
         }
-        if data.len() > self.limits.entry_bytes {
-            return Err(ProposeError::TooLarge);
-        }
 
         let mut message = Message {
             from: self.node.raft.id,
             ..Message::default()
         };
         message.set_msg_type(MessageType::MsgPropose);
-        message.mut_entries().push(Entry {
-            data,
-            ..Entry::default()
-        });
-        self.node
-            .raft
-            .step(message)
-            .map_err(|_dropped| ProposeError::Dropped)?;
+        for data in entries {
+            if data.len() > self.limits.entry_bytes {
+                return Err(ProposeError::TooLarge);
+            }
+            message.mut_entries().push(Entry {
+                data,
+                ..Entry::default()
+            });
+        }
+        // Raft panics at an empty proposal.
+        if !message.entries.is_empty() {
+            self.node
+                .raft
+                .step(message)
+                .map_err(|_dropped| ProposeError::Dropped)?;
+        }
 
         Ok(Proposed {
             index: self.node.raft.raft_log.last_index(),

@@ -196,7 +196,7 @@ impl Node {
     /// them.
     ///
     /// # Errors
-    /// See [`ProposeError`]. On error, a prefix of the entries may have been accepted.
+    /// See [`ProposeError`]. The entries are accepted or refused together.
     pub async fn propose_all(
         &self,
         term: Option<u64>,

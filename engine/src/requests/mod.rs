@@ -1,8 +1,10 @@
 //! Routes each client request to the server that can handle it.
 
+mod causes;
 mod consumers;
 mod placing;
 mod restore;
+mod runs;
 mod servers;
 mod streams;
 
@@ -15,13 +17,13 @@ use crate::consumer::Consumer;
 use crate::core::api_error::ApiError;
 use crate::core::meta::Assignments;
 use crate::core::names::{ConsumerKey, ServerId};
-use crate::engine::Engine;
+use crate::engine::{AssetKey, Engine};
 use crate::member::Member;
 use crate::peer::PeerFrame;
 use crate::stream::{NoAnswer, Stream};
 
 /// The maximum time to search for a leader.
-const LEADER_LIMIT: Duration = Duration::from_secs(4);
+pub(crate) const LEADER_LIMIT: Duration = Duration::from_secs(4);
 /// The delay between attempts to find a leader.
 const LEADER_PAUSE: Duration = Duration::from_millis(50);
 /// The polling interval while waiting for another server's decision to be applied locally.
@@ -59,18 +61,52 @@ impl Engine {
         let deadline = Instant::now() + LEADER_LIMIT;
         loop {
             let response = self.try_once(request).await;
-            let has_no_leader = match &response {
-                Response::Error(error) => *error == ApiError::NOT_LEADER,
-                _ => false,
-            };
-            if !has_no_leader {
+            let Some(declined) = declined_with(&response).cloned() else {
                 return response;
+            };
+            if let Err(error) = self
+                .pause_or_refuse(&self.route(request), declined, deadline)
+                .await
+            {
+                return Response::Error(error);
             }
-            if Instant::now() >= deadline || self.is_stopping() {
-                return Response::Error(ApiError::UNAVAILABLE);
-            }
-            sleep(LEADER_PAUSE).await;
         }
+    }
+
+    /// Pauses before the next attempt to find a leader.
+    ///
+    /// # Errors
+    /// There is no further attempt, for the cause that the error names.
+    async fn pause_or_refuse(
+        &self,
+        route: &Route,
+        declined: ApiError,
+        deadline: Instant,
+    ) -> Result<(), ApiError> {
+        if let Some(error) = self.retirement() {
+            Err(error)
+        } else if Instant::now() < deadline {
+            sleep(LEADER_PAUSE).await;
+            Ok(())
+        } else if declined.is(&ApiError::UNAVAILABLE) {
+            Err(declined)
+        } else {
+            Err(self.unavailability(route))
+        }
+    }
+
+    /// Brings the assignments up to date, and returns the error for a subject that no stream has
+    /// even then.
+    pub(crate) async fn refusal_of_unknown_subjects(&self, deadline: Instant) -> ApiError {
+        while !self.sync_assignments().await {
+            if let Err(error) = self
+                .pause_or_refuse(&Route::MetaLeader, ApiError::NOT_LEADER, deadline)
+                .await
+            {
+                return error;
+            }
+        }
+        ApiError::STREAM_NOT_FOUND
     }
 
     async fn try_once(self: &Arc<Self>, request: &Request) -> Response {
@@ -90,7 +126,7 @@ impl Engine {
         let mut response = Response::Error(ApiError::NOT_LEADER);
         for server in candidates {
             response = self.ask(server, request).await;
-            if response != Response::Error(ApiError::NOT_LEADER) {
+            if declined_with(&response).is_none() {
                 return response;
             }
         }
@@ -214,7 +250,7 @@ impl Engine {
     }
 
     /// Returns the name of the stream that stores `subject`.
-    fn stream_of(&self, subject: &str) -> Option<String> {
+    pub(crate) fn stream_of(&self, subject: &str) -> Option<String> {
         self.with_assignments(|assignments| assignments.stream_of(subject).map(str::to_owned))
     }
 
@@ -273,6 +309,20 @@ impl Engine {
     /// Handles a request locally. Returns `NOT_LEADER` if this server cannot handle it.
     pub(crate) async fn handle_here(self: &Arc<Self>, request: Request) -> Response {
         match request {
+            Request::ConsumerInfo { .. }
+            | Request::ConsumerStepDown { .. }
+            | Request::Fetch { .. }
+            | Request::Ack { .. } => self.handle_for_consumer(request).await,
+            _ if matches!(request, Request::Publish(_)) || request.stream().is_some() => {
+                self.handle_for_stream(request).await
+            }
+            // The box keeps the futures of these rare requests out of every other request's.
+            _ => Box::pin(self.administer(request)).await,
+        }
+    }
+
+    async fn administer(self: &Arc<Self>, request: Request) -> Response {
+        match request {
             Request::StreamCreate(config) => self.create_stream(config).await,
             Request::StreamUpdate(config) => self.update_stream(config).await,
             Request::StreamRestore { config, messages } => {
@@ -307,32 +357,20 @@ impl Engine {
                 Box::pin(self.recover_orphan_as(&stream, &new_name)).await
             }
             Request::StreamRecover(name) => Box::pin(self.recover_orphan(&name)).await,
-            of_stream @ (Request::Publish(_)
-            | Request::StreamFill { .. }
-            | Request::StreamInfo(_)
-            | Request::StreamPurge { .. }
-            | Request::StreamStepDown { .. }
-            | Request::MessageGet { .. }
-            | Request::MessageGetDirect { .. }
-            | Request::MessageDelete { .. }) => self.handle_for_stream(of_stream).await,
-            of_consumer => self.handle_for_consumer(of_consumer).await,
+            _ => Response::Error(ApiError::NOT_LEADER),
         }
     }
 
     async fn handle_for_stream(self: &Arc<Self>, request: Request) -> Response {
         let name = match &request {
             Request::Publish(publish) => self.stream_of(&publish.subject),
-            Request::StreamInfo(stream)
-            | Request::StreamFill { stream, .. }
-            | Request::StreamPurge { stream, .. }
-            | Request::StreamStepDown { stream, .. }
-            | Request::MessageGet { stream, .. }
-            | Request::MessageGetDirect { stream, .. }
-            | Request::MessageDelete { stream, .. } => Some(stream.clone()),
-            _ => None,
+            other => other.stream().map(str::to_owned),
         };
-        let Some(stream) = name.and_then(|name| self.stream(&name)) else {
+        let Some(name) = name else {
             return Response::Error(ApiError::NOT_LEADER);
+        };
+        let Some(stream) = self.stream(&name) else {
+            return Response::Error(self.absence(&AssetKey::Stream(name)));
         };
 
         let answered = match request {
@@ -386,7 +424,7 @@ impl Engine {
             _ => return Response::Error(ApiError::NOT_LEADER),
         };
         let Some(consumer) = self.consumer(&key) else {
-            return Response::Error(ApiError::NOT_LEADER);
+            return Response::Error(self.absence(&AssetKey::Consumer(key)));
         };
         if !consumer.member().leads() {
             return self.response_without_leadership(&consumer);
@@ -450,6 +488,18 @@ impl Engine {
         } else {
             Response::Error(ApiError::NOT_LEADER)
         }
+    }
+}
+
+/// Returns the error with which a server has declined a request, which may then be repeated.
+fn declined_with(response: &Response) -> Option<&ApiError> {
+    match response {
+        Response::Error(error)
+            if error.is(&ApiError::NOT_LEADER) || error.is(&ApiError::UNAVAILABLE) =>
+        {
+            Some(error)
+        }
+        _ => None,
     }
 }
 

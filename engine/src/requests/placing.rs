@@ -37,7 +37,7 @@ impl Engine {
             peers
                 .iter()
                 .any(|peer| peer.server == server && !peer.heard)
-                || (server != self.me() && !self.context().network.is_reachable(server))
+                || !self.is_in_reach(server)
         };
         let mut others: Vec<(bool, usize, ServerId)> = n_assets
             .into_iter()

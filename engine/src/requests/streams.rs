@@ -30,7 +30,9 @@ fn error_of(error: ChangeError) -> ApiError {
         // `NOT_LEADER` causes a retry: another server leads, or a concurrent change won.
         ChangeError::NotLeader(_) | ChangeError::Refused(Refused::Outdated) => ApiError::NOT_LEADER,
         ChangeError::Unknown => ApiError::OUTCOME_UNKNOWN,
-        ChangeError::Unavailable(_) => ApiError::UNAVAILABLE,
+        ChangeError::Unavailable(_) => {
+            ApiError::UNAVAILABLE.because("the meta layer takes no changes")
+        }
     }
 }
 

@@ -3,11 +3,12 @@
 
 use std::sync::Arc;
 
-use interlock_sync::time::Duration;
+use interlock_sync::time::{Duration, Instant};
 
 use super::Stream;
 use super::apply::Failure;
 use crate::api::{MESSAGE_BYTES_MAX, MSG_ID_BYTES_MAX, PubAck, Publish, Response};
+use crate::calls::Call;
 use crate::core::api_error::{ApiError, Effect};
 use crate::core::config::StreamConfig;
 use crate::core::entry::{self, Origin, StreamEntry};
@@ -15,14 +16,14 @@ use crate::core::stream::Answer;
 use crate::core::subject::refuse_subject;
 use crate::failpoint;
 use crate::member::Member;
-use crate::raft::ProposeError;
+use crate::raft::{Node, ProposeError};
 
 /// The maximum time a client waits for its entry to be applied.
 const ANSWER_LIMIT: Duration = Duration::from_secs(10);
 
-/// Returns an error if a message exceeds the limits common to all streams. A message within these
-/// limits always fits into a log entry, a store record and a network frame.
-fn refuse(publish: &Publish) -> Option<ApiError> {
+/// Returns an error if a message expects another stream, or exceeds the limits common to all streams.
+/// A message within these limits always fits into a log entry, a store record and a network frame.
+fn refuse(stream: &str, publish: &Publish) -> Option<ApiError> {
     let Publish {
         subject,
         headers,
@@ -32,7 +33,13 @@ fn refuse(publish: &Publish) -> Option<ApiError> {
         ..
     } = publish;
     let mut ids = msg_id.iter().chain(&expect.last_msg_id);
-    if subject.len() + headers.len() + payload.len() > MESSAGE_BYTES_MAX {
+    if expect
+        .stream
+        .as_ref()
+        .is_some_and(|expected| expected != stream)
+    {
+        Some(ApiError::STREAM_NOT_MATCH)
+    } else if subject.len() + headers.len() + payload.len() > MESSAGE_BYTES_MAX {
         Some(ApiError::MESSAGE_TOO_LARGE)
     } else if let Some(reason) = refuse_subject(subject) {
         Some(ApiError::invalid_config(reason))
@@ -81,24 +88,87 @@ impl NoAnswer {
 impl Stream {
     /// Stores a message.
     pub(crate) async fn publish(self: &Arc<Self>, publish: Publish) -> Result<Response, NoAnswer> {
-        if publish
-            .expect
-            .stream
-            .as_ref()
-            .is_some_and(|expected| *expected != self.name)
-        {
-            return Ok(Response::Error(ApiError::STREAM_NOT_MATCH));
+        let result = self.publish_run(&[publish]).await.pop();
+        result.unwrap_or(Err(NoAnswer::NotLeader))
+    }
+
+    /// Stores messages in order, and returns the results of the first ones. The others had no effect,
+    /// and may be sent again.
+    pub(crate) async fn publish_run(
+        self: &Arc<Self>,
+        run: &[Publish],
+    ) -> Vec<Result<Response, NoAnswer>> {
+        let refusals = Vec::from_iter(run.iter().map(|publish| refuse(&self.name, publish)));
+        let mut valid = Vec::from_iter(
+            run.iter()
+                .zip(&refusals)
+                .filter_map(|(publish, refusal)| refusal.is_none().then_some(publish)),
+        );
+        let is_batch = valid.first().is_some_and(|first| first.batch.is_some());
+        let other_kind = valid
+            .iter()
+            .position(|publish| publish.batch.is_some() != is_batch);
+        valid.truncate(other_kind.unwrap_or(usize::MAX));
+
+        let results = match is_batch {
+            true => Box::pin(self.publish_parts(&valid)).await,
+            false => self.publish_plain(&valid).await,
+        };
+        let mut results = results
+            .into_iter()
+            .take_while(|result| *result != Err(NoAnswer::NotLeader));
+        let result_of = |refusal| match refusal {
+            Some(error) => Some(Ok(Response::Error(error))),
+            None => results.next(),
+        };
+        refusals.into_iter().map_while(result_of).collect()
+    }
+
+    async fn publish_parts(
+        self: &Arc<Self>,
+        parts: &[&Publish],
+    ) -> Vec<Result<Response, NoAnswer>> {
+        let mut results = Vec::new();
+        for part in parts {
+            match self.publish_part((*part).clone()).await {
+                Err(NoAnswer::NotLeader) => break,
+                result => results.push(result),
+            }
         }
-        if let Some(error) = refuse(&publish) {
-            return Ok(Response::Error(error));
-        }
-        if publish.batch.is_some() {
-            return self.publish_part(publish).await;
+        results
+    }
+
+    async fn publish_plain(self: &Arc<Self>, run: &[&Publish]) -> Vec<Result<Response, NoAnswer>> {
+        if let Err(no_answer) = self.ensure_writable() {
+            return vec![Err(no_answer); run.len()];
         }
         let time_ns = self.context.clock.now_ns();
-        let entry_of = |origin| StreamEntry::Publish(entry_of(publish, origin, time_ns));
-        let answer = self.change(entry_of).await?;
-        Ok(self.response(answer))
+        let calls = Vec::from_iter(run.iter().map(|_| self.answers.begin()));
+        let entry = |idx: usize| {
+            StreamEntry::Publish(entry_of(
+                run[idx].clone(),
+                self.origin(&calls[idx]),
+                time_ns,
+            ))
+        };
+        let entries = (0..run.len()).map(entry);
+        let taken = match self.member.node() {
+            Some(node) => vec![propose_all(&node, entries).await; run.len()],
+            None => self.change_unreplicated(entries.map(|own| [own])).await,
+        };
+
+        // The last answer comes last, so waiting for it first wakes this task only once.
+        let deadline = Instant::now() + ANSWER_LIMIT;
+        let mut results = Vec::with_capacity(taken.len());
+        for (call, outcome) in calls.into_iter().zip(taken).rev() {
+            let answer = match outcome {
+                Ok(()) => call.wait_until(deadline).await.ok_or(NoAnswer::Unknown),
+                Err(no_answer) => Err(no_answer),
+            };
+            results.push(answer.map(|own| self.response(own)));
+        }
+        results.reverse();
+        results
     }
 
     /// Stores the messages of a stream that is being restored. Always returns a response, even if
@@ -229,22 +299,7 @@ impl Stream {
         self: &Arc<Self>,
         entry: impl FnOnce(Origin) -> StreamEntry,
     ) -> Result<Answer, NoAnswer> {
-        self.ensure_writable()?;
-        let call = self.answers.begin();
-        let entry = entry(Origin {
-            server: self.context.settings.id,
-            proposal: call.number(),
-        });
-        match self.member.node() {
-            Some(node) => {
-                let term = node.status().term;
-                node.propose(Some(term), Self::encode(&entry))
-                    .await
-                    .map_err(|error| not_proposed(&error))?;
-            }
-            None => self.change_unreplicated([entry]).await?,
-        }
-        call.wait(ANSWER_LIMIT).await.ok_or(NoAnswer::Unknown)
+        self.change_batch(|origin| vec![entry(origin)]).await
     }
 
     /// Proposes entries consecutively, and waits for the answer to the last one.
@@ -254,21 +309,19 @@ impl Stream {
     ) -> Result<Answer, NoAnswer> {
         self.ensure_writable()?;
         let call = self.answers.begin();
-        let entries = entries(Origin {
-            server: self.context.settings.id,
-            proposal: call.number(),
-        });
+        let entries = entries(self.origin(&call));
         match self.member.node() {
-            Some(node) => {
-                let term = node.status().term;
-                let encoded = entries.iter().map(Self::encode).collect();
-                node.propose_all(Some(term), encoded)
-                    .await
-                    .map_err(|error| not_proposed(&error))?;
-            }
-            None => self.change_unreplicated(entries).await?,
+            Some(node) => propose_all(&node, entries).await?,
+            None => self.change_unreplicated([entries]).await.remove(0)?,
         }
         call.wait(ANSWER_LIMIT).await.ok_or(NoAnswer::Unknown)
+    }
+
+    fn origin(&self, call: &Call<'_, Answer>) -> Origin {
+        Origin {
+            server: self.context.settings.id,
+            proposal: call.number(),
+        }
     }
 
     /// Checks that this server leads the stream and has no write error.
@@ -283,28 +336,43 @@ impl Stream {
         }
     }
 
-    /// Applies entries to an unreplicated stream, and answers only once they are durable.
+    /// Applies the entries of each request to an unreplicated stream, and answers only once they are
+    /// durable. Returns an outcome for each request up to the first that fails to apply.
     async fn change_unreplicated(
         self: &Arc<Self>,
-        entries: impl IntoIterator<Item = StreamEntry>,
-    ) -> Result<(), NoAnswer> {
-        let (index, settled) = match self.apply_unreplicated(entries) {
-            Ok(applied) => applied,
-            Err(failure) => {
-                self.latch(&failure).await;
-                return Err(if failure == Failure::Closed {
-                    NoAnswer::NotLeader
-                } else {
-                    NoAnswer::NotDurable
-                });
-            }
-        };
-        if !self.until_durable(index).await {
-            return Err(NoAnswer::NotDurable);
+        requests: impl IntoIterator<Item: IntoIterator<Item = StreamEntry>>,
+    ) -> Vec<Result<(), NoAnswer>> {
+        let (mut n_applied, mut index, mut settled) = (0, 0, Vec::new());
+        let applied = requests.into_iter().try_for_each(|entries| {
+            let (last, answers) = self.apply_unreplicated(entries)?;
+            (n_applied, index) = (n_applied + 1, last);
+            settled.extend(answers);
+            Ok(())
+        });
+        if let Err(failure) = &applied {
+            self.latch(failure).await;
         }
-        self.settle(settled);
-        Ok(())
+
+        let mut outcomes = vec![Err(NoAnswer::NotDurable); n_applied];
+        if n_applied > 0 && self.until_durable(index).await {
+            self.settle(settled);
+            outcomes.fill(Ok(()));
+        }
+        outcomes.extend(applied.err().map(|failure| match failure {
+            Failure::Closed => Err(NoAnswer::NotLeader),
+            _ => Err(NoAnswer::NotDurable),
+        }));
+        outcomes
     }
+}
+
+async fn propose_all(
+    node: &Node,
+    entries: impl IntoIterator<Item = StreamEntry>,
+) -> Result<(), NoAnswer> {
+    let encoded = Vec::from_iter(entries.into_iter().map(|entry| Stream::encode(&entry)));
+    let proposed = node.propose_all(Some(node.status().term), encoded).await;
+    proposed.map_err(|error| not_proposed(&error))
 }
 
 pub(crate) fn not_proposed(error: &ProposeError) -> NoAnswer {

@@ -9,6 +9,7 @@ mod frame;
 mod hello;
 mod peers;
 mod requests;
+mod runs;
 
 use thiserror::Error;
 
@@ -19,6 +20,7 @@ pub use hello::{Greeting, Hello, Role, greeting_of, put_greeting, put_hello};
 pub use peers::weight;
 pub use peers::{estimated_frame_bytes, peer_frame_of, put_peer_frame};
 pub use requests::{put_request, put_response, request_of, response_of};
+pub(crate) use runs::RunFrame;
 
 /// The protocol version, sent in every frame's header and in the hello.
 pub const VERSION: u8 = 1;

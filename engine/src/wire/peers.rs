@@ -16,10 +16,11 @@
 //! - `36` caught up: stream *text*, group *text*, applied index *varint*. During a membership
 //!   change, this tells the leader that the sender has all messages up to that index.
 //!
-//! Two additions use frames that earlier releases drop. After the handshake and with each ping, a
+//! Three additions use frames that earlier releases drop. After the handshake and with each ping, a
 //! server sends a proposal for the group `server.introduction`, with its cluster's id and its
 //! address. The receiver answers a foreign, removed or unknown server with `refused`. A rejoining
 //! member's questions and their answers are the context of a raft message of kind `MsgCheckQuorum`.
+//! The module `runs` has the third.
 
 use super::body::{put_bytes, put_number, put_text};
 use super::frame::append;
@@ -29,7 +30,7 @@ use crate::peer::PeerFrame;
 use crate::raft::codec;
 
 const RAFT: u8 = 0x30;
-const PROPOSAL: u8 = 0x31;
+pub(super) const PROPOSAL: u8 = 0x31;
 const CATCHUP_REQUEST: u8 = 0x32;
 const CATCHUP_MESSAGES: u8 = 0x33;
 const CATCHUP_REFUSED: u8 = 0x34;

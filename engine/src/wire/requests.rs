@@ -200,7 +200,7 @@ fn put_optional_text(body: &mut Vec<u8>, text: Option<&String>) {
     }
 }
 
-fn put_publish(body: &mut Vec<u8>, publish: &Publish) {
+pub(super) fn put_publish(body: &mut Vec<u8>, publish: &Publish) {
     let (expect, batch) = (&publish.expect, publish.batch.as_ref());
     body.push(
         flag(publish.msg_id.is_some(), HAS_MSG_ID)
@@ -233,7 +233,7 @@ fn put_publish(body: &mut Vec<u8>, publish: &Publish) {
     }
 }
 
-fn publish_of(body: &mut Body) -> Result<Publish, WireError> {
+pub(super) fn publish_of(body: &mut Body) -> Result<Publish, WireError> {
     let flags = body.byte("flags")?;
     let has = |bit: u8| flags & bit != 0;
     if has(1 << 7) || (has(COMMITS_BATCH) && !has(IN_BATCH)) {

@@ -48,6 +48,7 @@ mod operator;
 mod operator_events;
 mod ordering;
 mod proposals;
+mod publish_order;
 mod raft_contract;
 mod raft_node;
 mod raft_random;

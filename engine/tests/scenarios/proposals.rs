@@ -12,7 +12,7 @@ use tokio::time::{Instant, sleep};
 use crate::consumers::others;
 use crate::harness::expect;
 
-scenario!(s_105_the_one_who_applies_waits_for_no_proposal, "S-105", [AwaitProposalInApplyTask => "the request times out"], async {
+scenario!(s_105_the_one_who_applies_waits_for_no_proposal, "S-105", [AwaitProposalInApplyTask => "the update is not answered"], async {
     let world = World::start(3, 105).await;
     world.create_stream("T", 3).await?;
     let leader = world.stream_leader("T").ok_or("no leader")?;
