@@ -1,9 +1,10 @@
 //! The listener for clients. A connection can have many requests in flight. Responses are written
 //! in batches, in order of completion.
 //!
-//! The server starts requests in the order received, and responds in any order. It stops reading
-//! while `limits.in_flight` requests are pending. It disconnects a client after 60 s of silence;
-//! the bundled client pings every 10 s. At shutdown the server stops reading, answers pending
+//! The server responds in any order. It stores the publishes to a stream in the order received, and
+//! starts another request to that stream after them. It stops reading while `limits.in_flight`
+//! requests are pending, or 16 MiB of them. It disconnects a client after 60 s of silence; the
+//! bundled client pings every second. At shutdown the server stops reading, answers pending
 //! requests for up to 5 s, and closes.
 
 use std::sync::Arc;
@@ -18,6 +19,7 @@ use interlock_sync::token::CancellationToken;
 
 use super::connection::{self, ConnectionError, FrameSource};
 use super::peers::refuse;
+use super::room::{Room, Space};
 use super::{Counters, Host};
 use crate::api::{Request, Response};
 use crate::core::names::ServerId;
@@ -29,6 +31,8 @@ use crate::wire::{
 
 /// The maximum number of responses in one write.
 const BATCH_RESPONSES: usize = 512;
+/// The size from which the responses so far are written.
+const BATCH_BYTES: usize = 1 << 20;
 /// The capacity to which a larger write buffer is shrunk after use.
 const KEPT_BUFFER_BYTES: usize = 4 << 20;
 /// The delay after a failed `accept`.
@@ -74,21 +78,19 @@ pub struct Clients {
     quit: CancellationToken,
 }
 
-/// An item to write to a client: a response or a reply to a ping. A response carries the semaphore
-/// permit that counts its request as unanswered.
-enum Outgoing {
-    Response {
-        number: u64,
-        response: Response,
-        permit: OwnedSemaphorePermit,
-    },
-    Pong,
+/// An item to write to a client. It keeps its room until it is written.
+struct Outgoing {
+    /// A request's number and response, or `None` for a pong.
+    response: Option<(u64, Response)>,
+    /// The permit that counts the request as unanswered, and the room of the response.
+    held: (OwnedSemaphorePermit, Space),
 }
 
 /// The state that the tasks handling one connection's requests share.
 struct Connection<H> {
     host: Arc<H>,
     lanes: Option<Arc<Lanes<Ticket>>>,
+    room: Arc<Room>,
     tasks: Tracker,
     in_flight: Arc<Semaphore>,
     sender: mpsc::UnboundedSender<Outgoing>,
@@ -229,6 +231,7 @@ impl Clients {
         let in_flight = Arc::new(Semaphore::new(self.limits.n_in_flight));
         let connection = Arc::new(Connection {
             lanes: host.server().map(Lanes::new),
+            room: Arc::new(Room::new()),
             host,
             tasks: self.tasks.clone(),
             in_flight: in_flight.clone(),
@@ -281,30 +284,10 @@ impl Clients {
         }
     }
 
+    /// Waits until the connection has room for a frame, and passes it on.
     async fn take<H: Host>(
         &self,
         frame: &Frame,
-        connection: &Arc<Connection<H>>,
-    ) -> Result<(), ConnectionError> {
-        if let Some(request) = request_of(frame)? {
-            self.counters.client_requests.inc();
-            return self.begin_request(frame.number, request, connection).await;
-        }
-        match greeting_of(frame)? {
-            // If the writer has exited, it has already cancelled the connection.
-            Some(Greeting::Ping) => connection
-                .sender
-                .send(Outgoing::Pong)
-                .map_err(|_| ConnectionError::Closed),
-            _ => Err(WireError::Kind(frame.kind).into()),
-        }
-    }
-
-    /// Waits until the connection has room for a request, and passes it on.
-    async fn begin_request<H: Host>(
-        &self,
-        number: u64,
-        request: Request,
         connection: &Arc<Connection<H>>,
     ) -> Result<(), ConnectionError> {
         let permit = connection
@@ -313,10 +296,29 @@ impl Clients {
             .acquire_owned()
             .await
             .map_err(|_| ConnectionError::Closed)?;
+        let space = connection.room.admit(frame.body.len()).await;
+        let Some(request) = request_of(frame)? else {
+            let pong = Outgoing {
+                response: None,
+                held: (permit, None),
+            };
+            return match greeting_of(frame)? {
+                // If the writer has exited, it has already cancelled the connection.
+                Some(Greeting::Ping) => connection
+                    .sender
+                    .send(pong)
+                    .map_err(|_| ConnectionError::Closed),
+                _ => Err(WireError::Kind(frame.kind).into()),
+            };
+        };
+
+        self.counters.client_requests.inc();
         let ticket = Ticket {
             sender: connection.sender.clone(),
-            number,
+            room: connection.room.clone(),
+            number: frame.number,
             permit,
+            _of_request: space,
         };
         match (&connection.lanes, request) {
             (Some(lanes), Request::Publish(publish)) => lanes.publish(publish, ticket),
@@ -336,12 +338,17 @@ impl<H: Host> Connection<H> {
     fn start(self: &Arc<Self>, request: Request, ticket: Ticket) {
         let connection = self.clone();
         let answering = async move {
-            let is_fetch = matches!(request, Request::Fetch { .. });
+            let is_read = matches!(
+                request,
+                Request::Fetch { .. }
+                    | Request::MessageGet { .. }
+                    | Request::MessageGetDirect { .. }
+            );
             select! {
                 biased;
-                // Messages for a disconnected client would count as delivered.
-                () = connection.gone.cancelled(), if is_fetch => {}
-                response = connection.host.clone().handle(request) => ticket.send(response),
+                // A disconnected client needs no messages, and fetched ones would count as delivered.
+                () = connection.gone.cancelled(), if is_read => {}
+                answer = connection.room.answer(&connection.host, request) => ticket.redeem(answer),
             }
         };
         if begin(answering).is_err_and(|pending| !self.tasks.spawn(pending)) {
@@ -353,23 +360,26 @@ impl<H: Host> Connection<H> {
 /// The right to answer one request.
 struct Ticket {
     sender: mpsc::UnboundedSender<Outgoing>,
+    room: Arc<Room>,
     number: u64,
     permit: OwnedSemaphorePermit,
+    _of_request: Space,
+}
+
+impl Ticket {
+    fn redeem(self, (response, space): (Response, Space)) {
+        // A disconnected client needs no response.
+        let _gone = self.sender.send(Outgoing {
+            response: Some((self.number, response)),
+            held: (self.permit, space),
+        });
+    }
 }
 
 impl Reply for Ticket {
     fn send(self, response: Response) {
-        let Self {
-            sender,
-            number,
-            permit,
-        } = self;
-        // A disconnected client needs no response.
-        let _gone = sender.send(Outgoing::Response {
-            number,
-            response,
-            permit,
-        });
+        let answer = self.room.keep_or_replace(response, None);
+        self.redeem(answer);
     }
 }
 
@@ -414,39 +424,34 @@ impl Writer {
         outgoing: &mut Vec<Outgoing>,
         bytes: &mut Vec<u8>,
     ) -> Result<(), ConnectionError> {
-        let mut permits = Vec::with_capacity(outgoing.len());
-        for message in outgoing.drain(..) {
-            match message {
-                // `Silence` means that no response is sent, so only the permit is released. The
-                // client waits until it times out.
-                Outgoing::Response {
-                    response: Response::Silence,
-                    ..
-                } => {}
-                Outgoing::Response {
-                    number,
-                    response,
-                    permit,
-                } => {
-                    put_response(bytes, number, &response);
-                    permits.push(permit);
+        let mut unwritten = Vec::with_capacity(outgoing.len());
+        for Outgoing { response, held } in outgoing.drain(..) {
+            match response {
+                // Nothing is sent, so the client waits until it times out.
+                Some((_, Response::Silence)) => {}
+                Some((number, answer)) => {
+                    put_response(bytes, number, &answer);
+                    self.counters.client_responses.inc();
                 }
-                Outgoing::Pong => put_greeting(bytes, &Greeting::Pong),
+                None => put_greeting(bytes, &Greeting::Pong),
+            }
+            unwritten.push(held);
+            if bytes.len() >= BATCH_BYTES {
+                self.flush(bytes).await?;
+                unwritten.clear();
             }
         }
+        self.flush(bytes).await
+    }
 
-        if bytes.is_empty() {
-            return Ok(());
+    async fn flush(&mut self, bytes: &mut Vec<u8>) -> Result<(), ConnectionError> {
+        if !bytes.is_empty() {
+            connection::write_within(&mut self.half, bytes, self.limit).await?;
+            self.counters.client_writes.inc();
+            self.counters.client_bytes_sent.inc_by(bytes.len() as u64);
+            bytes.clear();
+            bytes.shrink_to(KEPT_BUFFER_BYTES);
         }
-        connection::write_within(&mut self.half, bytes, self.limit).await?;
-
-        self.counters.client_responses.inc_by(permits.len() as u64);
-        self.counters.client_writes.inc();
-        self.counters.client_bytes_sent.inc_by(bytes.len() as u64);
-        bytes.clear();
-        bytes.shrink_to(KEPT_BUFFER_BYTES);
-        // Release the permits for new requests only after the responses are written.
-        drop(permits);
         Ok(())
     }
 }

@@ -78,6 +78,10 @@ impl FrameSource {
     /// # Errors
     /// Fails like [`Self::next`], or if no frame arrives.
     pub async fn next_within(&mut self, limit: Duration) -> Result<Frame, ConnectionError> {
+        // Most frames of a busy connection are buffered, and need no timer.
+        if let Some(frame) = self.reader.next_frame()? {
+            return Ok(frame);
+        }
         let frame = timeout(limit, self.next())
             .await
             .map_err(|_| ConnectionError::Silent(limit))?;

@@ -11,6 +11,7 @@ mod counters;
 pub mod http;
 mod introduction;
 pub mod peers;
+mod room;
 pub mod serve;
 pub mod server;
 

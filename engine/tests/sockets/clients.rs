@@ -16,12 +16,12 @@ use crate::proxy::{Proxy, ProxyMode};
 use crate::stub_host::StubHost;
 use crate::{listener, until};
 
-struct Server {
-    host: Arc<StubHost>,
+pub(crate) struct Server {
+    pub(crate) host: Arc<StubHost>,
     counters: Counters,
     clients: Clients,
     quit: CancellationToken,
-    address: String,
+    pub(crate) address: String,
 }
 
 impl Server {
@@ -49,7 +49,7 @@ impl Server {
         }
     }
 
-    async fn new() -> Self {
+    pub(crate) async fn new() -> Self {
         Self::with(ClientLimits::default()).await
     }
 
@@ -299,4 +299,18 @@ async fn a_server_without_an_engine_is_left_for_one_that_has_it() {
         refused,
         "each was asked"
     );
+}
+
+#[tokio::test]
+async fn refused_publishes_reach_the_next_server_in_order() {
+    let (off, on) = (Server::new().await, Server::new().await);
+    off.host.is_off.store(true, Ordering::Relaxed);
+    let both = client(&[&off.address, &on.address]);
+    let mut answers = Vec::new();
+    for _ in 0..20 {
+        answers.push(both.begin(publish(0)).await.unwrap());
+    }
+    for (seq, answer) in (1..).zip(answers) {
+        assert_eq!(answer.published().await.unwrap().seq, seq);
+    }
 }
