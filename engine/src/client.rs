@@ -1,39 +1,30 @@
 //! The client. It connects to one of several servers at a time, keeps many requests in flight, and
-//! reconnects when the connection breaks.
+//! turns to the next server when that one fails. `engine/examples/client.rs` shows its use.
 //!
 //! Requests are sent in the order in which they were started. If the connection breaks before the
 //! response arrives, the request may or may not have been executed. The caller must find out which,
 //! or use a message id to make a retry safe.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use interlock_sync::channel::{mpsc, oneshot};
 use interlock_sync::lock::Mutex;
-use interlock_sync::net::OwnedWriteHalf;
-use interlock_sync::select;
 use interlock_sync::task;
-use interlock_sync::time::{Duration, Instant, interval, sleep, timeout};
+use interlock_sync::time::{Duration, Instant, timeout};
 use thiserror::Error;
 
 use crate::api::{Request, Response};
 use crate::core::api_error::ApiError;
 use crate::core::names::ServerId;
-use crate::net::{ConnectionError, FrameSource, open_connection, write_within};
-use crate::wire::{
-    Greeting, HEADER_BYTES, Hello, Limit, Role, WireError, greeting_of, put_greeting, put_request,
-    response_of,
-};
+use crate::wire::Limit;
 
 mod calls;
+mod connector;
+
+use connector::Connector;
 
 /// The maximum number of requests in one write.
 const BATCH_REQUESTS: usize = 512;
-/// The initial delay before reconnecting. It doubles up to [`RECONNECT_MAX`].
-const RECONNECT_START: Duration = Duration::from_millis(20);
-const RECONNECT_MAX: Duration = Duration::from_secs(1);
-/// The interval between pings. A connection that is silent for three intervals is closed.
-const PING: Duration = Duration::from_secs(10);
 
 /// The connection settings of a client.
 #[derive(Clone, Debug)]
@@ -119,9 +110,16 @@ type ResponseResult = Result<Response, ClientError>;
 struct PendingRequest {
     request: Request,
     answer: oneshot::Sender<ResponseResult>,
-    /// The number of servers that refused the request because they have shut down their stream
-    /// engine.
+    begun: Instant,
+    /// The number of servers that have referred the request to another.
     n_refusals: usize,
+}
+
+impl PendingRequest {
+    fn finish(self, result: ResponseResult) {
+        // The caller may have stopped waiting.
+        let _unwanted = self.answer.send(result);
+    }
 }
 
 /// A connection to a cluster. Clones share the connection, which closes when the last clone is
@@ -133,15 +131,10 @@ pub struct Client {
     timeout: Duration,
 }
 
-/// The state shared by the client's tasks. No other lock is acquired while one of its locks is
-/// held.
+/// The state shared with the client's task.
 #[derive(Default)]
 struct State {
-    /// The requests in flight, by request number.
-    waiting: Mutex<BTreeMap<u64, PendingRequest>>,
-    /// A request to resend to the next server. The previous server did not execute it, because that
-    /// server has shut down its stream engine.
-    refused: Mutex<Option<PendingRequest>>,
+    /// A leaf lock.
     link: Mutex<Link>,
 }
 
@@ -182,13 +175,7 @@ impl Client {
         let (sender, receiver) = mpsc::channel(BATCH_REQUESTS);
         let state = Arc::new(State::default());
         let timeout = options.timeout;
-        let connector = Connector {
-            options,
-            receiver,
-            state: state.clone(),
-            last_number: 0,
-            next_address: 0,
-        };
+        let connector = Connector::new(options, receiver, state.clone());
         // The task exits when the last clone of the client is dropped, which closes its channel.
         drop(task::spawn(connector.run()));
         Self {
@@ -216,6 +203,7 @@ impl Client {
             self.sender.send(PendingRequest {
                 request,
                 answer,
+                begun: Instant::now(),
                 n_refusals: 0,
             }),
         )
@@ -246,185 +234,5 @@ impl Client {
     /// Returns the server that the client is connected to.
     pub fn server(&self) -> Option<ServerId> {
         self.state.link.lock().server
-    }
-}
-
-/// The background task that connects and reconnects.
-struct Connector {
-    options: ClientOptions,
-    receiver: mpsc::Receiver<PendingRequest>,
-    state: Arc<State>,
-    last_number: u64,
-    next_address: usize,
-}
-
-/// The reason why a connection ended.
-enum Ended {
-    Broken(ConnectionError),
-    ClientDropped,
-}
-
-impl Connector {
-    async fn run(mut self) {
-        let mut wait = RECONNECT_START;
-
-        loop {
-            let begun = Instant::now();
-            let error = match self.connect_and_talk().await {
-                Ended::Broken(error) => error.to_string(),
-                Ended::ClientDropped => return,
-            };
-            self.fail_in_flight(&error);
-            if self.receiver.is_closed() && self.receiver.is_empty() {
-                return;
-            }
-
-            // Try every server once before pausing.
-            let was_up = begun.elapsed() > RECONNECT_MAX;
-            wait = if was_up { RECONNECT_START } else { wait };
-            if was_up
-                || self
-                    .next_address
-                    .is_multiple_of(self.options.addresses.len().max(1))
-            {
-                sleep(wait).await;
-                wait = (wait * 2).min(RECONNECT_MAX);
-            }
-        }
-    }
-
-    fn fail_in_flight(&self, error: &str) {
-        *self.state.link.lock() = Link {
-            server: None,
-            last_error: Some(error.to_owned()),
-        };
-        let lost = std::mem::take(&mut *self.state.waiting.lock());
-        for begun in lost.into_values() {
-            // The caller may have stopped waiting.
-            let _unwanted = begun.answer.send(Err(ClientError::Lost(error.to_owned())));
-        }
-    }
-
-    async fn connect_and_talk(&mut self) -> Ended {
-        let n_addresses = self.options.addresses.len();
-        let Some(address) = self
-            .options
-            .addresses
-            .get(self.next_address % n_addresses.max(1))
-            .cloned()
-        else {
-            return Ended::ClientDropped;
-        };
-        self.next_address += 1;
-
-        let hello = Hello::new(self.options.cluster.clone(), Role::Client);
-        let (source, write_half) = match open_connection(&address, &hello, RECONNECT_MAX).await {
-            Ok((greeting, source, write_half)) => {
-                if let Greeting::Welcome { server, .. } = greeting {
-                    *self.state.link.lock() = Link {
-                        server: Some(server),
-                        last_error: None,
-                    };
-                }
-                (source, write_half)
-            }
-            Err(error) => return Ended::Broken(error),
-        };
-
-        let reader = read(source, self.state.clone(), n_addresses);
-        interlock_sync::pin!(reader);
-        select! {
-            biased;
-            error = &mut reader => Ended::Broken(error),
-            ended = write(&mut self.receiver, &mut self.last_number, &self.state, write_half) => ended,
-        }
-    }
-}
-
-/// Passes each response to its caller until the connection breaks.
-///
-/// Disconnects if the server has shut down its stream engine and another server can be tried. Such
-/// a server has not executed the request, and will refuse every request until it is restarted.
-async fn read(mut source: FrameSource, state: Arc<State>, n_servers: usize) -> ConnectionError {
-    source.set_limit(Limit::PEER);
-    loop {
-        let frame = match source.next_within(PING * 3).await {
-            Ok(frame) => frame,
-            Err(error) => return error,
-        };
-
-        match response_of(&frame) {
-            Ok(Some(response)) => {
-                let Some(mut begun) = state.waiting.lock().remove(&frame.number) else {
-                    continue;
-                };
-                begun.n_refusals += 1;
-                if matches!(&response, Response::Error(error) if error.err_code == ApiError::NOT_ENABLED.err_code)
-                    && begun.n_refusals < n_servers
-                {
-                    *state.refused.lock() = Some(begun);
-                    return ConnectionError::Refused(
-                        "the engine of the server is shut down".to_owned(),
-                    );
-                }
-                // The caller may have stopped waiting.
-                let _unwanted = begun.answer.send(Ok(response));
-            }
-            Ok(None) => match greeting_of(&frame) {
-                Ok(Some(Greeting::Pong)) => {}
-                Ok(_) => return WireError::Kind(frame.kind).into(),
-                Err(error) => return error.into(),
-            },
-            Err(error) => return error.into(),
-        }
-    }
-}
-
-/// Sends the queued requests, batching all that are waiting into one write.
-async fn write(
-    receiver: &mut mpsc::Receiver<PendingRequest>,
-    last_number: &mut u64,
-    state: &State,
-    mut write_half: OwnedWriteHalf,
-) -> Ended {
-    let mut ping_interval = interval(PING);
-    let mut batch = Vec::with_capacity(BATCH_REQUESTS);
-    let mut bytes = Vec::new();
-    let refused = state.refused.lock().take();
-    batch.extend(refused);
-
-    loop {
-        if batch.is_empty() {
-            select! {
-                biased;
-                _tick = ping_interval.tick() => put_greeting(&mut bytes, &Greeting::Ping),
-                n_begun = receiver.recv_many(&mut batch, BATCH_REQUESTS) => {
-                    if n_begun == 0 {
-                        return Ended::ClientDropped;
-                    }
-                }
-            }
-        }
-
-        for begun in batch.drain(..).filter(|begun| !begun.answer.is_closed()) {
-            *last_number += 1;
-            let begin = bytes.len();
-            put_request(&mut bytes, *last_number, &begun.request);
-            let n_bytes = bytes.len() - begin - HEADER_BYTES;
-            if n_bytes > Limit::CLIENT.0 as usize {
-                // Do not send an oversized request. The server would close the connection and so
-                // fail all requests in flight.
-                bytes.truncate(begin);
-                let _unwanted = begun.answer.send(Err(ClientError::TooLarge { n_bytes }));
-                continue;
-            }
-            state.waiting.lock().insert(*last_number, begun);
-        }
-
-        if let Err(error) = write_within(&mut write_half, &bytes, PING * 3).await {
-            return Ended::Broken(error);
-        }
-        bytes.clear();
-        bytes.shrink_to(4 << 20);
     }
 }

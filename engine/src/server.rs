@@ -48,6 +48,9 @@ use crate::wire::RunFrame;
 /// The time after which a shutdown abandons the tasks that are still running.
 const SHUTDOWN_LIMIT: Duration = Duration::from_secs(30);
 
+/// The time that a planned stop waits for successors, and then for the publishes under way.
+const HAND_OVER_LIMIT: Duration = Duration::from_secs(1);
+
 /// The interval of the server's own health check, for operators who only watch the log.
 const SELF_CHECK: Duration = Duration::from_secs(3600);
 
@@ -338,6 +341,28 @@ impl Server {
         if let Some(engine) = self.engine() {
             engine.shutdown().await;
             *self.engine.write() = None;
+        }
+    }
+
+    /// Prepares a planned stop: hands every leadership over, and lets the publishes under way finish.
+    /// The server stands in no later election.
+    pub async fn hand_over(&self) {
+        let Some(engine) = self.engine() else { return };
+        let groups = engine.groups().into_iter();
+        let transfers = Tracker::default();
+        for node in groups
+            .filter_map(|group| engine.node(&group))
+            .chain(engine.meta())
+        {
+            let _started = transfers.spawn(async move {
+                // A closed node leads nothing, and a sole voter has no successor.
+                if node.set_observer(true).await.is_ok() && node.status().voters.len() > 1 {
+                    let _closed = node.step_down(None).await;
+                }
+            });
+        }
+        for tasks in [&transfers, &self.publishing] {
+            let _in_time = timeout(HAND_OVER_LIMIT, tasks.wait()).await;
         }
     }
 

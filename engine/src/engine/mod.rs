@@ -410,7 +410,11 @@ impl Engine {
     pub async fn shutdown(&self) {
         self.stopping.cancel();
         self.changes.abandon_all();
-        if let Some(meta) = self.meta().filter(|meta| meta.status().is_leader()) {
+        // An observer has tried to hand over already.
+        if let Some(meta) = self
+            .meta()
+            .filter(|meta| meta.status().is_leader() && !meta.status().observer)
+        {
             // Hand over leadership now, so that the other servers need not wait for an election
             // timeout.
             let _in_time = timeout(META_TRANSFER_LIMIT, meta.step_down(None)).await;

@@ -80,7 +80,8 @@ where
     let peers = Peers::new(peer_options(config), counters.clone());
     let host = make_host(peers.clone()).await.map_err(ServeError::Host)?;
 
-    let started = start(config, &peers, &host, &counters, &quit).await;
+    let peers_quit = CancellationToken::new();
+    let started = start(config, &peers, &host, &counters, [&quit, &peers_quit]).await;
     if started.is_ok() {
         until(&quit, host.leader_is_known()).await;
         if !quit.is_cancelled() {
@@ -92,8 +93,9 @@ where
 
     quit.cancel();
     // Shut down the backend first. That completes the waiting requests, so the connections can
-    // still write the responses.
+    // still write the responses. It needs its peers to hand its leaderships over.
     host.shutdown().await;
+    peers_quit.cancel();
     peers.wait().await;
     started?.wait().await;
     Ok(())
@@ -125,7 +127,7 @@ async fn start<H: Host>(
     peers: &Arc<Peers>,
     host: &Arc<H>,
     counters: &Counters,
-    quit: &CancellationToken,
+    [quit, peers_quit]: [&CancellationToken; 2],
 ) -> Result<Started, ServeError> {
     if crate::mutant!(AwaitLeaderBeforeListening) {
         until(quit, host.leader_is_known()).await;
@@ -136,7 +138,7 @@ async fn start<H: Host>(
         peers: for_peers,
         http: for_http,
     } = Listeners::bind(config).await?;
-    peers.start(for_peers, host, quit);
+    peers.start(for_peers, host, peers_quit);
 
     let limits = client_limits(config);
     let clients = Clients::new(

@@ -137,6 +137,7 @@ impl Host for Served {
     }
 
     async fn shutdown(&self) {
+        self.server.hand_over().await;
         self.server.shutdown().await;
     }
 }

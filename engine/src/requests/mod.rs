@@ -10,7 +10,7 @@ mod streams;
 
 use std::sync::Arc;
 
-use interlock_sync::time::{Duration, Instant, sleep};
+use interlock_sync::time::{Duration, Instant, sleep, timeout};
 
 use crate::api::{AckKind, MessageAt, Request, Response, StreamInfo};
 use crate::consumer::Consumer;
@@ -98,7 +98,7 @@ impl Engine {
     /// Brings the assignments up to date, and returns the error for a subject that no stream has
     /// even then.
     pub(crate) async fn refusal_of_unknown_subjects(&self, deadline: Instant) -> ApiError {
-        while !self.sync_assignments().await {
+        while !self.learns_assignments().await {
             if let Err(error) = self
                 .pause_or_refuse(&Route::MetaLeader, ApiError::NOT_LEADER, deadline)
                 .await
@@ -109,11 +109,19 @@ impl Engine {
         ApiError::STREAM_NOT_FOUND
     }
 
+    /// Brings the assignments up to date within a request's time. Returns `false` if that fails.
+    async fn learns_assignments(&self) -> bool {
+        self.retirement().is_none()
+            && timeout(LEADER_LIMIT, self.sync_assignments())
+                .await
+                .unwrap_or(false)
+    }
+
     async fn try_once(self: &Arc<Self>, request: &Request) -> Response {
         let route = match self.route(request) {
             // This server's metadata may be outdated, so it cannot conclude that the stream or
             // consumer does not exist.
-            Route::Unroutable(_) if !self.sync_assignments().await => {
+            Route::Unroutable(_) if !self.learns_assignments().await => {
                 return Response::Error(ApiError::NOT_LEADER);
             }
             Route::Unroutable(_) => self.route(request),

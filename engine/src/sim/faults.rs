@@ -267,6 +267,9 @@ impl FaultInjector<'_> {
         STALLED
             .iter()
             .for_each(|path| self.world.disk(id).release(path));
+        if let Some(server) = self.world.server(id) {
+            server.hand_over().await;
+        }
         invariants::stop_gracefully(self.world, id).await?;
         let started = self.world.try_boot(id).await;
         Ok(format!("{id} is stopped and started: {started}"))

@@ -6,6 +6,7 @@
 
 mod clients;
 mod cluster_mistakes;
+mod failover;
 mod folder_mistakes;
 mod losses;
 mod manual;

@@ -232,10 +232,14 @@ impl Site {
         self.refusal_of(id, SERVE)
     }
 
+    pub(crate) fn pid(&self, id: u16) -> u32 {
+        self.running[&id].id()
+    }
+
     /// Stops a server gracefully.
     #[track_caller]
     pub(crate) fn stop(&mut self, id: u16) {
-        self.run(id, &format!("kill {}", self.running[&id].id()));
+        self.run(id, &format!("kill {}", self.pid(id)));
         let child = self.running.get_mut(&id).unwrap();
         let status = until("the server stops", || {
             child.try_wait().unwrap().ok_or_else(String::new)

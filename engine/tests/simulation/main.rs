@@ -16,7 +16,7 @@
 //! `INTERLOCK_LOG=interlock_engine=debug` prints the engine's log.
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
-use interlock_engine::mutation::Mutation;
+use interlock_engine::mutation::{Mutation, Regression};
 use interlock_engine::sim::plan::RunStats;
 use interlock_sync::lock::Mutex;
 
@@ -82,6 +82,22 @@ fn no_seed_breaks_a_promise() {
     // A run in which most messages are never acknowledged proves nothing.
     assert!(total.n_acknowledged * 2 > total.n_sent, "{total:?}");
     assert!(total.n_faults as u64 > 5 * seeds.len() as u64, "{total:?}");
+}
+
+#[test]
+fn the_bugs_of_earlier_releases_are_found_within_200_seeds() {
+    for (bug, symptom) in [
+        (Regression::UpdateIgnoresTarget, "has settled with"),
+        (
+            Regression::PublishesRetryAlone,
+            "overtook an earlier publish",
+        ),
+    ] {
+        Regression::set(Some(bug));
+        let (found, _log) = (0..200).find_map(|seed| run(seed, None).err()).unwrap();
+        assert!(found.contains(symptom), "{bug:?}: {found}");
+    }
+    Regression::set(None);
 }
 
 /// A row of the table in `seeds.md`: a mutation, the first seed that detects it,
