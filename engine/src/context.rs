@@ -7,13 +7,15 @@ use interlock_sync::channel::mpsc;
 use interlock_sync::task::Tracker;
 use interlock_sync::time::WallClock;
 use interlock_sync::token::CancellationToken;
+use raft::eraftpb::{Message, MessageType};
 
 use crate::api::Response;
 use crate::batches::StagedBatchCount;
 use crate::calls::{Calls, Seen, Served};
+use crate::core::api_error::ApiError;
 use crate::core::names::{GroupName, ServerId};
 use crate::core::write_error::{ErrorClass, WriteError};
-use crate::disk::{Disk, Vfs, sync_folder};
+use crate::disk::{Disk, Space, Vfs, sync_folder};
 use crate::events::{Event, Events};
 use crate::peer::{CatchupAnswer, PeerFrame, PeerNetwork};
 use crate::raft::{Network, Reactions, Salvage, salvage};
@@ -106,6 +108,35 @@ impl Context {
             };
             // The receiver is only dropped once the server has stopped.
             let _ended = self.fatal_errors.send(class_error);
+        }
+    }
+
+    /// Returns an error if this server has too few file descriptors for a new stream or consumer.
+    pub(crate) fn refuse_for_descriptors(&self) -> Option<ApiError> {
+        let limit = self.disk.resources()?.descriptor_shortage()?;
+        let text = format!(
+            "{} has nearly used up its {limit} file descriptors: raise the hard limit \
+             (`ulimit -Hn`), or remove streams, consumers or connections",
+            self.settings.id
+        );
+        Some(ApiError {
+            description: text.into(),
+            ..ApiError::INSUFFICIENT_RESOURCES
+        })
+    }
+
+    /// Returns the health check's warning if this server's disk is full.
+    pub(crate) fn space_warning(&self) -> Option<String> {
+        (self.disk.space() == Space::Full)
+            .then(|| "the disk is full: purge or delete a stream, or add space".to_owned())
+    }
+
+    /// Records the free space that a frame reports of its sender.
+    pub(crate) fn note_space(&self, from: ServerId, frame: &PeerFrame) {
+        if let (Some(resources), PeerFrame::Raft { message, .. }) = (self.disk.resources(), frame)
+            && carries_space(message)
+        {
+            resources.set_space_of(from, Space::from_number(message.commit_term));
         }
     }
 
@@ -224,11 +255,14 @@ impl Reactions for Context {
 }
 
 impl Network for Context {
-    fn send(&self, to: ServerId, group: &GroupName, message: raft::eraftpb::Message) {
+    fn send(&self, to: ServerId, group: &GroupName, message: Message) {
         let _is_sent = self.try_send(to, group, message);
     }
 
-    fn try_send(&self, to: ServerId, group: &GroupName, message: raft::eraftpb::Message) -> bool {
+    fn try_send(&self, to: ServerId, group: &GroupName, mut message: Message) -> bool {
+        if carries_space(&message) {
+            message.commit_term = self.disk.space() as u64;
+        }
         self.network.try_send(
             to,
             PeerFrame::Raft {
@@ -237,6 +271,15 @@ impl Network for Context {
             },
         )
     }
+}
+
+/// Returns `true` if a message's `commit_term` holds its sender's [`Space`]. Raft uses that field
+/// only in elections, so earlier releases send 0 and ignore it.
+fn carries_space(message: &Message) -> bool {
+    matches!(
+        message.get_msg_type(),
+        MessageType::MsgAppendResponse | MessageType::MsgHeartbeatResponse
+    )
 }
 
 /// Creates a directory and syncs its parent.

@@ -141,6 +141,7 @@ impl Server {
 
     /// Handles a frame from another server. Never blocks.
     pub fn deliver(&self, from: ServerId, frame: PeerFrame) {
+        self.context.note_space(from, &frame);
         if let Some(liveness) = &self.liveness {
             liveness.record_frame(from, &frame);
         }
@@ -307,6 +308,9 @@ impl Server {
         let mut report = health::evaluate(&ServerFacts { is_ready, engine }, options);
 
         if *options == Options::default() {
+            if let Some(warning) = self.context.space_warning() {
+                report.warn(warning);
+            }
             for kept in running.iter().flat_map(|found| found.set_aside()) {
                 report.warn(kept.to_string());
             }

@@ -13,6 +13,9 @@
 //! | out of space | ENOSPC, EDQUOT | yes | as for permission, but a single-replica stream fails alone |
 //! | other | EIO, EFBIG, failed sync, rename or close | yes | the writing component stops |
 //!
+//! A server avoids two shortages before they become errors. It waits out EMFILE and ENFILE
+//! (`disk/descriptors.rs`), and meets ENOSPC with a reserve while that lasts (`disk/reserve.rs`).
+//!
 //! After a sticky error (one that lasts until a restart), a replica transfers leadership, becomes
 //! an *observer* that never campaigns, and then stops. A single-replica stream stays readable.
 //!

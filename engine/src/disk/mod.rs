@@ -3,18 +3,27 @@
 //!
 //! All writes go through [`Vfs`], so that a test can make any write, sync, rename or removal fail.
 
+#[cfg(feature = "server")]
+pub(crate) mod descriptors;
+#[cfg(feature = "server")]
+mod reserve;
+mod resources;
 #[cfg(feature = "mutation")]
 mod simulated;
 mod standard;
+#[cfg(feature = "server")]
+pub(crate) mod volume;
 
 use std::future::Future;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::pin::Pin;
 use std::sync::Arc;
+use std::sync::atomic::AtomicUsize;
 
 use interlock_sync::task;
 
+pub(crate) use resources::{Resources, Space};
 #[cfg(feature = "mutation")]
 pub use simulated::{Fault, Operation, SimulatedDisk, When};
 pub use standard::StandardVfs;
@@ -172,25 +181,48 @@ fn write_temp_file(vfs: &dyn Vfs, temp_path: &Path, bytes: &[u8]) -> io::Result<
 pub struct Disk {
     vfs: Arc<dyn Vfs>,
     blocks: bool,
+    resources: Option<Arc<dyn Resources>>,
+    /// The total size of the entries that the raft logs on this disk cache in memory.
+    pub(crate) cached_bytes: Arc<AtomicUsize>,
 }
 
 impl Disk {
     /// Returns the real file system. Calls run on the blocking thread pool.
     pub fn standard() -> Self {
-        Self {
-            vfs: Arc::new(StandardVfs),
-            blocks: true,
-        }
+        Self::blocking(Arc::new(StandardVfs))
     }
 
     /// Wraps a custom file system whose calls block like those of the real one.
     pub fn blocking(vfs: Arc<dyn Vfs>) -> Self {
-        Self { vfs, blocks: true }
+        Self {
+            blocks: true,
+            ..Self::in_place(vfs)
+        }
     }
 
     /// Wraps an in-memory file system whose calls return at once and run on the caller's thread.
     pub fn in_place(vfs: Arc<dyn Vfs>) -> Self {
-        Self { vfs, blocks: false }
+        Self {
+            vfs,
+            blocks: false,
+            resources: None,
+            cached_bytes: Arc::default(),
+        }
+    }
+
+    /// Lets the engine see the descriptors and the space that are left.
+    #[cfg(feature = "server")]
+    pub(crate) fn with_resources(mut self, resources: Arc<dyn Resources>) -> Self {
+        self.resources = Some(resources);
+        self
+    }
+
+    pub(crate) fn resources(&self) -> Option<&dyn Resources> {
+        self.resources.as_deref()
+    }
+
+    pub(crate) fn space(&self) -> Space {
+        self.resources().map_or(Space::Ample, Resources::space)
     }
 
     /// Returns the file system, for callers that are allowed to block.

@@ -13,15 +13,7 @@ pub struct StandardVfs;
 
 impl Vfs for StandardVfs {
     fn open(&self, path: &Path, how: Open) -> io::Result<Arc<dyn VfsFile>> {
-        let mut options = OpenOptions::new();
-        options.read(true);
-        match how {
-            Open::Read => {}
-            Open::Write => drop(options.write(true)),
-            Open::Create => drop(options.write(true).create(true).truncate(false)),
-            Open::Truncate => drop(options.write(true).create(true).truncate(true)),
-        }
-        Ok(Arc::new(StandardFile(options.open(path)?)))
+        Ok(Arc::new(StandardFile::open(path, how)?))
     }
 
     fn list(&self, folder: &Path) -> io::Result<Vec<PathBuf>> {
@@ -56,7 +48,21 @@ impl Vfs for StandardVfs {
     }
 }
 
-struct StandardFile(File);
+pub(super) struct StandardFile(pub(super) File);
+
+impl StandardFile {
+    pub(super) fn open(path: &Path, how: Open) -> io::Result<Self> {
+        let mut options = OpenOptions::new();
+        options.read(true);
+        match how {
+            Open::Read => {}
+            Open::Write => drop(options.write(true)),
+            Open::Create => drop(options.write(true).create(true).truncate(false)),
+            Open::Truncate => drop(options.write(true).create(true).truncate(true)),
+        }
+        options.open(path).map(Self)
+    }
+}
 
 impl VfsFile for StandardFile {
     fn read_at(&self, buffer: &mut [u8], position: u64) -> io::Result<usize> {

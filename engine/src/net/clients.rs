@@ -23,6 +23,7 @@ use super::room::{Room, Space};
 use super::{Counters, Host};
 use crate::api::{Request, Response};
 use crate::core::names::ServerId;
+use crate::disk::descriptors::{self, Purpose};
 use crate::server::lanes::{Lanes, Reply};
 use crate::wire::{
     Frame, Greeting, HEADER_BYTES, Hello, Limit, WireError, greeting_of, put_greeting,
@@ -141,7 +142,7 @@ impl Clients {
             let accepted = select! {
                 biased;
                 () = self.quit.cancelled() => return,
-                accepted = listener.accept() => accepted,
+                accepted = descriptors::accept(&listener, Purpose::Client) => accepted,
             };
             let stream = match accepted {
                 Ok((stream, _)) => stream,

@@ -50,7 +50,7 @@ pub async fn serve<H: Host>(
         .route("/jsz", get(jsz::<H>))
         .route("/metrics", get(metrics::<H>))
         .with_state(pages);
-    axum::serve(listener, router)
+    axum::serve(crate::disk::descriptors::PageListener(listener), router)
         .with_graceful_shutdown(quit.cancelled_owned())
         .await
 }

@@ -31,6 +31,7 @@ use super::serve::until;
 use super::{Counters, Host};
 use crate::core::names::ServerId;
 use crate::core::roster::{Roster, Standing};
+use crate::disk::descriptors::{self, Purpose};
 use crate::peer::{PeerFrame, PeerNetwork};
 use crate::wire::{
     Greeting, Hello, Limit, Role, WireError, estimated_frame_bytes, greeting_of, peer_frame_of,
@@ -362,7 +363,7 @@ impl Peers {
     ) {
         let permits = Arc::new(Semaphore::new(self.options.limits.n_connections));
         loop {
-            let stream = match listener.accept().await {
+            let stream = match descriptors::accept(&listener, Purpose::PeerOrPage).await {
                 Ok((stream, _)) => stream,
                 Err(error) => {
                     // Keep listening: either file descriptors ran out or the connection closed

@@ -19,7 +19,7 @@ use super::serve::{self, ServeError};
 use crate::api::{Request, Response};
 use crate::core::health;
 use crate::core::names::ServerId;
-use crate::disk::{Disk, StandardVfs};
+use crate::disk::StandardVfs;
 use crate::folder::{self, FolderError, FolderLock, Identity};
 use crate::heartbeat;
 use crate::peer::PeerFrame;
@@ -48,9 +48,8 @@ pub async fn serve(config: &Config, quit: CancellationToken) -> Result<(), Serve
     let _lock = claim(config).map_err(|error| ServeError::Host(error.to_string()))?;
     let settings = settings(config);
     let make = |peers: Arc<Peers>| async move {
-        let vfs = CountedVfs::standard();
-        let disk = vfs.counters();
-        let server = Server::start(settings, Disk::blocking(Arc::new(vfs)), peers).await;
+        let (volume, disk) = CountedVfs::of_server(&settings.folder);
+        let server = Server::start(settings, volume, peers).await;
         let server = server.map_err(|error| error.to_string())?;
         Ok(Arc::new(Served { server, disk }))
     };

@@ -1,6 +1,7 @@
 //! The apply queue, which delivers committed entries to the state machine in order. The state
 //! machine takes all queued items at once.
 
+use std::collections::VecDeque;
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -8,6 +9,9 @@ use interlock_sync::channel::Notify;
 use interlock_sync::lock::Mutex;
 
 use crate::core::names::ServerId;
+
+/// The size of the backlog at which a follower refuses new entries.
+const BACKLOG_BYTES_MAX: usize = 64 << 20;
 
 /// An item for the state machine to apply.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -56,6 +60,34 @@ impl Apply {
             | Self::Snapshot { index, .. } => Some(*index),
             Self::RecoveryDone => None,
         }
+    }
+}
+
+/// The size of the entries that the state machine has received and not processed yet.
+#[derive(Default)]
+pub(super) struct Backlog {
+    /// The last index and the size of each delivery.
+    deliveries: VecDeque<(u64, usize)>,
+    bytes: usize,
+}
+
+impl Backlog {
+    pub(super) fn add(&mut self, entries: &[raft::eraftpb::Entry]) {
+        let Some(last) = entries.last() else { return };
+        let n_bytes = entries.iter().map(|entry| entry.data.len()).sum();
+        self.deliveries.push_back((last.index, n_bytes));
+        self.bytes += n_bytes;
+    }
+
+    pub(super) fn remove_up_to(&mut self, processed: u64) {
+        while let Some((_, n_bytes)) = self.deliveries.pop_front_if(|(last, _)| *last <= processed)
+        {
+            self.bytes -= n_bytes;
+        }
+    }
+
+    pub(super) fn is_full(&self) -> bool {
+        self.bytes >= BACKLOG_BYTES_MAX
     }
 }
 

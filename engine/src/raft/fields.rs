@@ -79,8 +79,9 @@ impl<'a> FieldReader<'a> {
             2 => EntryType::EntryConfChangeV2,
             _ => return None,
         });
-        entry.context = self.sized()?;
-        entry.data = self.sized()?;
+        // A slice in the log's cache would keep a whole segment or receive buffer alive.
+        entry.context = Bytes::copy_from_slice(&self.sized()?);
+        entry.data = Bytes::copy_from_slice(&self.sized()?);
         Some(entry)
     }
 

@@ -9,6 +9,7 @@ use raft::eraftpb::{ConfChangeV2, Entry, Message, MessageType};
 use raft::{Config, ProgressState, RawNode, SnapshotStatus, StateRole};
 
 use super::appends::is_contiguous;
+use super::apply::Backlog;
 use super::error::{ChangeError, ProposeError};
 use super::log::LogView;
 use super::logger::logger;
@@ -57,6 +58,7 @@ pub(super) struct Machine {
     /// The index of the last entry that the state machine has processed. Updated once per iteration
     /// of the driver's loop.
     processed: u64,
+    pub(super) backlog: Backlog,
     voters: Vec<ServerId>,
     learners: Vec<ServerId>,
     /// Recovery is complete once the entries up to this index have been delivered.
@@ -115,6 +117,7 @@ impl Machine {
             asked: 0,
             delivered: applied,
             processed: applied,
+            backlog: Backlog::default(),
             voters: Vec::new(),
             learners: Vec::new(),
             recovers_until: Some(commit),
@@ -136,6 +139,7 @@ impl Machine {
 
     pub(super) fn set_processed(&mut self, processed: u64) {
         self.processed = processed;
+        self.backlog.remove_up_to(processed);
     }
 
     // ---- time ----
@@ -273,7 +277,9 @@ impl Machine {
             // Refuse appends while the state machine is too far behind.
             MessageType::MsgAppend => {
                 let unapplied = self.delivered.saturating_sub(self.processed);
-                unapplied >= self.limits.unapplied || !is_contiguous(&message)
+                unapplied >= self.limits.unapplied
+                    || self.backlog.is_full()
+                    || !is_contiguous(&message)
             }
             MessageType::MsgTimeoutNow => self.observer,
             MessageType::MsgSnapshot => self.is_older_than_requested(&message),

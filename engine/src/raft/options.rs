@@ -54,12 +54,13 @@ impl Default for Timing {
 pub struct Limits {
     /// The size in bytes at which the log starts a new segment.
     pub segment_bytes: u64,
-    /// The total size in bytes of the recent entries that are cached in memory.
+    /// The total size in bytes of the recent entries that are cached in memory. The nodes on one
+    /// [`Disk`] also share a limit of 64 MiB.
     pub recent_bytes: usize,
     /// The number of entries that a compaction keeps for slow followers.
     pub kept_entries: u64,
     /// The maximum backlog of a follower's state machine, in committed entries. At this limit the
-    /// follower refuses new entries from the leader.
+    /// follower refuses new entries from the leader, as it does at a backlog of 64 MiB.
     pub unapplied: u64,
     /// The number of uncommitted entries at which a leader steps down.
     pub uncommitted: u64,

@@ -4,17 +4,19 @@
 use std::path::Path;
 use std::sync::atomic::Ordering;
 
+use interlock_sync::channel::oneshot;
 use interlock_sync::select;
 use interlock_sync::time::sleep;
 
 use super::driver::{Driver, ExitReason, answer};
 use super::log::{
-    Batch, LogWriter, Position, StoredSnapshot, adopted_path, remove_older, write_temp_file,
+    Batch, COMMITTED_BYTES_MAX, LogWriter, Position, StoredSnapshot, adopted_path, remove_older,
+    write_temp_file,
 };
 use super::rejoin::{mark_rejoined, mark_rejoining};
 use super::turn::{Outcome, Turn};
 use crate::core::write_error::WriteError;
-use crate::disk::{Vfs, sync_folder};
+use crate::disk::{Space, Vfs, sync_folder};
 
 /// Compaction keeps up to this many times `kept_entries` entries for a peer that responds but lags
 /// behind.
@@ -107,6 +109,17 @@ impl Driver {
         if !outcome.applies.is_empty() {
             self.shared.applies.push(outcome.applies);
         }
+        // `Relaxed` suffices, because the next turn looks again.
+        if self
+            .shared
+            .context
+            .disk
+            .cached_bytes
+            .load(Ordering::Relaxed)
+            > COMMITTED_BYTES_MAX
+        {
+            self.shared.view.with(|state| state.evict());
+        }
         if std::mem::take(&mut self.commit_write_due) {
             self.persist_commit().await?;
         }
@@ -147,6 +160,8 @@ impl Driver {
     /// Performs the requested log compactions. Each drops the entries that a stored snapshot
     /// covers, except for some that are kept for slow followers.
     pub(super) async fn compact(&mut self) -> Result<(), ExitReason> {
+        // The driver updates `slowest` only in a turn with a request.
+        let knows_slowest = !self.compactions.is_empty();
         for (index, reply) in std::mem::take(&mut self.compactions) {
             let kept = self.shared.options.limits.kept_entries;
             // Keep the entries that a responsive peer lacks, up to a limit. Beyond that limit the
@@ -167,6 +182,35 @@ impl Driver {
             }
             answer(reply, ());
         }
+
+        if self.shared.context.disk.space() != Space::Ample {
+            let slowest = if knows_slowest {
+                self.slowest.unwrap_or(u64::MAX)
+            } else {
+                0
+            };
+            self.compact_tightly(slowest).await?;
+        }
+        Ok(())
+    }
+
+    /// Drops all entries that the snapshot covers, once every responsive peer has them.
+    async fn compact_tightly(&mut self, slowest: u64) -> Result<(), ExitReason> {
+        let (base, covered) = self
+            .shared
+            .view
+            .with(|state| (state.base, state.snapshot.position));
+        if covered.index <= base.index {
+            return Ok(());
+        }
+        if slowest < covered.index {
+            // This request compacts nothing, but makes the next turn look at the peers.
+            self.compactions.push((0, oneshot::channel().0));
+            return Ok(());
+        }
+        self.on_disk(move |vfs, writer| writer.compact_tightly(vfs, covered))
+            .await??;
+        self.shared.view.with(|state| state.compact(covered));
         Ok(())
     }
 

@@ -49,6 +49,7 @@ pub(super) async fn start(
             .hard_state
             .commit
             .max(options.applied.min(state.last_index()));
+        state.share_cache(context.disk.cached_bytes.clone());
         (state.snapshot.clone(), state.last_index())
     });
     if options.applied > last_index {

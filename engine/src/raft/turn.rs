@@ -216,6 +216,7 @@ impl Machine {
     }
 
     fn apply(&mut self, committed: Vec<Entry>, outcome: &mut Outcome) -> Result<(), WriteError> {
+        self.backlog.add(&committed);
         for entry in committed {
             let (index, term) = (entry.index, entry.term);
             assert!(

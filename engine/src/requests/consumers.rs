@@ -105,6 +105,9 @@ impl Engine {
         of_stream: &StreamAssignment,
         config: ConsumerConfig,
     ) -> Result<ConsumerAssignment, ApiError> {
+        if let Some(error) = self.context().refuse_for_descriptors() {
+            return Err(error);
+        }
         let peers = &of_stream.group.wanted();
         let n_replicas = n_replicas(&config, of_stream.config.retention, peers.len())?;
 

@@ -91,6 +91,9 @@ impl Engine {
         if let Some(error) = self.refuse_stream(&config) {
             return Response::Error(error);
         }
+        if let Some(error) = self.context().refuse_for_descriptors() {
+            return Response::Error(error);
+        }
         let Some(servers) = self.choose_servers(usize::from(config.replicas), &[]) else {
             return Response::Error(ApiError::NO_SUITABLE_PEERS);
         };

@@ -34,8 +34,11 @@ use super::record::{HEADER_BYTES, Header, Kind, Position, RECORD_BYTES, Record, 
 use super::recovery::temp_block_path;
 use super::state::State;
 use crate::core::write_error::WriteError;
-use crate::disk::{self, Open, VfsFile};
+use crate::disk::{self, Open};
 use crate::mutant;
+
+/// The least garbage that is worth freeing ahead of the periodic sync.
+const GARBAGE_BYTES_MIN: u64 = 64 << 10;
 
 /// The context in which a block is rewritten.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -62,12 +65,6 @@ enum CompactionAction {
     Unchanged,
     Rewrite,
     Delete,
-}
-
-/// A rewritten block: its new file and contents.
-struct RewrittenBlock {
-    file: Arc<dyn VfsFile>,
-    image: Image,
 }
 
 /// The new contents of a block and the locations of its messages.
@@ -128,6 +125,22 @@ impl Image {
 }
 
 impl Store {
+    /// Returns `true` if [`Self::reclaim_all`] is worthwhile, once the reclaim floor allows it.
+    pub(crate) fn has_garbage(&self) -> bool {
+        let state = self.state.read();
+        let garbage = state.slots.iter().map(|slot| garbage_bytes(&slot.block));
+        garbage.sum::<u64>() >= GARBAGE_BYTES_MIN
+    }
+
+    /// Like [`Self::sync_pass`], but also frees the garbage in the last block.
+    pub(crate) fn reclaim_all(&self) -> Result<(), StoreError> {
+        self.mutate(|state| match state.last_block() {
+            Some(last) if garbage_bytes(last) > 0 => self.roll(state),
+            _ => Ok(()),
+        })?;
+        self.sync_pass()
+    }
+
     /// Frees the disk space of the removed messages `from..=to`, but only under
     /// `SyncPolicy::Always`. Otherwise the periodic [`Store::sync_pass`] frees it later.
     pub(super) fn reclaim(&self, state: &mut State, from: u64, to: u64) -> Result<(), StoreError> {
@@ -397,7 +410,7 @@ impl Store {
         inner: &mut Inner,
         image: Image,
         occasion: RewriteContext,
-    ) -> Result<RewrittenBlock, StoreError> {
+    ) -> Result<Image, StoreError> {
         let in_both = inner.written.min(image.bytes.len() as u64);
         let lowered = inner.marker.lower(self.vfs(), in_both, image.last_seq_max);
         lowered.map_err(|error| block.keep(error))?;
@@ -416,12 +429,11 @@ impl Store {
                 if is_synced {
                     file.sync()?;
                 }
-                self.vfs().rename(&temp_path, &block.path)?;
-                Ok(file)
+                self.vfs().rename(&temp_path, &block.path)
             });
 
         match written {
-            Ok(file) => Ok(RewrittenBlock { file, image }),
+            Ok(()) => Ok(image),
             Err(error) => {
                 // The disk is already failing, and only the first error matters.
                 let _removed = self.vfs().remove_file(&temp_path);
@@ -520,11 +532,19 @@ impl Store {
     }
 }
 
+/// Returns the size of a block's removed messages, or 0 if they are too few for a rewrite.
+fn garbage_bytes(block: &Block) -> u64 {
+    let inner = block.lock();
+    let all = inner.end() - HEADER_BYTES as u64;
+    let needed = inner.entries.live_bytes() + inner.n_removals * RECORD_BYTES as u64;
+    let garbage = all.saturating_sub(needed);
+    if garbage * 2 >= all { garbage } else { 0 }
+}
+
 /// Updates a block's state to match its rewritten file.
-fn adopt(inner: &mut Inner, fresh: RewrittenBlock) {
-    let RewrittenBlock { file, image } = fresh;
+fn adopt(inner: &mut Inner, image: Image) {
     inner.header = image.header;
-    inner.set_file(Some(file));
+    inner.set_file(None);
     inner.written = image.bytes.len() as u64;
     inner.synced = inner.written;
     inner.need_sync = false;

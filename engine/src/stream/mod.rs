@@ -11,6 +11,7 @@ mod read;
 mod retention;
 mod serve;
 mod snapshot;
+mod space;
 mod unreplicated;
 mod view;
 

@@ -142,6 +142,7 @@ impl Stream {
             .seek_leadership(&self.member, &generation.node)
             .await;
         self.follow_update(generation).await;
+        self.reclaim_replica_if_short(generation).await?;
         self.take_requested_snapshot(generation).await
     }
 

@@ -98,7 +98,12 @@ impl Stream {
         self: &Arc<Self>,
         run: &[Publish],
     ) -> Vec<Result<Response, NoAnswer>> {
-        let refusals = Vec::from_iter(run.iter().map(|publish| refuse(&self.name, publish)));
+        if !self.member.leads() {
+            return Vec::new();
+        }
+        let refusal_of =
+            |publish| refuse(&self.name, publish).or_else(|| self.refuse_for_space(publish));
+        let refusals = Vec::from_iter(run.iter().map(refusal_of));
         let mut valid = Vec::from_iter(
             run.iter()
                 .zip(&refusals)

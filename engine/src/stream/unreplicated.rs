@@ -56,6 +56,7 @@ impl Stream {
                 () = sleep_until(expiry_due) => {
                     self.check_store_error().await;
                     self.expire().await;
+                    self.reclaim_if_short().await;
                     expiry_due = Instant::now() + EXPIRY_INTERVAL;
                 }
                 () = sleep_until(sync_due) => {

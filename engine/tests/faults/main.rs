@@ -8,6 +8,9 @@
 //! - **Full volume** (2 MiB, or one block on a full volume): a single-replica stream fails but
 //!   stays readable. If the leader of three replicas fills its volume (6 MiB), its engine shuts
 //!   down, and does so again if restarted without free space.
+//! - **Full volume with a reserve** (16 MiB): messages are refused before a write fails, and
+//!   deleting or purging a stream makes room.
+//! - **Few file descriptors** (`ulimit -n`, `prlimit`): new streams are refused, and no write fails.
 //! - **File size limit** (`ulimit -f`, SIGXFSZ ignored): only the stream's store, or the leader's
 //!   raft node, fails.
 //! - **Read-only volume** (`mount -o bind,ro`, or a write-protected folder): open files stay
@@ -32,6 +35,7 @@
 //! cache intact, so only the simulated disk tests power loss.
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
+mod descriptors;
 mod file_size;
 mod full_volume;
 mod killed;
@@ -40,6 +44,7 @@ mod ports;
 mod private_volume;
 mod publishers;
 mod read_only;
+mod reserve;
 #[path = "../scenarios/scale.rs"]
 mod scale;
 mod servers;

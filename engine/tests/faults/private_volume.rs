@@ -97,8 +97,9 @@ impl PrivateVolume {
         words
     }
 
+    /// Runs a command with the volume's directory as its last argument, and returns its output.
     #[track_caller]
-    fn run(&self, words: &[&str]) {
+    pub(crate) fn run(&self, words: &[&str]) -> String {
         let enter = self.enter();
         let output = Command::new(&enter[0])
             .args(&enter[1..])
@@ -111,12 +112,19 @@ impl PrivateVolume {
             "{words:?}: {}",
             String::from_utf8_lossy(&output.stderr)
         );
+        String::from_utf8(output.stdout).unwrap()
+    }
+
+    /// Returns the space that messages and the logs of replicas take, in KiB.
+    pub(crate) fn stream_kib(&self) -> u64 {
+        let script = r#"du -skc "$0/streams" "$0/groups" | tail -1 | cut -f1"#;
+        self.run(&["sh", "-c", script]).trim().parse().unwrap()
     }
 
     /// Uses up the volume's free space.
     #[track_caller]
     pub(crate) fn fill(&self) {
-        self.run(&["sh", "-c", r#"! yes > "$0/filler""#]);
+        self.run(&["sh", "-c", r#"! yes >> "$0/filler""#]);
     }
 
     /// Changes the size of the volume.

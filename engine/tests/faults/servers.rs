@@ -132,15 +132,32 @@ impl Servers {
         child.wait().unwrap();
     }
 
-    /// Sends a signal to a server.
-    #[track_caller]
-    pub(crate) fn signal(&self, server: usize, signal: &str) {
-        let process = self.nodes[server - 1]
+    /// Returns the process id of a running server.
+    pub(crate) fn process(&self, server: usize) -> String {
+        self.nodes[server - 1]
             .child
             .as_ref()
             .unwrap()
             .id()
-            .to_string();
+            .to_string()
+    }
+
+    /// Opens an idle connection to a server's client port.
+    pub(crate) fn connect(&self, server: usize) -> TcpStream {
+        TcpStream::connect(("127.0.0.1", self.nodes[server - 1].port)).unwrap()
+    }
+
+    /// Waits until a server has logged `text`.
+    #[track_caller]
+    pub(crate) fn until_logged(&self, server: usize, text: &str) {
+        let log = self.nodes[server - 1].folder.join("log");
+        until(text, || std::fs::read_to_string(&log).unwrap().find(text));
+    }
+
+    /// Sends a signal to a server.
+    #[track_caller]
+    pub(crate) fn signal(&self, server: usize, signal: &str) {
+        let process = self.process(server);
         assert!(
             Command::new("kill")
                 .args([signal, &process])

@@ -74,6 +74,16 @@ fn a_standalone_server_grows_into_a_cluster() {
     site.verify("ORDERS");
     let next = site.client("consume ORDERS --consumer C --count 1");
     assert!(next.starts_with("8 ORDERS"), "{next}");
+
+    let purged = site.run(
+        1,
+        printed("interlock-engine stream purge ORDERS --servers $SERVERS"),
+    );
+    assert_has(&purged, "20 messages removed");
+    site.run(
+        1,
+        printed("interlock-engine stream rm ORDERS --servers $SERVERS"),
+    );
 }
 
 #[test]
@@ -166,6 +176,64 @@ fn a_restored_member_catches_up_before_it_votes() {
     site.start(3);
     site.until_health_has(3, "has no vote until it hears from s1");
     site.start_all([1]);
+    site.verify("S");
+}
+
+#[test]
+fn a_whole_cluster_continues_from_its_newest_backup() {
+    let mut site = Site::with_stream(3);
+    // Only the last backup has the messages, and the stream `T`.
+    for id in 1..=3 {
+        if id == 3 {
+            site.client("stream add T --replicas 3");
+            for stream in ["S", "T"] {
+                site.fill(stream);
+                site.until_all_hold(stream, N_MESSAGES);
+            }
+        }
+        site.stop(id);
+        site.run(id, printed("cp -a data backup"));
+        site.start_all([id]);
+    }
+    site.client("publish S later");
+
+    for id in 1..=3 {
+        site.kill(id);
+        site.run(id, printed("mv data replaced"));
+        site.run(id, printed("cp -a backup data"));
+        site.run(
+            id,
+            printed("interlock-engine folder repair data --restored --accept-loss"),
+        );
+    }
+    site.start(1);
+    site.start(2);
+    site.until_health_has(1, "has no vote until it hears from s3");
+    site.start_all([3]);
+    site.verify("S");
+    site.verify("T");
+    site.client("publish S again --msg-id again");
+    site.until_all_hold("S", N_MESSAGES + 1);
+}
+
+#[test]
+fn a_whole_cluster_is_restored_from_one_backup() {
+    let mut site = Site::with_messages(3);
+    for id in 1..=3 {
+        site.stop(id);
+    }
+    site.run(
+        1,
+        "cp -a data backup; rm -r ../s?/data; mkdir ../s2/data ../s3/data",
+    );
+    site.run(1, printed("cp -a backup data"));
+    for id in 1..=3 {
+        site.run(
+            id,
+            printed("interlock-engine folder repair data --restored --accept-loss"),
+        );
+    }
+    site.start_all(1..=3);
     site.verify("S");
 }
 

@@ -272,6 +272,31 @@ scenario!(
     }
 );
 
+scenario!(a_backlog_is_bounded_in_bytes, "3.6", [], async {
+    let mut world = World::new(3, Default::default(), 7);
+    for server in 1..=3 {
+        world
+            .start(server)
+            .await
+            .map_err(|error| error.to_string())?;
+    }
+    let leader = world.elect().await;
+    let slow = if leader == 1 { 2 } else { 1 };
+    world.node(slow).pause_apply();
+    for number in 0..12u8 {
+        world.write(vec![number; 8 << 20]).await.ok_or("no write")?;
+    }
+    let n_waiting = world.node(slow).n_waiting();
+    expect(n_waiting <= 10, format!("{n_waiting} wait"))?;
+
+    world.node(slow).resume_apply();
+    let last = world.write("after").await.ok_or("no write")?;
+    expect(
+        world.applies(slow, last, Duration::from_secs(10)).await,
+        "does not go on",
+    )
+});
+
 scenario!(a_leader_that_cannot_commit_steps_down, "3.6", [], async {
     with_both_hosts(|host| async move {
         let mut world = World::new(3, host, 8);

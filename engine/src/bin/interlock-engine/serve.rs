@@ -7,6 +7,7 @@ use interlock_sync::net::{AsyncReadExt, ShutdownSignals};
 use interlock_sync::select;
 use interlock_sync::task;
 use interlock_sync::token::CancellationToken;
+use rustix::process::{Resource, getrlimit, setrlimit};
 
 use crate::args::ServeArgs;
 
@@ -16,6 +17,7 @@ const EXIT_INTERRUPTED: i32 = 130;
 /// Runs the server until a termination signal arrives. A second signal exits immediately.
 pub(crate) async fn run(args: &ServeArgs) -> anyhow::Result<()> {
     let config = Config::load(&args.config)?;
+    raise_descriptor_limit();
     let mut signals = ShutdownSignals::take().context("failed to take signals")?;
     let quit = CancellationToken::new();
     let (asked, with_stdin) = (quit.clone(), args.end_with_stdin);
@@ -34,6 +36,15 @@ pub(crate) async fn run(args: &ServeArgs) -> anyhow::Result<()> {
     server::serve(&config, quit)
         .await
         .with_context(|| format!("server {} of {}", config.id(), config.cluster))
+}
+
+/// Raises the soft limit on open files to the hard one.
+fn raise_descriptor_limit() {
+    let mut limit = getrlimit(Resource::Nofile);
+    limit.current = limit.maximum;
+    if let Err(error) = setrlimit(Resource::Nofile, limit) {
+        tracing::warn!("the limit on open files is not raised: {error}");
+    }
 }
 
 /// Waits until stdin is closed, or forever if `is_wanted` is `false`.

@@ -10,7 +10,8 @@ use std::sync::Arc;
 use prometheus_client::metrics::counter::Counter;
 use prometheus_client::registry::Registry;
 
-use crate::disk::{Open, StandardVfs, Vfs, VfsFile};
+use crate::disk::volume::Volume;
+use crate::disk::{Disk, Open, StandardVfs, Vfs, VfsFile};
 
 /// The counters of one disk. Clones share the same counters.
 #[derive(Clone, Debug, Default)]
@@ -48,8 +49,8 @@ impl DiskCounters {
 }
 
 /// A file system that counts its writes and syncs.
-pub struct CountedVfs {
-    inner: StandardVfs,
+pub struct CountedVfs<V = StandardVfs> {
+    inner: Arc<V>,
     counters: DiskCounters,
 }
 
@@ -57,9 +58,22 @@ impl CountedVfs {
     /// Wraps the real file system, with all counters at zero.
     pub fn standard() -> Self {
         Self {
-            inner: StandardVfs,
+            inner: Arc::new(StandardVfs),
             counters: DiskCounters::default(),
         }
+    }
+
+    /// Returns the disk of a server with this data directory, and its counters.
+    pub(super) fn of_server(folder: &Path) -> (Disk, DiskCounters) {
+        let (volume, counters) = (Arc::new(Volume::watch(folder)), DiskCounters::default());
+        let vfs = CountedVfs {
+            inner: volume.clone(),
+            counters: counters.clone(),
+        };
+        (
+            Disk::blocking(Arc::new(vfs)).with_resources(volume),
+            counters,
+        )
     }
 
     /// Returns the counters.
@@ -68,7 +82,7 @@ impl CountedVfs {
     }
 }
 
-impl Vfs for CountedVfs {
+impl<V: Vfs> Vfs for CountedVfs<V> {
     fn open(&self, path: &Path, how: Open) -> io::Result<Arc<dyn VfsFile>> {
         let inner = self.inner.open(path, how)?;
         Ok(Arc::new(CountedFile {

@@ -5,6 +5,7 @@
 //! at most one current snapshot (`00000000000000000064-3.snapshot`). Integers are little-endian,
 //! checksums are CRC-32C, and numbers in parentheses are sizes in bytes.
 
+mod budget;
 mod format;
 mod mark;
 mod recovery;
@@ -16,6 +17,7 @@ mod writer;
 
 use std::path::{Path, PathBuf};
 
+pub(super) use budget::COMMITTED_BYTES_MAX;
 pub(super) use format::{Members, Position};
 pub(super) use recovery::{LogSizeLimits, Recovered, recover};
 pub(super) use snapshot::{

@@ -5,6 +5,7 @@ use std::collections::VecDeque;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::sync::atomic::AtomicUsize;
 
 use bytes::{BufMut, Bytes, BytesMut};
 use interlock_sync::lock::Mutex;
@@ -12,10 +13,11 @@ use raft::eraftpb::{Entry, HardState, Snapshot};
 use raft::{GetEntriesContext, RaftState, Storage, StorageError};
 
 use super::super::fields::{ENTRY_FIELD_BYTES, FieldReader};
+use super::budget::{COMMITTED_BYTES_MAX, Share, TOTAL_BYTES_MAX};
 use super::format::{Members, Position};
 use super::segment_path;
 use crate::core::write_error::WriteError;
-use crate::disk::{Open, Vfs};
+use crate::disk::{Open, Vfs, VfsFile};
 
 /// The location and checksum of an entry on disk.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -55,6 +57,7 @@ pub(in crate::raft) struct LogState {
     recent: VecDeque<Entry>,
     recent_bytes: usize,
     recent_bytes_max: usize,
+    share: Share,
     pub(in crate::raft) hard_state: HardState,
     pub(in crate::raft) members: Members,
     pub(in crate::raft) snapshot: StoredSnapshot,
@@ -114,18 +117,44 @@ impl LogState {
         for (slot, place) in self.slots.iter_mut().skip(skipped).zip(places) {
             slot.place = Some(*place);
         }
-        while self.recent_bytes > self.recent_bytes_max {
-            let first_recent = self.slots.len() - self.recent.len();
-            if self
-                .slots
-                .get(first_recent)
-                .is_none_or(|slot| slot.place.is_none())
+        self.evict();
+    }
+
+    /// Makes the cache count towards `total`, the size of all caches of the server.
+    pub(in crate::raft) fn share_cache(&mut self, total: Arc<AtomicUsize>) {
+        self.share = Share::of(total);
+        self.evict();
+    }
+
+    /// Evicts the oldest written entries until the cache fits its own limit and the server's.
+    pub(in crate::raft) fn evict(&mut self) {
+        let others = self.share.others();
+        while let Some(oldest) = self.recent.front() {
+            let total_max = if oldest.index <= self.hard_state.commit {
+                COMMITTED_BYTES_MAX
+            } else {
+                TOTAL_BYTES_MAX
+            };
+            let fits = self.recent_bytes <= self.recent_bytes_max
+                && others + self.cache_bytes() <= total_max;
+            if fits
+                || self.slots[self.slots.len() - self.recent.len()]
+                    .place
+                    .is_none()
             {
-                return;
+                break;
             }
-            let forgotten = self.recent.pop_front().expect("its bytes were counted");
-            self.recent_bytes -= bytes_of(&forgotten);
+            self.recent_bytes -= bytes_of(oldest);
+            self.recent.pop_front();
         }
+        if self.recent.capacity() > 4 * self.recent.len().max(256) {
+            self.recent.shrink_to(2 * self.recent.len());
+        }
+        self.share.set(self.cache_bytes());
+    }
+
+    fn cache_bytes(&self) -> usize {
+        self.recent_bytes + self.recent.len() * size_of::<Entry>()
     }
 
     /// Drops the entries up to and including `base`.
@@ -142,6 +171,7 @@ impl LogState {
             self.base.index += 1;
         }
         self.base = base;
+        self.evict();
     }
 
     /// Drops all entries because a snapshot has replaced them.
@@ -150,6 +180,7 @@ impl LogState {
         self.recent.clear();
         self.recent_bytes = 0;
         self.base = base;
+        self.evict();
     }
 
     fn first_recent(&self) -> u64 {
@@ -195,9 +226,10 @@ impl LogView {
         if old.is_empty() {
             return entries;
         }
+        let mut open = None;
         match old
             .into_iter()
-            .map(|(index, place)| self.fetch(index, place))
+            .map(|(index, place)| self.fetch(&mut open, index, place))
             .collect::<Result<Vec<_>, _>>()
         {
             Ok(mut fetched) => {
@@ -213,15 +245,25 @@ impl LogView {
         }
     }
 
-    fn fetch(&self, index: u64, place: EntryLocation) -> Result<Entry, WriteError> {
+    /// Reads an entry. `open` keeps the latest segment's number and file for the next call.
+    fn fetch(
+        &self,
+        open: &mut Option<(u64, Arc<dyn VfsFile>)>,
+        index: u64,
+        place: EntryLocation,
+    ) -> Result<Entry, WriteError> {
         let path = segment_path(&self.folder, place.segment);
         let damaged =
             || WriteError::other(format!("read {}: entry {index} is damaged", path.display()));
         let mut buffer = vec![0; place.n_bytes];
-        let read = self
-            .vfs
-            .open(&path, Open::Read)
-            .and_then(|file| file.read_exactly(&mut buffer, place.position));
+        let opened = match open.take() {
+            Some((segment, file)) if segment == place.segment => Ok(file),
+            _ => self.vfs.open(&path, Open::Read),
+        };
+        let read = opened.and_then(|file| {
+            *open = Some((place.segment, file.clone()));
+            file.read_exactly(&mut buffer, place.position)
+        });
         read.map_err(|error| match error.kind() {
             io::ErrorKind::UnexpectedEof => damaged(),
             _ => WriteError::io("read", &path, &error),
@@ -372,5 +414,66 @@ impl StoredSnapshot {
             },
             data: snapshot.data.slice(8..),
         })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::raft::fields::put_entry;
+
+    /// Returns a log with twelve written entries of 1 MiB, none of them committed.
+    fn log(total: &Arc<AtomicUsize>) -> LogState {
+        let mut state = LogState::new(16 << 20);
+        state.share_cache(total.clone());
+        let data = Bytes::from(vec![0; 1 << 20]);
+        let place = EntryLocation {
+            segment: 1,
+            position: 0,
+            n_bytes: 0,
+            checksum: 0,
+        };
+        for index in 1..=12 {
+            state.append(&[Entry {
+                index,
+                data: data.clone(),
+                ..Entry::default()
+            }]);
+            state.written(index, &[place]);
+        }
+        state
+    }
+
+    #[test]
+    fn the_caches_of_a_server_share_one_limit() {
+        let total = Arc::default();
+        let n_cached = |logs: &[LogState]| logs.iter().map(|log| log.recent.len()).sum::<usize>();
+        let mut logs: Vec<_> = (0..20).map(|_| log(&total)).collect();
+        assert_eq!(n_cached(&logs), 63);
+
+        for state in &mut logs {
+            state.hard_state.commit = 12;
+            state.evict();
+        }
+        assert_eq!(n_cached(&logs), 31);
+        assert_eq!(log(&total).recent.len(), 12, "idle logs leave room");
+
+        drop(logs);
+        assert_eq!(Share::of(total).others(), 0);
+    }
+
+    #[test]
+    fn a_decoded_entry_does_not_keep_its_buffer_alive() {
+        let entry = Entry {
+            data: Bytes::from_static(b"small"),
+            ..Entry::default()
+        };
+        let mut buffer = Vec::new();
+        put_entry(&mut buffer, &entry);
+        let buffer = Bytes::from(buffer);
+
+        let decoded = FieldReader::new(&buffer).entry();
+        assert!(buffer.is_unique());
+        assert_eq!(decoded, Some(entry));
     }
 }

@@ -141,6 +141,22 @@ impl LogWriter {
         Ok(())
     }
 
+    /// Like [`Self::compact`], but first ends a large current segment, so that it can go too.
+    pub(in crate::raft) fn compact_tightly(
+        &mut self,
+        vfs: &dyn Vfs,
+        base: Position,
+    ) -> Result<(), WriteError> {
+        if self
+            .tail
+            .as_ref()
+            .is_some_and(|tail| tail.position > RESERVED_BYTES_MIN)
+        {
+            self.roll(vfs)?;
+        }
+        self.compact(vfs, base)
+    }
+
     /// Writes and syncs a frame. Returns the segment number and the frame's offset in the segment.
     fn write(
         &mut self,
