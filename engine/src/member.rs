@@ -148,7 +148,7 @@ impl Member {
             let link = self.link.lock();
             (link.node.clone(), link.leads_alone)
         };
-        node.map_or(leads_alone, |node| node.status().role == Role::Leader)
+        node.map_or(leads_alone, |node| node.role() == Role::Leader)
     }
 
     /// Returns the leader of the stream or consumer, as far as this server knows.
@@ -158,7 +158,7 @@ impl Member {
             (link.node.clone(), link.leads_alone)
         };
         match node {
-            Some(node) => node.status().leader,
+            Some(node) => node.leader(),
             None => leads_alone.then_some(me),
         }
     }

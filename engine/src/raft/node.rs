@@ -294,6 +294,16 @@ impl Node {
         status
     }
 
+    /// Returns the role of the last published status, without copying the rest.
+    pub(crate) fn role(&self) -> Role {
+        self.shared.status.borrow().role
+    }
+
+    /// Like [`Self::role`], for the leader.
+    pub(crate) fn leader(&self) -> Option<ServerId> {
+        self.shared.status.borrow().leader
+    }
+
     /// Subscribes to status changes. A receiver may miss intermediate values but always sees the
     /// latest.
     pub fn watch(&self) -> watch::Receiver<Status> {

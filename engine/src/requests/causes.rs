@@ -22,11 +22,7 @@ impl Engine {
 
     /// Returns the error for a request that found no leader in time.
     pub(super) fn unavailability(&self, route: &Route) -> ApiError {
-        let asset = match route {
-            Route::Stream(name) | Route::Replica(name) => Some(AssetKey::Stream(name.clone())),
-            Route::Consumer(key) => Some(AssetKey::Consumer(key.clone())),
-            Route::MetaLeader | Route::Here | Route::Unroutable(_) => None,
-        };
+        let asset = route.asset();
         if let Some(failure) = asset
             .as_ref()
             .and_then(|own| self.failure_of_only_replica(own))
@@ -99,7 +95,7 @@ impl Engine {
         server == self.me() || self.context().network.is_reachable(server)
     }
 
-    fn group_of(&self, asset: &AssetKey) -> Option<RaftGroup> {
+    pub(super) fn group_of(&self, asset: &AssetKey) -> Option<RaftGroup> {
         match asset {
             AssetKey::Stream(name) => Some(self.stream_assignment(name)?.group),
             AssetKey::Consumer(key) => Some(self.consumer_assignment(key)?.group),

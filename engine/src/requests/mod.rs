@@ -50,6 +50,16 @@ enum Route {
     Unroutable(ApiError),
 }
 
+impl Route {
+    fn asset(&self) -> Option<AssetKey> {
+        match self {
+            Self::Stream(name) | Self::Replica(name) => Some(AssetKey::Stream(name.clone())),
+            Self::Consumer(key) => Some(AssetKey::Consumer(key.clone())),
+            Self::MetaLeader | Self::Here | Self::Unroutable(_) => None,
+        }
+    }
+}
+
 impl Engine {
     /// Handles a client request, locally or by forwarding it to the responsible server.
     pub async fn handle(self: &Arc<Self>, request: Request) -> Response {
@@ -277,41 +287,24 @@ impl Engine {
                 .collect();
         }
 
-        let (leader, peers) = match route {
-            Route::MetaLeader if !self.context().settings.is_clustered() => {
-                (Some(self.me()), vec![])
+        let me = self.me();
+        let leader = match route {
+            Route::MetaLeader if self.context().settings.is_clustered() => {
+                self.meta().and_then(|meta| meta.leader())
             }
-            Route::MetaLeader => (self.meta().and_then(|meta| meta.status().leader), vec![]),
-            Route::Stream(name) => {
-                let leader = self
-                    .stream(name)
-                    .and_then(|stream| stream.member().leader(self.me()));
-                let peers = self
-                    .stream_assignment(name)
-                    .map(|assignment| assignment.group.peers);
-                (leader, peers.unwrap_or_default())
-            }
-            Route::Consumer(key) => {
-                let leader = self
-                    .consumer(key)
-                    .and_then(|consumer| consumer.member().leader(self.me()));
-                let peers = self
-                    .consumer_assignment(key)
-                    .map(|assignment| assignment.group.peers);
-                (leader, peers.unwrap_or_default())
-            }
-            Route::Here => (Some(self.me()), vec![]),
-            Route::Replica(_) | Route::Unroutable(_) => (None, vec![]),
+            Route::MetaLeader | Route::Here => Some(me),
+            Route::Stream(name) => self.stream(name).and_then(|own| own.member().leader(me)),
+            Route::Consumer(key) => self.consumer(key).and_then(|own| own.member().leader(me)),
+            Route::Replica(_) | Route::Unroutable(_) => None,
         };
-
-        match leader {
-            Some(leader) => vec![leader],
-            // This server is not a member or knows no leader, so try the other members.
-            None => peers
-                .into_iter()
-                .filter(|peer| *peer != self.me())
-                .collect(),
+        if let Some(leader) = leader {
+            return vec![leader];
         }
+
+        // This server is not a member or knows no leader, so try the other members.
+        let group = route.asset().and_then(|asset| self.group_of(&asset));
+        let peers = group.into_iter().flat_map(|own| own.peers);
+        peers.filter(|peer| *peer != me).collect()
     }
 
     /// Handles a request locally. Returns `NOT_LEADER` if this server cannot handle it.
