@@ -370,6 +370,14 @@ pub struct Message {
     pub payload: Vec<u8>,
 }
 
+impl Message {
+    /// Estimates the bytes that the message takes in a response.
+    pub(crate) fn estimated_bytes(&self) -> usize {
+        const FIXED: usize = 64;
+        FIXED + self.subject.len() + self.headers.len() + self.payload.len()
+    }
+}
+
 /// A message as a consumer delivers it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Delivery {

@@ -128,8 +128,8 @@ pub trait PeerNetwork: Send + Sync + 'static {
         None
     }
 
-    /// Returns `true` if `server` has shown that its release takes several publishes in one frame.
-    fn takes_runs(&self, _server: ServerId) -> bool {
+    /// Returns `true` if `server` has shown that its release takes the frames of `wire/extension.rs`.
+    fn takes_extensions(&self, _server: ServerId) -> bool {
         false
     }
 }

@@ -30,6 +30,7 @@ use crate::api::{Publish, Request, Response};
 use crate::calls::Seen;
 pub use crate::context::Context;
 use crate::context::FatalError;
+use crate::core::allowance::Allowance;
 use crate::core::api_error::{ApiError, Effect};
 use crate::core::health::{self, EngineFacts, Options, Report, ServerFacts};
 use crate::core::meta::Assignments;
@@ -43,7 +44,7 @@ use crate::peer::{CatchupAnswer, PeerFrame, PeerNetwork};
 use crate::requests::is_served_only_by;
 pub use crate::settings::Settings;
 use crate::sticky::Sticky;
-use crate::wire::RunFrame;
+use crate::wire::Extension;
 
 /// The time after which a shutdown abandons the tasks that are still running.
 const SHUTDOWN_LIMIT: Duration = Duration::from_secs(30);
@@ -167,16 +168,24 @@ impl Server {
                     .catchups
                     .answer(id, CatchupAnswer::Refused(reason));
             }
-            PeerFrame::Proposal { group, data } if RunFrame::reserves(&group) => {
-                match RunFrame::decode(&group, data) {
-                    Ok(RunFrame::Publishes { id, stream, run }) => {
+            PeerFrame::Proposal { group, data } if Extension::reserves(&group) => {
+                match Extension::decode(&group, data) {
+                    Ok(Extension::Publishes { id, stream, run }) => {
                         self.answer_run(from, id, stream, run)
                     }
-                    Ok(RunFrame::Answers { id, responses }) => {
+                    Ok(Extension::Answers { id, responses }) => {
                         let _awaited = self
                             .engine()
                             .is_some_and(|engine| engine.runs.answer(id, responses));
                     }
+                    Ok(Extension::Read {
+                        id,
+                        allowance,
+                        request,
+                    }) => match self.engine() {
+                        Some(engine) => engine.answer_peer_within(from, id, *request, allowance),
+                        None => self.deliver_to_engine(from, PeerFrame::Request { id, request }),
+                    },
                     Err(error) => tracing::warn!("{from} has sent {error}"),
                 }
             }
@@ -195,12 +204,12 @@ impl Server {
                 .into_iter()
                 .map_while(|publish| self.final_error_for_peer(&Request::Publish(publish)));
             let responses = Vec::from_iter(errors.map(Response::Error));
-            return network.send(from, RunFrame::answers(id, &responses));
+            return network.send(from, Extension::answers(id, &responses));
         };
         let _started = self.publishing.spawn(async move {
             let responses = engine.publish_run_here(&stream, &run).await;
             engine.until_reachable(from).await;
-            network.send(from, RunFrame::answers(id, &responses));
+            network.send(from, Extension::answers(id, &responses));
         });
     }
 
@@ -257,11 +266,16 @@ impl Server {
 
     /// Handles a client request.
     pub async fn handle(&self, request: Request) -> Response {
+        self.handle_within(&request, Allowance::UNLIMITED).await
+    }
+
+    /// Like [`Self::handle`], with a limit on the messages in the answer.
+    pub(crate) async fn handle_within(&self, request: &Request, allowance: Allowance) -> Response {
         let response = match self.engine() {
-            Some(engine) => engine.handle_borrowed(&request).await,
+            Some(engine) => engine.handle_within(request, allowance).await,
             None => Response::Error(ApiError::NOT_ENABLED),
         };
-        self.with_final_error(&request, response)
+        self.with_final_error(request, response)
     }
 
     /// Replaces a refusal by the write error behind it, if no other server can serve `request`.
@@ -358,10 +372,11 @@ impl Server {
             .filter_map(|group| engine.node(&group))
             .chain(engine.meta())
         {
+            let successor = engine.successor(&node, None);
             let _started = transfers.spawn(async move {
                 // A closed node leads nothing, and a sole voter has no successor.
                 if node.set_observer(true).await.is_ok() && node.status().voters.len() > 1 {
-                    let _closed = node.step_down(None).await;
+                    let _closed = node.step_down(successor).await;
                 }
             });
         }

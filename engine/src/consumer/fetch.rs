@@ -7,6 +7,7 @@ use interlock_sync::time::{Duration, Instant, sleep_until, timeout};
 
 use super::{Answer, Consumer};
 use crate::api::{self, Delivery, FETCH_BYTES_MAX, Fetch, FetchEnd, Message, Response};
+use crate::core::allowance::Allowance;
 use crate::core::api_error::ApiError;
 use crate::core::config::{AckPolicy, DeliverPolicy};
 use crate::core::entry::{Ack, AckKind, ConsumerEntry, Origin};
@@ -17,9 +18,6 @@ use crate::stream::{NoAnswer, Stream, message};
 const DUE_PAUSE: Duration = Duration::from_millis(100);
 /// The maximum time to wait until a proposed delivery or acknowledgement is applied.
 const APPLY_LIMIT: Duration = Duration::from_secs(10);
-
-/// The size overhead of a delivery, in addition to its message.
-const DELIVERY_BYTES: usize = 64;
 
 /// A delivery that was committed in the consumer's log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -37,6 +35,7 @@ struct Offer {
     /// Sequences that are due for redelivery but were removed from the stream.
     gone: Vec<u64>,
     n_bytes: usize,
+    allowance: Allowance,
     /// `true` if a message was left out because the response would be too large.
     hit_size_limit: bool,
     /// The read error, if a message could not be read.
@@ -47,8 +46,8 @@ struct Offer {
 enum Offered {
     /// The delivered messages, and `true` if the response size limit excluded further messages.
     Delivered(Vec<Delivery>, bool),
-    /// Nothing was delivered, because the next message cannot be read.
-    Unreadable(String),
+    /// Nothing was delivered, because the messages cannot be read or exceed the allowance.
+    Refused(ApiError),
 }
 
 /// A guard that counts a waiting fetch request. Both the start and the end of the request count as
@@ -69,7 +68,11 @@ impl Drop for Waiting<'_> {
 
 impl Consumer {
     /// Delivers messages to a client.
-    pub(crate) async fn fetch(self: &Arc<Self>, fetch: &Fetch) -> Result<Response, NoAnswer> {
+    pub(crate) async fn fetch(
+        self: &Arc<Self>,
+        fetch: &Fetch,
+        allowance: Allowance,
+    ) -> Result<Response, NoAnswer> {
         let token = self.member.leadership().ok_or(NoAnswer::NotLeader)?;
         let stream = self.stream.upgrade().ok_or(NoAnswer::NotLeader)?;
 
@@ -94,12 +97,11 @@ impl Consumer {
             last_seq.borrow_and_update();
             state_changes.borrow_and_update();
 
-            let (delivered, hit_size_limit) = match self.offer(&stream, fetch.batch).await? {
-                Offered::Delivered(delivered, hit_size_limit) => (delivered, hit_size_limit),
-                Offered::Unreadable(reason) => {
-                    return Ok(Response::Error(ApiError::cannot_read(reason)));
-                }
-            };
+            let (delivered, hit_size_limit) =
+                match self.offer(&stream, fetch.batch, allowance).await? {
+                    Offered::Delivered(delivered, hit_size_limit) => (delivered, hit_size_limit),
+                    Offered::Refused(error) => return Ok(Response::Error(error)),
+                };
             if !delivered.is_empty() {
                 let is_full = delivered.len() as u64 == u64::from(fetch.batch);
                 let end = match (is_full, hit_size_limit) {
@@ -149,18 +151,27 @@ impl Consumer {
         self: &Arc<Self>,
         stream: &Arc<Stream>,
         batch: u32,
+        allowance: Allowance,
     ) -> Result<Offered, NoAnswer> {
         let _one_at_a_time = self.offering.lock().await;
         self.begin().await?;
         self.skip_removed(stream).await?;
 
-        let mut offer = self.next_offer(stream, batch);
+        let mut offer = self.next_offer(stream, batch, allowance);
+        if offer.n_bytes > allowance.0 {
+            let n_expected = offer
+                .n_bytes
+                .div_ceil(offer.seqs.len())
+                .saturating_mul(batch as usize);
+            let demand = Allowance(n_expected.min(FETCH_BYTES_MAX).next_power_of_two());
+            return Ok(Offered::Refused(demand.demand()));
+        }
         if !offer.gone.is_empty() {
             self.settle_removed(&offer.gone).await?;
         }
         if offer.seqs.is_empty() {
             return Ok(match offer.unreadable {
-                Some(reason) => Offered::Unreadable(reason),
+                Some(reason) => Offered::Refused(ApiError::cannot_read(reason)),
                 None => Offered::Delivered(Vec::new(), false),
             });
         }
@@ -236,7 +247,7 @@ impl Consumer {
             .unwrap_or(Err(NoAnswer::Unknown))
     }
 
-    fn next_offer(&self, stream: &Stream, batch: u32) -> Offer {
+    fn next_offer(&self, stream: &Stream, batch: u32, allowance: Allowance) -> Offer {
         let now_ns = self.context.clock.now_ns();
         let (due, next_seq, room, filter) = {
             let inner = self.inner.lock();
@@ -249,7 +260,10 @@ impl Consumer {
             )
         };
         let wanted = batch as usize;
-        let mut offer = Offer::default();
+        let mut offer = Offer {
+            allowance,
+            ..Offer::default()
+        };
         if !stream.is_caught_up() {
             // The local replica is still catching up, so missing messages may yet arrive.
             return offer;
@@ -374,18 +388,17 @@ impl Consumer {
 }
 
 impl Offer {
-    /// Adds a message, or returns `false` if it would make the response too large. The first
-    /// message always fits.
+    /// Adds a message unless it would make the response too large, which the first never does. Returns
+    /// `true` if there is room for more.
     fn add(&mut self, message: Message) -> bool {
-        let n_bytes =
-            message.subject.len() + message.headers.len() + message.payload.len() + DELIVERY_BYTES;
+        let n_bytes = message.estimated_bytes();
         self.hit_size_limit = !self.seqs.is_empty() && self.n_bytes + n_bytes > FETCH_BYTES_MAX;
         if !self.hit_size_limit {
             self.n_bytes += n_bytes;
             self.seqs.push(message.seq);
             self.messages.insert(message.seq, message);
         }
-        !self.hit_size_limit
+        !self.hit_size_limit && self.n_bytes <= self.allowance.0
     }
 }
 

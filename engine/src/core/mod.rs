@@ -2,6 +2,7 @@
 //! randomness; times and random numbers are passed as arguments.
 
 pub mod admission;
+pub(crate) mod allowance;
 pub mod api_error;
 pub mod assignment;
 pub mod batch;

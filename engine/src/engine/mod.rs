@@ -37,9 +37,11 @@ use interlock_sync::lock::RwLock;
 use interlock_sync::time::{Duration, Instant, sleep, timeout};
 use interlock_sync::token::CancellationToken;
 
+use crate::api::{Request, Response};
 use crate::calls::Calls;
 use crate::consumer::Consumer;
 use crate::context::Context;
+use crate::core::allowance::Allowance;
 use crate::core::assignment::{ConsumerAssignment, StreamAssignment};
 use crate::core::meta::{AssignedStream, Assignments, MetaEntry, Refused, decode};
 use crate::core::names::{ConsumerKey, GroupName, ServerId};
@@ -136,7 +138,7 @@ pub struct Engine {
     /// Pending assignment changes that this server proposed.
     changes: Calls<Result<(), Refused>>,
     /// Pending runs of publishes that this server forwarded.
-    pub(crate) runs: Calls<Vec<crate::api::Response>>,
+    pub(crate) runs: Calls<Vec<Response>>,
     /// Serializes assignment changes on a standalone server. Acquired before `placing`.
     standalone: interlock_sync::lock::AsyncMutex<()>,
     /// Serializes the starting, changing and removing of local replicas. Held while an assignment
@@ -374,13 +376,23 @@ impl Engine {
     }
 
     /// Handles a client request that another server forwarded, and sends the response back.
-    pub fn answer_peer(self: &Arc<Self>, from: ServerId, id: u64, request: crate::api::Request) {
+    pub fn answer_peer(self: &Arc<Self>, from: ServerId, id: u64, request: Request) {
+        self.answer_peer_within(from, id, request, Allowance::UNLIMITED);
+    }
+
+    pub(crate) fn answer_peer_within(
+        self: &Arc<Self>,
+        from: ServerId,
+        id: u64,
+        request: Request,
+        allowance: Allowance,
+    ) {
         if !self.context.seen.is_first(from, id) {
             return;
         }
         let engine = self.clone();
         let answering = async move {
-            let response = Box::new(engine.handle_here(request).await);
+            let response = Box::new(engine.handle_here(request, allowance).await);
             engine.until_reachable(from).await;
             engine
                 .context

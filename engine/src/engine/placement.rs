@@ -328,6 +328,7 @@ impl Engine {
             (Step::StopCatchup, Some(running)) => {
                 if let Running::Stream(stream) = &running {
                     stream.stop_catchup();
+                    stream.abandon_proposals();
                 }
             }
             (Step::Persist, Some(running)) => running.persist().await?,

@@ -3,7 +3,7 @@
 //!
 //! The server responds in any order. It stores the publishes to a stream in the order received, and
 //! starts another request to that stream after them. It stops reading while `limits.in_flight`
-//! requests are pending, or 16 MiB of them. It disconnects a client after 60 s of silence; the
+//! requests are pending, or 9 MiB of them. It disconnects a client after 60 s of silence; the
 //! bundled client pings every second. At shutdown the server stops reading, answers pending
 //! requests for up to 5 s, and closes.
 
@@ -19,7 +19,7 @@ use interlock_sync::token::CancellationToken;
 
 use super::connection::{self, ConnectionError, FrameSource};
 use super::peers::refuse;
-use super::room::{Room, Space};
+use super::room::{Claim, Room};
 use super::{Counters, Host};
 use crate::api::{Request, Response};
 use crate::core::names::ServerId;
@@ -36,6 +36,8 @@ const BATCH_RESPONSES: usize = 512;
 const BATCH_BYTES: usize = 1 << 20;
 /// The capacity to which a larger write buffer is shrunk after use.
 const KEPT_BUFFER_BYTES: usize = 4 << 20;
+/// The maximum number of unanswered gets on one connection.
+const GETS_MAX: u32 = 1 << 20;
 /// The delay after a failed `accept`.
 const ACCEPT_RETRY: Duration = Duration::from_millis(50);
 
@@ -84,7 +86,7 @@ struct Outgoing {
     /// A request's number and response, or `None` for a pong.
     response: Option<(u64, Response)>,
     /// The permit that counts the request as unanswered, and the room of the response.
-    held: (OwnedSemaphorePermit, Space),
+    held: (OwnedSemaphorePermit, Claim),
 }
 
 /// The state that the tasks handling one connection's requests share.
@@ -93,6 +95,8 @@ struct Connection<H> {
     lanes: Option<Arc<Lanes<Ticket>>>,
     room: Arc<Room>,
     tasks: Tracker,
+    /// Each unanswered get holds one of [`GETS_MAX`] permits, so that a removal can wait for all.
+    gets: Arc<Semaphore>,
     in_flight: Arc<Semaphore>,
     sender: mpsc::UnboundedSender<Outgoing>,
     /// Cancelled when the client disconnects, so that fetches stop waiting for messages.
@@ -233,6 +237,7 @@ impl Clients {
         let connection = Arc::new(Connection {
             lanes: host.server().map(Lanes::new),
             room: Arc::new(Room::new()),
+            gets: Arc::new(Semaphore::new(GETS_MAX as usize)),
             host,
             tasks: self.tasks.clone(),
             in_flight: in_flight.clone(),
@@ -297,7 +302,7 @@ impl Clients {
             .acquire_owned()
             .await
             .map_err(|_| ConnectionError::Closed)?;
-        let space = connection.room.admit(frame.body.len()).await;
+        let claim = connection.room.admit(frame.body.len()).await;
         let Some(request) = request_of(frame)? else {
             let pong = Outgoing {
                 response: None,
@@ -314,12 +319,24 @@ impl Clients {
         };
 
         self.counters.client_requests.inc();
+        let as_get = match request {
+            Request::MessageGet { .. } | Request::MessageGetDirect { .. } => {
+                connection.gets.clone().acquire_owned().await.ok()
+            }
+            // A get that waits for room must still find its message.
+            Request::MessageDelete { .. } | Request::StreamPurge { .. } => {
+                drop(connection.gets.acquire_many(GETS_MAX).await);
+                None
+            }
+            _ => None,
+        };
         let ticket = Ticket {
+            _as_get: as_get,
             sender: connection.sender.clone(),
             room: connection.room.clone(),
             number: frame.number,
             permit,
-            _of_request: space,
+            _of_request: claim,
         };
         match (&connection.lanes, request) {
             (Some(lanes), Request::Publish(publish)) => lanes.publish(publish, ticket),
@@ -345,11 +362,19 @@ impl<H: Host> Connection<H> {
                     | Request::MessageGet { .. }
                     | Request::MessageGetDirect { .. }
             );
+            let answer = async {
+                match connection.host.server().filter(|_| is_read) {
+                    Some(server) => connection.room.read(&server, request).await,
+                    None => connection
+                        .room
+                        .keep(connection.host.clone().handle(request).await),
+                }
+            };
             select! {
                 biased;
                 // A disconnected client needs no messages, and fetched ones would count as delivered.
                 () = connection.gone.cancelled(), if is_read => {}
-                answer = connection.room.answer(&connection.host, request) => ticket.redeem(answer),
+                kept = answer => ticket.redeem(kept),
             }
         };
         if begin(answering).is_err_and(|pending| !self.tasks.spawn(pending)) {
@@ -364,22 +389,23 @@ struct Ticket {
     room: Arc<Room>,
     number: u64,
     permit: OwnedSemaphorePermit,
-    _of_request: Space,
+    _of_request: Claim,
+    _as_get: Option<OwnedSemaphorePermit>,
 }
 
 impl Ticket {
-    fn redeem(self, (response, space): (Response, Space)) {
+    fn redeem(self, (response, claim): (Response, Claim)) {
         // A disconnected client needs no response.
         let _gone = self.sender.send(Outgoing {
             response: Some((self.number, response)),
-            held: (self.permit, space),
+            held: (self.permit, claim),
         });
     }
 }
 
 impl Reply for Ticket {
     fn send(self, response: Response) {
-        let answer = self.room.keep_or_replace(response, None);
+        let answer = self.room.keep(response);
         self.redeem(answer);
     }
 }

@@ -19,8 +19,9 @@ pub(super) struct Introduction {
     cluster_id: Option<u64>,
     /// The address with which the server was added. It lets a peer that missed the addition reply.
     pub(super) address: Option<String>,
-    /// `true` if the server takes runs of publishes. Earlier releases neither send nor read this.
-    pub(super) takes_runs: bool,
+    /// `true` if the server takes the frames of `wire/extension.rs`. Earlier releases
+    /// neither send nor read this.
+    pub(super) takes_extensions: bool,
 }
 
 impl Introduction {
@@ -29,7 +30,7 @@ impl Introduction {
         Self {
             cluster_id: roster.cluster_id,
             address: listed.and_then(|listed| listed.address.clone()),
-            takes_runs: true,
+            takes_extensions: true,
         }
     }
 
@@ -37,7 +38,7 @@ impl Introduction {
     pub(super) fn of(frame: &PeerFrame) -> Option<Self> {
         match frame {
             PeerFrame::Proposal { group, data } if group.as_str() == GROUP => {
-                // The added zero stands for a missing `takes_runs`.
+                // The added zero stands for a missing `takes_extensions`.
                 postcard::from_bytes(&[data, &[0][..]].concat()).ok()
             }
             _ => None,

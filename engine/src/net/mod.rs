@@ -41,8 +41,8 @@ pub trait Host: Send + Sync + 'static {
     /// Requests of one connection run concurrently. Only the first poll of each future happens in
     /// request order, so work that depends on that order must precede the first await.
     fn handle(self: Arc<Self>, request: Request) -> impl Future<Output = Response> + Send;
-    /// Returns the real server. A connection's publishes then go to it directly, in order, and not
-    /// through [`Self::handle`].
+    /// Returns the real server. Publishes, gets and fetches then go to it directly and not through
+    /// [`Self::handle`], which keeps their order and bounds their answers.
     fn server(&self) -> Option<Arc<crate::server::Server>> {
         None
     }

@@ -110,8 +110,8 @@ struct Link {
     removed: CancellationToken,
     /// `true` if the peer has sent an [`Introduction`] on its latest connection.
     is_introduced: AtomicBool,
-    /// `true` if that introduction offers to take runs of publishes.
-    takes_runs: AtomicBool,
+    /// `true` if that introduction offers to take the frames of `wire/extension.rs`.
+    takes_extensions: AtomicBool,
     /// `true` while an outgoing connection is draining the queue.
     is_up: AtomicBool,
     /// The number of connections from the peer to this server. The peer's frames arrive on them.
@@ -135,7 +135,7 @@ impl Link {
             address: Mutex::new(address.to_owned()),
             removed: CancellationToken::new(),
             is_introduced: AtomicBool::new(false),
-            takes_runs: AtomicBool::new(false),
+            takes_extensions: AtomicBool::new(false),
             is_up: AtomicBool::new(false),
             n_incoming: AtomicUsize::new(0),
             peer_connected: Notify::new(),
@@ -229,9 +229,9 @@ impl PeerNetwork for Peers {
         *self.roster.lock() = roster;
     }
 
-    fn takes_runs(&self, server: ServerId) -> bool {
+    fn takes_extensions(&self, server: ServerId) -> bool {
         self.link(server)
-            .is_some_and(|link| link.takes_runs.load(Ordering::Acquire))
+            .is_some_and(|link| link.takes_extensions.load(Ordering::Acquire))
     }
 
     fn knows_rosters(&self, server: ServerId) -> Option<bool> {
@@ -329,8 +329,8 @@ impl Peers {
             .or_else(added)
             .ok_or_else(|| not_a_member(from))?;
         link.is_introduced.store(true, Ordering::Release);
-        link.takes_runs
-            .store(introduction.takes_runs, Ordering::Release);
+        link.takes_extensions
+            .store(introduction.takes_extensions, Ordering::Release);
         Ok(link)
     }
 
@@ -449,7 +449,7 @@ impl Peers {
         let mut counted = Incoming::new(self.link(from));
         if let Some(link) = &counted.0 {
             link.is_introduced.store(false, Ordering::Release);
-            link.takes_runs.store(false, Ordering::Release);
+            link.takes_extensions.store(false, Ordering::Release);
         }
 
         loop {

@@ -1,54 +1,54 @@
 //! Bounds the memory of one client connection: its unanswered requests and its unwritten answers.
 //!
-//! The size of an answer is not known in advance. A request for messages therefore waits until
-//! there is room for as many of the largest that the connection has read. An answer that is larger
-//! than that takes spare room, and is dropped if there is none.
+//! The size of an answer is not known in advance. A get or fetch therefore starts at once, with an
+//! [`Allowance`] that needs no waiting. If its messages are larger, it has no effect, waits for the
+//! room that they need, and is repeated.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use interlock_sync::lock::{AsyncMutex, OwnedSemaphorePermit, Semaphore};
-use interlock_sync::time::Duration;
+use interlock_sync::lock::{OwnedSemaphorePermit, Semaphore};
+use interlock_sync::time::{Duration, Instant};
 
-use super::Host;
-use crate::api::{FETCH_BYTES_MAX, FetchEnd, MESSAGE_BYTES_MAX, Message, Request, Response};
+use crate::api::{FETCH_BYTES_MAX, FetchEnd, Request, Response};
+use crate::core::allowance::Allowance;
 use crate::core::api_error::ApiError;
+use crate::server::Server;
+use crate::wire::Limit;
 
-const REQUEST_BYTES: usize = 16 << 20;
-const EXPECTED_BYTES: usize = 32 << 20;
-const SPARE_BYTES: usize = 32 << 20;
 /// The size up to which a request or answer is only bounded by the number in flight.
-const SMALL_BYTES: usize = 2 << 10;
-/// The least room that a request for messages waits for. It bounds how many run at once.
-const RESERVED_BYTES_MIN: usize = 512 << 10;
+const SMALL_BYTES: usize = 4 << 10;
+/// The room for large answers without messages, such as lists of names.
+const OTHER_BYTES: usize = 8 << 20;
 
 /// Some bytes of a connection's room, which are free again when this is dropped.
-pub(super) type Space = Option<OwnedSemaphorePermit>;
+pub(super) type Claim = Option<OwnedSemaphorePermit>;
 
 /// The room of one connection. Each permit is a byte.
 pub(super) struct Room {
     requests: Arc<Semaphore>,
-    expected: Arc<Semaphore>,
-    spare: Arc<Semaphore>,
-    /// The size of the largest message that was read, or 0 before the first.
-    largest: AtomicUsize,
-    /// Held while a request waits for `expected`, so that the next one estimates its answer late.
-    turn: AsyncMutex<()>,
+    /// The room for first attempts. A waiting fetch may hold it for long, so nothing waits for it.
+    guessed: Arc<Semaphore>,
+    /// The room for repeated attempts.
+    demanded: Arc<Semaphore>,
+    other: Arc<Semaphore>,
+    /// The allowance that was demanded last, which the next read probably needs too.
+    guess: AtomicUsize,
 }
 
 impl Room {
     pub(super) fn new() -> Self {
         Self {
-            requests: Arc::new(Semaphore::new(REQUEST_BYTES)),
-            expected: Arc::new(Semaphore::new(EXPECTED_BYTES)),
-            spare: Arc::new(Semaphore::new(SPARE_BYTES)),
-            largest: AtomicUsize::new(0),
-            turn: AsyncMutex::new(()),
+            requests: Arc::new(Semaphore::new(Limit::CLIENT.0 as usize)),
+            guessed: Arc::new(Semaphore::new(FETCH_BYTES_MAX)),
+            demanded: Arc::new(Semaphore::new(FETCH_BYTES_MAX)),
+            other: Arc::new(Semaphore::new(OTHER_BYTES)),
+            guess: AtomicUsize::new(SMALL_BYTES),
         }
     }
 
     /// Waits for the room of a request.
-    pub(super) async fn admit(&self, n_bytes: usize) -> Space {
+    pub(super) async fn admit(&self, n_bytes: usize) -> Claim {
         if n_bytes <= SMALL_BYTES {
             return None;
         }
@@ -59,105 +59,88 @@ impl Room {
             .ok()
     }
 
-    /// Lets `host` answer a request, and returns the answer with its room.
-    pub(super) async fn answer<H: Host>(
-        &self,
-        host: &Arc<H>,
-        request: Request,
-    ) -> (Response, Space) {
-        match &request {
-            Request::MessageGet { .. } | Request::MessageGetDirect { .. } => loop {
-                let reserved = self.reserve(1).await;
-                // The next reservation covers an answer that did not fit.
-                if let Some(kept) = self.keep(host.clone().handle(request.clone()).await, reserved)
+    /// Lets `server` answer a get or fetch, and returns the answer with its room.
+    pub(super) async fn read(&self, server: &Server, mut request: Request) -> (Response, Claim) {
+        let (begun, wait) = (Instant::now(), replace_wait(&mut request, Duration::ZERO));
+        let mut demand = None;
+        loop {
+            let (claim, own_wait) = match demand {
+                Some(n_bytes) => (
+                    self.demanded
+                        .clone()
+                        .acquire_many_owned(permits(n_bytes))
+                        .await
+                        .ok(),
+                    Duration::ZERO,
+                ),
+                None => (
+                    try_claim(&self.guessed, self.guess.load(Ordering::Acquire)),
+                    wait.saturating_sub(begun.elapsed()),
+                ),
+            };
+            replace_wait(&mut request, own_wait);
+            let allowance = Allowance(
+                claim
+                    .as_ref()
+                    .map_or(SMALL_BYTES, OwnedSemaphorePermit::num_permits),
+            );
+
+            demand = match server.handle_within(&request, allowance).await {
+                Response::Error(error)
+                    if let Some(Allowance(n_bytes)) = Allowance::demanded_by(&error) =>
                 {
-                    return kept;
+                    self.guess.store(n_bytes, Ordering::Release);
+                    Some(n_bytes)
                 }
-            },
-            // A fetch may wait for long, so it holds room only for the messages that are there.
-            Request::Fetch { fetch, .. } => {
-                let reserved = self.reserve(fetch.batch as usize).await;
-                let response = host.clone().handle(without_wait(request.clone())).await;
-                if fetch.expires.is_zero()
-                    || response != Response::Fetched(Vec::new(), FetchEnd::NoMessages)
+                // Another fetch has taken the messages.
+                Response::Fetched(none, FetchEnd::NoMessages)
+                    if none.is_empty() && !wait.is_zero() =>
                 {
-                    return self.keep_or_replace(response, reserved);
+                    if begun.elapsed() >= wait {
+                        return (Response::Fetched(none, FetchEnd::Timeout), None);
+                    }
+                    None
                 }
-            }
-            _ => {}
+                response => return (response, claim),
+            };
         }
-        self.keep_or_replace(host.clone().handle(request).await, None)
     }
 
-    /// Returns an answer with its room, or an error in its place.
-    pub(super) fn keep_or_replace(&self, response: Response, reserved: Space) -> (Response, Space) {
-        self.keep(response, reserved).unwrap_or_else(|| {
-            let cause = "the answer was dropped, because this connection has too many unread ones";
-            (
-                Response::Error(ApiError::OUTCOME_UNKNOWN.because(cause)),
-                None,
-            )
-        })
-    }
-
-    async fn reserve(&self, n_messages: usize) -> Space {
-        let _turn = self.turn.lock().await;
-        let n_each = match self.largest.load(Ordering::Acquire) {
-            0 => MESSAGE_BYTES_MAX,
-            largest => largest,
-        };
-        let n_bytes = n_messages
-            .saturating_mul(n_each)
-            .clamp(RESERVED_BYTES_MIN, FETCH_BYTES_MAX);
-        self.expected
-            .clone()
-            .acquire_many_owned(permits(n_bytes))
-            .await
-            .ok()
-    }
-
-    fn keep(&self, response: Response, reserved: Space) -> Option<(Response, Space)> {
-        let n_bytes = self.measure(&response);
-        if n_bytes <= SMALL_BYTES {
-            return Some((response, None));
-        }
-        let take =
-            |room: &Arc<Semaphore>| room.clone().try_acquire_many_owned(permits(n_bytes)).ok();
-        let space = reserved
-            .and_then(|mut all| all.split(n_bytes))
-            .or_else(|| take(&self.expected))
-            .or_else(|| take(&self.spare))?;
-        Some((response, Some(space)))
-    }
-
-    /// Returns the size of an answer, and notes that of its messages.
-    fn measure(&self, response: &Response) -> usize {
-        let of_message = |message: &Message| {
-            let n_bytes = size_of::<Message>()
-                + message.subject.len()
-                + message.headers.len()
-                + message.payload.len();
-            self.largest.fetch_max(n_bytes, Ordering::AcqRel);
-            n_bytes
-        };
-        let n_bytes = match response {
-            Response::Published(_) => 0,
-            Response::Message(message) => of_message(message),
-            Response::Fetched(all, _) => all.iter().map(|own| of_message(&own.message)).sum(),
+    /// Returns the answer to any other request with its room, or an error in its place.
+    pub(super) fn keep(&self, response: Response) -> (Response, Claim) {
+        let n_bytes = match &response {
+            Response::Published(_) | Response::Message(_) | Response::Fetched(..) => 0,
             other => postcard::serialize_with_flavor(other, postcard::ser_flavors::Size::default())
                 .unwrap_or(0),
         };
-        n_bytes.min(FETCH_BYTES_MAX)
+        if n_bytes <= SMALL_BYTES {
+            return (response, None);
+        }
+        match try_claim(&self.other, n_bytes.min(OTHER_BYTES)) {
+            None => {
+                let cause = "it was dropped, because this connection has too many unread answers";
+                (
+                    Response::Error(ApiError::OUTCOME_UNKNOWN.because(cause)),
+                    None,
+                )
+            }
+            claim => (response, claim),
+        }
     }
 }
 
-fn without_wait(mut request: Request) -> Request {
-    if let Request::Fetch { fetch, .. } = &mut request {
-        fetch.expires = Duration::ZERO;
+/// Sets the time that a fetch waits for messages, and returns the earlier one.
+fn replace_wait(request: &mut Request, wait: Duration) -> Duration {
+    match request {
+        Request::Fetch { fetch, .. } => std::mem::replace(&mut fetch.expires, wait),
+        _ => Duration::ZERO,
     }
-    request
+}
+
+fn try_claim(room: &Arc<Semaphore>, n_bytes: usize) -> Claim {
+    room.clone().try_acquire_many_owned(permits(n_bytes)).ok()
 }
 
 fn permits(n_bytes: usize) -> u32 {
-    u32::try_from(n_bytes).expect("no frame has 4 GiB")
+    n_bytes.min(FETCH_BYTES_MAX) as u32
 }

@@ -304,6 +304,12 @@ impl Node {
         self.shared.status.borrow().leader
     }
 
+    /// Returns the known leader and its term.
+    pub(crate) fn leadership(&self) -> Option<(ServerId, u64)> {
+        let status = self.shared.status.borrow();
+        Some((status.leader?, status.term))
+    }
+
     /// Subscribes to status changes. A receiver may miss intermediate values but always sees the
     /// latest.
     pub fn watch(&self) -> watch::Receiver<Status> {

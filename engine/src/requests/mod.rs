@@ -14,13 +14,16 @@ use interlock_sync::time::{Duration, Instant, sleep, timeout};
 
 use crate::api::{AckKind, MessageAt, Request, Response, StreamInfo};
 use crate::consumer::Consumer;
+use crate::core::allowance::Allowance;
 use crate::core::api_error::ApiError;
 use crate::core::meta::Assignments;
 use crate::core::names::{ConsumerKey, ServerId};
 use crate::engine::{AssetKey, Engine};
 use crate::member::Member;
 use crate::peer::PeerFrame;
+use crate::raft::Node;
 use crate::stream::{NoAnswer, Stream};
+use crate::wire::Extension;
 
 /// The maximum time to search for a leader.
 pub(crate) const LEADER_LIMIT: Duration = Duration::from_secs(4);
@@ -63,14 +66,18 @@ impl Route {
 impl Engine {
     /// Handles a client request, locally or by forwarding it to the responsible server.
     pub async fn handle(self: &Arc<Self>, request: Request) -> Response {
-        self.handle_borrowed(&request).await
+        self.handle_within(&request, Allowance::UNLIMITED).await
     }
 
-    /// Like [`Self::handle`], for a caller that still needs the request afterwards.
-    pub(crate) async fn handle_borrowed(self: &Arc<Self>, request: &Request) -> Response {
+    /// Like [`Self::handle`], with a limit on the messages in the answer.
+    pub(crate) async fn handle_within(
+        self: &Arc<Self>,
+        request: &Request,
+        allowance: Allowance,
+    ) -> Response {
         let deadline = Instant::now() + LEADER_LIMIT;
         loop {
-            let response = self.try_once(request).await;
+            let response = self.try_once(request, allowance).await;
             let Some(declined) = declined_with(&response).cloned() else {
                 return response;
             };
@@ -127,7 +134,7 @@ impl Engine {
                 .unwrap_or(false)
     }
 
-    async fn try_once(self: &Arc<Self>, request: &Request) -> Response {
+    async fn try_once(self: &Arc<Self>, request: &Request, allowance: Allowance) -> Response {
         let route = match self.route(request) {
             // This server's metadata may be outdated, so it cannot conclude that the stream or
             // consumer does not exist.
@@ -143,7 +150,7 @@ impl Engine {
         };
         let mut response = Response::Error(ApiError::NOT_LEADER);
         for server in candidates {
-            response = self.ask(server, request).await;
+            response = self.ask(server, request, allowance).await;
             if declined_with(&response).is_none() {
                 return response;
             }
@@ -151,17 +158,26 @@ impl Engine {
         response
     }
 
-    async fn ask(self: &Arc<Self>, server: ServerId, request: &Request) -> Response {
+    async fn ask(
+        self: &Arc<Self>,
+        server: ServerId,
+        request: &Request,
+        allowance: Allowance,
+    ) -> Response {
         if server == self.me() {
-            return self.handle_here(request.clone()).await;
+            return self.handle_here(request.clone(), allowance).await;
         }
 
         let call = self.context().requests.begin_to(server);
-        let frame = PeerFrame::Request {
-            id: call.number(),
-            request: Box::new(request.clone()),
-        };
         let network = &self.context().network;
+        let frame = if allowance != Allowance::UNLIMITED && network.takes_extensions(server) {
+            Extension::read(call.number(), allowance, request)
+        } else {
+            PeerFrame::Request {
+                id: call.number(),
+                request: Box::new(request.clone()),
+            }
+        };
         if !network.is_reachable(server) || !network.try_send(server, frame) {
             // The request was not sent, so a retry is safe, and by then another server may lead.
             return Response::Error(ApiError::NOT_LEADER);
@@ -307,15 +323,32 @@ impl Engine {
         peers.filter(|peer| *peer != me).collect()
     }
 
+    /// Returns the voter that should lead after this server. Raft itself would also choose one that
+    /// has only just stopped.
+    pub(crate) fn successor(&self, node: &Node, preferred: Option<ServerId>) -> Option<ServerId> {
+        let status = node.status();
+        let fit = status.peers.iter().rev().filter(|peer| {
+            peer.heard && status.voters.contains(&peer.server) && self.is_in_reach(peer.server)
+        });
+        Some(
+            fit.max_by_key(|peer| (Some(peer.server) == preferred, peer.matched))?
+                .server,
+        )
+    }
+
     /// Handles a request locally. Returns `NOT_LEADER` if this server cannot handle it.
-    pub(crate) async fn handle_here(self: &Arc<Self>, request: Request) -> Response {
+    pub(crate) async fn handle_here(
+        self: &Arc<Self>,
+        request: Request,
+        allowance: Allowance,
+    ) -> Response {
         match request {
             Request::ConsumerInfo { .. }
             | Request::ConsumerStepDown { .. }
             | Request::Fetch { .. }
-            | Request::Ack { .. } => self.handle_for_consumer(request).await,
+            | Request::Ack { .. } => self.handle_for_consumer(request, allowance).await,
             _ if matches!(request, Request::Publish(_)) || request.stream().is_some() => {
-                self.handle_for_stream(request).await
+                self.handle_for_stream(request, allowance).await
             }
             // The box keeps the futures of these rare requests out of every other request's.
             _ => Box::pin(self.administer(request)).await,
@@ -362,7 +395,11 @@ impl Engine {
         }
     }
 
-    async fn handle_for_stream(self: &Arc<Self>, request: Request) -> Response {
+    async fn handle_for_stream(
+        self: &Arc<Self>,
+        request: Request,
+        allowance: Allowance,
+    ) -> Response {
         let name = match &request {
             Request::Publish(publish) => self.stream_of(&publish.subject),
             other => other.stream().map(str::to_owned),
@@ -382,14 +419,15 @@ impl Engine {
                 .map(|()| Response::Stream(Box::new(self.info_of(&stream)))),
             Request::StreamFill { messages, .. } => Ok(stream.fill(messages).await),
             Request::StreamPurge { filter, keep, .. } => stream.purge(filter, keep).await,
-            Request::StreamStepDown { preferred, .. } => step_down(&stream, preferred).await,
-            Request::MessageGet { at, .. } => {
-                stream.until_current().await.map(|()| read(&stream, &at))
-            }
+            Request::StreamStepDown { preferred, .. } => step_down(self, &stream, preferred).await,
+            Request::MessageGet { at, .. } => stream
+                .until_current()
+                .await
+                .map(|()| read(&stream, &at, allowance)),
             Request::MessageGetDirect { at, .. }
                 if stream.is_caught_up() && !stream.member().is_rejoining() =>
             {
-                Ok(read(&stream, &at))
+                Ok(read(&stream, &at, allowance))
             }
             Request::MessageDelete { seq, .. } => stream.remove_message(seq).await,
             _ => Err(NoAnswer::NotLeader),
@@ -409,7 +447,11 @@ impl Engine {
         info
     }
 
-    async fn handle_for_consumer(self: &Arc<Self>, request: Request) -> Response {
+    async fn handle_for_consumer(
+        self: &Arc<Self>,
+        request: Request,
+        allowance: Allowance,
+    ) -> Response {
         let key = match &request {
             Request::ConsumerInfo { stream, consumer }
             | Request::ConsumerStepDown { stream, consumer }
@@ -444,11 +486,11 @@ impl Engine {
             Request::ConsumerStepDown { .. } => {
                 if let Some(node) = consumer.member().node() {
                     // This only fails if the node is closed, and then it is not the leader.
-                    let _closed = node.step_down(None).await;
+                    let _closed = node.step_down(self.successor(&node, None)).await;
                 }
                 Ok(Response::Done)
             }
-            Request::Fetch { fetch, .. } => consumer.fetch(&fetch).await,
+            Request::Fetch { fetch, .. } => consumer.fetch(&fetch, allowance).await,
             Request::Ack { seq, kind, .. } => consumer.acknowledge(seq, kind).await,
             _ => Err(NoAnswer::NotLeader),
         };
@@ -553,13 +595,18 @@ fn is_idempotent(request: &Request) -> bool {
     }
 }
 
-fn read(stream: &Stream, at: &MessageAt) -> Response {
-    stream
-        .message(at)
-        .map_or_else(Response::Error, Response::Message)
+fn read(stream: &Stream, at: &MessageAt, allowance: Allowance) -> Response {
+    match stream.message(at) {
+        Ok(message) if message.estimated_bytes() <= allowance.0 => Response::Message(message),
+        Ok(message) => {
+            Response::Error(Allowance(message.estimated_bytes().next_power_of_two()).demand())
+        }
+        Err(error) => Response::Error(error),
+    }
 }
 
 async fn step_down(
+    engine: &Engine,
     stream: &Arc<Stream>,
     preferred: Option<ServerId>,
 ) -> Result<Response, NoAnswer> {
@@ -570,7 +617,7 @@ async fn step_down(
     }
     match stream.member().node() {
         Some(node) if node.status().is_leader() => {
-            node.step_down(preferred)
+            node.step_down(engine.successor(&node, preferred))
                 .await
                 .map_err(|_| NoAnswer::NotLeader)?;
             Ok(Response::Done)

@@ -4,6 +4,7 @@
 use std::sync::Arc;
 
 use crate::api::{Publish, Request, Response};
+use crate::core::allowance::Allowance;
 use crate::core::api_error::ApiError;
 use crate::core::config::StreamConfig;
 use crate::engine::Engine;
@@ -29,11 +30,11 @@ impl Engine {
 
         // Do not retry: a new leader would be sent messages that the previous one has already
         // stored.
-        let filled = Box::pin(self.try_once(&Request::StreamFill {
+        let fill = Request::StreamFill {
             stream: stream.clone(),
             messages,
-        }))
-        .await;
+        };
+        let filled = Box::pin(self.try_once(&fill, Allowance::UNLIMITED)).await;
         if matches!(filled, Response::Stream(_)) {
             return filled;
         }

@@ -10,10 +10,11 @@ use interlock_sync::time::{Duration, Instant, sleep};
 
 use super::{PEER_LIMIT, Route, declined_with};
 use crate::api::{Publish, Request, Response};
+use crate::core::allowance::Allowance;
 use crate::core::api_error::ApiError;
 use crate::core::names::ServerId;
 use crate::engine::{AssetKey, Engine};
-use crate::wire::RunFrame;
+use crate::wire::Extension;
 
 /// The interval at which a waiting run looks for a new leader.
 const SUCCESSOR_PAUSE: Duration = Duration::from_millis(250);
@@ -65,15 +66,16 @@ impl Engine {
         }
     }
 
-    /// Waits until `server` has had a successor as leader for a while. A frozen or deposed leader
-    /// would otherwise hold up the connection's later publishes until its answer times out.
+    /// Waits until the leadership of `server` has had a successor for a while. A frozen or deposed
+    /// leader would otherwise hold up the connection's later publishes until its answer times out.
     async fn until_succeeded(&self, server: ServerId, name: &str) {
+        let leadership = || self.stream(name)?.member().node()?.leadership();
+        let first = leadership().filter(|(leader, _)| *leader == server);
         loop {
             sleep(SUCCESSOR_PAUSE).await;
-            let leader = self
-                .stream(name)
-                .and_then(|stream| stream.member().leader(self.me()));
-            if leader.is_some_and(|other| other != server) {
+            if leadership()
+                .is_some_and(|now| now.0 != server || first.is_some_and(|old| old != now))
+            {
                 return sleep(SUCCESSOR_GRACE).await;
             }
         }
@@ -89,13 +91,20 @@ impl Engine {
         if server == self.me() {
             return self.publish_run_here(name, run).await;
         }
-        if !network.takes_runs(server) {
-            return vec![Box::pin(self.ask(server, &Request::Publish(run[0].clone()))).await];
+        if !network.takes_extensions(server) {
+            return vec![
+                Box::pin(self.ask(
+                    server,
+                    &Request::Publish(run[0].clone()),
+                    Allowance::UNLIMITED,
+                ))
+                .await,
+            ];
         }
 
         let call = self.runs.begin_to(server);
         if network.is_reachable(server)
-            && network.try_send(server, RunFrame::publishes(call.number(), name, run))
+            && network.try_send(server, Extension::publishes(call.number(), name, run))
         {
             call.wait(PEER_LIMIT).await.unwrap_or_else(|| unknown(run))
         } else {

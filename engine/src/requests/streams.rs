@@ -158,7 +158,7 @@ impl Engine {
     ) -> Response {
         let deadline = Instant::now() + START_LIMIT;
         loop {
-            let response = Box::pin(self.handle_borrowed(request)).await;
+            let response = Box::pin(self.handle(request.clone())).await;
             let has_failed =
                 matches!(&response, Response::Error(error) if error.write_class().is_some());
             if has_failed || is_final(&response) || Instant::now() >= deadline || self.is_stopping()
@@ -310,10 +310,12 @@ impl Engine {
 
     pub(super) async fn meta_step_down(&self) -> Response {
         match self.meta() {
-            Some(meta) if meta.status().is_leader() => match meta.step_down(None).await {
-                Ok(()) => Response::Done,
-                Err(_) => Response::Error(ApiError::NOT_LEADER),
-            },
+            Some(meta) if meta.status().is_leader() => {
+                match meta.step_down(self.successor(&meta, None)).await {
+                    Ok(()) => Response::Done,
+                    Err(_) => Response::Error(ApiError::NOT_LEADER),
+                }
+            }
             _ => Response::Error(ApiError::NOT_LEADER),
         }
     }

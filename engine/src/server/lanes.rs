@@ -6,9 +6,11 @@
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use interlock_sync::lock::Mutex;
-use interlock_sync::time::Instant;
+use interlock_sync::select;
+use interlock_sync::time::{Duration, Instant, sleep};
 
 use super::Server;
 use crate::api::{Publish, Request, Response};
@@ -18,6 +20,9 @@ use crate::requests::LEADER_LIMIT;
 /// The number of publishes, and of their bytes, at which a run ends.
 const RUN_PUBLISHES: usize = 1024;
 const RUN_BYTES: usize = 4 << 20;
+
+/// The time for which an unknown subject may hold up requests to known streams.
+const SORT_PATIENCE: Duration = Duration::from_millis(500);
 
 /// The receiver of one response.
 pub(crate) trait Reply: Send + 'static {
@@ -29,6 +34,8 @@ pub(crate) struct Lanes<R> {
     server: Arc<Server>,
     /// The lanes that have a task. A leaf lock.
     waiting: Mutex<BTreeMap<Lane, VecDeque<Item<R>>>>,
+    /// `true` if an unsorted item only waits for those before it.
+    is_held_up: AtomicBool,
 }
 
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -45,11 +52,20 @@ enum Item<R> {
     Start(String, Box<dyn FnOnce() + Send>),
 }
 
+/// The publishes that a lane's task has taken and not answered.
+struct Backlog<R> {
+    publishes: VecDeque<Publish>,
+    replies: VecDeque<(Instant, R)>,
+    /// The time at which a leader last took a run. Waiting before that was no wait for a leader.
+    last_taken: Instant,
+}
+
 impl<R: Reply> Lanes<R> {
     pub(crate) fn new(server: Arc<Server>) -> Arc<Self> {
         Arc::new(Self {
             server,
             waiting: Mutex::default(),
+            is_held_up: AtomicBool::new(false),
         })
     }
 
@@ -62,11 +78,7 @@ impl<R: Reply> Lanes<R> {
             return;
         }
         let item = Item::Publish(publish, Instant::now() + LEADER_LIMIT, reply);
-        let lane = match self.is_busy(&Lane::Unsorted) {
-            true => Lane::Unsorted,
-            false => self.lane_of(&item),
-        };
-        self.push(lane, item);
+        self.enter(item);
     }
 
     /// Calls `start` once the earlier publishes to the request's stream are answered.
@@ -78,11 +90,20 @@ impl<R: Reply> Lanes<R> {
         let Some(name) = request.stream().map(str::to_owned) else {
             return start(request);
         };
-        let mut lanes = [Lane::Unsorted, Lane::Stream(name.clone())].into_iter();
-        match lanes.find(|lane| self.is_busy(lane)) {
-            Some(lane) => self.push(lane, Item::Start(name, Box::new(|| start(request)))),
-            None => start(request),
+        if self.is_busy(&Lane::Unsorted) || self.is_busy(&Lane::Stream(name.clone())) {
+            self.enter(Item::Start(name, Box::new(|| start(request))));
+        } else {
+            start(request);
         }
+    }
+
+    fn enter(self: &Arc<Self>, item: Item<R>) {
+        let mut lane = self.lane_of(&item);
+        if lane != Lane::Unsorted && self.is_busy(&Lane::Unsorted) {
+            self.is_held_up.store(true, Ordering::Release);
+            lane = Lane::Unsorted;
+        }
+        self.push(lane, item);
     }
 
     fn is_busy(&self, lane: &Lane) -> bool {
@@ -136,10 +157,7 @@ impl<R: Reply> Lanes<R> {
                     && refusal.is_none()
                     && self.lane_of(&item) == Lane::Unsorted
                 {
-                    refusal = Some(match self.server.engine() {
-                        Some(engine) => engine.refusal_of_unknown_subjects(deadline).await,
-                        None => ApiError::NOT_ENABLED,
-                    });
+                    refusal = Some(self.learn_subjects(deadline).await);
                 }
                 match (self.lane_of(&item), item, &refusal) {
                     (Lane::Unsorted, Item::Publish(publish, _, reply), error) => {
@@ -153,37 +171,61 @@ impl<R: Reply> Lanes<R> {
                 }
             }
         }
+        self.is_held_up.store(false, Ordering::Release);
+    }
+
+    /// Brings the assignments up to date, and returns the error for a subject that stays unknown.
+    async fn learn_subjects(&self, deadline: Instant) -> ApiError {
+        let Some(engine) = self.server.engine() else {
+            return ApiError::NOT_ENABLED;
+        };
+        let impatience = async {
+            sleep(SORT_PATIENCE).await;
+            while !self.is_held_up.load(Ordering::Acquire) {
+                sleep(SORT_PATIENCE).await;
+            }
+        };
+        select! {
+            biased;
+            refusal = engine.refusal_of_unknown_subjects(deadline) => refusal,
+            () = impatience => ApiError::UNAVAILABLE.because("the subject is unknown here, and the meta layer does not answer"),
+        }
     }
 
     /// Works through a stream's lane.
     async fn drain(self: Arc<Self>, name: String) {
         let lane = Lane::Stream(name.clone());
+        let mut backlog = Backlog {
+            publishes: VecDeque::new(),
+            replies: VecDeque::new(),
+            last_taken: Instant::now(),
+        };
         while let Some(items) = self.take(&lane) {
-            let (mut publishes, mut replies) = (VecDeque::new(), VecDeque::new());
             for item in items {
                 match item {
                     Item::Publish(publish, deadline, reply) => {
-                        publishes.push_back(publish);
-                        replies.push_back((deadline, reply));
+                        backlog.publishes.push_back(publish);
+                        backlog.replies.push_back((deadline, reply));
                     }
                     Item::Start(_, start) => {
-                        self.store(&name, &mut publishes, &mut replies).await;
+                        self.store(&name, &mut backlog).await;
                         start();
                     }
                 }
             }
-            self.store(&name, &mut publishes, &mut replies).await;
+            self.store(&name, &mut backlog).await;
         }
     }
 
     /// Sends runs until each publish has its reply.
-    async fn store(
-        &self,
-        name: &str,
-        publishes: &mut VecDeque<Publish>,
-        replies: &mut VecDeque<(Instant, R)>,
-    ) {
+    async fn store(&self, name: &str, backlog: &mut Backlog<R>) {
+        let Backlog {
+            publishes,
+            replies,
+            last_taken,
+        } = backlog;
         while let Some(&(deadline, _)) = replies.front() {
+            let deadline = deadline.max(*last_taken + LEADER_LIMIT);
             let run = first_run(publishes.make_contiguous());
             let answered = match self.server.engine() {
                 Some(engine) => engine.publish_run(name, run, deadline).await,
@@ -191,7 +233,10 @@ impl<R: Reply> Lanes<R> {
             };
 
             let n_settled = match &answered {
-                Ok(responses) => responses.len().min(run.len()),
+                Ok(responses) => {
+                    *last_taken = Instant::now();
+                    responses.len().min(run.len())
+                }
                 Err(_) => replies.partition_point(|(own, _)| *own <= deadline.max(Instant::now())),
             };
             let settled = publishes.drain(..n_settled).zip(replies.drain(..n_settled));

@@ -15,7 +15,7 @@ use crate::core::names::ServerId;
 use crate::peer::{PeerFrame, PeerNetwork};
 use crate::raft::eraftpb::MessageType;
 use crate::server::Server;
-use crate::wire::RunFrame;
+use crate::wire::Extension;
 
 /// The quality of the link between two servers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -247,7 +247,7 @@ impl State {
                 !self.cut_groups.is_empty()
                     && self.cut_groups.contains(&(from, to, group.to_string()))
             }
-            PeerFrame::Proposal { group, .. } if !RunFrame::reserves(group) => {
+            PeerFrame::Proposal { group, .. } if !Extension::reserves(group) => {
                 self.n_proposals += 1;
                 let is_lost = self.n_proposals_to_lose > 0;
                 self.n_proposals_to_lose -= u64::from(is_lost);
@@ -309,7 +309,7 @@ impl State {
 
 impl PeerNetwork for Endpoint {
     /// Every third start of a server treats its peers as an earlier release.
-    fn takes_runs(&self, _server: ServerId) -> bool {
+    fn takes_extensions(&self, _server: ServerId) -> bool {
         !self.incarnation.is_multiple_of(3)
     }
 

@@ -322,6 +322,11 @@ impl Stream {
         call.wait(ANSWER_LIMIT).await.ok_or(NoAnswer::Unknown)
     }
 
+    /// Ends the waits for proposals, because the log that has them is given up.
+    pub(crate) fn abandon_proposals(&self) {
+        self.answers.abandon_all();
+    }
+
     fn origin(&self, call: &Call<'_, Answer>) -> Origin {
         Origin {
             server: self.context.settings.id,

@@ -5,22 +5,22 @@
 //! bytes cause an error, never a panic.
 
 mod body;
+mod extension;
 mod frame;
 mod hello;
 mod peers;
 mod requests;
-mod runs;
 
 use thiserror::Error;
 
 pub use body::{Body, put_bytes, put_number, put_text};
+pub(crate) use extension::Extension;
 pub use frame::{Frame, FrameReader, HEADER_BYTES, Limit, append};
 pub use hello::{Greeting, Hello, Role, greeting_of, put_greeting, put_hello};
 #[allow(deprecated, reason = "the former name stays available to callers")]
 pub use peers::weight;
 pub use peers::{estimated_frame_bytes, peer_frame_of, put_peer_frame};
 pub use requests::{put_request, put_response, request_of, response_of};
-pub(crate) use runs::RunFrame;
 
 /// The protocol version, sent in every frame's header and in the hello.
 pub const VERSION: u8 = 1;

@@ -20,7 +20,7 @@
 //! server sends a proposal for the group `server.introduction`, with its cluster's id and its
 //! address. The receiver answers a foreign, removed or unknown server with `refused`. A rejoining
 //! member's questions and their answers are the context of a raft message of kind `MsgCheckQuorum`.
-//! The module `runs` has the third.
+//! The module `extension` has the third.
 
 use super::body::{put_bytes, put_number, put_text};
 use super::frame::append;

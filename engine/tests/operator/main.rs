@@ -14,4 +14,6 @@ mod manual;
 mod ports;
 mod simulated_mistakes;
 mod site;
+#[cfg(target_os = "linux")]
+mod unread;
 mod upgrades;

@@ -6,7 +6,7 @@ use interlock_engine::api::{Publish, Request, Response};
 use interlock_engine::core::config::StreamConfig;
 use interlock_engine::core::entry::BatchPart;
 use interlock_engine::core::names::ServerId;
-use interlock_engine::sim::{Connection, World};
+use interlock_engine::sim::{Connection, Link, World};
 use tokio::time::{Instant, sleep};
 
 use crate::harness::{Outcome, expect};
@@ -146,5 +146,58 @@ scenario!(
             format!("{answer:?}"),
         )?;
         expect(begun.elapsed() < Duration::from_secs(1), "it was held up")
+    }
+);
+
+scenario!(
+    an_unknown_subject_holds_up_others_only_briefly,
+    "S-00",
+    [],
+    async {
+        let world = filled(World::start(3, 1).await, 1).await?;
+        world.network.isolate(leader(&world)?, world.ids());
+        let connection = Connection::to(&world.server(leader(&world)?).unwrap());
+        let begun = Instant::now();
+        let _stuck = connection.send(Request::Publish(message("unknown")));
+        let answer = connection.send(Request::Publish(message("T.a"))).await;
+        expect(
+            matches!(answer, Response::Published(_)),
+            format!("{answer:?}"),
+        )?;
+        expect(begun.elapsed() < Duration::from_secs(1), "it was held up")
+    }
+);
+
+scenario!(
+    a_step_down_fails_nothing_of_a_long_backlog,
+    "S-00",
+    [],
+    async {
+        let world = filled(World::start(3, 1).await, 3).await?;
+        world.network.set_link(Link {
+            delay: Duration::from_millis(50),
+            ..Link::default()
+        });
+        let connection = Connection::to(&world.server(leader(&world)?).unwrap());
+        let answers = Vec::from_iter((0..80).map(|_| {
+            // The read ends the run.
+            drop(connection.send(Request::StreamInfo("T".to_owned())));
+            connection.send(Request::Publish(message("T.a")))
+        }));
+        sleep(Duration::from_secs(5)).await;
+        world
+            .ask(Request::StreamStepDown {
+                stream: "T".to_owned(),
+                preferred: None,
+            })
+            .await;
+        for answer in answers {
+            let answer = answer.await;
+            expect(
+                matches!(answer, Response::Published(_)),
+                format!("{answer:?}"),
+            )?;
+        }
+        Ok(())
     }
 );

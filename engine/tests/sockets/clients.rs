@@ -16,12 +16,12 @@ use crate::proxy::{Proxy, ProxyMode};
 use crate::stub_host::StubHost;
 use crate::{listener, until};
 
-pub(crate) struct Server {
-    pub(crate) host: Arc<StubHost>,
+struct Server {
+    host: Arc<StubHost>,
     counters: Counters,
     clients: Clients,
     quit: CancellationToken,
-    pub(crate) address: String,
+    address: String,
 }
 
 impl Server {
@@ -49,7 +49,7 @@ impl Server {
         }
     }
 
-    pub(crate) async fn new() -> Self {
+    async fn new() -> Self {
         Self::with(ClientLimits::default()).await
     }
 

@@ -8,7 +8,6 @@ mod pages;
 mod peers;
 mod proxy;
 mod released_paths;
-mod room;
 mod start;
 mod stub_host;
 

@@ -7,7 +7,7 @@ use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
-use interlock_engine::api::{Delivery, FetchEnd, Message, PubAck, Request, Response};
+use interlock_engine::api::{FetchEnd, PubAck, Request, Response};
 use interlock_engine::core::api_error::ApiError;
 use interlock_engine::core::health::{Options, Problem, Report, Subject};
 use interlock_engine::core::names::ServerId;
@@ -40,15 +40,6 @@ impl StubHost {
             is_led: watch::Sender::new(false),
             is_down: watch::Sender::new(false),
         })
-    }
-
-    /// Returns a message of a megabyte, with the next sequence.
-    fn large_message(&self) -> Message {
-        Message {
-            seq: self.last_seq.fetch_add(1, Ordering::Relaxed) + 1,
-            payload: vec![0; 1 << 20],
-            ..Message::default()
-        }
     }
 
     pub(crate) fn n_delivered(&self) -> usize {
@@ -97,9 +88,6 @@ impl Host for StubHost {
                 if delay > 0 {
                     tokio::time::sleep(Duration::from_millis(delay)).await;
                 }
-                if publish.subject == "stuck" {
-                    return std::future::pending().await;
-                }
                 if publish.subject == "silence" {
                     return Response::Silence;
                 }
@@ -108,24 +96,6 @@ impl Host for StubHost {
                     seq,
                     ..PubAck::default()
                 })
-            }
-            Request::MessageGet { .. } => Response::Message(self.large_message()),
-            // The consumer `late` gets its messages only when the host goes down.
-            Request::Fetch {
-                consumer, fetch, ..
-            } if consumer == "late" && fetch.expires.is_zero() => {
-                Response::Fetched(Vec::new(), FetchEnd::NoMessages)
-            }
-            Request::Fetch {
-                stream, consumer, ..
-            } if stream == "LARGE" => {
-                let delivery = Delivery {
-                    message: self.large_message(),
-                    ..Delivery::default()
-                };
-                let mut is_down = self.is_down.subscribe();
-                let _down = is_down.wait_for(|down| *down || consumer != "late").await;
-                Response::Fetched(vec![delivery], FetchEnd::Full)
             }
             Request::Fetch { .. } => {
                 let mut counted = Counted(Some(&self.n_cancelled));

@@ -1,10 +1,12 @@
-//! The encoding of a forwarded run of publishes, and of its answers.
+//! The encoding of the frames between servers that protocol version 1 has no kind for.
 //!
-//! Both travel as a proposal for a reserved group, and only to a server whose introduction says that
-//! it takes runs.
+//! Each travels as a proposal for a reserved group, and only to a server whose introduction says that
+//! it takes them.
 //!
 //! - `run.publishes`: number *varint*, stream *text*, count *varint*, each publish as in frame `10`
 //! - `run.answers`: number *varint*, *value* of `Vec<api::Response>`
+//! - `limited.read`: number *varint*, allowance *varint*, *value* of `api::Request`. Its response is
+//!   that of any forwarded request.
 
 use bytes::Bytes;
 
@@ -12,17 +14,24 @@ use super::body::put_value;
 use super::peers::PROPOSAL;
 use super::requests::{publish_of, put_publish};
 use super::{Body, WireError, put_number, put_text};
-use crate::api::{Publish, Response};
+use crate::api::{Publish, Request, Response};
+use crate::core::allowance::Allowance;
 use crate::core::names::GroupName;
 use crate::peer::PeerFrame;
 
 /// The reserved groups. The names of real groups have no dot.
 const PUBLISHES: &str = "run.publishes";
 const ANSWERS: &str = "run.answers";
+const READ: &str = "limited.read";
 
-/// A decoded frame about a run.
+/// A decoded frame.
 #[derive(Debug, PartialEq)]
-pub(crate) enum RunFrame {
+pub(crate) enum Extension {
+    Read {
+        id: u64,
+        allowance: Allowance,
+        request: Box<Request>,
+    },
     Publishes {
         id: u64,
         stream: String,
@@ -34,7 +43,7 @@ pub(crate) enum RunFrame {
     },
 }
 
-impl RunFrame {
+impl Extension {
     pub(crate) fn publishes(id: u64, stream: &str, run: &[Publish]) -> PeerFrame {
         let mut data = Vec::with_capacity(run.iter().map(Publish::estimated_bytes).sum());
         put_number(&mut data, id);
@@ -58,15 +67,26 @@ impl RunFrame {
         }
     }
 
-    /// Returns `true` if proposals for this group are frames about runs.
+    pub(crate) fn read(id: u64, allowance: Allowance, request: &Request) -> PeerFrame {
+        let mut data = Vec::new();
+        put_number(&mut data, id);
+        put_number(&mut data, allowance.0 as u64);
+        put_value(&mut data, request);
+        PeerFrame::Proposal {
+            group: GroupName::new(READ),
+            data: data.into(),
+        }
+    }
+
+    /// Returns `true` if proposals for this group are extensions.
     pub(crate) fn reserves(group: &GroupName) -> bool {
-        matches!(group.as_str(), PUBLISHES | ANSWERS)
+        matches!(group.as_str(), PUBLISHES | ANSWERS | READ)
     }
 
     /// Decodes a proposal for a reserved group.
     pub(crate) fn decode(group: &GroupName, data: Bytes) -> Result<Self, WireError> {
         let mut body = Body::new(PROPOSAL, data);
-        let id = body.number("run")?;
+        let id = body.number("number")?;
         let frame = if group.as_str() == PUBLISHES {
             let stream = body.text("stream")?;
             let run = (0..body.count("number of publishes")?).map(|_| publish_of(&mut body));
@@ -74,6 +94,12 @@ impl RunFrame {
                 id,
                 stream,
                 run: run.collect::<Result<_, _>>()?,
+            }
+        } else if group.as_str() == READ {
+            Self::Read {
+                id,
+                allowance: Allowance(body.short_number("allowance")? as usize),
+                request: body.value("request")?,
             }
         } else {
             Self::Answers {
@@ -90,7 +116,7 @@ impl RunFrame {
 mod tests {
     use interlock_sync::random::Random;
 
-    use super::{PeerFrame, Publish, Response, RunFrame};
+    use super::{Allowance, Extension, PeerFrame, Publish, Request, Response};
 
     #[test]
     fn a_frame_decodes_whole_and_never_in_part() {
@@ -102,23 +128,36 @@ mod tests {
                 ..Publish::default()
             }));
             let (stream, responses) = ("S".to_owned(), vec![Response::Removed(id); run.len()]);
+            let (allowance, request) = (
+                Allowance(random.below(1 << 24) as usize),
+                Box::new(Request::StreamNames),
+            );
             for (frame, meant) in [
                 (
-                    RunFrame::publishes(id, &stream, &run),
-                    RunFrame::Publishes { id, stream, run },
+                    Extension::read(id, allowance, &request),
+                    Extension::Read {
+                        id,
+                        allowance,
+                        request,
+                    },
                 ),
                 (
-                    RunFrame::answers(id, &responses),
-                    RunFrame::Answers { id, responses },
+                    Extension::publishes(id, &stream, &run),
+                    Extension::Publishes { id, stream, run },
+                ),
+                (
+                    Extension::answers(id, &responses),
+                    Extension::Answers { id, responses },
                 ),
             ] {
                 let PeerFrame::Proposal { group, data } = frame else {
                     panic!("{frame:?}")
                 };
                 assert!(
-                    (0..data.len()).all(|cut| RunFrame::decode(&group, data.slice(..cut)).is_err())
+                    (0..data.len())
+                        .all(|cut| Extension::decode(&group, data.slice(..cut)).is_err())
                 );
-                assert_eq!(RunFrame::decode(&group, data), Ok(meant));
+                assert_eq!(Extension::decode(&group, data), Ok(meant));
             }
         }
     }
