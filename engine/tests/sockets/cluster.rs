@@ -14,7 +14,7 @@ use interlock_sync::token::CancellationToken;
 use serde_json::Value;
 use tokio::task::JoinHandle;
 
-use crate::start::free_port;
+use crate::ports::free_ports;
 
 /// Timing configuration for elections in well under a second, and for detecting a silent server
 /// within one second.
@@ -27,8 +27,8 @@ struct Running {
     task: JoinHandle<Result<(), ServeError>>,
 }
 
-async fn three(folder: &Path) -> Vec<Running> {
-    let ports = [free_port().await, free_port().await, free_port().await];
+fn three(folder: &Path) -> Vec<Running> {
+    let ports = [free_ports(), free_ports(), free_ports()];
     let peers: String = ports
         .iter()
         .enumerate()
@@ -36,7 +36,7 @@ async fn three(folder: &Path) -> Vec<Running> {
         .collect();
     let mut running = Vec::new();
     for (n, port) in ports.iter().enumerate() {
-        let (clients, http) = (free_port().await, free_port().await);
+        let (clients, http) = (free_ports(), free_ports());
         let text = format!(
             "server = {number}\ndata = 's{number}'\n[listen]\nclients = '127.0.0.1:{clients}'\n\
              http = '127.0.0.1:{http}'\npeers = '127.0.0.1:{port}'\n[peers]\n{peers}{TIMING}",
@@ -105,7 +105,7 @@ async fn servers_see_each_other_live_and_die() {
     let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join("liveness");
     let _none_yet = std::fs::remove_dir_all(&folder);
     std::fs::create_dir_all(&folder).unwrap();
-    let mut servers = three(&folder).await;
+    let mut servers = three(&folder);
     for server in &servers {
         until_seen(server, "all alive", |seen| n_alive(seen) == 2).await;
     }

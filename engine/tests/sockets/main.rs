@@ -6,6 +6,8 @@ mod clients;
 mod cluster;
 mod pages;
 mod peers;
+#[path = "../ports/mod.rs"]
+mod ports;
 mod proxy;
 mod released_paths;
 mod start;

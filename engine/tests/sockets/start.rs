@@ -11,20 +11,16 @@ use interlock_engine::net::serve::{ServeError, serve};
 use interlock_engine::peer::{PeerFrame, PeerNetwork};
 use interlock_sync::token::CancellationToken;
 
+use crate::ports::free_ports;
 use crate::stub_host::StubHost;
 use crate::{listener, until};
 
-pub(crate) async fn free_port() -> u16 {
-    let (listener, _) = listener().await;
-    listener.local_addr().unwrap().port()
-}
-
 /// Returns the configurations of two servers.
-async fn pair() -> [Config; 2] {
-    let ports = [free_port().await, free_port().await];
+fn pair() -> [Config; 2] {
+    let ports = [free_ports(), free_ports()];
     let mut configs = Vec::new();
     for server in 1..=2 {
-        let (clients, http) = (free_port().await, free_port().await);
+        let (clients, http) = (free_ports(), free_ports());
         let text = format!(
             "server = {server}\ndata = 'd'\n[listen]\nclients = '127.0.0.1:{clients}'\nhttp = '127.0.0.1:{http}'\n\
              peers = '127.0.0.1:{own}'\n[peers]\n1 = '127.0.0.1:{one}'\n2 = '127.0.0.1:{two}'\n",
@@ -67,7 +63,7 @@ async fn run(
 async fn both_are_led() -> bool {
     let quit = CancellationToken::new();
     let hosts = [StubHost::new(), StubHost::new()];
-    let [one, two] = pair().await;
+    let [one, two] = pair();
     let first = tokio::spawn(run(one, hosts[0].clone(), quit.clone()));
     // The second server starts later.
     tokio::time::sleep(Duration::from_millis(100)).await;
@@ -101,7 +97,7 @@ async fn s_106_is_missed_when_a_leader_is_waited_for_first() {
 #[tokio::test]
 async fn a_taken_address_is_named_with_its_key() {
     let (taken, address) = listener().await;
-    let [mut config, _] = pair().await;
+    let [mut config, _] = pair();
     config.listen.http = address.clone();
     let error = run(config, StubHost::new(), CancellationToken::new())
         .await
