@@ -9,6 +9,7 @@ use crate::core::assignment::{RaftGroup, StreamAssignment};
 use crate::core::meta::MetaChange;
 use crate::core::names::{ServerId, list_servers};
 use crate::member::Member;
+use crate::stream::Stream;
 
 /// The time from which a difference is reported.
 const LASTING: Duration = Duration::from_secs(30);
@@ -56,11 +57,8 @@ impl Engine {
 
             if assignment.group.wanted().len() != n_wanted && stream.member().leads() {
                 self.propose_resize(assignment).await;
-            } else if !assignment.group.is_replicated()
-                && assignment.created_ns == stream.created_ns()
-            {
-                // A monitor does this for a replicated stream, but may not have got to it.
-                stream.update_config(&assignment).await;
+            } else if !assignment.group.is_replicated() && assignment.config != stream.config() {
+                self.reconfigure(&stream).await;
             }
         }
 
@@ -71,6 +69,18 @@ impl Engine {
                 .get(&asset)
                 .map_or_else(Instant::now, |known| known.0);
             differences.insert(asset, (since, own));
+        }
+    }
+
+    /// Gives an unreplicated stream the configuration that its last monitor did not get to.
+    async fn reconfigure(&self, stream: &Arc<Stream>) {
+        // Without the lock, this could undo a newer configuration.
+        let _one_at_a_time = self.placing.lock().await;
+        if let Some(assignment) = self.stream_assignment(stream.name())
+            && assignment.created_ns == stream.created_ns()
+            && !self.is_recovering()
+        {
+            stream.update_config(&assignment).await;
         }
     }
 

@@ -8,7 +8,7 @@
 //! closes a connection that stays silent for the idle timeout (10 s), and pings three times per
 //! timeout. It reconnects after 50 ms, doubling up to 1 s.
 //!
-//! All frames queued for a peer go out in one write. If there is no connection or the queue is full
+//! The frames queued for a peer go out in batches. If there is no connection or the queue is full
 //! (`limits.peer_queue_frames`, `limits.peer_queue_bytes`), a frame is dropped and counted in
 //! `interlock_peer_frames_dropped`. Raft then resends its messages, and requests time out.
 
@@ -41,6 +41,8 @@ use crate::wire::{
 /// The maximum number of frames in one write. This bounds the time during which the sender handles
 /// nothing else.
 const BATCH_FRAMES: usize = 512;
+/// The size from which a write takes no further frame.
+const BATCH_BYTES: usize = 1 << 20;
 /// The capacity to which a larger write buffer is shrunk after use.
 const KEPT_BUFFER_BYTES: usize = 4 << 20;
 /// The initial delay before reconnecting. It doubles up to [`PeerLimits::reconnect_max`].
@@ -587,7 +589,6 @@ impl<H: Host> Sender<H> {
         let limits = self.peers.options.limits;
         let mut ping_interval = interval(limits.idle / 3);
         let mut heard = Instant::now();
-        let mut frames = Vec::with_capacity(BATCH_FRAMES);
         let mut bytes = Vec::new();
         // The peer must see the introduction before any other frame.
         put_peer_frame(&mut bytes, &self.peers.introduction());
@@ -606,12 +607,10 @@ impl<H: Host> Sender<H> {
                     put_greeting(&mut bytes, &Greeting::Ping);
                     put_peer_frame(&mut bytes, &self.peers.introduction());
                 }
-                n_frames = self.receiver.recv_many(&mut frames, BATCH_FRAMES) => {
-                    if n_frames == 0 {
-                        return ConnectionError::Closed;
-                    }
-                    self.encode(&mut frames, &mut bytes);
-                }
+                queued = self.receiver.recv() => match queued {
+                    Some(first) => self.encode(first, &mut bytes),
+                    None => return ConnectionError::Closed,
+                },
             }
 
             if let Err(error) = self.write(&mut write_half, &mut bytes).await {
@@ -620,16 +619,18 @@ impl<H: Host> Sender<H> {
         }
     }
 
-    fn encode(&self, frames: &mut Vec<PeerFrame>, bytes: &mut Vec<u8>) {
-        self.peers
-            .counters
-            .peer_frames_sent
-            .inc_by(frames.len() as u64);
-        for frame in frames.drain(..) {
+    /// Encodes a frame, and those behind it that fit into one write.
+    fn encode(&mut self, first: PeerFrame, bytes: &mut Vec<u8>) {
+        let further = std::iter::from_fn(|| self.receiver.try_recv().ok());
+        for frame in [first].into_iter().chain(further).take(BATCH_FRAMES) {
             put_peer_frame(bytes, &frame);
+            self.peers.counters.peer_frames_sent.inc();
             self.link
                 .queued_bytes
                 .fetch_sub(estimated_frame_bytes(&frame), Ordering::AcqRel);
+            if bytes.len() >= BATCH_BYTES {
+                break;
+            }
         }
     }
 
