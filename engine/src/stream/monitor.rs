@@ -13,6 +13,7 @@ use super::apply::Failure;
 use super::catchup::CatchupEnd;
 use super::newer_snapshot::AwaitedSnapshot;
 use super::unreplicated::EXPIRY_INTERVAL;
+use crate::core::entry::StreamEntry;
 use crate::core::snapshot::SnapshotTrigger;
 use crate::engine::{AssetKey, Engine};
 use crate::events::Event;
@@ -124,6 +125,15 @@ impl Stream {
     async fn begin_to_lead(self: &Arc<Self>, generation: &Generation) {
         let leadership = self.member.begin_leadership();
         self.spawn_retention_task(&generation.engine, leadership);
+        // A replica without a snapshot starts with the configuration that is assigned at that time.
+        // The log must therefore have it too, even if it is no change for this leader.
+        if let Some(assignment) = generation.engine.stream_assignment(&self.name)
+            && assignment.config == self.config()
+        {
+            let entry = StreamEntry::Configure(Box::new(assignment.config));
+            // If this fails, the next leader repeats it.
+            let _proposed = generation.node.propose(None, Self::encode(&entry)).await;
+        }
         self.follow_update(generation).await;
     }
 

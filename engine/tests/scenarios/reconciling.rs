@@ -130,3 +130,34 @@ scenario!(
         Ok(())
     }
 );
+
+scenario!(
+    a_replay_uses_the_configuration_of_its_time,
+    "S-00",
+    [],
+    async {
+        let mut world = World::start(3, 1).await;
+        let mut config = StreamConfig {
+            name: "T".to_owned(),
+            replicas: 3,
+            max_msg_bytes: Some(1),
+            ..StreamConfig::default()
+        };
+        world.create(config.clone()).await?;
+        world
+            .publish(ServerId(1), "T", b"too large")
+            .await
+            .unwrap_err();
+        config.max_msg_bytes = None;
+        world.ask(Request::StreamUpdate(config)).await;
+        world.publish(ServerId(1), "T", b"first").await?;
+
+        let follower = other_than(&world, &[leader(&world)?])?;
+        world.crash(follower);
+        world.replace_disk(follower);
+        world.boot(follower).await;
+        sleep(MINUTE).await;
+        let held = world.payloads(follower, "T");
+        expect(held == [b"first"], format!("{held:?}"))
+    }
+);
