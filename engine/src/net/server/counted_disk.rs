@@ -3,6 +3,7 @@
 
 use std::future::Future;
 use std::io;
+use std::panic::AssertUnwindSafe;
 use std::path::{Path, PathBuf};
 use std::pin::Pin;
 use std::sync::Arc;
@@ -49,8 +50,9 @@ impl DiskCounters {
 }
 
 /// A file system that counts its writes and syncs.
-pub struct CountedVfs<V = StandardVfs> {
-    inner: Arc<V>,
+pub struct CountedVfs {
+    /// The wrapper keeps this released type unwind safe.
+    inner: AssertUnwindSafe<Arc<dyn Vfs>>,
     counters: DiskCounters,
 }
 
@@ -58,7 +60,7 @@ impl CountedVfs {
     /// Wraps the real file system, with all counters at zero.
     pub fn standard() -> Self {
         Self {
-            inner: Arc::new(StandardVfs),
+            inner: AssertUnwindSafe(Arc::new(StandardVfs)),
             counters: DiskCounters::default(),
         }
     }
@@ -66,8 +68,8 @@ impl CountedVfs {
     /// Returns the disk of a server with this data directory, and its counters.
     pub(super) fn of_server(folder: &Path) -> (Disk, DiskCounters) {
         let (volume, counters) = (Arc::new(Volume::watch(folder)), DiskCounters::default());
-        let vfs = CountedVfs {
-            inner: volume.clone(),
+        let vfs = Self {
+            inner: AssertUnwindSafe(volume.clone()),
             counters: counters.clone(),
         };
         (
@@ -82,7 +84,7 @@ impl CountedVfs {
     }
 }
 
-impl<V: Vfs> Vfs for CountedVfs<V> {
+impl Vfs for CountedVfs {
     fn open(&self, path: &Path, how: Open) -> io::Result<Arc<dyn VfsFile>> {
         let inner = self.inner.open(path, how)?;
         Ok(Arc::new(CountedFile {
