@@ -93,7 +93,7 @@ interlock_models::model! {
         search: Search::Delays { delays: 1 },
         full: Some(Search::Delays { delays: 2 }),
         twins: &[Twin { bug: "M-01", symptom: "unmonitored", found_within: 0 }],
-        pinned: Some(1_149),
+        pinned: Some(1_238),
         arm: Some(enable_bug),
         limits: LIMITS,
     };
@@ -122,7 +122,7 @@ interlock_models::model! {
         search: Search::Delays { delays: 1 },
         full: Some(Search::Delays { delays: 2 }),
         twins: &[Twin { bug: "M-03", symptom: "unmonitored", found_within: 1 }],
-        pinned: Some(1_647),
+        pinned: Some(1_878),
         arm: Some(enable_bug),
         limits: LIMITS,
     };
@@ -181,7 +181,7 @@ interlock_models::model! {
         search: Search::Delays { delays: 1 },
         full: Some(Search::Delays { delays: 2 }),
         twins: &[Twin { bug: "M-30", symptom: "gone before its removal was committed", found_within: 0 }],
-        pinned: Some(1_095),
+        pinned: Some(1_057),
         arm: Some(enable_bug),
         limits: LIMITS,
     };
@@ -219,7 +219,7 @@ interlock_models::model! {
             Twin { bug: "M-67", symptom: "the handler did not run", found_within: 0 },
             Twin { bug: "M-68", symptom: "the handler ran more than once", found_within: 0 },
         ],
-        pinned: Some(872),
+        pinned: Some(827),
         arm: Some(enable_bug),
         limits: LIMITS,
     };

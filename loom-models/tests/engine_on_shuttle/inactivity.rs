@@ -206,7 +206,7 @@ interlock_models::model! {
         property: "what waits for its acknowledgement holds the consumer until that counts as its use",
         search: Search::Bounded { preemptions: 2 },
         twins: &[Twin { bug: "M-50", symptom: "an active consumer was to be removed", found_within: 1 }],
-        pinned: Some(13_823),
+        pinned: Some(13_631),
         arm: Some(enable_bug),
         limits: LIMITS,
     };

@@ -75,7 +75,7 @@ interlock_models::model! {
             Twin { bug: "M-16", symptom: "the snapshot is behind", found_within: 1 },
             Twin { bug: "M-18", symptom: "the snapshot is behind", found_within: 0 },
         ],
-        pinned: Some(1_290),
+        pinned: Some(1_291),
         arm: Some(enable_bug),
         limits: LIMITS,
     };
