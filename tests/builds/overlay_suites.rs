@@ -178,7 +178,7 @@ fn a_shared_budget_goes_where_orders_matter() {
 
 #[test]
 fn a_stress_test_is_sampled_and_a_spent_budget_is_no_pass() {
-    let (code, out, _) = run(&["a_stress_test", "--schedules=20", "--suite-budget=30m"]);
+    let (code, out, _) = run(&["a_stress_test", "--suite-budget=15s"]);
     assert_eq!(
         (code, out.contains("as far as a limit on steps")),
         (0, true),
@@ -200,21 +200,18 @@ fn a_test_without_new_orders_ends_early_in_a_large_suite() {
     let shared = "#[test] fn shared() { let now = std::sync::Mutex::new(std::time::Instant::now());
         std::thread::scope(|scope| { scope.spawn(|| drop(now.lock())); drop(now.lock()) }) }";
     let scratch = Scratch::new("overlay-saturated");
-    // Only the lack of new orders can end this search before its budget does.
-    let run = [
+    let run = scratch.package(&(quick + shared)).run(&[
         "model",
         "run",
         "--overlay",
         "-j1",
-        "--schedules=1000000",
-        "--suite-budget=5m",
-    ];
-    let run = scratch.package(&(quick + shared)).run(&run);
+        "--suite-budget=60s",
+    ]);
     let count = run
         .out
         .split_once("1 sampled: ")
-        .and_then(|(_, rest)| rest.split(' ').next()?.replace(',', "").parse().ok());
-    assert!(matches!(count, Some(100..20_000_u32)), "{}", run.out);
+        .and_then(|(_, rest)| rest.split(' ').next()?.parse().ok());
+    assert!(matches!(count, Some(100..1_000_u32)), "{}", run.out);
 }
 
 #[test]
