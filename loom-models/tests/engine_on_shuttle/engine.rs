@@ -219,7 +219,7 @@ interlock_models::model! {
             Twin { bug: "M-67", symptom: "the handler did not run", found_within: 0 },
             Twin { bug: "M-68", symptom: "the handler ran more than once", found_within: 0 },
         ],
-        pinned: Some(827),
+        pinned: Some(979),
         arm: Some(enable_bug),
         limits: LIMITS,
     };
@@ -232,6 +232,11 @@ interlock_models::model! {
             let leaders = ["T", "U"].map(|stream| world.stream_leader(stream));
             let full = world.ids().iter().copied().find(|id| !leaders.contains(&Some(*id))).expect("two lead at most");
             let via = leaders[0].expect("somebody leads");
+            // The shutdown waits at this stream, so that both others meet their errors in any order.
+            world.create_stream("A", 3).await.expect("it is created");
+            assert!(world.until(SOON, |world| world.stream(full, "A").is_some()).await);
+            let [first, one, other] = ["A", "T", "U"].map(|name| world.stream(full, name).expect("it runs"));
+            let held = first.member().slot.hold();
             world.disk(full).fail(Fault::always(Operation::Write, "streams/", 28));
             drop(begins);
 
@@ -240,6 +245,10 @@ interlock_models::model! {
                 world.publish(via, "U.a", b"two")
             );
             assert!(of_one.is_ok() && of_other.is_ok(), "two of three are enough: {of_one:?}, {of_other:?}");
+
+            let have_failed = |_: &World| [&one, &other].iter().all(|own| own.member().write_error.is_set());
+            assert!(world.until(SOON, have_failed).await, "the streams have no errors");
+            drop(held);
 
             let server = world.server(full).expect("it runs");
             let is_down = world.until(SOON, |world| world.engine(full).is_none()).await;
