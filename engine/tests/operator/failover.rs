@@ -55,19 +55,21 @@ async fn concurrent_changes_of_a_configuration_all_count() {
 }
 
 #[tokio::test]
-async fn a_leader_that_is_stopped_hands_over() {
+async fn a_leader_that_is_stopped_hands_over_to_a_server_that_runs() {
     // Only server 1 ever starts an election.
-    let mut site = Site::lay_out(3);
-    for id in [2, 3] {
+    let mut site = Site::lay_out(5);
+    for id in 2..=5 {
         site.edit(id, "election_max_ms = 400", "election_max_ms = 3600000");
     }
-    site.start_all(1..=3);
-    site.client("stream add S --replicas 3");
+    site.start_all(1..=5);
+    site.client("stream add S --replicas 5");
     site.until_all_hold("S", 0);
     site.fill("S");
     assert_eq!(leader(&site, "S").await, 1);
+    // Server 2 would be the first choice, and was heard a moment ago.
+    site.kill(2);
     site.stop(1);
-    publish(&client(&site, &[2]), "S").await.unwrap();
+    publish(&client(&site, &[3]), "S").await.unwrap();
 }
 
 #[tokio::test]

@@ -35,6 +35,19 @@ async fn are_stored_in_order(world: &World, via: ServerId, first_seq: u64) -> Ou
     Ok(())
 }
 
+/// Expects that a publish to `stuck` does not hold up the next one, which goes to `T`.
+async fn is_soon_stored_behind(world: &World, stuck: &str) -> Outcome {
+    let connection = Connection::to(&world.server(leader(world)?).unwrap());
+    let begun = Instant::now();
+    let _stuck = connection.send(Request::Publish(message(stuck)));
+    let answer = connection.send(Request::Publish(message("T.a"))).await;
+    expect(
+        matches!(answer, Response::Published(_)),
+        format!("{answer:?}"),
+    )?;
+    expect(begun.elapsed() < Duration::from_secs(1), "it was held up")
+}
+
 scenario!(a_step_down_fails_and_reorders_nothing, "S-00", [], async {
     for via in 1..=3 {
         let world = filled(World::start(3, 1).await, 3).await?;
@@ -137,15 +150,7 @@ scenario!(
         let mut world = filled(World::start(3, 1).await, 1).await?;
         world.create_stream("U", 1).await?;
         world.crash(world.stream_leader("U").unwrap());
-        let connection = Connection::to(&world.server(leader(&world)?).unwrap());
-        let begun = Instant::now();
-        let _stuck = connection.send(Request::Publish(message("U.a")));
-        let answer = connection.send(Request::Publish(message("T.a"))).await;
-        expect(
-            matches!(answer, Response::Published(_)),
-            format!("{answer:?}"),
-        )?;
-        expect(begun.elapsed() < Duration::from_secs(1), "it was held up")
+        is_soon_stored_behind(&world, "U.a").await
     }
 );
 
@@ -156,15 +161,7 @@ scenario!(
     async {
         let world = filled(World::start(3, 1).await, 1).await?;
         world.network.isolate(leader(&world)?, world.ids());
-        let connection = Connection::to(&world.server(leader(&world)?).unwrap());
-        let begun = Instant::now();
-        let _stuck = connection.send(Request::Publish(message("unknown")));
-        let answer = connection.send(Request::Publish(message("T.a"))).await;
-        expect(
-            matches!(answer, Response::Published(_)),
-            format!("{answer:?}"),
-        )?;
-        expect(begun.elapsed() < Duration::from_secs(1), "it was held up")
+        is_soon_stored_behind(&world, "unknown").await
     }
 );
 

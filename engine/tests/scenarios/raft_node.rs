@@ -273,13 +273,7 @@ scenario!(
 );
 
 scenario!(a_backlog_is_bounded_in_bytes, "3.6", [], async {
-    let mut world = World::new(3, Default::default(), 7);
-    for server in 1..=3 {
-        world
-            .start(server)
-            .await
-            .map_err(|error| error.to_string())?;
-    }
+    let world = World::started(3, Default::default(), 7).await;
     let leader = world.elect().await;
     let slow = if leader == 1 { 2 } else { 1 };
     world.node(slow).pause_apply();

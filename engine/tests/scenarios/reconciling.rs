@@ -8,7 +8,7 @@ use interlock_engine::core::health::Options;
 use interlock_engine::core::meta::MetaChange;
 use interlock_engine::core::names::ServerId;
 use interlock_engine::sim::World;
-use tokio::time::sleep;
+use tokio::time::{sleep, timeout};
 
 use crate::harness::{Outcome, expect};
 use crate::write_errors::{filled, leader, node, other_than};
@@ -76,6 +76,33 @@ scenario!(
     }
 );
 
+scenario!(
+    a_shrink_settles_what_the_log_had_not_applied,
+    "S-00",
+    [],
+    async {
+        let world = filled(World::start(3, 1).await, 3).await?;
+        let kept = leader(&world)?;
+        node(&world, kept)?.pause_apply();
+        let engine = world.engine(world.meta_leader().unwrap()).unwrap();
+        let mut shrunk = engine.stream_assignment("T").unwrap();
+        // This is the assignment at the end of a shrink.
+        (shrunk.config.replicas, shrunk.group.peers) = (1, vec![kept]);
+
+        // The publish would time out after 10 s.
+        let publish = timeout(Duration::from_secs(5), world.publish(kept, "T.a", b"more"));
+        let (answer, changed) =
+            tokio::join!(publish, engine.change(MetaChange::UpdateStream(shrunk)));
+        changed.unwrap();
+        sleep(MINUTE).await;
+        let n_replicas = world.stream(kept, "T").unwrap().config().replicas;
+        expect(
+            answer.is_ok() && n_replicas == 1,
+            format!("{answer:?}, with {n_replicas} replicas"),
+        )
+    }
+);
+
 scenario!(health_reports_a_difference_that_lasts, "S-00", [], async {
     for (is_move, wanted) in [(false, "has 1 of its 3 replicas"), (true, "still moving")] {
         let mut world = filled(World::start(3, 1).await, 1).await?;
@@ -84,6 +111,7 @@ scenario!(health_reports_a_difference_that_lasts, "S-00", [], async {
         let server = world.server(owner).unwrap();
         let health = || format!("{:?}", server.health(&Options::default()));
         world.crash(down);
+        // The change cannot finish, so its answer may be "accepted, but not carried out yet".
         match is_move {
             true => drop(world.ask(move_to(&[down.0])).await),
             false => drop(scale(&world, 3).await),

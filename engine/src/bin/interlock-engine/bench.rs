@@ -1,46 +1,6 @@
 //! The `bench` command. It prints one table with a row per benchmark: the disk, raft without I/O, a
 //! raft group in one process, and streams over loopback.
-//!
-//! # Measurements
-//!
-//! These figures come from an otherwise idle virtual machine with two cores. Absolute rates depend
-//! on the machine, so the throughput targets are ratios within one run.
-//!
-//! This is one run of `interlock-engine bench`, which takes a minute. R1 and R3 are streams of one
-//! and three replicas. Every acknowledged message is synced, for R3 on a majority.
-//!
-//! ```text
-//! row                                                    per second     p50 us     p99 us fdatasyncs/msg
-//! disk: 4 KiB write + fdatasync                               10420         93        151
-//! raft alone, no I/O, 128 B, 1 in flight                     334870
-//! raft alone, no I/O, 128 B, 256 in flight                  1492261
-//! 3 nodes in process, synced logs, 128 B, 1 in flight          4839        200        301
-//! 3 nodes in process, synced logs, 128 B, 256 in flight       298165        756       3518
-//! R1, 128 B, 1 in flight                                       4189        229        356         1.0000
-//! R1, 128 B, 64 in flight                                     74003        835       1789         0.0434
-//! R1, 128 B, 512 in flight                                   117439       4331       8159         0.0129
-//! R1, 1024 B, 1 in flight                                      4044        237        356         1.0001
-//! R1, 1024 B, 64 in flight                                    65510        935       2117         0.0436
-//! R1, 1024 B, 512 in flight                                   91054       5591      10847         0.0174
-//! R3, 128 B, 1 in flight                                       2390        410        569         3.0079
-//! R3, 128 B, 64 in flight                                     40595       1472       3171         0.1509
-//! R3, 128 B, 512 in flight                                    69978       6967      20799         0.0407
-//! R3, 1024 B, 1 in flight                                      2296        425        579         3.0113
-//! R3, 1024 B, 64 in flight                                    31878       1691      10247         0.1484
-//! R3, 1024 B, 512 in flight                                   53294       8991      21359         0.0367
-//! ```
-//!
-//! - Three replicas (R3) with 1 message in flight reach 23 % of the disk's sync rate (target: 15
-//!   %).
-//! - R3 with 512 in flight reaches 23 % of the rate of three in-process raft nodes with 256 in
-//!   flight (target: 10 %).
-//! - R3 with 512 in flight needs 0.041 syncs per message across all servers (target: at most 0.05).
-//!
-//! With 1, 64 and 512 messages of 128 B in flight, R3 reached 0.68, 0.56 and 0.67 of the rate of
-//! nats-server 2.9.10, which does not sync. A Python client drove that server and may have limited
-//! it. With one message in flight, half of R3's processor time is in the kernel: about a tenth each
-//! in sending, syncing and switching threads. No function of the engine takes 1 %. With 64, a third
-//! is in the kernel and a quarter in the C library, mostly for copying and allocating.
+//! `docs/engine/figures.md` has a run and its targets.
 
 mod disk;
 mod groups;
