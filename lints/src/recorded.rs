@@ -22,7 +22,7 @@ use self::record::{Access, Kind};
 pub use self::record::{Record, RecordError};
 use self::sites::Sites;
 pub use self::sites::lock_names;
-use crate::levels::set_level;
+use crate::findings::levels::set_level;
 use crate::{Certainty, Config, Finding, Level};
 
 /// A record, resolved against a workspace.

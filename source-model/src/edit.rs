@@ -2,15 +2,18 @@
 //! matter.
 
 mod functions;
+pub(crate) mod rewrites;
 mod statements;
+pub(crate) mod test_code;
+pub(crate) mod trial;
 
 use std::collections::BTreeSet;
 use std::ops::Range;
 
-use crate::lower::parse_file;
-use crate::sources::in_pool;
-use crate::span::TextRange;
-use crate::tokens::{TokenKind, byte_range, code_tokens, is_word, position_of, tokens};
+use crate::base::span::TextRange;
+use crate::base::tokens::{TokenKind, byte_range, code_tokens, is_word, position_of, tokens};
+use crate::project::sources::in_pool;
+use crate::syntax::lower::parse_file;
 
 /// A change to a function.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -261,7 +264,7 @@ fn spliced(text: &str, mut splices: Vec<(Range<usize>, String)>) -> String {
 }
 
 fn check_parses(text: &str) -> Result<(), EditError> {
-    in_pool(|| match crate::lower::syntax_error(text) {
+    in_pool(|| match crate::syntax::lower::syntax_error(text) {
         Some((line, message)) => Err(EditError::DoesNotParse { line, message }),
         None => Ok(()),
     })
@@ -270,7 +273,7 @@ fn check_parses(text: &str) -> Result<(), EditError> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::ir::ItemKind;
+    use crate::syntax::ir::ItemKind;
 
     fn edited(text: &str, edit: Edit) -> Result<(String, usize), EditError> {
         let ir = parse_file(text);

@@ -1,15 +1,21 @@
 //! A workspace as Cargo sees it: packages with their targets, dependencies and features. Nothing is
 //! built or run.
 
+pub(crate) mod build_script;
 pub(crate) mod cargo_config;
+pub(crate) mod conditions;
+pub(crate) mod declared_orders;
 mod features;
+pub(crate) mod library_models;
 mod lock_file;
+pub(crate) mod macro_files;
 mod manifest;
 mod metadata;
 mod path_dependencies;
 pub(crate) mod platform;
 mod rustflags;
 pub(crate) mod selection;
+pub(crate) mod sources;
 #[cfg(test)]
 pub(crate) mod tests;
 
@@ -18,10 +24,10 @@ use std::path::{Path, PathBuf};
 
 use semver::{Version, VersionReq};
 
-use crate::cfg::CfgSet;
-use crate::ir::Name;
-use crate::library_models::MODELS;
-use crate::lower::script_cfgs;
+use crate::base::cfg::CfgSet;
+use crate::project::build_script::script_cfgs;
+use crate::project::library_models::MODELS;
+use crate::syntax::ir::Name;
 use lock_file::LockFile;
 pub(crate) use platform::host_triple;
 

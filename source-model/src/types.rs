@@ -1,25 +1,23 @@
 //! Resolved types, as far as type inference can determine them. A type that cannot be inferred is
 //! `Ty::Unknown`, with the reason.
 
+pub(crate) mod associated;
+pub(crate) mod budget;
+pub(crate) mod drops;
+pub(crate) mod index;
+pub(crate) mod infer;
+pub(crate) mod methods;
+pub(crate) mod primitives;
+pub(crate) mod resolve;
+pub(crate) mod type_args;
+pub(crate) mod unify;
+
 use std::sync::Arc;
 
-use serde::{Deserialize, Serialize};
-
-use crate::index::Index;
-use crate::ir::{Name, PathRef};
-use crate::locks::BodyId;
-
-/// A struct, enum or union of the index.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub(crate) struct TypeId(pub(crate) u32);
-
-/// A trait of the index.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub(crate) struct TraitId(pub(crate) u32);
-
-/// A function of the index.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-pub(crate) struct FnId(pub(crate) u32);
+use crate::base::ids::{TraitId, TypeId};
+use crate::base::locks::BodyId;
+use crate::syntax::ir::{Name, PathRef};
+use crate::types::index::Index;
 
 /// A resolved type. Lifetimes and constants are dropped; `*const T` is `Ref`.
 #[derive(Clone, Debug, PartialEq)]

@@ -12,7 +12,7 @@ use super::record::{Access, Sample};
 use super::sites::is_named;
 use super::{Joined, Observed};
 use crate::Certainty;
-use crate::deadlock_cycles::{
+use crate::queries::deadlock_cycles::{
     Conditions, DeadlockCycle, Link, Meeting, SAME_OBJECTS, Writer, has_one_owner,
 };
 use crate::rules::lock_order_inversion;

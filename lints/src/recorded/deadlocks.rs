@@ -4,7 +4,7 @@ use interlock_source::Extent;
 
 use super::record::{Kind, Stuck};
 use super::{Joined, Observed};
-use crate::finding::place;
+use crate::findings::finding::place;
 use crate::rules::{
     dashmap_guard_reentry, dashmap_mutation_in_iteration, guard_across_await, lock_order_inversion,
     recursive_read, reentrant_init, reentrant_lock, wait_cycle,

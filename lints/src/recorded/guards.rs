@@ -8,8 +8,8 @@ use super::edges::Edge;
 use super::record::{Access, Kind};
 use super::sites::{Located, is_named};
 use super::{Joined, Observed};
-use crate::context::Reentry;
-use crate::opponents::Opponents;
+use crate::findings::context::Reentry;
+use crate::queries::opponents::Opponents;
 use crate::rules::{
     dashmap_guard_reentry, dashmap_mutation_in_iteration, guard_across_await, recursive_read,
     reentrant_lock,

@@ -11,7 +11,7 @@ use interlock_source::{
 use super::columns;
 use super::record::{Access, Kind, Position, Record, Site};
 use crate::Place;
-use crate::finding::place;
+use crate::findings::finding::place;
 
 /// The recorded sites in the source.
 pub(super) struct Sites<'a> {

@@ -9,8 +9,8 @@ use interlock_source::{
     Primitive, Span, Trees, Workspace,
 };
 
-use crate::finding::{place, place_of};
-use crate::io_calls::{library_call, lineage};
+use crate::findings::finding::{place, place_of};
+use crate::queries::io_calls::{library_call, lineage};
 use crate::{Certainty, Finding, Level, LintContext, Subject, declare_lint};
 
 declare_lint! {

@@ -9,12 +9,12 @@ use interlock_source::{
     Overlap, Point, PointKind, Trees, Wait, Workspace,
 };
 
-use crate::callbacks::{feeds, stored_in, takers, trail};
-use crate::context::exclusive_on_either_side;
-use crate::data_flow::bindings;
-use crate::finding::{place, place_of};
-use crate::sections::{Section, Sections, is_among};
-use crate::wakers::Wakers;
+use crate::findings::context::exclusive_on_either_side;
+use crate::findings::finding::{place, place_of};
+use crate::queries::callbacks::{feeds, stored_in, takers, trail};
+use crate::queries::data_flow::bindings;
+use crate::queries::sections::{Section, Sections, is_among};
+use crate::queries::wakers::Wakers;
 use crate::{Certainty, Finding, Level, LintContext, Place, Subject, declare_lint};
 
 declare_lint! {

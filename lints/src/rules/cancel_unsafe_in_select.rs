@@ -4,14 +4,14 @@ use std::collections::BTreeSet;
 
 use interlock_source::{Node, NodeKind, Origin, Primitive, Trees};
 
-use crate::conditions::callers;
-use crate::finding::place_of;
-use crate::polled::{
+use crate::findings::finding::place_of;
+use crate::queries::conditions::callers;
+use crate::queries::polled::{
     Reached, awaits, body_around, bound_to, is_timeout, leaves, object_of, polling_functions,
     reach, rivals, timeout_handler,
 };
-use crate::retries::is_retried;
-use crate::taken_values::pause_with_value;
+use crate::queries::retries::is_retried;
+use crate::queries::taken_values::pause_with_value;
 use crate::{Certainty, Finding, Level, LintContext, Subject, declare_lint};
 
 declare_lint! {

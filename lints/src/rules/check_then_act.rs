@@ -2,10 +2,12 @@
 
 use interlock_source::{LockFamily, Node, NodeKind, Primitive, Trees};
 
-use crate::callbacks::trail;
-use crate::data_flow::{are_same, controls, decision, is_claimed, neighbours, sources, spawns};
-use crate::finding::place_of;
-use crate::sections::{ADDERS, Access, Section, Sections, is_among};
+use crate::findings::finding::place_of;
+use crate::queries::callbacks::trail;
+use crate::queries::data_flow::{
+    are_same, controls, decision, is_claimed, neighbours, sources, spawns,
+};
+use crate::queries::sections::{ADDERS, Access, Section, Sections, is_among};
 use crate::{Certainty, Finding, Level, LintContext, Subject, declare_lint};
 
 declare_lint! {

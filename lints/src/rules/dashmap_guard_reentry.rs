@@ -2,8 +2,8 @@
 
 use interlock_source::{Acquisition, Extent, LockFamily, Wait};
 
-use crate::context::{Reentry, exclusive_on_either_side};
-use crate::finding::place;
+use crate::findings::context::{Reentry, exclusive_on_either_side};
+use crate::findings::finding::place;
 use crate::rules::dashmap_mutation_in_iteration;
 use crate::{Finding, Level, LintContext, Subject, declare_lint};
 

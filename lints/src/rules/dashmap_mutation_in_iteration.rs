@@ -2,8 +2,8 @@
 
 use interlock_source::{Acquisition, Extent, LockFamily, Mode, Wait};
 
-use crate::context::Reentry;
-use crate::finding::place;
+use crate::findings::context::Reentry;
+use crate::findings::finding::place;
 use crate::{Finding, Level, LintContext, Subject, declare_lint};
 
 declare_lint! {

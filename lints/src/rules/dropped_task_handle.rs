@@ -3,7 +3,7 @@
 
 use interlock_source::{Body, PointKind, Span, UnnoticedProblem};
 
-use crate::finding::place;
+use crate::findings::finding::place;
 use crate::{Certainty, Finding, Level, LintContext, Place, Subject, declare_lint};
 
 declare_lint! {

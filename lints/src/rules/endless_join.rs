@@ -2,10 +2,10 @@
 
 use interlock_source::{LockClass, Node, NodeKind, Origin, Primitive};
 
-use crate::finding::place_of;
-use crate::polled::bound_to;
-use crate::wait_graph::touches_before;
-use crate::waits::{Awaited, Task, Wait, Waits, is_receive, maker, name_of, with_callees};
+use crate::findings::finding::place_of;
+use crate::queries::polled::bound_to;
+use crate::queries::wait_graph::touches_before;
+use crate::queries::waits::{Awaited, Task, Wait, Waits, is_receive, maker, name_of, with_callees};
 use crate::{Certainty, Finding, Level, LintContext, Subject, declare_lint};
 
 declare_lint! {

@@ -3,12 +3,12 @@
 
 use interlock_source::{LockFamily, Mode, Node, NodeKind, Origin, Primitive, Trees, Wait};
 
-use crate::finding::place_of;
-use crate::polled::{
+use crate::findings::finding::place_of;
+use crate::queries::polled::{
     Reached, awaits, body_around, bound_to, branch_polling, is_timeout, leaves, polling_functions,
     reach, rivals, timeout_handler,
 };
-use crate::siblings::{Blocked, blocked_siblings};
+use crate::queries::siblings::{Blocked, blocked_siblings};
 use crate::{Certainty, Finding, Level, LintContext, Subject, declare_lint};
 
 declare_lint! {

@@ -5,9 +5,9 @@ use interlock_source::{
     Workspace,
 };
 
-use crate::context::exclusive_on_either_side;
-use crate::finding::place;
-use crate::opponents::{Opponent, Opponents};
+use crate::findings::context::exclusive_on_either_side;
+use crate::findings::finding::place;
+use crate::queries::opponents::{Opponent, Opponents};
 use crate::{Certainty, Finding, Level, LintContext, Place, Subject, declare_lint};
 
 declare_lint! {

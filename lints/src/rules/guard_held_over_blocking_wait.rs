@@ -6,11 +6,11 @@ use interlock_source::{
     Wait as LockWait, Workspace,
 };
 
-use crate::context::exclusive_on_either_side;
-use crate::finding::{place, place_of};
-use crate::pools::{Pool, jobs, waits_for_rayon};
-use crate::routes::Routes;
-use crate::waits::{Awaited, Reached, Wait, Waits, points_in, serving_loop};
+use crate::findings::context::exclusive_on_either_side;
+use crate::findings::finding::{place, place_of};
+use crate::queries::pools::{Pool, jobs, waits_for_rayon};
+use crate::queries::routes::Routes;
+use crate::queries::waits::{Awaited, Reached, Wait, Waits, points_in, serving_loop};
 use crate::{Certainty, Finding, LintContext, Place, Subject, declare_lint};
 
 declare_lint! {

@@ -8,11 +8,11 @@ use interlock_source::{
     Trees,
 };
 
-use crate::context::exclusive_on_either_side;
-use crate::finding::place;
-use crate::io_calls::{Medium, known_medium, library_call, lineage, medium, scope_of};
-use crate::opponents::{Opponent, Opponents, Party};
-use crate::routes::Routes;
+use crate::findings::context::exclusive_on_either_side;
+use crate::findings::finding::place;
+use crate::queries::io_calls::{Medium, known_medium, library_call, lineage, medium, scope_of};
+use crate::queries::opponents::{Opponent, Opponents, Party};
+use crate::queries::routes::Routes;
 use crate::{Certainty, Finding, Level, LintContext, Subject, declare_lint};
 
 declare_lint! {

@@ -6,9 +6,9 @@ use interlock_source::{
     Body, BodyId, Node, NodeId, NodeKind, Operation, Origin, Point, PointKind, Primitive, Trees,
 };
 
-use crate::finding::place_of;
-use crate::frames::{Frame, Object};
-use crate::io_calls::{has_verb, scope_of};
+use crate::findings::finding::place_of;
+use crate::queries::frames::{Frame, Object};
+use crate::queries::io_calls::{has_verb, scope_of};
 use crate::{Certainty, Finding, Level, LintContext, Subject, declare_lint};
 
 declare_lint! {

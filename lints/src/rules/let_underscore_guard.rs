@@ -4,9 +4,9 @@ use interlock_source::{
     Acquisition, Body, BodyKind, Effect, Held, LockFamily, Mode, Point, PointKind, Workspace,
 };
 
-use crate::context::exclusive_on_either_side;
-use crate::finding::place;
-use crate::opponents::{Opponent, Opponents};
+use crate::findings::context::exclusive_on_either_side;
+use crate::findings::finding::place;
+use crate::queries::opponents::{Opponent, Opponents};
 use crate::{Certainty, Finding, Level, LintContext, Subject, declare_lint};
 
 declare_lint! {

@@ -1,15 +1,18 @@
 //! `lock-order-inversion`: threads acquire the same locks in conflicting orders.
 
+mod argument_order;
+mod key_order;
+
 use std::collections::BTreeSet;
 
 use interlock_lockgraph::Witness;
 use interlock_source::{LockClass, Name, Span};
 
-use crate::deadlock_cycles::{DeadlockCycle, Excluded, Link, cycles};
-use crate::finding::{from_guard, place};
-use crate::run::identity;
-use crate::suppressions::{holder_spans, is_allowed};
-use crate::{Finding, Level, LintContext, Place, Subject, argument_order, declare_lint, key_order};
+use crate::findings::allow_comments::{holder_spans, is_allowed};
+use crate::findings::finding::{from_guard, place};
+use crate::findings::identity::identity;
+use crate::queries::deadlock_cycles::{DeadlockCycle, Excluded, Link, cycles};
+use crate::{Finding, Level, LintContext, Place, Subject, declare_lint};
 
 /// The maximum number of additional locations listed per finding. The rest are only counted.
 const MAX_FURTHER: usize = 24;
@@ -224,7 +227,7 @@ fn needs_writer(cycle: &DeadlockCycle) -> bool {
 /// it would change the fingerprint or the functions by which baselines know the finding.
 fn with_likeliest_party(context: &LintContext<'_>, mut cycles: Vec<DeadlockCycle>) -> Finding {
     let known_as = |found: &Finding| {
-        let mut functions = crate::baseline::functions(found);
+        let mut functions = crate::findings::identity::functions(found);
         functions.sort_unstable();
         (identity(context.workspace, found), functions.join(","))
     };

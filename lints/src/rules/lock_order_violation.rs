@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use interlock_lockgraph::{DeclaredRanks, Nesting, Precedence};
 
-use crate::lock_order::edge_finding;
+use crate::queries::lock_order::edge_finding;
 use crate::{Finding, Level, LintContext, Subject, declare_lint};
 
 declare_lint! {

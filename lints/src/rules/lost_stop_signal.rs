@@ -2,12 +2,12 @@
 
 use interlock_source::{Node, NodeKind, Operation, Origin, Primitive, Trees};
 
-use crate::finding::place_of;
-use crate::looping_tasks::{
+use crate::findings::finding::place_of;
+use crate::queries::looping_tasks::{
     LoopingTask, after, calls_of, exits, inlined, is_race, looping_tasks, unjoined_after,
 };
-use crate::spent_signals::start_after;
-use crate::stop_signals::{
+use crate::queries::spent_signals::start_after;
+use crate::queries::stop_signals::{
     flag_written, has_word, is_on_signal, is_read, is_request, operations_below,
 };
 use crate::{Certainty, Finding, Level, LintContext, Subject, declare_lint};

@@ -4,12 +4,12 @@ use interlock_source::{
     Body, BodyKind, Node, NodeKind, Operation, Origin, PointKind, Primitive, Trees,
 };
 
-use crate::conditions::{
+use crate::findings::finding::place_of;
+use crate::queries::conditions::{
     Access, accesses, callers, changes_before, conditions, run_on_several_threads, tested_by,
 };
-use crate::finding::place_of;
-use crate::late_tasks::late_spawn;
-use crate::polled::{
+use crate::queries::late_tasks::late_spawn;
+use crate::queries::polled::{
     awaits, body_around, bound_to, branch_polling, is_timeout, leaves, object_of, reach, rivals,
 };
 use crate::{Certainty, Finding, Level, LintContext, Subject, declare_lint};

@@ -3,10 +3,10 @@
 
 use interlock_source::{Acquisition, Body, BodyId, LockFamily, Point, PointKind, Wait as LockWait};
 
-use crate::context::Reentry;
-use crate::finding::{from_guard, place, place_of};
-use crate::pools::{Pool, jobs, pool_of};
-use crate::waits::{Awaited, Reached, Wait, Waits};
+use crate::findings::context::Reentry;
+use crate::findings::finding::{from_guard, place, place_of};
+use crate::queries::pools::{Pool, jobs, pool_of};
+use crate::queries::waits::{Awaited, Reached, Wait, Waits};
 use crate::{Certainty, Finding, Level, LintContext, Subject, declare_lint};
 
 declare_lint! {

@@ -2,9 +2,9 @@
 
 use interlock_source::{Acquisition, Body, LockClass, LockFamily, Mode, Wait, Workspace};
 
-use crate::context::{Reentry, exclusive_on_either_side};
-use crate::finding::place;
-use crate::opponents::{Opponent, Opponents};
+use crate::findings::context::{Reentry, exclusive_on_either_side};
+use crate::findings::finding::place;
+use crate::queries::opponents::{Opponent, Opponents};
 use crate::{Finding, Level, LintContext, Place, Subject, declare_lint};
 
 declare_lint! {

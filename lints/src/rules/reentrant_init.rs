@@ -8,7 +8,7 @@ use interlock_source::{
     Trees,
 };
 
-use crate::finding::{place, place_of};
+use crate::findings::finding::{place, place_of};
 use crate::{Certainty, Finding, Level, LintContext, Place, Subject, declare_lint};
 
 declare_lint! {

@@ -2,8 +2,8 @@
 
 use interlock_source::{Acquisition, LockFamily, Mode, Wait};
 
-use crate::context::{Reentry, exclusive_on_either_side};
-use crate::finding::{from_guard, place};
+use crate::findings::context::{Reentry, exclusive_on_either_side};
+use crate::findings::finding::{from_guard, place};
 use crate::{Certainty, Finding, Level, LintContext, Subject, declare_lint};
 
 declare_lint! {

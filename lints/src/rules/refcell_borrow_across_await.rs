@@ -5,9 +5,9 @@ use std::collections::BTreeSet;
 
 use interlock_source::{Body, Held, LockClass, LockFamily, Overlap, PointKind, Wait, Workspace};
 
-use crate::context::exclusive_on_either_side;
-use crate::finding::place;
-use crate::sections::{Section, Sections};
+use crate::findings::context::exclusive_on_either_side;
+use crate::findings::finding::place;
+use crate::queries::sections::{Section, Sections};
 use crate::{Certainty, Finding, Level, LintContext, Subject, declare_lint};
 
 declare_lint! {

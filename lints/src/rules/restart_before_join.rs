@@ -2,11 +2,11 @@
 
 use interlock_source::{LockClass, Mode, Node, NodeKind, Operation, Origin, Primitive, Trees};
 
-use crate::finding::place_of;
-use crate::looping_tasks::{
+use crate::findings::finding::place_of;
+use crate::queries::looping_tasks::{
     LoopingTask, call_chains, calls_of, inlined, looping_tasks, owner_and_name, unjoined_after,
 };
-use crate::stop_signals::{has_word, is_stop_name, mentions_stop};
+use crate::queries::stop_signals::{has_word, is_stop_name, mentions_stop};
 use crate::{Certainty, Finding, Level, LintContext, Subject, declare_lint};
 
 /// Words in the names of functions that run more than once for one object.

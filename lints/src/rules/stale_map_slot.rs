@@ -4,12 +4,12 @@ use std::collections::BTreeSet;
 
 use interlock_source::{LockFamily, Mode, Node, NodeKind, PointKind, Primitive, Workspace};
 
-use crate::callbacks::trail;
-use crate::data_flow::{
+use crate::findings::finding::place_of;
+use crate::queries::callbacks::trail;
+use crate::queries::data_flow::{
     are_same, controls, is_claimed, is_discarded, neighbours, parameter_position, sources, spawns,
 };
-use crate::finding::place_of;
-use crate::sections::{ADDERS, Access, Section, Sections, is_among};
+use crate::queries::sections::{ADDERS, Access, Section, Sections, is_among};
 use crate::{Certainty, Finding, Level, LintContext, Subject, declare_lint};
 
 declare_lint! {

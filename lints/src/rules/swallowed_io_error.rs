@@ -5,9 +5,9 @@ use std::collections::BTreeSet;
 use interlock_source::internal::may_go_on;
 use interlock_source::{Body, Node, NodeId, NodeKind, Point, PointKind, Trees};
 
-use crate::finding::place_of;
-use crate::frames::Frame;
-use crate::io_calls::{Medium, has_verb, medium, scope_of};
+use crate::findings::finding::place_of;
+use crate::queries::frames::Frame;
+use crate::queries::io_calls::{Medium, has_verb, medium, scope_of};
 use crate::{Certainty, Finding, Level, LintContext, Subject, declare_lint};
 
 declare_lint! {

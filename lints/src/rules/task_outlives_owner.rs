@@ -7,13 +7,13 @@ use interlock_source::{
     Workspace,
 };
 
-use crate::finding::place_of;
-use crate::looping_tasks::{
+use crate::findings::finding::place_of;
+use crate::queries::looping_tasks::{
     LoopingTask, MAX_CALLS, calls_of, exits, function_of, looping_tasks, operations_of,
     owner_and_name, run_by, wrapped_tasks,
 };
-use crate::stop_signals::{is_request, is_stop_name};
-use crate::task_owners::{abandonment, closing_read, held_publisher};
+use crate::queries::stop_signals::{is_request, is_stop_name};
+use crate::queries::task_owners::{abandonment, closing_read, held_publisher};
 use crate::{Certainty, Finding, Level, LintContext, Subject, declare_lint};
 
 declare_lint! {

@@ -8,9 +8,9 @@ use interlock_source::{
     Workspace,
 };
 
-use crate::context::exclusive_on_either_side;
-use crate::finding::place;
-use crate::opponents::{Opponent, Opponents};
+use crate::findings::context::exclusive_on_either_side;
+use crate::findings::finding::place;
+use crate::queries::opponents::{Opponent, Opponents};
 use crate::rules::{
     dashmap_guard_reentry, dashmap_mutation_in_iteration, guard_across_await, lock_order_inversion,
     recursive_read, reentrant_lock,

@@ -2,7 +2,7 @@
 
 use interlock_source::PointKind;
 
-use crate::finding::place;
+use crate::findings::finding::place;
 use crate::{Certainty, Finding, Level, LintContext, Subject, declare_lint};
 
 declare_lint! {

@@ -2,7 +2,7 @@
 
 use interlock_lockgraph::{DeclaredRanks, Nesting};
 
-use crate::lock_order::edge_finding;
+use crate::queries::lock_order::edge_finding;
 use crate::{Finding, Level, LintContext, Subject, declare_lint};
 
 declare_lint! {

@@ -4,8 +4,8 @@ use interlock_source::internal::may_go_on;
 use interlock_source::{Body, Node, NodeKind, Point, Trees};
 
 use super::swallowed_io_error::success_after;
-use crate::finding::place_of;
-use crate::io_calls::{Medium, has_verb, known_medium, library_call, lineage};
+use crate::findings::finding::place_of;
+use crate::queries::io_calls::{Medium, has_verb, known_medium, library_call, lineage};
 use crate::{Certainty, Finding, Level, LintContext, Subject, declare_lint};
 
 declare_lint! {

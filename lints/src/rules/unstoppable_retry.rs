@@ -3,11 +3,11 @@
 use interlock_source::internal::may_go_on;
 use interlock_source::{Node, NodeKind, Operation, Point, PointKind, Trees, Workspace};
 
-use crate::finding::place_of;
-use crate::looping_tasks::{
+use crate::findings::finding::place_of;
+use crate::queries::looping_tasks::{
     LoopingTask, calls_of, exits, inlined, is_race, looping_tasks, owner_and_name,
 };
-use crate::stop_signals::{
+use crate::queries::stop_signals::{
     has_word, is_on_signal, is_read, is_request, is_stop_name, mentions, operations_below,
 };
 use crate::{Certainty, Finding, Level, LintContext, Subject, declare_lint};

@@ -1,8 +1,8 @@
 //! `wait-cycle`: tasks or threads wait for each other through channels and joins.
 
-use crate::finding::place_of;
-use crate::wait_graph::{Edge, cycles};
-use crate::waits::Waits;
+use crate::findings::finding::place_of;
+use crate::queries::wait_graph::{Edge, cycles};
+use crate::queries::waits::Waits;
 use crate::{Certainty, Finding, Level, LintContext, Subject, declare_lint};
 
 declare_lint! {

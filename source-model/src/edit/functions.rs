@@ -4,18 +4,50 @@
 use std::collections::BTreeMap;
 
 use super::{Edit, EditError, apply, spliced};
-use crate::ir::ItemKind;
-use crate::lower::parse_file;
-use crate::sources::in_pool;
-use crate::span::{FileId, Span};
-use crate::workspace::{Function, Workspace};
+use crate::analysis::workspace::{Function, Workspace};
+use crate::base::span::{FileId, Span};
+use crate::project::sources::in_pool;
+use crate::syntax::ir::ItemKind;
+use crate::syntax::lower::parse_file;
 
 impl Workspace {
-    /// Returns the source text of a span.
-    #[must_use]
-    pub fn text(&self, span: Span) -> &str {
-        let file = self.file(span.file);
-        &file.text()[file.bytes(span.range)]
+    /// Returns a copy of the workspace with functions edited in memory, and the number of matches
+    /// of each edit. Nothing is written to disk.
+    ///
+    /// # Errors
+    /// Fails if a pattern is not found or the edited file does not parse.
+    pub fn with_edits(
+        &self,
+        edits: &[(&Function, Edit)],
+    ) -> Result<(Workspace, Vec<usize>), EditError> {
+        let mut sources = self.sources.clone();
+        let mut matches = Vec::new();
+        let mut current: Option<Workspace> = None;
+
+        for (function, edit) in edits {
+            // An earlier edit may have moved the function: find it again.
+            let located = match &current {
+                Some(workspace) => workspace
+                    .functions()
+                    .iter()
+                    .find(|known| known.path == function.path)
+                    .cloned(),
+                None => Some((*function).clone()),
+            };
+            let Some(located) = located else {
+                return Err(EditError::FunctionLost(function.path.to_string()));
+            };
+
+            let file = located.span.file;
+            let text = sources.file(file).text();
+            let (edited, n_matches) = apply(text, located.span.range, located.body_range, edit)?;
+            matches.push(n_matches);
+            sources = sources.with_text(file, edited);
+            current = Some(Workspace::analyse(sources.clone()));
+        }
+
+        let workspace = current.unwrap_or_else(|| Workspace::analyse(sources));
+        Ok((workspace, matches))
     }
 
     /// Applies `edit` to `text`, the current source of `function`. Returns the new text and the
@@ -58,8 +90,8 @@ impl Workspace {
         let (before, after) = (&file.text()[..bytes.start], &file.text()[bytes.end..]);
         let whole = format!("{before}{text}{after}");
 
-        let end = crate::tokens::position_of(&whole, bytes.start + text.len());
-        let to_end = |range| crate::span::TextRange { end, ..range };
+        let end = crate::base::tokens::position_of(&whole, bytes.start + text.len());
+        let to_end = |range| crate::base::span::TextRange { end, ..range };
         let (edited, n_matches) = apply(
             &whole,
             to_end(function.span.range),

@@ -1,11 +1,11 @@
 //! Collects the ranges of a file's statements, at every nesting depth.
 
-use crate::ir::{
+use crate::base::span::TextRange;
+use crate::syntax::ir::{
     Arm, Block, Expr, ExprKind, Item, ItemKind, LetStmt, MacroArgs, MacroCall, SelectBranch,
     StmtKind,
 };
-use crate::span::TextRange;
-use crate::walk::operands;
+use crate::syntax::walk::operands;
 
 /// Returns the ranges of all statements, including the tail expressions of blocks.
 pub(super) fn all(items: &[Item]) -> Vec<TextRange> {

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use toml::{Table, Value};
 
 use super::LoadOptions;
-use crate::sources::relative;
+use crate::project::sources::relative;
 
 /// Cargo's configuration of a workspace.
 #[derive(Default)]

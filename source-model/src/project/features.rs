@@ -10,7 +10,7 @@ use super::{
     DependencyDraft, LoadError, LoadOptions, Membership, PackageDraft, TargetKind, platform,
     rustflags, selection,
 };
-use crate::cfg::CfgSet;
+use crate::base::cfg::CfgSet;
 
 /// The settings that decide which dependencies and features are enabled.
 pub(super) struct Resolver<'a> {

@@ -4,8 +4,8 @@ use std::env::consts::{ARCH, OS};
 use std::process::Command;
 
 use super::metadata::NEUTRAL_FOLDER;
-use crate::cfg::CfgSet;
-use crate::lower::parse_predicate;
+use crate::base::cfg::CfgSet;
+use crate::syntax::lower::parse_predicate;
 
 /// The reserved `cfg` key for the value of `--target`.
 const TRIPLE_KEY: &str = "__interlock_triple";

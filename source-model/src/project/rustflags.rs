@@ -3,7 +3,7 @@
 use toml::{Table, Value};
 
 use super::{LoadOptions, platform};
-use crate::cfg::CfgSet;
+use crate::base::cfg::CfgSet;
 
 /// Returns the flags of the first source that has any: the environment, the `[target]` tables of
 /// cargo's configuration, or its `[build]` table.

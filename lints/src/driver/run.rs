@@ -1,0 +1,215 @@
+//! Runs all lints, then applies levels, suppressions and fingerprints and sorts the findings.
+
+use std::collections::BTreeMap;
+
+use interlock_lockgraph::LockGraph;
+use interlock_source::Workspace;
+use interlock_source::internal::cuts_note;
+use rayon::prelude::*;
+use sha2::{Digest, Sha256};
+
+use crate::driver::{causes, limits, suppressions};
+use crate::findings::identity::identity_with;
+use crate::findings::levels::set_level;
+use crate::recorded::Joined;
+use crate::rules::RULES;
+use crate::{Config, Finding, Level, LintContext, Report, Step};
+
+/// Runs all enabled lints and returns their findings, merged by cause.
+#[must_use]
+pub fn run(workspace: &Workspace, graph: &LockGraph, config: &Config) -> Report {
+    // A suppression covers one location, so it is applied before findings are merged by cause.
+    join_places(workspace, run_by_place(workspace, graph, config))
+}
+
+/// Turns a report from [`run_by_place`] into the merged form that [`run`] returns. The caller may
+/// have removed findings in between.
+#[must_use]
+pub fn join_places(workspace: &Workspace, mut report: Report) -> Report {
+    let (reported, notes) = limits::cut(report.findings);
+    report.findings = reported;
+    let all = report
+        .findings
+        .iter_mut()
+        .chain(report.suppressed.iter_mut().map(|(finding, _)| finding));
+    // Many findings share a location, and finding its text takes a pass over the file.
+    let mut texts = BTreeMap::new();
+    for finding in all {
+        let span = finding.primary.span;
+        let tokens = texts
+            .entry(span)
+            .or_insert_with(|| workspace.digest_text(span));
+        finding.fingerprint = identity_with(finding, tokens);
+    }
+
+    report.findings = causes::join(report.findings);
+    report.suppressed = causes::join_suppressed(report.suppressed);
+    sort(&mut report.findings);
+    set_fingerprints(report.findings.iter_mut());
+    set_fingerprints(report.suppressed.iter_mut().map(|(finding, _)| finding));
+    report.coverage = workspace.coverage().clone();
+    report.coverage.notes.extend(notes);
+    report.coverage.notes.extend(cuts_note(workspace));
+    report
+}
+
+/// Runs all enabled lints and reports each location separately, without capping, merging or
+/// fingerprinting.
+#[must_use]
+pub fn run_by_place(workspace: &Workspace, graph: &LockGraph, config: &Config) -> Report {
+    run_joined(workspace, graph, config, None)
+}
+
+/// Like [`run_by_place`], but adds the findings of a recorded run.
+#[must_use]
+pub fn run_joined(
+    workspace: &Workspace,
+    graph: &LockGraph,
+    config: &Config,
+    joined: Option<&Joined<'_>>,
+) -> Report {
+    let context = LintContext {
+        workspace,
+        graph,
+        config,
+    };
+    let rules = RULES
+        .par_iter()
+        .filter(|(lint, _)| config.level(lint) > Level::Allow);
+    let found = rules.flat_map_iter(|(_, check)| {
+        let mut findings = Vec::new();
+        check(&context, &mut findings);
+        findings
+    });
+    let findings: Vec<Finding> = interlock_source::in_pool(|| found.collect());
+    let reported = findings.into_iter().map(|finding| {
+        let finding = set_level(finding, config)
+            .with_primary_step()
+            .without_redundant_macro_steps();
+        demote_if_unused(workspace, finding)
+    });
+    let mut findings: Vec<Finding> = reported.collect();
+    if let Some(joined) = joined {
+        sort(&mut findings);
+        joined.add_findings(config, &mut findings);
+    }
+    sort(&mut findings);
+    suppressions::apply(workspace, config, findings)
+}
+
+/// The lints whose bug needs only one thread, so that it also hangs or fails in a test.
+const SINGLE_THREAD_LINTS: &[&str] = &[
+    "reentrant-lock",
+    "dashmap-guard-reentry",
+    "dashmap-mutation-in-iteration",
+    "unawaited-future",
+];
+
+/// Lowers a finding to a note if no program of the workspace runs the code or creates the lock.
+fn demote_if_unused(workspace: &Workspace, finding: Finding) -> Finding {
+    if finding.level < Level::Warn {
+        return finding;
+    }
+
+    match reason_if_unused(workspace, &finding) {
+        Some(reason) => finding
+            .at_most(Level::Note)
+            .with_help(format!("lowered to a note because {reason}")),
+        None => finding,
+    }
+}
+
+/// Returns a sentence that names the unused code or lock of a finding, if there is one.
+pub(crate) fn reason_if_unused(workspace: &Workspace, finding: &Finding) -> Option<String> {
+    let is_single_threaded = SINGLE_THREAD_LINTS.contains(&finding.lint.id);
+    let holder = finding
+        .steps
+        .first()
+        .map_or(finding.primary.item.as_str(), |step| step.item());
+    let has_others = finding.steps.iter().any(Step::is_further_holder);
+    // A cycle deadlocks only if all of its functions run, unless other locations also cause it.
+    let parties = finding
+        .steps
+        .iter()
+        .filter(|step| step.holds() && !has_others)
+        .map(Step::item);
+    let mut owners = finding
+        .locks
+        .iter()
+        .filter_map(|lock| Some(lock.trim_end_matches("[]").rsplit_once("::")?.0));
+
+    if is_single_threaded {
+        let owner = owners.find(|owner| workspace.is_made_by_nobody(owner));
+        let unmade = owner.map(|owner| format!("nobody in this workspace makes a `{owner}`"));
+        unmade.or_else(|| {
+            workspace
+                .is_run_by_nobody(holder)
+                .then(|| "nobody in this workspace runs it".to_owned())
+        })
+    } else if parties
+        .chain([holder])
+        .any(|party| workspace.is_run_by_no_program(party))
+    {
+        Some("no program of this workspace runs it".to_owned())
+    } else {
+        let owner = owners.find(|owner| workspace.is_made_by_no_program(owner));
+        owner.map(|owner| format!("no program of this workspace makes a `{owner}`"))
+    }
+}
+
+/// Sorts findings by file, start, lint and explanation. Removes duplicates, which arise when two
+/// targets include the same file.
+fn sort(findings: &mut Vec<Finding>) {
+    findings.sort_by(|a, b| {
+        (
+            a.primary.span,
+            a.lint.id,
+            &a.message,
+            &a.steps,
+            &a.certainty,
+            &a.primary.item,
+        )
+            .cmp(&(
+                b.primary.span,
+                b.lint.id,
+                &b.message,
+                &b.steps,
+                &b.certainty,
+                &b.primary.item,
+            ))
+    });
+    findings.dedup_by(|a, b| same_places(a, b));
+}
+
+/// Returns `true` if two findings have the same lint and spans, as when two targets share source
+/// files.
+fn same_places(a: &Finding, b: &Finding) -> bool {
+    let spans = |finding: &Finding| {
+        finding
+            .steps
+            .iter()
+            .map(|step| step.place.span)
+            .collect::<Vec<_>>()
+    };
+    a.lint == b.lint && a.primary.span == b.primary.span && spans(a) == spans(b)
+}
+
+/// Replaces each finding's identity text with its fingerprint. Equal identities are distinguished
+/// by their order.
+fn set_fingerprints<'a>(findings: impl Iterator<Item = &'a mut Finding>) {
+    let mut seen = BTreeMap::new();
+    findings.for_each(|finding| finding.fingerprint = fingerprint(&mut seen, &finding.fingerprint));
+}
+
+/// Returns the fingerprint for the text `identity`. The hash includes the number of times that the
+/// text has occurred, so that duplicates get different fingerprints.
+pub(crate) fn fingerprint(seen: &mut BTreeMap<String, usize>, identity: &str) -> String {
+    let ordinal = seen.entry(identity.to_owned()).or_default();
+    *ordinal += 1;
+    let digest = Sha256::digest(format!("{identity}\n{ordinal}").as_bytes());
+    digest
+        .iter()
+        .take(16)
+        .map(|byte| format!("{byte:02x}"))
+        .collect()
+}

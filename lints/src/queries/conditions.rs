@@ -1,0 +1,123 @@
+//! Finds the shared state that a waiter tests before it sleeps, and that a notifier changes before
+//! it wakes the waiter.
+
+use std::collections::BTreeSet;
+
+use interlock_source::{
+    Body, BodyId, BodyKind, LockFamily, Mode, Node, NodeKind, Origin, Point, PointKind, Primitive,
+    Trees,
+};
+
+use crate::queries::polled::{Reached, body_around, reach};
+
+/// The maximum number of callers between a wait and the spawn of its thread or task.
+const MAX_CALLS: usize = 4;
+
+/// An operation on an atomic, or the acquisition of a lock.
+pub(crate) struct Access<'t> {
+    pub(crate) at: Reached<'t>,
+    pub(crate) name: &'static str,
+    origins: Vec<Origin>,
+}
+
+impl Access<'_> {
+    /// Returns `true` if both accesses seem to act on one atomic or lock.
+    pub(crate) fn meets(&self, other: &Access<'_>) -> bool {
+        self.name == other.name || self.origins.iter().any(|own| other.origins.contains(own))
+    }
+}
+
+/// Returns the accesses that `code` makes, also through calls.
+pub(crate) fn accesses<'t>(trees: &'t Trees<'_>, code: Node<'t>) -> Vec<Access<'t>> {
+    let is_access = |node: Node<'t>| {
+        let is_atomic = node.receiver().and_then(Node::primitive) == Some(Primitive::Atomic);
+        let is_lock = node
+            .acquisition()
+            .is_some_and(|own| own.family != LockFamily::Map);
+        is_lock || (is_atomic && node.name() != "clone")
+    };
+    let access = |at: Reached<'t>| {
+        Some(Access {
+            name: at.object()?.name(),
+            origins: trees.origins(at.node.receiver()?),
+            at,
+        })
+    };
+    let found = reach(trees, code, is_access);
+    found.into_iter().filter_map(access).collect()
+}
+
+/// Returns the accesses that may change state before `notify`, in its body or else in its callers.
+pub(crate) fn changes_before<'t>(trees: &'t Trees<'_>, notify: Node<'t>) -> Vec<Access<'t>> {
+    let before = |node: Node<'t>| {
+        let mut found = accesses(trees, body_around(node));
+        found.retain(|own| {
+            let is_read = own.at.node.acquisition().map(|lock| lock.mode) == Some(Mode::Shared);
+            own.at.outermost().precedes(node) && !is_read && own.at.node.name() != "load"
+        });
+        found
+    };
+    let own = before(notify);
+    if own.is_empty() {
+        return callers(trees, notify).flat_map(before).collect();
+    }
+    own
+}
+
+/// Returns the calls of the body that evaluates `node`.
+pub(crate) fn callers<'t>(trees: &'t Trees<'_>, node: Node<'t>) -> impl Iterator<Item = Node<'t>> {
+    let calls = trees.workspace().calls_of(node.body().id);
+    calls.filter_map(|(body, point)| trees.at(body.id, point))
+}
+
+/// Returns the conditions and scrutinees in `code`.
+pub(crate) fn conditions(code: Node<'_>) -> impl Iterator<Item = Node<'_>> {
+    code.own_descendants().filter_map(|node| match node.kind() {
+        NodeKind::If | NodeKind::While | NodeKind::Match => node.child(0),
+        NodeKind::Let => node.child(2).and(node.child(0)),
+        _ => None,
+    })
+}
+
+/// Returns the accesses on which a condition depends, also through its variables.
+pub(crate) fn tested_by<'t>(trees: &'t Trees<'_>, condition: Node<'t>) -> Vec<Access<'t>> {
+    let variables = condition
+        .descendants()
+        .filter(|own| own.binding().is_some());
+    let values = variables
+        .filter_map(Node::definition)
+        .filter(|value| value.body().id == condition.body().id);
+    let code = [condition].into_iter().chain(values);
+    code.flat_map(|code| accesses(trees, code)).collect()
+}
+
+/// Returns the spawns of the threads and tasks that run the given bodies, each with its own body.
+pub(crate) fn spawns_of<'w>(trees: &Trees<'w>, bodies: &[BodyId]) -> Vec<(&'w Body, &'w Point)> {
+    let workspace = trees.workspace();
+    let mut level: BTreeSet<BodyId> = bodies.iter().copied().collect();
+    let mut all = level.clone();
+    for _ in 0..MAX_CALLS {
+        let calls = level.iter().flat_map(|id| workspace.calls_of(*id));
+        level = calls.map(|(caller, _)| caller.id).collect();
+        all.extend(&level);
+    }
+
+    let spawn = |id: BodyId| {
+        let parent = workspace.body(workspace.body(id).parent?);
+        let spawn = parent
+            .points
+            .iter()
+            .find(|point| matches!(&point.kind, PointKind::Spawn(spawn) if spawn.body == Some(id)));
+        Some((parent, spawn?))
+    };
+    all.into_iter().filter_map(spawn).collect()
+}
+
+/// Returns `true` if several spawned threads or tasks run the given bodies.
+pub(crate) fn run_on_several_threads(trees: &Trees<'_>, bodies: &[BodyId]) -> bool {
+    match spawns_of(trees, bodies)[..] {
+        [] => false,
+        [(body, point)] => body.kind == BodyKind::Closure || point.in_loop,
+        _ => true,
+    }
+}

@@ -1,0 +1,340 @@
+//! Decides if two witnesses (code that holds one lock and acquires another) can be part of one
+//! deadlock. One must block the other, and both must be able to run at the same time.
+
+use interlock_lockgraph::Witness;
+use interlock_source::{
+    Acquisition, Aliasing, Assumption, Held, LockClass, LockFamily, LockRef, Mode, Name, Overlap,
+    Projection, Root, Workspace,
+};
+
+use super::{ObjectOrigins, Search, Writer, has_exclusive_access};
+use crate::findings::context::exclusive_on_either_side;
+use crate::queries::gates::{Guarded, gate_between};
+
+/// The likelihood that two code locations can be part of the same deadlock.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Fit {
+    Never,
+    Perhaps(&'static str),
+    /// Two readers, which block each other only if a writer is queued between them.
+    BehindWriter,
+    Surely,
+}
+
+/// Describes if a method's `self` gives it exclusive access to the lock that it holds and the lock
+/// that it acquires.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Receiver {
+    Shared,
+    /// Both locks are reached through `&mut self` of this type, so any concurrent caller has a
+    /// different object.
+    Exclusive(Name),
+    /// One of the locks is stored inline in `&mut self`, so no other thread can reach it.
+    Unshared,
+}
+
+pub(super) const RUN_CONCURRENTLY: &str = "both places run at the same time";
+pub(super) const TWO_RUNS: &str = "the one function that leads to both places runs twice at once";
+pub(crate) const SAME_OBJECTS: &str = "both places mean the same objects";
+const TWO_OWNERS: &str = "two objects of one type share these locks";
+
+/// The source's conditions on threads, gates and exclusive access, for witnesses from a run.
+pub(crate) struct Conditions<'a>(Search<'a>);
+
+/// Whether two threads can be at two places at the same time.
+pub(crate) enum Meeting {
+    Never,
+    /// One of them borrows the locks' owner exclusively.
+    OnlyWithSecondOwner,
+    Possible,
+}
+
+impl<'a> Conditions<'a> {
+    pub(crate) fn of(workspace: &'a Workspace) -> Conditions<'a> {
+        Conditions(Search {
+            workspace,
+            holders: ObjectOrigins::of(workspace),
+            writers: [].into(),
+        })
+    }
+
+    pub(crate) fn meeting(&self, first: &Witness, second: &Witness) -> Meeting {
+        let is_exclusive = |own| has_exclusive_access(self.0.workspace, own);
+        match self.0.concurrency(first, second) {
+            Fit::Never => Meeting::Never,
+            Fit::Perhaps(TWO_OWNERS) => Meeting::OnlyWithSecondOwner,
+            _ if is_exclusive(first) || is_exclusive(second) => Meeting::OnlyWithSecondOwner,
+            _ => Meeting::Possible,
+        }
+    }
+}
+
+impl Search<'_> {
+    /// Decides if `wants` waits for the lock that `holds` holds.
+    pub(super) fn blocks(&self, wants: &Witness, holds: &Witness) -> Fit {
+        let (wanted, held) = (&wants.acquired.acquisition, &holds.held.acquisition);
+        if !self.workspace.may_be_one_lock(&wanted.lock, &held.lock)
+            || is_one_activation(wants, holds)
+        {
+            return Fit::Never;
+        }
+        if self.workspace.is_thread_local(&held.lock.class) {
+            return Fit::Never;
+        }
+        if already_holds(wants, held.mode) {
+            return Fit::Never;
+        }
+        let fit = meeting(wants, &wanted.lock, holds, &held.lock);
+        if exclusive_on_either_side(held, wanted) || (held.upgradable && wanted.upgradable) {
+            return fit;
+        }
+        if fit == Fit::Surely && self.writer(wants, holds).is_some() {
+            Fit::BehindWriter
+        } else {
+            Fit::Never
+        }
+    }
+
+    /// Returns the writer that makes the reader `wants` wait for a lock that the reader `holds`
+    /// holds.
+    pub(super) fn writer(&self, wants: &Witness, holds: &Witness) -> Option<Writer> {
+        let (wanted, held) = (&wants.acquired.acquisition, &holds.held.acquisition);
+        let is_read = wanted.mode == Mode::Shared && held.mode == Mode::Shared && !wanted.reentrant;
+        // Readers of a concurrent map's shard do not queue behind a waiting writer, and no writer
+        // can queue while an upgradable read is held.
+        if is_read && wanted.family != LockFamily::Map && !held.upgradable {
+            self.writers.get(&held.lock.class).cloned()
+        } else {
+            None
+        }
+    }
+
+    /// Decides if two threads can be at `first` and `second` at the same time. They must run
+    /// concurrently, and no common outer lock may serialise them. The pair is rejected as too
+    /// uncertain if both depend on trait dispatch.
+    pub(super) fn concurrency(&self, first: &Witness, second: &Witness) -> Fit {
+        let concurrency = self.workspace.runs_concurrently(first.body, second.body);
+        if concurrency == Overlap::Never || (is_dispatched(first) && is_dispatched(second)) {
+            return Fit::Never;
+        }
+
+        let receivers = (self.receiver(first), self.receiver(second));
+        if receivers.0 == Receiver::Unshared || receivers.1 == Receiver::Unshared {
+            return Fit::Never;
+        }
+
+        let gate = |gate: &Held| {
+            second
+                .gates
+                .iter()
+                .map(|other| gates(first, gate, second, other))
+                .max()
+        };
+        match first
+            .gates
+            .iter()
+            .filter_map(gate)
+            .max()
+            .max(self.gate_around(first, second))
+        {
+            Some(Fit::Surely) => Fit::Never,
+            Some(Fit::Perhaps(_)) => {
+                Fit::Perhaps("the lock that both places hold besides is two objects")
+            }
+            _ if self.borrows_against(&receivers.0, second)
+                || self.borrows_against(&receivers.1, first) =>
+            {
+                Fit::Perhaps(TWO_OWNERS)
+            }
+            _ if concurrency == Overlap::Perhaps => Fit::Perhaps(RUN_CONCURRENTLY),
+            _ if self
+                .workspace
+                .have_common_dominator(first.body, second.body) =>
+            {
+                Fit::Perhaps(TWO_RUNS)
+            }
+            _ => Fit::Surely,
+        }
+    }
+
+    /// Decides if a common outer lock serialises the two threads. Locks held by their callers count
+    /// too.
+    fn gate_around(&self, first: &Witness, second: &Witness) -> Option<Fit> {
+        let locks = |of: &Witness| {
+            [
+                of.held.acquisition.lock.clone(),
+                of.acquired.acquisition.lock.clone(),
+            ]
+        };
+        let (own, other) = (locks(first), locks(second));
+        let (own, other) = (own.each_ref(), other.each_ref());
+        let first = Guarded {
+            body: first.body,
+            held: &first.gates,
+            locks: &own,
+        };
+        let second = Guarded {
+            body: second.body,
+            held: &second.gates,
+            locks: &other,
+        };
+        gate_between(self.workspace, &first, &second).map(|meeting| match meeting {
+            Aliasing::Certain => Fit::Surely,
+            Aliasing::Assumed(_) => Fit::Perhaps(SAME_OBJECTS),
+        })
+    }
+
+    /// Returns `true` if `other` needs to borrow the object that `receiver` has borrowed
+    /// exclusively.
+    fn borrows_against(&self, receiver: &Receiver, other: &Witness) -> bool {
+        let Receiver::Exclusive(of) = receiver else {
+            return false;
+        };
+        let has_both = match self.receiver(other) {
+            Receiver::Exclusive(own) => {
+                own == *of || self.workspace.can_own(own, *of) || self.workspace.can_own(*of, own)
+            }
+            _ => false,
+        };
+        has_both || is_field_of(&other.acquired.acquisition.lock, of)
+    }
+
+    /// Determines if the method that contains `witness` has exclusive access to its two locks
+    /// through `&mut self`.
+    fn receiver(&self, witness: &Witness) -> Receiver {
+        let locks = [
+            &witness.held.acquisition.lock,
+            &witness.acquired.acquisition.lock,
+        ];
+        let [held, acquired] = locks.map(|lock| self.workspace.exclusive(witness.body, lock));
+        match (held, acquired) {
+            (Some(own), _) | (_, Some(own)) if own.is_part => Receiver::Unshared,
+            (Some(held), Some(acquired)) if held.of == acquired.of => Receiver::Exclusive(held.of),
+            _ => Receiver::Shared,
+        }
+    }
+}
+
+/// Returns `true` if `lock` is accessed as a field of the type `of`, rather than through a pointer
+/// copied out of it earlier.
+fn is_field_of(lock: &LockRef, of: &Name) -> bool {
+    let LockClass::Field { owner, field } = &lock.class else {
+        return false;
+    };
+    let last = lock.path.as_ref().and_then(|path| {
+        path.projections
+            .iter()
+            .rev()
+            .find(|step| **step != Projection::Guarded)
+    });
+    owner == of && last == Some(&Projection::Field(*field))
+}
+
+/// Returns `true` if the thread already holds the lock that it wants, so that no other thread can
+/// hold it in mode `held`.
+fn already_holds(wants: &Witness, held: Mode) -> bool {
+    let wanted = &wants.acquired.acquisition.lock;
+    // Locks that cannot be told apart are treated as one object, as elsewhere in the cycle.
+    let is_other = |lock: &LockRef| match (&lock.path, &wanted.path) {
+        (Some(path), Some(wanted)) => {
+            path.root == wanted.root && path != wanted && path.is_exact() && wanted.is_exact()
+        }
+        _ => false,
+    };
+    let gates = wants.gates.iter().map(|gate| &gate.acquisition);
+    wanted.class.is_declaration()
+        && gates
+            .filter(|gate| gate.mode == Mode::Exclusive || held == Mode::Exclusive)
+            .any(|gate| gate.lock.class == wanted.class && !is_other(&gate.lock))
+}
+
+/// Returns `true` if `wants` and `holds` lock the same local variable in the same function. Each
+/// invocation has its own variable, so this cannot form a cycle.
+fn is_one_activation(wants: &Witness, holds: &Witness) -> bool {
+    let (wanted, held) = (
+        &wants.acquired.acquisition.lock,
+        &holds.held.acquisition.lock,
+    );
+    let own = |lock: &LockRef| match (&lock.class, lock.path.as_ref().map(|path| &path.root)) {
+        (LockClass::Local { .. }, Some(Root::Local { body, binding, .. })) => {
+            Some((*body, *binding))
+        }
+        _ => None,
+    };
+    wants.body == holds.body
+        && own(wanted)
+            .is_some_and(|own_wanted| own_wanted.0 == wants.body && own(held) == Some(own_wanted))
+}
+
+/// Returns `true` if the acquisition depends on which of several trait implementations runs.
+fn is_dispatched(witness: &Witness) -> bool {
+    witness.acquired.assumed == Some(Assumption::TraitDispatch)
+}
+
+/// Decides if two outer guards serialise the threads: `gate`, held at `first`, and `other`, held at
+/// `second`.
+fn gates(first: &Witness, gate: &Held, second: &Witness, other: &Held) -> Fit {
+    let (gate, other) = (&gate.acquisition, &other.acquisition);
+    let excludes = gate.mode == Mode::Exclusive || other.mode == Mode::Exclusive;
+    if !excludes || gate.lock.class != other.lock.class {
+        return Fit::Never;
+    }
+    if matches!(gate.lock.class, LockClass::Static(_))
+        || gate.lock.path.is_none()
+        || other.lock.path.is_none()
+    {
+        return Fit::Surely;
+    }
+    // The cycle already assumes that both threads lock the same objects, so the other locks in
+    // those objects are the same too.
+    let is_owned = shares_root_with_lock(first, gate) && shares_root_with_lock(second, other);
+    let fit = meeting(first, &gate.lock, second, &other.lock);
+    if is_owned || fit == Fit::Never {
+        fit
+    } else {
+        Fit::Perhaps(SAME_OBJECTS)
+    }
+}
+
+/// Returns `true` if the outer lock `gate` is reached from the same variable as one of the two
+/// locks of `witness`.
+fn shares_root_with_lock(witness: &Witness, gate: &Acquisition) -> bool {
+    let root = |lock: &LockRef| lock.path.as_ref().map(|path| path.root.clone());
+    let own = root(&gate.lock);
+    own == root(&witness.held.acquisition.lock) || own == root(&witness.acquired.acquisition.lock)
+}
+
+/// Decides if `lock` at `first` is the same object as `other` at `second`. They differ if exact
+/// access paths lead to them from one variable through different fields.
+fn meeting(first: &Witness, lock: &LockRef, second: &Witness, other: &LockRef) -> Fit {
+    let (Some(path), Some(known)) = (&lock.path, &other.path) else {
+        return Fit::Perhaps(SAME_OBJECTS);
+    };
+
+    let equal = path.projections == known.projections;
+    if path.root == known.root {
+        let exact = path.is_exact() && known.is_exact();
+        return if equal {
+            Fit::Surely
+        } else if exact {
+            Fit::Never
+        } else {
+            Fit::Perhaps(SAME_OBJECTS)
+        };
+    }
+
+    // Methods of different types reach the same object through paths of different length.
+    let owner = |item: &str| item.rsplit_once("::").map(|(owner, _)| owner.to_owned());
+    let nested = path.projections.ends_with(&known.projections)
+        || known.projections.ends_with(&path.projections);
+    let fits = if owner(&first.item) == owner(&second.item) {
+        equal
+    } else {
+        nested
+    };
+    if fits {
+        Fit::Surely
+    } else {
+        Fit::Perhaps(SAME_OBJECTS)
+    }
+}

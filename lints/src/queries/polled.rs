@@ -1,0 +1,270 @@
+//! Lists the code that an expression runs on its own task, through calls, and names the objects that
+//! this code acts on as the outermost function sees them.
+
+use std::collections::{BTreeSet, VecDeque};
+
+use interlock_source::internal::may_go_on;
+use interlock_source::{Body, BodyId, BodyKind, Node, NodeKind, PointKind, Trees};
+
+use crate::Finding;
+use crate::findings::finding::place_of;
+
+/// The maximum number of calls between an expression and the code that it is seen to run.
+const MAX_CALLS: usize = 3;
+
+/// The maximum number of functions that one search enters.
+const MAX_FUNCTIONS: usize = 24;
+
+/// Methods whose result stands for their receiver.
+const VIEWS: [&str; 14] = [
+    "acquire",
+    "acquire_many",
+    "acquire_owned",
+    "as_mut",
+    "as_ref",
+    "borrow_mut",
+    "by_ref",
+    "clone",
+    "expect",
+    "lock",
+    "map_err",
+    "read",
+    "unwrap",
+    "write",
+];
+
+/// A node and the calls that lead to it, outermost first.
+#[derive(Clone)]
+pub(crate) struct Reached<'t> {
+    pub(crate) node: Node<'t>,
+    pub(crate) calls: Vec<Node<'t>>,
+}
+
+/// A variable or static, followed by fields.
+#[derive(PartialEq, Eq)]
+pub(crate) struct Object<'t> {
+    /// The variable's `Binding`, or `None` for a static.
+    pub(crate) root: Option<Node<'t>>,
+    /// The names of the variable or static and of the fields.
+    pub(crate) names: Vec<&'static str>,
+}
+
+impl Object<'_> {
+    /// Returns the name of the last field, or else of the variable or static.
+    pub(crate) fn name(&self) -> &'static str {
+        self.names.last().copied().unwrap_or_default()
+    }
+}
+
+impl<'t> Reached<'t> {
+    /// Returns the calls, then the node.
+    pub(crate) fn frames(&self) -> impl DoubleEndedIterator<Item = Node<'t>> {
+        self.calls.iter().copied().chain([self.node])
+    }
+
+    /// Returns the node or call in the outermost function.
+    pub(crate) fn outermost(&self) -> Node<'t> {
+        self.calls.first().copied().unwrap_or(self.node)
+    }
+
+    /// Returns the receiver of a method call, or the target of an assignment.
+    pub(crate) fn object(&self) -> Option<Object<'t>> {
+        let subject = self.node.receiver().or(self.node.child(1))?;
+        object_of(subject, &self.calls)
+    }
+}
+
+impl Finding {
+    /// Appends one step for each call that leads to a node, and one for the node.
+    pub(crate) fn reaching(mut self, reached: &Reached<'_>, message: impl Into<String>) -> Finding {
+        for call in &reached.calls {
+            let callee = call.path().unwrap_or(call.name());
+            self = self.because(place_of(*call), format!("calls `{callee}`"));
+        }
+        self.because(place_of(reached.node), message)
+    }
+}
+
+/// Returns the production functions that contain a polling macro such as `select!`, or an async body
+/// with a call of one of these names.
+pub(crate) fn polling_functions<'t>(trees: &'t Trees<'_>, names: &[&str]) -> Vec<Node<'t>> {
+    let workspace = trees.workspace();
+    let polls = |body: &&Body| {
+        let is_async = matches!(body.kind, BodyKind::AsyncFunction | BodyKind::AsyncBlock);
+        is_async
+            && body.points.iter().any(|point| match &point.kind {
+                PointKind::Await { at } => at.range.start == point.span.range.start,
+                PointKind::Call(call) => names.contains(&call.name.as_str()),
+                _ => false,
+            })
+    };
+    let bodies = workspace.bodies().iter().filter(polls);
+    let functions: BTreeSet<BodyId> = bodies
+        .filter(|body| !workspace.is_non_production(body))
+        .map(|body| BodyId { part: 0, ..body.id })
+        .collect();
+    functions.iter().filter_map(|id| trees.of(*id)).collect()
+}
+
+/// Returns the nodes that `start` runs and `is_wanted` accepts. Spawned code is left out.
+pub(crate) fn reach<'t>(
+    trees: &'t Trees<'_>,
+    start: Node<'t>,
+    is_wanted: impl Fn(Node<'t>) -> bool,
+) -> Vec<Reached<'t>> {
+    let mut found = Vec::new();
+    let mut entered = BTreeSet::new();
+    let mut open = VecDeque::from([(start, Vec::new())]);
+    while let Some((top, calls)) = open.pop_front() {
+        let mut spawn: Option<Node<'t>> = None;
+        for node in top.descendants() {
+            if spawn.is_some_and(|spawn| spawn.contains(node)) {
+                continue;
+            }
+            spawn = node.spawned().map(|_| node);
+            if is_wanted(node) {
+                let calls = calls.clone();
+                found.push(Reached { node, calls });
+            }
+            if let [target @ BodyId { part: 0, .. }] = node.targets()[..]
+                && !entered.contains(&target)
+                && may_go_on(
+                    trees.workspace(),
+                    (calls.len(), MAX_CALLS),
+                    "polled code",
+                    start.span(),
+                )
+                && may_go_on(
+                    trees.workspace(),
+                    (entered.len(), MAX_FUNCTIONS),
+                    "polled code",
+                    start.span(),
+                )
+                && entered.insert(target)
+            {
+                let calls = [&calls[..], &[node]].concat();
+                open.extend(trees.of(target).map(|callee| (callee, calls)));
+            }
+        }
+    }
+    found
+}
+
+/// Returns the object that `value` names, with the arguments of `calls` in place of parameters.
+pub(crate) fn object_of<'t>(value: Node<'t>, calls: &[Node<'t>]) -> Option<Object<'t>> {
+    let own = |root| Object {
+        root,
+        names: vec![value.name()],
+    };
+    match value.kind() {
+        NodeKind::Path => Some(own(None)),
+        NodeKind::Field => {
+            let mut object = object_of(value.child(0)?, calls)?;
+            object.names.push(value.name());
+            Some(object)
+        }
+        NodeKind::Await | NodeKind::Try => object_of(value.child(0)?, calls),
+        NodeKind::MethodCall | NodeKind::Call if VIEWS.contains(&value.name()) => {
+            object_of(value.child(0)?, calls)
+        }
+        NodeKind::Variable => {
+            let binding = value.binding()?;
+            let owner = binding.parent()?;
+            let source = match (owner.kind(), owner.name(), calls.split_last()) {
+                (NodeKind::Function, _, Some((call, outer))) => {
+                    let mut pairs = owner.children().zip(call.children());
+                    object_of(pairs.find(|(own, _)| *own == binding)?.1, outer)
+                }
+                (NodeKind::Let, ..) | (_, "Some" | "Ok", _) => {
+                    value.definition().and_then(|value| object_of(value, calls))
+                }
+                _ => None,
+            };
+            source.or_else(|| Some(own(Some(binding))))
+        }
+        _ => None,
+    }
+}
+
+/// Returns `true` for a call such as `timeout(limit, future)`.
+pub(crate) fn is_timeout(node: Node<'_>) -> bool {
+    matches!(
+        (node.kind(), node.name()),
+        (NodeKind::Call, "timeout" | "timeout_at")
+    )
+}
+
+/// Returns the code that runs when the time of a `timeout` call runs out. For an `if let Ok(..)`
+/// without `else`, that is the pattern, which does nothing.
+pub(crate) fn timeout_handler(call: Node<'_>) -> Option<Node<'_>> {
+    let mut result = call.parent()?;
+    if let Some(binding) = bound_to(result) {
+        result = binding.uses().next()?;
+    }
+
+    let test = result.parent()?;
+    let outcome = match test.kind() {
+        NodeKind::Match => {
+            let is_error = |arm: &Node<'_>| arm.child(0).is_some_and(|own| own.name() != "Ok");
+            return test.children().skip(1).find(is_error)?.last_child();
+        }
+        NodeKind::Let => return test.child(2),
+        NodeKind::Matches => test.child(1)?,
+        _ => test,
+    };
+    let choice = test.parent().filter(|own| own.kind() == NodeKind::If)?;
+    match outcome.name() {
+        "Err" | "is_err" => choice.child(1),
+        "Ok" | "is_ok" => choice.child(2).or(Some(outcome)),
+        _ => None,
+    }
+}
+
+/// Returns the `Binding` of a plain `let` whose initialiser is `value`.
+pub(crate) fn bound_to(value: Node<'_>) -> Option<Node<'_>> {
+    let owner = value.parent().filter(|own| own.kind() == NodeKind::Let)?;
+    owner.child(1).filter(|own| own.kind() == NodeKind::Binding)
+}
+
+/// Returns the `select!` branch whose future contains `node`.
+pub(crate) fn branch_polling(node: Node<'_>) -> Option<Node<'_>> {
+    let mut arms = node
+        .enclosing()
+        .filter(|own| own.kind() == NodeKind::SelectArm);
+    arms.find(|arm| arm.last_child().is_some_and(|own| !own.contains(node)))
+}
+
+/// Returns the other branches of the `select!` that `arm` belongs to, except `else`.
+pub(crate) fn rivals(arm: Node<'_>) -> impl Iterator<Item = Node<'_>> {
+    let arms = arm.parent().into_iter().flat_map(Node::children);
+    arms.filter(move |other| *other != arm && other.child(1).is_some())
+}
+
+/// Returns `true` if every path through `code` returns, panics or breaks out of `scope`.
+pub(crate) fn leaves(code: Node<'_>, scope: Node<'_>) -> bool {
+    match code.kind() {
+        NodeKind::Block | NodeKind::Statement | NodeKind::Arm | NodeKind::SelectArm => {
+            code.last_child().is_some_and(|last| leaves(last, scope))
+        }
+        NodeKind::Match => code.children().skip(1).all(|arm| leaves(arm, scope)),
+        NodeKind::Break | NodeKind::Continue => code.jump_target().is_some_and(|target| {
+            target.contains(scope) && (target != scope || code.kind() == NodeKind::Break)
+        }),
+        NodeKind::Macro => matches!(code.name(), "bail" | "panic" | "unreachable"),
+        NodeKind::Try => code.child(0).is_some_and(|value| value.name() == "Err"),
+        NodeKind::Return => true,
+        _ => false,
+    }
+}
+
+/// Returns the places in `code` where its task may suspend.
+pub(crate) fn awaits(code: Node<'_>) -> impl Iterator<Item = Node<'_>> {
+    code.own_descendants()
+        .filter(|node| matches!(node.kind(), NodeKind::Await | NodeKind::Select))
+}
+
+/// Returns the function, closure or async block that evaluates `node`.
+pub(crate) fn body_around(node: Node<'_>) -> Node<'_> {
+    let mut ancestors = node.ancestors();
+    ancestors.find(|own| own.starts().is_some()).unwrap_or(node)
+}

@@ -1,0 +1,127 @@
+//! Follows the result of an expired `timeout` out of its function, to a caller's loop that tries again
+//! on the same object.
+
+use interlock_source::internal::may_go_on;
+use interlock_source::{Node, NodeKind, Trees};
+
+use crate::queries::conditions::callers;
+use crate::queries::polled::{bound_to, leaves, object_of};
+
+/// The maximum number of calls between a `timeout` and the loop that repeats it.
+const MAX_CALLS: usize = 2;
+
+/// Parts of the names of errors that ask for another attempt.
+const EXPIRIES: [&str; 4] = ["Elapsed", "TimedOut", "Timeout", "WouldBlock"];
+
+/// The known constructors of a value, outermost first, such as `Ok` and `None`.
+type Shape = Vec<&'static str>;
+
+/// Returns `true` if a caller's loop calls the function again after the `timeout` has expired.
+pub(crate) fn is_retried(trees: &Trees<'_>, timeout: Node<'_>) -> bool {
+    follow(trees, timeout, vec!["Err"], 0).is_some()
+}
+
+/// Returns the loop that goes on after `value` has yielded `shape`, `depth` calls above the timeout.
+fn follow<'t>(
+    trees: &'t Trees<'_>,
+    value: Node<'t>,
+    mut shape: Shape,
+    depth: usize,
+) -> Option<Node<'t>> {
+    if let Some(binding) = bound_to(value) {
+        return follow(trees, binding.uses().next()?, shape, depth);
+    }
+    let user = value.parent()?;
+    let head = shape.first().copied();
+    let run = |handler: Node<'t>| after(trees, handler, depth);
+    // A loop that goes on after any error may have replaced the connection.
+    let is_expected = |handler: &Node<'t>| {
+        let mut names = handler.descendants().map(Node::name);
+        depth == 0
+            || head != Some("Err")
+            || names.any(|name| EXPIRIES.iter().any(|word| name.contains(word)))
+    };
+
+    match (user.kind(), user.name(), head) {
+        (NodeKind::Try, _, Some("Ok" | "Some")) => shape = shape.split_off(1),
+        (NodeKind::Try | NodeKind::Return | NodeKind::Function, ..) => {
+            let mut calls = callers(trees, value).filter(|_| {
+                may_go_on(
+                    trees.workspace(),
+                    (depth, MAX_CALLS),
+                    "retries",
+                    value.span(),
+                )
+            });
+            return calls.find_map(|call| {
+                let root = object_of(call.child(0)?, &[])?.root?;
+                let turn = follow(trees, call, shape.clone(), depth + 1)?;
+                let is_parameter = root.parent()?.kind() == NodeKind::Function;
+                (is_parameter || turn.contains(call) && !turn.contains(root)).then_some(turn)
+            });
+        }
+        (_, "ok", Some("Err")) => shape = vec!["None"],
+        (NodeKind::Await | NodeKind::Block | NodeKind::If, ..) | (_, "flatten" | "map_err", _) => {}
+        (NodeKind::Call, "Ok", _) => shape.insert(0, "Ok"),
+        (NodeKind::Arm, ..) => return follow(trees, user.parent()?, shape, depth),
+        (NodeKind::Match, ..) => {
+            let mut arms = user.children().skip(1);
+            let arm = arms.find(|arm| arm.child(0).is_some_and(|own| fits(own, &shape)));
+            return run(arm.filter(is_expected)?.last_child()?);
+        }
+        (NodeKind::Let, ..) => {
+            let other = user.child(2).filter(is_expected)?;
+            return run(other).filter(|_| !user.child(1).is_some_and(|own| fits(own, &shape)));
+        }
+        (NodeKind::Matches, ..) => {
+            let (choice, fits) = (
+                user.parent().filter(is_expected)?,
+                fits(user.child(1)?, &shape),
+            );
+            return match (choice.kind(), fits) {
+                (NodeKind::If | NodeKind::While, true) => run(choice.child(1)?),
+                (NodeKind::If, false) => choice.child(2).map_or(turn_of(choice, depth), run),
+                _ => None,
+            };
+        }
+        _ => return None,
+    }
+    follow(trees, user, shape, depth)
+}
+
+/// Returns the loop that goes on after `handler` has run.
+fn after<'t>(trees: &'t Trees<'_>, handler: Node<'t>, depth: usize) -> Option<Node<'t>> {
+    let inner = |own: &Node<'t>| match own.kind() {
+        NodeKind::Block | NodeKind::Statement | NodeKind::Return => own.last_child(),
+        _ => None,
+    };
+    let last = std::iter::successors(Some(handler), inner).last()?;
+    let turn = turn_of(handler, depth).filter(|turn| !leaves(handler, *turn));
+    turn.or_else(|| {
+        let values = std::iter::successors(Some(last), |own| own.child(0));
+        let shape: Shape = values.map(Node::name).take_while(is_constructor).collect();
+        shape.first()?;
+        follow(trees, last, shape, depth)
+    })
+}
+
+/// Returns the loop around `node`, if that is in a caller.
+fn turn_of(node: Node<'_>, depth: usize) -> Option<Node<'_>> {
+    node.enclosing().find(|own| own.is_loop() && depth > 0)
+}
+
+/// Returns `true` for the name of a variant, and for `true` and `false`.
+fn is_constructor(name: &&str) -> bool {
+    name.starts_with(char::is_uppercase) || matches!(*name, "true" | "false")
+}
+
+/// Returns `true` if `pattern` may match a value of this shape.
+fn fits(pattern: Node<'_>, shape: &[&str]) -> bool {
+    match (pattern.kind(), pattern.name(), shape.split_first()) {
+        (_, "|", _) => pattern.children().any(|own| fits(own, shape)),
+        (NodeKind::Pattern | NodeKind::Literal, name, Some((head, rest))) => {
+            name == *head && pattern.child(0).is_none_or(|own| fits(own, rest))
+        }
+        _ => true,
+    }
+}

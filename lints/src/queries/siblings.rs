@@ -1,0 +1,124 @@
+//! Finds a future that blocks its task for an async lock, while another future of that task holds the
+//! lock or is queued for it.
+
+use interlock_source::{LockFamily, Mode, Node, NodeKind, PointKind, Trees, Wait};
+
+use crate::queries::polled::{Reached, polling_functions, reach};
+
+/// Functions and macros that poll all their arguments on one task.
+const PAIRS: [&str; 6] = ["join", "join3", "race", "select", "try_join", "try_join3"];
+
+/// Calls that poll any number of futures on one task.
+const GROUPS: [&str; 8] = [
+    "buffer_unordered",
+    "buffered",
+    "for_each_concurrent",
+    "join_all",
+    "select_all",
+    "select_ok",
+    "try_for_each_concurrent",
+    "try_join_all",
+];
+
+/// Two futures of one task that need the same lock.
+pub(crate) struct Blocked<'t> {
+    /// The place that polls both futures.
+    pub(crate) poll: Node<'t>,
+    /// The acquisition that is awaited.
+    pub(crate) holder: Reached<'t>,
+    /// The `block_on` or blocking acquisition.
+    pub(crate) block: Reached<'t>,
+}
+
+/// Returns the places where a future blocks its task behind a sibling.
+pub(crate) fn blocked_siblings<'t>(trees: &'t Trees<'_>) -> Vec<Blocked<'t>> {
+    if !blocks_for_a_lock(trees) {
+        return Vec::new();
+    }
+    let functions = polling_functions(trees, &[&PAIRS[..], &GROUPS].concat());
+    let nodes = functions.into_iter().flat_map(Node::descendants);
+    nodes.filter_map(|node| blocked(trees, node)).collect()
+}
+
+/// Returns `true` if any production code blocks its thread for an async lock.
+fn blocks_for_a_lock(trees: &Trees<'_>) -> bool {
+    let workspace = trees.workspace();
+    let bodies = workspace.bodies().iter();
+    let mut bodies = bodies.filter(|body| !workspace.is_non_production(body));
+    bodies.any(|body| {
+        let points = body.points.iter().filter(|point| match &point.kind {
+            PointKind::Call(call) => matches!(call.name.as_str(), "block_on" | "block_in_place"),
+            _ => false,
+        });
+        let mut nodes = points.filter_map(|point| trees.at(body.id, point));
+        nodes.any(|node| !locks(trees, node).is_empty())
+    })
+}
+
+/// Returns `true` for a call that keeps its task from polling until its argument has finished.
+fn is_block(node: Node<'_>) -> bool {
+    matches!(node.name(), "block_on" | "block_in_place")
+}
+
+/// Returns the acquisitions of async locks that `code` runs.
+fn locks<'t>(trees: &'t Trees<'_>, code: Node<'t>) -> Vec<Reached<'t>> {
+    reach(trees, code, |node| {
+        let lock = node
+            .acquisition()
+            .filter(|own| own.family != LockFamily::Semaphore);
+        lock.is_some_and(|own| own.wait == Wait::Task || node.name().starts_with("blocking_"))
+    })
+}
+
+/// Returns the expressions that create the futures which `poll` runs at once. An expression that
+/// creates several is listed twice.
+fn members(poll: Node<'_>) -> Vec<Node<'_>> {
+    let value = |own| Node::definition(own).unwrap_or(own);
+    match poll.kind() {
+        NodeKind::Select => poll
+            .children()
+            .filter_map(|arm| arm.child(0))
+            .map(value)
+            .collect(),
+        NodeKind::Call | NodeKind::Macro if PAIRS.contains(&poll.name()) => {
+            poll.children().map(value).collect()
+        }
+        _ if GROUPS.contains(&poll.name()) => {
+            poll.children().flat_map(|own| [value(own); 2]).collect()
+        }
+        _ => Vec::new(),
+    }
+}
+
+fn blocked<'t>(trees: &'t Trees<'_>, poll: Node<'t>) -> Option<Blocked<'t>> {
+    let members = members(poll);
+    members.iter().enumerate().find_map(|(position, member)| {
+        let mut blocks = reach(trees, *member, is_block).into_iter();
+        blocks.find_map(|block| {
+            let needed = locks(trees, block.node);
+            let others = members[..position].iter().chain(&members[position + 1..]);
+            let holder = others.flat_map(|own| locks(trees, *own)).find(|holder| {
+                // The futures of a group may each have a lock of their own.
+                let root = holder.object().and_then(|own| own.root);
+                let is_private = root.is_some_and(|own| member.contains(own));
+                let is_awaited = !holder.frames().flat_map(Node::ancestors).any(is_block);
+                is_awaited
+                    && !is_private
+                    && needed.iter().any(|own| conflicts(own.node, holder.node))
+            })?;
+            Some(Blocked {
+                poll,
+                holder,
+                block,
+            })
+        })
+    })
+}
+
+/// Returns `true` if two acquisitions exclude each other.
+fn conflicts(first: Node<'_>, second: Node<'_>) -> bool {
+    let pair = first.acquisition().zip(second.acquisition());
+    pair.is_some_and(|(first, second)| {
+        first.lock.class == second.lock.class && [first.mode, second.mode] != [Mode::Shared; 2]
+    })
+}

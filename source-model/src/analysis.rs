@@ -1,0 +1,31 @@
+//! The whole workspace: summaries, calls, objects, threads and tasks.
+
+pub(crate) mod assumptions;
+pub(crate) mod awaited;
+pub(crate) mod branches;
+pub(crate) mod callers;
+pub(crate) mod callers_order;
+pub(crate) mod code;
+pub(crate) mod comparisons;
+pub(crate) mod cuts;
+mod declared_locks;
+pub(crate) mod effects;
+pub(crate) mod elements;
+pub(crate) mod exclusive_access;
+pub(crate) mod file_owner;
+pub(crate) mod gates;
+pub(crate) mod guards;
+pub(crate) mod held_at;
+pub(crate) mod lazy_statics;
+pub(crate) mod levels;
+pub(crate) mod line_coverage;
+pub(crate) mod objects;
+pub(crate) mod preconditions;
+pub(crate) mod substitution;
+pub(crate) mod summaries;
+pub(crate) mod suspended_conditions;
+pub(crate) mod tasks;
+pub(crate) mod threads;
+pub(crate) mod typed;
+pub(crate) mod usage;
+pub(crate) mod workspace;

@@ -1,0 +1,229 @@
+//! Finds the guards that the direct and indirect callers of a body hold while it runs.
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+
+use super::marks::{OwnGuards, guards_at};
+use super::{HeldAt, HeldAtGap, HeldByCaller};
+use crate::analysis::workspace::Workspace;
+use crate::base::locks::BodyId;
+use crate::base::span::{Span, TextRange};
+use crate::body::facts::{Body, Call, ChainStep, Dispatch, Held, Point, PointKind};
+use crate::types::index::Index;
+
+/// The calls of a workspace, each as its body and the index of its point.
+#[derive(Debug, Default)]
+pub(crate) struct CallSites {
+    by_callee: BTreeMap<BodyId, Vec<(BodyId, usize)>>,
+    /// The spawns, and the unresolved calls under a guard.
+    unfollowed: Vec<(BodyId, usize)>,
+}
+
+/// A call that may run `callee`.
+#[derive(Clone, Copy)]
+struct CallSite<'a> {
+    caller: &'a Body,
+    point: &'a Point,
+    call: &'a Call,
+    callee: &'a Body,
+}
+
+/// Completes an answer with the guards of the callers.
+pub(super) fn add(workspace: &Workspace, index: &Index, own: OwnGuards) -> HeldAt {
+    let body = workspace.body(own.held_at.body);
+    let sites = workspace
+        .call_sites
+        .get_or_init(|| CallSites::of(workspace));
+    let calls_of = |id: BodyId| sites.calls_of(workspace, id);
+
+    // `next` holds the first call of each body's best chain. The search follows all certain calls
+    // before any assumed one, so that a chain needs an assumption only if no other exists.
+    let mut next: BTreeMap<BodyId, CallSite<'_>> = BTreeMap::new();
+    let mut certain: VecDeque<CallSite<'_>> = VecDeque::new();
+    let mut assumed: VecDeque<CallSite<'_>> = VecDeque::new();
+    let (mut reached, mut seen, mut found) = (Some(body.id), BTreeSet::new(), Vec::new());
+    loop {
+        for site in reached.take().into_iter().flat_map(calls_of) {
+            if site.is_certain() {
+                certain.push_back(site);
+            } else {
+                assumed.push_back(site);
+            }
+        }
+        let Some(site) = certain.pop_front().or_else(|| assumed.pop_front()) else {
+            break;
+        };
+
+        for held in site.guards() {
+            let chain = std::iter::successors(Some(site), |it| next.get(&it.callee.id).copied());
+            let chain: Vec<_> = chain.collect();
+            let key = (site.caller.id, &held.acquisition, &held.chain);
+            if !seen.contains(&key)
+                && !is_released_on_the_way(workspace, index, held, &chain)
+                && let Some(guard) = held_through(&own, held, &chain)
+            {
+                seen.insert(key);
+                found.push(guard);
+            }
+        }
+        if site.caller.id != body.id && !next.contains_key(&site.caller.id) {
+            next.insert(site.caller.id, site);
+            reached = Some(site.caller.id);
+        }
+    }
+    found.sort_by_key(|own| (own.assumption.is_some(), !own.held.must, own.chain.len()));
+
+    let places = calls_of(body.id).map(|site| site.point.span);
+    let mut held_at = HeldAt {
+        by_callers: found,
+        n_calls: places.collect::<BTreeSet<_>>().len(),
+        ..own.held_at
+    };
+    held_at.gaps.extend(unfollowed(workspace, sites, body));
+    held_at
+}
+
+impl CallSites {
+    fn of(workspace: &Workspace) -> CallSites {
+        let mut sites = CallSites::default();
+        for caller in workspace.bodies() {
+            for (idx, point) in caller.points.iter().enumerate() {
+                let site = (caller.id, idx);
+                match &point.kind {
+                    PointKind::Call(call) => {
+                        for id in call.targets.iter().chain(&call.handed) {
+                            sites.by_callee.entry(*id).or_default().push(site);
+                        }
+                        let is_open = call.dispatch == Dispatch::Unknown && !point.held.is_empty();
+                        sites.unfollowed.extend(is_open.then_some(site));
+                    }
+                    PointKind::Spawn(_) => sites.unfollowed.push(site),
+                    _ => {}
+                }
+            }
+        }
+        sites
+    }
+
+    fn calls_of<'a>(
+        &'a self,
+        workspace: &'a Workspace,
+        callee: BodyId,
+    ) -> impl Iterator<Item = CallSite<'a>> {
+        let sites = self.by_callee.get(&callee).into_iter().flatten();
+        sites.filter_map(move |(caller, idx)| {
+            let (caller, callee) = (workspace.body(*caller), workspace.body(callee));
+            let point = &caller.points[*idx];
+            let PointKind::Call(call) = &point.kind else {
+                return None;
+            };
+            Some(CallSite {
+                caller,
+                point,
+                call,
+                callee,
+            })
+        })
+    }
+}
+
+/// Returns `true` if the guard moves into the first callee of `chain`, which no longer has it when
+/// it makes the next call.
+fn is_released_on_the_way(
+    workspace: &Workspace,
+    index: &Index,
+    held: &Held,
+    chain: &[CallSite<'_>],
+) -> bool {
+    let (Some(param), [_, next, ..]) = (held.argument, chain) else {
+        return false;
+    };
+    let start = next.point.span.range.start;
+    let at = Span {
+        range: TextRange { start, end: start },
+        ..next.point.span
+    };
+    guards_at(workspace, index, next.caller, at).is_ok_and(|there| {
+        there.held_at.body == next.caller.id
+            && there.guard_params.contains(&param)
+            && there.held_at.given.iter().all(|given| given.param != param)
+    })
+}
+
+/// Returns the entry for a guard that is held at the first call of `chain`. Returns `None` if the
+/// guard moves into the position's function, which has released it by then.
+fn held_through(own: &OwnGuards, held: &Held, chain: &[CallSite<'_>]) -> Option<HeldByCaller> {
+    let mut held = held.clone();
+    let mut assumption = chain.iter().find_map(CallSite::assumption);
+    match (held.argument, chain) {
+        (None, _) => {}
+        (Some(param), [_]) if own.guard_params.contains(&param) => {
+            let mut given = own.held_at.given.iter();
+            held.must &= given.find(|given| given.param == param)?.must;
+        }
+        (Some(_), _) => {
+            let callee = chain.first()?.callee.item;
+            let kept = format!("`{callee}`, which takes the guard, has not released it");
+            assumption = assumption.or(Some(kept));
+        }
+    }
+
+    let step = |site: &CallSite<'_>| ChainStep {
+        span: site.point.span,
+        item: site.caller.item,
+        callee: site.callee.item,
+    };
+    Some(HeldByCaller {
+        held,
+        chain: chain.iter().map(step).collect(),
+        assumption,
+    })
+}
+
+/// Returns the spawns of `body`, and the unresolved calls under a guard that may run it.
+fn unfollowed(workspace: &Workspace, sites: &CallSites, body: &Body) -> Vec<HeldAtGap> {
+    let name = body.item.rsplit("::").next().filter(|_| body.id.part == 0);
+    let points = sites
+        .unfollowed
+        .iter()
+        .map(|(id, idx)| &workspace.body(*id).points[*idx]);
+    let gaps = points.filter_map(|point| match &point.kind {
+        PointKind::Spawn(spawn) if spawn.body == Some(body.id) => {
+            Some(HeldAtGap::Spawned(point.span))
+        }
+        PointKind::Call(call) if name == Some(call.name.as_str()) => {
+            Some(HeldAtGap::UnknownCall(point.span))
+        }
+        _ => None,
+    });
+    gaps.collect()
+}
+
+impl<'a> CallSite<'a> {
+    /// Returns the guards that are held around the call. A call is repeated with the guards that
+    /// the callee itself nests (`flow/orders`), and those are left out.
+    fn guards(self) -> impl Iterator<Item = &'a Held> {
+        let is_of_callee = move |held: &Held| {
+            let first = held.chain.first();
+            first.is_some_and(|it| it.span == self.point.span && it.callee == self.callee.item)
+        };
+        let held = self.point.held.iter();
+        held.filter(move |held| !held.is_parked && !is_of_callee(held))
+    }
+
+    fn is_certain(&self) -> bool {
+        self.call.dispatch == Dispatch::Direct
+    }
+
+    fn assumption(&self) -> Option<String> {
+        let (called, callee) = (self.call.path.unwrap_or(self.call.name), self.callee.item);
+        let is_closure = self.callee.id.part != 0;
+        match self.call.dispatch {
+            Dispatch::Direct => None,
+            Dispatch::Drop => Some(format!("dropping the value runs `{callee}`")),
+            Dispatch::Trait if !is_closure => {
+                Some(format!("the call of `{called}` runs `{callee}`"))
+            }
+            _ => Some(format!("`{called}` runs its argument before it returns")),
+        }
+    }
+}

@@ -1,0 +1,115 @@
+//! The coverage of one line: the reasons for which the analysis skipped or could not resolve it.
+
+use crate::analysis::workspace::Workspace;
+use crate::base::cfg::{CfgExpr, CfgSet};
+use crate::base::ids::FnId;
+use crate::base::span::{FileId, Span, TextRange};
+use crate::body::flow::function::build_function;
+use crate::body::flow::trace::{Form, trace_function};
+use crate::project::sources::in_pool;
+use crate::syntax::ir::{Item, Name};
+
+/// A reason why the analysis knows nothing, or less than usual, about a line.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum LineGap {
+    /// The code could not be parsed, for the given reason.
+    Unparsed(String),
+    /// The given `cfg` predicate is false in this build.
+    Disabled(CfgExpr),
+    /// No analysed function, closure or async block contains the line.
+    NoFunction,
+    /// The line is test code, which the lints about waits and tasks skip.
+    Test,
+    /// The named macro is not expanded, and none of its arguments is read as code.
+    UnreadMacro(Name),
+    /// The named macro is not expanded. Only its arguments are analysed.
+    UnexpandedMacro(Name),
+    /// The target of the call at the span is unknown, for the given cause.
+    UnknownCall(Span, Name),
+}
+
+impl Workspace {
+    /// Returns the gaps in the analysis of a line. The list is empty if the line is fully analysed.
+    #[must_use]
+    pub fn gaps_at(&self, file: FileId, line: u32) -> Vec<LineGap> {
+        let has_line = |range: TextRange| (range.start.line..=range.end.line).contains(&line);
+        let is_here = |span: Span| span.file == file && has_line(span.range);
+        let outline = &self.file(file).outline;
+        if let Some(gap) = outline.gaps.iter().find(|gap| has_line(gap.range)) {
+            return vec![LineGap::Unparsed(gap.reason.clone())];
+        }
+
+        let mut bodies: Vec<_> = self.bodies.iter().filter(|own| is_here(own.span)).collect();
+        let disabled = self.disabled_at(file, &has_line);
+        if let Some((_, item)) = disabled {
+            // A function does not contain the code of a disabled item that it declares.
+            bodies.retain(|own| !own.span.range.contains(item));
+        }
+        // The innermost function starts last.
+        let Some(body) = bodies.iter().max_by_key(|own| own.span.range.start) else {
+            return vec![disabled.map_or(LineGap::NoFunction, |own| LineGap::Disabled(own.0))];
+        };
+
+        in_pool(|| {
+            let (index, function) = (self.definitions(), FnId(body.id.function));
+            let (trace, _) = trace_function(index, function);
+            let mut gaps = Vec::new();
+            for traced in trace.exprs.iter().filter(|own| is_here(own.span)) {
+                let gap = match traced.form {
+                    Form::Off(ref predicate) => return vec![LineGap::Disabled(predicate.clone())],
+                    Form::Macro { name, .. } if !traced.children.is_empty() => {
+                        LineGap::UnexpandedMacro(name)
+                    }
+                    Form::Macro { name, .. } => LineGap::UnreadMacro(name),
+                    _ => continue,
+                };
+                gaps.extend((!gaps.contains(&gap)).then_some(gap));
+            }
+
+            let mut unknown = build_function(index, function).tally.unknown_calls;
+            unknown.retain(|(_, span)| span.file == file && span.range.start.line == line);
+            unknown.sort_by_key(|(_, span)| *span);
+            unknown.dedup();
+            let unknown = unknown.into_iter();
+            gaps.extend(unknown.map(|(cause, span)| LineGap::UnknownCall(span, cause)));
+            gaps.extend(body.is_test.then_some(LineGap::Test));
+            gaps
+        })
+    }
+
+    /// Returns the predicate that disables the line's file or item, if it is disabled in every
+    /// crate that includes the file. The range is that of the item, and is empty for a file.
+    fn disabled_at(
+        &self,
+        file: FileId,
+        has_line: &dyn Fn(TextRange) -> bool,
+    ) -> Option<(CfgExpr, TextRange)> {
+        let source = self.file(file);
+        let items = in_pool(|| source.items());
+        let crates = self.sources.crates.iter().filter(|own| own.has_file(file));
+        let predicates = crates.map(|own| {
+            let whole = source.outline.cfg.iter().find(|cfg| !own.cfg.matches(cfg));
+            let whole = whole.map(|cfg| (cfg, TextRange::default()));
+            whole.or_else(|| false_predicate(&items, &own.cfg, has_line))
+        });
+        let predicates: Vec<_> = predicates.collect::<Option<_>>()?;
+        predicates
+            .first()
+            .map(|(cfg, item)| ((*cfg).clone(), *item))
+    }
+}
+
+/// Returns the false predicate and the range of the outermost item that contains the line.
+fn false_predicate<'a>(
+    items: &'a [Item],
+    cfg: &CfgSet,
+    has_line: &dyn Fn(TextRange) -> bool,
+) -> Option<(&'a CfgExpr, TextRange)> {
+    let mut around = items.iter().filter(|item| has_line(item.range));
+    around.find_map(|item| {
+        let own = item.cfg.as_ref().filter(|own| !cfg.matches(own));
+        let own = own.map(|own| (own, item.range));
+        own.or_else(|| false_predicate(item.members(), cfg, has_line))
+    })
+}

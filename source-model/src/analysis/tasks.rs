@@ -1,0 +1,318 @@
+//! Analyses how each spawned task ends, and whether any code would notice.
+//!
+//! A loop is endless only if it has no exit. `for` and `while` conditions, `break`, `return`, `?`,
+//! `bail!`, a jump to an outer loop, `process::exit` and `recv().unwrap()` are exits.
+//!
+//! Dropping a task's handle is only reported at level `note` in these cases:
+//!
+//! - The task's error is harmless: it is logged, is passed to a closure, has type `()`, or only
+//!   says that a channel was closed.
+//! - The task serves one connection and ends with its peer.
+//! - A program spawns the task once, and only a stream `read` or a process `wait` can fail.
+//! - An endless task uses only statics, or panics only on a poisoned lock or closed channel.
+//! - The sender of the task's channel is stored elsewhere, or a message ends the loop.
+//! - The task writes one file and ends.
+
+mod endings;
+mod owners;
+mod stored_handles;
+
+use std::collections::BTreeMap;
+
+use rustc_hash::FxHashSet;
+
+use crate::analysis::code::BodyCode;
+use crate::analysis::workspace::Workspace;
+use crate::base::locks::BodyId;
+use crate::body::built::BuiltBody;
+use crate::body::facts::{Body, Dispatch, PointKind, Spawn, TaskOutput};
+use crate::syntax::ir::{FnDef, Name, PathRef, TypeRef};
+
+pub(crate) use owners::bind;
+
+/// The problem that goes unnoticed when a task's handle is dropped.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub enum UnnoticedProblem {
+    /// The task can return an error that it has not logged, so the error is lost.
+    Error,
+    /// The task never ends, and the type that spawns it stores the handles of its other tasks.
+    Endless,
+    /// The task is meant to run forever but can panic, and it uses data from the object or caller
+    /// that spawns it.
+    Panic,
+    /// The task would end when its channel closes, but holds a sender of that channel itself. Only
+    /// a message can end it.
+    OwnChannel,
+    /// The task writes files on requests from a channel. Requests still queued when the process
+    /// exits are lost.
+    Writes,
+}
+
+/// Directories of examples, benchmarks and tests, whose programs are short-lived.
+const NON_PRODUCTION_DIRS: [&str; 5] = ["examples", "benches", "benchmarks", "tests", "fuzz"];
+
+impl Workspace {
+    /// Returns the problem that goes unnoticed if `spawner` drops the task's handle. Returns `None`
+    /// if the task finishes successfully by itself, or is meant to live as long as the process.
+    #[must_use]
+    pub fn unnoticed_problem(&self, spawner: &Body, spawn: &Spawn) -> Option<UnnoticedProblem> {
+        if self.is_non_production(spawner) {
+            return None;
+        }
+
+        let task_id = spawn.body?;
+        let task = self.code_of(task_id);
+        let yields_result = match spawn.output {
+            TaskOutput::Unit => false,
+            TaskOutput::Result => true,
+            // An alias such as `anyhow::Result` is not recognised by its type, so check the code.
+            TaskOutput::Value | TaskOutput::Unknown => task.as_ref().is_some_and(yields_result),
+        };
+
+        let is_passed = task_id.part == 0
+            && self
+                .function_of(task_id)
+                .is_some_and(|function| passes_error(&function));
+        // A command-line program that is about to exit need not report that its terminal has
+        // closed.
+        let is_expected = |task: &BodyCode| {
+            endings::fails_only_with_peer(&task.code) && self.starts_with_process(spawner.id)
+        };
+        let loses_error = |task: &BodyCode| endings::loses_error(&task.code) && !is_expected(task);
+        if yields_result && !is_passed && task.as_ref().is_some_and(loses_error) {
+            return Some(UnnoticedProblem::Error);
+        }
+
+        if spawn.loops
+            && self
+                .run_by(task_id)
+                .into_iter()
+                .any(|body| self.reads_own_channel(body))
+        {
+            return Some(UnnoticedProblem::OwnChannel);
+        }
+        if spawn.loops
+            && task.is_some_and(|task| endings::receives(&task.code))
+            && self.writes_files(task_id, 0)
+        {
+            return Some(UnnoticedProblem::Writes);
+        }
+        if spawn.runs_forever && self.owner_stores_handles(spawner) {
+            return Some(UnnoticedProblem::Endless);
+        }
+
+        let is_missed = || self.has_owner(spawner, task_id) && self.may_panic(task_id);
+        (spawn.runs_forever && is_missed()).then_some(UnnoticedProblem::Panic)
+    }
+
+    /// Returns `true` if the task, or a function that it calls directly, can panic on an unexpected
+    /// value.
+    fn may_panic(&self, task: BodyId) -> bool {
+        self.run_by(task)
+            .into_iter()
+            .filter_map(|body| self.code_of(body))
+            .any(|body| endings::may_panic(&body.code))
+    }
+
+    /// Returns `true` if the type that spawns the task stores task handles in a field.
+    fn owner_stores_handles(&self, spawner: &Body) -> bool {
+        let owner = spawner
+            .item
+            .rsplit("::")
+            .nth(1)
+            .filter(|owner| owner.starts_with(char::is_uppercase));
+        owner.is_some_and(|owner| {
+            stored_handles::keeps_handles(&self.sources.file(spawner.span.file).items(), owner)
+        })
+    }
+
+    /// Returns the name of the type that stores the handle of a never-ending task, if dropping a
+    /// value of that type leaves the task running.
+    #[must_use]
+    pub fn detached_by(&self, spawner: &Body, spawn: &Spawn) -> Option<Name> {
+        let owner = spawner
+            .item
+            .rsplit("::")
+            .nth(1)
+            .filter(|owner| owner.starts_with(char::is_uppercase))?;
+        if !spawn.runs_forever
+            || self.is_non_production(spawner)
+            || stored_handles::returns_handle(&*self.function_of(spawner.id)?)
+        {
+            return None;
+        }
+        stored_handles::detaches(&self.sources.file(spawner.span.file).items(), owner)
+            .then(|| owner.into())
+    }
+
+    /// Returns `true` if the body writes files, itself or through directly dispatched calls.
+    fn writes_files(&self, id: BodyId, depth: u32) -> bool {
+        let calls = self
+            .body(id)
+            .points
+            .iter()
+            .filter_map(|point| match &point.kind {
+                PointKind::Call(call) => Some(call),
+                _ => None,
+            });
+
+        let is_write = |path: &Name| {
+            let (head, last) = path.rsplit_once("::").unwrap_or_default();
+            matches!(
+                head.trim_start_matches("std::")
+                    .trim_start_matches("tokio::"),
+                "fs" | "fs::File"
+            ) && matches!(last, "write" | "create" | "create_new" | "copy" | "rename")
+        };
+
+        calls.into_iter().any(|call| {
+            call.path.as_ref().is_some_and(is_write)
+                || depth < 3
+                    && call.dispatch == Dispatch::Direct
+                    && call
+                        .targets
+                        .iter()
+                        .any(|target| self.writes_files(*target, depth + 1))
+        })
+    }
+
+    /// Returns `true` if the body belongs to a test, example or benchmark.
+    #[must_use]
+    pub fn is_non_production(&self, body: &Body) -> bool {
+        let path = &self.file(body.span.file).path;
+        body.is_test
+            || path
+                .split('/')
+                .any(|folder| NON_PRODUCTION_DIRS.contains(&folder))
+    }
+
+    /// Returns the task's body and the functions that it calls directly.
+    fn run_by(&self, task: BodyId) -> Vec<BodyId> {
+        let calls = self
+            .body(task)
+            .points
+            .iter()
+            .filter_map(|point| match &point.kind {
+                PointKind::Call(call) if call.dispatch == Dispatch::Direct => {
+                    Some(call.targets.iter().copied())
+                }
+                _ => None,
+            });
+        std::iter::once(task).chain(calls.flatten()).collect()
+    }
+
+    /// Returns `true` if a method loops over the messages of a channel whose sender is stored in
+    /// the same object.
+    fn reads_own_channel(&self, id: BodyId) -> bool {
+        let body = self.body(id);
+        let Some(owner) = body.item.rsplit("::").nth(1) else {
+            return false;
+        };
+        let field = self
+            .code_of(id)
+            .and_then(|body| owners::read_field(&body.code));
+        field.is_some_and(|field| {
+            let items = self.sources.file(body.span.file).items();
+            owners::keeps_sender(&items, owner, &field)
+        })
+    }
+
+    /// Returns `true` if the task uses data that belongs to an object, or that was passed to the
+    /// spawning function. Any other task uses only statics or local data, and is taken to live as
+    /// long as the process.
+    fn has_owner(&self, spawner: &Body, task: BodyId) -> bool {
+        let is_of_type = spawner
+            .item
+            .rsplit("::")
+            .nth(1)
+            .is_some_and(|owner| owner.starts_with(char::is_uppercase));
+        let Some(def) = self.function_of(spawner.id) else {
+            return false;
+        };
+
+        let mut given = FxHashSet::default();
+        let objects = def
+            .params
+            .iter()
+            .filter(|param| !owners::is_plain(&param.ty));
+        objects.for_each(|param| owners::bind(&param.pat, &mut given));
+        if task.part == 0 {
+            // `spawn(run(queue))`: the arguments were created here or passed in by the caller.
+            return is_of_type || !given.is_empty();
+        }
+
+        let used = self
+            .code_of(task)
+            .map(|task| owners::captured(&task.code))
+            .unwrap_or_default();
+        if is_of_type {
+            !used.is_empty()
+        } else {
+            used.iter().any(|name| given.contains(name))
+        }
+    }
+}
+
+/// Returns `true` if the function's error type is one of its type parameters, so that the error
+/// comes from code passed to it.
+fn passes_error(function: &FnDef) -> bool {
+    let TypeRef::Path(path) = &function.ret else {
+        return false;
+    };
+    let error = path.segments.last().and_then(|last| last.args.get(1));
+    let named = |path: &PathRef| path.segments.last().map(|last| last.name);
+    matches!(error, Some(TypeRef::Path(path)) if function.generics.params.iter().any(|one| Some(one.name) == named(path)))
+}
+
+fn yields_result(task: &BodyCode) -> bool {
+    match &task.declared {
+        Some(TypeRef::Path(path)) => path
+            .segments
+            .last()
+            .is_some_and(|last| last.name == "Result"),
+        _ => endings::yields_ok(&task.code),
+    }
+}
+
+/// Records for each spawn whether its task loops, in its own body or in a function that the body
+/// calls.
+pub(crate) fn mark_looping_spawns(
+    bodies: &mut [Body],
+    raw: &[BuiltBody],
+    starts: &BTreeMap<u32, usize>,
+) {
+    let at = |id: BodyId| {
+        starts
+            .get(&id.function)
+            .map(|start| start + id.part as usize)
+    };
+    let callees: Vec<Vec<usize>> = bodies
+        .iter()
+        .map(|body| {
+            let calls = body.points.iter().filter_map(|point| match &point.kind {
+                PointKind::Call(call) if call.dispatch == Dispatch::Direct => {
+                    Some(call.targets.iter())
+                }
+                _ => None,
+            });
+            calls.flatten().filter_map(|target| at(*target)).collect()
+        })
+        .collect();
+
+    let grade = |spawn: &mut Spawn| {
+        let Some(own) = spawn.body.and_then(at) else {
+            return;
+        };
+        let mut reached = vec![own];
+        reached.extend(&callees[own]);
+        spawn.loops = reached.iter().any(|body| raw[*body].has_loop);
+        spawn.runs_forever = reached.iter().any(|body| raw[*body].runs_forever);
+    };
+
+    for point in bodies.iter_mut().flat_map(|body| &mut body.points) {
+        match &mut point.kind {
+            PointKind::Spawn(spawn) | PointKind::HandleDropped { spawn, .. } => grade(spawn),
+            _ => {}
+        }
+    }
+}

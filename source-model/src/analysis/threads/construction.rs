@@ -1,0 +1,293 @@
+//! Finds code that only runs while an object is being constructed, before any thread that could
+//! access the object is spawned.
+
+use std::sync::Arc;
+
+use rustc_hash::{FxHashMap as HashMap, FxHashSet as HashSet};
+
+use crate::analysis::threads::roots::ThreadRoot;
+use crate::analysis::workspace::Workspace;
+use crate::base::locks::{BodyId, LockClass};
+use crate::base::memo::Memo;
+use crate::base::span::Span;
+use crate::body::facts::{Body, Point, PointKind, Spawn};
+use crate::project::conditions::Condition;
+use crate::syntax::ir::{Name, TypeRef};
+use crate::types::index::names_in;
+
+/// The maximum number of transitive callers examined for one source location.
+const MAX_BODIES: usize = 64;
+
+/// An index of the bodies that construct each type and of those that spawn threads. Bodies are
+/// identified by their position in the workspace's list.
+#[derive(Debug)]
+pub(super) struct ConstructionIndex {
+    /// The bodies that reach each construction or spawn, memoized.
+    callers: Memo<ReachTarget, Arc<HashSet<usize>>>,
+    /// Memoized results per body and type: `true` if only that type's constructors run the body.
+    /// For `None`, `true` if only `main` runs it, before spawning a thread.
+    only_makers: Memo<(BodyId, Option<Name>), bool>,
+    starts_threads: HashSet<usize>,
+    /// The bodies that spawn each thread.
+    starters: HashMap<BodyId, Vec<usize>>,
+}
+
+/// A construction or spawn for which all transitive callers are looked up.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+enum ReachTarget {
+    /// A struct expression of a type.
+    Object(Name),
+    /// The spawn of a thread, identified by the thread's body.
+    Thread(BodyId),
+}
+
+impl ConstructionIndex {
+    fn of(workspace: &Workspace) -> ConstructionIndex {
+        let bodies = workspace.bodies();
+        let starts = |body: &Body| {
+            !body.is_test
+                && body
+                    .points
+                    .iter()
+                    .any(|point| workspace.starts_thread(point))
+        };
+        let direct = bodies.iter().enumerate().filter(|(_, body)| starts(body));
+        let starts_threads = workspace.with_transitive_callers(direct.map(|(at, _)| at).collect());
+
+        let mut starters: HashMap<BodyId, Vec<usize>> = HashMap::default();
+        for (at, body) in bodies.iter().enumerate() {
+            for point in &body.points {
+                if let PointKind::Spawn(Spawn {
+                    body: Some(thread), ..
+                }) = &point.kind
+                {
+                    starters.entry(*thread).or_default().push(at);
+                }
+            }
+        }
+
+        ConstructionIndex {
+            callers: Memo::default(),
+            only_makers: Memo::default(),
+            starts_threads,
+            starters,
+        }
+    }
+}
+
+impl Workspace {
+    /// Returns `true` if `body` uses the lock at `at` only while the object that contains the lock
+    /// is being constructed. Every call path must start in a function that has created such an
+    /// object and has spawned no thread since. For a static lock, that function must be a program's
+    /// `main`.
+    #[must_use]
+    pub fn is_during_construction(&self, body: BodyId, at: Span, class: &LockClass) -> bool {
+        let owner = match class {
+            LockClass::Field { owner, .. } => Some(*owner),
+            LockClass::Static(_) => None,
+            LockClass::Element(of) => return self.is_during_construction(body, at, of),
+            _ => return false,
+        };
+        if !self.is_enabled(Condition::Threads) {
+            return false;
+        }
+        let makers = owner.map(|owner| self.bodies_reaching(ReachTarget::Object(owner)));
+        let is_at =
+            |point: &Point| point.span.file == at.file && point.span.range.contains(at.range);
+        let here = self.body(body).points.iter().position(is_at);
+        if here.is_some_and(|here| self.constructs_before(body, here, makers.as_deref())) {
+            return true;
+        }
+        self.making().only_makers.get((body, owner), || {
+            self.every_path_starts_at(body, |caller, at| {
+                self.constructs_before(caller, at, makers.as_deref())
+            })
+        })
+    }
+
+    /// Returns `true` if `body` only runs before `thread` is spawned, or on that thread. Every call
+    /// path must start in a function that spawns the thread later, or in the thread itself.
+    pub(super) fn is_before(&self, body: BodyId, thread: BodyId) -> bool {
+        let starts = |point: &Point| matches!(&point.kind, PointKind::Spawn(spawn) if spawn.body == Some(thread));
+        if !self.is_started_once(thread) {
+            return false;
+        }
+        let starters = self.bodies_reaching(ReachTarget::Thread(thread));
+        let starts = |point: &Point| starts(point) || self.calls_any(point, &starters);
+        self.every_path_starts_at(body, |caller, at| {
+            let points = &self.body(caller).points;
+            caller == thread
+                || (!points[..=at].iter().any(starts) && points[at + 1..].iter().any(starts))
+        })
+    }
+
+    /// Returns `true` if `thread` is spawned at a single location, in a function with at most one
+    /// call site.
+    fn is_started_once(&self, thread: BodyId) -> bool {
+        let [starter] = self
+            .making()
+            .starters
+            .get(&thread)
+            .map(Vec::as_slice)
+            .unwrap_or_default()
+        else {
+            return false;
+        };
+        let starter = self.bodies[*starter].id;
+        let calls = |point: &Point| matches!(&point.kind, PointKind::Call(call) if call.targets.contains(&starter));
+        let points = self
+            .callers_of(starter)
+            .flat_map(|caller| &self.body(caller).points);
+        points.filter(|point| calls(point)).count() <= 1
+    }
+
+    /// Returns `true` if every call path to `body` passes through a call that satisfies `begins`.
+    /// The predicate receives the calling body and the call's index in that body's `points`.
+    fn every_path_starts_at(&self, body: BodyId, begins: impl Fn(BodyId, usize) -> bool) -> bool {
+        let mut seen: HashSet<BodyId> = HashSet::default();
+        let mut open = vec![body];
+        while let Some(body) = open.pop() {
+            if !seen.insert(body) {
+                continue;
+            }
+            let mut callers = self
+                .callers_of(body)
+                .filter(|caller| *caller != body)
+                .peekable();
+            if callers.peek().is_none() || self.is_spawned(body) || seen.len() > MAX_BODIES {
+                return false;
+            }
+            for caller in callers {
+                let calls = |point: &Point| matches!(&point.kind, PointKind::Call(call) if call.targets.contains(&body));
+                let calls = self.body(caller).points.iter().rposition(calls);
+                if !calls.is_some_and(|at| begins(caller, at)) {
+                    open.push(caller);
+                }
+            }
+        }
+        true
+    }
+
+    /// Returns `true` if `point` may start a thread: it is a spawn, or passes code that acquires a
+    /// lock to an external function.
+    fn starts_thread(&self, point: &Point) -> bool {
+        match &point.kind {
+            PointKind::Spawn(_) => true,
+            PointKind::Call(call) => call
+                .handed
+                .iter()
+                .any(|body| self.summaries.acquires(*body)),
+            _ => false,
+        }
+    }
+
+    /// Returns `true` if `point` is a call that may run one of `bodies`, given by position.
+    fn calls_any(&self, point: &Point, bodies: &HashSet<usize>) -> bool {
+        match &point.kind {
+            PointKind::Call(call) => call
+                .targets
+                .iter()
+                .any(|target| bodies.contains(&self.position(*target))),
+            _ => false,
+        }
+    }
+
+    /// Returns `true` if `body` has created the object before `body.points[at]`, and has spawned no
+    /// thread since. `makers` holds the bodies that create the object; it is `None` for a static,
+    /// where `body` must be `main`.
+    fn constructs_before(&self, body: BodyId, at: usize, makers: Option<&HashSet<usize>>) -> bool {
+        let points = &self.body(body).points;
+        let made_at = match makers {
+            None => self.is_main(body).then_some(0),
+            Some(_) if !self.is_constructor(body) => None,
+            Some(makers) => {
+                let makes = points[..at]
+                    .iter()
+                    .position(|point| self.calls_any(point, makers));
+                makes
+                    .map(|makes| makes + 1)
+                    .or_else(|| makers.contains(&self.position(body)).then_some(0))
+            }
+        };
+        let starts = |point: &Point| {
+            self.starts_thread(point) || self.calls_any(point, &self.making().starts_threads)
+        };
+        made_at.is_some_and(|made_at| !points[made_at..=at].iter().any(starts))
+    }
+
+    /// Returns `true` if `body` is the `main` function of a program.
+    fn is_main(&self, body: BodyId) -> bool {
+        let roots = self.roots().of_body(self.position(body));
+        body.part == 0 && matches!(roots, [ThreadRoot::Main(main)] if *main == self.body(body).item)
+    }
+
+    /// Returns `true` if the function returns its own type and takes no value of that type.
+    fn is_constructor(&self, body: BodyId) -> bool {
+        if body.part != 0 || self.threads.declared.has_receiver(body.function) {
+            return false;
+        }
+
+        let owner = self
+            .body(body)
+            .item
+            .as_str()
+            .rsplit("::")
+            .nth(1)
+            .unwrap_or_default();
+        let is_own = |name: &Name| matches!(name.as_str(), "Self") || *name.as_str() == *owner;
+        let Some(def) = self.function_of(body) else {
+            return false;
+        };
+
+        let (mut returned, mut given) = (Vec::new(), Vec::new());
+        names_in(&def.ret, &mut returned);
+        for param in &def.params {
+            let lent = if let TypeRef::Ref(to) = &param.ty {
+                to
+            } else {
+                &param.ty
+            };
+            names_in(lent, &mut given);
+        }
+
+        returned.iter().any(is_own) && !given.iter().any(is_own)
+    }
+
+    /// Returns the positions of all bodies that reach the given construction or spawn.
+    fn bodies_reaching(&self, asked: ReachTarget) -> Arc<HashSet<usize>> {
+        let making = self.making();
+        making.callers.get(asked, || {
+            Arc::new(self.with_transitive_callers(match asked {
+                ReachTarget::Object(owner) => {
+                    self.makers(owner).map(|body| self.position(body)).collect()
+                }
+                ReachTarget::Thread(body) => {
+                    making.starters.get(&body).cloned().unwrap_or_default()
+                }
+            }))
+        })
+    }
+
+    fn making(&self) -> &ConstructionIndex {
+        self.threads
+            .making
+            .get_or_init(|| ConstructionIndex::of(self))
+    }
+
+    /// Returns the positions of the given bodies and of their transitive callers on the same
+    /// thread.
+    fn with_transitive_callers(&self, mut open: Vec<usize>) -> HashSet<usize> {
+        let mut found: HashSet<usize> = HashSet::default();
+        while let Some(at) = open.pop() {
+            if found.insert(at) {
+                open.extend(
+                    self.roots()
+                        .callers(at)
+                        .iter()
+                        .map(|caller| *caller as usize),
+                );
+            }
+        }
+        found
+    }
+}

@@ -1,0 +1,337 @@
+//! Determines which functions and types the workspace's programs use, and which only its tests use.
+
+use std::sync::OnceLock;
+
+use rustc_hash::{FxHashMap as HashMap, FxHashSet as HashSet};
+
+use crate::analysis::workspace::Workspace;
+use crate::base::ids::FnId;
+use crate::base::locks::BodyId;
+use crate::base::tokens::is_word;
+use crate::body::built::BuiltBody;
+use crate::body::constructions::Construction;
+use crate::body::facts::{Body, Dispatch, PointKind};
+use crate::project::sources::Sources;
+use crate::project::{Package, TargetKind};
+use crate::syntax::ir::Name;
+use crate::types::index::{Index, Owner, names_in};
+
+/// The usage of functions and types in packages that nothing outside the workspace can depend on.
+#[derive(Debug, Default)]
+pub(crate) struct Usage {
+    /// The `pub` functions that can only be called directly, from inside the workspace. Trait
+    /// methods and functions that a macro may call are excluded. So are private functions: the
+    /// compiler warns about unused ones, so they are assumed to have callers.
+    internal: HashSet<u32>,
+    /// The `pub` non-trait functions of libraries that external crates can depend on.
+    pub(crate) exported: HashSet<u32>,
+    /// The functions that are passed as values.
+    pub(crate) named: HashSet<u32>,
+    /// The functions that pass a function without code in the workspace as a value.
+    pub(crate) naming_outside: HashSet<u32>,
+    /// The non-test functions that contain a struct expression of each type, by type path.
+    makers: HashMap<Name, HashSet<u32>>,
+    /// The types that tests construct with a struct expression.
+    made_in_tests: HashSet<Name>,
+    /// The names that occur in the types of statics, whose initialisers belong to no function.
+    in_statics: HashSet<Name>,
+    /// The unused functions and types, computed on first use.
+    unused: OnceLock<Unused>,
+}
+
+/// The functions and types that no program uses, by path, each with whether tests use it.
+#[derive(Debug, Default)]
+struct Unused {
+    functions: HashMap<Name, InTests>,
+    types: HashMap<Name, InTests>,
+    /// The names of the unused functions that also occur in the source text outside their
+    /// declaration.
+    mentioned: OnceLock<HashSet<String>>,
+}
+
+/// `true` if tests use the function or type.
+type InTests = bool;
+
+impl Usage {
+    pub(crate) fn of(sources: &Sources, index: &Index, bodies: &[BuiltBody]) -> Usage {
+        let mut usage = Usage::default();
+        let mut names = Vec::new();
+        index
+            .statics
+            .iter()
+            .for_each(|data| names_in(&data.def.ty, &mut names));
+        usage.in_statics.extend(names);
+
+        let crates = crates_of_programs(&sources.project.packages);
+        for body in bodies {
+            for made in &body.made {
+                match made {
+                    Construction::Object { owner, .. } | Construction::Plain(owner)
+                        if body.is_test =>
+                    {
+                        usage.made_in_tests.insert(*owner);
+                    }
+                    _ if body.is_test => {}
+                    Construction::NamedOutside => {
+                        usage.naming_outside.insert(body.id.function);
+                    }
+                    Construction::Named(function) => drop(usage.named.insert(*function)),
+                    Construction::Object { owner, .. } | Construction::Plain(owner) => {
+                        usage
+                            .makers
+                            .entry(*owner)
+                            .or_default()
+                            .insert(body.id.function);
+                    }
+                    _ => {}
+                }
+            }
+
+            if body.is_test {
+                continue;
+            }
+            let data = &index.fns[body.id.function as usize];
+            let is_of_trait = match data.owner {
+                Owner::Trait(_) => true,
+                Owner::Impl(id) => index.impls[id as usize].def.of_trait.is_some(),
+                Owner::Module => false,
+            };
+            let krate = body.item.split("::").next().unwrap_or_default();
+            let is_exposed = data.is_rewritten || index.exposed.contains(&FnId(body.id.function));
+            if data.is_public && !is_of_trait && !is_exposed && crates.contains(krate) {
+                usage.internal.insert(body.id.function);
+            } else if data.is_public && !is_of_trait && index.crate_of(data.module).is_library {
+                usage.exported.insert(body.id.function);
+            }
+        }
+
+        usage
+    }
+}
+
+/// Returns the names of the crates that are linked into a workspace binary and that no external
+/// crate can depend on.
+fn crates_of_programs(packages: &[Package]) -> HashSet<&str> {
+    let has_program = |package: &&Package| {
+        package
+            .targets
+            .iter()
+            .any(|target| target.kind == TargetKind::Bin)
+    };
+    let mut open: Vec<&Package> = packages.iter().filter(has_program).collect();
+    let mut crates: HashSet<&str> = HashSet::default();
+    let mut seen: HashSet<&str> = HashSet::default();
+
+    while let Some(package) = open.pop() {
+        if !seen.insert(&package.name) {
+            continue;
+        }
+        if package.is_internal {
+            crates.extend(
+                package
+                    .targets
+                    .iter()
+                    .map(|target| target.crate_name.as_str()),
+            );
+        }
+        let used = |other: &&Package| {
+            let library = other.library();
+            package
+                .dependencies
+                .iter()
+                .any(|dependency| Some(dependency.crate_name.as_str()) == library)
+        };
+        open.extend(
+            packages
+                .iter()
+                .filter(|other| !seen.contains(other.name.as_str()))
+                .filter(used),
+        );
+    }
+    crates
+}
+
+impl Workspace {
+    /// Returns `true` if no program runs the function at path `item`. It is called only by tests,
+    /// or not at all.
+    #[must_use]
+    pub fn is_run_by_no_program(&self, item: &str) -> bool {
+        Name::find(item).is_some_and(|item| self.unused().functions.contains_key(&item))
+    }
+
+    /// Returns `true` if neither a program nor a test runs the function at path `item`.
+    #[must_use]
+    pub fn is_run_by_nobody(&self, item: &str) -> bool {
+        Name::find(item).is_some_and(|item| self.unused().functions.get(&item) == Some(&false))
+            && !self.is_mentioned(item)
+    }
+
+    /// Returns `true` if the function's name occurs anywhere besides its declaration, for example
+    /// in a static table of functions.
+    fn is_mentioned(&self, item: &str) -> bool {
+        let name = item.rsplit("::").next().unwrap_or_default();
+        let mentioned = &self.unused().mentioned;
+        mentioned.get_or_init(|| self.mentioned()).contains(name)
+    }
+
+    /// Returns the names of the unused functions that occur more than once, in one pass over the
+    /// workspace's text.
+    fn mentioned(&self) -> HashSet<String> {
+        let unused = self.functions().iter().map(|function| &function.path);
+        let names: HashSet<&str> = unused
+            .filter(|path| self.unused().functions.contains_key(*path))
+            .filter_map(|path| path.rsplit("::").next())
+            .collect();
+
+        let mut seen = HashSet::default();
+        let texts = self.files().iter().map(|file| file.text());
+        let words = texts.flat_map(|text| text.split(|char| !is_word(char)));
+        let repeated =
+            words.filter(|word| !word.is_empty() && names.contains(word) && !seen.insert(*word));
+        repeated.map(str::to_owned).collect()
+    }
+
+    /// Returns `true` if no program constructs the type at path `ty`.
+    #[must_use]
+    pub fn is_made_by_no_program(&self, ty: &str) -> bool {
+        Name::find(ty).is_some_and(|ty| self.unused().types.contains_key(&ty))
+    }
+
+    /// Returns `true` if neither a program nor a test constructs the type at path `ty`.
+    #[must_use]
+    pub fn is_made_by_nobody(&self, ty: &str) -> bool {
+        let last = ty.rsplit("::").next().and_then(Name::find);
+        Name::find(ty).is_some_and(|ty| self.unused().types.get(&ty) == Some(&false))
+            && last.is_none_or(|last| !self.usage.in_statics.contains(&last))
+    }
+
+    /// Returns `true` if every function that constructs the type runs repeatedly, so that many
+    /// instances exist.
+    #[must_use]
+    pub fn is_made_often(&self, ty: &Name) -> bool {
+        let is_repeated = |function: &u32| {
+            self.is_repeated(BodyId {
+                function: *function,
+                part: 0,
+            })
+        };
+        self.usage
+            .makers
+            .get(ty)
+            .is_some_and(|makers| makers.iter().all(is_repeated))
+    }
+
+    /// Returns the non-test functions that contain a struct expression of the type at path `ty`.
+    pub(crate) fn makers(&self, ty: Name) -> impl Iterator<Item = BodyId> {
+        let makers = self.usage.makers.get(&ty).into_iter().flatten();
+        makers.map(|function| BodyId {
+            function: *function,
+            part: 0,
+        })
+    }
+
+    fn unused(&self) -> &Unused {
+        self.usage.unused.get_or_init(|| Unused::of(self))
+    }
+}
+
+/// The calls of a set of bodies: the resolved workspace callees, and the names of the unresolved
+/// ones.
+#[derive(Default)]
+struct Calls {
+    functions: HashMap<u32, Vec<u32>>,
+    names: HashSet<Name>,
+}
+
+impl Calls {
+    fn of<'a>(bodies: impl Iterator<Item = &'a Body>) -> Calls {
+        let mut calls = Calls::default();
+        for body in bodies {
+            for point in &body.points {
+                let PointKind::Call(call) = &point.kind else {
+                    continue;
+                };
+                let others = call
+                    .targets
+                    .iter()
+                    .map(|target| target.function)
+                    .filter(|id| *id != body.id.function);
+                calls
+                    .functions
+                    .entry(body.id.function)
+                    .or_default()
+                    .extend(others);
+                if call.dispatch == Dispatch::Unknown {
+                    calls.names.insert(call.name);
+                }
+            }
+        }
+        calls
+    }
+
+    /// Returns `true` if an unresolved call has the name of the function that contains `body`.
+    fn may_name(&self, body: &Body) -> bool {
+        let name = body.item.rsplit("::").next().and_then(Name::find);
+        name.is_some_and(|name| self.names.contains(&name))
+    }
+
+    /// Returns the functions reachable from those in `open`, including them.
+    fn reached_from(mut self, mut open: Vec<u32>) -> HashSet<u32> {
+        let mut reached: HashSet<u32> = HashSet::default();
+        while let Some(function) = open.pop() {
+            if reached.insert(function) {
+                open.extend(self.functions.remove(&function).unwrap_or_default());
+            }
+        }
+        reached
+    }
+}
+
+impl Unused {
+    fn of(workspace: &Workspace) -> Unused {
+        let (usage, bodies) = (&workspace.usage, workspace.bodies());
+        let functions = |is_entry: &dyn Fn(&Body) -> bool| {
+            bodies
+                .iter()
+                .filter(|body| body.id.part == 0 && is_entry(body))
+                .map(|body| body.id.function)
+                .collect()
+        };
+
+        let calls = Calls::of(bodies.iter().filter(|body| !body.is_test));
+        let entries = functions(&|body| {
+            let function = body.id.function;
+            !body.is_test
+                && (!usage.internal.contains(&function)
+                    || usage.named.contains(&function)
+                    || body.item.ends_with("::main")
+                    || calls.may_name(body))
+        });
+        let used = calls.reached_from(entries);
+
+        let calls = Calls::of(bodies.iter());
+        let tests = functions(&|body| body.is_test);
+        let by_name = functions(&|body| !used.contains(&body.id.function) && calls.may_name(body));
+        let tested = calls.reached_from([tests, by_name].concat());
+
+        let unused = bodies
+            .iter()
+            .filter(|body| !body.is_test && !used.contains(&body.id.function));
+        let types = usage
+            .makers
+            .iter()
+            .filter(|(_, makers)| makers.is_disjoint(&used));
+        let is_made_in_tests = |ty: &Name, makers: &HashSet<u32>| {
+            !makers.is_disjoint(&tested) || usage.made_in_tests.contains(ty)
+        };
+        Unused {
+            functions: unused
+                .map(|body| (body.item, tested.contains(&body.id.function)))
+                .collect(),
+            types: types
+                .map(|(ty, makers)| (*ty, is_made_in_tests(ty, makers)))
+                .collect(),
+            mentioned: OnceLock::new(),
+        }
+    }
+}

@@ -1,0 +1,194 @@
+//! The encoded control-flow graphs of each file's functions. A graph is only decoded while it is
+//! being solved.
+//!
+//! The cache stores the encoded graphs. They depend on the file itself, and on the signatures and
+//! accessor methods of other files. Other function bodies and source locations do not matter, so an
+//! edit inside one function leaves the other files' cache entries valid.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use rayon::prelude::*;
+use serde::{Deserialize, Serialize};
+
+use crate::base::cache::Key;
+use crate::base::ids::{FnId, position};
+use crate::base::locks::BodyId;
+use crate::base::span::{FileId, Span, TextRange};
+use crate::body::constructions::Construction;
+use crate::body::facts::BodyKind;
+use crate::body::flow::function::build_function;
+use crate::body::flow::graph::{Op, RawBody, Resource};
+use crate::body::flow::tally::Tally;
+use crate::body::notes::Noted;
+use crate::project::sources::Sources;
+use crate::syntax::encoding::{Code, HasRange, decode_part, encode_part};
+use crate::syntax::ir::Name;
+use crate::types::index::Index;
+
+/// A lowered body with its graph in encoded form.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct BuiltBody {
+    pub(crate) id: BodyId,
+    pub(crate) item: Name,
+    pub(crate) kind: BodyKind,
+    pub(crate) parent: Option<BodyId>,
+    pub(crate) span: Span,
+    pub(crate) is_test: bool,
+    pub(crate) is_to_panic: bool,
+    pub(crate) has_loop: bool,
+    pub(crate) runs_forever: bool,
+    /// The functions, closures and async blocks that this code may run, in the order of its
+    /// operations.
+    pub(crate) callees: Box<[BodyId]>,
+    /// The body that runs when the returned future is polled.
+    pub(crate) yields: Option<BodyId>,
+    /// The objects that the body constructs.
+    pub(crate) made: Box<[Construction]>,
+    graph: Code<RawBody>,
+}
+
+/// The control-flow graphs of one file, and statistics on how many of its calls were resolved.
+#[derive(Default, Serialize, Deserialize)]
+struct BuiltFile {
+    bodies: Vec<BuiltBody>,
+    tally: Tally,
+    notes: Vec<(u32, Box<[Noted]>)>,
+}
+
+/// The control-flow graphs of a workspace, and statistics on how many of its calls were resolved.
+#[derive(Default)]
+pub(crate) struct Built {
+    /// All bodies, sorted by id.
+    pub(crate) bodies: Vec<BuiltBody>,
+    pub(crate) tally: Tally,
+    /// The notes for typed trees, by function.
+    pub(crate) notes: BTreeMap<u32, Box<[Noted]>>,
+    /// The bytes of each file, for the cache.
+    pub(crate) entries: Vec<(Key, Arc<[u8]>)>,
+}
+
+impl BuiltBody {
+    fn of(body: &RawBody) -> BuiltBody {
+        BuiltBody {
+            id: body.id,
+            item: body.item,
+            kind: body.kind,
+            parent: body.parent,
+            span: body.span,
+            is_test: body.is_test,
+            is_to_panic: body.is_to_panic,
+            has_loop: body.has_loop,
+            runs_forever: body.runs_forever,
+            callees: callees(body),
+            yields: body.yields,
+            made: body.made.clone().into(),
+            graph: Code::of(body),
+        }
+    }
+
+    pub(crate) fn decode(&self) -> RawBody {
+        self.graph.decode()
+    }
+}
+
+impl HasRange for RawBody {
+    fn range(&self) -> TextRange {
+        self.span.range
+    }
+
+    fn is_value(&self) -> bool {
+        false
+    }
+}
+
+fn callees(body: &RawBody) -> Box<[BodyId]> {
+    let glue = body.resources.iter().flat_map(Resource::glue);
+    let mut callees: Vec<BodyId> = glue
+        .map(|glue| BodyId {
+            function: glue.function.0,
+            part: 0,
+        })
+        .collect();
+    for (op, _) in body.blocks.iter().flat_map(|block| &block.ops) {
+        let Op::Call { call, .. } = op else { continue };
+        let passed = call
+            .passed
+            .iter()
+            .flat_map(|(_, runnable)| runnable.bodies());
+        for target in call.targets.iter().copied().chain(passed) {
+            if callees.last() != Some(&target) {
+                callees.push(target);
+            }
+        }
+    }
+    callees.into()
+}
+
+/// Builds the control-flow graphs of every file's functions. A file's cached graphs are reused if
+/// neither the file nor the declarations of the workspace have changed.
+pub(crate) fn build(index: &Index, sources: &Sources) -> Built {
+    let mut by_file: BTreeMap<FileId, Vec<FnId>> = BTreeMap::new();
+    for (at, data) in index.fns.iter().enumerate() {
+        if !data.is_model && data.def.body.is_some() {
+            // Use the module's file, because the function's span may be in a file that defines a
+            // macro.
+            by_file
+                .entry(index.module(data.module).file)
+                .or_default()
+                .push(FnId(position(at)));
+        }
+    }
+
+    let digest = sources.digest();
+    let files: Vec<_> = by_file.into_iter().collect();
+    let built: Vec<_> = files
+        .into_par_iter()
+        .map(|(file, fns)| file_built(index, sources, digest, file, &fns))
+        .collect();
+
+    let mut all = Built::default();
+    all.bodies
+        .reserve_exact(built.iter().map(|(_, _, file)| file.bodies.len()).sum());
+    for (key, bytes, file) in built {
+        all.bodies.extend(file.bodies);
+        all.tally.add(file.tally);
+        all.notes.extend(file.notes);
+        all.entries.extend(key.map(|key| (key, bytes)));
+    }
+    all.bodies.sort_unstable_by_key(|body| body.id);
+    all
+}
+
+fn file_built(
+    index: &Index,
+    sources: &Sources,
+    digest: Option<Key>,
+    file: FileId,
+    fns: &[FnId],
+) -> (Option<Key>, Arc<[u8]>, BuiltFile) {
+    let key = digest.map(|digest| sources.built_key(digest, file));
+    if let Some(bytes) = key.and_then(|key| sources.kept(&key)) {
+        let bytes: Arc<[u8]> = bytes.into();
+        if let Some(file) = decode_part(&bytes) {
+            return (key, bytes, file);
+        }
+    }
+    let bytes = encode_part(|| lowered(index, fns));
+    let file = decode_part(&bytes);
+    debug_assert!(file.is_some(), "what was encoded can be decoded");
+    (key, bytes, file.unwrap_or_default())
+}
+
+fn lowered(index: &Index, fns: &[FnId]) -> BuiltFile {
+    let mut file = BuiltFile::default();
+    for function in fns {
+        let built = build_function(index, *function);
+        file.bodies.extend(built.bodies.iter().map(BuiltBody::of));
+        file.tally.add(built.tally);
+        if !built.notes.is_empty() {
+            file.notes.push((function.0, built.notes.into()));
+        }
+    }
+    file
+}

@@ -1,0 +1,216 @@
+//! Lowers blocks and statements, and assigns their temporaries to drop scopes according to the
+//! edition.
+
+use rustc_hash::FxHashMap as HashMap;
+
+use crate::base::span::TextRange;
+use crate::body::facts::Construct;
+use crate::body::flow::build::{Builder, Value};
+use crate::body::flow::exprs::merged;
+use crate::body::flow::graph::Op;
+use crate::body::flow::trace::Form;
+use crate::project::Edition;
+use crate::syntax::ir::{Block, Expr, ExprKind, LetStmt, Pat, Stmt, StmtKind};
+use crate::types::Ty;
+
+impl Builder<'_> {
+    /// Lowers a block in its own scope. Locals are dropped at the end of the block. The edition
+    /// decides when the temporaries of the tail expression are dropped.
+    pub(crate) fn block(&mut self, block: &Block) -> Value {
+        let outer = self.types.module;
+        if let Some(scope) = block.scope.and_then(|id| self.index.block_scope(outer, id)) {
+            self.types.module = scope;
+        }
+        let extendable = self.extendable.take();
+        self.push_scope(true);
+        self.env.push(HashMap::default());
+        self.open_block(block.range);
+
+        let index = self.index;
+        let is_on = |stmt: &&Stmt| index.predicate_holds(outer, stmt.cfg.as_ref());
+        let last = block
+            .stmts
+            .iter()
+            .rfind(is_on)
+            .filter(|_| block.tail.is_none());
+        let chosen = last.and_then(conditional_value);
+        for stmt in &block.stmts {
+            if !is_on(&stmt) {
+                self.note_cfg_disabled(stmt.range, stmt.cfg.as_ref());
+            } else if chosen.is_none() || !last.is_some_and(|last| std::ptr::eq(last, stmt)) {
+                self.statement(stmt);
+            }
+        }
+        let value = match block.tail.as_deref().or(chosen) {
+            Some(tail) => self.tail(tail, block.range, extendable),
+            None => self.end_of_block(block),
+        };
+
+        self.close_block(&value);
+        self.env.pop();
+        self.pop_scope();
+        self.types.module = outer;
+        value
+    }
+
+    /// Returns the value of a block without a tail expression: `()`, or `!` if the last statement
+    /// diverges.
+    fn end_of_block(&self, block: &Block) -> Value {
+        let diverges = block.stmts.last().is_some_and(|stmt| match &stmt.kind {
+            StmtKind::Expr(expr) => crate::body::flow::control::diverges(expr),
+            StmtKind::Let(_) => false,
+        });
+        if diverges {
+            Value::of(Ty::Never)
+        } else {
+            Value::unit()
+        }
+    }
+
+    fn tail(&mut self, tail: &Expr, block: TextRange, extendable: Option<usize>) -> Value {
+        let outer = self.state().scopes.len() - 2;
+        // Since edition 2024, the tail's temporaries are dropped before the locals, once the
+        // block's value has been moved out. In earlier editions they belong to the enclosing
+        // temporary scope and outlive the locals.
+        let redirect = (self.edition < Edition::E2024).then_some(outer);
+        self.push_scope(false);
+        self.state_mut()
+            .scopes
+            .last_mut()
+            .expect("just pushed")
+            .redirect = redirect;
+        self.extendable = extendable;
+        let value = match redirect {
+            Some(_) => self.operand(tail, Construct::Tail, block),
+            None => self.expr(tail),
+        };
+        let value = self.lift(value, outer);
+        self.pop_scope();
+        value
+    }
+
+    fn statement(&mut self, stmt: &Stmt) {
+        self.push_scope(false);
+        let form = |_: &Self| match stmt.kind {
+            StmtKind::Let(_) => Form::Let,
+            StmtKind::Expr(_) => Form::Statement(stmt.cfg.clone()),
+        };
+        self.traced(stmt.range, form, |builder| {
+            match &stmt.kind {
+                StmtKind::Let(binding) => builder.let_statement(binding),
+                StmtKind::Expr(expr) => {
+                    let value = builder.expr_statement(expr);
+                    builder.track_dropped_future(expr, &value);
+                }
+            }
+            Value::unit()
+        });
+        self.pop_scope();
+    }
+
+    fn let_statement(&mut self, binding: &LetStmt) {
+        let LetStmt {
+            pat,
+            ty,
+            init,
+            otherwise,
+        } = binding;
+        let declared = self.index.lower(ty, &self.types);
+        let Some(init) = init else {
+            self.bind(pat, Value::of(declared));
+            return;
+        };
+
+        let block = self
+            .state()
+            .scopes
+            .iter()
+            .rposition(|scope| scope.is_block)
+            .unwrap_or_default();
+        let n_extended = self.state().scopes[block].slots.len();
+        self.extendable = Some(block);
+        let binds_by_ref = binds_by_ref(pat);
+        // `let ref guard = m.lock()` is `let guard = &m.lock()`.
+        self.extend_to = binds_by_ref.then_some(block);
+        let call = match &init.kind {
+            ExprKind::MethodCall { call_range, .. } => Some((*call_range, declared.clone())),
+            _ => None,
+        };
+        let outer = std::mem::replace(&mut self.declared_result, call);
+        let mut value = self.expr(init);
+        self.declared_result = outer;
+        self.extendable = None;
+        self.extend_to = None;
+        value.ty = merged(declared, value.ty);
+        self.note_declared(&value.ty);
+        if binds_by_ref && !is_place(init) {
+            self.lend(&value);
+            value = self.lift(value, block);
+        }
+
+        let Some(otherwise) = otherwise else {
+            self.discard(pat, &value, init);
+            self.bind(pat, value);
+            if let Pat::Bind { name, .. } = pat {
+                self.set_flag(name, Some(init));
+            }
+            self.note_bound(pat, init);
+            self.note_constant(pat);
+            return;
+        };
+
+        let passed = self.new_block();
+        let failed = self.new_block();
+        self.edge(failed);
+        self.edge(passed);
+        self.switch_to(failed);
+        self.absent(pat, &value);
+        // The statement's temporaries, including extended ones, are dropped before the `else` block
+        // runs.
+        let statement = self.state().scopes.len() - 1;
+        self.drop_down_to(statement);
+        let extended = self.state().scopes[block].slots[n_extended..].to_vec();
+        for slot in extended.into_iter().rev() {
+            self.op(Op::Drop { slot });
+        }
+        self.park_if_error(pat, init, false);
+        self.block(otherwise);
+
+        self.switch_to(passed);
+        self.present(pat, &value);
+        self.discard(pat, &value, init);
+        self.bind(pat, value);
+    }
+}
+
+/// Returns the expression of a statement that has a `cfg` and no semicolon. The expression is the
+/// block's value if no later statement is enabled.
+fn conditional_value(stmt: &Stmt) -> Option<&Expr> {
+    let StmtKind::Expr(expr) = &stmt.kind else {
+        return None;
+    };
+    (stmt.cfg.is_some() && stmt.range.end == expr.range.end).then_some(expr)
+}
+
+/// Returns `true` if the pattern has a `ref` binding, which borrows the initialiser.
+pub(super) fn binds_by_ref(pat: &Pat) -> bool {
+    match pat {
+        Pat::Bind { by_ref, sub, .. } => *by_ref || sub.as_deref().is_some_and(binds_by_ref),
+        Pat::Tuple(parts)
+        | Pat::TupleStruct { elems: parts, .. }
+        | Pat::Slice(parts)
+        | Pat::Or(parts) => parts.iter().any(binds_by_ref),
+        Pat::Struct { fields, .. } => fields.iter().any(|(_, pat)| binds_by_ref(pat)),
+        Pat::Typed(inner, _) => binds_by_ref(inner),
+        _ => false,
+    }
+}
+
+/// Returns `true` if the expression is a path or a field of one, so that it needs no temporary.
+pub(super) fn is_place(expr: &Expr) -> bool {
+    match &expr.kind {
+        ExprKind::Path(_) => true,
+        ExprKind::Field { base, .. } => is_place(base),
+        _ => false,
+    }
+}

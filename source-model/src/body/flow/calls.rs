@@ -1,0 +1,674 @@
+//! Lowers calls. Resolves the callee, and records the locks acquired, the tasks spawned, the
+//! closures run and the guards, futures or handles returned.
+
+use crate::base::coverage::{Receiver, ReceiverKind};
+use crate::base::ids::{FnId, TraitId};
+use crate::base::locks::LockClass;
+use crate::base::span::{Span, TextRange};
+use crate::body::accessors::dereferenced;
+use crate::body::facts::{Construct, Dispatch};
+use crate::body::flow::build::{Builder, Pending, Value};
+use crate::body::flow::callee::Callee;
+use crate::body::flow::closures::{run_of, run_through};
+use crate::body::flow::graph::{Op, Place, RawCall, Runnable};
+use crate::body::flow::implicit::DISPLAY;
+use crate::body::flow::trace::Called;
+use crate::body::flow::value_facts::Given;
+use crate::body::places::element_of;
+use crate::syntax::ir::{Expr, ExprKind, Name, TypeRef};
+use crate::types::methods::MethodMatch;
+use crate::types::{Bound, CallableTy, Ty};
+
+use std::sync::Arc;
+
+/// Names of argument-less methods that may acquire a lock, depending on the receiver's type.
+const LOCK_LIKE: &[&str] = &[
+    "lock",
+    "read",
+    "write",
+    "try_lock",
+    "try_read",
+    "try_write",
+    "borrow",
+    "borrow_mut",
+    "acquire",
+    "lock_owned",
+    "read_owned",
+    "write_owned",
+    "blocking_lock",
+    "blocking_read",
+    "blocking_write",
+    "upgradable_read",
+    "read_recursive",
+    "lock_arc",
+    "read_arc",
+    "write_arc",
+];
+
+/// The reason shown in coverage reports for a call of a passed-in closure or function pointer.
+const CAUSE_PASSED_IN: &str = "closure or function pointer handed in";
+
+/// A call site that is being lowered.
+pub(super) struct CallSite<'a> {
+    pub(super) function: FnId,
+    pub(super) through_trait: Option<TraitId>,
+    pub(super) name: Name,
+    pub(super) range: TextRange,
+    pub(super) receiver: Option<Value>,
+    pub(super) self_ty: Option<Ty>,
+    pub(super) turbofish: &'a [TypeRef],
+    pub(super) args: &'a [Expr],
+    pub(super) awaiting: bool,
+    pub(super) extend_to: Option<usize>,
+}
+
+impl Builder<'_> {
+    // ---- method calls ----
+
+    #[expect(
+        clippy::too_many_arguments,
+        reason = "the parts of one expression, each used once"
+    )]
+    pub(crate) fn method_call(
+        &mut self,
+        receiver_expr: &Expr,
+        method: &Name,
+        range: TextRange,
+        turbofish: &[TypeRef],
+        args: &[Expr],
+        awaiting: bool,
+        extend_to: Option<usize>,
+    ) -> Value {
+        let receiver = self.operand(receiver_expr, Construct::Receiver, range);
+        // A reference to a concurrent map is iterated like `iter`, and does not give up the map.
+        let is_lent = matches!(receiver.ty, Ty::Ref(_)) && self.index.is_lock(receiver.ty.peeled());
+        let iter = self.index.well_known.names.iter;
+        let method = if is_lent && method == "into_iter" {
+            &iter
+        } else {
+            method
+        };
+        let found = self
+            .method_in_scope(&receiver.ty, method, args.len())
+            .filter(|found| self.takes(found, args));
+        let receiver = self.dereferenced(receiver, found.as_ref());
+        if args.is_empty() && LOCK_LIKE.contains(&method.as_str()) {
+            self.tally_receiver(&receiver, *method, range, found.as_ref());
+        }
+        let Some(found) = found else {
+            return self.unmodelled_method(receiver, method, range, args, extend_to);
+        };
+
+        let by_value = self.takes_self(&found);
+        if !by_value {
+            self.lend(&receiver);
+        }
+        let fills = self.index.fn_data(found.function).model.put;
+        let receiver = if by_value {
+            receiver
+        } else if fills && receiver.owner.or(receiver.lent).is_none() {
+            Value {
+                lent: self.slot_to_fill(receiver_expr),
+                ..receiver.unowned()
+            }
+        } else {
+            // The method borrows the receiver's owner only if it is not called through `Deref`. A
+            // guard is distinct from the data that it guards.
+            let is_own = same_head(&found.self_ty, receiver.ty.peeled());
+            Value {
+                lent: receiver.owner.or(receiver.lent).filter(|_| is_own),
+                ..receiver.unowned()
+            }
+        };
+
+        self.run(CallSite {
+            function: found.function,
+            through_trait: found.through_trait,
+            name: method.clone(),
+            range,
+            self_ty: Some(found.self_ty),
+            receiver: Some(receiver),
+            turbofish,
+            args,
+            awaiting,
+            extend_to,
+        })
+    }
+
+    /// Returns the receiver with its location updated to the target of the method call's
+    /// auto-deref.
+    fn dereferenced(&self, receiver: Value, found: Option<&MethodMatch>) -> Value {
+        let Some(found) = found.filter(|found| found.n_derefs > 0) else {
+            return receiver;
+        };
+        let place = dereferenced(self.index, &receiver.ty, receiver.place.clone(), 0, |at| {
+            *at == found.self_ty
+        });
+        receiver.at(place)
+    }
+
+    fn takes_self(&self, found: &MethodMatch) -> bool {
+        let data = self.index.fn_data(found.function);
+        found.n_derefs == 0
+            && data
+                .def
+                .self_param
+                .as_ref()
+                .is_some_and(|param| !param.by_ref)
+    }
+
+    fn tally_receiver(
+        &mut self,
+        receiver: &Value,
+        method: Name,
+        range: TextRange,
+        found: Option<&MethodMatch>,
+    ) {
+        let acquires =
+            |found: &MethodMatch| self.index.fn_data(found.function).model.acquire.is_some();
+        let lock = found.filter(|found| acquires(found) || self.index.is_lock(&found.self_ty));
+        let kind = match (lock, unknown_cause(&self.pointee(&receiver.ty, found))) {
+            (Some(found), _) => {
+                ReceiverKind::Lock(self.lock_class(&receiver.place, &found.self_ty))
+            }
+            (None, None)
+                if let Some(class) =
+                    found.and_then(|found| self.wrapped_class(receiver, found)) =>
+            {
+                ReceiverKind::Lock(class)
+            }
+            (None, Some(cause)) if found.is_none() => ReceiverKind::Unknown(cause.into()),
+            _ => ReceiverKind::Other(self.index.show(&self.pointee(&receiver.ty, found)).into()),
+        };
+
+        let span = self.span(range);
+        self.tally.receivers.push(Receiver { span, method, kind });
+    }
+
+    /// Returns the class of the lock that a workspace method acquires, if the method returns the
+    /// guard.
+    fn wrapped_class(&self, receiver: &Value, found: &MethodMatch) -> Option<LockClass> {
+        let data = self.index.fn_data(found.function);
+        let returned =
+            self.index
+                .result_type(data, &self.index.fn_scope(data, Some(&found.self_ty)), None);
+        let output = match &returned {
+            Ty::Future(future) => &future.output,
+            other => other,
+        };
+        if data.is_model || !self.owns(output) {
+            return None;
+        }
+        let args = [(found.self_ty.clone(), receiver.place.clone())];
+        crate::body::accessors::acquired(self.index, found.function, &args, 0)?.class
+    }
+
+    /// Returns the type that declares the method or, if no method was found, the receiver's final
+    /// `Deref` target.
+    fn pointee(&self, receiver: &Ty, found: Option<&MethodMatch>) -> Ty {
+        if let Some(found) = found {
+            return found.self_ty.peeled().clone();
+        }
+        self.index
+            .derefs(receiver)
+            .filter(|at| !matches!(at, Ty::Ref(_)))
+            .last()
+            .unwrap_or_else(|| receiver.clone())
+    }
+
+    /// Lowers a call of a method that neither the workspace nor a library description declares.
+    fn unmodelled_method(
+        &mut self,
+        receiver: Value,
+        method: &Name,
+        range: TextRange,
+        args: &[Expr],
+        extend_to: Option<usize>,
+    ) -> Value {
+        let values: Vec<Value> = args
+            .iter()
+            .map(|arg| self.external_argument(arg, range))
+            .collect();
+        let places = std::iter::once(&receiver)
+            .chain(&values)
+            .map(|value| value.place.clone())
+            .collect();
+        let chain = self.drive_if_consuming(&receiver, method, range);
+        let path = self.outside_path(&receiver.ty, method);
+        let escaping_args = self.escaping_args(method, &values);
+        self.note_call(range, *method, path, places, escaping_args);
+        if !values.is_empty() && !self.is_kept_adapter(&receiver, method, range) {
+            self.run_borrowing_closures(*method, path.ok(), &values, range);
+        }
+        if method == "to_string" {
+            self.show(DISPLAY, &receiver, range);
+        }
+
+        self.extend_to = extend_to;
+        let value = self.universal_method(&receiver, method);
+        self.extend_to = None;
+        if value.owner.is_none() {
+            self.lend(&receiver);
+        }
+
+        // A method that only wraps a future has already passed that future's work on to `value`.
+        let own = value.pending.is_none().then_some(&receiver);
+        let within = self.combined(method, own, &values);
+        self.put_into(&receiver.place, method, &values);
+        let chain = if value.chain.is_empty() {
+            chain
+        } else {
+            value.chain
+        };
+        Value {
+            chain,
+            within: if within.is_empty() {
+                value.within
+            } else {
+                within
+            },
+            ..value
+        }
+    }
+
+    /// Lowers an argument of an unknown function, which is assumed to consume it.
+    fn external_argument(&mut self, arg: &Expr, range: TextRange) -> Value {
+        let value = self.operand(arg, Construct::Argument, range);
+        self.consume(&value);
+        value
+    }
+
+    /// Returns the result of a widespread method such as `clone` or `len`, judged by its name
+    /// alone.
+    fn universal_method(&mut self, receiver: &Value, method: &str) -> Value {
+        let peeled = receiver.ty.peeled().clone();
+        match method {
+            // Guards are not `Clone`, so this clones the guarded data.
+            "clone" | "to_owned" if self.is_bare_guard(&peeled) => {
+                let guarded = self
+                    .index
+                    .deref_step(&peeled)
+                    .unwrap_or(Ty::Unknown("what a guard leads to"));
+                Value::of(guarded).at(receiver.place.clone())
+            }
+            "clone" | "to_owned" if self.contains_cell(&peeled) => Value::of(peeled),
+            "clone" | "to_owned" | "by_ref" | "borrow" | "as_ref" | "as_mut" | "borrow_mut"
+            | "deref" | "into_iter" => Value::of(peeled).at(receiver.place.clone()),
+            // Generated by `pin_project`: the result has the fields of the pinned value.
+            "project" | "project_ref" => {
+                let target = self.index.deref_step(&peeled).unwrap_or(peeled);
+                Value::of(Ty::reference(target)).at(receiver.place.clone())
+            }
+            // rayon's parallel iterators run their closures concurrently on several threads.
+            "par_iter" | "par_iter_mut" | "into_par_iter" | "par_bridge" | "par_chunks"
+            | "par_drain" => self.in_parallel(receiver),
+            "to_string" => Value::of(self.index.string()),
+            "len" | "eq" | "ne" | "cmp" | "partial_cmp" | "is_empty" | "hash"
+                if !peeled.is_unknown() =>
+            {
+                Value::of(Ty::Scalar)
+            }
+            // Extension methods that add context to an error or wrap a future keep the receiver's
+            // type and resources.
+            "context" | "with_context" | "wrap_err" | "wrap_err_with" | "boxed" | "fuse"
+            | "in_current_span" | "instrument" | "with_subscriber" => receiver.clone(),
+            _ if matches!(peeled, Ty::Scalar) => Value::of(Ty::Scalar),
+            _ => match peeled {
+                Ty::Unknown(cause) => Value::of(Ty::Unknown(cause)),
+                Ty::Outside(..) => Value::unknown("result of an outside method"),
+                _ => Value::unknown("result of an unknown method"),
+            },
+        }
+    }
+
+    /// Returns the path of an undeclared method on a known type, or the reason why no path is
+    /// known.
+    fn outside_path(&self, receiver: &Ty, method: &str) -> Result<Name, &'static str> {
+        Ok(match receiver.peeled() {
+            Ty::Unknown(cause) => return Err(cause),
+            Ty::Outside(path, _) => format!("{path}::{method}").into(),
+            Ty::Adt(ty, _) => format!("{}::{method}", self.index.type_data(*ty).path).into(),
+            Ty::Param(..) | Ty::Dyn(_) if universal(method) => method.into(),
+            Ty::Param(_, bounds) | Ty::Dyn(bounds) => {
+                let path = outside_bound(bounds).ok_or("method that no bound declares")?;
+                format!("{path}::{method}").into()
+            }
+            _ => method.into(),
+        })
+    }
+
+    /// Emits a call of an external function if `path` is `Ok`, or of an unknown function with the
+    /// cause in `Err`.
+    fn note_call(
+        &mut self,
+        range: TextRange,
+        name: Name,
+        path: Result<Name, &'static str>,
+        args: Vec<Place>,
+        escaping_args: Vec<(u32, Runnable)>,
+    ) {
+        let span = self.span(range);
+        self.note_traced(|call| {
+            _ = call
+                .callee
+                .get_or_insert(path.map_or(Called::Unknown, Called::Outside))
+        });
+
+        let dispatch = if path.is_ok() {
+            Dispatch::Outside
+        } else {
+            Dispatch::Unknown
+        };
+        self.count(dispatch, span, path.err().unwrap_or_default());
+
+        let call = RawCall {
+            span,
+            name,
+            path: path.ok(),
+            targets: Vec::new(),
+            dispatch,
+            is_bounded: false,
+            is_open: true,
+            branch: None,
+            args,
+            passed: escaping_args,
+            through: None,
+            given: Given::default(),
+        };
+        self.op(Op::Call {
+            call: Box::new(call),
+            result: None,
+        });
+    }
+
+    /// Counts a call in the coverage statistics. `cause` is recorded if the callee is unknown.
+    pub(super) fn count(&mut self, dispatch: Dispatch, span: Span, cause: &'static str) {
+        match dispatch {
+            Dispatch::Unknown => self.tally.unknown_calls.push((cause.into(), span)),
+            _ => self.tally.n_calls_resolved += 1,
+        }
+    }
+
+    // ---- function calls ----
+
+    pub(crate) fn call(
+        &mut self,
+        range: TextRange,
+        callee: &Expr,
+        args: &[Expr],
+        awaiting: bool,
+        extend_to: Option<usize>,
+    ) -> Value {
+        let extendable = self.extendable.take();
+        let ExprKind::Path(path) = &callee.kind else {
+            let value = self.expr(callee);
+            let field = match &callee.kind {
+                ExprKind::Field { name, .. } => Some(name),
+                _ => None,
+            };
+            return self.call_value(range, &value, args, field, extend_to);
+        };
+        if path.qself.is_none()
+            && path.segments.len() == 1
+            && self.peek(&path.segments[0].name).is_some()
+        {
+            let value = self.expr(callee);
+            return self.call_value(range, &value, args, Some(&path.segments[0].name), extend_to);
+        }
+
+        let turbofish = path
+            .segments
+            .last()
+            .map(|last| last.args.as_slice())
+            .unwrap_or_default();
+        let name = path
+            .segments
+            .last()
+            .map(|last| last.name.clone())
+            .unwrap_or_default();
+        let name_range = callee.range.to(range);
+        let site = |function, self_ty| CallSite {
+            function,
+            through_trait: None,
+            name: name.clone(),
+            range: name_range,
+            receiver: None,
+            self_ty,
+            turbofish,
+            args,
+            awaiting,
+            extend_to,
+        };
+
+        let callee = self.callee(path);
+        let extendable = extendable.filter(|_| self.extends_arguments(path, &callee));
+        match callee {
+            Callee::Function(function, self_ty) => {
+                self.extendable = extendable;
+                self.run(site(function, self_ty))
+            }
+            Callee::TraitMethod(function, of_trait, self_ty) => self.run(CallSite {
+                through_trait: Some(of_trait),
+                ..site(function, self_ty)
+            }),
+            Callee::Constructor(ty, variant) => {
+                let values = self.fields_given(args, extendable);
+                let value = self.construct(range, (ty, variant), &values, extend_to);
+                self.made(value, range)
+            }
+            Callee::Outside(path) => {
+                self.outside_call(name_range, name.clone(), Ok(path), args, extendable)
+            }
+            Callee::Made(ty) => {
+                let made = self.outside_call(
+                    name_range,
+                    name.clone(),
+                    Ok(self.index.show(&ty).into()),
+                    args,
+                    None,
+                );
+                Value { ty, ..made }
+            }
+            Callee::Unknown => self.outside_call(
+                name_range,
+                name.clone(),
+                Err("function that is not found"),
+                args,
+                extendable,
+            ),
+        }
+    }
+
+    /// Lowers a call of a value: a closure, function pointer or boxed callback.
+    fn call_value(
+        &mut self,
+        range: TextRange,
+        callee: &Value,
+        args: &[Expr],
+        name: Option<&Name>,
+        extend_to: Option<usize>,
+    ) -> Value {
+        self.note_traced(|call| call.callee = Some(Called::Value));
+        let callable = self.callable(&callee.ty);
+        let values: Vec<Value> = args
+            .iter()
+            .map(|arg| self.operand(arg, Construct::Argument, range))
+            .collect();
+        values.iter().for_each(|value| self.consume(value));
+        let places: Vec<Place> = values.iter().map(|value| value.place.clone()).collect();
+
+        let Some(callable) = callable else {
+            let cause = unknown_cause(&callee.ty)
+                .unwrap_or("call of a value that is not known to be a function");
+            self.note_call(
+                range,
+                name.copied().unwrap_or_default(),
+                Err(cause),
+                places,
+                Vec::new(),
+            );
+            return Value::unknown("result of calling a value");
+        };
+
+        let span = self.span(range);
+        let mut call = match (callable.body, self.through(callee, false)) {
+            (Some(body), _) => run_of(body, span, places),
+            (None, Some(through)) => run_through(through, span, places),
+            (None, None) => {
+                self.note_call(
+                    range,
+                    name.copied().unwrap_or_default(),
+                    Err(CAUSE_PASSED_IN),
+                    places,
+                    Vec::new(),
+                );
+                return Value::of(callable.ret.clone());
+            }
+        };
+        call.name = name.cloned().unwrap_or_else(|| "closure".into());
+        call.passed = self.passed(&values);
+        self.count(call.dispatch, span, CAUSE_PASSED_IN);
+
+        let polled = Pending::Call(RawCall {
+            through: self.through(callee, true),
+            ..call.clone()
+        });
+        let is_future = call.through.is_some() && matches!(callable.ret, Ty::Future(_));
+        self.consume_if_once(callee);
+        let owner = self.owns(&callable.ret).then(|| {
+            self.extend_to = extend_to;
+            self.new_temporary()
+        });
+        let (name, targets) = (call.name, call.targets.clone());
+        self.op(Op::Call {
+            call: Box::new(call),
+            result: owner.filter(|_| !is_future),
+        });
+        if let Some(slot) = owner.filter(|_| is_future || self.is_plain_future(&callable.ret)) {
+            let is_async_closure =
+                callable.body.is_some() && self.future_in(&callable.ret) == callable.body;
+            if is_future || is_async_closure {
+                self.track_future(slot, name, span, Vec::new());
+            } else if !targets.is_empty() {
+                self.track_future(slot, name, span, targets);
+            }
+        }
+        Value {
+            pending: is_future.then(|| Box::new(polled)),
+            owner,
+            ..Value::of(callable.ret.clone())
+        }
+    }
+
+    pub(super) fn callable(&self, ty: &Ty) -> Option<Arc<CallableTy>> {
+        self.index.derefs(ty).find_map(|at| match at {
+            Ty::Callable(callable) => Some(callable),
+            _ => None,
+        })
+    }
+
+    /// Lowers a call of a function whose declaration is unknown. The arguments are evaluated, but
+    /// the function's effects are unknown.
+    fn outside_call(
+        &mut self,
+        range: TextRange,
+        name: Name,
+        path: Result<Name, &'static str>,
+        args: &[Expr],
+        extendable: Option<usize>,
+    ) -> Value {
+        let lower = |arg| {
+            self.extendable = extendable;
+            self.external_argument(arg, range)
+        };
+        let values: Vec<Value> = args.iter().map(lower).collect();
+        let cause = path.err().unwrap_or("result of an outside function");
+        let escaping_args = self.escaping_args(&name, &values);
+        self.note_call(
+            range,
+            name,
+            path,
+            values.iter().map(|value| value.place.clone()).collect(),
+            escaping_args,
+        );
+
+        self.run_borrowing_closures(name, path.ok(), &values, range);
+
+        let within = self.combined(&name, None, &values);
+        Value {
+            within,
+            ..Value::unknown(cause)
+        }
+    }
+
+    /// Returns the item value of a `for` loop over `value`. Iterating a concurrent map by reference
+    /// calls `iter`, which locks a shard.
+    pub(crate) fn iterate(&mut self, value: Value, head: &Expr) -> Value {
+        let item = self.index.iterated(&value.ty);
+        let peeled = value.ty.peeled().clone();
+        let is_map =
+            matches!(&peeled, Ty::Adt(id, _) if self.index.type_data(*id).model.family.is_some());
+        if is_map
+            && let Ty::Ref(_) = value.ty
+            && let Some(found) = self
+                .index
+                .method(&peeled, &self.index.well_known.names.iter)
+        {
+            let iterator = self.run(CallSite {
+                function: found.function,
+                through_trait: None,
+                name: "iter".into(),
+                range: head.range,
+                receiver: Some(Value {
+                    owner: None,
+                    ..value
+                }),
+                self_ty: Some(found.self_ty),
+                turbofish: &[],
+                args: &[],
+                awaiting: false,
+                extend_to: None,
+            });
+            return self.item_of(iterator, item);
+        }
+
+        let place = match &peeled {
+            // The location recorded for an iterator is already that of its elements.
+            Ty::Dyn(_) | Ty::Param(..) => value.place.clone(),
+            _ => element_of(&value.place),
+        };
+        self.item_of(Value { place, ..value }, item)
+    }
+
+    /// Returns the value of the loop variable. Any guards stay with the iterator.
+    fn item_of(&mut self, iterator: Value, item: Ty) -> Value {
+        Value::of(item).at(iterator.place)
+    }
+}
+
+fn same_head(a: &Ty, b: &Ty) -> bool {
+    matches!((a, b), (Ty::Adt(a, _), Ty::Adt(b, _)) if a == b)
+}
+
+fn universal(method: &str) -> bool {
+    matches!(
+        method,
+        "clone" | "to_string" | "to_owned" | "eq" | "cmp" | "hash" | "into" | "fmt"
+    )
+}
+
+/// Returns the path of the first bound whose trait has no known declaration. The methods of such a
+/// trait count as external.
+fn outside_bound(bounds: &[Bound]) -> Option<&Name> {
+    bounds
+        .iter()
+        .find(|bound| bound.of_trait.is_none())
+        .map(|bound| &bound.path)
+}
+
+fn unknown_cause(ty: &Ty) -> Option<&'static str> {
+    match ty.peeled() {
+        Ty::Unknown(cause) => Some(cause),
+        _ => None,
+    }
+}

@@ -1,0 +1,296 @@
+//! Lowers closures and async blocks as separate bodies, with their captures.
+
+use crate::base::ids::position;
+use crate::base::locks::{BodyId, Root};
+use crate::base::span::{Span, TextRange};
+use crate::body::facts::{BodyKind, Branch, Dispatch};
+use crate::body::flow::build::{Builder, Pending, Value};
+use crate::body::flow::combinators::polled_by;
+use crate::body::flow::graph::{Op, ParamCall, ParamRef, Place, RESULT, RawCall, Runnable};
+use crate::body::flow::value_facts::Given;
+use crate::syntax::ir::{Block, ClosureDef};
+use crate::types::{CallableTy, FutureTy, Ty};
+
+use std::sync::Arc;
+
+impl Builder<'_> {
+    /// Lowers a closure into its own control-flow graph, which runs wherever the closure is called.
+    /// `place` is the location that the closure's first parameter refers to.
+    pub(crate) fn closure(
+        &mut self,
+        def: &ClosureDef,
+        expected: Option<&CallableTy>,
+        place: &Place,
+    ) -> Value {
+        let span = self.span(def.range);
+        let kind = if def.is_async {
+            BodyKind::AsyncBlock
+        } else {
+            BodyKind::Closure
+        };
+        let id = self.enter(kind, span);
+        self.state_mut().takes = def.is_move;
+
+        for (at, param) in def.params.iter().enumerate() {
+            let written = self.index.lower(&param.ty, &self.types);
+            let known = expected
+                .and_then(|callable| callable.params.get(at))
+                .cloned();
+            let ty = crate::body::flow::exprs::merged(
+                written,
+                known.unwrap_or(Ty::Unknown("closure parameter")),
+            );
+            let place = self.closure_param_place(id, at, param, place);
+            self.bind(&param.pat, Value::of(ty).at(place));
+        }
+
+        let declared = self.index.lower(&def.ret, &self.types);
+        let value = self.in_scope(|builder| builder.expr(&def.body));
+        self.keep_yielded(id, &value.place);
+        let polls = if def.is_async {
+            None
+        } else {
+            self.polling_body(&value)
+        };
+        let ret = crate::body::flow::exprs::merged(declared, self.finish_with(value));
+        let ret = polls.map_or(ret.clone(), |body| polled_by(ret, body));
+        if let (Some(body), Some(callee)) = (polls, self.created_future()) {
+            self.lazy_bodies.insert(body, callee);
+        }
+
+        let captures = self.leave();
+        let owner = self.capture_into(id, &captures, def.is_move);
+
+        let ret = match def.is_async {
+            true => Ty::Future(Arc::new(FutureTy {
+                output: ret,
+                runs: Some(id),
+            })),
+            false => ret,
+        };
+        self.note_traced(|traced| traced.n_params = Some(def.params.len()));
+        let params = expected
+            .map(|callable| callable.params.clone())
+            .unwrap_or_default();
+        Value {
+            owner,
+            ..Value::of(Ty::Callable(Arc::new(CallableTy {
+                params,
+                ret,
+                body: Some(id),
+            })))
+        }
+    }
+
+    fn closure_param_place(
+        &self,
+        body: BodyId,
+        at: usize,
+        param: &crate::syntax::ir::Param,
+        given: &Place,
+    ) -> Place {
+        if at == 0 && *given != Place::default() {
+            return given.clone();
+        }
+        let name =
+            crate::body::flow::patterns::first_name(&param.pat).unwrap_or_else(|| "_".into());
+        self.param_place(body, u32::try_from(at).unwrap_or(u32::MAX), &name)
+    }
+
+    /// Lowers an async block into a new body, and returns a future that runs the body when polled.
+    pub(crate) fn async_block(
+        &mut self,
+        range: TextRange,
+        block: &Arc<Block>,
+        is_move: bool,
+    ) -> Value {
+        let span = self.span(range);
+        let id = self.enter(BodyKind::AsyncBlock, span);
+        self.state_mut().takes = is_move;
+
+        let value = self.block(block);
+        let output = match &value.ty {
+            Ty::Never => self.state().returned.clone().unwrap_or(Ty::Never),
+            other => other.clone(),
+        };
+        self.move_to(&value, RESULT);
+
+        let captures = self.leave();
+        let owner = self.capture_into(id, &captures, is_move);
+        let slot = owner.unwrap_or_else(|| self.new_temporary());
+        self.track_future(slot, "async block".into(), span, Vec::new());
+        self.lazy_bodies.insert(id, "async block".into());
+
+        let pending = Some(Box::new(Pending::Call(run_of(id, span, Vec::new()))));
+        let ty = Ty::Future(Arc::new(FutureTy {
+            output,
+            runs: Some(id),
+        }));
+        Value {
+            owner: Some(slot),
+            pending,
+            ..Value::of(ty)
+        }
+    }
+
+    /// Returns the call that polling a future of type `ty` performs, if the type shows which async
+    /// block or function runs.
+    pub(crate) fn pending_of(&self, ty: &Ty, span: Span) -> Option<Box<Pending>> {
+        self.future_in(ty)
+            .map(|body| Box::new(Pending::Call(run_of(body, span, Vec::new()))))
+    }
+
+    /// Returns the async block or function that a future of type `ty` runs, if the type identifies
+    /// it.
+    pub(super) fn future_in(&self, ty: &Ty) -> Option<BodyId> {
+        self.index.derefs(ty).find_map(|at| match at {
+            Ty::Future(future) => future.runs,
+            _ => None,
+        })
+    }
+
+    /// Returns the call that represents polling `value`, if it is a future received as a parameter.
+    pub(crate) fn pending_param(&self, value: &Value, span: Span) -> Option<Box<Pending>> {
+        if !matches!(value.ty.peeled(), Ty::Future(_)) {
+            return None;
+        }
+        let through = self.through(value, true)?;
+        Some(Box::new(Pending::Call(run_through(
+            through,
+            span,
+            Vec::new(),
+        ))))
+    }
+
+    /// Emits a call of a closure, function or callable parameter. `argument` is only passed to a
+    /// named function, because a closure's parameter was bound to it when the closure was lowered.
+    pub(crate) fn run_here(
+        &mut self,
+        runnable: &Runnable,
+        span: Span,
+        branch: Option<Branch>,
+        argument: Option<&Place>,
+    ) {
+        if let Some(mut call) = call_of(runnable, span) {
+            if call.targets.iter().any(|target| target.part == 0) {
+                call.args.extend(argument.cloned());
+            }
+            self.op(Op::Call {
+                call: Box::new(RawCall { branch, ..call }),
+                result: None,
+            });
+        }
+    }
+
+    // ---- runnable values ----
+
+    /// Returns the code that runs when the value is called or polled, if known.
+    pub(crate) fn runnable(&self, value: &Value) -> Option<Runnable> {
+        if let Some(callable) = self.callable(&value.ty) {
+            let (call, poll) = (callable.body, body_of_future(&callable.ret));
+            return match (call, poll) {
+                (None, None) => param_of(&value.place).map(Runnable::Param),
+                _ => Some(Runnable::Body { call, poll }),
+            };
+        }
+        match (value.pending.as_deref(), &value.ty) {
+            (Some(Pending::Call(call)), _) => Some(Runnable::Future(Box::new(call.clone()))),
+            (Some(Pending::Acquire { .. }), _) => None,
+            (None, Ty::Future(_)) => param_of(&value.place).map(Runnable::Param),
+            (None, _) => None,
+        }
+    }
+
+    /// Returns the arguments that a callee may call or poll, with their positions.
+    pub(crate) fn passed(&self, values: &[Value]) -> Vec<(u32, Runnable)> {
+        let runnable = |(at, value)| {
+            let own = self.runnable(value).into_iter();
+            own.chain(self.driven(value))
+                .map(move |runnable| (position(at), runnable))
+                .collect::<Vec<_>>()
+        };
+        values.iter().enumerate().flat_map(runnable).collect()
+    }
+
+    /// Returns a record that the parameter `value` is called or, if `polls`, polled. Returns `None`
+    /// if `value` is not a parameter.
+    pub(crate) fn through(&self, value: &Value, polls: bool) -> Option<ParamCall> {
+        param_of(&value.place).map(|param| ParamCall { param, polls })
+    }
+}
+
+pub(super) fn body_of_future(ty: &Ty) -> Option<BodyId> {
+    match ty {
+        Ty::Future(future) => future.runs,
+        Ty::Adt(_, args) => args.first().and_then(body_of_future),
+        _ => None,
+    }
+}
+
+pub(super) fn param_of(place: &Place) -> Option<ParamRef> {
+    let path = place
+        .path
+        .as_ref()
+        .filter(|path| path.projections.is_empty())?;
+    match &path.root {
+        Root::Param { body, index, .. } => Some(ParamRef {
+            body: *body,
+            index: *index,
+        }),
+        _ => None,
+    }
+}
+
+/// Builds the call of a closure, function or callable parameter. Returns `None` for a future.
+pub(super) fn call_of(runnable: &Runnable, span: Span) -> Option<RawCall> {
+    match runnable {
+        Runnable::Body {
+            call: Some(call), ..
+        } => Some(run_of(*call, span, Vec::new())),
+        Runnable::Param(param) => Some(run_through(
+            ParamCall {
+                param: *param,
+                polls: false,
+            },
+            span,
+            Vec::new(),
+        )),
+        Runnable::Body { call: None, .. } | Runnable::Future(_) => None,
+    }
+}
+
+/// Builds a direct call of `body`, typically a closure or async block.
+pub(crate) fn run_of(body: BodyId, span: Span, args: Vec<Place>) -> RawCall {
+    RawCall {
+        span,
+        name: if body.part == 0 { "call" } else { "closure" }.into(),
+        path: None,
+        targets: vec![body],
+        dispatch: Dispatch::Direct,
+        is_bounded: false,
+        is_open: false,
+        branch: None,
+        args,
+        passed: Vec::new(),
+        through: None,
+        given: Given::default(),
+    }
+}
+
+/// Builds a call or poll of a parameter.
+pub(crate) fn run_through(through: ParamCall, span: Span, args: Vec<Place>) -> RawCall {
+    RawCall {
+        span,
+        name: "callback".into(),
+        path: None,
+        targets: Vec::new(),
+        dispatch: Dispatch::Unknown,
+        is_bounded: false,
+        is_open: true,
+        branch: None,
+        args,
+        passed: Vec::new(),
+        through: Some(through),
+        given: Given::default(),
+    }
+}

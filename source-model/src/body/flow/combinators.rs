@@ -1,0 +1,342 @@
+//! Tracks future combinators such as `join_all` and `then`. Awaiting a combinator's result runs the
+//! futures and closures that were passed to the combinator.
+
+use crate::base::locks::{BodyId, Wait};
+use crate::base::span::Span;
+use crate::body::facts::{BodyKind, Branch};
+use crate::body::flow::build::{Builder, Pending, Value};
+use crate::body::flow::closures::{body_of_future, param_of, run_of, run_through};
+use crate::body::flow::graph::{Op, ParamCall, Place, RawCall, SlotId};
+use crate::types::{CallableTy, FutureTy, Ty};
+
+use std::sync::Arc;
+
+/// The maximum number of futures tracked inside one value. Any further futures are assumed to
+/// behave like the tracked ones.
+const MAX_INNER_FUTURES: usize = 16;
+
+/// The concurrency with which a function polls the futures passed to it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Concurrency {
+    /// The futures run one after the other.
+    Sequential,
+    /// The arguments are polled concurrently with each other, as in `join`.
+    Arguments,
+    /// Many futures from one argument are polled concurrently, as in `join_all`.
+    Many,
+}
+
+/// Classifies a combinator by the names that libraries commonly use.
+fn concurrency_of(name: &str) -> Concurrency {
+    match name {
+        "join_all"
+        | "try_join_all"
+        | "select_all"
+        | "select_ok"
+        | "buffered"
+        | "buffer_unordered"
+        | "try_buffered"
+        | "try_buffer_unordered"
+        | "for_each_concurrent"
+        | "try_for_each_concurrent"
+        | "flatten_unordered" => Concurrency::Many,
+        "join" | "join3" | "join4" | "join5" | "try_join" | "try_join3" | "try_join4"
+        | "try_join5" | "select" | "try_select" | "race" | "zip" => Concurrency::Arguments,
+        _ => Concurrency::Sequential,
+    }
+}
+
+/// Returns `true` if the name suggests that the function stores or sends its arguments instead of
+/// running them.
+fn stores_arguments(name: &str) -> bool {
+    ["send", "push", "insert"]
+        .iter()
+        .any(|word| name.contains(word))
+}
+
+impl Builder<'_> {
+    /// Returns the futures among the receiver and arguments that run when the function's result is
+    /// awaited.
+    pub(super) fn combined(
+        &mut self,
+        name: &str,
+        receiver: Option<&Value>,
+        args: &[Value],
+    ) -> Vec<Pending> {
+        let args = if stores_arguments(name) { &[] } else { args };
+        // A closure that borrows nothing may be stored and run elsewhere.
+        let kept: Vec<u32> = self
+            .escaping_args(name, args)
+            .into_iter()
+            .map(|(at, _)| at)
+            .collect();
+        let args = (0..)
+            .zip(args)
+            .filter(|(at, _)| !kept.contains(at))
+            .map(|(_, value)| value);
+        let given: Vec<Vec<Pending>> = receiver
+            .into_iter()
+            .chain(args)
+            .map(|value| self.within(value))
+            .collect();
+        if given.iter().all(Vec::is_empty) {
+            return Vec::new();
+        }
+
+        let branches = self.branches_of(name, given.len());
+        let mut all = Vec::new();
+        for (at, pending) in given.into_iter().enumerate() {
+            let branch = branches.get(at).copied();
+            all.extend(pending.into_iter().map(|pending| match pending {
+                Pending::Call(call) => Pending::Call(RawCall {
+                    branch: branch.or(call.branch),
+                    ..call
+                }),
+                acquire => acquire,
+            }));
+        }
+
+        all.truncate(MAX_INNER_FUTURES);
+        all
+    }
+
+    /// Returns the futures that `collect` gathers from an iterator. Polling the collection polls
+    /// them concurrently.
+    pub(super) fn collected(&mut self, name: &str, chain: &Value) -> Vec<Pending> {
+        let item = self.index.iterated(&chain.ty);
+        let Some(body) = self
+            .future_in(&item)
+            .filter(|_| name.starts_with("collect"))
+        else {
+            return Vec::new();
+        };
+        let branch = self.many();
+        vec![Pending::Call(RawCall {
+            branch,
+            ..run_of(body, self.state().span, Vec::new())
+        })]
+    }
+
+    /// Starts a new group of concurrently polled futures. Returns one `Branch` that represents any
+    /// number of futures in the group, as for `join_all`.
+    pub(super) fn many(&mut self) -> Option<Branch> {
+        self.new_join().next().map(|first| Branch {
+            at: Branch::MANY,
+            ..first
+        })
+    }
+
+    /// Returns one concurrent branch for each argument of a combinator such as `join`. The result
+    /// is empty if the function `name` does not poll its arguments concurrently.
+    pub(super) fn branches_of(&mut self, name: &str, n_args: usize) -> Vec<Branch> {
+        match concurrency_of(name) {
+            Concurrency::Sequential => Vec::new(),
+            Concurrency::Arguments => self.new_join().take(n_args).collect(),
+            Concurrency::Many => self.many().into_iter().cycle().take(n_args).collect(),
+        }
+    }
+
+    /// Returns the calls and lock acquisitions that awaiting `value` performs. The value may be a
+    /// future, contain futures, or be a closure that creates one.
+    pub(super) fn within(&self, value: &Value) -> Vec<Pending> {
+        if !may_run(value) {
+            return Vec::new();
+        }
+        let span = self.state().span;
+        if let Some(callable) = self.callable(&value.ty) {
+            return self.closure_future_calls(value, &callable, span);
+        }
+
+        let runs = |pending: &&Pending| match pending {
+            Pending::Call(call) => !call.targets.is_empty() || call.through.is_some(),
+            Pending::Acquire { .. } => true,
+        };
+        let mut within: Vec<Pending> = value
+            .pending
+            .as_deref()
+            .filter(runs)
+            .cloned()
+            .into_iter()
+            .collect();
+        within.extend(value.within.iter().cloned());
+        if !within.is_empty() || value.ty.is_unknown() {
+            return within;
+        }
+
+        if let Some(body) = self.future_in(&value.ty) {
+            return vec![Pending::Call(run_of(body, span, Vec::new()))];
+        }
+        let item = self.index.iterated(&value.ty);
+        let polled = self.future_in(&item);
+        if polled.is_some() || (item.is_unknown() && self.is_iterator(&value.ty)) {
+            within.extend(value.chain.iter().cloned().map(Pending::Call));
+        }
+        within.extend(polled.map(|body| Pending::Call(run_of(body, span, Vec::new()))));
+        within
+    }
+
+    /// Returns the calls for a closure that returns a future. Both the closure and its future run
+    /// when the combinator's result is awaited.
+    fn closure_future_calls(
+        &self,
+        value: &Value,
+        callable: &CallableTy,
+        span: Span,
+    ) -> Vec<Pending> {
+        if let Some(poll) = body_of_future(&callable.ret) {
+            let bodies = callable.body.into_iter().chain([poll]);
+            return bodies
+                .map(|body| Pending::Call(run_of(body, span, Vec::new())))
+                .collect();
+        }
+        let param = param_of(&value.place)
+            .filter(|_| self.index.is_future(&callable.ret) && callable.body.is_none());
+        let through = param
+            .into_iter()
+            .flat_map(|param| [false, true].map(|polls| ParamCall { param, polls }));
+        through
+            .map(|through| Pending::Call(run_through(through, span, Vec::new())))
+            .collect()
+    }
+
+    /// Emits the call or lock acquisition that polling a future performs.
+    pub(super) fn run_pending(&mut self, pending: Pending, owner: Option<SlotId>) {
+        match pending {
+            Pending::Call(call) => self.op(Op::Call {
+                call: Box::new(call),
+                result: owner,
+            }),
+            Pending::Acquire {
+                acquisition,
+                fallible,
+            } => self.acquire(acquisition, fallible, owner),
+        }
+    }
+
+    /// Returns an async block or function that polls the futures in `value`, creating a synthetic
+    /// block if needed. Used when the value's type does not show which code runs.
+    pub(super) fn polling_body(&mut self, value: &Value) -> Option<BodyId> {
+        let has_own = value.pending.is_some() || !value.within.is_empty();
+        let within = if has_own {
+            self.within(value)
+        } else {
+            Vec::new()
+        };
+
+        match within.as_slice() {
+            [] => None,
+            [Pending::Call(call)]
+                if call.args.is_empty() && call.through.is_none() && call.targets.len() == 1 =>
+            {
+                Some(call.targets[0])
+            }
+            [Pending::Call(call), ..] | [_, Pending::Call(call), ..] if call.through.is_some() => {
+                None
+            }
+            _ => {
+                let id = self.enter(BodyKind::AsyncBlock, self.state().span);
+                // The combinator may suspend even if the futures inside it do not.
+                self.note_unread();
+                within
+                    .into_iter()
+                    .for_each(|pending| self.run_pending(pending, None));
+                self.leave();
+                Some(id)
+            }
+        }
+    }
+
+    /// Records futures that are pushed or inserted into a variable. They run when a value taken
+    /// from that variable is awaited.
+    pub(super) fn put_into(&mut self, receiver: &Place, name: &str, values: &[Value]) {
+        if receiver.path.is_none() || name.contains("send") || !stores_arguments(name) {
+            return;
+        }
+
+        let within: Vec<Pending> = values.iter().flat_map(|value| self.within(value)).collect();
+        if within.is_empty() {
+            return;
+        }
+
+        let further = self.many();
+        let own = self.state().id;
+        let mut locals = self
+            .env
+            .iter_mut()
+            .rev()
+            .flat_map(|scope| scope.values_mut());
+        let local =
+            locals.find(|local| local.body == own && local.value.place.path == receiver.path);
+        if let Some(local) = local.filter(|local| local.value.within.len() < MAX_INNER_FUTURES) {
+            // All futures in one collection are polled concurrently.
+            let first = local.value.within.iter().find_map(|pending| match pending {
+                Pending::Call(call) => call.branch,
+                Pending::Acquire { .. } => None,
+            });
+            let branch = first.or(further);
+            local
+                .value
+                .within
+                .extend(within.into_iter().map(|pending| match pending {
+                    Pending::Call(call) => Pending::Call(RawCall { branch, ..call }),
+                    acquire => acquire,
+                }));
+        }
+    }
+}
+
+/// Returns `true` if the value may be, contain or create a future. This is called for most values,
+/// so it only inspects the value and its type.
+pub(super) fn may_run(value: &Value) -> bool {
+    let has_own = value.pending.is_some() || !value.within.is_empty() || !value.chain.is_empty();
+    has_own || names_future(&value.ty)
+}
+
+fn names_future(ty: &Ty) -> bool {
+    match ty {
+        Ty::Future(_) | Ty::Callable(_) => true,
+        Ty::Ref(inner) | Ty::Slice(inner) => names_future(inner),
+        Ty::Adt(_, args) | Ty::Outside(_, args) => args.iter().any(names_future),
+        Ty::Dyn(bounds) | Ty::Param(_, bounds) => bounds
+            .iter()
+            .flat_map(|bound| &bound.bindings)
+            .any(|(_, ty)| names_future(ty)),
+        _ => false,
+    }
+}
+
+/// Returns `ty`, changed to record that polling its future runs `body`.
+pub(super) fn polled_by(ty: Ty, body: BodyId) -> Ty {
+    match ty {
+        Ty::Future(future) => Ty::Future(Arc::new(FutureTy {
+            output: future.output.clone(),
+            runs: Some(body),
+        })),
+        Ty::Adt(id, args)
+            if body_of_future(&args.first().cloned().unwrap_or(Ty::Never)).is_some() =>
+        {
+            let first = polled_by(args[0].clone(), body);
+            Ty::Adt(
+                id,
+                std::iter::once(first)
+                    .chain(args.iter().skip(1).cloned())
+                    .collect(),
+            )
+        }
+        Ty::Unknown(cause) => Ty::Future(Arc::new(FutureTy {
+            output: Ty::Unknown(cause),
+            runs: Some(body),
+        })),
+        other => other,
+    }
+}
+
+/// Marks a future's call or lock acquisition as running under a timeout, so that it cannot wait
+/// forever.
+pub(super) fn bounded(mut pending: Pending) -> Pending {
+    match &mut pending {
+        Pending::Call(call) => call.is_bounded = true,
+        Pending::Acquire { acquisition, .. } => acquisition.wait = Wait::Never,
+    }
+    pending
+}

@@ -1,0 +1,551 @@
+//! Lowers expressions other than paths, calls and control flow.
+
+use crate::base::span::{LineCol, TextRange};
+use crate::body::facts::Branch;
+use crate::body::flow::blocks::is_place;
+use crate::body::flow::build::{Builder, Pending, Value};
+use crate::body::flow::graph::{Op, Place, RESULT};
+use crate::body::flow::implicit::{binary_methods, unary_method};
+use crate::body::flow::polling::exact_poll_targets;
+use crate::syntax::ir::{BinaryOp, Expr, ExprKind, Literal, Name, PathRef, TypeRef, UnaryOp};
+use crate::types::Ty;
+use crate::types::index::Shape;
+
+use std::sync::Arc;
+
+impl Builder<'_> {
+    /// Lowers an expression according to its kind. Unlike `expr`, this does not add the expression
+    /// to the record that audits use.
+    pub(super) fn untraced(&mut self, expr: &Expr) -> Value {
+        let awaiting = std::mem::take(&mut self.awaiting);
+        let extend_to = self.extend_to.take();
+        let extendable = self.extendable.take();
+        match &expr.kind {
+            ExprKind::MethodCall {
+                receiver,
+                method,
+                call_range,
+                turbofish,
+                args,
+            } => self.method_call(
+                receiver,
+                method,
+                *call_range,
+                turbofish,
+                args,
+                awaiting,
+                extend_to,
+            ),
+            ExprKind::Call { callee, args } => {
+                self.extendable = extendable;
+                self.call(expr.range, callee, args, awaiting, extend_to)
+            }
+            ExprKind::Await(base) => self.await_expr(expr, base, extend_to),
+            ExprKind::Try(base) => self.try_expr(base, extend_to),
+            ExprKind::Field { .. } | ExprKind::Deref(_) | ExprKind::Index { .. } => {
+                self.extend_to = extend_to;
+                self.place_expr(expr)
+            }
+            // In `let x = &temp();`, the borrowed temporary lives until the end of the enclosing
+            // block.
+            ExprKind::Ref(base) => self.borrow(base, extendable.or(extend_to)),
+            ExprKind::Tuple(_)
+            | ExprKind::Array(_)
+            | ExprKind::Struct { .. }
+            | ExprKind::Range(_)
+            | ExprKind::Cast { .. } => self.aggregate(expr, extendable),
+            ExprKind::Block { label, block } => {
+                self.extendable = extendable;
+                self.labelled_block(label.as_ref(), block)
+            }
+            ExprKind::If { .. } | ExprKind::Match { .. } => {
+                self.extendable = extendable;
+                self.control(expr)
+            }
+            ExprKind::Path(path) => {
+                let value = self.path(path);
+                self.extend_to = extend_to.filter(|_| self.is_unit_struct(&value));
+                match self.is_unit_struct(&value) {
+                    true => self.made(value, expr.range),
+                    false => value,
+                }
+            }
+            ExprKind::Macro(call) => self.macro_call(expr, call, extendable),
+            ExprKind::Unary {
+                op: op @ (UnaryOp::Display | UnaryOp::Debug),
+                base,
+            } => {
+                self.extendable = extendable;
+                let value = self.extended(base, extend_to);
+                if let Some(method) = unary_method(*op) {
+                    self.show(method, &value, expr.range);
+                }
+                value
+            }
+            ExprKind::Async { block, is_move } => self.async_block(expr.range, block, *is_move),
+            ExprKind::Closure(def) => self.closure(def, None, &Place::default()),
+            _ => self.operator(expr),
+        }
+    }
+
+    /// Lowers a tuple, array, struct, range or cast expression. These pass temporary lifetime
+    /// extension on to their operands.
+    fn aggregate(&mut self, expr: &Expr, extendable: Option<usize>) -> Value {
+        match &expr.kind {
+            ExprKind::Tuple(elems) => {
+                let mut parts = Vec::new();
+                for (at, elem) in elems.iter().enumerate() {
+                    self.extendable = extendable;
+                    parts.push((position_name(at), self.element(elem)));
+                }
+                let ty = Ty::Tuple(parts.iter().map(|(_, part)| part.ty.clone()).collect());
+                Value {
+                    parts,
+                    ..Value::of(ty)
+                }
+            }
+            ExprKind::Array(elems) => self.array(elems, extendable),
+            ExprKind::Range(bounds) => {
+                let mut item = None;
+                for bound in bounds {
+                    self.extendable = extendable;
+                    item.get_or_insert(self.expr(bound).ty);
+                }
+                let item = item.unwrap_or(Ty::Scalar);
+                Value::of(Ty::Adt(self.index.well_known.range, Arc::from([item])))
+            }
+            ExprKind::Struct { path, fields, rest } => {
+                let value =
+                    self.struct_literal(path, fields, rest.as_deref(), extendable, expr.range);
+                self.made(value, expr.range)
+            }
+            ExprKind::Cast { expr, ty } => {
+                self.extendable = extendable;
+                let value = self.expr(expr);
+                let ty = merged(self.index.lower(ty, &self.types), value.ty.clone());
+                if !self.owns(&ty) {
+                    self.consume(&value);
+                }
+                Value {
+                    owner: value.owner.filter(|_| self.owns(&ty)),
+                    ty,
+                    parts: Vec::new(),
+                    ..value
+                }
+            }
+            _ => {
+                self.note_unread();
+                Value::unknown("expression form")
+            }
+        }
+    }
+
+    /// Lowers an element of an aggregate. A variable used as an element is moved at this point,
+    /// even if the aggregate is never used.
+    fn element(&mut self, elem: &Expr) -> Value {
+        let value = self.expr(elem);
+        if value.may_own() && is_place(elem) {
+            let innermost = self.state().scopes.len() - 1;
+            return self.lift(value, innermost);
+        }
+        value
+    }
+
+    fn operator(&mut self, expr: &Expr) -> Value {
+        match &expr.kind {
+            ExprKind::Unary { op, base } => {
+                let value = self.expr(base);
+                if *op == UnaryOp::Yield {
+                    // The yielded value moves to the code that polls the generator.
+                    self.consume(&value);
+                    let span = self.span(expr.range);
+                    self.op(Op::Await {
+                        span,
+                        at: span,
+                        polls: Box::default(),
+                    });
+                    return Value::unknown("what a generator is resumed with");
+                }
+                let made = unary_method(*op)
+                    .and_then(|method| self.run_implicit(method, &[&value], expr.range));
+                made.unwrap_or_else(|| Value::of(value.ty))
+            }
+            ExprKind::Binary { op, left, right } => self.binary(*op, left, right, expr.range),
+            ExprKind::Assign { left, right } => self.assign(left, right),
+            ExprKind::AssignOp { op, left, right } => self.assign_op(*op, left, right, expr.range),
+            ExprKind::Repeat { value, count }
+                if matches!(count.kind, ExprKind::Literal(Literal::One)) =>
+            {
+                self.array(std::slice::from_ref(value), None)
+            }
+            ExprKind::Repeat { value, count } => {
+                let element = self.expr(value);
+                self.expr(count);
+                self.consume(&element);
+                Value::of(Ty::Slice(Arc::new(element.ty)))
+            }
+            ExprKind::Literal(literal) => Value::of(literal_type(*literal)),
+            ExprKind::Return(value) => self.return_expr(value.as_deref()),
+            _ => self.control(expr),
+        }
+    }
+
+    fn return_expr(&mut self, value: Option<&Expr>) -> Value {
+        let value = value.map_or_else(Value::unit, |value| self.expr(value));
+        self.state_mut().returned.get_or_insert(value.ty.clone());
+        self.move_to(&value, RESULT);
+        self.drop_down_to(0);
+        let exit = self.state().exit;
+        self.goto(exit);
+        Value::of(Ty::Never)
+    }
+
+    /// Lowers a binary operator. For `&&` and `||`, each operand drops its own temporaries and the
+    /// right side may be skipped.
+    fn binary(&mut self, op: BinaryOp, left: &Expr, right: &Expr, range: TextRange) -> Value {
+        let Some((method, _)) = binary_methods(op) else {
+            self.in_scope(|builder| builder.expr(left));
+            let join = self.new_block();
+            self.edge(join);
+            self.continue_in_new();
+            self.in_scope(|builder| builder.expr(right));
+            self.edge(join);
+            self.switch_to(join);
+            return Value::of(Ty::Scalar);
+        };
+        let left = self.expr(left);
+        let right = self.expr(right);
+        self.binary_op_call(method, &left, &right, range)
+    }
+
+    fn array(&mut self, elems: &[Expr], extendable: Option<usize>) -> Value {
+        let mut item = Ty::Unknown("empty array");
+        let mut parts = Vec::new();
+        for (at, elem) in elems.iter().enumerate() {
+            self.extendable = extendable;
+            let value = self.element(elem);
+            // Assume that a future or handle stored in an array is polled or joined later.
+            self.lend(&value);
+            if item.is_unknown() {
+                item = value.ty.clone();
+            }
+            if value.may_own() && self.owns(&value.ty) {
+                parts.push((position_name(at), value));
+            }
+        }
+        Value {
+            parts,
+            ..Value::of(Ty::Slice(Arc::new(item)))
+        }
+    }
+
+    fn struct_literal(
+        &mut self,
+        path: &PathRef,
+        fields: &[(Name, Expr)],
+        rest: Option<&Expr>,
+        extendable: Option<usize>,
+        range: TextRange,
+    ) -> Value {
+        let mut values = Vec::new();
+        for (_, expr) in fields {
+            self.extendable = extendable;
+            values.push(self.element(expr));
+        }
+
+        let rest = rest.map(|rest| self.expr(rest));
+        let ty = self.literal_type(path, fields, &values);
+        let named: Vec<(Name, &Value)> =
+            fields.iter().map(|(name, _)| *name).zip(&values).collect();
+        let shape = self.shape_of(path, &ty);
+        self.note_locks(shape, fields, &values);
+        let is_variant = matches!(shape, Some((_, Some(_))));
+        let place = if is_variant {
+            Place::default()
+        } else {
+            self.held_in(named.iter().copied())
+        };
+        let place = match shape {
+            Some(shape) => self.construct_of(shape, &named, place, range),
+            None => place,
+        };
+
+        let mut parts = Vec::new();
+        for ((name, _), value) in fields.iter().zip(values) {
+            let declared = self
+                .index
+                .field(&ty, name)
+                .map_or_else(|| value.ty.clone(), |(ty, _)| ty);
+            parts.extend(self.literal_part(name, value, declared));
+        }
+        self.in_declared_order(&ty, &mut parts);
+        if let Some(rest) = rest {
+            parts.extend(
+                rest.parts
+                    .into_iter()
+                    .filter(|(name, _)| !fields.iter().any(|(written, _)| written == name)),
+            );
+            let rest = Value {
+                owner: rest.owner,
+                ..Value::of(rest.ty)
+            };
+            parts.extend(rest.owner.is_some().then(|| ("..".into(), rest)));
+        }
+
+        // If the struct's type cannot own guards, futures or handles, its fields count as consumed.
+        // Only fields that run a `Drop` implementation stay tracked.
+        let may_own = self.owns_at(&ty, 0);
+        let is_kept =
+            |part: &Value| may_own || !self.index.drops.of_type(self.index, &part.ty).is_empty();
+        let (kept, given): (Vec<_>, Vec<_>) =
+            parts.into_iter().partition(|(_, part)| is_kept(part));
+        given.iter().for_each(|(_, part)| self.consume(part));
+        let parts = kept;
+
+        let owner = (parts.is_empty() && self.owns(&ty)).then(|| self.new_temporary());
+        Value {
+            owner,
+            parts,
+            ..Value::of(ty)
+        }
+        .at(place)
+    }
+
+    /// Sorts fields into declaration order, which is also their drop order.
+    fn in_declared_order(&self, ty: &Ty, parts: &mut [(Name, Value)]) {
+        if let Ty::Adt(id, _) = ty {
+            let data = self.index.type_data(*id);
+            parts.sort_by_key(|(name, _)| data.fields().position(|field| field.name == *name));
+        }
+    }
+
+    /// Returns a field of a struct literal as a separately tracked value. Returns `None` if the
+    /// field can never own a guard, future, handle or value with `Drop`.
+    fn literal_part(&mut self, name: &Name, value: Value, declared: Ty) -> Option<(Name, Value)> {
+        let ty = merged(declared, value.ty);
+        let is_empty = value.owner.is_none() && value.parts.is_empty();
+        let owner = if is_empty && self.owns(&ty) {
+            Some(self.new_temporary())
+        } else {
+            value.owner
+        };
+        let part = Value {
+            owner,
+            parts: value.parts,
+            ..Value::of(ty)
+        };
+        part.may_own().then_some((*name, part))
+    }
+
+    /// Returns the type of a struct literal. Omitted type arguments are inferred from the field
+    /// values.
+    fn literal_type(&self, path: &PathRef, fields: &[(Name, Expr)], values: &[Value]) -> Ty {
+        let written = self.index.lower(&TypeRef::Path(path.clone()), &self.types);
+        let Ty::Adt(id, args) = &written else {
+            return written;
+        };
+        if !args.iter().any(Ty::is_unknown) {
+            return written;
+        }
+
+        let variant = path
+            .segments
+            .last()
+            .map(|last| last.name.as_str())
+            .unwrap_or_default();
+        let declared = match &self.index.type_data(*id).shape {
+            Shape::Struct(def) => def.fields.as_slice(),
+            Shape::Enum(def) => {
+                let known = def.variants.iter().find(|known| known.name == variant);
+                known
+                    .map(|known| known.fields.as_slice())
+                    .unwrap_or_default()
+            }
+        };
+
+        let given = fields.iter().zip(values).filter_map(|((name, _), value)| {
+            let field = declared.iter().find(|field| field.name == *name)?;
+            Some((field.ty.clone(), value.ty.clone()))
+        });
+        let given: Vec<(TypeRef, Ty)> = given.collect();
+        merged(written.clone(), self.index.made_of(*id, &given))
+    }
+
+    // ---- await, `?` ----
+
+    fn await_expr(&mut self, expr: &Expr, base: &Expr, extend_to: Option<usize>) -> Value {
+        self.awaiting = true;
+        let value = self.expr(base);
+        self.awaiting = false;
+        self.note_finished(base);
+        self.extend_to = extend_to;
+        self.poll(value, expr.range, keyword_at_end(expr.range), None)
+    }
+
+    /// Lowers polling a future to completion. Emits the await, followed by the future's calls and
+    /// lock acquisitions. `at` is the location of the await within `range`.
+    pub(crate) fn poll(
+        &mut self,
+        value: Value,
+        range: TextRange,
+        at: TextRange,
+        branch: Option<Branch>,
+    ) -> Value {
+        let ty = self.index.awaited(&value.ty);
+        self.lend(&value);
+        self.consume_if_once(&value);
+        if matches!(value.pending.as_deref(), Some(Pending::Call(call)) if self.is_async_call(call))
+        {
+            // From here on the `async fn` decides when the guards among its arguments are released.
+            self.consume(&value);
+        }
+        let span = self.span(range);
+        self.op(Op::Await {
+            span,
+            at: self.span(at),
+            polls: exact_poll_targets(&value, range),
+        });
+
+        let owner = self.owns(&ty).then(|| self.new_temporary());
+        let by_type = || {
+            if value.within.is_empty() {
+                self.pending_of(&value.ty, span)
+            } else {
+                None
+            }
+        };
+        let pending = value.pending.clone().or_else(by_type);
+        let pending = pending.or_else(|| self.pending_param(&value, span));
+        let mut polled = pending
+            .map(|pending| (*pending, owner))
+            .into_iter()
+            .collect::<Vec<_>>();
+        polled.extend(value.within.iter().map(|within| (within.clone(), None)));
+
+        for (pending, owner) in polled {
+            match pending {
+                Pending::Call(mut call) => {
+                    // The future was created elsewhere, but its code runs at this await.
+                    if !range.contains(call.span.range) {
+                        call.span = span;
+                    }
+                    call.branch = branch.or(call.branch);
+                    self.op(Op::Call {
+                        call: Box::new(call),
+                        result: owner,
+                    });
+                }
+                Pending::Acquire {
+                    acquisition,
+                    fallible,
+                } => {
+                    let keeps = owner.filter(|_| !acquisition.momentary);
+                    self.acquire(acquisition, fallible, keeps);
+                }
+            }
+        }
+
+        // Awaiting consumes the future and drops it on completion.
+        self.consume(&value);
+        if let Some(slot) = owner {
+            self.track_awaited_future(&ty, slot, span);
+        }
+        Value {
+            owner,
+            place: value.place,
+            ..Value::of(ty)
+        }
+    }
+
+    fn try_expr(&mut self, base: &Expr, extend_to: Option<usize>) -> Value {
+        let value = self.extended(base, extend_to);
+        if self.has_live_slots() {
+            let failed = self.new_block();
+            let passed = self.new_block();
+            self.edge(failed);
+            self.edge(passed);
+            self.switch_to(failed);
+            // On the error path the value is only an error, so it owns no guard.
+            value
+                .owner
+                .into_iter()
+                .for_each(|slot| self.op(Op::Empty { slot }));
+            self.drop_down_to(0);
+            let exit = self.state().exit;
+            self.edge(exit);
+            self.switch_to(passed);
+        }
+
+        let ty = match value.ty.peeled() {
+            Ty::Unknown(cause) => Ty::Unknown(cause),
+            other => other.arg(0),
+        };
+        let owner = value.owner.filter(|_| self.owns(&ty));
+        if let Some(slot) = owner {
+            self.op(Op::Confirm { slot });
+        }
+        Value {
+            ty,
+            owner,
+            place: value.place,
+            ..Value::unit()
+        }
+    }
+}
+
+/// Returns the field name for a tuple position: `0`, `1` and so on.
+pub(crate) fn position_name(at: usize) -> Name {
+    const FEW: [&str; 8] = ["0", "1", "2", "3", "4", "5", "6", "7"];
+    FEW.get(at)
+        .map_or_else(|| at.to_string().into(), |name| (*name).into())
+}
+
+/// Returns the written type with its unknown parts filled in from the inferred type.
+pub(crate) fn merged(written: Ty, inferred: Ty) -> Ty {
+    match (written, inferred) {
+        (Ty::Unknown(_), inferred) => inferred,
+        (Ty::Ref(a), Ty::Ref(b)) => Ty::reference(merged((*a).clone(), (*b).clone())),
+        (Ty::Adt(a, args), Ty::Adt(b, others)) if a == b => {
+            let filled =
+                args.iter()
+                    .enumerate()
+                    .map(|(position, arg)| match others.get(position) {
+                        Some(other) => merged(arg.clone(), other.clone()),
+                        None => arg.clone(),
+                    });
+            Ty::Adt(a, filled.collect())
+        }
+        // Prefer the inferred type of a future or closure: unlike the written bound, it identifies
+        // the code that runs.
+        (Ty::Future(_) | Ty::Callable(_), inferred @ (Ty::Future(_) | Ty::Callable(_))) => inferred,
+        (written, _) => written,
+    }
+}
+
+fn literal_type(literal: Literal) -> Ty {
+    match literal {
+        Literal::Str => Ty::reference(Ty::Str),
+        Literal::Bytes => Ty::reference(Ty::Slice(Arc::new(Ty::Scalar))),
+        Literal::Bool(_) | Literal::One | Literal::Scalar => Ty::Scalar,
+    }
+}
+
+const AWAIT_LEN: u32 = "await".len() as u32;
+
+/// Returns the range of the `await` keyword at the end of an await expression. If the await comes
+/// from a macro, `range` covers only one token and is returned unchanged.
+fn keyword_at_end(range: TextRange) -> TextRange {
+    let is_first_token =
+        range.end.line == range.start.line && range.end.column <= range.start.column + AWAIT_LEN;
+    if is_first_token {
+        return range;
+    }
+    let start = LineCol {
+        column: range.end.column.saturating_sub(AWAIT_LEN),
+        ..range.end
+    };
+    TextRange {
+        start,
+        end: range.end,
+    }
+}

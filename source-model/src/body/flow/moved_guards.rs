@@ -1,0 +1,94 @@
+//! Guards that are passed by value. The callee holds such a guard until it drops it.
+
+use crate::base::ids::position;
+use crate::body::flow::build::{Builder, Value};
+use crate::body::flow::graph::{Op, Resource, SlotId};
+use crate::syntax::ir::Name;
+use crate::types::Ty;
+use crate::types::index::FnData;
+
+impl Builder<'_> {
+    /// Returns `true` if a parameter of this type is treated as a guard that the function may
+    /// release. The type must be a guard, a tuple with one guard, or a generic type with no bounds
+    /// other than `Deref` and `DerefMut`.
+    pub(super) fn tracks_as_guard(&self, ty: &Ty) -> bool {
+        match ty {
+            Ty::Param(_, bounds) | Ty::Dyn(bounds) => bounds.iter().all(|bound| {
+                let name = bound.path.rsplit("::").next();
+                matches!(name, Some("Deref" | "DerefMut"))
+            }),
+            _ => self.is_one_guard(ty),
+        }
+    }
+
+    /// Tracks the guard in a parameter of type `Option<Guard>`, up to the parameter's first use.
+    /// Later code may know that the `Option` is empty, as in `held.unwrap_or_else(|| m.lock())`.
+    pub(super) fn track_optional_guard(&mut self, data: &FnData, param: u32, name: Name, ty: &Ty) {
+        if self.is_optional_guard(ty) && !data.is_async {
+            let slot = self.slot_until_used(name, 0);
+            let resource = self.new_resource(Resource::Given { param });
+            self.op(Op::Make { resource, slot });
+        }
+    }
+
+    fn is_optional_guard(&self, ty: &Ty) -> bool {
+        self.is_optional(ty) && self.is_bare_guard(&ty.arg(0))
+    }
+
+    fn is_one_guard(&self, ty: &Ty) -> bool {
+        let Ty::Tuple(parts) = ty else {
+            return self.is_bare_guard(ty);
+        };
+        let mut owners = parts.iter().filter(|part| self.owns(part));
+        owners.next().is_some_and(|only| self.is_bare_guard(only)) && owners.next().is_none()
+    }
+
+    /// Moves each guard argument into a temporary that holds it during the call. This applies to
+    /// workspace functions whose result cannot hold a guard. Returns the position and the temporary
+    /// of each such argument.
+    pub(super) fn move_guards_into_call(
+        &mut self,
+        data: &FnData,
+        values: &mut [Value],
+        result: &Ty,
+    ) -> Vec<(u32, SlotId)> {
+        if data.is_model || !self.holds_no_guard(result) {
+            return Vec::new();
+        }
+
+        let mut moved = Vec::new();
+        let first = usize::from(data.def.self_param.is_some());
+        for (at, value) in values.iter_mut().enumerate().skip(first) {
+            let is_guard = self.is_one_guard(&value.ty) || self.is_optional_guard(&value.ty);
+            if !value.may_own() || !is_guard {
+                continue;
+            }
+            let scope = self.index.fn_scope(data, None);
+            let declared = data.def.params.get(at - first);
+            let declared = declared.map(|param| self.index.lower(&param.ty, &scope));
+            if declared.is_some_and(|ty| self.tracks_as_guard(&ty) || self.is_optional_guard(&ty)) {
+                let slot = self.new_temporary();
+                self.move_to(value, slot);
+                *value = value.clone().unowned();
+                moved.push((position(at), slot));
+            }
+        }
+        moved
+    }
+
+    /// Moves the guards among the arguments of an `async fn` into its future, which holds them
+    /// until it is polled or dropped.
+    pub(super) fn move_guards_into_future(&mut self, guards: &[Value], future: &Value) {
+        let Some(slot) = future.owner else {
+            return guards.iter().for_each(|guard| self.consume(guard));
+        };
+        guards.iter().for_each(|guard| self.move_to(guard, slot));
+    }
+
+    /// Releases the guards that `move_guards_into_call` set aside, once the call has returned.
+    pub(super) fn release_moved_guards(&mut self, moved: &[(u32, SlotId)]) {
+        for (_, slot) in moved {
+            self.op(Op::Consume { slot: *slot });
+        }
+    }
+}

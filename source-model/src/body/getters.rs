@@ -1,0 +1,137 @@
+//! Detects getters: methods that only return a part of their receiver. Which part may depend on the
+//! receiver's enum variant, so no field name identifies it. Two calls of a getter on the same
+//! object return the same object.
+
+use crate::syntax::ir::{Arm, Block, Expr, ExprKind, Name, Pat, PathRef, Segment, TypeRef};
+use crate::types::index::{FnData, Index, Owner};
+
+/// Methods that return the same object, or a reference-counted pointer to it.
+const SAME: [&str; 5] = ["clone", "as_ref", "borrow", "deref", "by_ref"];
+
+/// Returns `true` if every value that the method can return is a part of its receiver.
+pub(crate) fn is_getter(data: &FnData) -> bool {
+    let def = &data.def;
+    let may_be_overridden = matches!(data.owner, Owner::Trait(_));
+    let asks_more = def.self_param.is_none() || !def.params.is_empty() || def.is_async;
+    if may_be_overridden || asks_more || data.is_rewritten {
+        return false;
+    }
+    let tail = def.body.as_ref().and_then(|body| body.only_value());
+    tail.is_some_and(|tail| is_projection_of(&tail, &mut vec!["self".into()]))
+}
+
+/// Returns `true` if the method is a `clone` whose result must share its contents with the
+/// original. That is the case if the type's parameters have no `Clone` or `Copy` bound and none of
+/// its fields is a lock.
+pub(crate) fn shares_by_clone(index: &Index, data: &FnData) -> bool {
+    let Owner::Impl(id) = data.owner else {
+        return false;
+    };
+
+    let of = &index.impls[id as usize];
+    let ends_in =
+        |path: &PathRef, name: &str| path.segments.last().is_some_and(|last| last.name == name);
+    let is_clone = data.name == "clone"
+        && of
+            .def
+            .of_trait
+            .as_ref()
+            .is_some_and(|path| ends_in(path, "Clone"));
+    let params = &of.def.generics.params;
+    if !is_clone || params.is_empty() {
+        return false;
+    }
+
+    let mut bounds = params.iter().flat_map(|param| &param.bounds);
+    let copies =
+        bounds.any(|bound| matches!(bound, TypeRef::Path(path) if ends_in(path, "Clone") || ends_in(path, "Copy")));
+    let is_lock = |ty: &TypeRef| {
+        let TypeRef::Path(path) = ty else {
+            return false;
+        };
+        index
+            .type_of_path(of.module, path, 0)
+            .is_some_and(|id| index.type_data(id).model.family.is_some())
+    };
+
+    !copies
+        && of.self_type.is_some_and(|own| {
+            !index
+                .type_data(own)
+                .fields()
+                .any(|field| is_lock(&field.ty))
+        })
+}
+
+/// Returns `true` if `expr` is a part of one of the variables in `names`.
+fn is_projection_of(expr: &Expr, names: &mut Vec<Name>) -> bool {
+    match &expr.kind {
+        ExprKind::Path(path) => path.segments.len() == 1 && names.contains(&path.segments[0].name),
+        ExprKind::Field { base, .. } | ExprKind::Ref(base) | ExprKind::Deref(base) => {
+            is_projection_of(base, names)
+        }
+        ExprKind::Block { block, label: None } => {
+            tail_of(block).is_some_and(|tail| is_projection_of(tail, names))
+        }
+        ExprKind::Call { callee, args } => match (&callee.kind, args.as_slice()) {
+            (ExprKind::Path(path), [only]) => {
+                is_clone(path.segments.last()) && is_projection_of(only, names)
+            }
+            _ => false,
+        },
+        ExprKind::MethodCall {
+            receiver,
+            method,
+            args,
+            ..
+        } => {
+            args.is_empty() && SAME.contains(&method.as_str()) && is_projection_of(receiver, names)
+        }
+        ExprKind::Match { scrutinee, arms } => {
+            is_projection_of(scrutinee, names)
+                && arms.iter().all(|arm| arm_is_projection_of(arm, names))
+        }
+        _ => false,
+    }
+}
+
+fn is_clone(last: Option<&Segment>) -> bool {
+    last.is_some_and(|segment| segment.name == "clone")
+}
+
+fn tail_of(block: &Block) -> Option<&Expr> {
+    if block.stmts.is_empty() {
+        block.tail.as_deref()
+    } else {
+        None
+    }
+}
+
+fn arm_is_projection_of(arm: &Arm, names: &mut Vec<Name>) -> bool {
+    let outer = names.len();
+    bind(&arm.pat, names);
+    let picked = arm.guard.is_none() && is_projection_of(&arm.body, names);
+    names.truncate(outer);
+    picked
+}
+
+/// Adds the names that `pat` binds, each of which refers to a part of the matched value.
+fn bind(pat: &Pat, names: &mut Vec<Name>) {
+    match pat {
+        Pat::Bind { name, sub, .. } => {
+            names.push(*name);
+            if let Some(sub) = sub {
+                bind(sub, names);
+            }
+        }
+        Pat::Tuple(parts)
+        | Pat::Slice(parts)
+        | Pat::Or(parts)
+        | Pat::TupleStruct { elems: parts, .. } => {
+            parts.iter().for_each(|part| bind(part, names));
+        }
+        Pat::Struct { fields, .. } => fields.iter().for_each(|(_, part)| bind(part, names)),
+        Pat::Ref(part) => bind(part, names),
+        _ => {}
+    }
+}

@@ -1,0 +1,264 @@
+//! Names a guard that `_` drops at once, so that it is held to the end of its block.
+//!
+//! The guard then borrows its lock for longer, and the rest of the block runs under it. That code
+//! must be fully known, and must wait neither for the same lock nor for another task or thread.
+//!
+//! **Name the guard** (`let-underscore-guard`). `let _ = ..` becomes `let _guard = ..`.
+//!
+//! - The guard borrows no temporary, and no variable that later code may change or move, not even
+//!   through a reference.
+//! - The rest of the block, with everything that it calls, does not take the same lock, wait on a
+//!   channel, task or signal, run a `loop` or `while`, or make a call whose target is unknown.
+//! - The guard of a blocking lock would not be held across an await.
+
+use std::collections::BTreeSet;
+
+use super::site::{Part, Site, root_of};
+use super::value_types::parts_of;
+use super::{Refusal, Rewrite};
+use crate::analysis::typed::Operation;
+use crate::base::locks::BodyId;
+use crate::base::span::{Span, TextRange};
+use crate::base::tokens::code_tokens;
+use crate::body::facts::{Dispatch, Held, Point, PointKind};
+use crate::body::flow::trace::{Called, Form, Traced};
+use crate::syntax::ir::{Expr, ExprKind, StmtKind};
+use crate::types::Ty;
+
+/// The beginnings of the names of the operations on channels, tasks and signals that never wait.
+const NEVER_WAIT: [&str; 12] = [
+    "abort",
+    "compare_",
+    "fetch_",
+    "is_",
+    "len",
+    "load",
+    "notify",
+    "store",
+    "subscribe",
+    "swap",
+    "try_",
+    "unbounded_",
+];
+
+pub(super) fn rewrite(
+    site: &Site<'_>,
+    guard: &Held,
+    origin: TextRange,
+) -> Result<Rewrite, Refusal> {
+    let path = site.plain_path_to(origin)?;
+    let at = path.iter().rposition(|part| matches!(part, Part::Stmt(_)));
+    let Some([Part::Block(block), Part::Stmt(stmt), inner @ ..]) = at.map(|at| &path[at - 1..])
+    else {
+        return Err(NO_WILDCARD);
+    };
+    let bytes = site.bytes(stmt.range);
+    let (wildcard, keyword) = match site.words(bytes.clone())[..] {
+        ["let", "_", "=" | ":", ..] => (1, ""),
+        ["_", "=", ..] => (0, "let "),
+        _ => return Err(NO_WILDCARD),
+    };
+
+    let rest = TextRange {
+        start: stmt.range.end,
+        end: block.range.end,
+    };
+    let is_assignment = matches!(stmt.kind, StmtKind::Expr(_));
+    check_borrows(site, guard, &inner[usize::from(is_assignment)..], rest)?;
+    check_rest(site, guard, rest)?;
+
+    let name = site.fresh_name("_guard");
+    Ok(site.rewrite(
+        site.tokens_in(bytes)[wildcard].clone(),
+        format!("{keyword}{name}"),
+        format!("named the guard `{name}`, which keeps it to the end of the block"),
+    ))
+}
+
+const NO_WILDCARD: Refusal = Refusal::Form("the statement is not `let _ = ..;` or `_ = ..;`");
+
+/// Checks that the guard borrows no temporary, and no variable that the code in `rest` needs.
+/// `chain` leads from the initialiser to the call that yields the guard.
+fn check_borrows(
+    site: &Site<'_>,
+    guard: &Held,
+    chain: &[Part<'_>],
+    rest: TextRange,
+) -> Result<(), Refusal> {
+    let passes_on = |pair: &[Part<'_>]| match pair[0].kind() {
+        Some(ExprKind::MethodCall { receiver, .. }) => pair[1].is(receiver),
+        other => matches!(other, Some(ExprKind::Await(_) | ExprKind::Try(_))),
+    };
+    let call = chain.last().and_then(|call| call.kind());
+    let operands = match call.filter(|_| chain.windows(2).all(passes_on)) {
+        Some(ExprKind::Call { args, .. }) => args.iter().collect(),
+        Some(call @ ExprKind::MethodCall { .. }) => crate::syntax::walk::operands(call),
+        _ => return Err(Refusal::Form("the guard is only a part of the value")),
+    };
+    if guard.chain.is_empty() && guard.acquisition.operation.ends_with("_owned") {
+        return Ok(());
+    }
+
+    let is_literal = |operand: &&Expr| matches!(operand.kind, ExprKind::Literal(_));
+    for operand in operands.into_iter().filter(|own| !is_literal(own)) {
+        let root = root_of(operand).ok_or(Refusal::Form(
+            "a named guard might outlive a temporary that it borrows",
+        ))?;
+        let name = site.source(root.range);
+        if site.is_copy(site.type_of(operand)) || site.is_shared(root) {
+            continue;
+        }
+        let borrowed = match site.is_owned(site.type_of(root)) {
+            true => vec![name],
+            false => with_lenders(site, name, root.range),
+        };
+        let is_needed = |own: &&str| site.mentions(site.bytes(rest), own);
+        if let Some(needed) = borrowed.into_iter().find(is_needed) {
+            return Err(Refusal::WouldBorrow(needed.to_owned()));
+        }
+    }
+    Ok(())
+}
+
+/// Returns `name` and the variables from which it may borrow at `at`, directly or through others.
+fn with_lenders<'a>(site: &Site<'_>, name: &'a str, at: TextRange) -> Vec<&'a str> {
+    let variables = site.parameters().into_iter().chain(site.locals());
+    let variables = variables.map(|own| own.name.as_str()).chain(["self"]);
+    let mut others: Vec<&str> = variables
+        .filter(|own| *own != name && !site.is_shared_parameter(own))
+        .collect();
+
+    let (parts, end) = (site.parts(), site.bytes(at).start);
+    let (mut found, mut open) = (Vec::new(), vec![name]);
+    while let Some(borrower) = open.pop() {
+        found.push(borrower);
+        for part in &parts {
+            for bound in part.bindings().iter().filter(|own| own.name == borrower) {
+                // A mutable variable may receive a borrow after its declaration.
+                let declared = site.bytes(part.range());
+                let source = match bound.is_mutable {
+                    true => declared.start..end,
+                    false => declared.start..declared.end.min(end),
+                };
+                open.extend(others.extract_if(.., |own| site.mentions(source.clone(), own)));
+            }
+        }
+    }
+    found
+}
+
+/// Returns the bodies that another crate can call through traits, if `call` passes values to it.
+fn callbacks(site: &Site<'_>, call: &Traced) -> Vec<BodyId> {
+    let is_own = matches!(call.callee, Some(Called::Function { function, .. })
+        if !site.index.fn_data(function).is_model);
+    if is_own || !matches!(call.form, Form::Method(_) | Form::Call(_)) {
+        return Vec::new();
+    }
+    let operands = call.children.iter().map(|at| &site.trace.exprs[*at]);
+    let types = operands.flat_map(|own| parts_of(own.value.ty.peeled()));
+    let types = types.filter_map(Ty::head);
+    let impls = types
+        .filter(|id| !site.index.is_model_type(*id))
+        .flat_map(|id| site.index.impls_of_type(id));
+    let functions = impls
+        .filter(|data| data.trait_name().is_some())
+        .flat_map(|data| data.fns.values());
+    let bodies = functions.flat_map(|function| site.workspace.bodies_of(function.0));
+    bodies.map(|body| body.id).collect()
+}
+
+/// Returns `true` for a static whose initialiser may run at its first use.
+fn is_lazy(site: &Site<'_>, traced: &Traced) -> bool {
+    let path = match &traced.value.ty {
+        Ty::Adt(id, _) => site.index.type_data(*id).path,
+        Ty::Outside(path, _) => *path,
+        _ => return false,
+    };
+    matches!(traced.form, Form::Static(_)) && path.contains("::Lazy")
+}
+
+/// Returns `true` if the code has a loop that may poll for another task or thread, or never end.
+fn has_open_loop(code: &str) -> bool {
+    code_tokens(code).any(|token| matches!(&code[token.bytes()], "loop" | "while"))
+}
+
+/// Checks that the code in `rest`, and everything that it calls, may run under the guard.
+fn check_rest(site: &Site<'_>, guard: &Held, rest: TextRange) -> Result<(), Refusal> {
+    let workspace = site.workspace;
+    let held = |what: &str, at: Span| {
+        let (file, line) = (&workspace.file(at.file).path, at.range.start.line);
+        Err(Refusal::WouldBeHeld(format!("{what} ({file}:{line})")))
+    };
+    if site.data.is_test {
+        return Err(Refusal::Form("the waits of test code are not analysed"));
+    }
+    for traced in site.traced_in(rest) {
+        match traced.form {
+            Form::Await if guard.acquisition.blocking_guard => {
+                return held("the task is suspended", traced.span);
+            }
+            Form::Off(_) | Form::Opaque | Form::Macro { is_read: false, .. } => {
+                return held("code runs that is not analysed", traced.span);
+            }
+            _ if is_lazy(site, traced) => {
+                return held("the initialiser of a static may run", traced.span);
+            }
+            _ => {}
+        }
+    }
+
+    let calls = site.traced_in(rest);
+    let mut reached: BTreeSet<BodyId> = calls.flat_map(|own| callbacks(site, own)).collect();
+    let called_back = reached.iter().flat_map(|id| &workspace.body(*id).points);
+    let mut open: Vec<&Point> = called_back.chain(site.points_in(rest)).collect();
+    while let Some(point) = open.pop() {
+        match &point.kind {
+            PointKind::Acquire(wanted) if wanted.lock.class == guard.acquisition.lock.class => {
+                return held("the same lock is acquired", point.span);
+            }
+            PointKind::Await { at } if guard.acquisition.blocking_guard => {
+                return held("the task is suspended", *at);
+            }
+            PointKind::Call(call) if call.dispatch == Dispatch::Unknown => {
+                let what = format!("`{}` runs, whose target is unknown", call.name);
+                return held(&what, point.span);
+            }
+            PointKind::Call(call) => {
+                for target in call.targets.iter().chain(&call.handed) {
+                    let is_analysed = workspace.starts.contains_key(&target.function);
+                    if is_analysed && reached.insert(*target) {
+                        open.extend(&workspace.body(*target).points);
+                    }
+                }
+            }
+            _ => {}
+        }
+    }
+
+    let own = Span {
+        file: site.file,
+        range: rest,
+    };
+    let called = reached.iter().map(|id| workspace.body(*id).span);
+    for span in std::iter::once(own).chain(called) {
+        let file = workspace.file(span.file);
+        if has_open_loop(&file.text()[file.bytes(span.range)]) {
+            return held("a loop runs that may wait or never end", span);
+        }
+    }
+
+    let trees = workspace.trees();
+    let span_of = |operation: &Operation| trees.node(operation.node).span();
+    let wait = trees.operations().iter().find(|operation| {
+        let is_in_rest = || {
+            let span = span_of(operation);
+            span.file == site.file && rest.contains(span.range)
+        };
+        !NEVER_WAIT.iter().any(|own| operation.name.starts_with(own))
+            && (reached.contains(&operation.body) || is_in_rest())
+    });
+    wait.map_or(Ok(()), |wait| {
+        let what = format!("`{}` may wait for another task or thread", wait.name);
+        held(&what, span_of(wait))
+    })
+}

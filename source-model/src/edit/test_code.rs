@@ -1,0 +1,349 @@
+//! Finds the test code of a file, and moves it into another version of that file.
+//!
+//! Items are told apart by their tokens alone, so any text can be read, and all else in it stays.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+
+use crate::base::cfg::CfgExpr;
+use crate::base::tokens::{Token, TokenKind, code_tokens, position_of, tokens};
+use crate::project::sources::in_pool;
+use crate::syntax::lower::parse_predicate;
+
+/// The depth of modules below which no items are looked for.
+const DEPTH_MAX: usize = 32;
+
+/// A function with `#[test]`, or with an attribute such as `#[tokio::test]`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct TestFunction {
+    /// The function's path within its file.
+    pub path: String,
+    /// The line on which the function ends.
+    pub line: u32,
+    /// `true` if the function has `#[ignore]`.
+    pub is_ignored: bool,
+}
+
+/// An item, with its attributes and documentation.
+struct Part<'t> {
+    bytes: Range<usize>,
+    /// The text between the brackets of each attribute.
+    attributes: Vec<&'t str>,
+    /// The tokens between the attributes and the body.
+    header: Vec<&'t str>,
+    /// The position after the opening brace of a module or `impl`, and the items in it.
+    inner: Option<(usize, Vec<Part<'t>>)>,
+}
+
+/// Replacements of byte ranges.
+type Edits = Vec<(Range<usize>, String)>;
+
+/// Returns the tests of a file.
+#[must_use]
+pub fn test_functions(text: &str) -> Vec<TestFunction> {
+    let (parts, mut found) = (parts(text), Vec::new());
+    visit(&parts, &mut Vec::new(), &mut |modules, part| {
+        if let Some(name) = part.name("fn").filter(|_| part.has_attribute("test")) {
+            found.push(TestFunction {
+                path: [modules, &[name]].concat().join("::"),
+                line: position_of(text, part.bytes.end).line,
+                is_ignored: part.has_attribute("ignore"),
+            });
+        }
+    });
+    found
+}
+
+/// Returns the modules that a file declares only for tests, and that have files of their own. Each
+/// is a `#[path]`, or else a path without extension from the directory of the file's submodules.
+#[must_use]
+pub fn test_modules(text: &str) -> Vec<String> {
+    fn add(parts: &[Part<'_>], (above, is_test): (&str, bool), found: &mut Vec<String>) {
+        for part in parts {
+            let Some(name) = part.name("mod") else {
+                continue;
+            };
+            let is_test = is_test || part.is_for_tests();
+            let mut attributes = part.attributes.iter();
+            let path = attributes.find_map(|own| own.strip_prefix("path")?.split('"').nth(1));
+            let path = format!("{above}{}", path.unwrap_or(name));
+            match &part.inner {
+                Some((_, inner)) => add(inner, (&format!("{path}/"), is_test), found),
+                None => found.extend(is_test.then_some(path)),
+            }
+        }
+    }
+    let mut found = Vec::new();
+    in_pool(|| add(&parts(text), ("", false), &mut found));
+    found
+}
+
+/// Returns `old` with the test code of `new` in place of its own.
+#[must_use]
+pub fn with_tests_of(old: &str, new: &str) -> String {
+    let (old_parts, new_parts, mut edits) = (parts(old), parts(new), Edits::new());
+    let new_parts = Vec::from_iter(&new_parts);
+    in_pool(|| merge((old.len(), &old_parts), (new, &new_parts), &mut edits));
+    edited(old, edits)
+}
+
+/// Removes the tests from `new` that `old` lacks or has in another form, except those with a name in
+/// `kept`, together with the new functions and imports that only they use. They may need code that
+/// the old version of the crate lacks. The remaining lines keep their numbers.
+#[must_use]
+pub fn without_other_tests(new: &str, old: &str, kept: &[&str]) -> String {
+    let words_of = |text| Vec::from_iter(code_tokens(text).map(|own| &text[own.bytes()]));
+    let mut known = Vec::new();
+    let old_parts = parts(old);
+    visit(&old_parts, &mut Vec::new(), &mut |_, part| {
+        let is_test = part.has_attribute("test");
+        known.extend(is_test.then(|| words_of(&old[part.bytes.clone()])));
+    });
+
+    let (new_parts, mut edits) = (parts(new), Edits::new());
+    let is_other = |part: &Part<'_>| {
+        let name = part.name("fn").filter(|_| part.has_attribute("test"));
+        name.is_some_and(|name| !kept.contains(&name))
+            && !known.contains(&words_of(&new[part.bytes.clone()]))
+    };
+    remove(new, &new_parts, &is_other, &mut edits);
+    let (mut text, in_old, in_new) = (edited(new, edits), counts(old), counts(new));
+    loop {
+        let (now, parts, mut edits) = (counts(&text), parts(&text), Edits::new());
+        let is_orphan = |name: &str| {
+            now.get(name) == Some(&1) && in_new.get(name) > Some(&1) && !in_old.contains_key(name)
+        };
+        remove_orphans(&text, &parts, &is_orphan, &mut edits);
+        if edits.is_empty() {
+            return text;
+        }
+        text = edited(&text, edits);
+    }
+}
+
+impl<'t> Part<'t> {
+    /// Returns the item's name, if `keyword` declares it.
+    fn name(&self, keyword: &str) -> Option<&'t str> {
+        let at = self.header.iter().position(|own| *own == keyword)?;
+        self.header.get(at + 1).copied()
+    }
+
+    fn has_attribute(&self, name: &str) -> bool {
+        let attributes = self.attributes.iter();
+        let mut paths = attributes.filter_map(|own| own.split(['(', '=']).next());
+        paths.any(|path| path.rsplit("::").next().map(str::trim) == Some(name))
+    }
+
+    fn is_for_tests(&self) -> bool {
+        let is_test = |own: &CfgExpr| matches!(own, CfgExpr::Flag(flag) if flag == "test");
+        let needs_test = |attribute: &&str| {
+            let rest = attribute.strip_prefix("cfg")?.trim();
+            parse_predicate(rest.strip_prefix('(')?.strip_suffix(')')?)?.value_given(&is_test)
+        };
+        let attributes = self.attributes.iter().filter(|own| own.contains("test"));
+        self.has_attribute("test") || attributes.filter_map(needs_test).any(|is_on| !is_on)
+    }
+
+    fn members(&self) -> &[Part<'t>] {
+        self.inner.as_ref().map_or(&[], |(_, parts)| parts)
+    }
+}
+
+/// Calls `each` for every item, with the names of the inline modules around it.
+fn visit<'t>(
+    parts: &[Part<'t>],
+    modules: &mut Vec<&'t str>,
+    each: &mut dyn FnMut(&[&'t str], &Part<'t>),
+) {
+    for part in parts {
+        each(modules, part);
+        if let Some(name) = part.name("mod") {
+            modules.push(name);
+            visit(part.members(), modules, each);
+            modules.pop();
+        }
+    }
+}
+
+/// Replaces the test code among `old` by that among `new`. Each item follows the same item as in
+/// `new`, because the order matters for macros. `empty_at` is the place for items if `old` has none.
+fn merge(
+    (empty_at, old): (usize, &[Part<'_>]),
+    (text, new): (&str, &[&Part<'_>]),
+    edits: &mut Edits,
+) {
+    let mut at = old.first().map_or(empty_at, |own| own.bytes.start);
+    for part in new {
+        let same = old.iter().find(|own| own.header == part.header);
+        at = same.map_or(at, |own| own.bytes.end);
+        if part.is_for_tests() {
+            edits.push((at..at, format!("\n{}\n", &text[part.bytes.clone()])));
+        }
+    }
+
+    for (idx, part) in old.iter().enumerate() {
+        if part.is_for_tests() {
+            edits.push((part.bytes.clone(), String::new()));
+        } else if let Some((start, inner)) = &part.inner {
+            // Several `impl` blocks may have one header. The first gets the test code of all.
+            let is_same = |own: &Part<'_>| own.header == part.header && !own.is_for_tests();
+            let is_first = !old[..idx].iter().any(is_same);
+            let same = new.iter().filter(|own| is_first && is_same(own));
+            let members = Vec::from_iter(same.flat_map(|own| own.members()));
+            merge((*start, inner), (text, &members), edits);
+        }
+    }
+}
+
+/// Removes the selected items, and allows what they leave unused in their modules.
+fn remove(
+    text: &str,
+    parts: &[Part<'_>],
+    is_selected: &dyn Fn(&Part<'_>) -> bool,
+    edits: &mut Edits,
+) {
+    if parts.iter().any(is_selected) {
+        let start = parts[0].bytes.start;
+        edits.push((start..start, "#![allow(unused)] ".to_owned()));
+    }
+    for part in parts {
+        match is_selected(part) {
+            true => edits.push(blanked(text, part.bytes.clone())),
+            false => remove(text, part.members(), is_selected, edits),
+        }
+    }
+}
+
+/// Removes the private functions and the imports whose names are selected.
+fn remove_orphans(
+    text: &str,
+    parts: &[Part<'_>],
+    is_orphan: &dyn Fn(&str) -> bool,
+    edits: &mut Edits,
+) {
+    for part in parts {
+        match part.header[..] {
+            ["fn", name, ..] | ["async", "fn", name, ..] | ["use", .., name] if is_orphan(name) => {
+                let is_test = part.has_attribute("test");
+                edits.extend((!is_test).then(|| blanked(text, part.bytes.clone())));
+            }
+            ["use", ..] => {
+                let (start, own) = (part.bytes.start, &text[part.bytes.clone()]);
+                for three in Vec::from_iter(code_tokens(own)).windows(3) {
+                    let end = match [0, 1, 2].map(|idx| &own[three[idx].bytes()]) {
+                        ["{" | ",", name, ","] if is_orphan(name) => three[2].end,
+                        ["{" | ",", name, "}"] if is_orphan(name) => three[1].end,
+                        _ => continue,
+                    };
+                    edits.push(blanked(text, start + three[1].start..start + end));
+                }
+            }
+            _ if part.name("mod").is_some() => {
+                remove_orphans(text, part.members(), is_orphan, edits);
+            }
+            _ => {}
+        }
+    }
+}
+
+fn blanked(text: &str, bytes: Range<usize>) -> (Range<usize>, String) {
+    let lines = text[bytes.clone()].matches('\n').collect();
+    (bytes, lines)
+}
+
+fn edited(text: &str, mut edits: Edits) -> String {
+    edits.sort_by_key(|(bytes, _)| (bytes.start, bytes.end));
+    let (mut result, mut at) = (String::new(), 0);
+    for (bytes, with) in edits {
+        result += text.get(at..bytes.start).unwrap_or_default();
+        result += &with;
+        at = at.max(bytes.end);
+    }
+    result + &text[at..]
+}
+
+/// Returns how often each token occurs.
+fn counts(text: &str) -> BTreeMap<&str, usize> {
+    let mut counts = BTreeMap::new();
+    for token in code_tokens(text) {
+        *counts.entry(&text[token.bytes()]).or_default() += 1;
+    }
+    counts
+}
+
+fn parts(text: &str) -> Vec<Part<'_>> {
+    let is_kept = |token: &Token| {
+        let own = &text[token.bytes()];
+        token.kind != TokenKind::Comment || own.starts_with("///") || own.starts_with("/**")
+    };
+    let tokens = tokens(text).filter(|own| is_kept(own) && &text[own.bytes()] != "\u{feff}");
+    split(text, &Vec::from_iter(tokens), 0)
+}
+
+/// Splits the tokens of a file, module or `impl` into items.
+fn split<'t>(text: &'t str, mut rest: &[Token], depth: usize) -> Vec<Part<'t>> {
+    let word = |token: &Token| &text[token.bytes()];
+    let (mut parts, mut start) = (Vec::new(), None);
+    let (mut attributes, mut header) = (Vec::new(), Vec::<&str>::new());
+    while let Some(first) = rest.first() {
+        let is_attribute = header.is_empty() && word(first) == "#";
+        let is_inner = is_attribute && rest.get(1).map(word) == Some("!");
+        let n_before = usize::from(is_attribute) + usize::from(is_inner);
+        let (tree, after) = rest.split_at(n_before + tree_length(&rest[n_before..]));
+        let (end, within) = (
+            tree[tree.len() - 1].end,
+            tree.get(n_before + 1..tree.len() - 1),
+        );
+        let within = within.unwrap_or_default();
+        rest = after;
+        if is_inner {
+            continue;
+        }
+
+        let from = *start.get_or_insert(first.start);
+        let is_body = word(first) == "{" && !ends_in_semicolon(&header);
+        if is_attribute {
+            let ends = within.first().zip(within.last());
+            attributes.extend(ends.map(|(first, last)| &text[first.start..last.end]));
+        } else if is_body || word(first) == ";" {
+            let has_items = header.contains(&"mod") || header.contains(&"impl");
+            let has_items = is_body && has_items && !header.contains(&"fn") && depth < DEPTH_MAX;
+            parts.push(Part {
+                bytes: from..end,
+                attributes: std::mem::take(&mut attributes),
+                header: std::mem::take(&mut header),
+                inner: has_items.then(|| (first.end, split(text, within, depth + 1))),
+            });
+            start = None;
+        } else if first.kind != TokenKind::Comment {
+            header.push(&text[first.start..end]);
+        }
+    }
+    parts
+}
+
+/// Returns `true` for the start of an item that goes on after a pair of braces.
+fn ends_in_semicolon(header: &[&str]) -> bool {
+    let mut words = header
+        .iter()
+        .filter(|own| **own != "pub" && !own.starts_with('('));
+    match words.next().copied() {
+        Some("use" | "static") => true,
+        Some("const") => words.nth(1) == Some(&":"),
+        _ => false,
+    }
+}
+
+/// Returns the number of tokens up to the bracket that closes the first, or 1 for another token.
+fn tree_length(tokens: &[Token]) -> usize {
+    let mut depth = 0_usize;
+    let last = tokens.iter().position(|token| {
+        match token.kind {
+            TokenKind::Open => depth += 1,
+            TokenKind::Close => depth = depth.saturating_sub(1),
+            _ => {}
+        }
+        depth == 0
+    });
+    last.map_or(tokens.len(), |last| last + 1)
+}

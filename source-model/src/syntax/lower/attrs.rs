@@ -1,0 +1,185 @@
+//! Lowers attributes: `cfg` predicates, and the other attributes that the analysis reads.
+
+use proc_macro2::{TokenStream, TokenTree};
+use syn::parse::{Parse, ParseStream};
+use syn::{Attribute, Meta};
+
+use crate::base::cfg::CfgExpr;
+use crate::syntax::ir::{Attr, Name};
+
+/// Attributes that are irrelevant to the analysis.
+const IGNORED: &[&str] = &[
+    "doc", "cfg", "inline", "allow", "warn", "deny", "forbid", "expect",
+];
+
+/// The tools whose attributes, such as `#[rustfmt::skip]`, the compiler ignores.
+const TOOLS: &[&str] = &["clippy", "diagnostic", "miri", "rust_analyzer", "rustfmt"];
+
+/// Returns the conjunction of all `#[cfg(..)]` attributes.
+pub(crate) fn predicate(attrs: &[Attribute]) -> Option<CfgExpr> {
+    let mut parts: Vec<CfgExpr> = attrs
+        .iter()
+        .filter(|attr| attr.path().is_ident("cfg"))
+        .filter_map(|attr| attr.parse_args::<Predicate>().ok())
+        .map(|predicate| predicate.0)
+        .collect();
+    match parts.len() {
+        0 => None,
+        1 => parts.pop(),
+        _ => Some(CfgExpr::All(parts)),
+    }
+}
+
+/// Parses the text between the parentheses of a `cfg!`.
+pub(crate) fn predicate_in(text: &str) -> Option<CfgExpr> {
+    Some(syn::parse_str::<Predicate>(text).ok()?.0)
+}
+
+/// Returns the conjunction of two optional predicates.
+pub(crate) fn both(outer: Option<CfgExpr>, inner: Option<CfgExpr>) -> Option<CfgExpr> {
+    match (outer, inner) {
+        (Some(outer), Some(inner)) => Some(CfgExpr::All(vec![outer, inner])),
+        (one, other) => one.or(other),
+    }
+}
+
+/// Returns the value of `#[path = ".."]`.
+pub(crate) fn path_attr(attrs: &[Attribute]) -> Option<String> {
+    attrs.iter().find_map(|attr| path_of(&attr.meta))
+}
+
+pub(crate) fn path_of(meta: &Meta) -> Option<String> {
+    match meta {
+        Meta::NameValue(pair) if pair.path.is_ident("path") => match &pair.value {
+            syn::Expr::Lit(syn::ExprLit {
+                lit: syn::Lit::Str(text),
+                ..
+            }) => Some(text.value()),
+            _ => None,
+        },
+        _ => None,
+    }
+}
+
+/// Returns the predicate and path of each `#[cfg_attr(.., path = "..")]`.
+pub(crate) fn conditional_paths(attrs: &[Attribute]) -> Vec<(CfgExpr, String)> {
+    let conditional = attrs.iter().filter(|attr| attr.path().is_ident("cfg_attr"));
+    let parsed = conditional.filter_map(|attr| attr.parse_args_with(conditional_metas).ok());
+    parsed
+        .filter_map(|(predicate, metas)| Some((predicate, metas.iter().find_map(path_of)?)))
+        .collect()
+}
+
+pub(crate) fn conditional_metas(input: ParseStream<'_>) -> syn::Result<(CfgExpr, Vec<Meta>)> {
+    let predicate = parse_predicate(input)?;
+    let _: syn::Token![,] = input.parse()?;
+    Ok((
+        predicate,
+        input
+            .parse_terminated(Meta::parse, syn::Token![,])?
+            .into_iter()
+            .collect(),
+    ))
+}
+
+/// Returns the attributes that are not ignored, as names and arguments.
+pub(crate) fn kept(attrs: &[Attribute]) -> Vec<Attr> {
+    attrs.iter().filter_map(kept_attr).collect()
+}
+
+fn kept_attr(attr: &Attribute) -> Option<Attr> {
+    let name = attr.path().segments.last()?.ident.to_string();
+    // A conditional derive is treated as unconditional.
+    if name == "cfg_attr" {
+        let metas = attr.parse_args_with(conditional_metas).ok()?.1;
+        let derives = metas
+            .iter()
+            .filter(|meta| meta.path().is_ident("derive"))
+            .filter_map(|meta| meta.require_list().ok());
+        let args: Vec<Name> = derives.flat_map(|list| arguments(&list.tokens)).collect();
+        return (!args.is_empty()).then(|| Attr {
+            name: "derive".into(),
+            args,
+        });
+    }
+
+    let first = attr.path().segments.first()?.ident.to_string();
+    if IGNORED.contains(&name.as_str()) || TOOLS.contains(&first.as_str()) {
+        return None;
+    }
+    let args = match &attr.meta {
+        Meta::List(list) => arguments(&list.tokens),
+        _ => Vec::new(),
+    };
+    Some(Attr {
+        name: name.into(),
+        args,
+    })
+}
+
+/// Splits the tokens at commas into strings. Whitespace is removed, except inside literals.
+fn arguments(tokens: &TokenStream) -> Vec<Name> {
+    let mut args = vec![String::new()];
+    for token in tokens.clone() {
+        match (&token, args.last_mut()) {
+            (TokenTree::Punct(punct), _) if punct.as_char() == ',' => args.push(String::new()),
+            (TokenTree::Literal(literal), Some(arg)) => arg.push_str(&literal.to_string()),
+            (_, Some(arg)) => arg.extend(token.to_string().chars().filter(|c| !c.is_whitespace())),
+            (_, None) => {}
+        }
+    }
+    args.into_iter()
+        .filter(|arg| !arg.is_empty())
+        .map(Name::from)
+        .collect()
+}
+
+/// A predicate in the syntax of `#[cfg(..)]`.
+pub(crate) struct Predicate(pub(crate) CfgExpr);
+
+impl Parse for Predicate {
+    fn parse(input: ParseStream<'_>) -> syn::Result<Predicate> {
+        let parsed = parse_predicate(input)?;
+        let _: Option<syn::Token![,]> = input.parse()?;
+        Ok(Predicate(parsed))
+    }
+}
+
+fn parse_predicate(input: ParseStream<'_>) -> syn::Result<CfgExpr> {
+    if input.peek(syn::LitBool) {
+        let literal: syn::LitBool = input.parse()?;
+        return Ok(if literal.value {
+            CfgExpr::All(Vec::new())
+        } else {
+            CfgExpr::Any(Vec::new())
+        });
+    }
+
+    let path = syn::Path::parse_mod_style(input)?;
+    let name = path
+        .segments
+        .iter()
+        .map(|segment| segment.ident.to_string())
+        .collect::<Vec<_>>()
+        .join("::");
+    if input.peek(syn::token::Paren) {
+        let content;
+        syn::parenthesized!(content in input);
+        let parts = content
+            .parse_terminated(parse_predicate, syn::Token![,])?
+            .into_iter()
+            .collect::<Vec<_>>();
+        return Ok(match name.as_str() {
+            "any" => CfgExpr::Any(parts),
+            "not" => CfgExpr::Not(Box::new(CfgExpr::All(parts))),
+            _ => CfgExpr::All(parts),
+        });
+    }
+
+    if input.peek(syn::Token![=]) {
+        let _: syn::Token![=] = input.parse()?;
+        let value: syn::LitStr = input.parse()?;
+        return Ok(CfgExpr::KeyValue(name, value.value()));
+    }
+    Ok(CfgExpr::Flag(name))
+}

@@ -1,0 +1,571 @@
+//! Computes what a call may run: its targets in the workspace, or the code that a library may run
+//! on the call's arguments. Each possibility is a [`Lead`].
+
+use std::sync::Arc;
+
+use crate::base::ids::FnId;
+use crate::base::locks::{LockClass, LockFamily};
+use crate::body::flow::trace::{Called, Form};
+use crate::project::library_models::CALLING_BACK;
+use crate::syntax::ir::Name;
+use crate::types::Ty;
+use crate::types::index::{FnData, Owner};
+use crate::verify::prover::candidates::traits_by_result;
+use crate::verify::prover::leads::{Gap, Lead, Node, Use, own_body};
+use crate::verify::prover::lowered::{Cursor, first_segment};
+use crate::verify::prover::nodes::has_foreign_derive;
+use crate::verify::prover::values::{Origin, Walk, contains, is_opaque};
+
+/// Methods that drop their receiver's previous contents although they take it by shared reference.
+const REPLACING: [&str; 8] = [
+    "alter",
+    "alter_all",
+    "clear",
+    "insert",
+    "retain",
+    "send",
+    "set",
+    "store",
+];
+
+/// Library functions that move, borrow or count values, and call none of their traits.
+const MOVING: &[&str] = &[
+    "and_then",
+    "as_slice",
+    "clear",
+    "drain",
+    "drop",
+    "err",
+    "expect",
+    "first",
+    "is_empty",
+    "is_err",
+    "is_none",
+    "is_ok",
+    "is_some",
+    "iter",
+    "iter_mut",
+    "keys",
+    "last",
+    "len",
+    "load",
+    "map",
+    "map_err",
+    "new",
+    "ok",
+    "ok_or",
+    "ok_or_else",
+    "pop",
+    "pop_back",
+    "pop_front",
+    "push",
+    "push_back",
+    "push_front",
+    "replace",
+    "send",
+    "store",
+    "take",
+    "try_send",
+    "unwrap",
+    "unwrap_or",
+    "unwrap_or_else",
+    "upgrade",
+    "values",
+    "values_mut",
+];
+
+/// The methods of a map that hash or compare a key, and never a value.
+const BY_KEY: [&str; 6] = [
+    "contains_key",
+    "entry",
+    "get",
+    "get_mut",
+    "insert",
+    "remove",
+];
+
+impl Cursor<'_> {
+    /// Returns the workspace functions that this call resolves to.
+    pub(super) fn targets(self) -> Vec<FnId> {
+        let Some(Called::Function {
+            function,
+            through_trait,
+            self_ty,
+        }) = &self.callee
+        else {
+            return Vec::new();
+        };
+
+        let (index, data) = (self.index(), self.index().fn_data(*function));
+        match (through_trait, data.owner) {
+            _ if data.is_model => Vec::new(),
+            (Some(of_trait), _) => {
+                index.implementations(*of_trait, *function, self_ty.as_ref().map(Ty::peeled))
+            }
+            (None, Owner::Module) => vec![*function],
+            // Type inference has less information than the compiler for choosing among methods of
+            // the same name, so include them all.
+            (None, _) => {
+                let receiver = self
+                    .receiver()
+                    .map(|receiver| receiver.value.ty.clone())
+                    .or(self_ty.clone());
+                let types: Vec<Ty> = receiver.iter().flat_map(|ty| index.derefs(ty)).collect();
+                let impls = types
+                    .iter()
+                    .filter_map(Ty::head)
+                    .flat_map(|ty| index.impls_of_type(ty));
+                let others = impls.filter_map(|own| own.fns.get(&data.name).copied());
+                let others =
+                    others.filter(|other| other != function && *other != self.lowered.function);
+                std::iter::once(*function)
+                    .chain(others.filter(|other| !index.fn_data(*other).is_model))
+                    .collect()
+            }
+        }
+    }
+
+    pub(super) fn call_leads(self, leads: &mut Vec<Lead>) {
+        let Some(callee) = &self.callee else { return };
+        leads.push(Lead::Callee);
+        match (callee, self.declaration()) {
+            (_, Some(data)) if data.is_model => self.modelled_call(data, leads),
+            (_, Some(data)) => self.own_call(data, leads),
+            (Called::Value, _) => {
+                let mut operands = self.operands();
+                if let Some(value) = operands.next() {
+                    value.used(Use::Run, leads);
+                    leads.extend(
+                        (!contains(&value.value.ty, &|ty| matches!(ty, Ty::Callable(_))))
+                            .then_some(Lead::Stored(None)),
+                    );
+                }
+            }
+            // A variant or tuple struct of another crate runs none of that crate's code.
+            (Called::Outside(_), _) if self.is_foreign_constructor() => {
+                self.operands().for_each(|own| own.used(Use::Any, leads));
+            }
+            _ => self.foreign_call(leads),
+        }
+        if let Some((acquisition, _)) = &self.acquires {
+            leads.push(Lead::Acquires(Arc::new(acquisition.clone())));
+        }
+        leads.extend(self.wait());
+    }
+
+    fn is_foreign_constructor(self) -> bool {
+        matches!(self.form, Form::Call(name) if name.starts_with(char::is_uppercase))
+            && !self.is_missing()
+    }
+
+    fn own_call(self, data: &FnData, leads: &mut Vec<Lead>) {
+        let (index, targets) = (self.index(), self.targets());
+        if !targets
+            .iter()
+            .any(|target| index.fn_data(*target).def.body.is_some())
+        {
+            // A trait that only a library's users implement is a standing limit.
+            let is_of_users =
+                matches!(data.owner, Owner::Trait(_)) && !self.prover.is_declared_unread(data.name);
+            let unread = Lead::Unread("has no code in the workspace".into(), Gap::Unknown);
+            leads.extend((!is_of_users).then_some(unread));
+        }
+        // The future passed to a spawn runs in the new task, not here.
+        if data.is_async && self.is_detached() {
+            return;
+        }
+        // Which implementation a type parameter stands for is a guess.
+        let is_of_parameter = targets.len() > 1
+            && matches!(&self.callee, Some(Called::Function { self_ty: Some(ty), .. })
+                if matches!(ty.peeled(), Ty::Param(..)));
+        let lead = if is_of_parameter {
+            Lead::Named
+        } else {
+            Lead::Calls
+        };
+        leads.extend(targets.iter().map(|target| lead(own_body(*target))));
+        if !index.all_generics(data).params.is_empty() || matches!(data.owner, Owner::Trait(_)) {
+            for operand in self.operands() {
+                let lock = index.derefs(&operand.value.ty).find(|ty| index.is_lock(ty));
+                let is_guarded = index
+                    .derefs(&operand.value.ty)
+                    .any(|ty| index.is_guard(&ty));
+                let class = operand.value.place.class.clone().filter(|_| !is_guarded);
+                leads.push(Lead::Passes(class, lock.unwrap_or(Ty::Never)));
+            }
+        }
+    }
+
+    /// Returns `true` if this expression is the closure or future of a spawned task that is not
+    /// scoped, so the spawner does not wait for it.
+    pub(super) fn is_detached(self) -> bool {
+        let wraps = |outer: &Cursor<'_>| {
+            !outer.is_spawn() && (outer.form == Form::Block || outer.value.pending.is_some())
+        };
+        let spawn = self
+            .around()
+            .find(|outer| !wraps(outer))
+            .filter(|outer| outer.is_spawn());
+        spawn
+            .and_then(Cursor::path)
+            .is_some_and(|path| !is_scoped(&path))
+    }
+
+    fn modelled_call(self, data: &FnData, leads: &mut Vec<Lead>) {
+        let index = self.index();
+        if index.is_of_user_model(data) && data.model.acquire.is_none() {
+            leads.extend(self.prover.named(data.name).map(Lead::guess));
+            self.operands()
+                .for_each(|operand| operand.used(Use::Any, leads));
+        }
+        if data.model.spawn && !is_scoped(&data.path) {
+            return;
+        }
+
+        let krate = first_segment(&data.path);
+        if CALLING_BACK.contains(&krate) {
+            leads.push(Lead::May(Node::KeptBy(Name::new(krate))));
+        }
+
+        let scope = index.fn_scope(data, None);
+        let n_receivers = usize::from(data.def.self_param.is_some());
+        for (at, operand) in self
+            .operands()
+            .enumerate()
+            .filter(|(at, _)| *at == 0 || self.form != Form::For)
+        {
+            match use_by_name(&data.name) {
+                Some(used) => operand.used(used, leads),
+                None => self.operates_on(data, (at, operand), leads),
+            }
+            let is_run = match at
+                .checked_sub(n_receivers)
+                .map(|at| data.def.params.get(at))
+            {
+                None => matches!(data.owner, Owner::Trait(_)) && use_by_name(&data.name).is_none(),
+                Some(param) => param.is_none_or(|param| match index.lower(&param.ty, &scope) {
+                    // The function's own type parameters may have more bounds than its library
+                    // model declares.
+                    Ty::Param(name, _) => {
+                        !data.model.drops
+                            && !data.path.starts_with("std::mem::")
+                            && data.def.generics.params.iter().any(|own| own.name == name)
+                    }
+                    other => is_opaque(&other),
+                }),
+            };
+            if is_run {
+                operand.used(Use::Run, leads);
+            }
+        }
+
+        let changes = data
+            .def
+            .self_param
+            .as_ref()
+            .is_some_and(|own| own.mutable && !data.model.same && !data.model.element);
+        if (changes && !data.name.starts_with("push"))
+            || data.model.clear
+            || REPLACING.contains(&data.name.as_str())
+        {
+            self.drop_content(leads);
+        }
+        self.by_result(leads);
+        self.shows_in_panic(data, leads);
+        leads.extend(self.relocked(data).map(Lead::Relocks));
+    }
+
+    /// Returns the type of the guard that this call may release and take again. Such a function, as
+    /// `MutexGuard::bump`, belongs to the guard's type and borrows the guard.
+    fn relocked(self, data: &FnData) -> Option<Ty> {
+        let (index, Owner::Impl(owner)) = (self.index(), data.owner) else {
+            return None;
+        };
+        let Ty::Ref(guard) = self.operands().next()?.value.ty.clone() else {
+            return None;
+        };
+        let is_own =
+            index.is_guard(&guard) && index.impls[owner as usize].self_type == guard.head();
+        (is_own && data.def.self_param.is_none()).then(|| Ty::clone(&guard))
+    }
+
+    /// Adds to `leads` the `Debug` code with which a failing `unwrap` of a `Result` shows the other
+    /// variant.
+    fn shows_in_panic(self, data: &FnData, leads: &mut Vec<Lead>) {
+        let index = self.index();
+        let result = self
+            .operands()
+            .next()
+            .map(|own| own.value.ty.peeled().clone());
+        let result = result.filter(|ty| ty.head() == Some(index.well_known.result));
+        let shown = match (result, data.name.as_str()) {
+            (Some(result), "unwrap" | "expect") => result.arg(1),
+            (Some(result), "unwrap_err" | "expect_err") => result.arg(0),
+            _ => return,
+        };
+        leads.extend(
+            shown
+                .is_unknown()
+                .then_some(Lead::May(Node::AnyError(Use::Format))),
+        );
+        // The errors of locks and channels do not show the value that they return.
+        let hides = |id| index.is_model_type(id) && index.type_data(id).path.ends_with("Error");
+        if shown.args().is_empty() || !shown.head().is_some_and(hides) {
+            let function = Some(self.lowered.function);
+            Walk {
+                index,
+                used: Use::Format,
+                origin: Origin::Stored,
+                function,
+                class: None,
+            }
+            .through(&shown, leads);
+        }
+    }
+
+    /// Adds to `leads` the `Hash`, `Ord` and similar code that the library function `data` may run on
+    /// its operand at position `at`.
+    fn operates_on(self, data: &FnData, (at, operand): (usize, Cursor<'_>), leads: &mut Vec<Lead>) {
+        let index = self.index();
+        let acquires = self.acquires.as_ref();
+        let is_whole_lock = acquires.is_some_and(|(own, _)| own.family != LockFamily::Map);
+        if is_whole_lock || (MOVING.contains(&data.name.as_str()) && !self.is_of_heap(data)) {
+            return;
+        }
+        let receiver = self.receiver();
+        let map = receiver.and_then(|own| index.derefs(&own.value.ty).last());
+        let is_map = |ty: &Ty| {
+            let path = ty.head().map(|id| index.type_data(id).path);
+            path.is_some_and(|path| path.ends_with("Map")) && ty.args().len() >= 2
+        };
+        match map.filter(|own| is_map(own) && BY_KEY.contains(&data.name.as_str())) {
+            Some(map) if at == 0 => {
+                let others = map.args().iter().enumerate().filter(|(at, _)| *at != 1);
+                others.for_each(|(_, ty)| operand.used_as(ty, Use::Operate, leads));
+            }
+            Some(_) if at > 1 => {}
+            _ => operand.used(Use::Operate, leads),
+        }
+    }
+
+    /// Returns `true` for the methods of a heap, which compare elements whenever they move one.
+    fn is_of_heap(self, data: &FnData) -> bool {
+        data.path.contains("Heap")
+    }
+
+    /// Returns `true` if this call only takes a value out of its `Option` or `Result`.
+    pub(super) fn is_unwrapping(self) -> bool {
+        let unwraps =
+            |data: &FnData| data.is_model && matches!(data.name.as_str(), "unwrap" | "expect");
+        self.declaration().is_some_and(unwraps)
+    }
+
+    /// Adds to `leads` the code that may run in a call to a function without a known declaration.
+    fn foreign_call(self, leads: &mut Vec<Lead>) {
+        // `serde_json::to_string` is a free function, not the trait method of that name.
+        let is_free = |path: Name| {
+            path.rsplit("::")
+                .nth(1)
+                .is_some_and(|owner| owner.starts_with(char::is_lowercase))
+        };
+        let used = use_by_name(&self.name())
+            .filter(|_| self.receiver().is_some() || !self.path().is_some_and(is_free));
+        self.operands()
+            .for_each(|operand| operand.used(used.unwrap_or(Use::Any), leads));
+        if used.is_none() {
+            self.drop_content(leads);
+        }
+
+        if self.is_missing() {
+            let is_stored = self
+                .index()
+                .statics
+                .iter()
+                .any(|data| data.path.ends_with(&format!("::{}", self.name())));
+            leads.push(if is_stored {
+                Lead::Stored(None)
+            } else {
+                Lead::Unread(
+                    "is declared nowhere in the code that was read".into(),
+                    Gap::Undeclared(self.name()),
+                )
+            });
+        }
+
+        let krate = self
+            .path()
+            .filter(|path| path.contains("::"))
+            .map(|path| Name::new(first_segment(&path)));
+        let may_call_back = |krate: &Name| self.index().may_call_back(krate);
+        leads.extend(
+            krate
+                .filter(may_call_back)
+                .map(|krate| Lead::May(Node::KeptBy(krate))),
+        );
+        self.by_result(leads);
+        self.by_name(leads);
+    }
+
+    /// Returns `true` if the callee must be defined in the workspace but was not found, and neither
+    /// a derive nor a library's trait can provide it.
+    pub(super) fn is_missing(self) -> bool {
+        let (index, name) = (self.index(), self.name());
+        if use_by_name(&name).is_some() || !traits_by_result(&name).is_empty() {
+            return false;
+        }
+
+        let owner = match (&self.callee, self.receiver()) {
+            // A function of a type parameter, or one behind an unresolved path, is looked up by
+            // name instead.
+            (Some(Called::Unknown), None) => {
+                let is_free = |function| {
+                    index.fn_data(function).owner == Owner::Module
+                        && !index.fn_data(function).is_model
+                };
+                return !self.is_of_type_parameter() && !self.prover.named(name).any(is_free);
+            }
+            (Some(Called::Outside(_)), Some(receiver)) => index
+                .derefs(&receiver.value.ty)
+                .last()
+                .and_then(|ty| ty.head()),
+            (Some(Called::Outside(path)), None) => {
+                let owner = path
+                    .strip_suffix(name.as_str())
+                    .and_then(|rest| rest.strip_suffix("::"))
+                    .unwrap_or(path);
+                let found = Name::find(owner)
+                    .and_then(|owner| index.types.iter().position(|data| data.path == owner));
+                let mut crates = index.crates_named(first_segment(path)).peekable();
+                if found.is_none() && crates.peek().is_some() && crates.all(|krate| !krate.is_model)
+                {
+                    return true;
+                }
+                found.map(|at| crate::base::ids::TypeId(crate::base::ids::position(at)))
+            }
+            _ => None,
+        };
+
+        owner
+            .filter(|ty| !index.is_model_type(*ty))
+            .is_some_and(|ty| {
+                let has_more = |name: Name| {
+                    !matches!(
+                        name.as_str(),
+                        "Drop" | "Debug" | "Display" | "Default" | "Clone" | "From"
+                    )
+                };
+                let foreign = index
+                    .impls_of_type(ty)
+                    .filter(|data| data.of_trait.is_none_or(|own| !index.is_own_trait(own)));
+                !has_foreign_derive(index.type_data(ty))
+                    && !foreign.filter_map(|data| data.trait_name()).any(has_more)
+            })
+    }
+
+    /// Adds to `leads` the `Drop` code that may run when this call overwrites or removes the
+    /// contents of a library container.
+    fn drop_content(self, leads: &mut Vec<Lead>) {
+        let Some(first) = self.operands().next() else {
+            return;
+        };
+
+        let index = self.index();
+        let is_container = |ty: &Ty| {
+            !matches!(ty, Ty::Ref(_)) && ty.head().is_none_or(|id| index.is_model_type(id))
+        };
+        let innermost = index.derefs(&first.value.ty).last().filter(is_container);
+        let Some(innermost) = innermost else { return };
+
+        first.used_as(&innermost, Use::Drop, leads);
+        // The contents of a local lock have no declared type.
+        let is_local = first
+            .guards()
+            .after
+            .iter()
+            .any(|own| matches!(own.lock.class, LockClass::Local { .. }));
+        let is_guarded = index.is_guard(first.value.ty.peeled());
+        if is_local && is_guarded && contains(&first.value.ty, &Ty::is_unknown) {
+            leads.push(Lead::May(Node::AnyType(Use::Drop)));
+        }
+        // Any code may have filled a container that is reached through a guard or a reference.
+        if index
+            .derefs(&first.value.ty)
+            .any(|ty| index.is_guard(&ty) || matches!(ty, Ty::Ref(_)))
+        {
+            let function = Some(self.lowered.function);
+            Walk {
+                index,
+                used: Use::Drop,
+                origin: Origin::Stored,
+                function,
+                class: None,
+            }
+            .through(&innermost, leads);
+        }
+    }
+
+    /// Adds to `leads` the code that may run when the callee applies the operation `used` to its
+    /// arguments. Only parameters whose declared type hides the concrete type, such as generic
+    /// ones, are considered.
+    pub(super) fn arguments_used(self, used: Use, leads: &mut Vec<Lead>) {
+        let (index, Some(data)) = (self.index(), self.declaration()) else {
+            return;
+        };
+        let scope = index.fn_scope(data, None);
+        let own = data.def.self_param.as_ref().and(scope.self_ty.clone());
+        let declared = own.into_iter().chain(
+            data.def
+                .params
+                .iter()
+                .map(|param| index.lower(&param.ty, &scope)),
+        );
+
+        for (declared, operand) in declared.zip(self.operands()) {
+            if !is_opaque(&declared) {
+                continue;
+            }
+            match declared.peeled().head().and_then(|head| {
+                index
+                    .derefs(&operand.value.ty)
+                    .find(|ty| ty.head() == Some(head))
+            }) {
+                Some(generic) => generic
+                    .args()
+                    .iter()
+                    .for_each(|arg| operand.used_as(arg, used, leads)),
+                None => operand.used(used, leads),
+            }
+        }
+
+        let function = Some(self.lowered.function);
+        if !data.def.generics.params.is_empty() && !data.is_async {
+            Walk {
+                index,
+                used,
+                origin: Origin::Operands,
+                function,
+                class: None,
+            }
+            .through(&self.value.ty, leads);
+        }
+    }
+}
+
+/// Returns the operation that the standard method called `name` performs on its receiver and
+/// arguments, such as `Use::Clone` for `to_owned`.
+pub(super) fn use_by_name(name: &str) -> Option<Use> {
+    match name {
+        "clone" | "to_owned" | "clone_from" | "downgrade" => Some(Use::Clone),
+        "to_string" | "fmt" => Some(Use::Format),
+        "eq" | "ne" | "cmp" | "partial_cmp" | "lt" | "le" | "gt" | "ge" | "hash" | "into"
+        | "try_into" | "as_ref" | "as_mut" | "deref" | "deref_mut" | "type_id" => {
+            Some(Use::Operate)
+        }
+        _ => None,
+    }
+}
+
+/// Returns `true` if the caller of the spawning function at `path` waits for the task.
+pub(super) fn is_scoped(path: &str) -> bool {
+    path.contains("Scope")
+}

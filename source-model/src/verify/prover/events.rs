@@ -1,0 +1,564 @@
+//! Lists the operations of a body that the prover must examine (its "events"). There is one for
+//! each expression that may run code, and one for each call, acquisition and await that the flow
+//! analysis found.
+
+use std::sync::Arc;
+
+use crate::base::cfg::CfgExpr;
+use crate::base::ids::FnId;
+use crate::base::locks::{BodyId, LockFamily};
+use crate::body::facts::{Dispatch, Point, PointKind};
+use crate::body::flow::polling::is_format_macro_name;
+use crate::body::flow::trace::Form;
+use crate::syntax::ir::Name;
+use crate::types::Ty;
+use crate::verify::prover::leads::{Escaped, Event, Gap, Lead, Node, Use};
+use crate::verify::prover::lowered::{Cursor, Lowered, first_segment, last_segment};
+use crate::verify::prover::values::{Origin, Walk};
+use crate::verify::prover::waits::is_initialiser;
+use crate::verify::prover::{DoubtStep, Prover, Subject};
+
+/// Crates whose macros pass a message to an installed logger or subscriber.
+const LOGGING: [&str; 5] = [
+    "log",
+    "slog",
+    "tracing",
+    "tracing_core",
+    "tracing_subscriber",
+];
+
+/// Macros that run no code.
+const INERT: [&str; 13] = [
+    "cfg",
+    "column",
+    "concat",
+    "env",
+    "file",
+    "include_bytes",
+    "include_str",
+    "line",
+    "matches",
+    "module_path",
+    "option_env",
+    "pin",
+    "stringify",
+];
+
+impl Prover<'_> {
+    pub(super) fn body_events(&self, body: BodyId) -> Vec<Event> {
+        let function = FnId(body.function);
+        if self.index.fn_data(function).is_model {
+            return Vec::new();
+        }
+        let lowered = self.lowered(function);
+        let Some(points) = lowered.points.get(body.part as usize) else {
+            return Vec::new();
+        };
+
+        let mut events: Vec<Event> = self
+            .exprs(&lowered)
+            .filter(|expr| expr.body == body)
+            .map(Cursor::event)
+            .collect();
+        events.extend(
+            self.exprs(&lowered)
+                .filter(|expr| expr.body == body)
+                .filter_map(Cursor::event_within),
+        );
+        events.extend(
+            self.exprs(&lowered)
+                .filter(|expr| expr.body == body)
+                .flat_map(Cursor::late_drops),
+        );
+        events.extend(
+            points
+                .iter()
+                .filter_map(|point| point_event(self, &lowered, point)),
+        );
+        events.retain(|event| !event.leads.is_empty());
+
+        if body.part == 0 {
+            events.extend(self.unread_of_function(&lowered));
+            events.push(self.entry_event(function));
+        }
+        events
+    }
+
+    /// Returns the [`Event`] for entering a function. It covers the call itself and, under
+    /// `#[instrument]`, the formatting of the arguments.
+    fn entry_event(&self, function: FnId) -> Event {
+        let (index, data) = (self.index, self.index.fn_data(function));
+        let mut leads = vec![Lead::Callee];
+
+        let text = self.workspace.digest_text(data.span);
+        let attributes = text
+            .split(" fn ")
+            .next()
+            .filter(|head| head.starts_with('#'))
+            .unwrap_or_default();
+        if attributes.contains("instrument") {
+            let scope = index.fn_scope(data, None);
+            let walk = Walk {
+                index,
+                used: Use::Format,
+                origin: Origin::Given,
+                function: Some(function),
+                class: None,
+            };
+            let types = data
+                .def
+                .params
+                .iter()
+                .map(|param| index.lower(&param.ty, &scope))
+                .chain(scope.self_ty.clone());
+            types.for_each(|ty| walk.through(&ty, &mut leads));
+            let called = attributes
+                .split(" (")
+                .filter_map(|before| Name::find(before.rsplit(' ').next()?));
+            leads.extend(called.flat_map(|name| self.named(name)).map(Lead::guess));
+        }
+
+        Event {
+            step: Some(self.function_step(function)),
+            leads,
+            ..Event::default()
+        }
+    }
+
+    pub(super) fn function_step(&self, function: FnId) -> DoubtStep {
+        let data = self.index.fn_data(function);
+        DoubtStep {
+            span: data.span,
+            item: data.path,
+            subject: Subject::Call {
+                name: data.name,
+                path: Some(data.path),
+            },
+        }
+    }
+}
+
+/// Converts a call, acquisition or await found by the flow analysis to an [`Event`]. The flow
+/// analysis knows better than the syntax when a future is polled, a closure is called or a value is
+/// dropped.
+fn point_event(prover: &Prover<'_>, lowered: &Lowered, point: &Point) -> Option<Event> {
+    let (name, path, leads) = match &point.kind {
+        PointKind::Call(call) => {
+            // The call's expression knows whether all implementations are possible.
+            let is_synchronous =
+                |id: &BodyId| id.part == 0 && !prover.index.fn_data(FnId(id.function)).is_async;
+            let is_open = call.targets.len() > 1
+                && call.dispatch == Dispatch::Trait
+                && call.targets.iter().all(is_synchronous);
+            let lead = if is_open { Lead::Named } else { Lead::Calls };
+            let targets = call.targets.iter().map(|target| lead(*target));
+            (
+                call.name,
+                call.path,
+                targets.chain([Lead::Callee]).collect(),
+            )
+        }
+        PointKind::Acquire(acquisition) => {
+            let path = format!("{}::{}", acquisition.lock_type, acquisition.operation).into();
+            (
+                acquisition.operation,
+                Some(path),
+                vec![Lead::Acquires(Arc::clone(acquisition))],
+            )
+        }
+        PointKind::Await { .. } => ("await".into(), None, vec![Lead::Suspends]),
+        _ => return None,
+    };
+
+    let step = Some(DoubtStep {
+        span: point.span,
+        item: lowered.item,
+        subject: Subject::Call { name, path },
+    });
+    let held = point
+        .held
+        .iter()
+        .map(|held| Arc::clone(&held.acquisition))
+        .collect();
+    Some(Event {
+        step,
+        held,
+        in_loop: None,
+        leads,
+    })
+}
+
+impl Cursor<'_> {
+    pub(super) fn event(self) -> Event {
+        let (mut step, mut leads) = (self.step(), Vec::new());
+        let krate = first_segment(&self.lowered.item).into();
+
+        match &self.form {
+            Form::Off(predicate) => {
+                step.subject = Subject::Cfg {
+                    krate,
+                    predicate: predicate.clone(),
+                };
+                leads.push(Lead::Unread(
+                    "has code here that was not read".into(),
+                    self.gap(),
+                ));
+            }
+            // In a build where this statement's `cfg` is false, the guards that the statement drops
+            // stay held.
+            Form::Statement(Some(predicate)) => {
+                step.subject = Subject::Cfg {
+                    krate,
+                    predicate: CfgExpr::Not(Box::new(predicate.clone())),
+                };
+                let dropped = self
+                    .guards()
+                    .before
+                    .iter()
+                    .filter(|guard| !self.guards().after.contains(guard));
+                leads.extend(dropped.map(|guard| Lead::Escapes(Escaped::Of(Arc::clone(guard)))));
+            }
+            _ => self.leads(&mut leads),
+        }
+
+        let mut held = self.guards().before.clone();
+        let n_operands = match self.form {
+            Form::Loop | Form::While { .. } | Form::Block | Form::Branch => 0,
+            Form::For => 1,
+            _ => usize::MAX,
+        };
+        held.extend(
+            self.operands()
+                .take(n_operands)
+                .flat_map(|operand| operand.guards().after.iter().cloned()),
+        );
+        let in_loop = self
+            .innermost_loop()
+            .map(|outer| outer.guards().before.clone());
+
+        Event {
+            step: Some(step),
+            held,
+            in_loop,
+            leads,
+        }
+    }
+
+    /// Returns an [`Event`] for the work that a concurrent map does while it holds a shard lock:
+    /// comparing keys, dropping values and calling closures.
+    pub(super) fn event_within(self) -> Option<Event> {
+        let (acquisition, _) = self
+            .acquires
+            .as_ref()
+            .filter(|(own, _)| own.family == LockFamily::Map || own.momentary)?;
+        let mut leads = Vec::new();
+        self.call_leads(&mut leads);
+        leads.retain(|lead| !matches!(lead, Lead::Acquires(_) | Lead::Callee | Lead::Waits));
+        Some(Event {
+            step: Some(self.step()),
+            held: vec![Arc::new(acquisition.clone())],
+            in_loop: None,
+            leads,
+        })
+    }
+
+    /// Returns an [`Event`] for each earlier variable that is dropped while this expression's guard
+    /// is still held. A guard outlives those variables if it is assigned, returned, or a temporary
+    /// of a block's tail expression.
+    fn late_drops(self) -> Vec<Event> {
+        let outer = self.around().next().map(|outer| outer.form.clone());
+        let is_last = matches!(outer, None | Some(Form::Block))
+            && !matches!(self.form, Form::Let | Form::Statement(_));
+        let guards = self.guards();
+        let outliving = if is_last {
+            &guards.after
+        } else {
+            &guards.owned
+        };
+        let held: Vec<_> = outliving
+            .iter()
+            .filter(|guard| !guards.before.contains(guard) || guards.owned.contains(guard))
+            .cloned()
+            .collect();
+        if held.is_empty() || !(is_last || matches!(outer, Some(Form::Assign | Form::Exit))) {
+            return Vec::new();
+        }
+
+        let goes_first = |other: &Cursor<'_>| {
+            let is_in_scope = other.parent == self.parent
+                || (!is_last && other.around().all(|block| self.is_within(block)));
+            other.form == Form::Let && other.at < self.at && other.body == self.body && is_in_scope
+        };
+        let dropped = |value: Cursor<'_>| {
+            let mut leads = Vec::new();
+            value.used(Use::Drop, &mut leads);
+            Event {
+                step: Some(value.step()),
+                held: held.clone(),
+                in_loop: None,
+                leads,
+            }
+        };
+
+        let values = self
+            .prover
+            .exprs(self.lowered)
+            .filter(goes_first)
+            .filter_map(|other| other.operands().next());
+        values
+            .filter(|value| value.may_be_dropped())
+            .map(dropped)
+            .collect()
+    }
+
+    /// Returns the text of this unanalysed expression, unless it comes from a macro's definition.
+    fn gap(self) -> Gap {
+        match self.range.start.call() {
+            0 => Gap::Text(self.prover.workspace.text(self.span).into()),
+            _ => Gap::Unknown,
+        }
+    }
+
+    fn leads(self, leads: &mut Vec<Lead>) {
+        let on_operands = |used: Use, leads: &mut Vec<Lead>| {
+            self.operands()
+                .for_each(|operand| operand.used(used, leads))
+        };
+        self.call_leads(leads);
+        match self.form {
+            Form::Static(id) => leads.push(Lead::May(Node::Static(id, self.lowered.function))),
+            Form::Item(name) => self.item_leads(name, leads),
+            Form::Closure if !self.is_detached() => {
+                leads.extend(self.code().map(|code| Lead::May(Node::Body(code))));
+            }
+            Form::Macro { name, is_read } => self.macro_leads(name, is_read, leads),
+            Form::Await => self.operands().for_each(|future| future.polled(leads)),
+            Form::Method(name) if name == "join" || name == "block_on" => self
+                .operands()
+                .next_back()
+                .into_iter()
+                .for_each(|future| future.polled(leads)),
+            Form::Method(name) if is_initialiser(&name) => {
+                leads.extend(
+                    self.receiver()
+                        .map(|cell| Lead::May(Node::Initialisers(cell.name()))),
+                );
+            }
+            Form::For if self.acquires.is_none() => self
+                .operands()
+                .take(1)
+                .for_each(|head| head.used(Use::Run, leads)),
+            Form::Try => {
+                let results = self
+                    .operands()
+                    .filter(|own| own.value.ty.head() != Some(self.index().well_known.option));
+                results.for_each(|result| self.converts_error(&result.value.ty, leads));
+            }
+            Form::Operator | Form::Not => {
+                on_operands(Use::Operate, leads);
+                // A concurrent map's operators insert, get and remove entries.
+                let maps = self
+                    .operands()
+                    .filter(|own| self.index().is_lock(own.value.ty.peeled()));
+                for map in maps {
+                    // A comparison borrows a `RefCell`, as a clone does.
+                    map.used(Use::Clone, leads);
+                    map.used(Use::Reach, leads);
+                }
+            }
+            Form::Formatted => on_operands(Use::Format, leads),
+            Form::Opaque => leads.push(Lead::Unread(
+                "has syntax that was not read".into(),
+                self.gap(),
+            )),
+            _ => {}
+        }
+
+        if self.is_spawn() {
+            let mut started = Vec::new();
+            self.used(Use::Run, &mut started);
+            leads.extend(started.into_iter().map(|lead| Lead::InTask(lead.into())));
+        }
+        self.dereferences(leads);
+        if self.may_be_dropped() {
+            self.used(Use::Drop, leads);
+        }
+
+        self.escapes(leads);
+        leads.extend(self.polling());
+        leads.extend(
+            (self.callee.is_some() && self.name().starts_with("block_on"))
+                .then_some(Lead::Suspends),
+        );
+        leads.extend(self.loses_future().then_some(Lead::LosesFuture));
+        leads.extend(self.loses_guard().then_some(Lead::LosesGuard));
+    }
+
+    /// Adds to `leads` the code that may run when this value is polled. A call of an `async fn` is
+    /// skipped, because it was handled as a call.
+    fn polled(self, leads: &mut Vec<Lead>) {
+        if self.declaration().is_some_and(|data| data.is_async) {
+            return;
+        }
+        self.used(Use::Run, leads);
+        let is_taken_out = matches!(
+            self.name().as_str(),
+            "unwrap" | "expect" | "clone" | "as_mut"
+        );
+        let is_unknown = matches!(self.value.ty.peeled(), Ty::Unknown(_) | Ty::Outside(..))
+            && self.value.within.is_empty();
+        let is_awaited = self
+            .around()
+            .next()
+            .is_some_and(|outer| outer.name() != "join");
+        leads.extend(
+            (is_unknown && is_awaited && (self.callee.is_none() || is_taken_out))
+                .then_some(Lead::Waits),
+        );
+    }
+
+    /// Adds to `leads` the code that may run because a function is used as a value here. Any code
+    /// that receives the value may call it.
+    fn item_leads(self, name: Name, leads: &mut Vec<Lead>) {
+        if self.is_detached() {
+            return;
+        }
+
+        let index = self.index();
+        if let Ty::Callable(callable) = &self.value.ty {
+            self.used(Use::Run, leads);
+            // A library function may acquire a lock that it takes as a parameter.
+            let locks = callable
+                .params
+                .iter()
+                .filter(|ty| callable.body.is_none() && index.is_lock(ty.peeled()));
+            leads.extend(locks.map(|lock| Lead::Exposes(None, lock.peeled().clone())));
+        } else if name.starts_with(char::is_lowercase) {
+            leads.extend(self.prover.named(name).map(Lead::guess));
+        }
+
+        leads.extend(
+            self.prover
+                .is_function_constant(name)
+                .then_some(Lead::Elsewhere),
+        );
+        if name == "to_string" {
+            self.implementations(&["Display"], None, None, leads);
+        }
+        leads.extend(matches!(name.as_str(), "join" | "recv" | "wait").then_some(Lead::Waits));
+        leads.push(Lead::Callee);
+        self.by_result(leads);
+    }
+
+    fn macro_leads(self, name: Name, is_read: bool, leads: &mut Vec<Lead>) {
+        if INERT.contains(&name.as_str()) {
+            return;
+        }
+        if !is_read || name == "include" || self.prover.workspace.sources.macros.defines(name) {
+            let reason = "stands for code that was not read".into();
+            leads.push(Lead::Unread(reason, self.gap()));
+        }
+        leads.push(Lead::Callee);
+
+        let uses: &[Use] = match name.as_str() {
+            "vec" | "smallvec" => &[Use::Clone],
+            "join" | "try_join" | "select" | "select_biased" => {
+                let futures: Vec<_> = self
+                    .operands()
+                    .filter(|own| !matches!(own.form, Form::Block | Form::Exit))
+                    .collect();
+                return futures.into_iter().for_each(|future| future.polled(leads));
+            }
+            "write" | "writeln" | "panic" | "unreachable" | "todo" | "unimplemented" | "dbg"
+            | "bail" | "anyhow" | "ensure" => &[Use::Format, Use::Operate],
+            _ if name.contains("assert") => &[Use::Format, Use::Operate],
+            _ if name.contains("print") || name.starts_with("format") => &[Use::Format],
+            _ if is_format_macro_name(&name) || name.ends_with("span") => {
+                leads.extend(LOGGING.map(|krate| Lead::May(Node::KeptBy(krate.into()))));
+                &[Use::Format]
+            }
+            _ => &[Use::Any],
+        };
+
+        self.operands()
+            .for_each(|operand| uses.iter().for_each(|used| operand.used(*used, leads)));
+    }
+
+    /// Adds to `leads` the code that implicit dereferences of this value may run: `Deref` impls,
+    /// and the initialiser of a lazy cell.
+    fn dereferences(self, leads: &mut Vec<Lead>) {
+        let index = self.index();
+        let has_field = |outer: Cursor<'_>| match (&outer.form, self.value.ty.peeled().head()) {
+            (Form::Field(name), Some(ty)) => index
+                .type_data(ty)
+                .fields()
+                .any(|field| field.name == *name),
+            _ => false,
+        };
+        if self.around().next().is_some_and(has_field) {
+            return;
+        }
+
+        for ty in index.derefs(&self.value.ty).filter_map(|ty| ty.head()) {
+            if index.is_model_type(ty) {
+                let is_lazy = last_segment(&index.type_data(ty).path).starts_with("Lazy");
+                leads.extend(
+                    (is_lazy && matches!(self.form, Form::Field(_) | Form::Variable(_)))
+                        .then_some(Lead::Stored(None)),
+                );
+                continue;
+            }
+            let impls = index
+                .impls_of_type(ty)
+                .filter(|data| data.of_trait.is_some_and(|own| index.is_deref(own)));
+            leads.extend(
+                impls
+                    .flat_map(|data| data.fns.values().copied())
+                    .map(Lead::may_call),
+            );
+        }
+
+        if matches!(self.form, Form::Deref | Form::Field(_))
+            && self.operands().any(|own| {
+                matches!(
+                    own.value.ty.peeled(),
+                    Ty::Unknown(_) | Ty::Param(..) | Ty::Outside(..)
+                )
+            })
+        {
+            self.operands()
+                .for_each(|operand| operand.used(Use::Operate, leads));
+        }
+    }
+
+    /// Returns `true` if a value is created or moved here, so that it may be dropped while the
+    /// surrounding guards are held.
+    fn may_be_dropped(self) -> bool {
+        let is_overwritten = self
+            .around()
+            .next()
+            .is_some_and(|outer| outer.form == Form::Assign);
+        let is_shown = self.around().next().is_some_and(
+            |outer| matches!(outer.form, Form::Macro { name, .. } if is_format_macro_name(&name)),
+        );
+        match self.form {
+            // Dropping the clone of an `Arc` does not drop the contents, because the original still
+            // exists.
+            Form::Method(name) | Form::Call(name) if name == "clone" => !self
+                .value
+                .ty
+                .head()
+                .is_some_and(|ty| self.index().well_known.shares(ty)),
+            // The receiver, which held the value, has been counted.
+            Form::Method(_) if self.is_unwrapping() => self
+                .receiver()
+                .is_none_or(|own| !own.guards().owned.is_empty()),
+            Form::Method(_) | Form::Call(_) => {
+                !self.declaration().is_some_and(|data| data.is_async)
+            }
+            Form::Aggregate | Form::Item(_) | Form::Await | Form::Macro { .. } => true,
+            Form::Variable(_) | Form::Field(_) | Form::Static(_) => self.is_moved() && !is_shown,
+            _ => is_overwritten,
+        }
+    }
+}

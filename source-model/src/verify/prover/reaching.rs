@@ -1,0 +1,251 @@
+//! Reasons from a query's goal outwards: finds the functions that can acquire the lock or make the
+//! call. Code that the prover cannot follow matters only if it may run one of them.
+
+use std::collections::BTreeSet;
+
+use rustc_hash::{FxHashMap as HashMap, FxHashSet as HashSet};
+
+use crate::analysis::workspace::Workspace;
+use crate::base::ids::FnId;
+use crate::base::locks::{Acquisition, BodyId};
+use crate::base::span::FileId;
+use crate::body::facts::{Body, Dispatch, Point, PointKind};
+use crate::syntax::ir::Name;
+use crate::verify::prover::calls::is_scoped;
+use crate::verify::prover::identity::Lock;
+use crate::verify::prover::leads::{Lead, Node};
+use crate::verify::prover::lowered::{first_segment, last_segment};
+use crate::verify::prover::waits::may_wait;
+use crate::verify::prover::{Goal, Prover, Subject};
+
+/// The call graph of a workspace, from callee to caller.
+pub(super) struct Callers {
+    /// The bodies that call each body, or that contain it and do not detach it.
+    resolved: HashMap<BodyId, Vec<BodyId>>,
+    /// The bodies with an unresolved call of each name.
+    by_name: HashMap<Name, Vec<BodyId>>,
+    /// The functions that call into each crate.
+    by_crate: HashMap<&'static str, BTreeSet<FnId>>,
+}
+
+/// The code from which a query's goal can be reached.
+pub(super) struct Reaching {
+    /// The bodies that reach the goal through resolved calls.
+    certain: BTreeSet<BodyId>,
+    /// These, and the bodies that reach it through one unresolved call.
+    possible: BTreeSet<BodyId>,
+    /// The names of the functions in `certain`.
+    names: HashSet<Name>,
+    /// The files that contain the goal itself. Privacy lets the code in them name a lock.
+    files: HashSet<FileId>,
+    /// `true` if the goal can be reached without a name, through a trait such as `Drop`.
+    is_implicit: bool,
+    /// `true` if a closure, a function value or the initialiser of a static can reach the goal.
+    is_stored: bool,
+}
+
+impl Callers {
+    pub(super) fn of(workspace: &Workspace) -> Callers {
+        let (mut resolved, mut by_name) = <(HashMap<_, Vec<_>>, HashMap<_, Vec<_>>)>::default();
+        let (mut spawned, mut by_crate) =
+            (HashSet::default(), HashMap::<_, BTreeSet<_>>::default());
+        for body in workspace.bodies() {
+            for point in &body.points {
+                if let PointKind::Call(call) = &point.kind
+                    && let Some(path) = call.path
+                {
+                    by_crate
+                        .entry(first_segment(path.as_str()))
+                        .or_default()
+                        .insert(FnId(body.id.function));
+                }
+                match &point.kind {
+                    PointKind::Call(call) if is_unresolved(point) => {
+                        by_name.entry(call.name).or_default().push(body.id);
+                    }
+                    PointKind::Call(call) => {
+                        let targets = call.targets.iter().chain(&call.handed);
+                        targets.for_each(|own| resolved.entry(*own).or_default().push(body.id));
+                    }
+                    PointKind::Spawn(spawn) if !is_scoped(&spawn.function) => {
+                        spawned.extend(spawn.body)
+                    }
+                    _ => {}
+                }
+            }
+        }
+        for body in workspace.bodies() {
+            let parent = body.parent.filter(|_| !spawned.contains(&body.id));
+            resolved.entry(body.id).or_default().extend(parent);
+        }
+        Callers {
+            resolved,
+            by_name,
+            by_crate,
+        }
+    }
+
+    /// Returns the functions that call into the crate `krate`.
+    pub(super) fn of_crate(&self, krate: Name) -> impl Iterator<Item = FnId> {
+        self.by_crate
+            .get(krate.as_str())
+            .into_iter()
+            .flatten()
+            .copied()
+    }
+
+    /// Returns the bodies that may call `body`, which belongs to a function called `name`.
+    pub(super) fn of_function(&self, body: BodyId, name: Name) -> impl Iterator<Item = BodyId> {
+        let callers = self.resolved.get(&body).into_iter();
+        callers.chain(self.by_name.get(&name)).flatten().copied()
+    }
+
+    /// Adds `open` and all of their callers to `found`.
+    fn close(&self, found: &mut BTreeSet<BodyId>, mut open: Vec<BodyId>) {
+        while let Some(body) = open.pop() {
+            if found.insert(body) {
+                open.extend(self.resolved.get(&body).into_iter().flatten());
+            }
+        }
+    }
+}
+
+fn is_unresolved(point: &Point) -> bool {
+    matches!(&point.kind, PointKind::Call(call)
+        if call.targets.is_empty() && matches!(call.dispatch, Dispatch::Unknown | Dispatch::Outside))
+}
+
+impl Reaching {
+    /// Finds the code that reaches `goal`, or acquires one of `locks`.
+    pub(super) fn of(prover: &Prover<'_>, goal: Goal<'_>, locks: &[&Lock<'_>]) -> Reaching {
+        let is_goal = |point: &Point| match (&point.kind, goal) {
+            (PointKind::Acquire(_), Goal::HiddenOrder) => true,
+            (PointKind::Acquire(own), _) => locks.iter().any(|lock| lock.is_like(own)),
+            (PointKind::Call(call), Goal::Suspension) => call.name.starts_with("block_on"),
+            (
+                PointKind::Call(call),
+                Goal::Call(fits) | Goal::CallInAnyTask(fits) | Goal::CallUnderOwnGuard(fits),
+            ) => fits(&Subject::Call {
+                name: call.name,
+                path: call.path,
+            }),
+            _ => false,
+        };
+        // A callee's parameter is the lock only for the caller that passes it.
+        let passes_lock = |body: &Body| {
+            let is_lock = |own: &Acquisition, _| {
+                let mut classes = locks.iter().map(|lock| &lock.acquisition.lock.class);
+                classes.any(|class| *class == own.lock.class)
+            };
+            let mut points = body.points.iter();
+            points.any(|own| {
+                !prover
+                    .workspace
+                    .effects_where(body, own, is_lock)
+                    .is_empty()
+            })
+        };
+        // Many types have a `read` or a `get`, so an unresolved one counts only near the lock's name.
+        let may_acquire = |body: &&Body| {
+            locks.iter().any(|lock| {
+                let is_operation = |point: &Point| {
+                    matches!(&point.kind, PointKind::Call(call)
+                        if call.dispatch == Dispatch::Unknown && lock.has_operation(call.name))
+                };
+                let function = prover.index.fn_data(FnId(body.id.function)).span;
+                let class = || lock.acquisition.lock.class.to_string();
+                body.points.iter().any(is_operation)
+                    && prover
+                        .workspace
+                        .text(function)
+                        .contains(last_segment(&class()))
+            })
+        };
+        let is_callee = |body: &Body| match goal {
+            Goal::Call(fits) | Goal::CallInAnyTask(fits) | Goal::CallUnderOwnGuard(fits) => {
+                fits(&prover.function_step(FnId(body.id.function)).subject)
+            }
+            _ => false,
+        };
+
+        let (callers, bodies) = (prover.callers(), prover.workspace.bodies());
+        let goals = bodies
+            .iter()
+            .filter(|body| is_callee(body) || body.points.iter().any(is_goal));
+        let goals: Vec<&Body> = goals.collect();
+        let mut certain = BTreeSet::new();
+        callers.close(&mut certain, goals.iter().map(|body| body.id).collect());
+        let others = bodies.iter().filter(|body| !certain.contains(&body.id));
+        let passing = others.filter(|body| passes_lock(body)).map(|body| body.id);
+        let passing = passing.collect();
+        callers.close(&mut certain, passing);
+
+        let functions = certain.iter().filter(|body| body.part == 0);
+        let functions: Vec<FnId> = functions.map(|body| FnId(body.function)).collect();
+        let name = |function: &FnId| prover.index.fn_data(*function).name;
+        let by_name = functions
+            .iter()
+            .filter_map(|function| callers.by_name.get(&name(function)));
+        let unknown = bodies.iter().filter(may_acquire);
+        let guessed = by_name.flatten().copied().chain(unknown.map(|own| own.id));
+        let mut possible = certain.clone();
+        callers.close(&mut possible, guessed.collect());
+
+        let is_implicit = |function: &FnId| {
+            let own = prover.index.trait_impl_of(*function);
+            own.is_some_and(|own| own.of_trait.is_none_or(|id| !prover.index.is_own_trait(id)))
+        };
+        Reaching {
+            names: functions.iter().map(name).collect(),
+            files: goals.iter().map(|body| body.span.file).collect(),
+            is_implicit: functions.iter().any(is_implicit),
+            is_stored: prover.values().iter().any(|own| possible.contains(own))
+                || prover.has_initialiser(|lead| match lead {
+                    Lead::Calls(body) | Lead::Named(body) | Lead::May(Node::Body(body)) => {
+                        possible.contains(body)
+                    }
+                    Lead::Acquires(own) => locks.iter().any(|lock| lock.is_like(own)),
+                    _ => false,
+                }),
+            certain,
+            possible,
+        }
+    }
+
+    pub(super) fn may_include(&self, body: BodyId) -> bool {
+        self.possible.contains(&body)
+    }
+
+    pub(super) fn includes(&self, body: BodyId) -> bool {
+        self.certain.contains(&body)
+    }
+
+    /// Returns `true` if generated code in `file` could name the lock or the callee.
+    pub(super) fn is_visible_in(&self, file: FileId) -> bool {
+        self.files.contains(&file)
+    }
+
+    /// Returns `true` if code that `may_include` rejects can still reach the goal, through a trait
+    /// such as `Display` or through a stored function.
+    pub(super) fn is_open(&self) -> bool {
+        self.is_implicit || self.is_stored
+    }
+
+    /// Returns `true` unless the unanalysed code in `text` can neither reach the goal nor wait.
+    /// Nothing but its words is known of it.
+    pub(super) fn may_be_run_by(
+        &self,
+        prover: &Prover<'_>,
+        text: &str,
+        is_goal: impl Fn(Name) -> bool,
+    ) -> bool {
+        let matters = |word: Name| {
+            self.names.contains(&word)
+                || is_goal(word)
+                || may_wait(&word)
+                || prover.code_fields().contains(&word)
+                || prover.is_function_constant(word)
+        };
+        self.is_implicit || prover.has_word(text, matters)
+    }
+}
