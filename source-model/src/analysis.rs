@@ -3,7 +3,7 @@
 pub(crate) mod assumptions;
 pub(crate) mod awaited;
 pub(crate) mod branches;
-pub(crate) mod callers;
+pub(crate) mod call_graph;
 pub(crate) mod callers_order;
 pub(crate) mod code;
 pub(crate) mod comparisons;

@@ -66,7 +66,8 @@ pub use verify::prover::{Answer, Doubt, DoubtStep, Goal, LiveCall, Prover, Quest
 /// Items that only the crates of this tool share. They may change in any release.
 #[doc(hidden)]
 pub mod internal {
-    pub use crate::analysis::cuts::{count_cut, cuts_note, may_go_on};
+    pub use crate::analysis::call_graph::{CallGraph, CallSite, Follow};
+    pub use crate::analysis::cuts::{CallBudget, MAX_CALL_DEPTH, count_cut, cuts_note, may_go_on};
     pub use crate::analysis::suspended_conditions::query_without;
     pub use crate::analysis::threads::activity;
     pub use crate::edit::test_code::{

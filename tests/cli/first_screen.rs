@@ -264,7 +264,7 @@ fn a_search_that_is_cut_is_counted() {
             String::from_iter(calls)
         )
     };
-    let scratch = package("cut", &source(60));
+    let scratch = package("cut", &source(70));
     scratch
         .run(&[])
         .assert_exit(0, "cut at their budget: 1 for initialisers");

@@ -12,7 +12,7 @@ use crate::{Certainty, Config, Level};
 
 /// The maximum length of a call chain that includes an assumed call target. A finding with a longer
 /// chain is only a note.
-const MAX_CALLS: usize = 3;
+pub(crate) const MAX_ASSUMED_CHAIN: usize = 3;
 
 /// The maximum number of re-entries reported per source location. A pair of acquisitions is skipped
 /// once both of its locations have reached this limit.
@@ -284,7 +284,7 @@ impl Reentry<'_> {
         // Two calls of a lookup such as `cache.get(id)` have one path, but mostly different keys.
         let is_looked_up = matches!(last, Some(Projection::Call(_)));
         let are_calls = !self.held.chain.is_empty() && !self.effect.chain.is_empty();
-        let is_far = self.effect.assumed.is_some() && self.effect.chain.len() > MAX_CALLS;
+        let is_far = self.effect.assumed.is_some() && self.effect.chain.len() > MAX_ASSUMED_CHAIN;
         if is_far
             || is_dropped_by_callee(&self.effect)
             || self.n_assumptions > 1

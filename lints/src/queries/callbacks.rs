@@ -2,16 +2,13 @@
 
 use std::collections::{BTreeSet, VecDeque};
 
-use interlock_source::internal::may_go_on;
+use interlock_source::internal::{MAX_CALL_DEPTH, may_go_on};
 use interlock_source::{
     Acquisition, Body, BodyKind, Effect, LockRef, Node, NodeKind, Trees, Workspace,
 };
 
 use crate::queries::data_flow::bindings;
 use crate::queries::sections::{Sections, is_among};
-
-/// The maximum number of variables and calls through which a callback is followed.
-const MAX_STEPS: usize = 5;
 
 /// Methods that store an argument in their receiver.
 const STORES: &str = "get_or_insert insert or_insert push push_back replace send set";
@@ -97,7 +94,7 @@ pub(crate) fn stored_in<'t>(trees: &'t Trees<'t>, value: Node<'t>) -> Vec<Node<'
         let is_new = seen.insert(value.id())
             && may_go_on(
                 trees.workspace(),
-                (n_steps, MAX_STEPS + 1),
+                (n_steps, MAX_CALL_DEPTH),
                 "callbacks",
                 value.span(),
             );

@@ -3,15 +3,13 @@
 
 use std::collections::BTreeSet;
 
+use interlock_source::internal::{CallBudget, CallGraph, Follow, MAX_CALL_DEPTH};
 use interlock_source::{
     Body, BodyId, BodyKind, LockFamily, Mode, Node, NodeKind, Origin, Point, PointKind, Primitive,
     Trees,
 };
 
 use crate::queries::polled::{Reached, body_around, reach};
-
-/// The maximum number of callers between a wait and the spawn of its thread or task.
-const MAX_CALLS: usize = 4;
 
 /// An operation on an atomic, or the acquisition of a lock.
 pub(crate) struct Access<'t> {
@@ -94,23 +92,21 @@ pub(crate) fn tested_by<'t>(trees: &'t Trees<'_>, condition: Node<'t>) -> Vec<Ac
 /// Returns the spawns of the threads and tasks that run the given bodies, each with its own body.
 pub(crate) fn spawns_of<'w>(trees: &Trees<'w>, bodies: &[BodyId]) -> Vec<(&'w Body, &'w Point)> {
     let workspace = trees.workspace();
-    let mut level: BTreeSet<BodyId> = bodies.iter().copied().collect();
-    let mut all = level.clone();
-    for _ in 0..MAX_CALLS {
-        let calls = level.iter().flat_map(|id| workspace.calls_of(*id));
-        level = calls.map(|(caller, _)| caller.id).collect();
-        all.extend(&level);
-    }
-
-    let spawn = |id: BodyId| {
-        let parent = workspace.body(workspace.body(id).parent?);
-        let spawn = parent
-            .points
-            .iter()
-            .find(|point| matches!(&point.kind, PointKind::Spawn(spawn) if spawn.body == Some(id)));
-        Some((parent, spawn?))
+    let Some(first) = bodies.first() else {
+        return Vec::new();
     };
-    all.into_iter().filter_map(spawn).collect()
+    let budget = CallBudget::new(workspace, "callers", workspace.body(*first).span);
+    let mut all = budget.explore(bodies, |body| {
+        workspace.calls_of(body).map(|(caller, _)| caller.id)
+    });
+    all.sort_unstable();
+
+    let spawns = all.into_iter().filter_map(|body| {
+        CallGraph::of(workspace)
+            .program_sites(body, Follow::Spawns)
+            .next()
+    });
+    spawns.map(|site| (site.caller, site.point)).collect()
 }
 
 /// Returns `true` if several spawned threads or tasks run the given bodies.

@@ -5,12 +5,11 @@ use std::cell::{OnceCell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
+use interlock_source::internal::{CallGraph, Follow, MAX_CALL_DEPTH, count_cut, may_go_on};
 use interlock_source::{
     AccessPath, BodyId, LockClass, LockRef, Name, Overlap, PointKind, Projection, Root, Workspace,
 };
 
-/// The maximum number of caller levels followed.
-const MAX_LEVELS: usize = 8;
 /// The maximum number of call paths stored per acquisition. An acquisition with more paths is
 /// assumed to share its object with other threads.
 const MAX_CALL_PATHS: usize = 48;
@@ -18,7 +17,6 @@ const MAX_CALL_PATHS: usize = 48;
 /// Lazily computed call paths to the locks of a workspace.
 pub(crate) struct ObjectOrigins<'a> {
     workspace: &'a Workspace,
-    calls: OnceCell<Calls>,
     /// The call paths of each acquisition queried so far.
     call_paths: RefCell<BTreeMap<(BodyId, AccessPath), CallPaths>>,
     /// For each lock class, the position at which the access paths of its callers diverge. It is
@@ -28,15 +26,6 @@ pub(crate) struct ObjectOrigins<'a> {
 
 /// The call paths to an acquisition, or `None` if there are too many.
 type CallPaths = Rc<Option<Vec<CallPath>>>;
-
-/// The callers and spawners of each function, excluding tests.
-#[derive(Default)]
-struct Calls {
-    /// For each function, the calling bodies with the index of the call point. The index is `None`
-    /// for a spawn.
-    callers: BTreeMap<u32, Vec<(BodyId, Option<usize>)>>,
-    spawned: BTreeSet<BodyId>,
-}
 
 /// A call path from an acquisition up to the origin of the locked object.
 #[derive(Clone, Debug)]
@@ -57,7 +46,6 @@ impl<'a> ObjectOrigins<'a> {
     pub(crate) fn of(workspace: &'a Workspace) -> ObjectOrigins<'a> {
         ObjectOrigins {
             workspace,
-            calls: OnceCell::new(),
             call_paths: RefCell::default(),
             forks: RefCell::default(),
         }
@@ -194,7 +182,7 @@ impl<'a> ObjectOrigins<'a> {
             .iter()
             .flat_map(|call_paths| call_paths.iter().flatten())
             .collect();
-        let fork = (2..=MAX_LEVELS).find(|n| {
+        let fork = (2..=MAX_CALL_DEPTH).find(|n| {
             let holders = || {
                 call_paths
                     .iter()
@@ -226,7 +214,13 @@ impl<'a> ObjectOrigins<'a> {
             false,
             &mut found,
         );
-        let found = Rc::new((found.len() < MAX_CALL_PATHS).then_some(found));
+        let is_whole = may_go_on(
+            self.workspace,
+            (found.len(), MAX_CALL_PATHS),
+            "callers",
+            self.workspace.body(body).span,
+        );
+        let found = Rc::new(is_whole.then_some(found));
         self.call_paths.borrow_mut().insert(key, Rc::clone(&found));
         found
     }
@@ -245,8 +239,8 @@ impl<'a> ObjectOrigins<'a> {
             return;
         }
 
-        let calls = self.calls.get_or_init(|| Calls::of(self.workspace));
-        let crosses_spawn = crosses_spawn || self.is_spawned(calls, body);
+        let calls = CallGraph::of(self.workspace);
+        let crosses_spawn = crosses_spawn || self.is_spawned(body);
         call_path.levels.push(Frame {
             body,
             path: path.clone(),
@@ -261,17 +255,23 @@ impl<'a> ObjectOrigins<'a> {
         else {
             return found.push(call_path);
         };
-        let callers = calls
-            .callers
-            .get(&declares.function)
-            .filter(|_| declares.part == 0);
-        let Some(callers) = callers.filter(|_| call_path.levels.len() < MAX_LEVELS) else {
+        let depth = (call_path.levels.len(), MAX_CALL_DEPTH);
+        if declares.part != 0
+            || !may_go_on(
+                self.workspace,
+                depth,
+                "callers",
+                self.workspace.body(call_path.levels[0].body).span,
+            )
+        {
             return found.push(call_path);
-        };
+        }
 
         let n_before = found.len();
         let mut is_open = false;
-        for (caller, point) in callers {
+        let sites = calls.sites_of_function(declares.function, Follow::ThroughSpawns);
+        for site in sites.filter(|site| !site.caller.is_test) {
+            let caller = site.caller.id;
             if call_path
                 .levels
                 .iter()
@@ -279,21 +279,19 @@ impl<'a> ObjectOrigins<'a> {
             {
                 continue;
             }
-            let given = match point {
-                Some(point) => self
+            let given = match site.call() {
+                Some(_) => self
                     .workspace
-                    .handed(self.workspace.body(*caller), *point, *index)
+                    .handed(site.caller, site.point_idx, *index)
                     .cloned(),
-                None => self
-                    .own_receiver(*declares, *caller)
-                    .filter(|_| *index == 0),
+                None => self.own_receiver(*declares, caller).filter(|_| *index == 0),
             };
             match given.and_then(|given| joined(given, &path.projections)) {
                 Some(given) => self.extend_through_callers(
                     call_path.clone(),
-                    *caller,
+                    caller,
                     given,
-                    point.is_none(),
+                    site.call().is_none(),
                     found,
                 ),
                 None => is_open = true,
@@ -328,44 +326,15 @@ impl<'a> ObjectOrigins<'a> {
 
     /// Returns `true` if the closure or async block runs in a task or thread that its function
     /// spawns.
-    fn is_spawned(&self, calls: &Calls, body: BodyId) -> bool {
+    fn is_spawned(&self, body: BodyId) -> bool {
         let mut at = Some(body);
         while let Some(body) = at.filter(|body| body.part > 0) {
-            if calls.spawned.contains(&body) {
+            if CallGraph::of(self.workspace).is_spawned(body) {
                 return true;
             }
             at = self.workspace.body(body).parent;
         }
         false
-    }
-}
-
-impl Calls {
-    fn of(workspace: &Workspace) -> Calls {
-        let mut calls = Calls::default();
-        for body in workspace.bodies().iter().filter(|body| !body.is_test) {
-            for (at, point) in body.points.iter().enumerate() {
-                let (targets, at) = match &point.kind {
-                    PointKind::Call(call) => (call.targets.as_slice(), Some(at)),
-                    PointKind::Spawn(spawn) => (spawn.body.as_slice(), None),
-                    _ => continue,
-                };
-                if at.is_none() {
-                    calls.spawned.extend(targets);
-                }
-                for target in targets
-                    .iter()
-                    .filter(|target| target.function != body.id.function)
-                {
-                    calls
-                        .callers
-                        .entry(target.function)
-                        .or_default()
-                        .push((body.id, at));
-                }
-            }
-        }
-        calls
     }
 }
 

@@ -3,13 +3,9 @@
 use interlock_lockgraph::Witness;
 use interlock_source::Workspace;
 
-use crate::findings::context::is_dropped_by_callee;
+use crate::findings::context::{MAX_ASSUMED_CHAIN, is_dropped_by_callee};
 use crate::findings::finding::{from_guard, place};
 use crate::{Certainty, Finding, Level, Lint};
-
-/// The maximum length of a call chain that includes an assumed call target. A finding with a longer
-/// chain is only a note.
-const MAX_CALLS: usize = 3;
 
 /// Creates a finding for one place of an edge. It is reported where the holder of the guard makes
 /// the call or acquisition.
@@ -41,7 +37,7 @@ pub(crate) fn edge_finding(
             format!("`{inner}` is acquired here"),
         )
         .about([outer, inner]);
-    let is_far = acquired.assumed.is_some() && acquired.chain.len() > MAX_CALLS;
+    let is_far = acquired.assumed.is_some() && acquired.chain.len() > MAX_ASSUMED_CHAIN;
     if is_far || is_dropped_by_callee(acquired) {
         found.capped(
             Level::Note,

@@ -1,5 +1,6 @@
 //! Lists the tasks and threads that loop, each with the operations that stop and join it.
 
+use interlock_source::internal::{CallBudget, MAX_CALL_DEPTH, may_go_on};
 use interlock_source::{
     Body, BodyId, LockClass, Node, NodeKind, Operation, Origin, Point, PointKind, Primitive, Spawn,
     Trees, Workspace,
@@ -7,9 +8,6 @@ use interlock_source::{
 
 use crate::LintContext;
 use crate::queries::stop_signals::{has_word, is_join, is_read, is_request};
-
-/// The maximum number of calls that are followed into a task or a helper.
-pub(crate) const MAX_CALLS: usize = 3;
 
 /// The maximum number of callers of one function that are followed.
 const MAX_CALLERS: usize = 6;
@@ -78,11 +76,11 @@ impl<'t> LoopingTask<'t> {
         work: BodyId,
     ) -> Option<LoopingTask<'t>> {
         let workspace = trees.workspace();
-        let near = run_by(workspace, work, 1);
-        let mut near = near.into_iter().filter_map(|body| trees.of(body));
+        let near = with_callees(workspace, work);
+        let mut near = near.filter_map(|body| trees.of(body));
         let main_loop = near.find_map(|body| body.own_descendants().filter(is_main_loop).last())?;
 
-        let mut bodies = run_by(workspace, work, MAX_CALLS);
+        let mut bodies = run_by(workspace, work);
         bodies.extend(facts.body.filter(|own| *own != work));
         let mut reads = operations_of(trees, &bodies);
         reads.retain(|own| is_read(own));
@@ -174,21 +172,18 @@ pub(crate) fn exits(repeat: Node<'_>) -> impl Iterator<Item = Node<'_>> {
         })
 }
 
-/// Returns `body` and the bodies that it certainly runs within `n_calls` calls, nearest first.
-pub(crate) fn run_by(workspace: &Workspace, body: BodyId, n_calls: usize) -> Vec<BodyId> {
-    let mut bodies = vec![body];
-    let mut seen = std::collections::BTreeSet::from([body]);
-    let mut n_done = 0;
-    for _ in 0..n_calls {
-        let level = bodies[n_done..]
-            .iter()
-            .flat_map(|own| &workspace.body(*own).points);
-        let callees = level.filter_map(Point::certain_target);
-        let callees: Vec<BodyId> = callees.filter(|callee| seen.insert(*callee)).collect();
-        n_done = bodies.len();
-        bodies.extend(callees);
-    }
-    bodies
+/// Returns `body` and the bodies that it certainly runs, nearest first.
+pub(crate) fn run_by(workspace: &Workspace, body: BodyId) -> Vec<BodyId> {
+    let budget = CallBudget::new(workspace, "callees", workspace.body(body).span);
+    budget.explore(&[body], |caller| with_callees(workspace, caller))
+}
+
+/// Returns `body` and the certain targets of its own calls.
+pub(crate) fn with_callees(workspace: &Workspace, body: BodyId) -> impl Iterator<Item = BodyId> {
+    let points = workspace.body(body).points.iter();
+    [body]
+        .into_iter()
+        .chain(points.filter_map(Point::certain_target))
 }
 
 /// Returns the operations that these bodies perform.
@@ -210,7 +205,19 @@ pub(crate) fn calls_of<'t>(trees: &'t Trees<'_>, body: BodyId) -> Vec<Node<'t>> 
         .calls_of(body)
         .filter(|(caller, _)| !workspace.is_non_production(caller));
     let nodes = calls.filter_map(|(caller, point)| trees.at(caller.id, point));
-    nodes.take(MAX_CALLERS).collect()
+    let has_room = |(n_callers, _): &(usize, Node<'_>)| {
+        may_go_on(
+            workspace,
+            (*n_callers, MAX_CALLERS),
+            "callers",
+            workspace.body(body).span,
+        )
+    };
+    nodes
+        .enumerate()
+        .take_while(has_room)
+        .map(|(_, call)| call)
+        .collect()
 }
 
 /// Returns the chains of at most `n_calls` calls that lead to a node, shortest first. Each starts

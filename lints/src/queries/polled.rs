@@ -3,17 +3,11 @@
 
 use std::collections::{BTreeSet, VecDeque};
 
-use interlock_source::internal::may_go_on;
+use interlock_source::internal::{CallBudget, MAX_CALL_DEPTH, may_go_on};
 use interlock_source::{Body, BodyId, BodyKind, Node, NodeKind, PointKind, Trees};
 
 use crate::Finding;
 use crate::findings::finding::place_of;
-
-/// The maximum number of calls between an expression and the code that it is seen to run.
-const MAX_CALLS: usize = 3;
-
-/// The maximum number of functions that one search enters.
-const MAX_FUNCTIONS: usize = 24;
 
 /// Methods whose result stands for their receiver.
 const VIEWS: [&str; 14] = [
@@ -113,6 +107,7 @@ pub(crate) fn reach<'t>(
     is_wanted: impl Fn(Node<'t>) -> bool,
 ) -> Vec<Reached<'t>> {
     let mut found = Vec::new();
+    let budget = CallBudget::new(trees.workspace(), "polled code", start.span());
     let mut entered = BTreeSet::new();
     let mut open = VecDeque::from([(start, Vec::new())]);
     while let Some((top, calls)) = open.pop_front() {
@@ -127,20 +122,8 @@ pub(crate) fn reach<'t>(
                 found.push(Reached { node, calls });
             }
             if let [target @ BodyId { part: 0, .. }] = node.targets()[..]
-                && !entered.contains(&target)
-                && may_go_on(
-                    trees.workspace(),
-                    (calls.len(), MAX_CALLS),
-                    "polled code",
-                    start.span(),
-                )
-                && may_go_on(
-                    trees.workspace(),
-                    (entered.len(), MAX_FUNCTIONS),
-                    "polled code",
-                    start.span(),
-                )
                 && entered.insert(target)
+                && budget.spend()
             {
                 let calls = [&calls[..], &[node]].concat();
                 open.extend(trees.of(target).map(|callee| (callee, calls)));

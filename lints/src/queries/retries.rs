@@ -1,14 +1,11 @@
 //! Follows the result of an expired `timeout` out of its function, to a caller's loop that tries again
 //! on the same object.
 
-use interlock_source::internal::may_go_on;
+use interlock_source::internal::{CallBudget, MAX_CALL_DEPTH, may_go_on};
 use interlock_source::{Node, NodeKind, Trees};
 
 use crate::queries::conditions::callers;
 use crate::queries::polled::{bound_to, leaves, object_of};
-
-/// The maximum number of calls between a `timeout` and the loop that repeats it.
-const MAX_CALLS: usize = 2;
 
 /// Parts of the names of errors that ask for another attempt.
 const EXPIRIES: [&str; 4] = ["Elapsed", "TimedOut", "Timeout", "WouldBlock"];
@@ -18,26 +15,27 @@ type Shape = Vec<&'static str>;
 
 /// Returns `true` if a caller's loop calls the function again after the `timeout` has expired.
 pub(crate) fn is_retried(trees: &Trees<'_>, timeout: Node<'_>) -> bool {
-    follow(trees, timeout, vec!["Err"], 0).is_some()
+    let budget = CallBudget::new(trees.workspace(), "retries", timeout.span());
+    follow(trees, timeout, vec!["Err"], &budget).is_some()
 }
 
-/// Returns the loop that goes on after `value` has yielded `shape`, `depth` calls above the timeout.
+/// Returns the loop that goes on after `value` has yielded `shape`.
 fn follow<'t>(
     trees: &'t Trees<'_>,
     value: Node<'t>,
     mut shape: Shape,
-    depth: usize,
+    budget: &CallBudget<'_>,
 ) -> Option<Node<'t>> {
     if let Some(binding) = bound_to(value) {
-        return follow(trees, binding.uses().next()?, shape, depth);
+        return follow(trees, binding.uses().next()?, shape, budget);
     }
     let user = value.parent()?;
     let head = shape.first().copied();
-    let run = |handler: Node<'t>| after(trees, handler, depth);
+    let run = |handler: Node<'t>| after(trees, handler, budget);
     // A loop that goes on after any error may have replaced the connection.
     let is_expected = |handler: &Node<'t>| {
         let mut names = handler.descendants().map(Node::name);
-        depth == 0
+        budget.depth() == 0
             || head != Some("Err")
             || names.any(|name| EXPIRIES.iter().any(|word| name.contains(word)))
     };
@@ -45,17 +43,9 @@ fn follow<'t>(
     match (user.kind(), user.name(), head) {
         (NodeKind::Try, _, Some("Ok" | "Some")) => shape = shape.split_off(1),
         (NodeKind::Try | NodeKind::Return | NodeKind::Function, ..) => {
-            let mut calls = callers(trees, value).filter(|_| {
-                may_go_on(
-                    trees.workspace(),
-                    (depth, MAX_CALLS),
-                    "retries",
-                    value.span(),
-                )
-            });
-            return calls.find_map(|call| {
+            return callers(trees, value).find_map(|call| {
                 let root = object_of(call.child(0)?, &[])?.root?;
-                let turn = follow(trees, call, shape.clone(), depth + 1)?;
+                let turn = follow(trees, call, shape.clone(), &budget.enter()?)?;
                 let is_parameter = root.parent()?.kind() == NodeKind::Function;
                 (is_parameter || turn.contains(call) && !turn.contains(root)).then_some(turn)
             });
@@ -63,7 +53,7 @@ fn follow<'t>(
         (_, "ok", Some("Err")) => shape = vec!["None"],
         (NodeKind::Await | NodeKind::Block | NodeKind::If, ..) | (_, "flatten" | "map_err", _) => {}
         (NodeKind::Call, "Ok", _) => shape.insert(0, "Ok"),
-        (NodeKind::Arm, ..) => return follow(trees, user.parent()?, shape, depth),
+        (NodeKind::Arm, ..) => return follow(trees, user.parent()?, shape, budget),
         (NodeKind::Match, ..) => {
             let mut arms = user.children().skip(1);
             let arm = arms.find(|arm| arm.child(0).is_some_and(|own| fits(own, &shape)));
@@ -80,34 +70,35 @@ fn follow<'t>(
             );
             return match (choice.kind(), fits) {
                 (NodeKind::If | NodeKind::While, true) => run(choice.child(1)?),
-                (NodeKind::If, false) => choice.child(2).map_or(turn_of(choice, depth), run),
+                (NodeKind::If, false) => choice.child(2).map_or(turn_of(choice, budget), run),
                 _ => None,
             };
         }
         _ => return None,
     }
-    follow(trees, user, shape, depth)
+    follow(trees, user, shape, budget)
 }
 
 /// Returns the loop that goes on after `handler` has run.
-fn after<'t>(trees: &'t Trees<'_>, handler: Node<'t>, depth: usize) -> Option<Node<'t>> {
+fn after<'t>(trees: &'t Trees<'_>, handler: Node<'t>, budget: &CallBudget<'_>) -> Option<Node<'t>> {
     let inner = |own: &Node<'t>| match own.kind() {
         NodeKind::Block | NodeKind::Statement | NodeKind::Return => own.last_child(),
         _ => None,
     };
     let last = std::iter::successors(Some(handler), inner).last()?;
-    let turn = turn_of(handler, depth).filter(|turn| !leaves(handler, *turn));
+    let turn = turn_of(handler, budget).filter(|turn| !leaves(handler, *turn));
     turn.or_else(|| {
         let values = std::iter::successors(Some(last), |own| own.child(0));
         let shape: Shape = values.map(Node::name).take_while(is_constructor).collect();
         shape.first()?;
-        follow(trees, last, shape, depth)
+        follow(trees, last, shape, budget)
     })
 }
 
 /// Returns the loop around `node`, if that is in a caller.
-fn turn_of(node: Node<'_>, depth: usize) -> Option<Node<'_>> {
-    node.enclosing().find(|own| own.is_loop() && depth > 0)
+fn turn_of<'t>(node: Node<'t>, budget: &CallBudget<'_>) -> Option<Node<'t>> {
+    node.enclosing()
+        .find(|own| own.is_loop() && budget.depth() > 0)
 }
 
 /// Returns `true` for the name of a variant, and for `true` and `false`.

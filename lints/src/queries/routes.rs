@@ -3,11 +3,8 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use interlock_source::internal::may_go_on;
+use interlock_source::internal::{CallBudget, MAX_CALL_DEPTH, may_go_on};
 use interlock_source::{Body, BodyId, ChainStep, Point, Workspace};
-
-/// The maximum number of calls between a function and an event that it reaches.
-const MAX_CALLS: usize = 6;
 
 /// The maximum number of events that are recorded for one body. The nearest ones are kept.
 const MAX_EVENTS: usize = 12;
@@ -48,7 +45,7 @@ impl<'w> Routes<'w> {
             let calls = workspace.calls_of(callee);
             for (caller, point) in calls.filter(|(caller, point)| {
                 follows(caller, point)
-                    && may_go_on(workspace, (n_calls, MAX_CALLS), "waits", caller.span)
+                    && may_go_on(workspace, (n_calls, MAX_CALL_DEPTH), "waits", caller.span)
             }) {
                 let hops = reached.entry(caller.id).or_default();
                 if hops.iter().all(|hop| hop.event != event)

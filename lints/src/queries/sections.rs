@@ -3,15 +3,13 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use interlock_source::internal::CallBudget;
 use interlock_source::{
     Acquisition, Body, BodyId, BodyKind, Held, LockClass, LockFamily, LockRef, Node, NodeKind,
     Overlap, Point, PointKind, Trees, Workspace,
 };
 
 use crate::queries::data_flow::{bindings, controls, parameter_position, plain};
-
-/// The maximum number of callers that are searched for a loop.
-const MAX_CALLERS: usize = 6;
 
 /// Methods that turn the result of a lock call into the guard, or the guard into its data.
 const UNWRAPPERS: &str = "as_mut as_ref deref deref_mut expect map_err ok unwrap unwrap_or_else";
@@ -322,7 +320,8 @@ fn acquisitions(body: &Body) -> impl Iterator<Item = (&Point, &Arc<Acquisition>)
 /// spawns that chain. One task then runs the section again and again.
 fn is_run_by_one_loop(workspace: &Workspace, section: &Section<'_>) -> bool {
     let (mut body, mut is_repeated) = (section.body, section.point.in_loop);
-    for _ in 0..MAX_CALLERS {
+    let budget = CallBudget::new(workspace, "callers", body.span);
+    while budget.spend() {
         let mut calls = workspace.calls_of(body.id);
         match (calls.next(), calls.next()) {
             (None, _) => break,

@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeSet, VecDeque};
 
-use interlock_source::internal::may_go_on;
+use interlock_source::internal::{CallBudget, MAX_CALL_DEPTH, may_go_on};
 use interlock_source::{
     Body, BodyId, BodyKind, Call, ChainStep, Node, NodeKind, Operation, Origin, Point, PointKind,
     Primitive, Span, Trees, Workspace,
@@ -52,9 +52,6 @@ declare_lint! {
         subject: Subject::Calls,
     }
 }
-
-/// The maximum number of calls between async code and a blocking call.
-const MAX_CALLS: usize = 4;
 
 /// The libraries whose channels, handles, condvars and barriers block a thread.
 const BLOCKING_LIBRARIES: [&str; 4] = ["std", "crossbeam", "flume", "parking_lot"];
@@ -137,7 +134,7 @@ fn of_call(
 
     let (harm, level) = match block {
         Block::Panic => ("panics on a thread that runs async code", Level::Warn),
-        _ if has_own_thread(trees, route.start, 0) => return None,
+        _ if has_own_thread(trees, route.start) => return None,
         Block::Executor => (
             "blocks a thread of the runtime, which the work that it waits for may need",
             Level::Warn,
@@ -182,7 +179,7 @@ fn of_wait(trees: &Trees<'_>, wait: &Operation) -> Option<Finding> {
     let workspace = trees.workspace();
     let node = trees.node(wait.node);
     let route = route_to(workspace, node.body(), node.span())?;
-    if has_own_thread(trees, route.start, 0) || !can_wait(trees, wait, &route) {
+    if has_own_thread(trees, route.start) || !can_wait(trees, wait, &route) {
         return None;
     }
 
@@ -278,6 +275,7 @@ fn task_awaited_by_thread<'t>(trees: &'t Trees<'_>, join: &Operation) -> Option<
 
 /// Returns the shortest path from async code to the code at `span` in `body`.
 fn route_to<'w>(workspace: &'w Workspace, body: &'w Body, span: Span) -> Option<Route<'w>> {
+    let budget = CallBudget::new(workspace, "async callers", body.span);
     let mut seen: BTreeSet<BodyId> = BTreeSet::new();
     let first = Route {
         start: body,
@@ -294,13 +292,7 @@ fn route_to<'w>(workspace: &'w Workspace, body: &'w Body, span: Span) -> Option<
         if matches!(callee.kind, BodyKind::AsyncFunction | BodyKind::AsyncBlock) {
             return Some(route);
         }
-        if !may_go_on(
-            workspace,
-            (route.chain.len(), MAX_CALLS),
-            "async callers",
-            body.span,
-        ) || !seen.insert(callee.id)
-        {
+        if !seen.insert(callee.id) || !budget.spend() {
             continue;
         }
 
@@ -323,7 +315,15 @@ fn route_to<'w>(workspace: &'w Workspace, body: &'w Body, span: Span) -> Option<
 
 /// Returns `true` if an async body shares its thread with no task: only `main`, a `block_on` or a
 /// dedicated thread runs it, and the runtime has worker threads.
-fn has_own_thread(trees: &Trees<'_>, body: &Body, n_calls: usize) -> bool {
+fn has_own_thread(trees: &Trees<'_>, body: &Body) -> bool {
+    runs_alone(
+        trees,
+        body,
+        &CallBudget::new(trees.workspace(), "async callers", body.span),
+    )
+}
+
+fn runs_alone(trees: &Trees<'_>, body: &Body, budget: &CallBudget<'_>) -> bool {
     let workspace = trees.workspace();
     let is_root = trees.of(body.id).is_some_and(|own| match own.parent() {
         Some(call) => call.name() == "block_on",
@@ -338,11 +338,13 @@ fn has_own_thread(trees: &Trees<'_>, body: &Body, n_calls: usize) -> bool {
 
     let is_alone = |(caller, point): (&Body, &Point)| {
         matches!(&point.kind, PointKind::Call(Call { branch: None, .. }))
-            && has_own_thread(trees, caller, n_calls + 1)
+            && budget
+                .enter()
+                .is_some_and(|budget| runs_alone(trees, caller, &budget))
     };
     // A body that is spawned has the made-up wrapper of the spawn among its callers.
     let mut callers = workspace.calls_of(body.id).peekable();
-    n_calls < MAX_CALLS && callers.peek().is_some() && callers.all(is_alone)
+    callers.peek().is_some() && callers.all(is_alone)
 }
 
 fn calls<'w>(body: &'w Body, name: &'w str) -> impl Iterator<Item = &'w Point> {

@@ -3,7 +3,7 @@
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
 
-use interlock_source::internal::may_go_on;
+use interlock_source::internal::{CallBudget, MAX_CALL_DEPTH, may_go_on};
 use interlock_source::{
     Acquisition, Body, Call, Dispatch, Effect, Held, LockClass, LockFamily, Node, NodeKind,
     Overlap, Point, PointKind, Trees, Wait, Workspace,
@@ -61,9 +61,6 @@ declare_lint! {
     }
 }
 
-/// The maximum number of calls between the holder of the guard and the callback.
-const MAX_CALLS: usize = 2;
-
 /// The step for a public setter. A file usually repeats that design, so it is reported once.
 const SETTER: &str = "a callback that calls this setter waits for its own caller";
 
@@ -104,7 +101,8 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
     let mut sites = Vec::new();
     for holder in context.production_points() {
         for held in &holder.1.held {
-            collect(workspace, (holder, held), holder, 0, &mut sites);
+            let budget = CallBudget::new(workspace, "callbacks", held.acquisition.span);
+            collect(workspace, (holder, held), holder, &budget, &mut sites);
         }
     }
 
@@ -150,7 +148,7 @@ fn collect<'t>(
     workspace: &'t Workspace,
     (holder, held): ((&'t Body, &'t Point), &'t Held),
     (body, point): (&'t Body, &'t Point),
-    n_calls: usize,
+    budget: &CallBudget<'_>,
     into: &mut Vec<Site<'t>>,
 ) {
     let PointKind::Call(call) = &point.kind else {
@@ -169,23 +167,12 @@ fn collect<'t>(
             point,
             call,
         });
-    } else if let Some(target) = point.certain_target().filter(|_| {
-        may_go_on(
-            workspace,
-            (n_calls, MAX_CALLS),
-            "callbacks",
-            held.acquisition.span,
-        )
-    }) {
+    } else if let Some(target) = point.certain_target()
+        && let Some(budget) = budget.enter()
+    {
         let callee = workspace.body(target);
         for inner in &callee.points {
-            collect(
-                workspace,
-                (holder, held),
-                (callee, inner),
-                n_calls + 1,
-                into,
-            );
+            collect(workspace, (holder, held), (callee, inner), &budget, into);
         }
     }
 }

@@ -1,5 +1,6 @@
 //! `guard-across-await`: a blocking guard is live at a suspension point.
 
+use interlock_source::internal::{CallBudget, MAX_CALL_DEPTH};
 use interlock_source::{
     Acquisition, Body, BodyId, BodyKind, ChainStep, Dispatch, Held, Point, PointKind, Span,
     Workspace,
@@ -103,9 +104,6 @@ declare_lint! {
     }
 }
 
-/// The maximum depth of calls followed from an await point.
-const MAX_CALLS: u32 = 4;
-
 /// The step of a waiter that is only delayed.
 pub(crate) const ONLY_DELAYS: &str = "waits meanwhile, on a thread that the holder does not need";
 
@@ -172,7 +170,12 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
 
 /// Returns `true` if the await point only sends on channels, directly or through calls, and so
 /// suspends only while a channel is full.
-fn only_awaits_channel_send(workspace: &Workspace, body: &Body, point: &Point, depth: u32) -> bool {
+fn only_awaits_channel_send(
+    workspace: &Workspace,
+    body: &Body,
+    point: &Point,
+    budget: &CallBudget<'_>,
+) -> bool {
     let PointKind::Await { at } = point.kind else {
         return false;
     };
@@ -193,14 +196,14 @@ fn only_awaits_channel_send(workspace: &Workspace, body: &Body, point: &Point, d
         [] => call
             .path
             .is_some_and(|path| path.ends_with("Sender>::send") || path.ends_with("Sender::send")),
-        [target] if depth < MAX_CALLS => {
+        [target] if let Some(budget) = budget.enter() => {
             let callee = workspace.body(target);
             let mut awaits = callee
                 .points
                 .iter()
                 .filter(|point| matches!(point.kind, PointKind::Await { .. }));
             suspends(callee)
-                && awaits.all(|point| only_awaits_channel_send(workspace, callee, point, depth + 1))
+                && awaits.all(|point| only_awaits_channel_send(workspace, callee, point, &budget))
         }
         _ => false,
     }
@@ -264,7 +267,7 @@ fn waiting(
 
     // The holder may depend on tasks that it spawns and on the receiver of its messages. Branches
     // of one `join!` share a thread.
-    let sends = only_awaits_channel_send(workspace, body, point, 0);
+    let sends = only_awaits_channel_send(workspace, body, point, &budget_at(workspace, point));
     let is_needed = |other: &Body| {
         let start = workspace.started_in(other.id);
         start.is_some_and(|start| started.contains(&start))
@@ -309,7 +312,8 @@ struct Parked {
 fn parked(workspace: &Workspace, body: &Body, point: &Point) -> Option<Parked> {
     match &point.kind {
         PointKind::Await { at } => {
-            let parks_rarely = only_awaits_channel_send(workspace, body, point, 0);
+            let parks_rarely =
+                only_awaits_channel_send(workspace, body, point, &budget_at(workspace, point));
             Some(Parked {
                 place: place(*at, &body.item),
                 chain: Vec::new(),
@@ -317,7 +321,14 @@ fn parked(workspace: &Workspace, body: &Body, point: &Point) -> Option<Parked> {
             })
         }
         PointKind::Call(call) if is_async(body) => {
-            let parked = |target: &BodyId| blocked_on(workspace, (body, point.span), *target, 0);
+            let parked = |target: &BodyId| {
+                blocked_on(
+                    workspace,
+                    (body, point.span),
+                    *target,
+                    &budget_at(workspace, point),
+                )
+            };
             let parks_rarely = call.dispatch == Dispatch::Trait
                 && !call.targets.iter().all(|one| parked(one).is_some());
             call.targets.iter().find_map(parked).map(|parked| Parked {
@@ -351,13 +362,14 @@ fn blocked_on(
     workspace: &Workspace,
     (from, at): (&Body, Span),
     target: BodyId,
-    depth: u32,
+    budget: &CallBudget<'_>,
 ) -> Option<Parked> {
     let callee = workspace.body(target);
     // An `async fn` that suspends is reported at the point that awaits it.
-    if is_async(callee) && suspends(callee) || depth == MAX_CALLS {
+    if is_async(callee) && suspends(callee) {
         return None;
     }
+    let budget = budget.enter()?;
     let step = ChainStep {
         span: at,
         item: from.item,
@@ -383,7 +395,7 @@ fn blocked_on(
                 .iter()
                 .filter(|_| call.dispatch == Dispatch::Direct);
             direct
-                .map(|target| blocked_on(workspace, (callee, point.span), *target, depth + 1))
+                .map(|target| blocked_on(workspace, (callee, point.span), *target, &budget))
                 .next()??
         };
         found.chain.insert(0, step.clone());
@@ -424,4 +436,8 @@ fn finding(body: &Body, held: &Held, parked: &Parked) -> Finding {
         )),
         None => found.with_help("the guard is a temporary: bind what it yields before the await"),
     }
+}
+
+fn budget_at<'w>(workspace: &'w Workspace, point: &Point) -> CallBudget<'w> {
+    CallBudget::new(workspace, "awaits", point.span)
 }

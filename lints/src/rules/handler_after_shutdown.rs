@@ -97,10 +97,10 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
             continue;
         };
 
-        let states = states_after(&trees, closer, &Frame::default());
+        let states = states_after(&trees, closer, &Frame::outermost(&trees, closer));
         let found = states.iter().find_map(|(state, cause)| {
             later_calls(closer).find_map(|later| {
-                let need = need_of(&trees, later, state, &Frame::default())?;
+                let need = need_of(&trees, later, state, &Frame::outermost(&trees, later))?;
                 Some((*cause, later, need))
             })
         });
@@ -175,7 +175,11 @@ fn unconditional(function: Node<'_>) -> impl Iterator<Item = Node<'_>> {
 }
 
 /// Returns the states that a node leaves behind, each with the code that brings it about.
-fn states_after<'t>(trees: &'t Trees<'_>, node: Node<'t>, frame: &Frame) -> Vec<(State, Node<'t>)> {
+fn states_after<'t>(
+    trees: &'t Trees<'_>,
+    node: Node<'t>,
+    frame: &Frame<'t>,
+) -> Vec<(State, Node<'t>)> {
     if let Some((callee, inner)) = frame.enter(trees, node) {
         let nodes = unconditional(callee);
         let states = nodes.flat_map(|node| states_after(trees, node, &inner));
@@ -218,12 +222,12 @@ fn need_of<'t>(
     trees: &'t Trees<'_>,
     call: Node<'t>,
     state: &State,
-    frame: &Frame,
+    frame: &Frame<'t>,
 ) -> Option<Node<'t>> {
     if let Some((callee, inner)) = frame.enter(trees, call) {
         let refusal = refusal(callee, &inner).filter(|(refused, _)| refused == state);
         let mut calls = unconditional(callee).take_while(|node| !is_opener(*node));
-        return match (state, frame.depth) {
+        return match (state, frame.budget.depth()) {
             (State::Flag(..), 0) => refusal.map(|(_, test)| test),
             _ => calls.find_map(|node| need_of(trees, node, state, &inner)),
         };
@@ -244,7 +248,7 @@ fn need_of<'t>(
 }
 
 /// Returns the state in which the first test of a function makes it do nothing, and that test.
-fn refusal<'t>(function: Node<'t>, frame: &Frame) -> Option<(State, Node<'t>)> {
+fn refusal<'t>(function: Node<'t>, frame: &Frame<'t>) -> Option<(State, Node<'t>)> {
     let is_test = |node: &Node<'_>| match node.kind() {
         NodeKind::Let => node.child(2).is_some(),
         NodeKind::Match => node

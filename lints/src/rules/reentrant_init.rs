@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use interlock_source::internal::count_cut;
+use interlock_source::internal::{CallBudget, count_cut};
 use interlock_source::{
     Body, BodyId, ChainStep, LazyStatic, LockClass, Node, NodeKind, Operation, Point, Primitive,
     Trees,
@@ -48,9 +48,6 @@ declare_lint! {
 
 /// The operations that run an initialiser, or wait for one that is running.
 const INITIALISES: [&str; 3] = ["call_once", "get_or_init", "get_or_try_init"];
-
-/// The maximum number of bodies that are searched for one initialiser, nearest first.
-const MAX_BODIES: usize = 48;
 
 /// A call on the way from an initialiser to the second use of its cell.
 type Hop<'t> = (&'t Body, &'t Point);
@@ -147,8 +144,13 @@ fn search<'t>(
         starts.into_iter().map(|id| (id, Vec::new())).collect();
     let mut open: VecDeque<BodyId> = reached.keys().copied().collect();
 
-    for _ in 0..MAX_BODIES {
-        let body = workspace.body(open.pop_front()?);
+    let budget = CallBudget::new(
+        workspace,
+        "initialisers",
+        workspace.body(*open.front()?).span,
+    );
+    loop {
+        let body = workspace.body(open.pop_front().filter(|_| budget.spend())?);
         let chain = reached[&body.id].clone();
         if let Some(second) = again(body.id) {
             return Some((second, chain));
@@ -168,12 +170,6 @@ fn search<'t>(
             }
         }
     }
-    count_cut(
-        workspace,
-        "initialisers",
-        workspace.body(open.pop_front()?).span,
-    );
-    None
 }
 
 fn finding(class: &LockClass, first: Place, chain: &[ChainStep], second: Node<'_>) -> Finding {

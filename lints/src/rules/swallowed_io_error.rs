@@ -2,11 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use interlock_source::internal::may_go_on;
+use interlock_source::internal::{CallBudget, MAX_CALL_DEPTH, may_go_on};
 use interlock_source::{Body, Node, NodeId, NodeKind, Point, PointKind, Trees};
 
 use crate::findings::finding::place_of;
-use crate::queries::frames::Frame;
+use crate::queries::frames::object_read_by;
 use crate::queries::io_calls::{Medium, has_verb, medium, scope_of};
 use crate::{Certainty, Finding, Level, LintContext, Subject, declare_lint};
 
@@ -48,9 +48,6 @@ declare_lint! {
     }
 }
 
-/// The maximum number of helpers through which an error is followed.
-const MAX_CALLS: usize = 3;
-
 /// Parts of the names of outcomes that say nothing about a failed write.
 const UNRELATED: [&str; 5] = ["Cancel", "NotFound", "TimedOut", "TimeOut", "Timeout"];
 
@@ -89,7 +86,8 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
     let mut seen = BTreeSet::new();
     for (body, point) in context.production_points() {
         if let Some(write) = file_write(&trees, body, point) {
-            follow(&trees, (write, write), 0, &mut seen, findings);
+            let budget = CallBudget::new(context.workspace, "errors", write.span());
+            follow(&trees, (write, write), &budget, &mut seen, findings);
         }
     }
 }
@@ -153,7 +151,7 @@ fn is_synced_later(flush: Node<'_>) -> bool {
 fn follow<'t>(
     trees: &'t Trees<'_>,
     (write, call): (Node<'t>, Node<'t>),
-    n_calls: usize,
+    budget: &CallBudget<'_>,
     seen: &mut BTreeSet<NodeId>,
     findings: &mut Vec<Finding>,
 ) {
@@ -163,18 +161,11 @@ fn follow<'t>(
 
     let name = call.name();
     let (message, end) = match fate(call) {
-        Fate::Returned
-            if may_go_on(
-                trees.workspace(),
-                (n_calls, MAX_CALLS),
-                "errors",
-                write.span(),
-            ) =>
-        {
+        Fate::Returned if let Some(budget) = budget.enter() => {
             let calls = trees.workspace().calls_of(call.body().id);
             let calls = calls.filter(|(body, _)| !trees.workspace().is_non_production(body));
             for outer in calls.filter_map(|(body, point)| trees.at(body.id, point)) {
-                follow(trees, (write, outer), n_calls + 1, seen, findings);
+                follow(trees, (write, outer), &budget, seen, findings);
             }
             return;
         }
@@ -254,7 +245,7 @@ fn forgets(node: Node<'_>, call: Node<'_>) -> bool {
         flag.is_some_and(|flag| flag.name().contains("dirty"))
             && value.map(Node::name) == Some("false")
     };
-    let object = |value| Frame::default().object(value);
+    let object = object_read_by;
     match (node.kind(), node.name()) {
         (NodeKind::Assign, _) => resets(node.child(1), node.child(0)),
         (_, "store") => resets(node.child(0), node.child(1)),

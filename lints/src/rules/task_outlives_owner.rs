@@ -9,8 +9,8 @@ use interlock_source::{
 
 use crate::findings::finding::place_of;
 use crate::queries::looping_tasks::{
-    LoopingTask, MAX_CALLS, calls_of, exits, function_of, looping_tasks, operations_of,
-    owner_and_name, run_by, wrapped_tasks,
+    LoopingTask, calls_of, exits, function_of, looping_tasks, operations_of, owner_and_name,
+    run_by, with_callees, wrapped_tasks,
 };
 use crate::queries::stop_signals::{is_request, is_stop_name};
 use crate::queries::task_owners::{abandonment, closing_read, held_publisher};
@@ -102,9 +102,7 @@ fn run_by_drop(trees: &Trees<'_>, enders: &Enders, owner: &str) -> Vec<BodyId> {
     let workspace = trees.workspace();
     let own = enders.get(owner).into_iter().flatten();
     let drops = own.filter(|body| owner_and_name(workspace.body(**body)).1 == "drop");
-    drops
-        .flat_map(|body| run_by(workspace, *body, MAX_CALLS))
-        .collect()
+    drops.flat_map(|body| run_by(workspace, *body)).collect()
 }
 
 /// Reports a task that holds a strong reference to the object whose drop would end it.
@@ -367,7 +365,7 @@ fn left_out(trees: &Trees<'_>, enders: &Enders, task: &LoopingTask<'_>) -> Optio
     let is_type = short(owner).starts_with(char::is_uppercase);
     let methods = enders.get(owner).filter(|_| is_type).into_iter().flatten();
     let bodies: Vec<BodyId> = methods
-        .flat_map(|body| run_by(workspace, *body, 1))
+        .flat_map(|body| with_callees(workspace, *body))
         .collect();
     let is_abort = |own: &&Operation| own.name.starts_with("abort");
     let by_method = operations_of(trees, &bodies)

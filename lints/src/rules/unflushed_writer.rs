@@ -1,6 +1,6 @@
 //! `unflushed-writer`: a buffered writer or async file is dropped without a flush.
 
-use interlock_source::internal::may_go_on;
+use interlock_source::internal::{CallBudget, MAX_CALL_DEPTH, may_go_on};
 use interlock_source::{Body, Node, NodeKind, Point, Trees};
 
 use super::swallowed_io_error::success_after;
@@ -48,9 +48,6 @@ declare_lint! {
     }
 }
 
-/// The maximum number of helpers through which a writer is followed.
-const MAX_CALLS: usize = 3;
-
 pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
     let trees = context.workspace.trees();
     let points = context.production_points();
@@ -93,7 +90,8 @@ fn unflushed(trees: &Trees<'_>, body: &Body, point: &Point) -> Option<Finding> {
         .take_while(is_wrapper)
         .last()
         .unwrap_or(made);
-    let write = *writes_of(trees, value, 0)?.last()?;
+    let budget = CallBudget::new(trees.workspace(), "flushes", value.span());
+    let write = *writes_of(trees, value, &budget)?.last()?;
     let is_in_memory = lineage(made.last_child().unwrap_or(made))
         .any(|node| node.path() == Some("std::vec::<Vec>::new"));
     let is_discarded = is_in_memory || known_medium(made) == Some(Medium::Other);
@@ -127,27 +125,24 @@ fn opens_async_file(open: Node<'_>) -> bool {
 }
 
 /// Returns the writes to a writer, or `None` if it may be flushed or leaves the function.
-fn writes_of<'t>(trees: &'t Trees<'_>, writer: Node<'t>, n_calls: usize) -> Option<Vec<Node<'t>>> {
-    let of_variable = |variable: Node<'t>, n_calls: usize| {
-        let each = variable.uses().map(|used| writes_of(trees, used, n_calls));
+fn writes_of<'t>(
+    trees: &'t Trees<'_>,
+    writer: Node<'t>,
+    budget: &CallBudget<'_>,
+) -> Option<Vec<Node<'t>>> {
+    let of_variable = |variable: Node<'t>, budget: &CallBudget<'_>| {
+        let each = variable.uses().map(|used| writes_of(trees, used, budget));
         Some(each.collect::<Option<Vec<_>>>()?.concat())
     };
     let user = writer.parent()?;
     if let Some(target) = user.point().and_then(Point::certain_target) {
         let position = user.children().position(|arg| arg == writer)?;
-        let param = trees.of(target)?.child(position).filter(|_| {
-            may_go_on(
-                trees.workspace(),
-                (n_calls, MAX_CALLS),
-                "flushes",
-                writer.span(),
-            )
-        })?;
-        return of_variable(param, n_calls + 1);
+        let param = trees.of(target)?.child(position)?;
+        return of_variable(param, &budget.enter()?);
     }
 
     match (user.kind(), user.name()) {
-        (NodeKind::Let, _) => of_variable(user.child(1)?, n_calls),
+        (NodeKind::Let, _) => of_variable(user.child(1)?, budget),
         (_, "drop") => Some(Vec::new()),
         (_, "writeln" | "to_writer" | "to_writer_pretty" | "serialize_into") => Some(vec![user]),
         (_, name) => has_verb(name, &["write"]).then(|| vec![user]),

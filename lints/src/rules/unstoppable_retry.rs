@@ -1,6 +1,6 @@
 //! `unstoppable-retry`: a loop that retries or polls does not look at its task's stop signal.
 
-use interlock_source::internal::may_go_on;
+use interlock_source::internal::{CallBudget, MAX_CALL_DEPTH, may_go_on};
 use interlock_source::{Node, NodeKind, Operation, Point, PointKind, Trees, Workspace};
 
 use crate::findings::finding::place_of;
@@ -17,9 +17,6 @@ const SLEEPS: [&str; 2] = ["sleep", "tick"];
 
 /// The shortest sleep that delays a stop noticeably.
 const LONG_SLEEP_SECS: u64 = 10;
-
-/// The maximum number of calls between a retry and the loop that sees the signal.
-const MAX_CALLS: usize = 3;
 
 declare_lint! {
     /// ## What it finds
@@ -189,7 +186,7 @@ fn is_success(arm: Node<'_>, value: Node<'_>) -> bool {
 fn signal_around<'t>(
     trees: &'t Trees<'_>,
     inner: Node<'t>,
-    n_calls: usize,
+    budget: &CallBudget<'_>,
 ) -> Option<&'t Operation> {
     if is_raced(inner) {
         return None;
@@ -201,17 +198,8 @@ fn signal_around<'t>(
     reads
         .find(|own| is_read(own) && is_on_signal(trees, own))
         .or_else(|| {
-            let calls = calls_of(trees, inner.body().id).into_iter();
-            calls
-                .filter(|_| {
-                    may_go_on(
-                        trees.workspace(),
-                        (n_calls, MAX_CALLS),
-                        "stop signals",
-                        inner.span(),
-                    )
-                })
-                .find_map(|call| signal_around(trees, call, n_calls + 1))
+            let mut calls = calls_of(trees, inner.body().id).into_iter();
+            calls.find_map(|call| signal_around(trees, call, &budget.enter()?))
         })
 }
 
@@ -242,7 +230,8 @@ fn blind_retry<'t>(
             .find(|own| task.main_loop.contains(trees.node(own.node)) && is_on_signal(trees, own));
         read.copied().or_else(|| requested_before_join(trees, task))
     };
-    let signal = signal_around(trees, repeat, 0).or_else(of_task)?;
+    let budget = CallBudget::new(trees.workspace(), "stop signals", repeat.span());
+    let signal = signal_around(trees, repeat, &budget).or_else(of_task)?;
     let message = "this loop sleeps and tries again without looking at the stop signal";
     let finding = Finding::new(&LINT, Certainty::Derived, place_of(sleep), message).because(
         place_of(trees.node(signal.node)),

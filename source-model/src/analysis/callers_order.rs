@@ -118,7 +118,7 @@ impl Workspace {
             return false;
         };
         let callee = BodyId { part: 0, ..id };
-        let mut callers = self.callers_of(callee).peekable();
+        let mut callers = self.calls().callers(callee).peekable();
         callers.peek().is_some()
             && callers.all(|caller| {
                 let sorted =

@@ -21,13 +21,15 @@
 
 mod fresh;
 mod joins;
-mod reach;
+mod parameters;
 mod uses;
 
 use std::sync::Arc;
 
 use rustc_hash::FxHashSet as HashSet;
 
+use crate::analysis::call_graph::Follow;
+use crate::analysis::cuts::CallBudget;
 use crate::analysis::workspace::Workspace;
 use crate::base::locks::{AccessPath, BodyId, LockClass, LockRef, Projection, Root};
 use crate::base::memo::Memo;
@@ -37,10 +39,6 @@ use crate::body::flow::graph::Place;
 use crate::project::conditions::Condition;
 use crate::syntax::ir::Name;
 use uses::Uses;
-
-/// The maximum number of source locations examined when an object is traced back through callers.
-/// Beyond this limit the object is treated as shared.
-const MAX_PLACES: usize = 64;
 
 /// Memoized results of the exclusive-access analysis for the variables queried so far.
 #[derive(Debug, Default)]
@@ -79,6 +77,7 @@ impl Workspace {
 
         // Check the function signatures first. They show that most functions can have unknown
         // callers, so their bodies need not be read.
+        let budget = CallBudget::new(self, "callers", at);
         let mut seen: HashSet<(BodyId, Name, Span)> = HashSet::default();
         let mut open = vec![VariableAt {
             path: path.clone(),
@@ -92,7 +91,7 @@ impl Workspace {
             if !seen.insert((*body, *name, at)) {
                 continue;
             }
-            if seen.len() > MAX_PLACES {
+            if !budget.spend() {
                 return false;
             }
             match &path.root {
@@ -135,36 +134,23 @@ impl Workspace {
     /// Returns the argument that each caller passes by reference for a parameter, or `None` if the
     /// function may have unknown callers.
     fn lenders(&self, body: BodyId, index: u32) -> Option<Arc<[VariableAt]>> {
-        if body.part != 0 || !self.is_borrowed(body, index) || !self.has_known_callers(body) {
+        if body.part != 0
+            || !self.is_borrowed(body, index)
+            || !self.calls().are_all_callers_known(body)
+        {
             return None;
         }
-
-        let mut lenders = Vec::new();
-        for caller in self.callers_of(body) {
-            let points = self.body(caller).points.iter().enumerate();
-            for (at, point) in points {
-                let PointKind::Call(call) = &point.kind else {
-                    continue;
-                };
-                if call
-                    .targets
-                    .iter()
-                    .any(|target| target.function == body.function)
-                {
-                    let at = crate::base::ids::position(at);
-                    let Place { path, .. } =
-                        self.summaries.call_args(caller, at).get(index as usize)?;
-                    let path = path
-                        .clone()
-                        .filter(|path| self.is_inline_path(&path.projections))?;
-                    lenders.push(VariableAt {
-                        path,
-                        at: point.span,
-                    });
-                }
-            }
-        }
-        (!lenders.is_empty()).then(|| lenders.into())
+        let sites = self
+            .calls()
+            .sites_of_function(body.function, Follow::Possible);
+        let lenders = sites.map(|site| {
+            let path = self.handed(site.caller, site.point_idx, index)?;
+            self.is_inline_path(&path.projections).then(|| VariableAt {
+                path: path.clone(),
+                at: site.point.span,
+            })
+        });
+        lenders.collect()
     }
 
     /// Returns the regions in which a variable's object is shared, or `None` if they are unknown.

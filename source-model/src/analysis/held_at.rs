@@ -16,7 +16,6 @@ use crate::base::span::{FileId, LineCol, Span, TextRange};
 use crate::body::facts::{Body, ChainStep, Held};
 use crate::project::sources::in_pool;
 use crate::syntax::ir::Name;
-pub(crate) use callers::CallSites;
 
 /// The guards held at a position.
 #[derive(Clone, Debug)]

@@ -1,10 +1,12 @@
 //! Finds the lazily initialised statics, and the functions that their initialisers name.
 
+use rustc_hash::FxHashSet;
+
 use crate::analysis::workspace::Workspace;
 use crate::base::ids::FnId;
 use crate::base::locks::BodyId;
 use crate::base::span::Span;
-use crate::syntax::ir::{Expr, ExprKind, Name, TypeRef};
+use crate::syntax::ir::{Code, Expr, ExprKind, Name, TypeRef};
 use crate::syntax::walk::parts;
 use crate::types::index::{Def, Index};
 use crate::types::infer::TypeScope;
@@ -33,7 +35,7 @@ pub(crate) fn lazy_statics(index: &Index) -> Vec<LazyStatic> {
     for data in index.statics.iter().filter(|data| is_lazy(&data.def.ty)) {
         let scope = TypeScope::of_module(data.module);
         let file = index.module(data.module).file;
-        let Some(init) = data.def.init.as_ref().map(crate::syntax::ir::Code::decode) else {
+        let Some(init) = data.def.init.as_ref().map(Code::decode) else {
             continue;
         };
 
@@ -44,7 +46,8 @@ pub(crate) fn lazy_statics(index: &Index) -> Vec<LazyStatic> {
                 // `Lazy::new(load)` runs the function that it is given.
                 let given = args.iter().filter(|_| std::ptr::eq(expr, &raw const init));
                 calls.extend(given.chain([&**callee]).filter_map(|named| {
-                    let FnId(function) = function_at(index, &scope, named)?;
+                    let FnId(function) = function_at(index, &scope, named)
+                        .filter(|id| !index.fn_data(*id).is_async)?;
                     Some((index.span(file, named.range), BodyId { function, part: 0 }))
                 }));
             }
@@ -75,7 +78,24 @@ fn is_deferred(expr: &Expr) -> bool {
     matches!(expr.kind, ExprKind::Closure(_) | ExprKind::Async { .. })
 }
 
-/// Returns the function of the workspace that a path names, unless it is async.
+/// Returns the functions that the initialiser of any static or constant calls or stores.
+pub(crate) fn named_in_statics(index: &Index) -> FxHashSet<FnId> {
+    let mut named = FxHashSet::default();
+    for data in &index.statics {
+        let (scope, init) = (
+            TypeScope::of_module(data.module),
+            data.def.init.as_ref().map(Code::decode),
+        );
+        let mut open = Vec::from_iter(&init);
+        while let Some(expr) = open.pop() {
+            named.extend(function_at(index, &scope, expr));
+            open.extend(parts(expr));
+        }
+    }
+    named
+}
+
+/// Returns the function of the workspace that a path names.
 fn function_at(index: &Index, scope: &TypeScope, named: &Expr) -> Option<FnId> {
     let ExprKind::Path(path) = &named.kind else {
         return None;
@@ -93,5 +113,5 @@ fn function_at(index: &Index, scope: &TypeScope, named: &Expr) -> Option<FnId> {
         _ => return None,
     };
     let data = index.fn_data(function);
-    (!data.is_model && !data.is_async && data.def.body.is_some()).then_some(function)
+    (!data.is_model && data.def.body.is_some()).then_some(function)
 }

@@ -21,10 +21,12 @@ use std::sync::{Arc, OnceLock};
 
 use rustc_hash::FxHashSet;
 
+use crate::analysis::call_graph::Follow;
 use crate::analysis::exclusive_access::ExclusiveAccess;
 use crate::analysis::workspace::Workspace;
 use crate::base::locks::{BodyId, LockClass, LockRef, Root};
 use crate::base::memo::Memo;
+use crate::body::facts::PointKind;
 use crate::project::conditions::Condition;
 use crate::syntax::ir::Name;
 use construction::ConstructionIndex;
@@ -166,8 +168,12 @@ impl Workspace {
     /// delays no async task.
     #[must_use]
     pub fn is_on_own_thread(&self, body: BodyId) -> bool {
-        self.started_in(body)
-            .is_some_and(|start| self.roots().is_thread(start))
+        let starts_thread =
+            |path: Name| path.starts_with("std::thread") || path.ends_with("spawn_blocking");
+        self.started_in(body).is_some_and(|start| {
+let mut sites = self.calls().sites(start, Follow::Spawns);
+sites.all(|site| matches!(&site.point.kind, PointKind::Spawn(spawn) if starts_thread(spawn.function)))
+})
     }
 
     /// Returns `true` if `body` runs once per process, on the main thread, so that the objects it
@@ -265,13 +271,6 @@ impl Workspace {
         self.threads.declared.is_reader(lock_type)
     }
 
-    /// Returns `true` if `body` is spawned as a task or thread.
-    pub(crate) fn is_spawned(&self, body: BodyId) -> bool {
-        self.roots()
-            .of_body(self.position(body))
-            .contains(&ThreadRoot::Spawned(body))
-    }
-
     /// Returns `true` if a `main` function or a spawned task or thread is known to reach `body`.
     #[must_use]
     pub fn is_seen_to_run(&self, body: BodyId) -> bool {
@@ -279,20 +278,6 @@ impl Workspace {
         roots
             .iter()
             .any(|root| matches!(root, ThreadRoot::Main(_) | ThreadRoot::Spawned(_)))
-    }
-
-    /// Returns `true` if non-test code in the workspace calls `body`.
-    #[must_use]
-    pub fn is_called(&self, body: BodyId) -> bool {
-        self.callers_of(body).next().is_some()
-    }
-
-    /// Returns the non-test bodies that call `body` directly, as opposed to spawning it.
-    pub(crate) fn callers_of(&self, body: BodyId) -> impl Iterator<Item = BodyId> {
-        self.roots()
-            .callers(self.position(body))
-            .iter()
-            .map(|caller| self.bodies[*caller as usize].id)
     }
 
     fn roots(&self) -> &Roots {

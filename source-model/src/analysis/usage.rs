@@ -1,13 +1,16 @@
 //! Determines which functions and types the workspace's programs use, and which only its tests use.
 
+use std::collections::BTreeSet;
 use std::sync::OnceLock;
 
 use rustc_hash::{FxHashMap as HashMap, FxHashSet as HashSet};
 
+use crate::analysis::call_graph::{Follow, close_over};
+use crate::analysis::lazy_statics::named_in_statics;
 use crate::analysis::workspace::Workspace;
 use crate::base::ids::FnId;
 use crate::base::locks::BodyId;
-use crate::base::tokens::is_word;
+use crate::base::tokens::{code_tokens, is_word};
 use crate::body::built::BuiltBody;
 use crate::body::constructions::Construction;
 use crate::body::facts::{Body, Dispatch, PointKind};
@@ -23,14 +26,15 @@ pub(crate) struct Usage {
     /// methods and functions that a macro may call are excluded. So are private functions: the
     /// compiler warns about unused ones, so they are assumed to have callers.
     internal: HashSet<u32>,
-    /// The `pub` non-trait functions of libraries that external crates can depend on.
-    pub(crate) exported: HashSet<u32>,
+    /// The functions that code without a body here can call: another crate, a trait's user, a macro
+    /// or the reader of a static.
+    open: HashSet<u32>,
     /// The functions that are passed as values.
     pub(crate) named: HashSet<u32>,
     /// The functions that pass a function without code in the workspace as a value.
     pub(crate) naming_outside: HashSet<u32>,
     /// The non-test functions that contain a struct expression of each type, by type path.
-    makers: HashMap<Name, HashSet<u32>>,
+    makers: HashMap<Name, BTreeSet<u32>>,
     /// The types that tests construct with a struct expression.
     made_in_tests: HashSet<Name>,
     /// The names that occur in the types of statics, whose initialisers belong to no function.
@@ -62,6 +66,7 @@ impl Usage {
             .for_each(|data| names_in(&data.def.ty, &mut names));
         usage.in_statics.extend(names);
 
+        let in_initialisers = named_in_statics(index);
         let crates = crates_of_programs(&sources.project.packages);
         for body in bodies {
             for made in &body.made {
@@ -100,13 +105,35 @@ impl Usage {
             let is_exposed = data.is_rewritten || index.exposed.contains(&FnId(body.id.function));
             if data.is_public && !is_of_trait && !is_exposed && crates.contains(krate) {
                 usage.internal.insert(body.id.function);
-            } else if data.is_public && !is_of_trait && index.crate_of(data.module).is_library {
-                usage.exported.insert(body.id.function);
+            }
+
+            let is_exported = data.is_public
+                && index.crate_of(data.module).is_library
+                && !crates.contains(krate)
+                && has_public_owner(index, data.owner);
+            if is_exported
+                || is_of_trait
+                || is_exposed
+                || in_initialisers.contains(&FnId(body.id.function))
+            {
+                usage.open.insert(body.id.function);
             }
         }
 
         usage
     }
+
+    /// Returns `true` if the function may have callers that no call of the workspace shows.
+    pub(crate) fn has_unseen_callers(&self, function: u32) -> bool {
+        self.open.contains(&function) || self.named.contains(&function)
+    }
+}
+
+fn has_public_owner(index: &Index, owner: Owner) -> bool {
+    let Owner::Impl(id) = owner else { return true };
+    index.impls[id as usize]
+        .self_type
+        .is_none_or(|ty| index.type_data(ty).is_public)
 }
 
 /// Returns the names of the crates that are linked into a workspace binary and that no external
@@ -184,7 +211,9 @@ impl Workspace {
             .collect();
 
         let mut seen = HashSet::default();
-        let texts = self.files().iter().map(|file| file.text());
+        // Attributes, unread macros and disabled code have only tokens. A comment uses nothing.
+        let files = self.files().iter().map(|file| file.text());
+        let texts = files.flat_map(|text| code_tokens(text).map(|token| &text[token.bytes()]));
         let words = texts.flat_map(|text| text.split(|char| !is_word(char)));
         let repeated =
             words.filter(|word| !word.is_empty() && names.contains(word) && !seen.insert(*word));
@@ -235,84 +264,49 @@ impl Workspace {
     }
 }
 
-/// The calls of a set of bodies: the resolved workspace callees, and the names of the unresolved
-/// ones.
-#[derive(Default)]
-struct Calls {
-    functions: HashMap<u32, Vec<u32>>,
-    names: HashSet<Name>,
-}
-
-impl Calls {
-    fn of<'a>(bodies: impl Iterator<Item = &'a Body>) -> Calls {
-        let mut calls = Calls::default();
-        for body in bodies {
-            for point in &body.points {
-                let PointKind::Call(call) = &point.kind else {
-                    continue;
-                };
-                let others = call
-                    .targets
-                    .iter()
-                    .map(|target| target.function)
-                    .filter(|id| *id != body.id.function);
-                calls
-                    .functions
-                    .entry(body.id.function)
-                    .or_default()
-                    .extend(others);
-                if call.dispatch == Dispatch::Unknown {
-                    calls.names.insert(call.name);
-                }
-            }
-        }
-        calls
-    }
-
-    /// Returns `true` if an unresolved call has the name of the function that contains `body`.
-    fn may_name(&self, body: &Body) -> bool {
-        let name = body.item.rsplit("::").next().and_then(Name::find);
-        name.is_some_and(|name| self.names.contains(&name))
-    }
-
-    /// Returns the functions reachable from those in `open`, including them.
-    fn reached_from(mut self, mut open: Vec<u32>) -> HashSet<u32> {
-        let mut reached: HashSet<u32> = HashSet::default();
-        while let Some(function) = open.pop() {
-            if reached.insert(function) {
-                open.extend(self.functions.remove(&function).unwrap_or_default());
-            }
-        }
-        reached
-    }
-}
-
 impl Unused {
     fn of(workspace: &Workspace) -> Unused {
         let (usage, bodies) = (&workspace.usage, workspace.bodies());
-        let functions = |is_entry: &dyn Fn(&Body) -> bool| {
-            bodies
+        let calls = workspace.calls();
+        let callees = |function: u32| {
+            let points = workspace
+                .bodies_of(function)
                 .iter()
-                .filter(|body| body.id.part == 0 && is_entry(body))
-                .map(|body| body.id.function)
-                .collect()
+                .flat_map(|body| &body.points);
+            points
+                .flat_map(|point| Follow::Possible.targets(point))
+                .map(|target| target.function)
         };
+        let functions = || bodies.iter().filter(|body| body.id.part == 0);
 
-        let calls = Calls::of(bodies.iter().filter(|body| !body.is_test));
-        let entries = functions(&|body| {
-            let function = body.id.function;
+        let (mut used, mut tested) = (BTreeSet::new(), BTreeSet::new());
+        let entries = functions().filter(|body| {
             !body.is_test
-                && (!usage.internal.contains(&function)
-                    || usage.named.contains(&function)
+                && (!usage.internal.contains(&body.id.function)
+                    || usage.named.contains(&body.id.function)
                     || body.item.ends_with("::main")
-                    || calls.may_name(body))
+                    || calls
+                        .unresolved_sites(body.id)
+                        .any(|site| !site.caller.is_test))
         });
-        let used = calls.reached_from(entries);
-
-        let calls = Calls::of(bodies.iter());
-        let tests = functions(&|body| body.is_test);
-        let by_name = functions(&|body| !used.contains(&body.id.function) && calls.may_name(body));
-        let tested = calls.reached_from([tests, by_name].concat());
+        // A trait call may run a mock, but no program does.
+        let is_test = |function: &u32| {
+            workspace
+                .bodies_of(*function)
+                .first()
+                .is_some_and(|body| body.is_test)
+        };
+        close_over(
+            &mut used,
+            entries.map(|body| body.id.function),
+            |function| callees(function).filter(|callee| !is_test(callee)),
+        );
+        let tests = functions().filter(|body| {
+            body.is_test
+                || (!used.contains(&body.id.function)
+                    && calls.unresolved_sites(body.id).next().is_some())
+        });
+        close_over(&mut tested, tests.map(|body| body.id.function), callees);
 
         let unused = bodies
             .iter()
@@ -321,7 +315,7 @@ impl Unused {
             .makers
             .iter()
             .filter(|(_, makers)| makers.is_disjoint(&used));
-        let is_made_in_tests = |ty: &Name, makers: &HashSet<u32>| {
+        let is_made_in_tests = |ty: &Name, makers: &BTreeSet<u32>| {
             !makers.is_disjoint(&tested) || usage.made_in_tests.contains(ty)
         };
         Unused {

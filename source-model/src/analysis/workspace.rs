@@ -9,6 +9,7 @@ use std::panic::{RefUnwindSafe, UnwindSafe};
 use std::path::Path;
 use std::sync::Arc;
 
+use crate::analysis::call_graph::{CallIndex, Follow};
 use crate::analysis::gates::Gates;
 use crate::analysis::lazy_statics::{LazyStatic, lazy_statics};
 use crate::analysis::objects::Objects;
@@ -84,15 +85,13 @@ pub struct Workspace {
     pub(crate) gates: Gates,
     pub(crate) trees: TreeSources,
     pub(crate) lazy_statics: Vec<LazyStatic>,
-    /// The calls with one certain target, sorted by target. They are listed on first use.
-    pub(crate) calls: std::sync::OnceLock<Box<[crate::analysis::callers::CallEntry]>>,
+    pub(crate) call_index: CallIndex,
     /// Memoized function definitions, by function. Each one requires decoding its file again.
     pub(crate) declarations: Memo<u32, Option<Arc<FnDef>>>,
     /// The index of definitions. It is dropped after the analysis, and rebuilt when a query first
     /// needs expression types.
     pub(crate) index: std::sync::OnceLock<Box<Index>>,
-    /// The calls that may run each body. They are listed on first use.
-    pub(crate) call_sites: std::sync::OnceLock<crate::analysis::held_at::CallSites>,
+
     /// The tables of the layer `verify`, whose type is unknown here.
     pub(crate) verifier_tables: std::sync::OnceLock<Box<dyn Tables>>,
     pub(crate) cuts: crate::analysis::cuts::Cuts,
@@ -323,32 +322,15 @@ impl Workspace {
 
     /// Returns the bodies that run as part of `function`, excluding those that it spawns.
     fn own_bodies(&self, function: &Function) -> Vec<BodyId> {
-        let spawned: BTreeSet<BodyId> = function
-            .bodies
-            .iter()
-            .flat_map(|id| &self.body(*id).points)
-            .filter_map(|point| match &point.kind {
-                PointKind::Spawn(spawn) => spawn.body,
-                _ => None,
+        let is_own = |id: &BodyId| {
+            let mut around = std::iter::successors(Some(*id), |inner| self.body(*inner).parent);
+            !around.any(|body| {
+                self.calls()
+                    .sites(body, Follow::Spawns)
+                    .any(|site| site.caller.id.function == id.function)
             })
-            .collect();
-
-        let is_spawned = |id: &BodyId| {
-            let mut at = Some(*id);
-            while let Some(body) = at {
-                if spawned.contains(&body) {
-                    return true;
-                }
-                at = self.body(body).parent;
-            }
-            false
         };
-        function
-            .bodies
-            .iter()
-            .copied()
-            .filter(|id| !is_spawned(id))
-            .collect()
+        function.bodies.iter().copied().filter(is_own).collect()
     }
 
     pub(crate) fn has(&self, id: BodyId) -> bool {
@@ -373,9 +355,14 @@ impl Workspace {
             })
     }
 
+    /// Returns the index, which is built again on first use.
     pub(crate) fn definitions(&self) -> &Index {
-        self.index
-            .get_or_init(|| Box::new(Index::build(&self.sources)))
+        // The build is parallel. Inside `get_or_init`, its thread could take over a lint that waits for
+        // this cell.
+        self.index.get().unwrap_or_else(|| {
+            let index = Box::new(in_pool(|| Index::build(&self.sources)));
+            self.index.get_or_init(|| index)
+        })
     }
 
     /// Returns the source text of a span.
@@ -459,10 +446,9 @@ fn analyse(sources: Sources) -> Workspace {
         gates,
         trees,
         lazy_statics,
-        calls: std::sync::OnceLock::new(),
+        call_index: CallIndex::default(),
         declarations: Memo::default(),
         index: std::sync::OnceLock::new(),
-        call_sites: std::sync::OnceLock::new(),
         verifier_tables: std::sync::OnceLock::new(),
         cuts: crate::analysis::cuts::Cuts::default(),
         suspended: crate::analysis::suspended_conditions::Suspended::default(),

@@ -334,3 +334,17 @@ pub(crate) const MAX_PARAMS: u32 = 32;
 pub(crate) fn bit(at: u32) -> u32 {
     if at < MAX_PARAMS { 1 << at } else { 0 }
 }
+
+impl Point {
+    /// Returns the only body that the call at this point can run.
+    #[must_use]
+    pub fn certain_target(&self) -> Option<BodyId> {
+        match &self.kind {
+            PointKind::Call(call) if call.dispatch == Dispatch::Direct => match call.targets[..] {
+                [only] => Some(only),
+                _ => None,
+            },
+            _ => None,
+        }
+    }
+}

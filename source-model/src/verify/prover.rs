@@ -50,7 +50,6 @@ use impls::Impls;
 use leads::{Event, Node, Use};
 pub use live::LiveCall;
 use lowered::Lowered;
-use reaching::Callers;
 use stored::{Closure, LibraryValue};
 use unread::Unread;
 use visibility::Dependencies;
@@ -78,7 +77,6 @@ pub struct Prover<'w> {
     processes: Processes,
     dependencies: Dependencies,
     unread: OnceCell<Unread>,
-    callers: OnceCell<Callers>,
     impls: OnceCell<Impls>,
     /// The names of the fields that hold a function or a future.
     code_fields: OnceCell<BTreeSet<Name>>,
@@ -226,7 +224,6 @@ impl<'w> Prover<'w> {
             workspace,
             index,
             unread: OnceCell::new(),
-            callers: OnceCell::new(),
             impls: OnceCell::new(),
             code_fields: OnceCell::new(),
             by_name,
@@ -258,10 +255,6 @@ impl<'w> Prover<'w> {
     pub fn paths_named(&self, name: &str) -> impl Iterator<Item = Name> {
         self.named(Name::new(name))
             .map(|function| self.index.fn_data(function).path)
-    }
-
-    fn callers(&self) -> &Callers {
-        self.callers.get_or_init(|| Callers::of(self.workspace))
     }
 
     fn impls(&self) -> &Impls {

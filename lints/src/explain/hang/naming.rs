@@ -1,14 +1,12 @@
 //! Follows a lock outwards through the frames of a stack, whose arguments say which lock it is.
 
+use interlock_source::internal::CallBudget;
 use interlock_source::{
     Acquisition, Body, ChainStep, Effect, LockClass, LockRef, Node, NodeKind, Point, PointKind,
     Projection, Root, Workspace,
 };
 
 use super::placing::{At, Code};
-
-/// The most calls through which a parameter is traced where the stack has no frames.
-const MAX_CALLERS: usize = 3;
 
 /// The most expressions through which a lock's value is traced within a function.
 const MAX_STEPS: usize = 12;
@@ -108,7 +106,8 @@ impl Named {
             inner = level.points.first().map(|(body, _)| *body);
         }
 
-        let passed = passed_locks(workspace, &acquisition, MAX_CALLERS);
+        let budget = CallBudget::new(workspace, "callers", acquisition.span);
+        let passed = passed_locks(workspace, &acquisition, &budget);
         match passed.is_empty() {
             true => vec![named],
             false => named.guesses(usize::MAX, passed.into_iter()),
@@ -262,18 +261,25 @@ fn as_caller(
 }
 
 /// Returns the locks that the callers in the source pass, if the acquisition locks a parameter.
-fn passed_locks(workspace: &Workspace, acquisition: &Acquisition, depth: usize) -> Vec<LockRef> {
+fn passed_locks(
+    workspace: &Workspace,
+    acquisition: &Acquisition,
+    budget: &CallBudget<'_>,
+) -> Vec<LockRef> {
     let root = acquisition.lock.path.as_ref().map(|path| &path.root);
     let Some(Root::Param { body, .. }) = root else {
         return Vec::new();
     };
-    if depth == 0 || !is_parameter(&acquisition.lock.class) {
+    let Some(budget) = is_parameter(&acquisition.lock.class)
+        .then(|| budget.enter())
+        .flatten()
+    else {
         return Vec::new();
-    }
+    };
     let mut locks = Vec::new();
     for call in workspace.calls_of(*body) {
         for effect in as_caller(workspace, call, acquisition, None) {
-            match passed_locks(workspace, &effect.acquisition, depth - 1) {
+            match passed_locks(workspace, &effect.acquisition, &budget) {
                 further if further.is_empty() => locks.push(effect.acquisition.lock.clone()),
                 further => locks.extend(further),
             }

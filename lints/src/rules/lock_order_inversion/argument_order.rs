@@ -3,6 +3,7 @@
 
 use std::collections::BTreeSet;
 
+use interlock_source::internal::{CallGraph, Follow};
 use interlock_source::{
     AccessPath, Acquisition, Body, BodyId, Held, LockClass, LockFamily, Name, Overlap, Point,
     PointKind, Root, Span, Wait,
@@ -160,11 +161,10 @@ fn reversible_order_level(
             && !context.workspace.is_called(by)
             && !context.workspace.compares_anything(by)
     };
-    let calls = |point: &Point| matches!(&point.kind, PointKind::Call(call) if call.targets.contains(&body.id));
-    let mut callers = context
-        .points()
-        .filter(|(by, point)| !by.is_test && calls(point))
-        .map(|(by, _)| by.id)
+    let sites = CallGraph::of(context.workspace).sites(body.id, Follow::Possible);
+    let mut callers = sites
+        .filter(|site| !site.caller.is_test)
+        .map(|site| site.caller.id)
         .peekable();
     (callers.peek().is_none() || callers.any(forwards_parameters)).then_some(Level::Note)
 }

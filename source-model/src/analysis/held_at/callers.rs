@@ -4,23 +4,16 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use super::marks::{OwnGuards, guards_at};
 use super::{HeldAt, HeldAtGap, HeldByCaller};
+use crate::analysis::call_graph::Follow;
 use crate::analysis::workspace::Workspace;
 use crate::base::locks::BodyId;
 use crate::base::span::{Span, TextRange};
 use crate::body::facts::{Body, Call, ChainStep, Dispatch, Held, Point, PointKind};
 use crate::types::index::Index;
 
-/// The calls of a workspace, each as its body and the index of its point.
-#[derive(Debug, Default)]
-pub(crate) struct CallSites {
-    by_callee: BTreeMap<BodyId, Vec<(BodyId, usize)>>,
-    /// The spawns, and the unresolved calls under a guard.
-    unfollowed: Vec<(BodyId, usize)>,
-}
-
 /// A call that may run `callee`.
 #[derive(Clone, Copy)]
-struct CallSite<'a> {
+struct Edge<'a> {
     caller: &'a Body,
     point: &'a Point,
     call: &'a Call,
@@ -30,16 +23,13 @@ struct CallSite<'a> {
 /// Completes an answer with the guards of the callers.
 pub(super) fn add(workspace: &Workspace, index: &Index, own: OwnGuards) -> HeldAt {
     let body = workspace.body(own.held_at.body);
-    let sites = workspace
-        .call_sites
-        .get_or_init(|| CallSites::of(workspace));
-    let calls_of = |id: BodyId| sites.calls_of(workspace, id);
+    let calls_of = |id: BodyId| edges_to(workspace, id);
 
     // `next` holds the first call of each body's best chain. The search follows all certain calls
     // before any assumed one, so that a chain needs an assumption only if no other exists.
-    let mut next: BTreeMap<BodyId, CallSite<'_>> = BTreeMap::new();
-    let mut certain: VecDeque<CallSite<'_>> = VecDeque::new();
-    let mut assumed: VecDeque<CallSite<'_>> = VecDeque::new();
+    let mut next: BTreeMap<BodyId, Edge<'_>> = BTreeMap::new();
+    let mut certain: VecDeque<Edge<'_>> = VecDeque::new();
+    let mut assumed: VecDeque<Edge<'_>> = VecDeque::new();
     let (mut reached, mut seen, mut found) = (Some(body.id), BTreeSet::new(), Vec::new());
     loop {
         for site in reached.take().into_iter().flat_map(calls_of) {
@@ -78,52 +68,8 @@ pub(super) fn add(workspace: &Workspace, index: &Index, own: OwnGuards) -> HeldA
         n_calls: places.collect::<BTreeSet<_>>().len(),
         ..own.held_at
     };
-    held_at.gaps.extend(unfollowed(workspace, sites, body));
+    held_at.gaps.extend(unfollowed(workspace, body.id));
     held_at
-}
-
-impl CallSites {
-    fn of(workspace: &Workspace) -> CallSites {
-        let mut sites = CallSites::default();
-        for caller in workspace.bodies() {
-            for (idx, point) in caller.points.iter().enumerate() {
-                let site = (caller.id, idx);
-                match &point.kind {
-                    PointKind::Call(call) => {
-                        for id in call.targets.iter().chain(&call.handed) {
-                            sites.by_callee.entry(*id).or_default().push(site);
-                        }
-                        let is_open = call.dispatch == Dispatch::Unknown && !point.held.is_empty();
-                        sites.unfollowed.extend(is_open.then_some(site));
-                    }
-                    PointKind::Spawn(_) => sites.unfollowed.push(site),
-                    _ => {}
-                }
-            }
-        }
-        sites
-    }
-
-    fn calls_of<'a>(
-        &'a self,
-        workspace: &'a Workspace,
-        callee: BodyId,
-    ) -> impl Iterator<Item = CallSite<'a>> {
-        let sites = self.by_callee.get(&callee).into_iter().flatten();
-        sites.filter_map(move |(caller, idx)| {
-            let (caller, callee) = (workspace.body(*caller), workspace.body(callee));
-            let point = &caller.points[*idx];
-            let PointKind::Call(call) = &point.kind else {
-                return None;
-            };
-            Some(CallSite {
-                caller,
-                point,
-                call,
-                callee,
-            })
-        })
-    }
 }
 
 /// Returns `true` if the guard moves into the first callee of `chain`, which no longer has it when
@@ -132,7 +78,7 @@ fn is_released_on_the_way(
     workspace: &Workspace,
     index: &Index,
     held: &Held,
-    chain: &[CallSite<'_>],
+    chain: &[Edge<'_>],
 ) -> bool {
     let (Some(param), [_, next, ..]) = (held.argument, chain) else {
         return false;
@@ -151,9 +97,9 @@ fn is_released_on_the_way(
 
 /// Returns the entry for a guard that is held at the first call of `chain`. Returns `None` if the
 /// guard moves into the position's function, which has released it by then.
-fn held_through(own: &OwnGuards, held: &Held, chain: &[CallSite<'_>]) -> Option<HeldByCaller> {
+fn held_through(own: &OwnGuards, held: &Held, chain: &[Edge<'_>]) -> Option<HeldByCaller> {
     let mut held = held.clone();
-    let mut assumption = chain.iter().find_map(CallSite::assumption);
+    let mut assumption = chain.iter().find_map(Edge::assumption);
     match (held.argument, chain) {
         (None, _) => {}
         (Some(param), [_]) if own.guard_params.contains(&param) => {
@@ -167,7 +113,7 @@ fn held_through(own: &OwnGuards, held: &Held, chain: &[CallSite<'_>]) -> Option<
         }
     }
 
-    let step = |site: &CallSite<'_>| ChainStep {
+    let step = |site: &Edge<'_>| ChainStep {
         span: site.point.span,
         item: site.caller.item,
         callee: site.callee.item,
@@ -180,25 +126,30 @@ fn held_through(own: &OwnGuards, held: &Held, chain: &[CallSite<'_>]) -> Option<
 }
 
 /// Returns the spawns of `body`, and the unresolved calls under a guard that may run it.
-fn unfollowed(workspace: &Workspace, sites: &CallSites, body: &Body) -> Vec<HeldAtGap> {
-    let name = body.item.rsplit("::").next().filter(|_| body.id.part == 0);
-    let points = sites
-        .unfollowed
-        .iter()
-        .map(|(id, idx)| &workspace.body(*id).points[*idx]);
-    let gaps = points.filter_map(|point| match &point.kind {
-        PointKind::Spawn(spawn) if spawn.body == Some(body.id) => {
-            Some(HeldAtGap::Spawned(point.span))
-        }
-        PointKind::Call(call) if name == Some(call.name.as_str()) => {
-            Some(HeldAtGap::UnknownCall(point.span))
-        }
-        _ => None,
-    });
-    gaps.collect()
+fn unfollowed(workspace: &Workspace, body: BodyId) -> impl Iterator<Item = HeldAtGap> {
+    let spawns = workspace.calls().sites(body, Follow::Spawns);
+    let unresolved = workspace
+        .calls()
+        .unresolved_sites(body)
+        .filter(|site| !site.point.held.is_empty());
+    spawns
+        .map(|site| HeldAtGap::Spawned(site.point.span))
+        .chain(unresolved.map(|site| HeldAtGap::UnknownCall(site.point.span)))
 }
 
-impl<'a> CallSite<'a> {
+fn edges_to(workspace: &Workspace, callee: BodyId) -> impl Iterator<Item = Edge<'_>> {
+    let sites = workspace.calls().sites(callee, Follow::Handed);
+    sites.filter_map(move |site| {
+        Some(Edge {
+            caller: site.caller,
+            point: site.point,
+            call: site.call()?,
+            callee: workspace.body(callee),
+        })
+    })
+}
+
+impl<'a> Edge<'a> {
     /// Returns the guards that are held around the call. A call is repeated with the guards that
     /// the callee itself nests (`flow/orders`), and those are left out.
     fn guards(self) -> impl Iterator<Item = &'a Held> {

@@ -1,10 +1,12 @@
 //! Finds code that only runs while an object is being constructed, before any thread that could
 //! access the object is spawned.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use rustc_hash::{FxHashMap as HashMap, FxHashSet as HashSet};
 
+use crate::analysis::call_graph::{Follow, close_over};
 use crate::analysis::threads::roots::ThreadRoot;
 use crate::analysis::workspace::Workspace;
 use crate::base::locks::{BodyId, LockClass};
@@ -15,21 +17,15 @@ use crate::project::conditions::Condition;
 use crate::syntax::ir::{Name, TypeRef};
 use crate::types::index::names_in;
 
-/// The maximum number of transitive callers examined for one source location.
-const MAX_BODIES: usize = 64;
-
-/// An index of the bodies that construct each type and of those that spawn threads. Bodies are
-/// identified by their position in the workspace's list.
+/// An index of the bodies that construct each type and of those that spawn threads.
 #[derive(Debug)]
 pub(super) struct ConstructionIndex {
     /// The bodies that reach each construction or spawn, memoized.
-    callers: Memo<ReachTarget, Arc<HashSet<usize>>>,
+    reaching: Memo<ReachTarget, Arc<BTreeSet<BodyId>>>,
     /// Memoized results per body and type: `true` if only that type's constructors run the body.
     /// For `None`, `true` if only `main` runs it, before spawning a thread.
     only_makers: Memo<(BodyId, Option<Name>), bool>,
-    starts_threads: HashSet<usize>,
-    /// The bodies that spawn each thread.
-    starters: HashMap<BodyId, Vec<usize>>,
+    starts_threads: BTreeSet<BodyId>,
 }
 
 /// A construction or spawn for which all transitive callers are looked up.
@@ -51,26 +47,11 @@ impl ConstructionIndex {
                     .iter()
                     .any(|point| workspace.starts_thread(point))
         };
-        let direct = bodies.iter().enumerate().filter(|(_, body)| starts(body));
-        let starts_threads = workspace.with_transitive_callers(direct.map(|(at, _)| at).collect());
-
-        let mut starters: HashMap<BodyId, Vec<usize>> = HashMap::default();
-        for (at, body) in bodies.iter().enumerate() {
-            for point in &body.points {
-                if let PointKind::Spawn(Spawn {
-                    body: Some(thread), ..
-                }) = &point.kind
-                {
-                    starters.entry(*thread).or_default().push(at);
-                }
-            }
-        }
-
+        let direct = bodies.iter().filter(|body| starts(body));
         ConstructionIndex {
-            callers: Memo::default(),
+            reaching: Memo::default(),
             only_makers: Memo::default(),
-            starts_threads,
-            starters,
+            starts_threads: workspace.with_transitive_callers(direct.map(|body| body.id)),
         }
     }
 }
@@ -113,7 +94,7 @@ impl Workspace {
             return false;
         }
         let starters = self.bodies_reaching(ReachTarget::Thread(thread));
-        let starts = |point: &Point| starts(point) || self.calls_any(point, &starters);
+        let starts = |point: &Point| starts(point) || calls_any(point, &starters);
         self.every_path_starts_at(body, |caller, at| {
             let points = &self.body(caller).points;
             caller == thread
@@ -124,48 +105,30 @@ impl Workspace {
     /// Returns `true` if `thread` is spawned at a single location, in a function with at most one
     /// call site.
     fn is_started_once(&self, thread: BodyId) -> bool {
-        let [starter] = self
-            .making()
-            .starters
-            .get(&thread)
-            .map(Vec::as_slice)
-            .unwrap_or_default()
-        else {
-            return false;
-        };
-        let starter = self.bodies[*starter].id;
-        let calls = |point: &Point| matches!(&point.kind, PointKind::Call(call) if call.targets.contains(&starter));
-        let points = self
-            .callers_of(starter)
-            .flat_map(|caller| &self.body(caller).points);
-        points.filter(|point| calls(point)).count() <= 1
+        match Vec::from_iter(self.calls().sites(thread, Follow::Spawns))[..] {
+            [only] => {
+                self.calls()
+                    .program_sites(only.caller.id, Follow::Possible)
+                    .count()
+                    <= 1
+            }
+            _ => false,
+        }
     }
 
     /// Returns `true` if every call path to `body` passes through a call that satisfies `begins`.
     /// The predicate receives the calling body and the call's index in that body's `points`.
     fn every_path_starts_at(&self, body: BodyId, begins: impl Fn(BodyId, usize) -> bool) -> bool {
-        let mut seen: HashSet<BodyId> = HashSet::default();
-        let mut open = vec![body];
-        while let Some(body) = open.pop() {
-            if !seen.insert(body) {
-                continue;
-            }
-            let mut callers = self
-                .callers_of(body)
-                .filter(|caller| *caller != body)
-                .peekable();
-            if callers.peek().is_none() || self.is_spawned(body) || seen.len() > MAX_BODIES {
-                return false;
-            }
-            for caller in callers {
-                let calls = |point: &Point| matches!(&point.kind, PointKind::Call(call) if call.targets.contains(&body));
-                let calls = self.body(caller).points.iter().rposition(calls);
-                if !calls.is_some_and(|at| begins(caller, at)) {
-                    open.push(caller);
-                }
-            }
-        }
-        true
+        self.calls()
+            .is_only_reached_through(body, |caller, callee| {
+                let mut points = self.body(caller).points.iter();
+                let last = points.rposition(|point| {
+                    Follow::Possible
+                        .targets(point)
+                        .any(|target| target == callee)
+                });
+                last.is_some_and(|at| begins(caller, at))
+            })
     }
 
     /// Returns `true` if `point` may start a thread: it is a spawn, or passes code that acquires a
@@ -181,21 +144,15 @@ impl Workspace {
         }
     }
 
-    /// Returns `true` if `point` is a call that may run one of `bodies`, given by position.
-    fn calls_any(&self, point: &Point, bodies: &HashSet<usize>) -> bool {
-        match &point.kind {
-            PointKind::Call(call) => call
-                .targets
-                .iter()
-                .any(|target| bodies.contains(&self.position(*target))),
-            _ => false,
-        }
-    }
-
     /// Returns `true` if `body` has created the object before `body.points[at]`, and has spawned no
     /// thread since. `makers` holds the bodies that create the object; it is `None` for a static,
     /// where `body` must be `main`.
-    fn constructs_before(&self, body: BodyId, at: usize, makers: Option<&HashSet<usize>>) -> bool {
+    fn constructs_before(
+        &self,
+        body: BodyId,
+        at: usize,
+        makers: Option<&BTreeSet<BodyId>>,
+    ) -> bool {
         let points = &self.body(body).points;
         let made_at = match makers {
             None => self.is_main(body).then_some(0),
@@ -203,14 +160,14 @@ impl Workspace {
             Some(makers) => {
                 let makes = points[..at]
                     .iter()
-                    .position(|point| self.calls_any(point, makers));
+                    .position(|point| calls_any(point, makers));
                 makes
                     .map(|makes| makes + 1)
-                    .or_else(|| makers.contains(&self.position(body)).then_some(0))
+                    .or_else(|| makers.contains(&body).then_some(0))
             }
         };
         let starts = |point: &Point| {
-            self.starts_thread(point) || self.calls_any(point, &self.making().starts_threads)
+            self.starts_thread(point) || calls_any(point, &self.making().starts_threads)
         };
         made_at.is_some_and(|made_at| !points[made_at..=at].iter().any(starts))
     }
@@ -253,18 +210,16 @@ impl Workspace {
         returned.iter().any(is_own) && !given.iter().any(is_own)
     }
 
-    /// Returns the positions of all bodies that reach the given construction or spawn.
-    fn bodies_reaching(&self, asked: ReachTarget) -> Arc<HashSet<usize>> {
-        let making = self.making();
-        making.callers.get(asked, || {
-            Arc::new(self.with_transitive_callers(match asked {
-                ReachTarget::Object(owner) => {
-                    self.makers(owner).map(|body| self.position(body)).collect()
-                }
+    /// Returns all bodies that reach the given construction or spawn.
+    fn bodies_reaching(&self, asked: ReachTarget) -> Arc<BTreeSet<BodyId>> {
+        self.making().reaching.get(asked, || {
+            Arc::new(match asked {
+                ReachTarget::Object(owner) => self.with_transitive_callers(self.makers(owner)),
                 ReachTarget::Thread(body) => {
-                    making.starters.get(&body).cloned().unwrap_or_default()
+                    let spawns = self.calls().sites(body, Follow::Spawns);
+                    self.with_transitive_callers(spawns.map(|site| site.caller.id))
                 }
-            }))
+            })
         })
     }
 
@@ -274,20 +229,17 @@ impl Workspace {
             .get_or_init(|| ConstructionIndex::of(self))
     }
 
-    /// Returns the positions of the given bodies and of their transitive callers on the same
-    /// thread.
-    fn with_transitive_callers(&self, mut open: Vec<usize>) -> HashSet<usize> {
-        let mut found: HashSet<usize> = HashSet::default();
-        while let Some(at) = open.pop() {
-            if found.insert(at) {
-                open.extend(
-                    self.roots()
-                        .callers(at)
-                        .iter()
-                        .map(|caller| *caller as usize),
-                );
-            }
-        }
+    /// Returns the given bodies and their transitive callers on the same thread.
+    fn with_transitive_callers(&self, bodies: impl Iterator<Item = BodyId>) -> BTreeSet<BodyId> {
+        let mut found = BTreeSet::new();
+        close_over(&mut found, bodies, |body| self.calls().callers(body));
         found
     }
+}
+
+/// Returns `true` if `point` is a call that may run one of `bodies`.
+fn calls_any(point: &Point, bodies: &BTreeSet<BodyId>) -> bool {
+    Follow::Possible
+        .targets(point)
+        .any(|target| bodies.contains(&target))
 }

@@ -27,9 +27,7 @@ pub(crate) struct Declared {
     readers: HashSet<Name>,
     /// The receiver kind of each method.
     receivers: HashMap<u32, Receiver>,
-    /// The functions that belong to a trait or a trait impl, which external code may call through
-    /// the trait.
-    of_traits: HashSet<u32>,
+
     pointing: Pointers,
     parts: Parts,
 }
@@ -76,9 +74,6 @@ impl Declared {
             declared
                 .receivers
                 .extend(receiver.map(|receiver| (function, receiver)));
-            if is_of_trait(index, data.owner) {
-                declared.of_traits.insert(function);
-            }
         }
 
         for (at, data) in index.types.iter().enumerate() {
@@ -125,11 +120,6 @@ impl Declared {
     /// Returns `true` if the method takes `&self`.
     pub(crate) fn lends_receiver(&self, function: u32) -> bool {
         self.receivers.get(&function) == Some(&Receiver::Lent)
-    }
-
-    /// Returns `true` if the function belongs to a trait or a trait impl.
-    pub(crate) fn is_of_trait(&self, function: u32) -> bool {
-        self.of_traits.contains(&function)
     }
 
     /// Returns `true` if a value of type `ty` points to data that it does not exclusively own.
@@ -238,14 +228,6 @@ fn receiver(index: &Index, owner: Owner, param: &SelfParam, pointers: &Pointers)
         (None, false) => Receiver::Owned,
         (Some(ty), false) if !pointers.points_to_shared(ty) => Receiver::Owned,
         _ => Receiver::Other,
-    }
-}
-
-fn is_of_trait(index: &Index, owner: Owner) -> bool {
-    match owner {
-        Owner::Impl(id) => index.impls[id as usize].def.of_trait.is_some(),
-        Owner::Trait(_) => true,
-        Owner::Module => false,
     }
 }
 

@@ -35,15 +35,14 @@ impl Phases {
 
         // The callers of a body that send no signal afterwards, or `None` if it has no callers.
         let silent = |at: usize| {
-            let callers = workspace.roots().callers(at);
+            let callers = workspace.calls().callers(bodies[at].id);
             let gives = |caller: usize| {
                 caller != at && signals[caller] && workspace.signals_after(caller, at, &own)
             };
             let silent = callers
-                .iter()
-                .map(|caller| *caller as usize)
+                .map(|caller| workspace.position(caller))
                 .filter(|caller| !gives(*caller));
-            (!callers.is_empty()).then(|| silent.collect())
+            workspace.is_called(bodies[at].id).then(|| silent.collect())
         };
         let silent: Vec<Option<Vec<usize>>> = (0..bodies.len()).map(silent).collect();
 

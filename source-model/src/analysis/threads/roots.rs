@@ -1,8 +1,11 @@
 //! Finds the entry points of threads and tasks (the "roots"), and the roots from which each body is
 //! reached.
 
+use std::collections::BTreeSet;
+
 use rustc_hash::{FxHashMap as HashMap, FxHashSet as HashSet};
 
+use crate::analysis::call_graph::{Follow, close_over};
 use crate::analysis::threads::Overlap;
 use crate::analysis::threads::branches::Branches;
 use crate::analysis::threads::processes::{ProcessSet, Processes};
@@ -55,22 +58,17 @@ struct Others {
     concurrent: ProcessSet,
 }
 
-/// The entry points of the threads and tasks that can run each body, and the call graph used to
-/// find them.
+/// The entry points of the threads and tasks that can run each body.
 #[derive(Debug, Default)]
 pub(crate) struct Roots {
     processes: Processes,
-    /// The spawned bodies that are threads, not tasks.
-    threads: HashSet<BodyId>,
-    /// The bodies that are passed to external code to run.
-    handed: HashSet<BodyId>,
+
     /// The path of the function that contains each thread entry point.
     items: HashMap<BodyId, Name>,
     reached: Vec<Reached>,
-    /// The non-test callers of each body, not counting those that only spawn it.
-    callers: Vec<Vec<u32>>,
+
     /// The bodies that run in a loop, directly or through their callers.
-    repeated: HashSet<BodyId>,
+    repeated: BTreeSet<BodyId>,
     branches: Branches,
 }
 
@@ -79,34 +77,28 @@ impl Roots {
     /// revisited only when it gains an entry point.
     pub(crate) fn of(workspace: &Workspace) -> Roots {
         let bodies = workspace.bodies();
-        let spawned = spawned(bodies);
-        let callees = callees(workspace, &spawned);
-        let callers = callers(bodies, &callees);
-        let repeated = repeated(workspace, &callees);
-        let reached = vec![Reached::default(); bodies.len()];
-        let single = single_threaded(workspace, &spawned);
-        let processes = Processes::of(&workspace.sources.project.packages);
-        let (threads, handed) = (threads(bodies), handed(bodies));
+        let calls = workspace.calls();
+        let callees = Vec::from_iter(bodies.iter().map(|body| {
+            let positions = calls
+                .callees(body)
+                .into_iter()
+                .map(|callee| workspace.position(callee));
+            Vec::from_iter(positions.filter(|at| *at < bodies.len()))
+        }));
+        let single = single_threaded(workspace);
         let mut roots = Roots {
-            processes,
-            threads,
-            handed,
-            reached,
-            callers,
-            repeated,
+            processes: Processes::of(&workspace.sources.project.packages),
+            reached: vec![Reached::default(); bodies.len()],
+            repeated: repeated(workspace, &callees),
             ..Roots::default()
         };
 
         let mut open = Vec::new();
         for (at, body) in bodies.iter().enumerate() {
-            if spawned.binary_search(&body.id).is_ok() {
+            if calls.is_spawned(body.id) {
                 roots.reached[at].roots.push(ThreadRoot::Spawned(body.id));
             }
-            if roots.callers[at]
-                .iter()
-                .all(|caller| *caller as usize == at)
-                && body.parent.is_none()
-            {
+            if body.parent.is_none() && calls.callers(body.id).all(|caller| caller == body.id) {
                 let is_first = body.kind == BodyKind::Function && single.contains(crate_name(body));
                 roots.reached[at].roots.push(match workspace.entry(body) {
                     ThreadRoot::Function(id) if is_first => ThreadRoot::First(id),
@@ -116,7 +108,7 @@ impl Roots {
             if !roots.reached[at].roots.is_empty() {
                 roots.items.insert(body.id, body.item);
             }
-            roots.reached[at].is_handed = roots.is_passed_out_directly(body.id);
+            roots.reached[at].is_handed = calls.is_handed(body.id);
             if !roots.reached[at].roots.is_empty() || roots.reached[at].is_handed {
                 open.push(at);
             }
@@ -215,28 +207,12 @@ impl Roots {
             .is_some_and(|reached| reached.is_handed)
     }
 
-    /// Returns `true` if `body` itself is passed to external code.
-    pub(crate) fn is_passed_out_directly(&self, body: BodyId) -> bool {
-        self.handed.contains(&body)
-    }
-
-    /// Returns `true` if a spawned body is a thread, not a task.
-    pub(crate) fn is_thread(&self, body: BodyId) -> bool {
-        self.threads.contains(&body)
-    }
-
     /// Returns the thread entry points, at most `MAX_ROOTS`, that reach the body at position `at`.
     pub(crate) fn of_body(&self, at: usize) -> &[ThreadRoot] {
         self.reached
             .get(at)
             .map(|reached| reached.roots.as_slice())
             .unwrap_or_default()
-    }
-
-    /// Returns the non-test callers of the body at position `at`, not counting those that only
-    /// spawn it.
-    pub(crate) fn callers(&self, at: usize) -> &[u32] {
-        self.callers.get(at).map(Vec::as_slice).unwrap_or_default()
     }
 
     fn root_concurrency(&self, one: ThreadRoot, other: ThreadRoot) -> Overlap {
@@ -306,7 +282,7 @@ impl ThreadRoot {
 }
 
 /// Returns the binaries that spawn no thread or task themselves.
-fn single_threaded<'a>(workspace: &'a Workspace, spawned: &[BodyId]) -> HashSet<&'a str> {
+fn single_threaded(workspace: &Workspace) -> HashSet<&str> {
     let crates = &workspace.sources.crates;
     let programs = crates.iter().filter(|one| one.kind == TargetKind::Bin);
     let mut single: HashSet<&str> = programs.map(|program| program.name.as_str()).collect();
@@ -314,7 +290,7 @@ fn single_threaded<'a>(workspace: &'a Workspace, spawned: &[BodyId]) -> HashSet<
         single.remove(library.name.as_str());
     }
     for body in workspace.bodies() {
-        if spawned.binary_search(&body.id).is_ok()
+        if workspace.calls().is_spawned(body.id)
             || body
                 .points
                 .iter()
@@ -330,134 +306,29 @@ fn crate_name(body: &Body) -> &str {
     body.item.split("::").next().unwrap_or_default()
 }
 
-/// Returns the bodies that are spawned, sorted.
-fn spawned(bodies: &[Body]) -> Vec<BodyId> {
-    let mut spawned: Vec<BodyId> = bodies
-        .iter()
-        .flat_map(|body| &body.points)
-        .filter_map(spawned_at)
-        .collect();
-    spawned.sort_unstable();
-    spawned.dedup();
-    spawned
-}
-
-/// Returns the bodies that only run on dedicated threads or on a runtime's blocking pool.
-fn threads(bodies: &[Body]) -> HashSet<BodyId> {
-    let (mut threads, mut tasks) = (HashSet::default(), HashSet::default());
-    for point in bodies.iter().flat_map(|body| &body.points) {
-        if let PointKind::Spawn(Spawn {
-            function,
-            body: Some(body),
-            ..
-        }) = &point.kind
-        {
-            let is_thread =
-                function.starts_with("std::thread") || function.ends_with("spawn_blocking");
-            if is_thread { &mut threads } else { &mut tasks }.insert(*body);
-        }
-    }
-    threads.difference(&tasks).copied().collect()
-}
-
-fn spawned_at(point: &Point) -> Option<BodyId> {
-    match &point.kind {
-        PointKind::Spawn(spawn) => spawn.body,
-        _ => None,
-    }
-}
-
-/// Returns the bodies that non-test code passes to external code to run.
-fn handed(bodies: &[Body]) -> HashSet<BodyId> {
+/// Returns the bodies that are called or spawned in a loop, directly or transitively.
+fn repeated(workspace: &Workspace, callees: &[Vec<usize>]) -> BTreeSet<BodyId> {
+    let bodies = workspace.bodies();
     let points = bodies
         .iter()
         .filter(|body| !body.is_test)
         .flat_map(|body| &body.points);
-    let handed = points.filter_map(|point| match &point.kind {
-        PointKind::Call(call) => Some(&call.handed),
-        _ => None,
-    });
-    handed.flatten().copied().collect()
-}
-
-/// Returns the bodies that are called or spawned in a loop, directly or transitively.
-fn repeated(workspace: &Workspace, callees: &[Vec<usize>]) -> HashSet<BodyId> {
-    let bodies = workspace.bodies();
-    let mut open: Vec<usize> = Vec::new();
-    for point in bodies
-        .iter()
-        .filter(|body| !body.is_test)
-        .flat_map(|body| &body.points)
+    let in_loops = points
         .filter(|point| point.in_loop)
-    {
-        open.extend(spawned_at(point).map(|body| workspace.position(body)));
-        if let PointKind::Call(call) = &point.kind {
-            open.extend(
-                call.targets
-                    .iter()
-                    .map(|target| workspace.position(*target)),
-            );
-        }
-    }
+        .flat_map(|point| Follow::ThroughSpawns.targets(point));
 
-    let mut repeated = HashSet::default();
-    while let Some(at) = open.pop() {
-        if let Some(body) = bodies.get(at).filter(|body| repeated.insert(body.id)) {
-            open.extend(&callees[at]);
-            open.extend(
-                body.points
-                    .iter()
-                    .filter_map(spawned_at)
-                    .map(|body| workspace.position(body)),
-            );
-        }
-    }
+    let mut repeated = BTreeSet::new();
+    close_over(&mut repeated, in_loops, |body| {
+        let at = workspace.position(body);
+        let called = callees
+            .get(at)
+            .into_iter()
+            .flatten()
+            .map(|callee| bodies[*callee].id);
+        let points = bodies.get(at).into_iter().flat_map(|body| &body.points);
+        called.chain(points.flat_map(|point| Follow::Spawns.targets(point)))
+    });
     repeated
-}
-
-/// Inverts `callees`. Calls from tests are ignored, so that a function that only tests call counts
-/// as externally called.
-fn callers(bodies: &[Body], callees: &[Vec<usize>]) -> Vec<Vec<u32>> {
-    let mut callers: Vec<Vec<u32>> = vec![Vec::new(); bodies.len()];
-    for (at, callees) in callees.iter().enumerate() {
-        for callee in callees
-            .iter()
-            .filter(|callee| !bodies[at].is_test || bodies[**callee].is_test)
-        {
-            callers[*callee].push(crate::base::ids::position(at));
-        }
-    }
-    callers
-}
-
-/// Returns, by position, the bodies that each body runs on its own thread: its callees, and its
-/// closures and async blocks that are not spawned.
-fn callees(workspace: &Workspace, spawned: &[BodyId]) -> Vec<Vec<usize>> {
-    let bodies = workspace.bodies();
-    let mut callees: Vec<Vec<usize>> = vec![Vec::new(); bodies.len()];
-    for (at, body) in bodies.iter().enumerate() {
-        for point in &body.points {
-            if let PointKind::Call(call) = &point.kind {
-                let targets = call
-                    .targets
-                    .iter()
-                    .map(|target| workspace.position(*target));
-                callees[at].extend(targets.filter(|target| *target < bodies.len()));
-            }
-        }
-        if let Some(parent) = body
-            .parent
-            .filter(|_| spawned.binary_search(&body.id).is_err())
-        {
-            callees[workspace.position(parent)].push(at);
-        }
-    }
-
-    for callees in &mut callees {
-        callees.sort_unstable();
-        callees.dedup();
-    }
-    callees
 }
 
 impl Workspace {

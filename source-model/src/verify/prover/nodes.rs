@@ -17,6 +17,7 @@ use crate::types::resolve::Namespace;
 use crate::verify::prover::Prover;
 use crate::verify::prover::leads::{Event, Lead, Node, Use, own_body};
 use crate::verify::prover::lowered::{Cursor, first_segment, last_segment};
+use crate::verify::prover::reaching::possible_callers;
 use crate::verify::prover::values::{Origin, Walk, contains, is_error_trait};
 use crate::verify::prover::waits::is_initialiser;
 
@@ -157,9 +158,12 @@ impl Prover<'_> {
     /// Returns the callers of `function` whose arguments run code under the operation `used`.
     pub(super) fn passing(&self, function: FnId, used: Use) -> Arc<[FnId]> {
         let find = || {
-            let callers = self
-                .callers()
-                .of_function(own_body(function), self.index.fn_data(function).name);
+            let by_name = self
+                .workspace
+                .calls()
+                .external_calls(&self.index.fn_data(function).name);
+            let callers = possible_callers(self.workspace, own_body(function))
+                .chain(by_name.map(|site| site.caller.id));
             let callers = BTreeSet::from_iter(callers.map(|body| FnId(body.function))).into_iter();
             callers
                 .filter(|own| !self.events(Node::Passed(*own, function, used)).is_empty())
@@ -513,7 +517,16 @@ impl Prover<'_> {
                 .flat_map(|data| self.named_in_attributes(data)),
         );
 
-        for function in self.callers().of_crate(krate) {
+        let calls_crate = |point: &Point| match &point.kind {
+            PointKind::Call(call) => call.path.is_some_and(|path| first_segment(&path) == krate),
+            _ => false,
+        };
+        let users = self
+            .workspace
+            .bodies()
+            .iter()
+            .filter(|body| body.points.iter().any(calls_crate));
+        for function in BTreeSet::from_iter(users.map(|body| FnId(body.id.function))) {
             let lowered = self.lowered(function);
             let is_of_crate = |call: Cursor<'_>| {
                 let chain = std::iter::successors(Some(call), |call| {

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 
 use rustc_hash::{FxHashMap as HashMap, FxHashSet as HashSet};
 
+use crate::analysis::call_graph::{Follow, close_over};
 use crate::analysis::workspace::Workspace;
 use crate::base::ids::FnId;
 use crate::base::locks::{Acquisition, BodyId};
@@ -17,16 +18,6 @@ use crate::verify::prover::leads::{Lead, Node};
 use crate::verify::prover::lowered::{first_segment, last_segment};
 use crate::verify::prover::waits::may_wait;
 use crate::verify::prover::{Goal, Prover, Subject};
-
-/// The call graph of a workspace, from callee to caller.
-pub(super) struct Callers {
-    /// The bodies that call each body, or that contain it and do not detach it.
-    resolved: HashMap<BodyId, Vec<BodyId>>,
-    /// The bodies with an unresolved call of each name.
-    by_name: HashMap<Name, Vec<BodyId>>,
-    /// The functions that call into each crate.
-    by_crate: HashMap<&'static str, BTreeSet<FnId>>,
-}
 
 /// The code from which a query's goal can be reached.
 pub(super) struct Reaching {
@@ -44,75 +35,18 @@ pub(super) struct Reaching {
     is_stored: bool,
 }
 
-impl Callers {
-    pub(super) fn of(workspace: &Workspace) -> Callers {
-        let (mut resolved, mut by_name) = <(HashMap<_, Vec<_>>, HashMap<_, Vec<_>>)>::default();
-        let (mut spawned, mut by_crate) =
-            (HashSet::default(), HashMap::<_, BTreeSet<_>>::default());
-        for body in workspace.bodies() {
-            for point in &body.points {
-                if let PointKind::Call(call) = &point.kind
-                    && let Some(path) = call.path
-                {
-                    by_crate
-                        .entry(first_segment(path.as_str()))
-                        .or_default()
-                        .insert(FnId(body.id.function));
-                }
-                match &point.kind {
-                    PointKind::Call(call) if is_unresolved(point) => {
-                        by_name.entry(call.name).or_default().push(body.id);
-                    }
-                    PointKind::Call(call) => {
-                        let targets = call.targets.iter().chain(&call.handed);
-                        targets.for_each(|own| resolved.entry(*own).or_default().push(body.id));
-                    }
-                    PointKind::Spawn(spawn) if !is_scoped(&spawn.function) => {
-                        spawned.extend(spawn.body)
-                    }
-                    _ => {}
-                }
-            }
-        }
-        for body in workspace.bodies() {
-            let parent = body.parent.filter(|_| !spawned.contains(&body.id));
-            resolved.entry(body.id).or_default().extend(parent);
-        }
-        Callers {
-            resolved,
-            by_name,
-            by_crate,
-        }
-    }
-
-    /// Returns the functions that call into the crate `krate`.
-    pub(super) fn of_crate(&self, krate: Name) -> impl Iterator<Item = FnId> {
-        self.by_crate
-            .get(krate.as_str())
-            .into_iter()
-            .flatten()
-            .copied()
-    }
-
-    /// Returns the bodies that may call `body`, which belongs to a function called `name`.
-    pub(super) fn of_function(&self, body: BodyId, name: Name) -> impl Iterator<Item = BodyId> {
-        let callers = self.resolved.get(&body).into_iter();
-        callers.chain(self.by_name.get(&name)).flatten().copied()
-    }
-
-    /// Adds `open` and all of their callers to `found`.
-    fn close(&self, found: &mut BTreeSet<BodyId>, mut open: Vec<BodyId>) {
-        while let Some(body) = open.pop() {
-            if found.insert(body) {
-                open.extend(self.resolved.get(&body).into_iter().flatten());
-            }
-        }
-    }
-}
-
-fn is_unresolved(point: &Point) -> bool {
-    matches!(&point.kind, PointKind::Call(call)
-        if call.targets.is_empty() && matches!(call.dispatch, Dispatch::Unknown | Dispatch::Outside))
+/// Returns the bodies that may call `body`, or that contain it and do not detach it.
+pub(super) fn possible_callers(
+    workspace: &Workspace,
+    body: BodyId,
+) -> impl Iterator<Item = BodyId> {
+    let mut spawns = workspace.calls().sites(body, Follow::Spawns);
+    let is_detached = spawns.any(
+        |site| matches!(&site.point.kind, PointKind::Spawn(spawn) if !is_scoped(&spawn.function)),
+    );
+    let parent = (body.part > 0 && !is_detached).then(|| workspace.body(body).parent);
+    let sites = workspace.calls().sites(body, Follow::Handed);
+    sites.map(|site| site.caller.id).chain(parent.flatten())
 }
 
 impl Reaching {
@@ -168,28 +102,31 @@ impl Reaching {
             _ => false,
         };
 
-        let (callers, bodies) = (prover.callers(), prover.workspace.bodies());
+        let callers = |body| possible_callers(prover.workspace, body);
+        let bodies = prover.workspace.bodies();
         let goals = bodies
             .iter()
             .filter(|body| is_callee(body) || body.points.iter().any(is_goal));
         let goals: Vec<&Body> = goals.collect();
         let mut certain = BTreeSet::new();
-        callers.close(&mut certain, goals.iter().map(|body| body.id).collect());
+        close_over(&mut certain, goals.iter().map(|body| body.id), callers);
         let others = bodies.iter().filter(|body| !certain.contains(&body.id));
         let passing = others.filter(|body| passes_lock(body)).map(|body| body.id);
-        let passing = passing.collect();
-        callers.close(&mut certain, passing);
+        let passing = Vec::from_iter(passing);
+        close_over(&mut certain, passing, callers);
 
         let functions = certain.iter().filter(|body| body.part == 0);
         let functions: Vec<FnId> = functions.map(|body| FnId(body.function)).collect();
         let name = |function: &FnId| prover.index.fn_data(*function).name;
         let by_name = functions
             .iter()
-            .filter_map(|function| callers.by_name.get(&name(function)));
+            .flat_map(|function| prover.workspace.calls().external_calls(&name(function)));
         let unknown = bodies.iter().filter(may_acquire);
-        let guessed = by_name.flatten().copied().chain(unknown.map(|own| own.id));
+        let guessed = by_name
+            .map(|site| site.caller.id)
+            .chain(unknown.map(|own| own.id));
         let mut possible = certain.clone();
-        callers.close(&mut possible, guessed.collect());
+        close_over(&mut possible, guessed, callers);
 
         let is_implicit = |function: &FnId| {
             let own = prover.index.trait_impl_of(*function);
