@@ -4,6 +4,7 @@ pub(crate) mod allow_comments;
 pub(crate) mod config;
 pub(crate) mod context;
 pub(crate) mod finding;
+#[expect(clippy::disallowed_methods, reason = "a fingerprint digests tokens")]
 pub(crate) mod identity;
 pub(crate) mod levels;
 pub(crate) mod lint;

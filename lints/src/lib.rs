@@ -5,6 +5,7 @@ mod compat;
 mod driver;
 mod explain;
 mod findings;
+#[expect(clippy::disallowed_methods, reason = "a fix edits the text")]
 mod fixes;
 mod queries;
 mod recorded;

@@ -25,3 +25,4 @@ pub(crate) mod task_owners;
 pub(crate) mod wait_graph;
 pub(crate) mod waits;
 pub(crate) mod wakers;
+pub(crate) mod words;

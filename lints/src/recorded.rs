@@ -2,6 +2,7 @@
 //! where stored callbacks lead. The source knows the locks' names, the branches that never ran, and
 //! which code can run at the same time.
 
+#[expect(clippy::disallowed_methods, reason = "columns count characters")]
 mod columns;
 mod cycles;
 mod deadlocks;

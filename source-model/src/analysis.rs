@@ -1,13 +1,12 @@
 //! The whole workspace: summaries, calls, objects, threads and tasks.
 
 pub(crate) mod assumptions;
-pub(crate) mod awaited;
 pub(crate) mod branches;
 pub(crate) mod call_graph;
 pub(crate) mod callers_order;
-pub(crate) mod code;
 pub(crate) mod comparisons;
 pub(crate) mod cuts;
+pub(crate) mod declarations;
 mod declared_locks;
 pub(crate) mod effects;
 pub(crate) mod elements;

@@ -7,6 +7,7 @@ pub(crate) mod ids;
 pub(crate) mod locks;
 pub(crate) mod memo;
 pub(crate) mod names;
+pub(crate) mod pool;
 pub(crate) mod span;
 pub(crate) mod symbols;
 pub(crate) mod tokens;

@@ -1,3 +1,4 @@
 //! Released items that the tool itself no longer uses.
 
+mod by_span;
 pub(crate) mod deprecated;

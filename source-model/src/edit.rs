@@ -10,9 +10,9 @@ pub(crate) mod trial;
 use std::collections::BTreeSet;
 use std::ops::Range;
 
+use crate::base::pool::in_pool;
 use crate::base::span::TextRange;
 use crate::base::tokens::{TokenKind, byte_range, code_tokens, is_word, position_of, tokens};
-use crate::project::sources::in_pool;
 use crate::syntax::lower::parse_file;
 
 /// A change to a function.

@@ -38,6 +38,7 @@ pub use base::locks::{
     AccessPath, Acquisition, BodyId, Extent, LockClass, LockFamily, LockRef, Mode, Projection,
     Root, Wait,
 };
+pub use base::pool::in_pool;
 pub use base::span::{FileId, LineCol, Span, TextRange};
 pub use base::symbols::SymbolPattern;
 pub use base::tokens::{byte_range, normalised_tokens};
@@ -53,7 +54,7 @@ pub use project::conditions::Condition;
 pub use project::declared_orders::DeclaredOrder;
 pub use project::declared_orders::{ListedLock, LockOrder};
 pub use project::library_models::{ModelError, Unknown, UserModel, curated_models};
-pub use project::sources::{SourceFile, Sources, in_pool};
+pub use project::sources::{SourceFile, Sources};
 pub use project::{Edition, LoadError, LoadOptions, Membership, Project};
 pub use syntax::declared_tests::{
     CfgValue, DeclaredModel, DeclaredSearch, DeclaredTest, DeclaredTwin, Unsettled, declared_tests,
@@ -68,8 +69,12 @@ pub use verify::prover::{Answer, Doubt, DoubtStep, Goal, LiveCall, Prover, Quest
 pub mod internal {
     pub use crate::analysis::call_graph::{CallGraph, CallSite, Follow};
     pub use crate::analysis::cuts::{CallBudget, MAX_CALL_DEPTH, count_cut, cuts_note, may_go_on};
+    pub use crate::analysis::declarations::{allows_lint, attribute_args};
     pub use crate::analysis::suspended_conditions::query_without;
     pub use crate::analysis::threads::activity;
+    pub use crate::analysis::typed::facts::{NodeFacts, Type};
+    pub use crate::analysis::typed::node_around;
+    pub use crate::base::pool::limit_threads;
     pub use crate::edit::test_code::{
         TestFunction, test_functions, test_modules, with_tests_of, without_other_tests,
     };
@@ -82,6 +87,5 @@ pub mod internal {
     pub use crate::project::sources::enabling::{
         LineState, Switches, TestedModule, compile_errors, line_states, tested_module,
     };
-    pub use crate::project::sources::limit_threads;
     pub use crate::verify::prover::{Blind, Cause, Explanation, explain};
 }

@@ -5,6 +5,7 @@ pub(crate) mod build_script;
 pub(crate) mod cargo_config;
 pub(crate) mod conditions;
 pub(crate) mod declared_orders;
+pub(crate) mod expansions;
 mod features;
 pub(crate) mod library_models;
 mod lock_file;

@@ -264,7 +264,7 @@ fn a_search_that_is_cut_is_counted() {
             String::from_iter(calls)
         )
     };
-    let scratch = package("cut", &source(70));
+    let scratch = package("cut", &source(600));
     scratch
         .run(&[])
         .assert_exit(0, "cut at their budget: 1 for initialisers");
@@ -346,4 +346,19 @@ fn prove_takes_the_printed_id_also_behind_a_baseline() {
                 .contains(id)
         );
     }
+}
+
+#[test]
+fn a_finding_in_a_function_that_a_macro_defines_is_in_the_file_of_the_macro() {
+    let scratch = package("defined", "#[macro_use] mod saving; saver!();");
+    scratch.write(
+        "src/saving.rs",
+        "macro_rules! saver { () => { pub fn save(path: &str) -> std::io::Result<()> {
+            let _ = std::fs::write(path, data());
+            Ok(())
+        } } }",
+    );
+    scratch
+        .run(&["-W", "swallowed-io-error"])
+        .assert_exit(0, "src/saving.rs:2");
 }

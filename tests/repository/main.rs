@@ -5,6 +5,7 @@
 mod arrows;
 mod docs;
 mod house_rules;
+mod layers;
 mod library_models;
 mod locks;
 mod released_paths;

@@ -3,9 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use interlock_lockgraph::LockGraph;
+use interlock_source::internal::node_around;
 use interlock_source::{
     Acquisition, Aliasing, Assumption, Body, BodyId, ChainStep, Effect, Held, KeyComparisons,
-    LockClass, Mode, Point, Projection, Span, TextRange, Workspace,
+    LockClass, Mode, Node, NodeKind, Point, Projection, Span, TextRange, Trees, Workspace,
 };
 
 use crate::{Certainty, Config, Level};
@@ -78,7 +79,7 @@ impl LintContext<'_> {
         let mut seen = BTreeSet::new();
         let mut n_pairs: BTreeMap<(BodyId, Span, bool), usize> = BTreeMap::new();
         let mut n_own_pairs = BTreeMap::new();
-        let mut comparisons = BTreeMap::new();
+        let (mut comparisons, trees) = (BTreeMap::new(), self.workspace.trees());
 
         for (body, point) in self.points().filter(|(_, point)| !point.held.is_empty()) {
             let effects = self.workspace.effects_where(body, point, |again, _| {
@@ -131,7 +132,7 @@ impl LintContext<'_> {
                             .map_or(Certainty::Derived, Certainty::Assumed);
                         let reads_first = effects
                             .iter()
-                            .any(|other| returns_after_read(self.workspace, other, effect));
+                            .any(|other| returns_after_read(&trees, other, effect));
                         let (around, effect) = (&point.held[..], effect.clone());
                         found.push(Reentry {
                             body,
@@ -232,8 +233,15 @@ fn is_own_element(held: &Held, effect: &Effect) -> bool {
 
 /// Returns `true` if `read` is a read acquisition of the same lock in the same function as `later`,
 /// with a `return` between the two.
-fn returns_after_read(workspace: &Workspace, read: &Effect, later: &Effect) -> bool {
+fn returns_after_read(trees: &Trees<'_>, read: &Effect, later: &Effect) -> bool {
     let (first, second) = (&read.acquisition, &later.acquisition);
+    if first.mode != Mode::Shared
+        || first.lock != second.lock
+        || read.item != later.item
+        || first.span >= second.span
+    {
+        return false;
+    }
     let between = Span {
         range: TextRange {
             end: second.span.range.start,
@@ -241,13 +249,14 @@ fn returns_after_read(workspace: &Workspace, read: &Effect, later: &Effect) -> b
         },
         ..first.span
     };
-    first.mode == Mode::Shared
-        && first.lock == second.lock
-        && read.item == later.item
-        && workspace
-            .digest_text(between)
-            .split(' ')
-            .any(|word| word == "return")
+    let functions = trees.workspace().functions();
+    let named = functions[functions.partition_point(|function| function.path < read.item)..]
+        .iter()
+        .take_while(|function| function.path == read.item);
+    let mut nodes = named
+        .filter_map(|function| node_around(trees, function.bodies[0], between))
+        .flat_map(Node::descendants);
+    nodes.any(|node| node.kind() == NodeKind::Return && between.range.contains(node.extent().range))
 }
 
 /// Returns `true` if the lock is acquired by a `Drop` that runs inside a callee, so that the drop

@@ -1,15 +1,12 @@
 //! Finds the shared state that a waiter tests before it sleeps, and that a notifier changes before
 //! it wakes the waiter.
 
-use std::collections::BTreeSet;
-
-use interlock_source::internal::{CallBudget, CallGraph, Follow, MAX_CALL_DEPTH};
+use interlock_source::internal::{CallBudget, CallGraph, Follow, NodeFacts};
 use interlock_source::{
-    Body, BodyId, BodyKind, LockFamily, Mode, Node, NodeKind, Origin, Point, PointKind, Primitive,
-    Trees,
+    Body, BodyId, BodyKind, LockFamily, Mode, Node, NodeKind, Origin, Point, Primitive, Trees,
 };
 
-use crate::queries::polled::{Reached, body_around, reach};
+use crate::queries::polled::{Reached, reach};
 
 /// An operation on an atomic, or the acquisition of a lock.
 pub(crate) struct Access<'t> {
@@ -48,7 +45,7 @@ pub(crate) fn accesses<'t>(trees: &'t Trees<'_>, code: Node<'t>) -> Vec<Access<'
 /// Returns the accesses that may change state before `notify`, in its body or else in its callers.
 pub(crate) fn changes_before<'t>(trees: &'t Trees<'_>, notify: Node<'t>) -> Vec<Access<'t>> {
     let before = |node: Node<'t>| {
-        let mut found = accesses(trees, body_around(node));
+        let mut found = accesses(trees, node.scope());
         found.retain(|own| {
             let is_read = own.at.node.acquisition().map(|lock| lock.mode) == Some(Mode::Shared);
             own.at.outermost().precedes(node) && !is_read && own.at.node.name() != "load"

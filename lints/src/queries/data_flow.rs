@@ -1,6 +1,7 @@
 //! Follows a value through the variables of one function: back to its sources, and on to the
 //! branches that it decides.
 
+use interlock_source::internal::NodeFacts;
 use interlock_source::{Node, NodeKind, PointKind, Workspace};
 
 use crate::queries::sections::is_among;
@@ -44,13 +45,9 @@ pub(crate) fn plain(value: Node<'_>) -> Node<'_> {
 
 /// Returns `true` if two expressions are spelled alike, and use the same variables.
 pub(crate) fn are_same(first: Option<Node<'_>>, second: Option<Node<'_>>) -> bool {
-    let spelling = |node: Node<'_>| -> Vec<_> {
-        let parts = node.descendants();
-        parts
-            .map(|part| (part.name(), part.binding().map(Node::id)))
-            .collect()
-    };
-    first.is_some() && first.map(spelling) == second.map(spelling)
+    first
+        .zip(second)
+        .is_some_and(|(first, second)| first.is_same_expression(second))
 }
 
 /// Returns the nodes of an expression, and those of the definitions of its variables.

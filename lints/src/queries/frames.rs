@@ -1,6 +1,6 @@
 //! Names the objects that a callee uses as its outermost caller names them.
 
-use interlock_source::internal::{CallBudget, MAX_CALL_DEPTH, may_go_on};
+use interlock_source::internal::CallBudget;
 use interlock_source::{Node, NodeId, NodeKind, Trees};
 
 use crate::queries::io_calls::lineage;
@@ -47,7 +47,8 @@ impl<'t> Frame<'t> {
         trees: &'t Trees<'_>,
         call: Node<'t>,
     ) -> Option<(Node<'t>, Frame<'t>)> {
-        let (target, budget) = (call.point()?.certain_target()?, self.budget.enter()?);
+        let target = call.point()?.certain_target()?;
+        let budget = self.budget.enter(target)?;
         let callee = trees.of(target)?;
         let params = callee.children().zip(call.children());
         let params = params.map(|(param, arg)| (param.id(), self.object(arg)));

@@ -1,13 +1,13 @@
 //! Decides if two threads can be locking the same object. It follows each lock up through the
 //! callers, to the field that stores the lock's owner.
 
-use std::cell::{OnceCell, RefCell};
+use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
-use interlock_source::internal::{CallGraph, Follow, MAX_CALL_DEPTH, count_cut, may_go_on};
+use interlock_source::internal::{CallGraph, Follow, MAX_CALL_DEPTH, may_go_on};
 use interlock_source::{
-    AccessPath, BodyId, LockClass, LockRef, Name, Overlap, PointKind, Projection, Root, Workspace,
+    AccessPath, BodyId, LockClass, LockRef, Name, Overlap, Projection, Root, Workspace,
 };
 
 /// The maximum number of call paths stored per acquisition. An acquisition with more paths is

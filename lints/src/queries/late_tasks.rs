@@ -1,10 +1,11 @@
 //! Finds tasks that may not listen yet when a `notify_waiters` that is never repeated arrives.
 
+use interlock_source::internal::NodeFacts;
 use interlock_source::{Node, NodeKind, Trees};
 
 use crate::queries::conditions::{accesses, callers, changes_before, spawns_of};
-use crate::queries::polled::{awaits, body_around};
-use crate::queries::stop_signals::{is_stop_name, mentions, mentions_stop};
+use crate::queries::polled::awaits;
+use crate::queries::words::{is_stop_name, mentions, mentions_stop};
 
 /// Returns the spawn of a task that may reach `listen` only after `notifier` has run.
 pub(crate) fn late_spawn<'t>(
@@ -15,7 +16,7 @@ pub(crate) fn late_spawn<'t>(
     let function = notifier.ancestors().last()?.body().item.as_str();
     let is_stop = is_stop_name(function.rsplit("::").next()?)
         || [listen, notifier].into_iter().any(mentions_stop);
-    let starts_slowly = awaits(body_around(listen)).any(|own| is_setup(own, listen));
+    let starts_slowly = awaits(listen.scope()).any(|own| is_setup(own, listen));
 
     let spawns = spawns_of(trees, &[listen.body().id]).into_iter();
     let mut spawns = spawns.filter_map(|(body, point)| trees.at(body.id, point));
@@ -31,7 +32,7 @@ pub(crate) fn late_spawn<'t>(
     let is_recorded = changes
         .iter()
         .any(|change| reads.iter().any(|read| read.meets(change)));
-    let is_forced = mentions(body_around(notifier), &["abort", "cancel"]);
+    let is_forced = mentions(notifier.scope(), &["abort", "cancel"]);
     (!is_recorded && !is_forced).then_some(spawn)
 }
 
@@ -48,7 +49,7 @@ fn follows_at_once<'t>(trees: &'t Trees<'_>, spawn: Node<'t>, notifier: Node<'t>
     places(spawn).any(|start| {
         let mut ends = places(notifier).filter(|end| end.body().id == start.body().id);
         ends.any(|end| {
-            let mut pauses = awaits(body_around(start)).filter(|own| !own.contains(start));
+            let mut pauses = awaits(start.scope()).filter(|own| !own.contains(start));
             start.precedes(end)
                 && !end.enclosing().any(Node::is_loop)
                 && !pauses.any(|own| start.precedes(own) && own.precedes(end))

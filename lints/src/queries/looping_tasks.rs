@@ -1,13 +1,14 @@
 //! Lists the tasks and threads that loop, each with the operations that stop and join it.
 
-use interlock_source::internal::{CallBudget, MAX_CALL_DEPTH, may_go_on};
+use interlock_source::internal::{CallBudget, may_go_on};
 use interlock_source::{
     Body, BodyId, LockClass, Node, NodeKind, Operation, Origin, Point, PointKind, Primitive, Spawn,
     Trees, Workspace,
 };
 
 use crate::LintContext;
-use crate::queries::stop_signals::{has_word, is_join, is_read, is_request};
+use crate::queries::stop_signals::{is_join, is_read, is_request};
+use crate::queries::words::has_word;
 
 /// The maximum number of callers of one function that are followed.
 const MAX_CALLERS: usize = 6;

@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeSet, VecDeque};
 
-use interlock_source::internal::{CallBudget, MAX_CALL_DEPTH, may_go_on};
+use interlock_source::internal::CallBudget;
 use interlock_source::{Body, BodyId, BodyKind, Node, NodeKind, PointKind, Trees};
 
 use crate::Finding;
@@ -109,8 +109,8 @@ pub(crate) fn reach<'t>(
     let mut found = Vec::new();
     let budget = CallBudget::new(trees.workspace(), "polled code", start.span());
     let mut entered = BTreeSet::new();
-    let mut open = VecDeque::from([(start, Vec::new())]);
-    while let Some((top, calls)) = open.pop_front() {
+    let mut open = VecDeque::from([(start, Vec::new(), budget)]);
+    while let Some((top, calls, budget)) = open.pop_front() {
         let mut spawn: Option<Node<'t>> = None;
         for node in top.descendants() {
             if spawn.is_some_and(|spawn| spawn.contains(node)) {
@@ -123,10 +123,10 @@ pub(crate) fn reach<'t>(
             }
             if let [target @ BodyId { part: 0, .. }] = node.targets()[..]
                 && entered.insert(target)
-                && budget.spend()
+                && let Some(budget) = budget.enter(target)
             {
                 let calls = [&calls[..], &[node]].concat();
-                open.extend(trees.of(target).map(|callee| (callee, calls)));
+                open.extend(trees.of(target).map(|callee| (callee, calls, budget)));
             }
         }
     }
@@ -244,10 +244,4 @@ pub(crate) fn leaves(code: Node<'_>, scope: Node<'_>) -> bool {
 pub(crate) fn awaits(code: Node<'_>) -> impl Iterator<Item = Node<'_>> {
     code.own_descendants()
         .filter(|node| matches!(node.kind(), NodeKind::Await | NodeKind::Select))
-}
-
-/// Returns the function, closure or async block that evaluates `node`.
-pub(crate) fn body_around(node: Node<'_>) -> Node<'_> {
-    let mut ancestors = node.ancestors();
-    ancestors.find(|own| own.starts().is_some()).unwrap_or(node)
 }

@@ -1,7 +1,7 @@
 //! Follows the result of an expired `timeout` out of its function, to a caller's loop that tries again
 //! on the same object.
 
-use interlock_source::internal::{CallBudget, MAX_CALL_DEPTH, may_go_on};
+use interlock_source::internal::CallBudget;
 use interlock_source::{Node, NodeKind, Trees};
 
 use crate::queries::conditions::callers;
@@ -45,7 +45,7 @@ fn follow<'t>(
         (NodeKind::Try | NodeKind::Return | NodeKind::Function, ..) => {
             return callers(trees, value).find_map(|call| {
                 let root = object_of(call.child(0)?, &[])?.root?;
-                let turn = follow(trees, call, shape.clone(), &budget.enter()?)?;
+                let turn = follow(trees, call, shape.clone(), &budget.enter(call.body().id)?)?;
                 let is_parameter = root.parent()?.kind() == NodeKind::Function;
                 (is_parameter || turn.contains(call) && !turn.contains(root)).then_some(turn)
             });

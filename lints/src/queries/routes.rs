@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use interlock_source::internal::{CallBudget, MAX_CALL_DEPTH, may_go_on};
+use interlock_source::internal::{MAX_CALL_DEPTH, may_go_on};
 use interlock_source::{Body, BodyId, ChainStep, Point, Workspace};
 
 /// The maximum number of events that are recorded for one body. The nearest ones are kept.

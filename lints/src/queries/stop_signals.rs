@@ -2,48 +2,10 @@
 
 use interlock_source::{Node, NodeKind, Operation, Primitive, Trees};
 
-/// Beginnings of the words that name a signal which is set to stop a task.
-const STOP_WORDS: [&str; 11] = [
-    "abort",
-    "cancel",
-    "clos",
-    "exit",
-    "halt",
-    "interrupt",
-    "kill",
-    "quit",
-    "shut",
-    "stop",
-    "terminat",
-];
-
-/// Beginnings of the words that name a flag which is cleared to stop a task.
-const RUN_WORDS: [&str; 3] = ["active", "alive", "running"];
-
-/// Returns `true` if a word of `name` begins with one of `words`, ignoring case.
-pub(crate) fn has_word(name: &str, words: &[&str]) -> bool {
-    let begins = |own: &str, word: &str| {
-        let start = own.get(..word.len());
-        start.is_some_and(|start| start.eq_ignore_ascii_case(word))
-    };
-    name.split('_')
-        .any(|own| words.iter().any(|word| begins(own, word)))
-}
-
-/// Returns `true` if the name is typical of a stop signal or of a function that stops.
-pub(crate) fn is_stop_name(name: &str) -> bool {
-    has_word(name, &STOP_WORDS) || has_word(name, &RUN_WORDS)
-}
-
-/// Returns `true` if the node or one below it has a name with one of `words`.
-pub(crate) fn mentions(node: Node<'_>, words: &[&str]) -> bool {
-    node.descendants().any(|part| has_word(part.name(), words))
-}
-
-/// Returns `true` if the node or one below it is named like a stop signal.
-pub(crate) fn mentions_stop(node: Node<'_>) -> bool {
-    node.descendants().any(|part| is_stop_name(part.name()))
-}
+use crate::Finding;
+use crate::queries::words::{
+    RUN_WORDS, STOP_WORDS, has_word, is_stop_name, mentions, mentions_stop,
+};
 
 /// Returns the expression that yields the primitive, with the definitions of its variable.
 fn spellings<'t>(trees: &'t Trees<'_>, operation: &Operation) -> impl Iterator<Item = Node<'t>> {
@@ -73,7 +35,7 @@ pub(crate) fn flag_written(trees: &Trees<'_>, operation: &Operation) -> Option<b
         .name()
         .parse()
         .ok()?;
-    let is_inverted = spellings(trees, operation).any(|node| mentions(node, &RUN_WORDS));
+    let is_inverted = spellings(trees, operation).any(|node| mentions(node, RUN_WORDS));
     Some(value != is_inverted)
 }
 
@@ -93,7 +55,7 @@ pub(crate) fn is_request(trees: &Trees<'_>, operation: &Operation) -> bool {
 
 /// Returns `true` for a message such as `Stop`, and `false` for an event such as `Stopped`.
 fn is_command(message: Node<'_>) -> bool {
-    has_word(message.name(), &STOP_WORDS) && !message.name().ends_with("ed")
+    has_word(message.name(), STOP_WORDS) && !message.name().ends_with("ed")
 }
 
 /// Returns `true` if the operation reads a token, flag, channel or notification.
@@ -122,4 +84,17 @@ pub(crate) fn operations_below<'t>(
 ) -> impl Iterator<Item = &'t Operation> {
     node.own_descendants()
         .flat_map(|part| trees.operations_at(part))
+}
+
+impl Finding {
+    /// Makes the finding `assumed` if only a name shows that `operation` is about stopping.
+    pub(crate) fn of_signal(self, trees: &Trees<'_>, operation: &Operation) -> Finding {
+        let is_typed = matches!(operation.primitive, Primitive::Token | Primitive::Task);
+        let values = spellings(trees, operation).chain(trees.node(operation.node).args());
+        let name = values
+            .flat_map(Node::descendants)
+            .map(Node::name)
+            .find(|name| is_stop_name(name));
+        self.by_name(name.filter(|_| !is_typed), "tells a task to stop")
+    }
 }

@@ -3,14 +3,15 @@
 
 use std::collections::BTreeSet;
 
+use interlock_source::internal::NodeFacts;
 use interlock_source::{Node, NodeKind};
 
-use crate::queries::polled::{Reached, awaits, body_around};
+use crate::queries::polled::{Reached, awaits};
 
 /// Returns an await at which only the future owns the value that `start` has taken.
 pub(crate) fn pause_with_value<'t>(start: &Reached<'t>, future: Node<'t>) -> Option<Node<'t>> {
     for take in start.frames().rev() {
-        let body = body_around(take);
+        let body = take.scope();
         if body.contains(future) && body != future {
             // The argument of a call is evaluated before the future is first polled.
             let sends = future.name() == "send" && future != take;

@@ -1,6 +1,7 @@
 //! The graph of waits for channels and tasks. An edge leads from a wait to a second wait that can
 //! hold up the party that would end the first.
 
+use interlock_source::internal::NodeFacts;
 use interlock_source::{LockClass, Node, NodeKind, Operation, Origin, Primitive};
 
 use crate::queries::waits::{Awaited, Reached, Wait, Waits, is_send, maker, serving_loop};
@@ -252,14 +253,15 @@ fn can_fill<'t>(waits: &Waits<'t>, wait: &Wait<'t>) -> bool {
 fn fits(send: Node<'_>, size: Node<'_>) -> bool {
     let loops: Vec<Node<'_>> = send.ancestors().filter(|node| node.is_loop()).collect();
     let end = match loops[..] {
-        [only] => only.child(0).and_then(Node::last_child).map(Node::text),
+        [only] => only.child(0).and_then(Node::last_child),
         _ => None,
     };
-    let (size, number) = (size.text(), |text: &str| text.parse::<u64>().ok());
+
     end.is_some_and(|end| {
-        end == size
-            || number(&end)
-                .zip(number(&size))
+        end.is_same_expression(size)
+            || end
+                .integer()
+                .zip(size.integer())
                 .is_some_and(|(end, size)| end < size)
     })
 }

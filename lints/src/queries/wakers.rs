@@ -1,5 +1,6 @@
 //! Finds the locks that an executor's wakers take, and the tasks that are dropped under them.
 
+use interlock_source::internal::NodeFacts;
 use interlock_source::{
     Acquisition, Body, Effect, LockClass, Node, NodeKind, Trees, Wait, Workspace,
 };
@@ -77,8 +78,9 @@ impl<'t> Wakers<'t> {
 
 /// Returns `true` for the signatures of `Wake` and `ArcWake`.
 fn takes_arc(workspace: &Workspace, body: &Body) -> bool {
-    let text = workspace.digest_text(body.span);
-    text.split('{').take(1).any(|head| head.contains("Arc"))
+    let trees = workspace.trees();
+    let task = trees.of(body.id).and_then(|function| function.child(0));
+    task.is_some_and(|task| task.ty().name() == "Arc")
 }
 
 /// Returns `true` if a waker uses its task as a whole, and not just its fields.

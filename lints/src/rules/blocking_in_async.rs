@@ -3,14 +3,14 @@
 
 use std::collections::{BTreeSet, VecDeque};
 
-use interlock_source::internal::{CallBudget, MAX_CALL_DEPTH, may_go_on};
+use interlock_source::internal::{CallBudget, attribute_args};
 use interlock_source::{
     Body, BodyId, BodyKind, Call, ChainStep, Node, NodeKind, Operation, Origin, Point, PointKind,
     Primitive, Span, Trees, Workspace,
 };
 
 use crate::findings::finding::{place, place_of};
-use crate::queries::io_calls::{library_call, lineage};
+use crate::queries::io_calls::{is_set_nearby, library_call, lineage};
 use crate::{Certainty, Finding, Level, LintContext, Subject, declare_lint};
 
 declare_lint! {
@@ -330,16 +330,17 @@ fn runs_alone(trees: &Trees<'_>, body: &Body, budget: &CallBudget<'_>) -> bool {
         None => body.item.ends_with("::main"),
     });
     if is_root || workspace.is_on_own_thread(body.id) {
-        return !workspace
-            .file(body.span.file)
-            .text()
-            .contains("current_thread");
+        let options = attribute_args(workspace, body.id, "main");
+        return !options.contains(&r#"flavor="current_thread""#.into())
+            && !trees
+                .of(body.id)
+                .is_some_and(|code| is_set_nearby(trees, code, &["new_current_thread"]));
     }
 
     let is_alone = |(caller, point): (&Body, &Point)| {
         matches!(&point.kind, PointKind::Call(Call { branch: None, .. }))
             && budget
-                .enter()
+                .enter(caller.id)
                 .is_some_and(|budget| runs_alone(trees, caller, &budget))
     };
     // A body that is spawned has the made-up wrapper of the spawn among its callers.

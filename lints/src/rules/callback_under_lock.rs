@@ -3,7 +3,7 @@
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
 
-use interlock_source::internal::{CallBudget, MAX_CALL_DEPTH, may_go_on};
+use interlock_source::internal::{CallBudget, NodeFacts};
 use interlock_source::{
     Acquisition, Body, Call, Dispatch, Effect, Held, LockClass, LockFamily, Node, NodeKind,
     Overlap, Point, PointKind, Trees, Wait, Workspace,
@@ -168,7 +168,7 @@ fn collect<'t>(
             call,
         });
     } else if let Some(target) = point.certain_target()
-        && let Some(budget) = budget.enter()
+        && let Some(budget) = budget.enter(target)
     {
         let callee = workspace.body(target);
         for inner in &callee.points {
@@ -235,11 +235,11 @@ impl<'t> Search<'t> {
             return Some(("an upgraded `Weak` is dropped", self.destructor(site)?));
         }
 
-        let is_listener = site.call.path.is_some_and(|path| {
-            let owner = path.rsplit("::").nth(1).unwrap_or_default();
-            self.mentions(site, &format!("dyn {owner}"))
-        });
         let node = self.trees.at(site.body.id, site.point)?;
+        let is_listener = site.call.path.is_some()
+            && node
+                .child(0)
+                .is_some_and(|object| object.ty().walk().any(|ty| ty.is_trait_object()));
         let is_callback = is_listener || node.kind() == NodeKind::ValueCall;
         let callee = node.child(0).filter(|_| is_callback)?;
         let opponent = self
@@ -249,11 +249,6 @@ impl<'t> Search<'t> {
             .or_else(|| self.other_worker(site, callee))
             .or_else(|| self.public_setter(site, callee));
         Some(("a callback runs", opponent?))
-    }
-
-    /// Returns `true` if the site's file spells out a type. Trees do not record such types.
-    fn mentions(&self, site: &Site<'t>, ty: &str) -> bool {
-        self.workspace.file(site.body.span.file).text().contains(ty)
     }
 
     /// Returns `true` if `value` is stored where `callee` is taken from.
@@ -332,9 +327,9 @@ impl<'t> Search<'t> {
             site.call.targets.is_empty() && self.workspace.calls_of(body.id).next().is_none()
         };
         let is_public = |body: &Body| {
-            let text = self.workspace.digest_text(body.span);
-            let head = text.split("fn ").next().unwrap_or_default();
-            head.trim_end_matches("async ").ends_with("pub ")
+            self.trees
+                .of(body.id)
+                .is_some_and(Node::is_in_public_function)
         };
         let setter = self.rivals(site).find(|own| {
             is_open(own.body) && self.stores(own.body, callee) && is_public(own.body)
@@ -359,12 +354,15 @@ impl<'t> Search<'t> {
 
     /// Finds the `Drop` of an upgraded value, if it takes the held lock.
     fn destructor(&self, site: &Site<'t>) -> Option<Opponent> {
+        let node = self.trees.at(site.body.id, site.point)?;
         let (_, effect) = self.takers(site).find(|(body, _)| {
-            let owner = body
-                .item
+            let mut types = node
+                .receiver()
+                .into_iter()
+                .flat_map(|weak| weak.ty().walk());
+            body.item
                 .strip_suffix("::drop")
-                .and_then(|path| path.rsplit("::").next());
-            owner.is_some_and(|owner| self.mentions(site, &format!("Weak<{owner}")))
+                .is_some_and(|owner| types.any(|ty| ty.path() == Some(owner)))
         })?;
         let (holder, _) = site.holder;
         let is_reported = holder.points.iter().any(|point| {
@@ -375,7 +373,6 @@ impl<'t> Search<'t> {
                     .any(|own| own.acquisition.span == effect.acquisition.span)
         });
 
-        let node = self.trees.at(site.body.id, site.point)?;
         let upgrades = node.name() == "upgrade" || node.args().any(|own| own.name() == "upgrade");
         let step = "if that was the last reference, `Drop` waits for the lock here for ever";
         (upgrades && !is_reported && is_dropped(site, node))

@@ -2,16 +2,18 @@
 
 use std::collections::BTreeSet;
 
+use interlock_source::internal::NodeFacts;
 use interlock_source::{Node, NodeKind, Origin, Primitive, Trees};
 
 use crate::findings::finding::place_of;
 use crate::queries::conditions::callers;
 use crate::queries::polled::{
-    Reached, awaits, body_around, bound_to, is_timeout, leaves, object_of, polling_functions,
-    reach, rivals, timeout_handler,
+    Reached, awaits, bound_to, is_timeout, leaves, object_of, polling_functions, reach, rivals,
+    timeout_handler,
 };
 use crate::queries::retries::is_retried;
 use crate::queries::taken_values::pause_with_value;
+use crate::queries::words::{CARRIERS, STOP_WORDS, has_word};
 use crate::{Certainty, Finding, Level, LintContext, Subject, declare_lint};
 
 declare_lint! {
@@ -83,11 +85,6 @@ const TRANSFERS: [&str; 16] = [
     "write_u64",
 ];
 
-/// Parts of the names of stop signals.
-const STOPS: [&str; 10] = [
-    "cancel", "close", "ctrl_c", "exit", "kill", "quit", "shutdown", "signal", "stop", "terminat",
-];
-
 /// A place that may drop a future before it is finished.
 struct Cancellation<'t> {
     future: Node<'t>,
@@ -127,14 +124,14 @@ fn raced<'t>(trees: &'t Trees<'_>, node: Node<'t>) -> Option<Cancellation<'t>> {
     let turn = || {
         let repeated = node.enclosing().find(|own| own.is_loop());
         let is_repeated = |_: &Node<'_>| callers(trees, node).any(repeats_on_one_object);
-        repeated.or_else(|| body_around(node).last_child().filter(is_repeated))
+        repeated.or_else(|| node.scope().last_child().filter(is_repeated))
     };
     let (future, cause, turn) = if is_timeout(node) {
         let goes_on = |turn: &Node<'_>| {
             turn.is_loop() && timeout_handler(node).is_some_and(|own| !leaves(own, *turn))
         };
         let retried = || {
-            let code = body_around(node).last_child();
+            let code = node.scope().last_child();
             code.filter(|_| is_retried(trees, node))
         };
         (
@@ -176,10 +173,24 @@ fn repeats_on_one_object(call: Node<'_>) -> bool {
         .is_some_and(|(turn, root)| !turn.contains(root))
 }
 
-/// Returns `true` if the future of a branch is named like a stop signal.
+/// Returns `true` if the future of a branch is named like a stop signal, or is a signal to the
+/// process.
 fn is_stop(arm: Node<'_>) -> bool {
     let mut nodes = arm.child(0).into_iter().flat_map(Node::descendants);
-    nodes.any(|node| STOPS.iter().any(|word| node.name().contains(word)))
+    nodes.any(|node| {
+        // `signal_strength` is no signal, but `term_signal` is.
+        let noun = node
+            .name()
+            .rsplit('_')
+            .find(|word| !CARRIERS.contains(word))
+            .unwrap_or_default();
+        has_word(node.name(), STOP_WORDS)
+            || has_word(noun, &["signal"])
+            || node.name().contains("ctrl_c")
+            || node
+                .path()
+                .is_some_and(|path| path.starts_with("tokio::signal::"))
+    })
 }
 
 /// Returns the cancellations of tasks that are aborted by the function that spawns them.
@@ -309,7 +320,7 @@ fn change(node: Node<'_>) -> Option<(&'static str, &'static str)> {
     match (node.kind(), node.name()) {
         (NodeKind::Assign, _) => flag(node.child(0)?),
         (NodeKind::Update, _) if node.child(0)?.name() == "1" => {
-            let is_up = node.text().contains('+');
+            let is_up = node.is_addition();
             Some(if is_up {
                 ("up", "down")
             } else {
@@ -348,7 +359,7 @@ fn lost_undo<'t>(trees: &'t Trees<'_>, cancellation: &Cancellation<'t>) -> Optio
         };
         let pause = changes.iter().filter(undoes).find_map(|undo| {
             let (first, last) = start.frames().zip(undo.frames()).find(|(a, b)| a != b)?;
-            let mut pauses = awaits(body_around(first)).filter(|own| !own.contains(first));
+            let mut pauses = awaits(first.scope()).filter(|own| !own.contains(first));
             pauses.find(|own| first.precedes(*own) && own.precedes(last))
         })?;
         Some(Loss {

@@ -1,11 +1,13 @@
 //! `endless-join`: code waits for the end of a task or channel that cannot end.
 
+use interlock_source::internal::NodeFacts;
 use interlock_source::{LockClass, Node, NodeKind, Origin, Primitive};
 
 use crate::findings::finding::place_of;
 use crate::queries::polled::bound_to;
 use crate::queries::wait_graph::touches_before;
 use crate::queries::waits::{Awaited, Task, Wait, Waits, is_receive, maker, name_of, with_callees};
+use crate::queries::words::{STOP_WORDS, has_word};
 use crate::{Certainty, Finding, Level, LintContext, Subject, declare_lint};
 
 declare_lint! {
@@ -52,18 +54,6 @@ declare_lint! {
     }
 }
 
-/// The words by which functions and calls that stop something are known.
-const STOP_WORDS: [&str; 8] = [
-    "cancel",
-    "cancelled",
-    "close",
-    "ctrl_c",
-    "drop",
-    "shutdown",
-    "stop",
-    "terminate",
-];
-
 pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
     let trees = context.workspace.trees();
     let waits = Waits::of(&trees);
@@ -105,9 +95,7 @@ fn never_ends<'t>(waits: &Waits<'t>, join: &Wait<'t>, task: Task<'t>) -> Option<
 
 /// Returns `true` if `join` follows a stop signal or is in a function that stops something.
 fn is_shutdown<'t>(waits: &Waits<'t>, join: Node<'t>) -> bool {
-    let says_stop = |name: &str| {
-        STOP_WORDS.contains(&name) || name.split('_').any(|word| STOP_WORDS.contains(&word))
-    };
+    let says_stop = |name: &str| has_word(name, STOP_WORDS) || matches!(name, "ctrl_c" | "drop");
     let is_signal = |node: Node<'t>| {
         let is_received = waits
             .trees
@@ -296,7 +284,7 @@ fn kept_variable<'t>(
 /// Returns `true` if the variable `sender` is in scope at `waiter`, and is not moved before.
 fn is_kept<'t>(sender: Node<'t>, waiter: Node<'t>) -> bool {
     let is_moving =
-        |node: Node<'t>| node.starts().is_some() && !node.contains(sender) && is_move(node);
+        |node: Node<'t>| node.starts().is_some() && !node.contains(sender) && node.is_move();
     let leaves = |used: Node<'t>| {
         let method = used
             .parent()
@@ -313,10 +301,6 @@ fn is_kept<'t>(sender: Node<'t>, waiter: Node<'t>) -> bool {
         && scope.is_some_and(|scope| scope.contains(waiter))
         && waiter.body().id == sender.body().id
         && sender.uses().all(leaves)
-}
-
-fn is_move(closure: Node<'_>) -> bool {
-    closure.text().split(' ').take(2).any(|word| word == "move")
 }
 
 /// Returns the place that stores a sender in the object whose task `join` waits for, if the method

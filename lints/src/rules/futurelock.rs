@@ -1,12 +1,13 @@
 //! `futurelock`: a task waits for a resource that one of its own futures has, and does not poll
 //! that future meanwhile.
 
+use interlock_source::internal::NodeFacts;
 use interlock_source::{LockFamily, Mode, Node, NodeKind, Origin, Primitive, Trees, Wait};
 
 use crate::findings::finding::place_of;
 use crate::queries::polled::{
-    Reached, awaits, body_around, bound_to, branch_polling, is_timeout, leaves, polling_functions,
-    reach, rivals, timeout_handler,
+    Reached, awaits, bound_to, branch_polling, is_timeout, leaves, polling_functions, reach,
+    rivals, timeout_handler,
 };
 use crate::queries::siblings::{Blocked, blocked_siblings};
 use crate::{Certainty, Finding, Level, LintContext, Subject, declare_lint};
@@ -146,9 +147,8 @@ fn paused_future(poll: Node<'_>) -> Option<Pause<'_>> {
         .find(|own| own.kind() == NodeKind::Block)?;
     let inside = || poll.enclosing().take_while(|own| *own != scope);
     let repeats = inside().find(|own| own.is_loop());
-    let is_borrowed = lent.or(repeats).is_some()
-        || binding.uses().nth(1).is_some()
-        || poller.text().contains('&');
+    let is_borrowed =
+        lent.or(repeats).is_some() || binding.uses().nth(1).is_some() || poll.is_borrowed();
 
     let goes_on = |handler: &Node<'_>| match repeats {
         Some(_) => handler
@@ -177,7 +177,7 @@ fn creation(value: Node<'_>) -> Option<Node<'_>> {
 }
 
 /// Returns the pause of the concurrent stream whose items the call `poll` consumes.
-fn paused_stream<'t>(trees: &Trees<'_>, poll: Node<'t>) -> Option<Pause<'t>> {
+fn paused_stream<'t>(trees: &'t Trees<'_>, poll: Node<'t>) -> Option<Pause<'t>> {
     let stream = poll.receiver()?;
     let meanwhile = match (poll.name(), poll.parent()?.kind()) {
         ("next" | "try_next" | "select_next_some", NodeKind::SelectArm) => {
@@ -200,22 +200,26 @@ fn paused_stream<'t>(trees: &Trees<'_>, poll: Node<'t>) -> Option<Pause<'t>> {
 }
 
 /// Returns the expressions that create the futures which a stream runs at once.
-fn members<'t>(trees: &Trees<'_>, stream: Node<'t>) -> Option<Vec<Node<'t>>> {
-    let is_set = |node: Node<'_>| {
-        let text = node.text();
-        text.contains("FuturesUnordered") || text.contains("FuturesOrdered")
-    };
+fn members<'t>(trees: &'t Trees<'_>, stream: Node<'t>) -> Option<Vec<Node<'t>>> {
     match stream.kind() {
         NodeKind::Variable => {
             let value = stream.definition()?;
             let is_made = matches!(value.name(), "new" | "default" | "collect" | "from_iter");
-            if !(is_made && is_set(value.parent()?)) {
+            if !is_made {
                 return members(trees, value);
             }
             let calls = stream.binding()?.uses().filter_map(Node::parent);
             let pushes = calls.filter(|call| matches!(call.name(), "push" | "push_back"));
             let pushed = pushes.filter_map(|call| creation(call.last_child()?));
-            Some(pushed.chain([value]).collect())
+            let futures = Vec::from_iter(pushed.chain([value]));
+            let is_set = futures
+                .iter()
+                .any(|future| !reach(trees, *future, queues).is_empty())
+                && stream
+                    .ty()
+                    .walk()
+                    .any(|ty| matches!(ty.name(), "FuturesOrdered" | "FuturesUnordered"));
+            is_set.then_some(futures).or_else(|| members(trees, value))
         }
         NodeKind::MethodCall if BUFFERS.contains(&stream.name()) => {
             let is_single = stream.last_child()?.name() == "1";
@@ -300,7 +304,7 @@ fn is_stuck(pause: &Pause<'_>, wait: &Reached<'_>) -> bool {
 
 /// Returns `true` if the guard that `node` acquires is held at an await.
 fn is_held_over_await(node: Node<'_>) -> bool {
-    let mut held = awaits(body_around(node)).flat_map(Node::held);
+    let mut held = awaits(node.scope()).flat_map(Node::held);
     held.any(|held| held.acquisition.span == node.span())
 }
 

@@ -1,6 +1,6 @@
 //! `guard-across-await`: a blocking guard is live at a suspension point.
 
-use interlock_source::internal::{CallBudget, MAX_CALL_DEPTH};
+use interlock_source::internal::{CallBudget, allows_lint};
 use interlock_source::{
     Acquisition, Body, BodyId, BodyKind, ChainStep, Dispatch, Held, Point, PointKind, Span,
     Workspace,
@@ -144,7 +144,11 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
                 Harm::Needed | Harm::Hang if !is_rare => Level::Deny,
                 Harm::Needed | Harm::Hang => Level::Warn,
                 Harm::Delay if is_rare => Level::Note,
-                _ if !held.must || is_allowed_for_clippy(context.workspace, body) => Level::Note,
+                _ if !held.must
+                    || allows_lint(context.workspace, body.id, "await_holding_lock") =>
+                {
+                    Level::Note
+                }
                 _ => Level::Warn,
             };
 
@@ -196,7 +200,7 @@ fn only_awaits_channel_send(
         [] => call
             .path
             .is_some_and(|path| path.ends_with("Sender>::send") || path.ends_with("Sender::send")),
-        [target] if let Some(budget) = budget.enter() => {
+        [target] if let Some(budget) = budget.enter(target) => {
             let callee = workspace.body(target);
             let mut awaits = callee
                 .points
@@ -207,21 +211,6 @@ fn only_awaits_channel_send(
         }
         _ => false,
     }
-}
-
-/// Returns `true` if the enclosing function allows or expects `clippy::await_holding_lock`.
-fn is_allowed_for_clippy(workspace: &Workspace, body: &Body) -> bool {
-    let function = workspace.body(BodyId { part: 0, ..body.id });
-    let text = workspace.digest_text(function.span);
-    let mut allowed = text
-        .split("[ allow (")
-        .skip(1)
-        .chain(text.split("[ expect (").skip(1));
-    allowed.any(|rest| {
-        rest.split(')')
-            .next()
-            .is_some_and(|lints| lints.contains("await_holding_lock"))
-    })
 }
 
 /// The consequence for code that waits for a guard held across an await.
@@ -369,7 +358,7 @@ fn blocked_on(
     if is_async(callee) && suspends(callee) {
         return None;
     }
-    let budget = budget.enter()?;
+    let budget = budget.enter(target)?;
     let step = ChainStep {
         span: at,
         item: from.item,

@@ -3,6 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use interlock_source::internal::NodeFacts;
 use interlock_source::{
     Acquisition, Body, BodyId, Held, LockClass, LockFamily, Node, NodeKind, Point, PointKind, Span,
     Trees,
@@ -10,7 +11,9 @@ use interlock_source::{
 
 use crate::findings::context::exclusive_on_either_side;
 use crate::findings::finding::place;
-use crate::queries::io_calls::{Medium, known_medium, library_call, lineage, medium, scope_of};
+use crate::queries::io_calls::{
+    Medium, is_set_nearby, known_medium, library_call, lineage, medium,
+};
 use crate::queries::opponents::{Opponent, Opponents, Party};
 use crate::queries::routes::Routes;
 use crate::{Certainty, Finding, Level, LintContext, Subject, declare_lint};
@@ -60,10 +63,10 @@ declare_lint! {
 
 /// Calls that limit the waits of a socket or HTTP client.
 const LIMITS: [&str; 4] = [
-    ".set_nonblocking(true",
-    ".set_read_timeout(",
-    ".set_write_timeout(",
-    ".timeout(",
+    "set_nonblocking",
+    "set_read_timeout",
+    "set_write_timeout",
+    "timeout",
 ];
 
 /// Methods that reach the elements of a collection.
@@ -230,32 +233,31 @@ fn is_data_guard(held: &Held) -> bool {
 
 /// Returns `true` if an event can wait for a peer without limit.
 fn waits(trees: &Trees<'_>, event: Event<'_>) -> bool {
-    let workspace = trees.workspace();
     let Some(call) = trees.at(event.body.id, event.point) else {
         return false;
     };
     let medium = match event.name {
         "close" | "kill" | "shutdown" | "send_to" => return false,
-        "wait"
-            if scope_of(call)
-                .descendants()
-                .any(|node| node.name() == "kill") =>
-        {
+        "wait" if call.scope().descendants().any(|node| node.name() == "kill") => {
             return false;
         }
-        "wait" if workspace.file(call.span().file).text().contains("<Child>") => Some(Medium::Peer),
+
+        "wait"
+            if call
+                .receiver()
+                .is_some_and(|child| child.ty().walk().any(|ty| ty.name() == "Child")) =>
+        {
+            Some(Medium::Peer)
+        }
         // Channels, iterators and clients have these names too.
         "connect" | "next" | "peek" | "recv" | "send" | "wait" => known_medium(call),
-        _ => Some(medium(workspace, call)),
+        _ => Some(medium(trees.workspace(), call)),
     };
-    let has_limit = || {
-        let text = workspace.file(call.span().file).text();
-        LIMITS.iter().any(|limit| text.contains(limit))
-    };
+
     let is_raced = call.parent().is_some_and(|parent| {
         parent.kind() == NodeKind::SelectArm || parent.name().starts_with("timeout")
     });
-    medium == Some(Medium::Peer) && !is_raced && !has_limit()
+    medium == Some(Medium::Peer) && !is_raced && !is_set_nearby(trees, call, &LIMITS)
 }
 
 /// Returns `true` if the lock guards the one connection that does the I/O, or the slot for it.
@@ -280,7 +282,7 @@ fn guards_socket(
     trees
         .at(site.body.id, site.point)
         .is_some_and(|call| match event.io {
-            Io::Connect => !scope_of(call).own_descendants().any(is_stored),
+            Io::Connect => !call.scope().own_descendants().any(is_stored),
             _ => {
                 let chain = routes.chain(site.body, site.point, site.event);
                 let spans = chain.iter().map(|step| step.span).chain([event.point.span]);

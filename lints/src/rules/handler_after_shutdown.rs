@@ -2,13 +2,15 @@
 
 use std::collections::BTreeSet;
 
+use interlock_source::internal::NodeFacts;
 use interlock_source::{
     Body, BodyId, Node, NodeId, NodeKind, Operation, Origin, Point, PointKind, Primitive, Trees,
 };
 
 use crate::findings::finding::place_of;
 use crate::queries::frames::{Frame, Object};
-use crate::queries::io_calls::{has_verb, scope_of};
+use crate::queries::io_calls::has_verb;
+use crate::queries::words::mentions;
 use crate::{Certainty, Finding, Level, LintContext, Subject, declare_lint};
 
 declare_lint! {
@@ -318,7 +320,7 @@ fn is_last_message(trees: &Trees<'_>, send: Node<'_>) -> bool {
             && code.any(|node| matches!(node.kind(), NodeKind::Break | NodeKind::Return))
     };
     let exits = |receive: &Operation| {
-        let code = scope_of(trees.node(receive.node)).own_descendants();
+        let code = trees.node(receive.node).scope().own_descendants();
         code.filter(|node| node.kind() == NodeKind::Arm)
             .any(is_exit)
     };
@@ -345,8 +347,9 @@ fn task_of(trees: &Trees<'_>, origin: &Origin) -> Option<BodyId> {
 /// Returns `true` if a send only repeats the request to stop.
 fn is_stop_signal(send: Node<'_>) -> bool {
     send.args().any(|message| {
-        let text = message.text().to_lowercase();
-        matches!(&*text, "( )" | "()" | "true")
-            || CLOSING_VERBS.iter().any(|verb| text.contains(verb))
+        let is_unit = message.kind() == NodeKind::Tuple
+            && message.child(0).is_none()
+            && !message.is_borrowed();
+        is_unit || message.name() == "true" || mentions(message, &CLOSING_VERBS)
     })
 }

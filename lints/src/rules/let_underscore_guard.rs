@@ -1,7 +1,8 @@
 //! `let-underscore-guard`: a guard is acquired only for `_` to drop it.
 
+use interlock_source::internal::{NodeFacts, node_around};
 use interlock_source::{
-    Acquisition, Body, BodyKind, Effect, Held, LockFamily, Mode, Point, PointKind, Workspace,
+    Acquisition, Body, BodyKind, Effect, Held, LockFamily, Mode, Node, Point, PointKind, Workspace,
 };
 
 use crate::findings::context::exclusive_on_either_side;
@@ -144,13 +145,13 @@ const PANICS_IN_ASYNC: [&str; 4] = [
 ];
 
 pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
-    let opponents = Opponents::of(context.workspace);
+    let (opponents, trees) = (Opponents::of(context.workspace), context.workspace.trees());
     for (body, point) in context.points() {
         let PointKind::GuardDiscarded(guard) = &point.kind else {
             continue;
         };
         if protects(&guard.acquisition)
-            && !context.workspace.ends_block(point.span)
+            && !node_around(&trees, body.id, point.span).is_some_and(Node::is_in_last_statement)
             && !writes_under_lock(context.workspace, body, guard)
         {
             let found = finding(guard, body, place(point.span, &body.item));

@@ -1,15 +1,18 @@
 //! `lost-stop-signal`: a request to stop does not reach the task that it is meant for.
 
+use interlock_source::internal::NodeFacts;
 use interlock_source::{Node, NodeKind, Operation, Origin, Primitive, Trees};
 
 use crate::findings::finding::place_of;
+use crate::queries::io_calls::is_set_nearby;
 use crate::queries::looping_tasks::{
     LoopingTask, after, calls_of, exits, inlined, is_race, looping_tasks, unjoined_after,
 };
 use crate::queries::spent_signals::start_after;
 use crate::queries::stop_signals::{
-    flag_written, has_word, is_on_signal, is_read, is_request, operations_below,
+    flag_written, is_on_signal, is_read, is_request, operations_below,
 };
+use crate::queries::words::has_word;
 use crate::{Certainty, Finding, Level, LintContext, Subject, declare_lint};
 
 declare_lint! {
@@ -45,7 +48,8 @@ declare_lint! {
     /// ```
     ///
     /// ## Limits
-    /// Flags and channels count as stop signals by their names, such as `shutdown` or `running`.
+    /// Flags and channels count as stop signals by their names, such as `shutdown` or `running`. Such
+    /// a finding is `assumed`.
     pub(crate) static LINT = {
         id: "lost-stop-signal",
         level: Level::Warn,
@@ -63,6 +67,7 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
                 .or_else(|| not_renewed(&trees, task, request))
                 .or_else(|| blocked(&trees, task, request))
                 .or_else(|| taken_by_one(&trees, task, request))
+                .map(|finding| finding.of_signal(&trees, request))
         }));
     }
 
@@ -73,13 +78,14 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
         {
             continue;
         }
-        findings.extend(match operation.name.as_str() {
+        let found = match operation.name.as_str() {
             "subscribe" | "resubscribe" => subscribed_late(&trees, &tasks, operation),
             "recv" | "try_recv" | "recv_timeout" | "select_recv" | "changed" | "notified" => {
                 used_up(&trees, operation)
             }
             _ => None,
-        });
+        };
+        findings.extend(found.map(|finding| finding.of_signal(&trees, operation)));
     }
 }
 
@@ -294,12 +300,13 @@ fn is_open_wait(trees: &Trees<'_>, node: Node<'_>) -> bool {
             .any(|up| up.kind() == NodeKind::Select || is_race(up))
 }
 
-/// Returns `true` if the file of the node makes a socket's waits return early.
-fn has_socket_timeout(trees: &Trees<'_>, node: Node<'_>) -> bool {
-    let text = trees.workspace().file(node.span().file).text();
-    ["set_nonblocking", "set_read_timeout", "WouldBlock"]
-        .iter()
-        .any(|word| text.contains(word))
+/// Returns `true` if a socket's wait is made to return early, or its function expects that.
+fn has_socket_timeout(trees: &Trees<'_>, wait: Node<'_>) -> bool {
+    is_set_nearby(trees, wait, &["set_nonblocking", "set_read_timeout"])
+        || wait
+            .scope()
+            .descendants()
+            .any(|node| node.name() == "WouldBlock")
 }
 
 /// Reports one notification or message that is meant to stop several tasks.

@@ -1,5 +1,6 @@
 //! `lost-wakeup`: a notification can arrive when its waiter does not listen, and is not repeated.
 
+use interlock_source::internal::NodeFacts;
 use interlock_source::{
     Body, BodyKind, Node, NodeKind, Operation, Origin, PointKind, Primitive, Trees,
 };
@@ -10,7 +11,7 @@ use crate::queries::conditions::{
 };
 use crate::queries::late_tasks::late_spawn;
 use crate::queries::polled::{
-    awaits, body_around, bound_to, branch_polling, is_timeout, leaves, object_of, reach, rivals,
+    awaits, bound_to, branch_polling, is_timeout, leaves, object_of, reach, rivals,
 };
 use crate::{Certainty, Finding, Level, LintContext, Subject, declare_lint};
 
@@ -115,7 +116,7 @@ fn missed_broadcast(trees: &Trees<'_>, operation: &Operation) -> Option<Finding>
 
     let listen = trees.node(operation.node);
     let mut listens = vec![listen];
-    if conditions(body_around(listen)).next().is_none() {
+    if conditions(listen.scope()).next().is_none() {
         // The future of an `async fn` only listens once it is polled.
         let is_lazy = listen.body().kind == BodyKind::AsyncFunction;
         let start = |call| poll_of(call).filter(|_| is_lazy).unwrap_or(call);
@@ -164,7 +165,7 @@ fn late_listener(trees: &Trees<'_>, listen: Node<'_>, notifier: Node<'_>) -> Opt
     }
 
     let changes = changes_before(trees, notifier);
-    let body = body_around(listen);
+    let body = listen.scope();
     let tested = conditions(body).flat_map(|condition| tested_by(trees, condition));
     let drained = turn.into_iter().flat_map(|turn| accesses(trees, turn));
     let handlers: Vec<Node<'_>> = branch_polling(poll).into_iter().flat_map(rivals).collect();
@@ -252,7 +253,7 @@ fn unguarded_wait(trees: &Trees<'_>, operation: &Operation) -> Option<Finding> {
     let notifier = *others(trees, operation, &["notify_one", "notify_all"]).first()?;
 
     let is_between = |own: Node<'_>| lock.precedes(own) && own.precedes(wait);
-    let is_tested = conditions(body_around(wait)).any(is_between);
+    let is_tested = conditions(wait.scope()).any(is_between);
     let is_repeated = wait.enclosing().any(Node::is_loop)
         || callers(trees, wait).any(|call| call.enclosing().any(Node::is_loop));
     let (message, outcome) = if !is_tested {
@@ -326,7 +327,7 @@ fn no_change(trees: &Trees<'_>, notify: Node<'_>, wait: Node<'_>) -> Option<Find
 /// Returns the predicate of a `wait_while`, or the conditions in the loop around another wait.
 fn predicates(wait: Node<'_>) -> Vec<Node<'_>> {
     let turn = wait.enclosing().filter(|own| own.is_loop()).last();
-    let code = conditions(turn.unwrap_or(body_around(wait)));
+    let code = conditions(turn.unwrap_or(wait.scope()));
     code.chain(wait.child(2)).collect()
 }
 
@@ -382,7 +383,8 @@ fn single_wakeup(trees: &Trees<'_>, operation: &Operation) -> Option<Finding> {
     if notify.name() != "notify_one" || notify.enclosing().any(Node::is_loop) {
         return None;
     }
-    let before = body_around(notify)
+    let before = notify
+        .scope()
         .own_descendants()
         .filter(|own| own.precedes(notify));
     let flag = before.filter_map(|own| flag_set(own, "true")).last()?;
@@ -399,7 +401,7 @@ fn single_wakeup(trees: &Trees<'_>, operation: &Operation) -> Option<Finding> {
         &["notify_one", "notify_all", "notify_waiters"],
     );
     let is_passed_on = waits.iter().chain([&notify]).any(|node| {
-        let mut code = body_around(*node).descendants();
+        let mut code = node.scope().descendants();
         code.any(|own| {
             own != notify && wakes.contains(&own) || flag_set(own, "false") == Some(flag)
         })
@@ -474,12 +476,12 @@ fn drops_receiver(made: Node<'_>) -> bool {
     let subscribes =
         |node: Node<'_>| node.name() == "subscribe" && node.body().id == made.body().id;
     match (made.name(), user.kind(), receiver) {
-        _ if body_around(made).descendants().any(subscribes) => false,
+        _ if made.scope().descendants().any(subscribes) => false,
         ("new", ..) | (_, NodeKind::Field, _) => true,
         // A named receiver lives as long as its function, which may be the program's main loop.
         (_, NodeKind::Let, Some(receiver)) if receiver.kind() == NodeKind::Binding => {
             let mut uses = receiver.uses().filter_map(Node::parent);
-            let is_brief = awaits(body_around(made)).all(|own| !made.precedes(own));
+            let is_brief = awaits(made.scope()).all(|own| !made.precedes(own));
             uses.next().map_or(is_brief, |own| own.name() == "drop")
         }
         (_, NodeKind::Let, Some(receiver)) => is_unused(receiver),

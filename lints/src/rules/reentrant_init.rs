@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use interlock_source::internal::{CallBudget, count_cut};
+use interlock_source::internal::CallBudget;
 use interlock_source::{
     Body, BodyId, ChainStep, LazyStatic, LockClass, Node, NodeKind, Operation, Point, Primitive,
     Trees,

@@ -1,12 +1,13 @@
 //! `restart-before-join`: a task is replaced, or its data is reset, while it may still run.
 
+use interlock_source::internal::NodeFacts;
 use interlock_source::{LockClass, Mode, Node, NodeKind, Operation, Origin, Primitive, Trees};
 
 use crate::findings::finding::place_of;
 use crate::queries::looping_tasks::{
     LoopingTask, call_chains, calls_of, inlined, looping_tasks, owner_and_name, unjoined_after,
 };
-use crate::queries::stop_signals::{has_word, is_stop_name, mentions_stop};
+use crate::queries::words::{has_word, is_stop_name, mentions_stop};
 use crate::{Certainty, Finding, Level, LintContext, Subject, declare_lint};
 
 /// Words in the names of functions that run more than once for one object.
@@ -68,7 +69,9 @@ declare_lint! {
 pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
     let trees = context.workspace.trees();
     for task in looping_tasks(context, &trees) {
-        let early = task.stops().find_map(|stop| unjoined(&trees, &task, stop));
+        let early = task
+            .stops()
+            .find_map(|stop| Some(unjoined(&trees, &task, stop)?.of_signal(&trees, stop)));
         findings.extend(early.or_else(|| overwritten(&trees, &task)));
     }
 }
@@ -353,7 +356,7 @@ fn is_repeated<'t>(trees: &'t Trees<'_>, chain: &[Node<'t>]) -> bool {
             .map(|value| calls.clone().try_fold(value, argument))
             .collect()
     };
-    let texts = |values: &[Node<'t>]| values.iter().map(|own| own.text()).collect::<Vec<_>>();
+
     let is_named = chain.len() <= 2 && has_word(owner_and_name(last.body()).1, &REPEATED);
     let Some(values) = passed(last) else {
         return is_named;
@@ -380,6 +383,12 @@ fn is_repeated<'t>(trees: &'t Trees<'_>, chain: &[Node<'t>]) -> bool {
     is_named
         || last.enclosing().any(repeats)
         || others.any(|other| {
-            other.precedes(last) && passed(other).is_some_and(|own| texts(&own) == texts(&values))
+            other.precedes(last)
+                && passed(other).is_some_and(|earlier| {
+                    earlier
+                        .iter()
+                        .zip(&values)
+                        .all(|(old, new)| old.is_same_expression(*new))
+                })
         })
 }

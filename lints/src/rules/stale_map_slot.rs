@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use interlock_source::internal::NodeFacts;
 use interlock_source::{LockFamily, Mode, Node, NodeKind, PointKind, Primitive, Workspace};
 
 use crate::findings::finding::place_of;
@@ -60,8 +61,8 @@ const STOPS: &str = "abort cancel close notify_one send shutdown stop store try_
 const CELLS: &str = "AtomicBool AtomicI64 AtomicU32 AtomicU64 AtomicUsize DashMap DashSet Mutex \
                      RwLock Semaphore";
 
-/// Words that start an expression which creates a collection.
-const COLLECTIONS: &str = "BTreeMap BTreeSet HashMap HashSet Vec VecDeque vec";
+/// Types that hold several values.
+const COLLECTIONS: &str = "BTreeMap BTreeSet HashMap HashSet Vec VecDeque";
 
 pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
     let trees = context.workspace.trees();
@@ -116,7 +117,7 @@ fn overwritten<'t>(
     };
     let is_lost = stores_live_value(act)
         || neighbours(act.site).any(starts)
-        || !look.is("remove") && stores_new_state(workspace, sections, look, act);
+        || !look.is("remove") && stores_new_state(sections, look, act);
     let is_racy = sections.may_race(&act.section, &act.section) && !is_claimed(act.site);
     (is_discarded(act.node) && is_lost && is_racy).then(|| {
         let message = "this `insert` may overwrite the entry of a concurrent call";
@@ -135,12 +136,7 @@ fn overwritten<'t>(
 
 /// Returns `true` if the inserted value is new, and is changed later: through a lock of its own, or
 /// in the map. A second copy of any other value is as good as the first.
-fn stores_new_state<'t>(
-    workspace: &Workspace,
-    sections: &Sections<'t>,
-    look: &Access<'t>,
-    insert: &Access<'t>,
-) -> bool {
+fn stores_new_state<'t>(sections: &Sections<'t>, look: &Access<'t>, insert: &Access<'t>) -> bool {
     let parts: Vec<Node<'t>> = insert.values().flat_map(sources).collect();
     if parts.contains(&look.site) {
         return false;
@@ -157,19 +153,19 @@ fn stores_new_state<'t>(
     };
     let is_changed = parts.iter().filter(is_made).any(|part| {
         let is_whole = insert.values().flat_map(trail).any(|own| own == *part);
-        let text = part.text();
-        let mut path = text.split(['(', '{', '!']).take(1).flat_map(words);
-        path.any(|word| has_state(word) || is_whole && is_among(word, COLLECTIONS) && is_filled())
+        let name = part.ty().name();
+        has_state(name)
+            || name == "Arc" && part.ty().walk().take(2).any(|ty| has_state(ty.name()))
+            || is_whole && is_among(name, COLLECTIONS) && is_filled()
     });
 
-    let function = workspace.digest_text(insert.section.body.span);
-    let signature = function.split('{').next().unwrap_or_default();
-    let result = signature.rsplit_once('-');
-    is_changed || is_shared && result.is_some_and(|(_, ty)| words(ty).any(has_state))
-}
-
-fn words(text: &str) -> impl Iterator<Item = &str> {
-    text.split(|own: char| !own.is_alphanumeric())
+    let mut result = insert
+        .node
+        .ancestors()
+        .last()
+        .into_iter()
+        .flat_map(|function| function.ty().walk());
+    is_changed || is_shared && result.any(|ty| has_state(ty.name()))
 }
 
 /// Returns `true` if `node` is in a statement before `later` that may return.

@@ -2,12 +2,12 @@
 
 use std::collections::BTreeSet;
 
-use interlock_source::internal::{CallBudget, MAX_CALL_DEPTH, may_go_on};
+use interlock_source::internal::{CallBudget, NodeFacts};
 use interlock_source::{Body, Node, NodeId, NodeKind, Point, PointKind, Trees};
 
 use crate::findings::finding::place_of;
 use crate::queries::frames::object_read_by;
-use crate::queries::io_calls::{Medium, has_verb, medium, scope_of};
+use crate::queries::io_calls::{Medium, has_verb, medium};
 use crate::{Certainty, Finding, Level, LintContext, Subject, declare_lint};
 
 declare_lint! {
@@ -161,7 +161,7 @@ fn follow<'t>(
 
     let name = call.name();
     let (message, end) = match fate(call) {
-        Fate::Returned if let Some(budget) = budget.enter() => {
+        Fate::Returned if let Some(budget) = budget.enter(call.body().id) => {
             let calls = trees.workspace().calls_of(call.body().id);
             let calls = calls.filter(|(body, _)| !trees.workspace().is_non_production(body));
             for outer in calls.filter_map(|(body, point)| trees.at(body.id, point)) {
@@ -214,7 +214,8 @@ fn silent_loss<'t>(
         return None;
     }
 
-    let mut later = scope_of(by)
+    let mut later = by
+        .scope()
         .own_descendants()
         .filter(|node| by.precedes(*node));
     if let Some(mark) = later.find(|node| forgets(*node, call)) {
@@ -245,14 +246,13 @@ fn forgets(node: Node<'_>, call: Node<'_>) -> bool {
         flag.is_some_and(|flag| flag.name().contains("dirty"))
             && value.map(Node::name) == Some("false")
     };
-    let object = object_read_by;
     match (node.kind(), node.name()) {
         (NodeKind::Assign, _) => resets(node.child(1), node.child(0)),
         (_, "store") => resets(node.child(0), node.child(1)),
         (_, "clear") => {
-            let emptied = node.receiver().and_then(object);
+            let emptied = node.receiver().and_then(object_read_by);
             call.args()
-                .filter_map(object)
+                .filter_map(object_read_by)
                 .any(|data| Some(data) == emptied)
         }
         _ => false,
@@ -398,7 +398,7 @@ fn unrelated_outcome(code: Node<'_>) -> Option<Node<'_>> {
 
 /// Returns a wait with a timeout in the function that returns `test`.
 fn timed_wait(test: Node<'_>) -> Option<Node<'_>> {
-    let mut nodes = scope_of(test).own_descendants();
+    let mut nodes = test.scope().own_descendants();
     nodes.find(|node| node.point().is_some() && node.name().contains("timeout"))
 }
 
@@ -416,7 +416,7 @@ pub(super) fn success_after(by: Node<'_>) -> Option<Node<'_>> {
     };
     // An `if let Ok` drops the error by skipping its block.
     let is_inside = |node: Node<'_>| by.kind() != NodeKind::If && by.contains(node);
-    let nodes = scope_of(by).own_descendants();
+    let nodes = by.scope().own_descendants();
     nodes
         .filter(|node| by.precedes(*node) || is_inside(*node))
         .find(is_success)

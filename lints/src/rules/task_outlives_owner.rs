@@ -12,8 +12,9 @@ use crate::queries::looping_tasks::{
     LoopingTask, calls_of, exits, function_of, looping_tasks, operations_of, owner_and_name,
     run_by, with_callees, wrapped_tasks,
 };
-use crate::queries::stop_signals::{is_request, is_stop_name};
+use crate::queries::stop_signals::is_request;
 use crate::queries::task_owners::{abandonment, closing_read, held_publisher};
+use crate::queries::words::is_stop_name;
 use crate::{Certainty, Finding, Level, LintContext, Subject, declare_lint};
 
 declare_lint! {

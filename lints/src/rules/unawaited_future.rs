@@ -1,6 +1,7 @@
 //! `unawaited-future`: a future is created and never polled.
 
-use interlock_source::PointKind;
+use interlock_source::internal::node_around;
+use interlock_source::{Node, NodeKind, PointKind};
 
 use crate::findings::finding::place;
 use crate::{Certainty, Finding, Level, LintContext, Subject, declare_lint};
@@ -47,11 +48,13 @@ declare_lint! {
 }
 
 pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
+    let trees = context.workspace.trees();
     for (body, point) in context.points() {
         let PointKind::FutureDropped { callee, made } = &point.kind else {
             continue;
         };
-        if context.workspace.is_tried(*made) {
+        let user = node_around(&trees, body.id, *made).and_then(Node::parent);
+        if user.map(Node::kind) == Some(NodeKind::Try) {
             // The code checks the value for an error, so it is not a future and its type was
             // inferred wrongly.
             continue;

@@ -1,6 +1,6 @@
 //! `unflushed-writer`: a buffered writer or async file is dropped without a flush.
 
-use interlock_source::internal::{CallBudget, MAX_CALL_DEPTH, may_go_on};
+use interlock_source::internal::CallBudget;
 use interlock_source::{Body, Node, NodeKind, Point, Trees};
 
 use super::swallowed_io_error::success_after;
@@ -138,7 +138,7 @@ fn writes_of<'t>(
     if let Some(target) = user.point().and_then(Point::certain_target) {
         let position = user.children().position(|arg| arg == writer)?;
         let param = trees.of(target)?.child(position)?;
-        return of_variable(param, &budget.enter()?);
+        return of_variable(param, &budget.enter(target)?);
     }
 
     match (user.kind(), user.name()) {

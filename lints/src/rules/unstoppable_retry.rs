@@ -1,22 +1,21 @@
 //! `unstoppable-retry`: a loop that retries or polls does not look at its task's stop signal.
 
-use interlock_source::internal::{CallBudget, MAX_CALL_DEPTH, may_go_on};
+use interlock_source::internal::{CallBudget, NodeFacts};
 use interlock_source::{Node, NodeKind, Operation, Point, PointKind, Trees, Workspace};
 
 use crate::findings::finding::place_of;
 use crate::queries::looping_tasks::{
     LoopingTask, calls_of, exits, inlined, is_race, looping_tasks, owner_and_name,
 };
-use crate::queries::stop_signals::{
-    has_word, is_on_signal, is_read, is_request, is_stop_name, mentions, operations_below,
-};
+use crate::queries::stop_signals::{is_on_signal, is_read, is_request, operations_below};
+use crate::queries::words::{PERIODS, has_word, is_stop_name, mentions, named};
 use crate::{Certainty, Finding, Level, LintContext, Subject, declare_lint};
 
 /// The functions that wait for a time.
 const SLEEPS: [&str; 2] = ["sleep", "tick"];
 
 /// The shortest sleep that delays a stop noticeably.
-const LONG_SLEEP_SECS: u64 = 10;
+const LONG_SLEEP_SECS: u32 = 10;
 
 declare_lint! {
     /// ## What it finds
@@ -99,7 +98,9 @@ fn is_pause(workspace: &Workspace, point: &Point) -> bool {
         let callee = workspace.body(callee);
         has_word(
             owner_and_name(callee).1,
-            &["back", "delay", "pause", "sleep", "snooze", "wait"],
+            &[
+                "back", "backoff", "delay", "pause", "sleep", "snooze", "wait",
+            ],
         ) && callee
             .points
             .iter()
@@ -199,7 +200,7 @@ fn signal_around<'t>(
         .find(|own| is_read(own) && is_on_signal(trees, own))
         .or_else(|| {
             let mut calls = calls_of(trees, inner.body().id).into_iter();
-            calls.find_map(|call| signal_around(trees, call, &budget.enter()?))
+            calls.find_map(|call| signal_around(trees, call, &budget.enter(call.body().id)?))
         })
 }
 
@@ -237,7 +238,11 @@ fn blind_retry<'t>(
         place_of(trees.node(signal.node)),
         "this signal has no effect until an attempt succeeds",
     );
-    Some(finding.with_help("check the signal in each turn, or wait for it beside the sleep"))
+    Some(
+        finding
+            .of_signal(trees, signal)
+            .with_help("check the signal in each turn, or wait for it beside the sleep"),
+    )
 }
 
 /// Returns the request to stop that precedes a join of the task.
@@ -262,11 +267,11 @@ fn long_sleep(
     let duration = sleep.args().next()?;
     let value = duration.definition().unwrap_or(duration);
     let seconds = (value.name() == "from_secs")
-        .then(|| value.child(0)?.text().parse::<u64>().ok())
+        .then(|| value.child(0)?.integer())
         .flatten();
     let is_long = seconds.map_or_else(
         || {
-            mentions(duration, &["backoff", "interval", "period"])
+            mentions(duration, PERIODS)
                 && duration.kind() != NodeKind::Path
                 && !mentions(duration, &["min", "poll", "millis"])
         },
@@ -286,5 +291,16 @@ fn long_sleep(
             place_of(trees.node(join.node)),
             "this join waits until the sleep is over",
         );
-    Some(finding.with_help("wait for the signal with a timeout instead of sleeping"))
+    Some(
+        finding
+            .by_name(
+                seconds
+                    .is_none()
+                    .then(|| named(duration, PERIODS))
+                    .flatten(),
+                "is a long time",
+            )
+            .of_signal(trees, request)
+            .with_help("wait for the signal with a timeout instead of sleeping"),
+    )
 }

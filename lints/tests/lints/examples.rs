@@ -6,6 +6,7 @@ use interlock_lockgraph::LockGraph;
 use interlock_source::{Edition, Sources, Workspace};
 
 use crate::marked::{lock_orders_in, orders_in};
+use crate::spelling::changes_of_text;
 
 /// A code block from a lint's documentation.
 struct Example {
@@ -54,7 +55,7 @@ fn examples(lint: &Lint) -> Vec<Example> {
 }
 
 /// Returns a configuration in which the lints that are off by default warn.
-fn with_pedantic_lints() -> Config {
+pub(crate) fn with_pedantic_lints() -> Config {
     let pedantic = lints().filter(|lint| lint.level == Level::Allow);
     let levels = pedantic.map(|lint| (lint.id.to_owned(), Level::Warn));
     Config {
@@ -206,6 +207,14 @@ fn every_example_does_what_it_says() {
     }
 
     assert!(failures.is_empty(), "{}", failures.join("\n----\n"));
+}
+
+#[test]
+fn no_example_depends_on_its_spelling() {
+    let changes = lints()
+        .flat_map(examples)
+        .flat_map(|example| changes_of_text(&example.text));
+    assert_eq!(Vec::from_iter(changes), [""; 0]);
 }
 
 #[test]

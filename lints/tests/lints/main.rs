@@ -4,6 +4,7 @@
 
 mod await_harm;
 mod blocking_in_async;
+mod call_graph;
 mod callback_under_lock;
 mod cancel_unsafe_in_select;
 mod causes;
@@ -46,6 +47,7 @@ mod reported_once;
 mod restart_before_join;
 mod return_values;
 mod service_libraries;
+mod spelling;
 mod stale_map_slot;
 mod swallowed_io_error;
 mod task_outlives_owner;

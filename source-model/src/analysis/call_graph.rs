@@ -9,6 +9,7 @@ use std::sync::OnceLock;
 use rustc_hash::FxHashMap;
 
 use crate::analysis::cuts::CallBudget;
+use crate::analysis::typed::NodeKind;
 use crate::analysis::workspace::Workspace;
 use crate::base::ids::position;
 use crate::base::locks::BodyId;
@@ -213,17 +214,24 @@ impl<'w> CallGraph<'w> {
     /// Returns `true` if [`Self::callers`] lists everything that runs `body`. Only then does a
     /// property of each caller hold whenever the body runs.
     pub(crate) fn are_all_callers_known(self, body: BodyId) -> bool {
-        // Any large workspace has an unresolved `get` or `run`, so only those nearby count.
+        let is_open =
+            body.part == 0 && (self.0.usage.open.contains(&body.function) || self.is_stored(body));
+        if is_open || self.is_spawned(body) || self.is_handed(body) {
+            return false;
+        }
+
+        // Any large workspace has an unresolved `get` or `run`, so only those nearby count. They are
+        // method calls, since a path to a function resolves.
         let file = self.0.body(body).span.file;
         let is_near = |site: CallSite<'_>| !site.caller.is_test && site.caller.span.file == file;
-        let is_open = body.part == 0 && self.0.usage.has_unseen_callers(body.function);
+        if self.0.threads.declared().has_receiver(body.function)
+            && self.unresolved_sites(body).any(is_near)
+        {
+            return false;
+        }
 
         // A function that nothing calls is there for a caller that is not seen.
-        !is_open
-            && self.callers(body).any(|caller| caller != body)
-            && !self.is_spawned(body)
-            && !self.is_handed(body)
-            && !self.unresolved_sites(body).any(is_near)
+        self.callers(body).any(|caller| caller != body)
     }
 
     /// Returns `true` if every chain of calls to `body` has a step that `is_gate` accepts. It gets the
@@ -241,6 +249,30 @@ impl<'w> CallGraph<'w> {
             Vec::from_iter(callers.filter(|caller| !is_gate(*caller, callee)))
         });
         is_closed && !budget.is_exceeded()
+    }
+
+    /// Returns `true` if a function is used as a value, other than by a call that is seen to run it, such
+    /// as `ONCE.call_once(init)`.
+    fn is_stored(self, function: BodyId) -> bool {
+        let name = self.0.body(function).item.rsplit("::").next();
+        let users = self
+            .0
+            .usage
+            .named
+            .get(&function.function)
+            .map_or(&[][..], Vec::as_slice);
+        users.chunk_by(BodyId::eq).any(|uses| {
+            let tree = self.0.tree(uses[0]);
+            let sites = self
+                .sites(function, Follow::Certain)
+                .filter(|site| site.caller.id == uses[0]);
+            let calls = sites.filter_map(|site| tree.as_ref()?.at(site.point.span));
+            let passed = calls.flat_map(|call| call.args().chain([call]));
+            passed
+                .filter(|arg| arg.kind() == NodeKind::Path && Some(arg.name()) == name)
+                .count()
+                < uses.len()
+        })
     }
 
     fn edges(self) -> Box<[(BodyId, SiteId)]> {

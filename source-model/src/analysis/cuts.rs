@@ -13,7 +13,7 @@ use crate::base::span::Span;
 pub const MAX_CALL_DEPTH: usize = 8;
 
 /// The most calls that one search follows in all.
-const MAX_CALLS: usize = 64;
+const MAX_CALLS: usize = 512;
 
 /// The rest of one search's budget, at some depth. All depths draw on one total, so that a recursive
 /// search needs no set of visited bodies to stay small. Each refusal is counted in the coverage.
@@ -22,7 +22,8 @@ pub struct CallBudget<'w> {
     workspace: &'w Workspace,
     subject: &'static str,
     start: Span,
-    depth: usize,
+    /// The bodies that were entered on the way here.
+    stack: Vec<BodyId>,
     n_calls: Rc<Cell<usize>>,
 }
 
@@ -34,7 +35,7 @@ impl<'w> CallBudget<'w> {
             workspace,
             subject,
             start,
-            depth: 0,
+            stack: Vec::new(),
             n_calls: Rc::default(),
         }
     }
@@ -42,21 +43,25 @@ impl<'w> CallBudget<'w> {
     /// Returns the number of calls between the start and here.
     #[must_use]
     pub fn depth(&self) -> usize {
-        self.depth
+        self.stack.len()
     }
 
-    /// Pays for one call, and returns the budget on its other side.
+    /// Pays for the step to a callee or caller, and returns the budget there. A recursive call leads to
+    /// nothing new, and is refused without being counted.
     #[must_use]
-    pub fn enter(&self) -> Option<CallBudget<'w>> {
-        let fits = may_go_on(
-            self.workspace,
-            (self.depth, MAX_CALL_DEPTH),
-            self.subject,
-            self.start,
-        ) && self.spend();
+    pub fn enter(&self, body: BodyId) -> Option<CallBudget<'w>> {
+        let fits = !self.stack.contains(&body)
+            && may_go_on(
+                self.workspace,
+                (self.depth(), MAX_CALL_DEPTH),
+                self.subject,
+                self.start,
+            )
+            && self.spend();
         fits.then(|| CallBudget {
-            depth: self.depth + 1,
-            ..self.clone()
+            stack: [&self.stack[..], &[body]].concat(),
+            n_calls: Rc::clone(&self.n_calls),
+            ..*self
         })
     }
 

@@ -4,8 +4,8 @@ use std::path::Path;
 
 use crate::analysis::workspace::Workspace;
 use crate::base::locks::LockClass;
+use crate::base::pool::in_pool;
 use crate::project::declared_orders::LockOrder;
-use crate::project::sources::in_pool;
 use crate::syntax::ir::Name;
 
 impl Workspace {

@@ -34,8 +34,6 @@ use crate::analysis::workspace::Workspace;
 use crate::base::locks::{AccessPath, BodyId, LockClass, LockRef, Projection, Root};
 use crate::base::memo::Memo;
 use crate::base::span::Span;
-use crate::body::facts::PointKind;
-use crate::body::flow::graph::Place;
 use crate::project::conditions::Condition;
 use crate::syntax::ir::Name;
 use uses::Uses;

@@ -12,9 +12,9 @@ use crate::analysis::guards::marks::GivenGuard;
 use crate::analysis::workspace::Workspace;
 use crate::base::cfg::CfgExpr;
 use crate::base::locks::BodyId;
+use crate::base::pool::in_pool;
 use crate::base::span::{FileId, LineCol, Span, TextRange};
 use crate::body::facts::{Body, ChainStep, Held};
-use crate::project::sources::in_pool;
 use crate::syntax::ir::Name;
 
 /// The guards held at a position.

@@ -3,10 +3,10 @@
 use crate::analysis::workspace::Workspace;
 use crate::base::cfg::{CfgExpr, CfgSet};
 use crate::base::ids::FnId;
+use crate::base::pool::in_pool;
 use crate::base::span::{FileId, Span, TextRange};
 use crate::body::flow::function::build_function;
 use crate::body::flow::trace::{Form, trace_function};
-use crate::project::sources::in_pool;
 use crate::syntax::ir::{Item, Name};
 
 /// A reason why the analysis knows nothing, or less than usual, about a line.

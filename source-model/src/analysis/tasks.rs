@@ -19,16 +19,12 @@ mod stored_handles;
 
 use std::collections::BTreeMap;
 
-use rustc_hash::FxHashSet;
-
-use crate::analysis::code::BodyCode;
+use crate::analysis::cuts::CallBudget;
 use crate::analysis::workspace::Workspace;
 use crate::base::locks::BodyId;
 use crate::body::built::BuiltBody;
-use crate::body::facts::{Body, Dispatch, PointKind, Spawn, TaskOutput};
+use crate::body::facts::{Body, Dispatch, Point, PointKind, Spawn, TaskOutput};
 use crate::syntax::ir::{FnDef, Name, PathRef, TypeRef};
-
-pub(crate) use owners::bind;
 
 /// The problem that goes unnoticed when a task's handle is dropped.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -61,25 +57,26 @@ impl Workspace {
         }
 
         let task_id = spawn.body?;
-        let task = self.code_of(task_id);
+        let tree = self.tree(task_id);
+        let task = tree.as_ref().and_then(|tree| tree.code(task_id));
+        let function = || (task_id.part == 0).then(|| self.function_of(task_id))?;
         let yields_result = match spawn.output {
             TaskOutput::Unit => false,
             TaskOutput::Result => true,
             // An alias such as `anyhow::Result` is not recognised by its type, so check the code.
-            TaskOutput::Value | TaskOutput::Unknown => task.as_ref().is_some_and(yields_result),
+            TaskOutput::Value | TaskOutput::Unknown => {
+                task.is_some_and(endings::yields_ok)
+                    || function().is_some_and(|def| returns_result(&def))
+            }
         };
 
-        let is_passed = task_id.part == 0
-            && self
-                .function_of(task_id)
-                .is_some_and(|function| passes_error(&function));
+        let is_passed = || function().is_some_and(|def| passes_error(&def));
         // A command-line program that is about to exit need not report that its terminal has
         // closed.
-        let is_expected = |task: &BodyCode| {
-            endings::fails_only_with_peer(&task.code) && self.starts_with_process(spawner.id)
-        };
-        let loses_error = |task: &BodyCode| endings::loses_error(&task.code) && !is_expected(task);
-        if yields_result && !is_passed && task.as_ref().is_some_and(loses_error) {
+        let is_expected =
+            |task| endings::fails_only_with_peer(task) && self.starts_with_process(spawner.id);
+        let loses_error = |task| endings::loses_error(task) && !is_expected(task);
+        if yields_result && !is_passed() && task.is_some_and(loses_error) {
             return Some(UnnoticedProblem::Error);
         }
 
@@ -92,8 +89,8 @@ impl Workspace {
             return Some(UnnoticedProblem::OwnChannel);
         }
         if spawn.loops
-            && task.is_some_and(|task| endings::receives(&task.code))
-            && self.writes_files(task_id, 0)
+            && task.is_some_and(|task| endings::receives(task))
+            && self.writes_files(task_id)
         {
             return Some(UnnoticedProblem::Writes);
         }
@@ -108,10 +105,10 @@ impl Workspace {
     /// Returns `true` if the task, or a function that it calls directly, can panic on an unexpected
     /// value.
     fn may_panic(&self, task: BodyId) -> bool {
-        self.run_by(task)
-            .into_iter()
-            .filter_map(|body| self.code_of(body))
-            .any(|body| endings::may_panic(&body.code))
+        self.run_by(task).into_iter().any(|body| {
+            self.tree(body)
+                .is_some_and(|tree| tree.code(body).is_some_and(endings::may_panic))
+        })
     }
 
     /// Returns `true` if the type that spawns the task stores task handles in a field.
@@ -146,16 +143,7 @@ impl Workspace {
     }
 
     /// Returns `true` if the body writes files, itself or through directly dispatched calls.
-    fn writes_files(&self, id: BodyId, depth: u32) -> bool {
-        let calls = self
-            .body(id)
-            .points
-            .iter()
-            .filter_map(|point| match &point.kind {
-                PointKind::Call(call) => Some(call),
-                _ => None,
-            });
-
+    fn writes_files(&self, task: BodyId) -> bool {
         let is_write = |path: &Name| {
             let (head, last) = path.rsplit_once("::").unwrap_or_default();
             matches!(
@@ -165,15 +153,10 @@ impl Workspace {
             ) && matches!(last, "write" | "create" | "create_new" | "copy" | "rename")
         };
 
-        calls.into_iter().any(|call| {
-            call.path.as_ref().is_some_and(is_write)
-                || depth < 3
-                    && call.dispatch == Dispatch::Direct
-                    && call
-                        .targets
-                        .iter()
-                        .any(|target| self.writes_files(*target, depth + 1))
-        })
+        let budget = CallBudget::new(self, "callees", self.body(task).span);
+        let bodies = budget.explore(&[task], |body| self.run_by(body));
+        let mut points = bodies.iter().flat_map(|body| &self.body(*body).points);
+        points.any(|point| matches!(&point.kind, PointKind::Call(call) if call.path.as_ref().is_some_and(is_write)))
     }
 
     /// Returns `true` if the body belongs to a test, example or benchmark.
@@ -188,68 +171,12 @@ impl Workspace {
 
     /// Returns the task's body and the functions that it calls directly.
     fn run_by(&self, task: BodyId) -> Vec<BodyId> {
-        let calls = self
+        let callees = self
             .body(task)
             .points
             .iter()
-            .filter_map(|point| match &point.kind {
-                PointKind::Call(call) if call.dispatch == Dispatch::Direct => {
-                    Some(call.targets.iter().copied())
-                }
-                _ => None,
-            });
-        std::iter::once(task).chain(calls.flatten()).collect()
-    }
-
-    /// Returns `true` if a method loops over the messages of a channel whose sender is stored in
-    /// the same object.
-    fn reads_own_channel(&self, id: BodyId) -> bool {
-        let body = self.body(id);
-        let Some(owner) = body.item.rsplit("::").nth(1) else {
-            return false;
-        };
-        let field = self
-            .code_of(id)
-            .and_then(|body| owners::read_field(&body.code));
-        field.is_some_and(|field| {
-            let items = self.sources.file(body.span.file).items();
-            owners::keeps_sender(&items, owner, &field)
-        })
-    }
-
-    /// Returns `true` if the task uses data that belongs to an object, or that was passed to the
-    /// spawning function. Any other task uses only statics or local data, and is taken to live as
-    /// long as the process.
-    fn has_owner(&self, spawner: &Body, task: BodyId) -> bool {
-        let is_of_type = spawner
-            .item
-            .rsplit("::")
-            .nth(1)
-            .is_some_and(|owner| owner.starts_with(char::is_uppercase));
-        let Some(def) = self.function_of(spawner.id) else {
-            return false;
-        };
-
-        let mut given = FxHashSet::default();
-        let objects = def
-            .params
-            .iter()
-            .filter(|param| !owners::is_plain(&param.ty));
-        objects.for_each(|param| owners::bind(&param.pat, &mut given));
-        if task.part == 0 {
-            // `spawn(run(queue))`: the arguments were created here or passed in by the caller.
-            return is_of_type || !given.is_empty();
-        }
-
-        let used = self
-            .code_of(task)
-            .map(|task| owners::captured(&task.code))
-            .unwrap_or_default();
-        if is_of_type {
-            !used.is_empty()
-        } else {
-            used.iter().any(|name| given.contains(name))
-        }
+            .filter_map(Point::certain_target);
+        [task].into_iter().chain(callees).collect()
     }
 }
 
@@ -264,14 +191,8 @@ fn passes_error(function: &FnDef) -> bool {
     matches!(error, Some(TypeRef::Path(path)) if function.generics.params.iter().any(|one| Some(one.name) == named(path)))
 }
 
-fn yields_result(task: &BodyCode) -> bool {
-    match &task.declared {
-        Some(TypeRef::Path(path)) => path
-            .segments
-            .last()
-            .is_some_and(|last| last.name == "Result"),
-        _ => endings::yields_ok(&task.code),
-    }
+fn returns_result(function: &FnDef) -> bool {
+    matches!(&function.ret, TypeRef::Path(path) if path.segments.last().is_some_and(|last| last.name == "Result"))
 }
 
 /// Records for each spawn whether its task loops, in its own body or in a function that the body

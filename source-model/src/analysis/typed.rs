@@ -5,19 +5,23 @@
 //! few notes that lowering keeps, so a run pays only for the functions that a lint looks at.
 
 mod build;
+pub(crate) mod facts;
 mod node;
 mod operations;
 mod origins;
 
 use std::cell::OnceCell;
 use std::collections::BTreeMap;
-use std::sync::OnceLock;
+use std::sync::{Arc, OnceLock};
 
 use crate::analysis::workspace::Workspace;
 use crate::base::locks::BodyId;
-use crate::base::span::{FileId, TextRange};
+use crate::base::memo::Memo;
+use crate::base::span::{FileId, Span, TextRange};
 use crate::body::facts::Point;
-use crate::syntax::ir::{Block, Code, Name};
+use crate::project::expansions::Expansions;
+use crate::syntax::ir::{BinaryOp, Block, Code, Name};
+use crate::types::Ty;
 use crate::types::index::Index;
 
 pub use node::{Node, NodeId, NodeKind};
@@ -33,14 +37,28 @@ pub struct Trees<'w> {
     built: Vec<OnceCell<Box<[NodeData<'w>]>>>,
 }
 
+/// The typed tree of one function, for a query that needs no others. Test code has one too.
+pub(crate) struct Tree<'w> {
+    workspace: &'w Workspace,
+    source: &'w FunctionSource,
+    nodes: Box<[NodeData<'w>]>,
+}
+
 /// The stored form of a node. Nodes are stored in pre-order.
 struct NodeData<'w> {
     kind: NodeKind,
     name: Name,
+    /// The file of the ranges, which is that of a macro if the macro defines the function.
+    file: FileId,
     /// The range of the whole expression.
     extent: TextRange,
     /// The range that reports show. For a method call it starts at the method's name.
     range: TextRange,
+    /// The range in the IR, which tells the parts of an expanded macro apart.
+    ir_range: TextRange,
+    detail: Detail,
+    is_borrowed: bool,
+    is_dereferenced: bool,
     parent: u32,
     /// The index after the node's last descendant.
     end: u32,
@@ -52,12 +70,24 @@ struct NodeData<'w> {
     notes: &'w [Noted],
 }
 
+/// The part of an expression's syntax that its kind and name leave out.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Detail {
+    None,
+    Integer(u32),
+    Operator(BinaryOp),
+    Move,
+}
+
 /// The data from which the trees of a workspace are built.
 #[derive(Debug, Default)]
 pub(crate) struct TreeSources {
     /// The functions, sorted by id.
     functions: Vec<FunctionSource>,
+    expansions: Arc<Expansions>,
     flows: OnceLock<Flows>,
+    /// The types of the expressions of each function that was asked for one.
+    types: Memo<u32, Arc<BTreeMap<TextRange, Ty>>>,
 }
 
 /// The data from which the tree of one function is built.
@@ -65,6 +95,8 @@ pub(crate) struct TreeSources {
 struct FunctionSource {
     id: u32,
     file: FileId,
+    is_test: bool,
+    is_public: bool,
     code: Code<Block>,
     /// The first name that each parameter binds, starting with `self`.
     params: Box<[Name]>,
@@ -72,11 +104,15 @@ struct FunctionSource {
 }
 
 impl TreeSources {
-    /// Collects the code of all functions outside tests. `notes` is keyed by function.
+    fn position(&self, function: u32) -> Option<usize> {
+        self.functions
+            .binary_search_by_key(&function, |source| source.id)
+            .ok()
+    }
+
+    /// Collects the code of all functions. `notes` is keyed by function.
     pub(crate) fn of(index: &Index, mut notes: BTreeMap<u32, Box<[Noted]>>) -> TreeSources {
-        let own = (0..)
-            .zip(&index.fns)
-            .filter(|(_, data)| !data.is_model && !data.is_test);
+        let own = (0..).zip(&index.fns).filter(|(_, data)| !data.is_model);
         let functions = own.filter_map(|(id, data)| {
             let receiver = data.def.self_param.iter().map(|_| Name::from("self"));
             let names = data.def.params.iter().map(|param| {
@@ -85,6 +121,8 @@ impl TreeSources {
             Some(FunctionSource {
                 id,
                 file: index.module(data.module).file,
+                is_test: data.is_test,
+                is_public: data.is_public,
                 code: data.def.body.clone()?,
                 params: receiver.chain(names).collect(),
                 notes: notes.remove(&id).unwrap_or_default(),
@@ -95,12 +133,50 @@ impl TreeSources {
         functions.shrink_to_fit();
         TreeSources {
             functions,
-            flows: OnceLock::new(),
+            expansions: Arc::clone(&index.expansions),
+            ..TreeSources::default()
         }
     }
 }
 
+impl Tree<'_> {
+    pub(crate) fn root(&self) -> Node<'_> {
+        Node::root(self.workspace, self.source, &self.nodes)
+    }
+
+    /// Returns the block or expression that a body evaluates.
+    pub(crate) fn code(&self, body: BodyId) -> Option<Node<'_>> {
+        self.root()
+            .descendants()
+            .find(|node| node.starts() == Some(body))?
+            .last_child()
+    }
+
+    /// Returns the innermost node with this span.
+    pub(crate) fn at(&self, span: Span) -> Option<Node<'_>> {
+        self.root().descendants().rfind(|node| node.span() == span)
+    }
+}
+
+/// Returns the innermost node around `span` in the function of `body`, also in test code.
+#[must_use]
+pub fn node_around<'t>(trees: &'t Trees<'_>, body: BodyId, span: Span) -> Option<Node<'t>> {
+    let mut nodes = trees.any_root(body.function)?.descendants();
+    // A pattern has the extent of the code around it.
+    nodes.rfind(|node| node.extent().contains(span) && !node.is_pattern())
+}
+
 impl Workspace {
+    /// Returns the tree of the function that is or contains `body`.
+    pub(crate) fn tree(&self, body: BodyId) -> Option<Tree<'_>> {
+        let source = &self.trees.functions[self.trees.position(body.function)?];
+        Some(Tree {
+            workspace: self,
+            source,
+            nodes: build::nodes(self, source),
+        })
+    }
+
     /// Returns an empty set of typed trees. Trees are freed with the set.
     #[must_use]
     pub fn trees(&self) -> Trees<'_> {
@@ -155,10 +231,16 @@ impl<'w> Trees<'w> {
     }
 
     fn root(&self, function: u32) -> Option<Node<'_>> {
-        let functions = &self.workspace.trees.functions;
-        let at = functions
-            .binary_search_by_key(&function, |own| own.id)
-            .ok()?;
+        let sources = &self.workspace.trees;
+        (!sources.functions[sources.position(function)?].is_test)
+            .then(|| self.any_root(function))?
+    }
+
+    fn any_root(&self, function: u32) -> Option<Node<'_>> {
+        let (functions, at) = (
+            &self.workspace.trees.functions,
+            self.workspace.trees.position(function)?,
+        );
         let nodes = self.built[at].get_or_init(|| build::nodes(self.workspace, &functions[at]));
         Some(Node::root(self.workspace, &functions[at], nodes))
     }

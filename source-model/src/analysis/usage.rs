@@ -13,10 +13,10 @@ use crate::base::locks::BodyId;
 use crate::base::tokens::{code_tokens, is_word};
 use crate::body::built::BuiltBody;
 use crate::body::constructions::Construction;
-use crate::body::facts::{Body, Dispatch, PointKind};
 use crate::project::sources::Sources;
 use crate::project::{Package, TargetKind};
 use crate::syntax::ir::Name;
+use crate::types::index::exports::Exports;
 use crate::types::index::{Index, Owner, names_in};
 
 /// The usage of functions and types in packages that nothing outside the workspace can depend on.
@@ -26,11 +26,11 @@ pub(crate) struct Usage {
     /// methods and functions that a macro may call are excluded. So are private functions: the
     /// compiler warns about unused ones, so they are assumed to have callers.
     internal: HashSet<u32>,
-    /// The functions that code without a body here can call: another crate, a trait's user, a macro
-    /// or the reader of a static.
-    open: HashSet<u32>,
-    /// The functions that are passed as values.
-    pub(crate) named: HashSet<u32>,
+    /// The functions that code without a body here can call: another crate, also through a trait,
+    /// a macro or the reader of a static.
+    pub(crate) open: HashSet<u32>,
+    /// The functions that are used as values, each with the bodies that do so.
+    pub(crate) named: HashMap<u32, Vec<BodyId>>,
     /// The functions that pass a function without code in the workspace as a value.
     pub(crate) naming_outside: HashSet<u32>,
     /// The non-test functions that contain a struct expression of each type, by type path.
@@ -68,6 +68,7 @@ impl Usage {
 
         let in_initialisers = named_in_statics(index);
         let crates = crates_of_programs(&sources.project.packages);
+        let exports = Exports::of(index, |krate| !crates.contains(krate));
         for body in bodies {
             for made in &body.made {
                 match made {
@@ -80,7 +81,9 @@ impl Usage {
                     Construction::NamedOutside => {
                         usage.naming_outside.insert(body.id.function);
                     }
-                    Construction::Named(function) => drop(usage.named.insert(*function)),
+                    Construction::Named(function) => {
+                        usage.named.entry(*function).or_default().push(body.id)
+                    }
                     Construction::Object { owner, .. } | Construction::Plain(owner) => {
                         usage
                             .makers
@@ -107,14 +110,14 @@ impl Usage {
                 usage.internal.insert(body.id.function);
             }
 
-            let is_exported = data.is_public
-                && index.crate_of(data.module).is_library
+            let function = FnId(body.id.function);
+            let is_exported = index.crate_of(data.module).is_library
                 && !crates.contains(krate)
-                && has_public_owner(index, data.owner);
+                && exports.has_function(index, function);
             if is_exported
-                || is_of_trait
                 || is_exposed
-                || in_initialisers.contains(&FnId(body.id.function))
+                || exports.has_trait_of(index, function)
+                || in_initialisers.contains(&function)
             {
                 usage.open.insert(body.id.function);
             }
@@ -122,18 +125,6 @@ impl Usage {
 
         usage
     }
-
-    /// Returns `true` if the function may have callers that no call of the workspace shows.
-    pub(crate) fn has_unseen_callers(&self, function: u32) -> bool {
-        self.open.contains(&function) || self.named.contains(&function)
-    }
-}
-
-fn has_public_owner(index: &Index, owner: Owner) -> bool {
-    let Owner::Impl(id) = owner else { return true };
-    index.impls[id as usize]
-        .self_type
-        .is_none_or(|ty| index.type_data(ty).is_public)
 }
 
 /// Returns the names of the crates that are linked into a workspace binary and that no external
@@ -283,7 +274,7 @@ impl Unused {
         let entries = functions().filter(|body| {
             !body.is_test
                 && (!usage.internal.contains(&body.id.function)
-                    || usage.named.contains(&body.id.function)
+                    || usage.named.contains_key(&body.id.function)
                     || body.item.ends_with("::main")
                     || calls
                         .unresolved_sites(body.id)

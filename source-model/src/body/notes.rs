@@ -110,9 +110,9 @@ impl Index {
 }
 
 impl Builder<'_> {
-    /// Keeps a note about the code at `range`. Test code has no notes.
+    /// Keeps a note about the code at `range`. Test code only has notes of disabled code.
     pub(crate) fn note(&mut self, range: TextRange, note: Note) {
-        if !self.is_test {
+        if !self.is_test || matches!(note, Note::Disabled) {
             self.notes.push(Noted { range, note });
         }
     }

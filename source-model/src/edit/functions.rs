@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 
 use super::{Edit, EditError, apply, spliced};
 use crate::analysis::workspace::{Function, Workspace};
+use crate::base::pool::in_pool;
 use crate::base::span::{FileId, Span};
-use crate::project::sources::in_pool;
 use crate::syntax::ir::ItemKind;
 use crate::syntax::lower::parse_file;
 

@@ -16,9 +16,9 @@ use std::ops::Range;
 
 use crate::analysis::workspace::Workspace;
 use crate::base::locks::BodyId;
+use crate::base::pool::in_pool;
 use crate::base::span::{FileId, Span};
 use crate::body::facts::Held;
-use crate::project::sources::in_pool;
 
 use site::Site;
 

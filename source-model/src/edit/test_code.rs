@@ -6,8 +6,8 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 use crate::base::cfg::CfgExpr;
+use crate::base::pool::in_pool;
 use crate::base::tokens::{Token, TokenKind, code_tokens, position_of, tokens};
-use crate::project::sources::in_pool;
 use crate::syntax::lower::parse_predicate;
 
 /// The depth of modules below which no items are looked for.

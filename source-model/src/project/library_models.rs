@@ -9,8 +9,9 @@ use semver::{Version, VersionReq};
 
 use crate::base::ids::{TraitId, TypeId};
 use crate::base::locks::{Extent, LockFamily, Mode};
+use crate::base::pool::in_pool;
 use crate::base::span::TextRange;
-use crate::project::sources::{Sources, in_pool};
+use crate::project::sources::Sources;
 use crate::syntax::encoding::EncodedFile;
 use crate::syntax::ir::{Attr, Item, ItemKind, Name};
 use crate::syntax::lower::{encode_file, parse_file};

@@ -3,8 +3,6 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-use rayon::prelude::*;
-
 use crate::project::{Package, Project};
 use crate::syntax::ir::Name;
 use crate::syntax::macros::{Macros, PackageInfo};

@@ -17,6 +17,7 @@ use rustc_hash::FxHashMap;
 
 use crate::base::cache::{Cache, Key, key_of};
 use crate::base::cfg::CfgSet;
+use crate::base::pool::in_pool;
 use crate::base::span::{FileId, TextRange};
 use crate::base::tokens::{line_starts, offset_in};
 use crate::project::conditions::{Condition, Ignored};
@@ -29,9 +30,6 @@ use crate::syntax::ir::{Item, Name, Outline};
 use crate::syntax::macros::Macros;
 
 use mount::{Loaded, ModuleLocation};
-
-/// The stack size of the parser threads. Nested code is parsed and lowered recursively.
-const STACK_BYTES: usize = 64 << 20;
 
 /// The files of a workspace and its crates.
 #[derive(Clone, Debug)]
@@ -387,30 +385,6 @@ fn cfg_of(package: &Package, options: &LoadOptions) -> CfgSet {
 
 fn file_id(position: usize) -> FileId {
     FileId(u32::try_from(position).expect("fewer than four billion files"))
-}
-
-/// The size of the thread pool, if the user has chosen one.
-static N_THREADS: OnceLock<usize> = OnceLock::new();
-
-/// Sets the number of threads of the analysis. It has no effect after the first analysis.
-pub fn limit_threads(n_threads: usize) {
-    N_THREADS.get_or_init(|| n_threads);
-}
-
-/// Runs `work` on a thread pool with stacks large enough for recursion over deeply nested code.
-pub fn in_pool<T: Send>(work: impl FnOnce() -> T + Send) -> T {
-    static POOL: OnceLock<Option<rayon::ThreadPool>> = OnceLock::new();
-    let build = || {
-        rayon::ThreadPoolBuilder::new()
-            .num_threads(N_THREADS.get().copied().unwrap_or(0))
-            .stack_size(STACK_BYTES)
-            .build()
-            .ok()
-    };
-    match POOL.get_or_init(build) {
-        Some(pool) => pool.install(work),
-        None => work(),
-    }
 }
 
 type Targets<'a> = [(usize, &'a crate::project::Target)];

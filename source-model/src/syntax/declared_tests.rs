@@ -21,7 +21,7 @@ use item_macros::ItemMacros;
 pub use model_macro::{DeclaredModel, DeclaredSearch, DeclaredTwin};
 
 use crate::base::cfg::CfgExpr;
-use crate::project::sources::in_pool;
+use crate::base::pool::in_pool;
 use crate::syntax::lower::syntax_tree;
 
 /// The maximum number of module files that are read for one target.

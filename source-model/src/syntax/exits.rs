@@ -63,12 +63,12 @@ fn leaves(expr: &Expr, own: Option<&Name>) -> bool {
     }
 }
 
-pub(crate) fn is_one_of(name: Option<&Name>, names: &[&str]) -> bool {
+fn is_one_of(name: Option<&Name>, names: &[&str]) -> bool {
     name.is_some_and(|name| names.contains(&name.as_str()))
 }
 
 /// Returns `true` for a callee that ends the process: `process::exit(1)`, `std::process::abort()`.
-pub(crate) fn ends_process(callee: &Expr) -> bool {
+fn ends_process(callee: &Expr) -> bool {
     let ExprKind::Path(path) = &callee.kind else {
         return false;
     };
@@ -78,7 +78,7 @@ pub(crate) fn ends_process(callee: &Expr) -> bool {
 
 /// Returns `true` for a channel operation such as `rx.recv().await` or `tx.send(value)`, with or
 /// without an error conversion.
-pub(crate) fn is_of_channel(expr: &Expr) -> bool {
+fn is_of_channel(expr: &Expr) -> bool {
     match &expr.kind {
         ExprKind::Await(base) => is_of_channel(base),
         ExprKind::MethodCall {

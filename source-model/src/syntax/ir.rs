@@ -775,6 +775,8 @@ pub enum Literal {
     One,
     /// Another number, or a character.
     Scalar,
+    /// An integer other than `1` that fits 32 bits.
+    Integer(u32),
 }
 
 /// A closure.

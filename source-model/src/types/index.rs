@@ -2,6 +2,7 @@
 //! modules, types, traits, impls and functions.
 
 mod collect;
+pub(crate) mod exports;
 mod guard_holders;
 mod impls;
 mod lookup;
@@ -23,11 +24,12 @@ use semver::Version;
 
 use crate::base::cfg::CfgSet;
 use crate::base::ids::{FnId, TraitId, TypeId, position};
+use crate::project::expansions::Expansions;
 use crate::types::drops::DropGlue;
 pub(crate) use mentions::{Mentions, names_in};
 pub(crate) use well_known::WellKnown;
 
-use crate::base::span::{FileId, Span, TextRange};
+use crate::base::span::{FileId, Span};
 use crate::project::Edition;
 use crate::project::library_models::{
     FnModel, MODELS, TypeModel, exists_in, parsed_model, used_models,
@@ -78,6 +80,8 @@ pub(crate) struct ModuleData {
     pub(crate) names: HashMap<Name, Vec<Def>>,
     pub(crate) uses: HashMap<Name, Vec<UseLeaf>>,
     pub(crate) globs: Vec<UseLeaf>,
+    /// The paths, from this module, of its `pub` items and imports.
+    exports: Vec<Vec<Name>>,
     /// `true` if the module contains test code.
     pub(crate) is_test: bool,
 }
@@ -239,12 +243,7 @@ pub(crate) struct Index {
     pub(crate) n_cfg_skipped: usize,
     /// The number of statics and types declared with each path, used to number duplicates.
     n_declared: HashMap<Name, u32>,
-    /// For each file, the files that define the macros expanded in it. A position in expanded code
-    /// has an origin number `n`, which selects entry `n - 1`.
-    origins: HashMap<FileId, Vec<Option<FileId>>>,
-    /// For each file, the ranges of its expanded macro calls. A position in expanded code has a
-    /// call number `n`, which selects entry `n - 1`.
-    calls: HashMap<FileId, Vec<TextRange>>,
+    pub(crate) expansions: Arc<Expansions>,
     pub(crate) well_known: WellKnown,
     crates_by_name: HashMap<Name, Vec<u32>>,
     /// The root modules of the library models for older library versions. The key is the root
@@ -315,8 +314,7 @@ impl Index {
             );
         }
 
-        index.origins = sources.origins();
-        index.calls = sources.macro_calls();
+        index.expansions = Arc::new(Expansions::of(sources));
         index.well_known = index.find_well_known();
         index.add_user_models(sources);
         for source in &sources.crates {
@@ -488,6 +486,7 @@ impl Index {
             names: HashMap::default(),
             uses: HashMap::default(),
             globs: Vec::new(),
+            exports: Vec::new(),
             is_test,
         });
         id

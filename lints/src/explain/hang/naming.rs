@@ -1,6 +1,6 @@
 //! Follows a lock outwards through the frames of a stack, whose arguments say which lock it is.
 
-use interlock_source::internal::CallBudget;
+use interlock_source::internal::{CallBudget, NodeFacts};
 use interlock_source::{
     Acquisition, Body, ChainStep, Effect, LockClass, LockRef, Node, NodeKind, Point, PointKind,
     Projection, Root, Workspace,
@@ -192,7 +192,7 @@ fn is_selected(value: Node<'_>, class: &LockClass, n_steps: usize) -> bool {
     };
     let is_changed = |used: Node<'_>| {
         used.parent().is_some_and(|parent| match parent.kind() {
-            NodeKind::Assign => parent.child(1) == Some(used) && !parent.text().starts_with('*'),
+            NodeKind::Assign => parent.child(1) == Some(used) && !used.is_dereferenced(),
             NodeKind::Call => ["swap", "replace"].contains(&parent.name()),
             _ => false,
         })
@@ -271,7 +271,7 @@ fn passed_locks(
         return Vec::new();
     };
     let Some(budget) = is_parameter(&acquisition.lock.class)
-        .then(|| budget.enter())
+        .then(|| budget.enter(*body))
         .flatten()
     else {
         return Vec::new();

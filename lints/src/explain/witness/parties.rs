@@ -268,7 +268,8 @@ impl<'t> Facts<'t> {
 /// Returns `true` for a `select!` branch that has no precondition, and sleeps for a finite time.
 fn is_certain_timer(arm: Node<'_>) -> bool {
     let is_finite_sleep = |future: Node<'_>| {
-        let is_endless = |value: Node<'_>| value.text().contains("MAX");
+        let is_endless =
+            |value: Node<'_>| value.descendants().any(|part| part.name().contains("MAX"));
         matches!(
             future.path(),
             Some("tokio::time::sleep" | "tokio::time::sleep_until")

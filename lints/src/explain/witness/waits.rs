@@ -1,5 +1,7 @@
 //! The programs of findings about channels, joins, notifications and futures that are not polled.
 
+use interlock_source::internal::NodeFacts;
+
 use interlock_lockgraph::program::{Access, Channel, Op, Policy, Wait};
 
 use super::parties::Facts;
@@ -181,7 +183,7 @@ fn add_full_channel<'t>(scene: &mut Scene, waits: &Waits<'t>, send: &waits::Wait
         [only] => maker(waits.trees, only).and_then(|made| made.child(0)),
         _ => None,
     };
-    let capacity = literal.and_then(|size| size.text().replace('_', "").parse().ok());
+    let capacity = literal.and_then(|size| size.integer()?.try_into().ok());
     let name = waits::name_of(waits.trees.node(send.operation.subject));
     match capacity {
         Some(0) => {}

@@ -1,223 +1,126 @@
 //! Finds the location at which a function joins a task that it spawned.
 
-use crate::base::span::{LineCol, TextRange};
-use crate::syntax::ir::{Block, Expr, ExprKind, MacroArgs, Name, Pat, StmtKind};
-use crate::syntax::walk::{blocks, in_block as in_body, parts};
+use crate::analysis::typed::{Node, NodeKind};
 
-/// The current owner of a task's handle, tracked outwards from the spawn expression.
-enum Handle {
+/// The owner of a task's handle, followed outwards from the spawn.
+#[derive(Clone, Copy, PartialEq)]
+enum Handle<'t> {
     /// The handle is the value of the current expression.
     Value,
-    /// A variable that holds the handle, or a collection of handles.
-    Variable(Name),
-    /// A task set, such as a `JoinSet`.
-    Set(Name),
-    /// The task has been joined at this position.
-    Ended(LineCol),
+    /// The binding of the handle, or of a collection of handles.
+    Variable(Node<'t>),
+    /// The binding of a task set, such as a `JoinSet`.
+    Set(Node<'t>),
     Lost,
 }
 
-/// Methods that store a handle in their receiver.
-const INSERT_METHODS: [&str; 4] = ["push", "push_back", "insert", "extend"];
-
-/// Returns the source position at which `code` has definitely joined a task, if there is one.
-/// `task` is the range of the task's closure or async block.
-pub(super) fn end_of_task(code: &Expr, task: TextRange) -> Option<LineCol> {
-    match handle(code, task) {
-        Some(Handle::Ended(at)) => Some(at),
-        _ => None,
+/// Returns the code after which the task with this closure or async block has certainly been joined.
+pub(super) fn join_of(task: Node<'_>) -> Option<Node<'_>> {
+    let mut handle = Handle::Value;
+    for outer in task.ancestors() {
+        let receiver = outer.receiver().and_then(Node::binding);
+        handle = match (outer.kind(), outer.name(), handle) {
+            // Every task spawned in a scope has finished when the scope ends.
+            (NodeKind::Call, "scope", _) => return Some(outer),
+            (_, _, Handle::Value) if waited_for(outer).is_some() => return Some(outer),
+            (_, "push" | "push_back" | "insert" | "extend", Handle::Value) => {
+                receiver.map_or(handle, Handle::Variable)
+            }
+            (_, name, Handle::Value) if name.starts_with("spawn") => {
+                receiver.map_or(handle, Handle::Set)
+            }
+            (NodeKind::Let, _, Handle::Value | Handle::Set(_)) => Handle::Variable(outer.child(1)?),
+            (NodeKind::Async, ..) | (NodeKind::Statement, _, Handle::Value) => Handle::Lost,
+            (NodeKind::Block, _, Handle::Variable(owner) | Handle::Set(owner)) => {
+                let mut later = outer.children().filter(|part| part.id() > task.id());
+                if let Some(join) = later.find(|part| joins(*part, handle)) {
+                    return Some(join);
+                }
+                let is_returned = outer.last_child()?.binding() == Some(owner)
+                    && handle == Handle::Variable(owner);
+                if is_returned { Handle::Value } else { handle }
+            }
+            _ => handle,
+        };
     }
+    None
 }
 
-/// Tracks the handle of a task spawned inside `expr`. Returns `None` if `expr` does not contain the
-/// task.
-fn handle(expr: &Expr, task: TextRange) -> Option<Handle> {
-    if expr.range == task {
-        return Some(Handle::Value);
-    }
-    if !expr.range.contains(task) {
-        return None;
-    }
-
-    let found = blocks(expr)
-        .into_iter()
-        .find_map(|block| in_block(block, task));
-    let found = found.or_else(|| parts(expr).into_iter().find_map(|part| handle(part, task)))?;
-    Some(match (&expr.kind, found) {
-        (_, Handle::Ended(at)) => Handle::Ended(at),
-        // Every task spawned in a scope has finished when the scope ends.
-        (ExprKind::Call { callee, .. }, _) if is_scope(callee) => Handle::Ended(expr.range.end),
-        (ExprKind::Async { .. }, _) => Handle::Lost,
-        (ExprKind::Await(of), Handle::Value) if !is_bounded(of) => Handle::Ended(expr.range.end),
-        (ExprKind::MethodCall { method, .. }, Handle::Value) if method == "join" => {
-            Handle::Ended(expr.range.end)
+/// Returns `true` if `code` certainly joins all tasks of `handle`.
+fn joins<'t>(code: Node<'t>, handle: Handle<'t>) -> bool {
+    let (Handle::Variable(owner) | Handle::Set(owner)) = handle else {
+        return false;
+    };
+    let names = |value: Node<'t>| {
+        {
+            let mut bindings = value.descendants().filter_map(Node::binding);
+            // `let handles = handles.into_iter()` still has all of them.
+            bindings.any(|binding| {
+                binding == owner
+                    || (binding.name() == owner.name()
+                        && binding
+                            .definition()
+                            .into_iter()
+                            .flat_map(Node::with_definitions)
+                            .any(|part| part.binding() == Some(owner)))
+            })
         }
-        (
-            ExprKind::MethodCall {
-                receiver, method, ..
-            },
-            Handle::Value,
-        ) => match name_of(receiver) {
-            Some(set) if method.starts_with("spawn") => Handle::Set(set),
-            Some(list) if INSERT_METHODS.contains(&method.as_str()) => Handle::Variable(list),
-            _ => Handle::Value,
-        },
-        (_, found) => found,
+    };
+    let calls = |node: Node<'t>, method: &str| {
+        node.name() == method && node.receiver().and_then(Node::binding) == Some(owner)
+    };
+    always_runs(code, &|node| match (handle, node.kind(), node.child(0)) {
+        (Handle::Set(_), NodeKind::While, Some(head)) => {
+            head.descendants().any(|part| calls(part, "join_next"))
+        }
+        (Handle::Set(_), ..) => calls(node, "join_all"),
+        (_, NodeKind::For | NodeKind::While, Some(head)) => names(head) && waits_in_each_turn(node),
+        (_, NodeKind::Macro, _) => node.name() == "join" && names(node),
+        _ => waited_for(node).is_some_and(names),
     })
 }
 
-/// Tracks the handle of a task spawned inside `block` through the block's remaining statements.
-fn in_block(block: &Block, task: TextRange) -> Option<Handle> {
-    let at = block
-        .stmts
-        .iter()
-        .position(|stmt| stmt.range.contains(task));
-    let Some(at) = at else {
-        return handle(block.tail.as_deref()?, task);
+/// Returns `true` if each evaluation of `code` evaluates a node that `is_wanted` accepts.
+fn always_runs<'t>(code: Node<'t>, is_wanted: &dyn Fn(Node<'t>) -> bool) -> bool {
+    let n_certain = match (code.kind(), code.name()) {
+        (NodeKind::Closure | NodeKind::Async | NodeKind::Loop | NodeKind::Select, _) => 0,
+        (NodeKind::If | NodeKind::Match | NodeKind::Let | NodeKind::For | NodeKind::While, _)
+        | (_, "&&" | "||") => 1,
+        _ => usize::MAX,
     };
-
-    let (found, is_own) = match &block.stmts[at].kind {
-        StmtKind::Let(binding) => match (handle(binding.init.as_ref()?, task)?, &binding.pat) {
-            (Handle::Value | Handle::Set(_), Pat::Bind { name, .. }) => {
-                (Handle::Variable(*name), true)
-            }
-            (Handle::Value | Handle::Set(_), _) => (Handle::Lost, true),
-            (found, _) => (found, false),
-        },
-        StmtKind::Expr(expr) => match handle(expr, task)? {
-            Handle::Value => (Handle::Lost, false),
-            found => (found, false),
-        },
-    };
-
-    let rest = block.stmts[at + 1..]
-        .iter()
-        .filter_map(|stmt| match &stmt.kind {
-            StmtKind::Let(binding) => binding.init.as_ref(),
-            StmtKind::Expr(expr) => Some(expr),
-        });
-    let mut rest = rest.chain(block.tail.as_deref());
-    let waits = match &found {
-        Handle::Variable(name) => rest.find(|expr| waits_for(expr, *name)),
-        Handle::Set(name) => rest.find(|expr| waits_for_all(expr, *name)),
-        _ => return Some(found),
-    };
-
-    let given_on = block.tail.as_deref().and_then(name_of);
-    Some(match (waits, found) {
-        (Some(expr), _) => Handle::Ended(expr.range.end),
-        (None, Handle::Variable(name)) if is_own && given_on == Some(name) => Handle::Value,
-        (None, _) if is_own => Handle::Lost,
-        (None, found) => found,
-    })
+    is_wanted(code)
+        || code
+            .children()
+            .take(n_certain)
+            .any(|part| always_runs(part, is_wanted))
 }
 
-/// Returns `true` if `expr` definitely joins the handle, or all the handles, in the variable
-/// `name`.
-fn waits_for(expr: &Expr, name: Name) -> bool {
-    match &expr.kind {
-        ExprKind::Await(of) => names(of, name) && !is_bounded(of),
-        ExprKind::MethodCall {
-            receiver,
-            method,
-            args,
-            ..
-        } if method == "join" && args.is_empty() => names(receiver, name) && !is_bounded(receiver),
-        ExprKind::For {
-            iter: head, body, ..
-        }
-        | ExprKind::While {
-            cond: head, body, ..
-        } => names(head, name) && (waits(head) || in_body(body).into_iter().any(waits)),
-        ExprKind::If { cond: head, .. }
-        | ExprKind::Match {
-            scrutinee: head, ..
-        } => waits_for(head, name),
-        ExprKind::Binary { left, .. } => waits_for(left, name),
-        ExprKind::Macro(call) => match &call.args {
-            MacroArgs::Exprs(exprs) if call.path.last().is_some_and(|last| last == "join") => {
-                exprs.iter().any(|expr| names(expr, name))
-            }
-            MacroArgs::Exprs(exprs) => exprs.iter().any(|expr| waits_for(expr, name)),
-            _ => false,
-        },
-        ExprKind::Closure(_) | ExprKind::Async { .. } | ExprKind::Loop { .. } => false,
-        _ => parts(expr).into_iter().any(|part| waits_for(part, name)),
-    }
+/// Returns the operand of an `.await` or `join()`, unless the wait may end before all its tasks have.
+fn waited_for(wait: Node<'_>) -> Option<Node<'_>> {
+    let is_wait =
+        wait.kind() == NodeKind::Await || (wait.is_method(&["join"]) && wait.child(1).is_none());
+    let operand = wait.child(0).filter(|_| is_wait);
+    let is_partial = std::iter::successors(operand, |link| link.receiver()).any(|link| {
+        let is_call = matches!(link.kind(), NodeKind::Call | NodeKind::MethodCall);
+        (is_call && (link.name().contains("timeout") || link.name().contains("select")))
+            || link.is_method(&["pop", "remove", "swap_remove", "next", "join_next"])
+    });
+    operand.filter(|_| !is_partial)
 }
 
-/// Returns `true` if `expr` joins every task of `set`.
-fn waits_for_all(expr: &Expr, set: Name) -> bool {
-    match &expr.kind {
-        ExprKind::While { cond, .. } => takes_next(cond, set),
-        ExprKind::MethodCall {
-            receiver, method, ..
-        } if method == "join_all" => name_of(receiver) == Some(set),
-        ExprKind::Closure(_)
-        | ExprKind::Async { .. }
-        | ExprKind::Loop { .. }
-        | ExprKind::If { .. } => false,
-        _ => parts(expr).into_iter().any(|part| waits_for_all(part, set)),
-    }
-}
-
-/// Returns `true` if `expr` waits for the next task of `set` to finish.
-fn takes_next(expr: &Expr, set: Name) -> bool {
-    let is_it = match &expr.kind {
-        ExprKind::MethodCall {
-            receiver, method, ..
-        } => method == "join_next" && name_of(receiver) == Some(set),
-        _ => false,
-    };
-    is_it || parts(expr).into_iter().any(|part| takes_next(part, set))
-}
-
-fn waits(expr: &Expr) -> bool {
-    match &expr.kind {
-        ExprKind::Await(of) => !is_bounded(of),
-        ExprKind::MethodCall { method, args, .. } if method == "join" && args.is_empty() => true,
-        ExprKind::Closure(_) | ExprKind::Async { .. } => false,
-        ExprKind::If { cond, .. } => waits(cond),
-        _ => parts(expr).into_iter().any(waits),
-    }
-}
-
-/// Returns `true` if waiting on `expr` may return before the task has finished.
-fn is_bounded(expr: &Expr) -> bool {
-    match &expr.kind {
-        ExprKind::Call { callee, .. } => match &callee.kind {
-            ExprKind::Path(path) => path
-                .segments
-                .last()
-                .is_some_and(|last| last.name.contains("timeout") || last.name.contains("select")),
-            _ => false,
-        },
-        // Takes only one of several handles.
-        ExprKind::MethodCall {
-            receiver, method, ..
-        } => {
-            matches!(
-                method.as_str(),
-                "pop" | "remove" | "swap_remove" | "next" | "join_next"
-            ) || method.contains("timeout")
-                || is_bounded(receiver)
-        }
-        _ => false,
-    }
-}
-
-fn is_scope(callee: &Expr) -> bool {
-    matches!(&callee.kind, ExprKind::Path(path) if path.segments.last().is_some_and(|last| last.name == "scope"))
-}
-
-fn names(expr: &Expr, name: Name) -> bool {
-    name_of(expr) == Some(name) || parts(expr).into_iter().any(|part| names(part, name))
-}
-
-fn name_of(expr: &Expr) -> Option<Name> {
-    match &expr.kind {
-        ExprKind::Path(path) if path.segments.len() == 1 => Some(path.segments[0].name),
-        ExprKind::Ref(base) | ExprKind::Deref(base) => name_of(base),
-        _ => None,
-    }
+/// Returns `true` if a loop waits for a task outside any `if`. An inner loop or a `match` only
+/// unpacks the handles.
+fn waits_in_each_turn(repeat: Node<'_>) -> bool {
+    repeat
+        .own_descendants()
+        .filter_map(waited_for)
+        .any(|handle| {
+            let mut between = handle.ancestors().take_while(|outer| *outer != repeat);
+            between.all(|outer| {
+                outer.kind() != NodeKind::If
+                    || outer
+                        .child(0)
+                        .is_some_and(|condition| condition.contains(handle))
+            })
+        })
 }

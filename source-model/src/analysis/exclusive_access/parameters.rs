@@ -2,9 +2,6 @@
 
 use crate::analysis::workspace::Workspace;
 use crate::base::locks::BodyId;
-use crate::base::span::Span;
-use crate::base::tokens::{byte_range, code_tokens};
-use crate::body::facts::{Dispatch, PointKind};
 use crate::syntax::ir::{FnDef, TypeRef};
 
 impl Workspace {

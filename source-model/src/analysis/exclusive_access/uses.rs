@@ -1,13 +1,13 @@
 //! Computes the regions of a function in which a variable's object is shared with other tasks or
 //! threads.
 
-use rustc_hash::FxHashSet as HashSet;
-
-use crate::analysis::exclusive_access::joins::end_of_task;
-use crate::analysis::tasks::bind;
+use crate::analysis::exclusive_access::joins::join_of;
+use crate::analysis::typed::facts::NodeFacts;
+use crate::analysis::typed::{Node, NodeKind};
+use crate::analysis::workspace::Workspace;
+use crate::base::locks::BodyId;
 use crate::base::span::{LineCol, TextRange};
-use crate::syntax::ir::{Expr, ExprKind, MacroArgs, MacroCall, Name, Pat, StmtKind};
-use crate::syntax::walk::{blocks, parts};
+use crate::body::facts::{BodyKind, Dispatch};
 
 /// The regions in which a variable's object is shared with other tasks or threads.
 #[derive(Debug, Default)]
@@ -29,20 +29,6 @@ struct SharedRegion {
     /// The source range of the task that shares the object.
     task: Option<TextRange>,
     loops: Vec<TextRange>,
-}
-
-/// The information about a function's calls and tasks that is needed to find where an object is
-/// shared.
-pub(super) trait Facts {
-    /// Returns `true` if a method call only borrows its receiver. `is_awaited` means that the
-    /// call's future is awaited immediately.
-    fn borrows(&self, call: TextRange, is_awaited: bool) -> bool;
-    /// Returns `true` if a function call has completed by the end of its expression.
-    fn runs(&self, call: TextRange, is_awaited: bool) -> bool;
-    /// Returns `true` if a closure or block runs as a separate task or thread.
-    fn is_task(&self, code: TextRange) -> bool;
-    /// Returns `true` if the text of an unparsed macro call mentions one of `names`.
-    fn mentions(&self, call: TextRange, names: &HashSet<Name>) -> bool;
 }
 
 /// Methods that run a closure during the call, possibly many times.
@@ -84,9 +70,6 @@ const RUN: [&str; 14] = [
 /// Functions that wrap a future, so that awaiting their result polls that future.
 const POLLERS: [&str; 4] = ["pin", "timeout", "timeout_at", "unconstrained"];
 
-/// Functions that only wrap their argument.
-const WRAPPERS: [&str; 6] = ["Arc::new", "Box::new", "Rc::new", "Some", "Ok", "Box::pin"];
-
 /// The way in which a callee uses a closure, block or future that is passed to it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum ArgumentUse {
@@ -111,10 +94,9 @@ enum Hold {
 
 /// A visitor that records where a body shares one object with other tasks or threads.
 struct Walk<'a> {
-    facts: &'a dyn Facts,
-    code: &'a Expr,
+    workspace: &'a Workspace,
     /// The variables that refer to the object.
-    names: HashSet<Name>,
+    bindings: Vec<Node<'a>>,
     /// `true` if the variable is a plain reference: using it only borrows the object, and a clone
     /// is a different object.
     is_reference: bool,
@@ -123,29 +105,20 @@ struct Walk<'a> {
 }
 
 impl Uses {
-    /// Computes the regions in which the object in the variable `name` is shared. `code` is the
-    /// declaring body.
-    pub(super) fn of(
-        facts: &dyn Facts,
-        code: &Expr,
-        name: Name,
-        declared: LineCol,
-        is_reference: bool,
-    ) -> Uses {
+    /// Computes the regions in which the object of a binding is shared.
+    pub(super) fn of(workspace: &Workspace, binding: Node<'_>, is_reference: bool) -> Uses {
         let found = Uses {
-            declared,
+            declared: binding.extent().range.start,
             ..Uses::default()
         };
-        let names = std::iter::once(name).collect();
         let mut walk = Walk {
-            facts,
-            code,
-            names,
+            workspace,
+            bindings: vec![binding],
             is_reference,
             loops: Vec::new(),
             found,
         };
-        walk.visit(code, false);
+        walk.visit_children(binding.scope());
         walk.found
     }
 
@@ -215,379 +188,241 @@ impl ArgumentUse {
     }
 }
 
-impl Walk<'_> {
-    /// Visits an expression. Any use of the object counts as sharing unless the use is known not to
-    /// let the object escape.
-    fn visit(&mut self, expr: &Expr, is_awaited: bool) {
-        match (self.hold(expr), &expr.kind) {
-            (Some(Hold::Part), ExprKind::Field { .. }) => return self.mention(expr.range),
-            (Some(hold), ExprKind::Path(_) | ExprKind::Ref(_)) => {
-                return if hold == Hold::Part {
-                    self.mention(expr.range)
-                } else {
-                    self.share(expr.range, None)
-                };
-            }
-            (Some(Hold::Shared | Hold::Moved), _) => return self.share(expr.range, None),
-            _ => {}
-        }
-
-        match &expr.kind {
-            ExprKind::MethodCall {
-                receiver,
-                method,
-                call_range,
-                args,
-                ..
-            } => {
-                match self.hold(receiver) {
-                    Some(Hold::Part) => self.mention(receiver.range),
-                    Some(Hold::Shared) => self.share(receiver.range, None),
-                    Some(_) if self.facts.borrows(*call_range, is_awaited) => {
-                        self.mention(receiver.range)
-                    }
-                    Some(_) => self.share(receiver.range, None),
-                    None => self.visit(receiver, is_awaited),
-                }
-                let given = if is_parallel(receiver) {
-                    ArgumentUse::Kept
-                } else {
-                    ArgumentUse::to(method, false)
-                };
-                args.iter().for_each(|arg| self.argument(arg, given));
-            }
-            ExprKind::Call { callee, args } => {
-                let given = ArgumentUse::to(last_of(callee), is_awaited);
-                let lends = self.facts.runs(expr.range, is_awaited);
-                for arg in args {
-                    let is_lent = matches!(self.hold(arg), Some(Hold::Borrowed | Hold::Part));
-                    if is_lent && !lends {
-                        self.share(arg.range, None)
-                    } else {
-                        self.argument(arg, given)
-                    }
-                }
-            }
-            ExprKind::Await(inner) => match &inner.kind {
-                ExprKind::Async { .. } => self.argument(inner, ArgumentUse::Polled),
-                _ => self.visit(inner, true),
-            },
-            ExprKind::Closure(_) | ExprKind::Async { .. } => self.argument(expr, ArgumentUse::Kept),
-            ExprKind::Macro(call) => self.in_macro(expr.range, call),
-            ExprKind::Match { scrutinee, arms } if self.hold(scrutinee).is_some() => {
-                arms.iter().for_each(|arm| bind(&arm.pat, &mut self.names));
-                self.mention(scrutinee.range);
-                arms.iter()
-                    .flat_map(|arm| arm.guard.iter().chain([&arm.body]))
-                    .for_each(|part| self.visit(part, false));
-            }
-            ExprKind::Let { pat, expr: from } if self.hold(from).is_some() => {
-                bind(pat, &mut self.names);
-                self.mention(from.range);
-            }
-            ExprKind::Binary { .. }
-            | ExprKind::Deref(_)
-            | ExprKind::Index { .. }
-            | ExprKind::Unary { .. } => {
-                for part in parts(expr) {
-                    if self.hold(part).is_some() {
-                        self.mention(part.range)
-                    } else {
-                        self.visit(part, false)
-                    }
-                }
-            }
-            ExprKind::While { .. } | ExprKind::For { .. } | ExprKind::Loop { .. } => {
-                self.loops.push(expr.range);
-                self.within(expr);
-                self.loops.pop();
-            }
-            _ => self.within(expr),
-        }
-    }
-
-    /// Visits the statements of a block, or the subexpressions of any other expression.
-    fn within(&mut self, expr: &Expr) {
-        if let ExprKind::Block { block, .. } = &expr.kind {
-            for stmt in &block.stmts {
-                match &stmt.kind {
-                    StmtKind::Let(binding) => {
-                        let init = binding.init.as_ref();
-                        let hold = init.and_then(|init| self.hold(init));
-                        match (init, hold) {
-                            (Some(_), Some(_)) if !matches!(binding.pat, Pat::Wild) => {
-                                bind(&binding.pat, &mut self.names)
-                            }
-                            (Some(init), None) => self.visit(init, false),
-                            _ => {}
-                        }
-                        binding.otherwise.iter().for_each(|block| {
-                            crate::syntax::walk::in_block(block)
-                                .into_iter()
-                                .for_each(|part| self.visit(part, false));
-                        });
-                    }
-                    StmtKind::Expr(expr) => self.visit(expr, false),
-                }
-            }
-            block.tail.iter().for_each(|tail| self.visit(tail, false));
-            return;
-        }
-
-        let own = blocks(expr);
-        if own.is_empty() {
-            return parts(expr)
-                .into_iter()
-                .for_each(|part| self.visit(part, false));
-        }
-
-        // The head of an `if` or a loop, then its blocks.
-        for part in heads(expr) {
-            if self.hold(part).is_some() {
-                self.mention(part.range)
-            } else {
-                self.visit(part, false)
-            }
-        }
-        for block in own {
-            let block = Expr {
-                range: block.range,
-                kind: ExprKind::Block {
-                    label: None,
-                    block: block.clone(),
-                },
-            };
-            self.within(&block);
-        }
-        if let ExprKind::If {
-            otherwise: Some(otherwise),
-            ..
-        } = &expr.kind
-        {
-            self.visit(otherwise, false);
-        }
-    }
-
-    /// Visits an argument of a call.
-    fn argument(&mut self, arg: &Expr, given: ArgumentUse) {
-        let code = match &arg.kind {
-            ExprKind::Closure(def) => Some(&def.body),
-            ExprKind::Async { .. } => None,
-            _ => {
-                return match self.hold(arg) {
-                    Some(Hold::Borrowed | Hold::Part) => self.mention(arg.range),
-                    Some(Hold::Moved) if self.is_reference => self.mention(arg.range),
-                    Some(_) => self.share(arg.range, None),
-                    None => self.visit(arg, given == ArgumentUse::Polled),
-                };
-            }
-        };
-
-        if !self.is_mentioned(arg) {
-            return;
-        }
-        if self.facts.is_task(arg.range.plain()) {
-            let (from, to) = (arg.range.start, end_of_task(self.code, arg.range));
-            self.found.shared.push(SharedRegion {
-                from,
-                to,
-                task: Some(arg.range),
-                loops: self.loops.clone(),
-            });
-        } else if given == ArgumentUse::Kept {
-            return self.share(arg.range, None);
+impl<'a> Walk<'a> {
+    /// Visits a node. Any use of the object counts as sharing unless it is known not to let the object
+    /// escape.
+    fn visit(&mut self, node: Node<'a>, is_awaited: bool) {
+        match (self.hold(node), node.kind()) {
+            (Some(Hold::Borrowed), NodeKind::Call) | (None, _) => {}
+            (Some(Hold::Part), _) => return self.mention(node),
+            (Some(_), _) => return self.share(node, None),
         }
 
         let n_loops = self.loops.len();
         self.loops
-            .extend((given == ArgumentUse::Repeated).then_some(arg.range));
-        match (code, &arg.kind) {
-            (Some(code), _) => self.visit(code, false),
-            (None, ExprKind::Async { block, .. }) => {
-                let block = Expr {
-                    range: block.range,
-                    kind: ExprKind::Block {
-                        label: None,
-                        block: (**block).clone(),
-                    },
-                };
-                self.within(&block);
+            .extend(node.is_loop().then(|| node.extent().range));
+        match (node.kind(), node.child(0)) {
+            (NodeKind::MethodCall, Some(receiver)) => self.method_call(node, receiver, is_awaited),
+            (NodeKind::Call | NodeKind::ValueCall, _) => {
+                for arg in node.args() {
+                    if self.hold(arg).is_some() && !self.completes(node, is_awaited) {
+                        self.share(arg, None);
+                    } else {
+                        self.argument(arg, ArgumentUse::to(node.name(), is_awaited));
+                    }
+                }
             }
-            _ => {}
+            (NodeKind::Await, Some(future)) if future.starts().is_some() => {
+                self.argument(future, ArgumentUse::Polled)
+            }
+            (NodeKind::Await | NodeKind::SelectArm, Some(future)) => node
+                .children()
+                .for_each(|part| self.visit(part, part == future)),
+            (NodeKind::Closure | NodeKind::Async, _) => self.argument(node, ArgumentUse::Kept),
+            (NodeKind::Macro | NodeKind::Select | NodeKind::Other, _) => self.macro_call(node),
+            (NodeKind::Let | NodeKind::Match | NodeKind::Matches, Some(value))
+                if self.hold(value).is_some() =>
+            {
+                let bindings = node
+                    .descendants()
+                    .filter(|part| part.kind() == NodeKind::Binding);
+                self.bindings
+                    .extend(bindings.filter(|binding| binding.definition() == Some(value)));
+                if node.kind() != NodeKind::Let {
+                    self.mention(value);
+                }
+                node.children()
+                    .skip(1)
+                    .for_each(|part| self.visit(part, false));
+            }
+            (
+                NodeKind::Operator
+                | NodeKind::Index
+                | NodeKind::If
+                | NodeKind::While
+                | NodeKind::For,
+                _,
+            ) => {
+                for part in node.children() {
+                    match self.hold(part) {
+                        Some(_) => self.mention(part),
+                        None => self.visit(part, false),
+                    }
+                }
+            }
+            _ => self.visit_children(node),
         }
         self.loops.truncate(n_loops);
     }
 
-    fn in_macro(&mut self, range: TextRange, call: &MacroCall) {
-        let name = call.path.last().map(Name::as_str).unwrap_or_default();
-        match &call.args {
-            MacroArgs::Exprs(exprs) if matches!(name, "join" | "try_join" | "join_biased") => {
-                if exprs.iter().any(|expr| self.is_mentioned(expr)) {
-                    self.share(range, Some(range.end));
+    fn visit_children(&mut self, node: Node<'a>) {
+        node.children().for_each(|part| self.visit(part, false));
+    }
+
+    fn method_call(&mut self, call: Node<'a>, receiver: Node<'a>, is_awaited: bool) {
+        match self.hold(receiver) {
+            Some(Hold::Borrowed | Hold::Moved)
+                if self.borrows_receiver(call) && self.completes(call, is_awaited) =>
+            {
+                self.mention(receiver)
+            }
+            _ => self.visit(receiver, is_awaited),
+        }
+        let given = if is_parallel(receiver) {
+            ArgumentUse::Kept
+        } else {
+            ArgumentUse::to(call.name(), false)
+        };
+        call.args().for_each(|arg| self.argument(arg, given));
+    }
+
+    fn argument(&mut self, arg: Node<'a>, given: ArgumentUse) {
+        let Some(body) = arg.starts() else {
+            return match self.hold(arg) {
+                Some(Hold::Borrowed) => self.mention(arg),
+                _ => self.visit(arg, given == ArgumentUse::Polled),
+            };
+        };
+        if !self.is_mentioned(arg) {
+            return;
+        }
+
+        let range = arg.extent().range;
+        if self.workspace.calls().is_spawned(body) {
+            let join = join_of(arg).filter(|join| self.bindings[0].scope().contains(*join));
+            self.found.shared.push(SharedRegion {
+                from: range.start,
+                to: join.map(|join| join.extent().range.end),
+                task: Some(range),
+                loops: self.loops.clone(),
+            });
+        } else if given == ArgumentUse::Kept {
+            return self.share(arg, None);
+        }
+        let n_loops = self.loops.len();
+        self.loops
+            .extend((given == ArgumentUse::Repeated).then_some(range));
+        self.visit_children(arg);
+        self.loops.truncate(n_loops);
+    }
+
+    fn macro_call(&mut self, call: Node<'a>) {
+        let end = Some(call.extent().range.end);
+        match (call.kind(), call.name()) {
+            _ if !self.is_mentioned(call) => {}
+            (NodeKind::Other, _) => self.share(call, None),
+            (NodeKind::Select, _) => {
+                let futures = call
+                    .children()
+                    .filter_map(|arm| arm.child(1).and(arm.child(0)));
+                if futures.filter(|future| self.is_mentioned(*future)).count() > 1 {
+                    self.share(call, end);
                 }
+                self.visit_children(call);
             }
-            MacroArgs::Select(branches) => {
-                let futures = branches.iter().filter_map(|branch| branch.future.as_ref());
-                if futures.filter(|future| self.is_mentioned(future)).count() > 1 {
-                    self.share(range, Some(range.end));
-                }
-                branches.iter().for_each(|branch| {
-                    branch
-                        .future
-                        .iter()
-                        .for_each(|future| self.visit(future, true));
-                    branch
-                        .cond
-                        .iter()
-                        .chain([&branch.body])
-                        .for_each(|part| self.visit(part, false));
-                });
-            }
-            MacroArgs::Exprs(exprs) if name != "vec" => exprs
-                .iter()
-                .for_each(|expr| self.argument(expr, ArgumentUse::Kept)),
-            MacroArgs::Block(block) => {
-                let block = Expr {
-                    range: block.range,
-                    kind: ExprKind::Block {
-                        label: None,
-                        block: block.clone(),
-                    },
-                };
-                self.within(&block);
-            }
-            MacroArgs::Unread if self.facts.mentions(range, &self.names) => self.share(range, None),
-            MacroArgs::Unread => {}
-            _ => self.within(&Expr {
-                range,
-                kind: ExprKind::Macro(call.clone()),
-            }),
+            (_, "join" | "try_join" | "join_biased") => self.share(call, end),
+            (_, "vec") => self.visit_children(call),
+            _ => call
+                .args()
+                .for_each(|arg| self.argument(arg, ArgumentUse::Kept)),
         }
     }
 
-    fn mention(&mut self, range: TextRange) {
-        self.found.own.push(range.start);
+    fn mention(&mut self, node: Node<'_>) {
+        self.found.own.push(node.extent().range.start);
     }
 
-    fn share(&mut self, range: TextRange, to: Option<LineCol>) {
+    fn share(&mut self, node: Node<'_>, to: Option<LineCol>) {
         self.found.shared.push(SharedRegion {
-            from: range.start,
+            from: node.extent().range.start,
             to,
             task: None,
             loops: self.loops.clone(),
         });
     }
 
-    /// Returns how `expr` refers to the object, if it does.
-    fn hold(&self, expr: &Expr) -> Option<Hold> {
-        match &expr.kind {
-            ExprKind::Path(path) => {
-                let [only] = path.segments.as_slice() else {
-                    return None;
-                };
-                let hold = if self.is_reference {
-                    Hold::Borrowed
-                } else {
-                    Hold::Moved
-                };
-                self.names.contains(&only.name).then_some(hold)
-            }
-            ExprKind::Ref(base) => self.hold(base).map(|hold| {
-                if hold == Hold::Moved {
-                    Hold::Borrowed
-                } else {
-                    hold
-                }
-            }),
-            ExprKind::Field { base, .. } => self.hold(base).map(|_| Hold::Part),
-            ExprKind::MethodCall {
-                receiver, method, ..
-            } if method == "clone" => match self.hold(receiver)? {
-                Hold::Part => None,
-                _ => (!self.is_reference).then_some(Hold::Shared),
-            },
-            ExprKind::Call { callee, args } => {
-                let [arg] = args.as_slice() else { return None };
-                let name = path_of(callee)?;
-                match self.hold(arg)? {
-                    Hold::Part => None,
-                    _ if matches!(
-                        name.as_str(),
-                        "Arc::clone" | "Rc::clone" | "Arc::downgrade" | "Rc::downgrade"
-                    ) =>
-                    {
-                        Some(Hold::Shared)
-                    }
-                    hold => WRAPPERS.contains(&name.as_str()).then_some(hold),
-                }
-            }
-            _ => None,
-        }
-    }
-
-    fn is_mentioned(&self, expr: &Expr) -> bool {
-        let is_it = match &expr.kind {
-            ExprKind::Path(path) => {
-                path.segments.len() == 1 && self.names.contains(&path.segments[0].name)
-            }
-            ExprKind::Macro(MacroCall {
-                args: MacroArgs::Unread,
-                ..
-            }) => self.facts.mentions(expr.range, &self.names),
-            _ => false,
+    /// Returns how `value` refers to the object, if it does.
+    fn hold(&self, value: Node<'a>) -> Option<Hold> {
+        let whole = || {
+            self.hold(value.child(0)?)
+                .filter(|hold| *hold != Hold::Part)
         };
-        is_it || parts(expr).into_iter().any(|part| self.is_mentioned(part))
+        let hold = match (value.kind(), value.name()) {
+            (NodeKind::Variable, _) => self
+                .bindings
+                .contains(&value.binding()?)
+                .then_some(Hold::Moved)?,
+            (NodeKind::Field, _) => self.hold(value.child(0)?).map(|_| Hold::Part)?,
+            (NodeKind::MethodCall, "clone") if !self.is_reference => {
+                whole().map(|_| Hold::Shared)?
+            }
+            (NodeKind::Call, "clone" | "downgrade") if value.targets().is_empty() => {
+                whole().map(|_| Hold::Shared)?
+            }
+            _ if is_wrapper(value) => whole()?,
+            _ => return None,
+        };
+        let is_lent = self.is_reference || value.is_borrowed();
+        Some(match hold {
+            _ if value.is_dereferenced() && !value.is_borrowed() => Hold::Part,
+            Hold::Moved if is_lent => Hold::Borrowed,
+            _ => hold,
+        })
     }
-}
 
-/// Returns the condition or iterator expression of an `if` or a loop.
-fn heads(expr: &Expr) -> Vec<&Expr> {
-    match &expr.kind {
-        ExprKind::If { cond: head, .. }
-        | ExprKind::While { cond: head, .. }
-        | ExprKind::For { iter: head, .. } => {
-            vec![head]
+    fn is_mentioned(&self, code: Node<'a>) -> bool {
+        code.descendants().any(|node| match node.kind() {
+            // Only the tokens of an unread macro are known.
+            NodeKind::Other => node
+                .text()
+                .split(' ')
+                .any(|word| self.bindings.iter().any(|binding| binding.name() == word)),
+            _ => node
+                .binding()
+                .is_some_and(|binding| self.bindings.contains(&binding)),
+        })
+    }
+
+    /// Returns `true` if a method is known to take its receiver by reference.
+    fn borrows_receiver(&self, call: Node<'_>) -> bool {
+        let declared = self.workspace.threads.declared();
+        match call.call() {
+            None => call.acquisition().is_some(),
+            Some(call) if call.targets.is_empty() => {
+                call.dispatch != Dispatch::Unknown
+                    && !call.name.starts_with("into")
+                    && !call.name.starts_with("boxed")
+            }
+            Some(call) => call.targets.iter().all(|target| {
+                declared.lends_receiver(target.function)
+                    || declared.exclusive_receiver(target.function).is_some()
+            }),
         }
-        _ => Vec::new(),
+    }
+
+    /// Returns `true` if a call has done its work by the end of its expression.
+    fn completes(&self, call: Node<'_>, is_awaited: bool) -> bool {
+        let is_async = |target: &BodyId| {
+            self.workspace.body(BodyId { part: 0, ..*target }).kind == BodyKind::AsyncFunction
+        };
+        call.spawned().is_none() && (is_awaited || !call.targets().iter().any(is_async))
     }
 }
 
-/// Returns the last two segments of the callee's path.
-pub(super) fn path_of(callee: &Expr) -> Option<String> {
-    let ExprKind::Path(path) = &callee.kind else {
-        return None;
-    };
-    let names: Vec<&str> = path
-        .segments
-        .iter()
-        .map(|segment| segment.name.as_str())
-        .collect();
-    Some(names[names.len().saturating_sub(2)..].join("::"))
+/// Returns `true` for a call that only wraps its argument, such as `Arc::new` or `Some`.
+pub(super) fn is_wrapper(call: Node<'_>) -> bool {
+    call.kind() == NodeKind::Call
+        && matches!(
+            (call.library_type(), call.name()),
+            (Some("Arc" | "Box" | "Rc"), "new" | "pin") | (_, "Some" | "Ok")
+        )
 }
 
-fn last_of(callee: &Expr) -> &'static str {
-    match &callee.kind {
-        ExprKind::Path(path) => path
-            .segments
-            .last()
-            .map(|last| last.name.as_str())
-            .unwrap_or_default(),
-        _ => "",
-    }
-}
-
-/// Returns `true` if `receiver` is a parallel iterator or buffered stream, which runs closures
-/// concurrently.
-fn is_parallel(receiver: &Expr) -> bool {
-    match &receiver.kind {
-        ExprKind::MethodCall {
-            receiver, method, ..
-        } => {
-            method.starts_with("par_")
-                || method == "into_par_iter"
-                || method.contains("buffer")
-                || is_parallel(receiver)
-        }
-        _ => false,
-    }
+/// Returns `true` for a parallel iterator or buffered stream, which runs closures concurrently.
+fn is_parallel(chain: Node<'_>) -> bool {
+    let calls = std::iter::successors(Some(chain), |link| link.receiver())
+        .filter(|link| link.receiver().is_some());
+    calls
+        .map(Node::name)
+        .any(|name| name.starts_with("par_") || name == "into_par_iter" || name.contains("buffer"))
 }

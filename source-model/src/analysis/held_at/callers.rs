@@ -8,7 +8,7 @@ use crate::analysis::call_graph::Follow;
 use crate::analysis::workspace::Workspace;
 use crate::base::locks::BodyId;
 use crate::base::span::{Span, TextRange};
-use crate::body::facts::{Body, Call, ChainStep, Dispatch, Held, Point, PointKind};
+use crate::body::facts::{Body, Call, ChainStep, Dispatch, Held, Point};
 use crate::types::index::Index;
 
 /// A call that may run `callee`.
@@ -151,7 +151,7 @@ fn edges_to(workspace: &Workspace, callee: BodyId) -> impl Iterator<Item = Edge<
 
 impl<'a> Edge<'a> {
     /// Returns the guards that are held around the call. A call is repeated with the guards that
-    /// the callee itself nests (`flow/orders`), and those are left out.
+    /// the callee itself nests (`guards/orders`), and those are left out.
     fn guards(self) -> impl Iterator<Item = &'a Held> {
         let is_of_callee = move |held: &Held| {
             let first = held.chain.first();

@@ -1,9 +1,8 @@
 //! Analyses how a task's code can end: which loops can be exited, and which errors are returned
 //! without being logged.
 
-use crate::syntax::exits::{CHANNEL, FAILS, is_of_channel, is_one_of, leaves_loop};
-use crate::syntax::ir::{Block, Expr, ExprKind, MacroArgs, StmtKind};
-use crate::syntax::walk::{blocks, in_block, parts};
+use crate::analysis::typed::{Node, NodeKind};
+use crate::syntax::exits::{CHANNEL, ERROR_CONVERSIONS, FAILS};
 
 /// Macros that log or print.
 const LOG_MACROS: [&str; 12] = [
@@ -24,206 +23,166 @@ const PANICS: [&str; 6] = [
 /// Lock methods that fail only if another thread has panicked (poisoning).
 const POISONABLE_METHODS: [&str; 6] = ["lock", "read", "write", "wait", "wait_while", "into_inner"];
 
-/// Returns `true` if the body of a receive loop can exit the loop, so that the loop can end while
-/// its channel is still open.
-pub(super) fn ends_by_message(body: &Block) -> bool {
-    leaves_loop(body, None) || in_block(body).into_iter().any(breaks)
-}
-
-/// Returns `true` if `expr` contains a `break` of the enclosing loop.
-pub(super) fn breaks(expr: &Expr) -> bool {
-    match &expr.kind {
-        ExprKind::Break { .. } => true,
-        ExprKind::Async { .. } | ExprKind::Closure(_) => false,
-        ExprKind::Loop { .. } | ExprKind::While { .. } | ExprKind::For { .. } => false,
-        _ => parts(expr).into_iter().any(breaks),
-    }
+/// Returns `true` if a receive loop can end while its channel is still open.
+pub(super) fn ends_by_message(repeat: Node<'_>) -> bool {
+    let mut nodes = repeat
+        .last_child()
+        .into_iter()
+        .flat_map(Node::own_descendants);
+    nodes.any(|node| match (node.kind(), node.jump_target()) {
+        (NodeKind::Return | NodeKind::Try, _) => true,
+        (kind, Some(target)) => {
+            target.contains(repeat) && (target != repeat || kind == NodeKind::Break)
+        }
+        _ => {
+            is_macro(node, &FAILS)
+                || unwrapped(node).is_some_and(is_of_channel)
+                || matches!(
+                    node.path(),
+                    Some("std::process::exit" | "std::process::abort")
+                )
+        }
+    })
 }
 
 /// Returns `true` if `code` can panic on an unexpected value.
-pub(super) fn may_panic(code: &Expr) -> bool {
-    match &code.kind {
-        ExprKind::MethodCall {
-            receiver, method, ..
-        } if is_one_of(Some(method), &["unwrap", "expect"]) => {
-            let is_of_lock = matches!(&receiver.kind, ExprKind::MethodCall { method, .. } if is_one_of(Some(method), &POISONABLE_METHODS));
-            !(is_of_lock || is_of_channel(receiver)) || may_panic(receiver)
-        }
-        ExprKind::Macro(call) if is_one_of(call.path.last(), &PANICS) => true,
-        _ => parts(code).into_iter().any(may_panic),
-    }
+pub(super) fn may_panic(code: Node<'_>) -> bool {
+    code.descendants().any(|node| {
+        is_macro(node, &PANICS)
+            || unwrapped(node)
+                .is_some_and(|value| !value.is_method(&POISONABLE_METHODS) && !is_of_channel(value))
+    })
 }
 
 /// Returns `true` if `code` receives from a channel.
-pub(super) fn receives(code: &Expr) -> bool {
-    let is_it = matches!(&code.kind, ExprKind::MethodCall { method, .. } if CHANNEL[..6].contains(&method.as_str()));
-    is_it || parts(code).into_iter().any(receives)
+pub(super) fn receives(code: Node<'_>) -> bool {
+    code.descendants().any(|node| node.is_method(&CHANNEL[..6]))
 }
 
 /// Returns `true` if `code`, which yields a `Result`, can end with an error that it has not logged.
-pub(super) fn loses_error(code: &Expr) -> bool {
-    match &code.kind {
-        ExprKind::Async { block, .. } => {
-            in_block(block).into_iter().any(fails) || block_yields_error(block)
+pub(super) fn loses_error(code: Node<'_>) -> bool {
+    let fails = |node: Node<'_>| match (node.kind(), node.child(0)) {
+        (NodeKind::Try, Some(result)) => !is_of_channel(result) && !reports_error(result),
+        (NodeKind::Return, Some(value)) => {
+            // `error!("{e}"); return Err(e);`
+            let block = node
+                .ancestors()
+                .find(|outer| outer.kind() != NodeKind::Statement);
+            yields_error(value) && !block.is_some_and(block_logs)
         }
-        _ => fails(code) || yields_error(code),
-    }
+        _ => is_macro(node, &FAILS),
+    };
+    code.own_descendants().any(fails) || yields_error(code)
 }
 
 /// Returns `true` if `code`, which yields a `Result`, can only fail because its peer is gone. A
 /// peer is the other end of a channel, a stream that is read, or a child process.
-pub(super) fn fails_only_with_peer(code: &Expr) -> bool {
-    yields_ok(code) && has_only_peer_errors(code)
-}
-
-fn has_only_peer_errors(code: &Expr) -> bool {
-    match &code.kind {
-        ExprKind::Async { .. } | ExprKind::Closure(_) => return true,
-        ExprKind::Macro(call) if is_one_of(call.path.last(), &FAILS) => return false,
-        ExprKind::Try(base) if !is_of_channel(base) && !is_of_stream(base) => return false,
-        ExprKind::Return(Some(value)) if !yields_ok(value) => return false,
-        _ => {}
-    }
-    parts(code).into_iter().all(has_only_peer_errors)
-}
-
-/// Returns `true` for reading a stream or waiting for a process: `input.read(&mut buffer)`,
-/// `child.wait()`.
-fn is_of_stream(expr: &Expr) -> bool {
-    match &expr.kind {
-        ExprKind::Await(base) => is_of_stream(base),
-        ExprKind::MethodCall { method, args, .. } => match method.as_str() {
-            "read" => args.len() == 1,
-            "wait" => args.is_empty(),
-            _ => false,
-        },
-        _ => false,
-    }
+pub(super) fn fails_only_with_peer(code: Node<'_>) -> bool {
+    yields_ok(code)
+        && code
+            .own_descendants()
+            .all(|node| match (node.kind(), node.child(0)) {
+                (NodeKind::Try, Some(result)) => {
+                    is_of_channel(result)
+                        || calls(result).take(1).any(|call| {
+                            matches!(
+                                (call.name(), call.args().count()),
+                                ("read", 1) | ("wait", 0)
+                            )
+                        })
+                }
+                (NodeKind::Return, Some(value)) => yields_ok(value),
+                _ => !is_macro(node, &FAILS),
+            })
 }
 
 /// Returns `true` if `code` is `Ok(..)`, or a block whose value is `Ok(..)`.
-pub(super) fn yields_ok(code: &Expr) -> bool {
-    match &code.kind {
-        ExprKind::Call { callee, .. } => {
-            matches!(&callee.kind, ExprKind::Path(path) if is_one_of(path.segments.last().map(|last| &last.name), &["Ok"]))
-        }
-        ExprKind::Block { block, .. } => block.tail.as_deref().is_some_and(yields_ok),
-        _ => false,
+pub(super) fn yields_ok(code: Node<'_>) -> bool {
+    match code.kind() {
+        NodeKind::Block => code.last_child().is_some_and(yields_ok),
+        _ => code.name() == "Ok",
     }
 }
 
-/// Returns `true` if a `?`, `return` or `bail!` in `expr` can return an error that has not been
-/// logged.
-fn fails(expr: &Expr) -> bool {
-    match &expr.kind {
-        ExprKind::Async { .. } | ExprKind::Closure(_) => false,
-        ExprKind::Macro(call) if is_one_of(call.path.last(), &FAILS) => true,
-        ExprKind::Try(base) => !is_of_channel(base) && !reports_error(base) || fails(base),
-        ExprKind::Return(Some(value)) => yields_error(value) || fails(value),
-        _ => {
-            // `error!("{e}"); return Err(e);`
-            let is_logged = blocks(expr).into_iter().any(block_logs);
-            let is_reported = |part: &&Expr| is_logged && matches!(part.kind, ExprKind::Return(_));
-            parts(expr)
-                .into_iter()
-                .filter(|part| !is_reported(part))
-                .any(fails)
+/// Returns `true` if `value` can be an `Err` that has not been logged.
+fn yields_error(value: Node<'_>) -> bool {
+    match (value.kind(), value.name()) {
+        (_, "Ok") => false,
+        (_, "Err") => value
+            .args()
+            .any(|error| error.kind() != NodeKind::Tuple || error.child(0).is_some()),
+        // `{ error!("{e}"); Err(e) }` logs its error, but `{ info!("up"); serve().await }` does not.
+        (NodeKind::Block, _) => value.last_child().is_some_and(|tail| {
+            let is_known = tail.binding().is_some() || tail.name() == "Err";
+            yields_error(tail) && !(is_known && block_logs(value))
+        }),
+        (NodeKind::If | NodeKind::Match, _) => value.children().skip(1).any(yields_error),
+        (NodeKind::Select, _) => value.children().any(yields_error),
+        (NodeKind::Arm | NodeKind::SelectArm | NodeKind::Async, _) => {
+            value.last_child().is_some_and(yields_error)
         }
+        (NodeKind::Await | NodeKind::Call | NodeKind::MethodCall | NodeKind::ValueCall, _) => {
+            !is_of_channel(value)
+                && !reports_error(value)
+                && future_in(value).is_none_or(loses_error)
+        }
+        (kind, _) => matches!(kind, NodeKind::Variable | NodeKind::Path),
     }
 }
 
-/// Returns `true` if `expr` can evaluate to an `Err` that has not been logged.
-fn yields_error(expr: &Expr) -> bool {
-    match &expr.kind {
-        ExprKind::Call { callee, args } => match &callee.kind {
-            ExprKind::Path(path) if path.segments.last().is_some_and(|last| last.name == "Ok") => {
-                false
-            }
-            ExprKind::Path(path) if path.segments.last().is_some_and(|last| last.name == "Err") => {
-                !matches!(args.as_slice(), [Expr { kind: ExprKind::Tuple(parts), .. }] if parts.is_empty())
-            }
-            _ => code_in(expr).is_none_or(loses_error),
-        },
-        ExprKind::Block { block, .. } => block_yields_error(block),
-        ExprKind::If {
-            then, otherwise, ..
-        } => block_yields_error(then) || otherwise.as_deref().is_some_and(yields_error),
-        ExprKind::Match { arms, .. } => arms.iter().any(|arm| yields_error(&arm.body)),
-        ExprKind::Await(_) | ExprKind::MethodCall { .. } => {
-            !is_of_channel(expr) && !reports_error(expr) && code_in(expr).is_none_or(loses_error)
-        }
-        ExprKind::Path(_) => true,
-        ExprKind::Macro(call) => match &call.args {
-            MacroArgs::Select(branches) => branches.iter().any(|branch| yields_error(&branch.body)),
-            _ => false,
-        },
-        _ => false,
-    }
-}
-
-/// Returns `true` if the block can evaluate to an `Err` that has not been logged.
-/// `{ error!("{e}"); Err(e) }` logs its error, but `{ info!("started"); serve().await }` does not.
-fn block_yields_error(block: &Block) -> bool {
-    let Some(tail) = block.tail.as_deref() else {
-        return false;
-    };
-    let is_known = match &tail.kind {
-        ExprKind::Path(_) => true,
-        ExprKind::Call { callee, .. } => {
-            matches!(&callee.kind, ExprKind::Path(path) if path.segments.last().is_some_and(|last| last.name == "Err"))
-        }
-        _ => false,
-    };
-    yields_error(tail) && !(is_known && block_logs(block))
-}
-
-/// Returns the async block passed to a call: `runtime.block_on(async { .. })`,
-/// `cancelable(stop, async { .. })`.
-fn code_in(expr: &Expr) -> Option<&Expr> {
-    match &expr.kind {
-        ExprKind::Async { .. } => Some(expr),
-        ExprKind::Await(base) => code_in(base),
-        ExprKind::Call { args, .. } => args.iter().find_map(code_in),
-        ExprKind::MethodCall { receiver, args, .. } => {
-            args.iter().find_map(code_in).or_else(|| code_in(receiver))
+/// Returns the async block passed to a call, as in `runtime.block_on(async { .. })`.
+fn future_in(value: Node<'_>) -> Option<Node<'_>> {
+    match value.kind() {
+        NodeKind::Async => Some(value),
+        NodeKind::Await | NodeKind::Call | NodeKind::MethodCall | NodeKind::ValueCall => {
+            value.args().chain(value.receiver()).find_map(future_in)
         }
         _ => None,
     }
 }
 
-/// Returns `true` if a statement of `block` logs or prints.
-fn block_logs(block: &Block) -> bool {
-    block
-        .stmts
-        .iter()
-        .any(|stmt| matches!(&stmt.kind, StmtKind::Expr(expr) if is_log_call(expr)))
-}
-
-fn is_log_call(expr: &Expr) -> bool {
-    matches!(&expr.kind, ExprKind::Macro(call) if is_one_of(call.path.last(), &LOG_MACROS))
-}
-
 /// Returns `true` if a closure in a method chain logs or otherwise handles the error:
 /// `.inspect_err(|error| warn!("{error}"))`.
-fn reports_error(expr: &Expr) -> bool {
-    match &expr.kind {
-        ExprKind::Await(base) => reports_error(base),
-        ExprKind::MethodCall { receiver, args, .. } => {
-            // A closure with statements does more than build the error, so assume that it logs the
-            // error.
-            let of_closure = |arg: &Expr| match &arg.kind {
-                ExprKind::Closure(def) => {
-                    contains_log_call(&def.body)
-                        || matches!(&def.body.kind, ExprKind::Block { block, .. } if !block.stmts.is_empty())
-                }
-                _ => false,
-            };
-            args.iter().any(of_closure) || reports_error(receiver)
-        }
-        _ => false,
-    }
+fn reports_error(result: Node<'_>) -> bool {
+    let closures = calls(result)
+        .flat_map(Node::args)
+        .filter(|arg| arg.kind() == NodeKind::Closure);
+    closures.filter_map(Node::last_child).any(|code| {
+        // A closure with statements does more than build the error.
+        code.children()
+            .any(|part| matches!(part.kind(), NodeKind::Let | NodeKind::Statement))
+            || code.descendants().any(|part| is_macro(part, &LOG_MACROS))
+    })
 }
 
-fn contains_log_call(expr: &Expr) -> bool {
-    is_log_call(expr) || parts(expr).into_iter().any(contains_log_call)
+fn block_logs(block: Node<'_>) -> bool {
+    let statements = block
+        .children()
+        .filter(|part| part.kind() == NodeKind::Statement);
+    statements
+        .flat_map(Node::children)
+        .any(|part| is_macro(part, &LOG_MACROS))
+}
+
+/// Returns `true` for the result of a channel operation, with or without an error conversion.
+fn is_of_channel(result: Node<'_>) -> bool {
+    calls(result)
+        .find(|call| !call.is_method(&ERROR_CONVERSIONS))
+        .is_some_and(|call| call.is_method(&CHANNEL))
+}
+
+/// Returns the method calls of a chain, last first.
+fn calls(chain: Node<'_>) -> impl Iterator<Item = Node<'_>> {
+    std::iter::successors(Some(chain), |link| link.child(0))
+        .filter(|link| link.kind() != NodeKind::Await)
+        .take_while(|link| link.kind() == NodeKind::MethodCall)
+}
+
+fn unwrapped(call: Node<'_>) -> Option<Node<'_>> {
+    call.receiver()
+        .filter(|_| call.is_method(&["unwrap", "expect"]))
+}
+
+fn is_macro(node: Node<'_>, names: &[&str]) -> bool {
+    node.kind() == NodeKind::Macro && names.contains(&node.name())
 }

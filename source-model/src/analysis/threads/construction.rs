@@ -4,15 +4,13 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use rustc_hash::{FxHashMap as HashMap, FxHashSet as HashSet};
-
 use crate::analysis::call_graph::{Follow, close_over};
 use crate::analysis::threads::roots::ThreadRoot;
 use crate::analysis::workspace::Workspace;
 use crate::base::locks::{BodyId, LockClass};
 use crate::base::memo::Memo;
 use crate::base::span::Span;
-use crate::body::facts::{Body, Point, PointKind, Spawn};
+use crate::body::facts::{Body, Point, PointKind};
 use crate::project::conditions::Condition;
 use crate::syntax::ir::{Name, TypeRef};
 use crate::types::index::names_in;

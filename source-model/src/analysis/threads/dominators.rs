@@ -2,8 +2,6 @@
 
 use std::sync::Arc;
 
-use rustc_hash::FxHashSet as HashSet;
-
 use crate::analysis::threads::roots::ThreadRoot;
 use crate::analysis::workspace::Workspace;
 use crate::base::locks::BodyId;

@@ -11,7 +11,7 @@ use crate::analysis::threads::branches::Branches;
 use crate::analysis::threads::processes::{ProcessSet, Processes};
 use crate::analysis::workspace::Workspace;
 use crate::base::locks::BodyId;
-use crate::body::facts::{Body, BodyKind, Point, PointKind, Spawn};
+use crate::body::facts::{Body, BodyKind, PointKind};
 use crate::project::TargetKind;
 use crate::syntax::ir::Name;
 

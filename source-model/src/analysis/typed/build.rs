@@ -1,12 +1,13 @@
 //! Builds the nodes of a typed tree from a function's code, its points and its notes.
 
-use super::{FunctionSource, NodeData, NodeKind};
+use super::{Detail, FunctionSource, NodeData, NodeKind};
 use crate::analysis::workspace::Workspace;
 use crate::base::ids::position;
 use crate::base::locks::BodyId;
-use crate::base::span::{LineCol, TextRange};
+use crate::base::span::{Span, TextRange};
 use crate::body::facts::{Body, Point, PointKind};
 use crate::body::notes::{Note, Noted};
+use crate::project::expansions::Expansions;
 use crate::syntax::ir::{
     Arm, BinaryOp, Block, Expr, ExprKind, Literal, MacroArgs, MacroCall, Name, Pat, PathRef,
     SelectBranch, StmtKind, UnaryOp,
@@ -26,7 +27,7 @@ pub(super) fn nodes<'w>(
 
     let mut tree = TreeBuilder {
         source,
-        macro_calls: &workspace.file(source.file).outline.calls,
+        expansions: &workspace.trees.expansions,
         bodies,
         points,
         nodes: Vec::new(),
@@ -47,7 +48,7 @@ pub(super) fn nodes<'w>(
 
 struct TreeBuilder<'w> {
     source: &'w FunctionSource,
-    macro_calls: &'w [TextRange],
+    expansions: &'w Expansions,
     bodies: &'w [Body],
     /// The points of all bodies with their parts, sorted by range.
     points: Vec<(u32, &'w Point)>,
@@ -69,12 +70,21 @@ impl<'w> TreeBuilder<'w> {
         range: TextRange,
         fill: impl FnOnce(&mut Self),
     ) -> usize {
-        let (at, extent) = (self.nodes.len(), self.placed(range));
+        let Span {
+            file,
+            range: extent,
+        } = self.expansions.span(self.source.file, range);
+        let at = self.nodes.len();
         self.nodes.push(NodeData {
+            file,
             kind,
             name,
             extent,
             range: extent,
+            ir_range: range,
+            detail: Detail::None,
+            is_borrowed: false,
+            is_dereferenced: false,
             parent: self.parent,
             end: 0,
             link: 0,
@@ -113,10 +123,7 @@ impl<'w> TreeBuilder<'w> {
 
     /// Returns the range in the file. Code from a macro lies at the macro's call.
     fn placed(&self, range: TextRange) -> TextRange {
-        let call_of = |place: LineCol| self.macro_calls.get(place.call().checked_sub(1)?);
-        let start = call_of(range.start).map_or(range.start, |call| call.start);
-        let end = call_of(range.end).map_or(range.end, |call| call.end);
-        TextRange::from_to(start, end).plain()
+        self.expansions.span(self.source.file, range).range
     }
 
     fn notes_at(&self, range: TextRange) -> &'w [Noted] {
@@ -194,7 +201,14 @@ impl<'w> TreeBuilder<'w> {
             | ExprKind::Unary {
                 op: UnaryOp::Display | UnaryOp::Debug,
                 base: inner,
-            } => return self.expr(inner),
+            } => {
+                let at = self.nodes.len();
+                self.expr(inner);
+                let node = &mut self.nodes[at];
+                node.is_dereferenced |= matches!(expr.kind, ExprKind::Deref(_));
+                node.is_borrowed = matches!(expr.kind, ExprKind::Ref(_) | ExprKind::Unary { .. });
+                return;
+            }
             ExprKind::Block { label, block } => return self.block(block, *label),
             ExprKind::Path(path) => self.path(path, range),
             ExprKind::Field { name, .. } => self.of(NodeKind::Field, *name, range, operands()),
@@ -242,6 +256,7 @@ impl<'w> TreeBuilder<'w> {
             ExprKind::Macro(call) => self.macro_call(call, range),
             _ => self.control(expr),
         };
+        self.nodes[at].detail = detail(&expr.kind);
         self.nodes[at].notes = self.notes_at(range);
         self.nodes[at].point = self.point_of(&self.nodes[at]);
     }
@@ -485,6 +500,17 @@ fn literal_name(literal: Literal) -> Name {
         Literal::Bool(true) => "true".into(),
         Literal::Bool(false) => "false".into(),
         Literal::One => "1".into(),
-        Literal::Str | Literal::Bytes | Literal::Scalar => Name::default(),
+        Literal::Str | Literal::Bytes | Literal::Scalar | Literal::Integer(_) => Name::default(),
+    }
+}
+
+fn detail(kind: &ExprKind) -> Detail {
+    match kind {
+        ExprKind::Literal(Literal::One) => Detail::Integer(1),
+        ExprKind::Literal(Literal::Integer(value)) => Detail::Integer(*value),
+        ExprKind::Binary { op, .. } | ExprKind::AssignOp { op, .. } => Detail::Operator(*op),
+        ExprKind::Async { is_move: true, .. } => Detail::Move,
+        ExprKind::Closure(def) if def.is_move => Detail::Move,
+        _ => Detail::None,
     }
 }

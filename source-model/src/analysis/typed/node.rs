@@ -3,6 +3,7 @@
 use std::fmt;
 
 use super::{FunctionSource, NodeData};
+use crate::analysis::cuts::may_go_on;
 use crate::analysis::workspace::Workspace;
 use crate::base::locks::{Acquisition, BodyId, LockClass};
 use crate::base::span::Span;
@@ -10,6 +11,9 @@ use crate::body::facts::{Body, Call, Held, Point, PointKind};
 use crate::body::notes::{Note, ValueNote};
 use crate::syntax::ir::Name;
 use crate::types::primitives::Primitive;
+
+/// The most definitions through which a value is traced within its function.
+const MAX_DEFINITIONS: usize = 32;
 
 /// The kind of a node. Each variant lists the node's children, which are in evaluation order.
 /// References, dereferences, casts and parentheses have no node of their own.
@@ -109,8 +113,8 @@ pub struct NodeId {
 /// An expression, statement or pattern of a function.
 #[derive(Clone, Copy)]
 pub struct Node<'t> {
-    workspace: &'t Workspace,
-    source: &'t FunctionSource,
+    pub(super) workspace: &'t Workspace,
+    pub(super) source: &'t FunctionSource,
     nodes: &'t [NodeData<'t>],
     index: u32,
 }
@@ -149,7 +153,7 @@ impl<'t> Node<'t> {
         Node { index, ..self }
     }
 
-    fn data(self) -> &'t NodeData<'t> {
+    pub(super) fn data(self) -> &'t NodeData<'t> {
         &self.nodes[self.index as usize]
     }
 
@@ -177,14 +181,14 @@ impl<'t> Node<'t> {
     /// Returns the span for a report. That of a method call starts at the method's name.
     #[must_use]
     pub fn span(self) -> Span {
-        let (file, range) = (self.source.file, self.data().range);
+        let (file, range) = (self.data().file, self.data().range);
         Span { file, range }
     }
 
     /// Returns the span of the whole expression.
     #[must_use]
     pub fn extent(self) -> Span {
-        let (file, range) = (self.source.file, self.data().extent);
+        let (file, range) = (self.data().file, self.data().extent);
         Span { file, range }
     }
 
@@ -316,6 +320,56 @@ impl<'t> Node<'t> {
         self.linked().filter(|_| self.kind() == NodeKind::Variable)
     }
 
+    pub(crate) fn is_pattern(self) -> bool {
+        matches!(
+            self.kind(),
+            NodeKind::Binding | NodeKind::Pattern | NodeKind::Wildcard
+        )
+    }
+
+    /// Returns `true` for a call of a method with one of these names.
+    pub(crate) fn is_method(self, names: &[&str]) -> bool {
+        self.kind() == NodeKind::MethodCall && names.contains(&self.name())
+    }
+
+    /// Returns the nodes of an expression, and of the nearest definitions that its variables derive
+    /// from. The element of a `for` loop does not derive from its collection.
+    pub(crate) fn with_definitions(self) -> impl Iterator<Item = Node<'t>> {
+        let (mut values, mut n_done) = (vec![self], 0);
+        while let Some(value) = values.get(n_done).copied() {
+            for source in value
+                .descendants()
+                .filter_map(|part| part.binding()?.definition())
+            {
+                if source
+                    .parent()
+                    .is_some_and(|user| user.kind() != NodeKind::For)
+                    && !values.contains(&source)
+                    && may_go_on(
+                        self.workspace,
+                        (values.len(), MAX_DEFINITIONS),
+                        "definitions",
+                        self.body().span,
+                    )
+                {
+                    values.push(source);
+                }
+            }
+            n_done += 1;
+        }
+        values.into_iter().flat_map(Node::descendants)
+    }
+
+    /// Returns the last segment of the type whose associated function a library call runs.
+    pub(crate) fn library_type(self) -> Option<&'static str> {
+        let owner = self
+            .path()
+            .filter(|_| self.targets().is_empty())?
+            .rsplit("::")
+            .nth(1)?;
+        Some(owner.trim_matches(['<', '>']))
+    }
+
     fn linked(self) -> Option<Node<'t>> {
         (self.data().link > 0).then(|| self.at(self.data().link))
     }
@@ -330,14 +384,10 @@ impl<'t> Node<'t> {
     /// an initialiser, a scrutinee, the iterated value of a `for`, or the future of a `select!`.
     #[must_use]
     pub fn definition(self) -> Option<Node<'t>> {
-        let is_pattern = |node: &Node<'_>| {
-            matches!(
-                node.kind(),
-                NodeKind::Binding | NodeKind::Pattern | NodeKind::Wildcard
-            )
-        };
-        let pattern = self.binding().or(Some(self).filter(is_pattern))?;
-        let owner = pattern.ancestors().find(|node| !is_pattern(node))?;
+        let pattern = self
+            .binding()
+            .or(Some(self).filter(|node| node.is_pattern()))?;
+        let owner = pattern.ancestors().find(|node| !node.is_pattern())?;
         let value = match owner.kind() {
             NodeKind::Let | NodeKind::Matches | NodeKind::For | NodeKind::SelectArm => {
                 owner.child(0)
@@ -345,7 +395,7 @@ impl<'t> Node<'t> {
             NodeKind::Arm => owner.parent()?.child(0),
             _ => None,
         };
-        value.filter(|value| !is_pattern(value))
+        value.filter(|value| !value.is_pattern())
     }
 
     /// Returns the receiver of a method call.

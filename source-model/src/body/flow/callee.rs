@@ -46,7 +46,7 @@ fn outside_callee(path: &Name) -> Callee {
 fn is_constructor_name(name: &str) -> bool {
     matches!(
         name,
-        "new" | "default" | "with_capacity" | "builder" | "from" | "now" | "empty"
+        "new" | "default" | "with_capacity" | "builder" | "from" | "from_iter" | "now" | "empty"
     )
 }
 

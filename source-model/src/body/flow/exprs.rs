@@ -526,7 +526,7 @@ fn literal_type(literal: Literal) -> Ty {
     match literal {
         Literal::Str => Ty::reference(Ty::Str),
         Literal::Bytes => Ty::reference(Ty::Slice(Arc::new(Ty::Scalar))),
-        Literal::Bool(_) | Literal::One | Literal::Scalar => Ty::Scalar,
+        Literal::Bool(_) | Literal::One | Literal::Scalar | Literal::Integer(_) => Ty::Scalar,
     }
 }
 

@@ -4,7 +4,8 @@ use std::collections::HashMap;
 use std::path::Path;
 use std::sync::{Arc, OnceLock};
 
-use super::{Sources, file_id, in_pool, mount};
+use super::{Sources, file_id, mount};
+use crate::base::pool::in_pool;
 use crate::base::span::FileId;
 use crate::syntax::lower::encode_file;
 

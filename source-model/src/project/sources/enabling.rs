@@ -3,8 +3,9 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-use super::{CrateSource, Sources, in_pool, mount, relative};
+use super::{CrateSource, Sources, mount, relative};
 use crate::base::cfg::{CfgExpr, CfgSet};
+use crate::base::pool::in_pool;
 use crate::base::span::{FileId, TextRange};
 use crate::project::{Package, TargetKind};
 use crate::syntax::ir::{Block, Expr, ExprKind, Item, ItemKind, StmtKind};

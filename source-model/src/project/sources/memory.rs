@@ -5,9 +5,10 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
 
-use super::{CrateSource, SourceFile, Sources, in_pool};
+use super::{CrateSource, SourceFile, Sources};
 use crate::base::cache::Key;
 use crate::base::cfg::CfgSet;
+use crate::base::pool::in_pool;
 use crate::base::span::FileId;
 use crate::project::conditions::Ignored;
 use crate::project::{Dependency, Edition, Membership, Package, Project, TargetKind};

@@ -7,8 +7,9 @@ use std::sync::Arc;
 
 use rayon::prelude::*;
 
-use super::{CrateSource, SourceFile, Sources, collect_rust_files, file_id, in_pool, mount};
+use super::{CrateSource, SourceFile, Sources, collect_rust_files, file_id, mount};
 use crate::base::cfg::CfgSet;
+use crate::base::pool::in_pool;
 use crate::base::span::{FileId, TextRange};
 use crate::project::{LoadError, LoadOptions, Membership};
 use crate::syntax::ir::{COMPILE_ERROR, Item, ItemKind};

@@ -545,6 +545,9 @@ fn literal_kind(literal: &syn::Lit) -> Literal {
         syn::Lit::ByteStr(_) => Literal::Bytes,
         syn::Lit::Bool(value) => Literal::Bool(value.value),
         syn::Lit::Int(value) if value.base10_digits() == "1" => Literal::One,
+        syn::Lit::Int(value) if let Ok(value) = value.base10_digits().parse() => {
+            Literal::Integer(value)
+        }
         _ => Literal::Scalar,
     }
 }

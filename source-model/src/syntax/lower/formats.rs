@@ -197,7 +197,9 @@ fn formatted(expr: Expr, op: UnaryOp) -> Expr {
     if is_marked
         || matches!(
             expr.kind,
-            ExprKind::Literal(Literal::Str | Literal::Scalar | Literal::Bool(_))
+            ExprKind::Literal(
+                Literal::Str | Literal::Scalar | Literal::Integer(_) | Literal::Bool(_)
+            )
         )
     {
         return expr;

@@ -443,7 +443,7 @@ impl Lowerer {
     }
 }
 
-/// Returns the visibility of a type, trait or function.
+/// Returns the visibility of a type, trait, function, module or import.
 fn visibility_of(item: &syn::Item) -> Option<&syn::Visibility> {
     match item {
         syn::Item::Struct(def) => Some(&def.vis),
@@ -451,6 +451,8 @@ fn visibility_of(item: &syn::Item) -> Option<&syn::Visibility> {
         syn::Item::Enum(def) => Some(&def.vis),
         syn::Item::Trait(def) => Some(&def.vis),
         syn::Item::Fn(def) => Some(&def.vis),
+        syn::Item::Mod(def) => Some(&def.vis),
+        syn::Item::Use(def) => Some(&def.vis),
         _ => None,
     }
 }

@@ -271,7 +271,7 @@ mod tests {
     #[test]
     fn removed_code_is_one_gap_that_names_the_limit() {
         let text = "mod m {".repeat(600) + &"}".repeat(600) + "fn a() {}";
-        let ir = crate::project::sources::in_pool(|| crate::syntax::lower::parse_file(&text));
+        let ir = crate::base::pool::in_pool(|| crate::syntax::lower::parse_file(&text));
         let reasons: Vec<_> = ir.gaps.iter().map(|gap| gap.reason.as_str()).collect();
         assert_eq!(reasons, ["brackets nested deeper than 512"]);
         assert_eq!(ir.items.len(), 2);

@@ -33,6 +33,9 @@ impl Collector<'_, '_> {
     }
 
     fn item(&mut self, module: ModuleId, item: &Item) {
+        if item.is_public {
+            self.index.add_export(self.host(module), item);
+        }
         match &item.kind {
             ItemKind::Module { items, .. } => self.module(module, item, items.as_deref()),
             ItemKind::Use(leaves) => self.uses(module, leaves),

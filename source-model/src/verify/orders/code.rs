@@ -7,8 +7,8 @@ use std::ops::Range;
 use rayon::prelude::*;
 
 use crate::analysis::workspace::Workspace;
+use crate::base::pool::in_pool;
 use crate::base::span::Span;
-use crate::project::sources::in_pool;
 use crate::syntax::ir::Name;
 use crate::types::index::Index;
 use crate::verify::prover::Subject;

@@ -10,8 +10,8 @@ use super::events::{required, segments};
 use super::paths::Machine;
 use super::{Breach, DeclaredOrder};
 use crate::analysis::workspace::Workspace;
+use crate::base::pool::in_pool;
 use crate::body::facts::PointKind;
-use crate::project::sources::in_pool;
 use crate::syntax::ir::Name;
 use crate::types::primitives::Primitive;
 

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use rustc_hash::{FxHashMap as HashMap, FxHashSet as HashSet};
+use rustc_hash::FxHashSet as HashSet;
 
 use crate::analysis::call_graph::{Follow, close_over};
 use crate::analysis::workspace::Workspace;
@@ -15,7 +15,7 @@ use crate::syntax::ir::Name;
 use crate::verify::prover::calls::is_scoped;
 use crate::verify::prover::identity::Lock;
 use crate::verify::prover::leads::{Lead, Node};
-use crate::verify::prover::lowered::{first_segment, last_segment};
+use crate::verify::prover::lowered::last_segment;
 use crate::verify::prover::waits::may_wait;
 use crate::verify::prover::{Goal, Prover, Subject};
 

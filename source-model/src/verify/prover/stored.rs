@@ -162,7 +162,7 @@ impl Prover<'_> {
 
     fn is_value(&self, body: &Body) -> bool {
         let (index, function) = (self.index, FnId(body.id.function));
-        let is_named = |own: FnId| self.workspace.usage.named.contains(&own.0);
+        let is_named = |own: FnId| self.workspace.usage.named.contains_key(&own.0);
         // The path `Trait::method` stands for each implementation.
         let is_declared_named = |of_trait| {
             let mut namesakes = self.named(index.fn_data(function).name);

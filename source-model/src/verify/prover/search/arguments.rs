@@ -90,7 +90,7 @@ impl Search<'_> {
         // The calls of a trait method or of a function value do not show the types involved.
         let is_hidden = matches!(data.owner, Owner::Trait(_))
             || prover.index.trait_impl_of(function).is_some()
-            || prover.workspace.usage.named.contains(&function.0);
+            || prover.workspace.usage.named.contains_key(&function.0);
         if is_hidden {
             return self.event(visit, &Event::of(Lead::on_any_value(used)));
         }

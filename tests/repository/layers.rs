@@ -1,0 +1,98 @@
+//! Checks that the folders of the analyser are the layers of ARCHITECTURE.md, and that imports go
+//! one way.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
+
+/// The layers of each crate, lowest first. A layer may name only itself and those before it.
+const LAYERS: [(&str, &str); 2] = [
+    (
+        "source-model",
+        "base syntax project types body analysis verify edit compat",
+    ),
+    (
+        "lints",
+        "findings queries rules recorded driver explain fixes compat",
+    ),
+];
+
+fn rust_files(folder: &Path) -> Vec<PathBuf> {
+    let paths = std::fs::read_dir(folder)
+        .unwrap()
+        .map(|entry| entry.unwrap().path());
+    let files = paths.flat_map(|path| {
+        if path.is_dir() {
+            rust_files(&path)
+        } else {
+            vec![path]
+        }
+    });
+    files
+        .filter(|path| path.extension() == Some("rs".as_ref()))
+        .collect()
+}
+
+fn words(text: &str) -> impl Iterator<Item = &str> {
+    text.split(|char: char| !char.is_alphanumeric() && char != '_')
+        .filter(|word| !word.is_empty())
+}
+
+/// Returns the layer of each item that a crate's root exports.
+fn exports(lib: &str) -> BTreeMap<&str, &str> {
+    let mut homes = BTreeMap::new();
+    for rest in lib.split("\npub use ").skip(1) {
+        let (path, items) = rest.split_once(';').unwrap().0.rsplit_once("::").unwrap();
+        homes.extend(words(items).map(|item| (item, words(path).next().unwrap())));
+    }
+    homes
+}
+
+/// Returns the names after `crate::` that belong to one of the `higher` layers. Comments and unit
+/// tests may name any layer.
+fn upward(code: &str, exports: &BTreeMap<&str, &str>, higher: &[&str]) -> Vec<String> {
+    let lines = code.lines().take_while(|line| *line != "mod tests {");
+    let code = Vec::from_iter(lines.filter(|line| !line.trim().starts_with("//"))).join("\n");
+    let names = code.split("crate::").skip(1).flat_map(|rest| {
+        let n_names = if rest.starts_with('{') { usize::MAX } else { 1 };
+        words(rest.split(';').next().unwrap()).take(n_names)
+    });
+    names
+        .filter(|name| higher.contains(exports.get(name).unwrap_or(name)))
+        .map(str::to_owned)
+        .collect()
+}
+
+#[test]
+fn each_folder_is_a_layer_that_imports_only_lower_ones() {
+    for (package, layers) in LAYERS {
+        let src = Path::new(env!("CARGO_MANIFEST_DIR"))
+            .join(package)
+            .join("src");
+        let lib = std::fs::read_to_string(src.join("lib.rs")).unwrap();
+        let (layers, exports) = (Vec::from_iter(words(layers)), exports(&lib));
+        let mut seen = BTreeSet::new();
+        for file in rust_files(&src) {
+            let path = file.strip_prefix(&src).unwrap().to_str().unwrap();
+            if path == "lib.rs" || file.ends_with("tests.rs") {
+                continue;
+            }
+            let rank = layers
+                .iter()
+                .position(|layer| file.with_extension("").starts_with(src.join(layer)));
+            let rank = rank.unwrap_or_else(|| panic!("{package}: {path} is in no layer"));
+            let code = std::fs::read_to_string(&file).unwrap();
+            let found = upward(&code, &exports, &layers[rank + 1..]);
+            assert!(found.is_empty(), "{package}: {path} imports {found:?}");
+            seen.insert(rank);
+        }
+        assert_eq!(seen.len(), layers.len(), "{package} lacks a layer");
+    }
+}
+
+#[test]
+fn an_upward_import_is_caught_also_through_the_root() {
+    let exports = exports("\npub use high::run::{run, Run};\npub use low::Fact;");
+    let code =
+        "use crate::{\nFact, Run};\n// crate::run\nfn f() { crate::high::g(crate::low::high) }";
+    assert_eq!(upward(code, &exports, &["high"]), ["Run", "high"]);
+}
