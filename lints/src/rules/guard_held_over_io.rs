@@ -136,10 +136,13 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
             exclusive_on_either_side(lock, wanted) && is_kept_out
         };
         let holder = (site.body, site.point.span, &site.point.held[..]);
-        let opponent = match opponents.of_guard_among(holder, lock, competes) {
-            named @ (Opponent::Surely(Some(_)) | Opponent::Perhaps(Some(_))) => named,
+        let (opponent, shared_name) = match opponents.of_guard_among(holder, lock, competes) {
+            named @ (Opponent::Surely(Some(_)) | Opponent::Perhaps(Some(_))) => (named, None),
             _ => match namesake(context, site, competes) {
-                Some(party) => Opponent::Perhaps(Some(party)),
+                Some(party) => (
+                    Opponent::Perhaps(Some(party)),
+                    Some(lock.lock.class.to_string()),
+                ),
                 None => continue,
             },
         };
@@ -156,6 +159,12 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
                 format!("`{name}` waits here"),
             )
             .with_help("release the guard before the I/O, or give the I/O a timeout")
+            .by_name(
+                shared_name
+                    .as_deref()
+                    .and_then(|class| class.rsplit("::").next()),
+                "is the same lock in the other function",
+            )
             .about([class])
             .capped(Level::Warn, "the wait ends when the peer acts");
         reported.insert(lock.span);

@@ -31,6 +31,7 @@ fn a_method_has_unknown_callers_if_it_is_exported_or_stored() {
         ("pub use bank::Bank;", true),
         ("pub use bank::*;", true),
         ("pub fn open() -> bank::Bank { bank::Bank::open() }", true),
+        ("pub fn get() -> &'static bank::Bank { todo!() }", true),
         ("static JOB: fn(&bank::Bank) = bank::Bank::audit;", true),
         ("fn job() -> fn(&bank::Bank) { bank::Bank::audit }", true),
     ] {

@@ -125,6 +125,7 @@ fn renamable(function: Node<'_>, code: &str) -> Vec<&'static str> {
     );
     for node in function.descendants() {
         if node.name() == "self"
+            || code.contains(&format!("r#{}", node.name()))
             || is_shorthand(node)
             || matches!(
                 node.kind(),
@@ -319,4 +320,15 @@ fn an_aliased_set_of_futures_is_followed_through_five_calls() {
             while let Some(()) = jobs.next().await { f5(lock).await; } //~ warn
         }",
     );
+}
+
+#[test]
+fn an_aliased_pointer_still_shares_its_lock() {
+    let text = "use std::sync::{Arc, Mutex};
+        type Shared = Arc<Mutex<u8>>;
+        pub struct Bank { a: Shared, b: Arc<Mutex<u8>> }
+        pub fn pay(bank: Bank) { let _a = bank.a.lock(); let _b = bank.b.lock(); }
+        pub fn audit(bank: Bank) { let _b = bank.b.lock(); let _a = bank.a.lock(); }";
+    assert_eq!(derived(&analysed(text)).len(), 1);
+    assert_eq!(changes_of_text(text), [""; 0]);
 }

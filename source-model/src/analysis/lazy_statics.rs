@@ -8,7 +8,7 @@ use crate::base::locks::BodyId;
 use crate::base::span::Span;
 use crate::syntax::ir::{Code, Expr, ExprKind, Name, TypeRef};
 use crate::syntax::walk::parts;
-use crate::types::index::{Def, Index};
+use crate::types::index::{Def, Index, StaticData};
 use crate::types::infer::TypeScope;
 use crate::types::resolve::Namespace;
 
@@ -32,7 +32,7 @@ impl Workspace {
 /// Returns the lazy statics whose initialisers call functions of the workspace.
 pub(crate) fn lazy_statics(index: &Index) -> Vec<LazyStatic> {
     let mut found = Vec::new();
-    for data in index.statics.iter().filter(|data| is_lazy(&data.def.ty)) {
+    for data in index.statics.iter().filter(|data| is_lazy(index, data)) {
         let scope = TypeScope::of_module(data.module);
         let file = index.module(data.module).file;
         let Some(init) = data.def.init.as_ref().map(Code::decode) else {
@@ -66,12 +66,15 @@ pub(crate) fn lazy_statics(index: &Index) -> Vec<LazyStatic> {
     found
 }
 
-fn is_lazy(ty: &TypeRef) -> bool {
-    let TypeRef::Path(path) = ty else {
+fn is_lazy(index: &Index, data: &StaticData) -> bool {
+    let TypeRef::Path(path) = &data.def.ty else {
         return false;
     };
-    let last = path.segments.last();
-    last.is_some_and(|last| matches!(last.name.as_str(), "Lazy" | "LazyLock" | "LazyStatic"))
+    let name = path
+        .segments
+        .last()
+        .map(|last| index.original_name(data.module, last.name));
+    matches!(name, Some("Lazy" | "LazyLock" | "LazyStatic"))
 }
 
 fn is_deferred(expr: &Expr) -> bool {
@@ -81,7 +84,12 @@ fn is_deferred(expr: &Expr) -> bool {
 /// Returns the functions that the initialiser of any static or constant calls or stores.
 pub(crate) fn named_in_statics(index: &Index) -> FxHashSet<FnId> {
     let mut named = FxHashSet::default();
-    for data in &index.statics {
+    // Tables of numbers can be huge, and hold no code.
+    for data in index
+        .statics
+        .iter()
+        .filter(|data| !is_plain_data(&data.def.ty))
+    {
         let (scope, init) = (
             TypeScope::of_module(data.module),
             data.def.init.as_ref().map(Code::decode),
@@ -114,4 +122,16 @@ fn function_at(index: &Index, scope: &TypeScope, named: &Expr) -> Option<FnId> {
     };
     let data = index.fn_data(function);
     (!data.is_model && data.def.body.is_some()).then_some(function)
+}
+
+/// Returns `true` for primitive types, and for arrays and tuples of them.
+fn is_plain_data(ty: &TypeRef) -> bool {
+    match ty {
+        TypeRef::Ref(inner) | TypeRef::Slice(inner) => is_plain_data(inner),
+        TypeRef::Tuple(parts) => parts.iter().all(is_plain_data),
+        TypeRef::Path(path) => {
+            matches!(&path.segments[..], [only] if only.name.starts_with(char::is_lowercase))
+        }
+        _ => false,
+    }
 }

@@ -143,7 +143,7 @@ fn format_type(
 }
 
 /// Collects all names in a type, including those behind references.
-fn names_in(ty: &TypeRef, into: &mut Vec<Name>) {
+pub(super) fn names_in(ty: &TypeRef, into: &mut Vec<Name>) {
     match ty {
         TypeRef::Path(path) => {
             path.qself.iter().for_each(|base| names_in(base, into));

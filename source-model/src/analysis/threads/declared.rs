@@ -291,15 +291,24 @@ impl Pointers {
             .collect();
         let mut all = Pointers { pointers, locks };
 
-        let aliases = index
-            .aliases
-            .iter()
-            .enumerate()
-            .filter(|(_, alias)| all.points_to_shared(&alias.def.ty));
-        let aliases: Vec<Name> = aliases
-            .filter_map(|(at, _)| alias_name(index, crate::base::ids::position(at)))
-            .collect();
-        all.pointers.extend(aliases);
+        // Imports and aliases may rename each other, so repeat until no name is new.
+        let renamed = Vec::from_iter(index.renamed_imports());
+        loop {
+            let n_names = all.pointers.len() + all.locks.len();
+            for names in [&mut all.pointers, &mut all.locks] {
+                let known = renamed.iter().filter(|(name, _)| names.contains(name));
+                names.extend(Vec::from_iter(known.map(|(_, alias)| *alias)));
+            }
+            let aliases = (0..)
+                .zip(&index.aliases)
+                .filter(|(_, alias)| all.points_to_shared(&alias.def.ty));
+            all.pointers.extend(Vec::from_iter(
+                aliases.filter_map(|(id, _)| alias_name(index, id)),
+            ));
+            if all.pointers.len() + all.locks.len() == n_names {
+                break;
+            }
+        }
         all
     }
 

@@ -140,6 +140,36 @@ impl Builder<'_> {
         place
     }
 
+    /// Returns the names of the type and the function in `Type::function(..)`, and the arguments.
+    fn associated_call<'e>(
+        &self,
+        expr: &'e Expr,
+    ) -> Option<(&'static str, &'static str, &'e [Expr])> {
+        let ExprKind::Call { callee, args } = &expr.kind else {
+            return None;
+        };
+        let ExprKind::Path(path) = &callee.kind else {
+            return None;
+        };
+        let [ty, function] = path.segments.last_chunk()?;
+        Some((
+            self.index.original_name(self.types.module, ty.name),
+            function.name.as_str(),
+            args,
+        ))
+    }
+
+    /// Returns `true` for `Semaphore::new(1)` and `Arc::new(Semaphore::new(1))`.
+    fn has_one_permit(&self, expr: &Expr) -> bool {
+        match self.associated_call(expr) {
+            Some(("Semaphore", _, [n_permits])) => {
+                matches!(n_permits.kind, ExprKind::Literal(Literal::One))
+            }
+            Some(("Arc", _, [inner])) => self.has_one_permit(inner),
+            _ => false,
+        }
+    }
+
     /// Records two properties of a struct expression's fields: whether a semaphore starts with one
     /// permit, and whether an `Arc` or `Rc` points to a newly created lock.
     pub(super) fn note_locks(
@@ -159,10 +189,10 @@ impl Builder<'_> {
                     owner,
                     field: *name,
                 };
-                self.state_mut().made.push(Construction::Permits {
-                    field,
-                    is_one: has_one_permit(expr),
-                });
+                let is_one = self.has_one_permit(expr);
+                self.state_mut()
+                    .made
+                    .push(Construction::Permits { field, is_one });
             } else if matches!(value.ty, Ty::Adt(id, _) if self.index.well_known.shares(id))
                 && self.leads_to_lock(&value.ty)
             {
@@ -170,10 +200,13 @@ impl Builder<'_> {
                     owner,
                     field: *name,
                 };
-                self.state_mut().made.push(Construction::Pointer {
-                    field,
-                    is_new: is_new(expr),
-                });
+                let is_new = matches!(
+                    self.associated_call(expr),
+                    Some(("Arc" | "Rc", "new" | "default", _))
+                );
+                self.state_mut()
+                    .made
+                    .push(Construction::Pointer { field, is_new });
             }
         }
     }
@@ -497,50 +530,6 @@ fn owner_of(index: &Index, ty: TypeId, variant: Option<u32>) -> Name {
         }
         _ => data.path,
     }
-}
-
-/// Returns `true` for `Semaphore::new(1)` and `Arc::new(Semaphore::new(1))`.
-fn has_one_permit(expr: &Expr) -> bool {
-    let ExprKind::Call { callee, args } = &expr.kind else {
-        return false;
-    };
-    let ExprKind::Path(path) = &callee.kind else {
-        return false;
-    };
-    let makes = |name: &str| {
-        path.segments
-            .iter()
-            .rev()
-            .nth(1)
-            .is_some_and(|ty| ty.name == name)
-    };
-
-    match args.as_slice() {
-        [
-            Expr {
-                kind: ExprKind::Literal(Literal::One),
-                ..
-            },
-        ] => makes("Semaphore"),
-        [inner] => makes("Arc") && has_one_permit(inner),
-        _ => false,
-    }
-}
-
-/// Returns `true` for a newly created `Arc` or `Rc`, such as `Arc::new(RwLock::new(..))`.
-fn is_new(expr: &Expr) -> bool {
-    let ExprKind::Call { callee, .. } = &expr.kind else {
-        return false;
-    };
-    let ExprKind::Path(path) = &callee.kind else {
-        return false;
-    };
-    let mut names = path
-        .segments
-        .iter()
-        .rev()
-        .map(|segment| segment.name.as_str());
-    matches!(names.next(), Some("new" | "default")) && matches!(names.next(), Some("Arc" | "Rc"))
 }
 
 fn is_label(name: &Name) -> bool {

@@ -5,8 +5,9 @@ use rustc_hash::FxHashSet;
 
 use crate::base::ids::{FnId, TraitId, TypeId};
 use crate::syntax::ir::{Item, ItemKind, Name};
-use crate::types::index::{Def, Index, ModuleId, Owner, names_in};
+use crate::types::index::{Def, Index, ModuleId, Owner};
 use crate::types::resolve::Namespace;
+use crate::types::type_args::names_in;
 
 /// The items of the workspace's libraries that other crates can reach.
 #[derive(Default)]

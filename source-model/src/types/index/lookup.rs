@@ -6,6 +6,8 @@ use crate::base::span::{FileId, Span, TextRange};
 use crate::project::library_models::{ALIASES, CALLING_BACK};
 use crate::syntax::ir::{Generics, Name, PathRef};
 use crate::types::Ty;
+use crate::types::index::Def;
+use crate::types::resolve::Namespace;
 
 impl Index {
     /// Resolves the self type path of an impl header. Returns `None` if the path names one of the
@@ -59,6 +61,20 @@ impl Index {
     /// Converts a range in the parsed form of `file` to a span.
     pub(crate) fn span(&self, file: FileId, range: TextRange) -> Span {
         self.expansions.span(file, range)
+    }
+
+    /// Returns the name in the declaration of the type that a module calls `name`. The two differ after
+    /// `use .. as`.
+    pub(crate) fn original_name(&self, module: ModuleId, name: Name) -> &'static str {
+        let path = match self
+            .resolve(module, &[name], Namespace::Types)
+            .map(|found| found.def)
+        {
+            Some(Def::Type(ty)) => self.type_data(ty).path,
+            Some(Def::Outside(path)) => path,
+            _ => name,
+        };
+        path.as_str().rsplit("::").next().unwrap_or_default()
     }
 
     pub(crate) fn crate_of(&self, module: ModuleId) -> &CrateData {

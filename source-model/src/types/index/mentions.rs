@@ -73,15 +73,22 @@ impl Mentions {
     }
 }
 
+impl Index {
+    /// Returns the old and the new name of each `use .. as`, in no particular order.
+    pub(crate) fn renamed_imports(&self) -> impl Iterator<Item = (Name, Name)> {
+        let leaves = self
+            .modules
+            .iter()
+            .flat_map(|module| module.uses.values().flatten());
+        leaves
+            .filter_map(|leaf| Some((*leaf.path.last()?, leaf.alias)))
+            .filter(|(name, alias)| name != alias)
+    }
+}
+
 fn other_names(index: &Index) -> HashMap<Name, Vec<Name>> {
-    let mut pairs: Vec<(Name, Name)> = Vec::new();
+    let mut pairs = Vec::from_iter(index.renamed_imports());
     for module in &index.modules {
-        let renamed = module
-            .uses
-            .values()
-            .flatten()
-            .filter_map(|leaf| Some((*leaf.path.last()?, leaf.alias)));
-        pairs.extend(renamed.filter(|(name, alias)| name != alias));
         let defs = module
             .names
             .iter()
