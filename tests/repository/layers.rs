@@ -78,7 +78,7 @@ fn each_folder_is_a_layer_that_imports_only_lower_ones() {
             }
             let rank = layers
                 .iter()
-                .position(|layer| file.with_extension("").starts_with(src.join(layer)));
+                .position(|layer| file.starts_with(src.join(layer)));
             let rank = rank.unwrap_or_else(|| panic!("{package}: {path} is in no layer"));
             let code = std::fs::read_to_string(&file).unwrap();
             let found = upward(&code, &exports, &layers[rank + 1..]);

@@ -22,8 +22,8 @@ impl Suppression<'_> {
     }
 }
 
-/// Returns, for each thread of a finding, the locations at which its holder gets the guard and makes
-/// the calls that lead on.
+/// Returns, for each thread of a finding, the locations at which its holder gets the guard and
+/// makes the calls that lead on.
 pub(crate) fn holder_spans(finding: &Finding) -> impl Iterator<Item = Vec<Span>> + use<> {
     let steps = finding.story().0;
     let threads = steps.split_inclusive(|step| step.ends_thread());

@@ -95,8 +95,8 @@ fn medium_of_path(path: &str) -> Option<Medium> {
         .map(|(_, medium)| *medium)
 }
 
-/// Returns `true` if the file of `node` calls one of these library functions outside tests. Settings
-/// are not followed to their objects, so one that is made nearby counts.
+/// Returns `true` if the file of `node` calls one of these library functions outside tests.
+/// Settings are not followed to their objects, so one that is made nearby counts.
 pub(crate) fn is_set_nearby(trees: &Trees<'_>, node: Node<'_>, setters: &[&str]) -> bool {
     let sites = setters
         .iter()

@@ -180,7 +180,8 @@ impl<'w> CallGraph<'w> {
             .chain(callers.filter(move |id| Some(*id) != parent && last.replace(*id) != Some(*id)))
     }
 
-    /// Returns the bodies that `body` runs on its own thread, sorted: the inverse of [`Self::callers`].
+    /// Returns the bodies that `body` runs on its own thread, sorted: the inverse of
+    /// [`Self::callers`].
     pub(crate) fn callees(self, body: &Body) -> Vec<BodyId> {
         let nested = self.0.bodies_of(body.id.function)[body.id.part as usize + 1..].iter();
         // The bodies inside one are numbered right after it.
@@ -220,8 +221,8 @@ impl<'w> CallGraph<'w> {
             return false;
         }
 
-        // Any large workspace has an unresolved `get` or `run`, so only those nearby count. They are
-        // method calls, since a path to a function resolves.
+        // Any large workspace has an unresolved `get` or `run`, so only those nearby count. They
+        // are method calls, since a path to a function resolves.
         let file = self.0.body(body).span.file;
         let is_near = |site: CallSite<'_>| !site.caller.is_test && site.caller.span.file == file;
         if self.0.threads.declared().has_receiver(body.function)
@@ -234,8 +235,8 @@ impl<'w> CallGraph<'w> {
         self.callers(body).any(|caller| caller != body)
     }
 
-    /// Returns `true` if every chain of calls to `body` has a step that `is_gate` accepts. It gets the
-    /// caller and the callee.
+    /// Returns `true` if every chain of calls to `body` has a step that `is_gate` accepts. It gets
+    /// the caller and the callee.
     pub(crate) fn is_only_reached_through(
         self,
         body: BodyId,
@@ -251,8 +252,8 @@ impl<'w> CallGraph<'w> {
         is_closed && !budget.is_exceeded()
     }
 
-    /// Returns `true` if a function is used as a value, other than by a call that is seen to run it, such
-    /// as `ONCE.call_once(init)`.
+    /// Returns `true` if a function is used as a value, other than by a call that is seen to run
+    /// it, such as `ONCE.call_once(init)`.
     fn is_stored(self, function: BodyId) -> bool {
         let name = self.0.body(function).item.rsplit("::").next();
         let users = self
@@ -331,8 +332,8 @@ impl Workspace {
     }
 }
 
-/// Adds `starts` to `found`, with everything that `next` leads to. Its time is linear in the size of
-/// the graph, so it is for results that many queries share.
+/// Adds `starts` to `found`, with everything that `next` leads to. Its time is linear in the size
+/// of the graph, so it is for results that many queries share.
 pub(crate) fn close_over<T: Copy + Ord, I: IntoIterator<Item = T>>(
     found: &mut BTreeSet<T>,
     starts: impl IntoIterator<Item = T>,

@@ -15,8 +15,9 @@ pub const MAX_CALL_DEPTH: usize = 8;
 /// The most calls that one search follows in all.
 const MAX_CALLS: usize = 512;
 
-/// The rest of one search's budget, at some depth. All depths draw on one total, so that a recursive
-/// search needs no set of visited bodies to stay small. Each refusal is counted in the coverage.
+/// The rest of one search's budget, at some depth. All depths draw on one total, so that a
+/// recursive search needs no set of visited bodies to stay small. Each refusal is counted in the
+/// coverage.
 #[derive(Clone)]
 pub struct CallBudget<'w> {
     workspace: &'w Workspace,
@@ -46,8 +47,8 @@ impl<'w> CallBudget<'w> {
         self.stack.len()
     }
 
-    /// Pays for the step to a callee or caller, and returns the budget there. A recursive call leads to
-    /// nothing new, and is refused without being counted.
+    /// Pays for the step to a callee or caller, and returns the budget there. A recursive call
+    /// leads to nothing new, and is refused without being counted.
     #[must_use]
     pub fn enter(&self, body: BodyId) -> Option<CallBudget<'w>> {
         let fits = !self.stack.contains(&body)
@@ -65,7 +66,8 @@ impl<'w> CallBudget<'w> {
         })
     }
 
-    /// Pays for one call in a search that visits each body once, and so needs no limit on its depth.
+    /// Pays for one call in a search that visits each body once, and so needs no limit on its
+    /// depth.
     #[must_use]
     pub fn spend(&self) -> bool {
         let n_calls = self.n_calls.replace(self.n_calls.get() + 1);

@@ -15,8 +15,8 @@ impl Suspended {
     }
 }
 
-/// Runs `query` with `conditions` disabled, for all users of the workspace. Returns `None` if one of
-/// them has shaped the summaries, so that only a new analysis can disable it.
+/// Runs `query` with `conditions` disabled, for all users of the workspace. Returns `None` if one
+/// of them has shaped the summaries, so that only a new analysis can disable it.
 pub fn query_without<T>(
     workspace: &Workspace,
     conditions: &[Condition],

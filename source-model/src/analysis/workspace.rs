@@ -358,8 +358,8 @@ impl Workspace {
 
     /// Returns the index, which is built again on first use.
     pub(crate) fn definitions(&self) -> &Index {
-        // The build is parallel. Inside `get_or_init`, its thread could take over a lint that waits for
-        // this cell.
+        // The build is parallel. Inside `get_or_init`, its thread could take over a lint that waits
+        // for this cell.
         self.index.get().unwrap_or_else(|| {
             let index = Box::new(in_pool(|| Index::build(&self.sources)));
             self.index.get_or_init(|| index)

@@ -14,7 +14,8 @@ enum Handle<'t> {
     Lost,
 }
 
-/// Returns the code after which the task with this closure or async block has certainly been joined.
+/// Returns the code after which the task with this closure or async block has certainly been
+/// joined.
 pub(super) fn join_of(task: Node<'_>) -> Option<Node<'_>> {
     let mut handle = Handle::Value;
     for outer in task.ancestors() {
@@ -95,7 +96,8 @@ fn always_runs<'t>(code: Node<'t>, is_wanted: &dyn Fn(Node<'t>) -> bool) -> bool
             .any(|part| always_runs(part, is_wanted))
 }
 
-/// Returns the operand of an `.await` or `join()`, unless the wait may end before all its tasks have.
+/// Returns the operand of an `.await` or `join()`, unless the wait may end before all its tasks
+/// have.
 fn waited_for(wait: Node<'_>) -> Option<Node<'_>> {
     let is_wait =
         wait.kind() == NodeKind::Await || (wait.is_method(&["join"]) && wait.child(1).is_none());

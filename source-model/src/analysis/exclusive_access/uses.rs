@@ -189,8 +189,8 @@ impl ArgumentUse {
 }
 
 impl<'a> Walk<'a> {
-    /// Visits a node. Any use of the object counts as sharing unless it is known not to let the object
-    /// escape.
+    /// Visits a node. Any use of the object counts as sharing unless it is known not to let the
+    /// object escape.
     fn visit(&mut self, node: Node<'a>, is_awaited: bool) {
         match (self.hold(node), node.kind()) {
             (Some(Hold::Borrowed), NodeKind::Call) | (None, _) => {}

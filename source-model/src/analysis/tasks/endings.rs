@@ -111,7 +111,8 @@ fn yields_error(value: Node<'_>) -> bool {
         (_, "Err") => value
             .args()
             .any(|error| error.kind() != NodeKind::Tuple || error.child(0).is_some()),
-        // `{ error!("{e}"); Err(e) }` logs its error, but `{ info!("up"); serve().await }` does not.
+        // `{ error!("{e}"); Err(e) }` logs its error, but `{ info!("up"); serve().await }` does
+        // not.
         (NodeKind::Block, _) => value.last_child().is_some_and(|tail| {
             let is_known = tail.binding().is_some() || tail.name() == "Err";
             yields_error(tail) && !(is_known && block_logs(value))

@@ -10,8 +10,8 @@ use crate::syntax::ir::TypeRef;
 use crate::types::primitives::Primitive;
 
 impl Workspace {
-    /// Returns `true` if a body loops over the messages of a channel whose sender is stored in the same
-    /// object. The channel then stays open as long as the object exists.
+    /// Returns `true` if a body loops over the messages of a channel whose sender is stored in the
+    /// same object. The channel then stays open as long as the object exists.
     pub(super) fn reads_own_channel(&self, body: BodyId) -> bool {
         let field = self
             .tree(body)
@@ -31,8 +31,8 @@ impl Workspace {
     }
 
     /// Returns `true` if the task uses data that belongs to an object, or that was passed to the
-    /// spawning function. Any other task uses only statics or local data, and is taken to live as long
-    /// as the process.
+    /// spawning function. Any other task uses only statics or local data, and is taken to live as
+    /// long as the process.
     pub(super) fn has_owner(&self, spawner: &Body, task: BodyId) -> bool {
         let owner = spawner.item.rsplit("::").nth(1);
         let is_of_type = owner.is_some_and(|owner| owner.starts_with(char::is_uppercase));

@@ -1,5 +1,5 @@
-//! Decides which functions another crate can call. `pub` alone is not enough: other `pub` items must
-//! lead there from the root of a library.
+//! Decides which functions another crate can call. `pub` alone is not enough: other `pub` items
+//! must lead there from the root of a library.
 
 use rustc_hash::FxHashSet;
 

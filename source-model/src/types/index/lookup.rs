@@ -63,8 +63,8 @@ impl Index {
         self.expansions.span(file, range)
     }
 
-    /// Returns the name in the declaration of the type that a module calls `name`. The two differ after
-    /// `use .. as`.
+    /// Returns the name in the declaration of the type that a module calls `name`. The two differ
+    /// after `use .. as`.
     pub(crate) fn original_name(&self, module: ModuleId, name: Name) -> &'static str {
         let path = match self
             .resolve(module, &[name], Namespace::Types)
