@@ -96,3 +96,19 @@ fn read(text: &str) -> (Vec<String>, String) {
         .unwrap_or_default();
     (ids, reason.to_owned())
 }
+
+#[cfg(test)]
+mod tests {
+    use super::read;
+
+    #[test]
+    fn ids_and_reason_are_read() {
+        let (ids, reason) = read("allow(a, b): because");
+        assert_eq!(
+            (ids, reason.as_str()),
+            (vec!["a".to_owned(), "b".to_owned()], "because")
+        );
+        assert_eq!(read("allow(a)").1, "");
+        assert!(read("deny(a)").0.is_empty());
+    }
+}
