@@ -5,7 +5,6 @@ use std::sync::Arc;
 use crate::analysis::workspace::Workspace;
 use crate::base::locks::BodyId;
 use crate::base::span::TextRange;
-use crate::base::tokens::code_tokens;
 use crate::syntax::ir::{FnDef, Item, ItemKind, Name};
 
 /// Returns the arguments of the attribute `name` on the function of `body`, without white space.
@@ -22,15 +21,12 @@ pub fn attribute_args(workspace: &Workspace, body: BodyId, name: &str) -> Vec<Na
 }
 
 /// Returns `true` if an `allow` or `expect` on or in the function of `body` names a lint of the
-/// compiler or of clippy. The IR leaves such attributes out, so this reads their tokens.
+/// compiler or of clippy.
 #[must_use]
 pub fn allows_lint(workspace: &Workspace, body: BodyId, lint: &str) -> bool {
-    let text = workspace.text(workspace.body(BodyId { part: 0, ..body }).span);
-    let tokens = Vec::from_iter(code_tokens(text).map(|token| &text[token.bytes()]));
-    let mut groups = tokens.split(|token| matches!(*token, "[" | "]"));
-    groups.any(
-        |group| matches!(group, ["allow" | "expect", "(", lints @ ..] if lints.contains(&lint)),
-    )
+    workspace
+        .function_of(body)
+        .is_some_and(|def| def.allowed_lints.iter().any(|name| name == lint))
 }
 
 impl Workspace {

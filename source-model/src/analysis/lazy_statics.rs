@@ -127,7 +127,7 @@ fn function_at(index: &Index, scope: &TypeScope, named: &Expr) -> Option<FnId> {
 /// Returns `true` for primitive types, and for arrays and tuples of them.
 fn is_plain_data(ty: &TypeRef) -> bool {
     match ty {
-        TypeRef::Ref(inner) | TypeRef::Slice(inner) => is_plain_data(inner),
+        TypeRef::Ref(inner, _) | TypeRef::Slice(inner) => is_plain_data(inner),
         TypeRef::Tuple(parts) => parts.iter().all(is_plain_data),
         TypeRef::Path(path) => {
             matches!(&path.segments[..], [only] if only.name.starts_with(char::is_lowercase))

@@ -6,7 +6,8 @@ use crate::base::ids::FnId;
 use crate::base::pool::in_pool;
 use crate::base::span::{FileId, Span, TextRange};
 use crate::body::flow::function::build_function;
-use crate::body::flow::trace::{Form, trace_function};
+use crate::body::flow::inference::{Purpose, infer_function};
+use crate::body::typed::NodeKind;
 use crate::syntax::ir::{Item, Name};
 
 /// A reason why the analysis knows nothing, or less than usual, about a line.
@@ -53,16 +54,16 @@ impl Workspace {
 
         in_pool(|| {
             let (index, function) = (self.definitions(), FnId(body.id.function));
-            let (trace, _) = trace_function(index, function);
+            let (typed, _) = infer_function(index, function, Purpose::Proof);
             let mut gaps = Vec::new();
-            for traced in trace.exprs.iter().filter(|own| is_here(own.span)) {
-                let gap = match traced.form {
-                    Form::Off(ref predicate) => return vec![LineGap::Disabled(predicate.clone())],
-                    Form::Macro { name, .. } if !traced.children.is_empty() => {
-                        LineGap::UnexpandedMacro(name)
-                    }
-                    Form::Macro { name, .. } => LineGap::UnreadMacro(name),
-                    _ => continue,
+            for expr in typed.evaluated().filter(|expr| is_here(expr.span())) {
+                if let Some(predicate) = expr.cfg_of(NodeKind::Disabled) {
+                    return vec![LineGap::Disabled(predicate.clone())];
+                }
+                let gap = match (expr.macro_name(), expr.child(0)) {
+                    (Some(name), Some(_)) => LineGap::UnexpandedMacro(name),
+                    (Some(name), None) => LineGap::UnreadMacro(name),
+                    (None, _) => continue,
                 };
                 gaps.extend((!gaps.contains(&gap)).then_some(gap));
             }

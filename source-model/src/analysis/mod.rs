@@ -26,5 +26,6 @@ pub(crate) mod suspended_conditions;
 pub(crate) mod tasks;
 pub(crate) mod threads;
 pub(crate) mod typed;
+pub(crate) mod unread_code;
 pub(crate) mod usage;
 pub(crate) mod workspace;

@@ -1,11 +1,11 @@
-//! Typed trees: a function's code, joined with the points and types that the analysis computed.
+//! Typed trees: the public view of a typed body, joined with the points of the analysis.
 //!
 //! The lints about waits and tasks ask in which order things happen, and which object an operation
 //! acts on. A tree answers both. It is built on first use from the file's encoded code and from a
 //! few notes that lowering keeps, so a run pays only for the functions that a lint looks at.
 
-mod build;
 pub(crate) mod facts;
+mod join;
 mod node;
 mod operations;
 mod origins;
@@ -15,16 +15,19 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
 
 use crate::analysis::workspace::Workspace;
+use crate::base::cfg::CfgSet;
 use crate::base::locks::BodyId;
 use crate::base::memo::Memo;
-use crate::base::span::{FileId, Span, TextRange};
+use crate::base::span::{FileId, Span};
 use crate::body::facts::Point;
+use crate::body::typed::{Parameter, TypedBody, parameters};
 use crate::project::expansions::Expansions;
-use crate::syntax::ir::{BinaryOp, Block, Code, Name};
+use crate::syntax::ir::{Block, Code};
 use crate::types::Ty;
 use crate::types::index::Index;
 
-pub use node::{Node, NodeId, NodeKind};
+pub use crate::body::typed::NodeKind;
+pub use node::{Node, NodeId};
 pub use operations::Operation;
 pub use origins::Origin;
 
@@ -34,49 +37,16 @@ use origins::Flows;
 /// The typed trees of a workspace's functions, each built on first use. Test code has none.
 pub struct Trees<'w> {
     workspace: &'w Workspace,
-    built: Vec<OnceCell<Box<[NodeData<'w>]>>>,
+    built: Vec<OnceCell<Box<Tree<'w>>>>,
 }
 
 /// The typed tree of one function, for a query that needs no others. Test code has one too.
 pub(crate) struct Tree<'w> {
     workspace: &'w Workspace,
     source: &'w FunctionSource,
-    nodes: Box<[NodeData<'w>]>,
-}
-
-/// The stored form of a node. Nodes are stored in pre-order.
-struct NodeData<'w> {
-    kind: NodeKind,
-    name: Name,
-    /// The file of the ranges, which is that of a macro if the macro defines the function.
-    file: FileId,
-    /// The range of the whole expression.
-    extent: TextRange,
-    /// The range that reports show. For a method call it starts at the method's name.
-    range: TextRange,
-    /// The range in the IR, which tells the parts of an expanded macro apart.
-    ir_range: TextRange,
-    detail: Detail,
-    is_borrowed: bool,
-    is_dereferenced: bool,
-    parent: u32,
-    /// The index after the node's last descendant.
-    end: u32,
-    /// The binding of a variable, or the loop of a jump. 0 if there is none.
-    link: u32,
-    /// The part of the function that evaluates the node, and the part that a closure starts.
-    parts: (u32, u32),
-    point: Option<&'w Point>,
-    notes: &'w [Noted],
-}
-
-/// The part of an expression's syntax that its kind and name leave out.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Detail {
-    None,
-    Integer(u32),
-    Operator(BinaryOp),
-    Move,
+    body: TypedBody,
+    /// The side table of points, by node.
+    joined: Vec<join::Joined<'w>>,
 }
 
 /// The data from which the trees of a workspace are built.
@@ -85,9 +55,11 @@ pub(crate) struct TreeSources {
     /// The functions, sorted by id.
     functions: Vec<FunctionSource>,
     expansions: Arc<Expansions>,
+    /// The configuration of each crate.
+    cfgs: Vec<CfgSet>,
     flows: OnceLock<Flows>,
     /// The types of the expressions of each function that was asked for one.
-    types: Memo<u32, Arc<BTreeMap<TextRange, Ty>>>,
+    types: Memo<u32, Arc<[Ty]>>,
 }
 
 /// The data from which the tree of one function is built.
@@ -98,8 +70,8 @@ struct FunctionSource {
     is_test: bool,
     is_public: bool,
     code: Code<Block>,
-    /// The first name that each parameter binds, starting with `self`.
-    params: Box<[Name]>,
+    krate: u32,
+    params: Box<[Parameter]>,
     notes: Box<[Noted]>,
 }
 
@@ -114,17 +86,14 @@ impl TreeSources {
     pub(crate) fn of(index: &Index, mut notes: BTreeMap<u32, Box<[Noted]>>) -> TreeSources {
         let own = (0..).zip(&index.fns).filter(|(_, data)| !data.is_model);
         let functions = own.filter_map(|(id, data)| {
-            let receiver = data.def.self_param.iter().map(|_| Name::from("self"));
-            let names = data.def.params.iter().map(|param| {
-                crate::body::flow::patterns::first_name(&param.pat).unwrap_or_default()
-            });
             Some(FunctionSource {
+                krate: index.module(data.module).krate,
                 id,
                 file: index.module(data.module).file,
                 is_test: data.is_test,
                 is_public: data.is_public,
                 code: data.def.body.clone()?,
-                params: receiver.chain(names).collect(),
+                params: parameters(&data.def),
                 notes: notes.remove(&id).unwrap_or_default(),
             })
         });
@@ -134,6 +103,7 @@ impl TreeSources {
         TreeSources {
             functions,
             expansions: Arc::clone(&index.expansions),
+            cfgs: index.crates.iter().map(|krate| krate.cfg.clone()).collect(),
             ..TreeSources::default()
         }
     }
@@ -141,7 +111,7 @@ impl TreeSources {
 
 impl Tree<'_> {
     pub(crate) fn root(&self) -> Node<'_> {
-        Node::root(self.workspace, self.source, &self.nodes)
+        Node::root(self)
     }
 
     /// Returns the block or expression that a body evaluates.
@@ -170,11 +140,7 @@ impl Workspace {
     /// Returns the tree of the function that is or contains `body`.
     pub(crate) fn tree(&self, body: BodyId) -> Option<Tree<'_>> {
         let source = &self.trees.functions[self.trees.position(body.function)?];
-        Some(Tree {
-            workspace: self,
-            source,
-            nodes: build::nodes(self, source),
-        })
+        Some(join::tree(self, source))
     }
 
     /// Returns an empty set of typed trees. Trees are freed with the set.
@@ -241,8 +207,9 @@ impl<'w> Trees<'w> {
             &self.workspace.trees.functions,
             self.workspace.trees.position(function)?,
         );
-        let nodes = self.built[at].get_or_init(|| build::nodes(self.workspace, &functions[at]));
-        Some(Node::root(self.workspace, &functions[at], nodes))
+        let tree =
+            self.built[at].get_or_init(|| Box::new(join::tree(self.workspace, &functions[at])));
+        Some(tree.root())
     }
 
     /// Returns the value flows of the workspace, which all sets of trees share.
@@ -253,8 +220,7 @@ impl<'w> Trees<'w> {
             let has_value = |noted: &Noted| matches!(noted.note, Note::Value(_));
             for function in &workspace.trees.functions {
                 if function.notes.iter().any(has_value) {
-                    let nodes = build::nodes(workspace, function);
-                    flows.add(Node::root(workspace, function, &nodes));
+                    flows.add(join::tree(workspace, function).root());
                 }
             }
             flows.finish()

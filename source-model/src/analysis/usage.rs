@@ -10,7 +10,7 @@ use crate::analysis::lazy_statics::named_in_statics;
 use crate::analysis::workspace::Workspace;
 use crate::base::ids::FnId;
 use crate::base::locks::BodyId;
-use crate::base::tokens::{code_tokens, is_word};
+use crate::base::tokens::is_word;
 use crate::body::built::BuiltBody;
 use crate::body::constructions::Construction;
 use crate::project::sources::Sources;
@@ -203,9 +203,9 @@ impl Workspace {
 
         let mut seen = HashSet::default();
         // Attributes, unread macros and disabled code have only tokens. A comment uses nothing.
-        let files = self.files().iter().map(|file| file.text());
-        let texts = files.flat_map(|text| code_tokens(text).map(|token| &text[token.bytes()]));
-        let words = texts.flat_map(|text| text.split(|char| !is_word(char)));
+        let words = self
+            .all_tokens()
+            .flat_map(|text| text.split(|char| !is_word(char)));
         let repeated =
             words.filter(|word| !word.is_empty() && names.contains(word) && !seen.insert(*word));
         repeated.map(str::to_owned).collect()

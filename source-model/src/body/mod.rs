@@ -9,3 +9,4 @@ pub(crate) mod flow;
 pub(crate) mod getters;
 pub(crate) mod notes;
 pub(crate) mod places;
+pub(crate) mod typed;

@@ -33,8 +33,6 @@ pub(crate) enum Note {
     Future { path: Name, target: Option<u32> },
     /// The expression builds this struct or variant.
     Builds(Name),
-    /// The code is disabled by a `cfg` predicate.
-    Disabled,
 }
 
 /// The primitive in a value.
@@ -110,9 +108,9 @@ impl Index {
 }
 
 impl Builder<'_> {
-    /// Keeps a note about the code at `range`. Test code only has notes of disabled code.
+    /// Keeps a note about the code at `range`. Test code has none.
     pub(crate) fn note(&mut self, range: TextRange, note: Note) {
-        if !self.is_test || matches!(note, Note::Disabled) {
+        if !self.is_test {
             self.notes.push(Noted { range, note });
         }
     }

@@ -106,7 +106,7 @@ fn of_macro(call: &MacroCall, ranges: &mut Vec<TextRange>) {
             of_expr(scrutinee, ranges);
             of_arm(arm, ranges);
         }
-        MacroArgs::Unread => {}
+        MacroArgs::Cfg(_) | MacroArgs::Unread => {}
     }
 }
 

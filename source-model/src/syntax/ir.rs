@@ -108,6 +108,7 @@ fn modules_among(items: &[Item]) -> Vec<Item> {
             range: item.range,
             cfg: item.cfg.clone(),
             is_public: false,
+            visibility: Visibility::Private,
             attrs: Vec::new(),
             kind,
         })
@@ -151,10 +152,21 @@ pub struct Item {
     pub cfg: Option<CfgExpr>,
     /// `true` if the item is unrestricted `pub`.
     pub is_public: bool,
+    pub(crate) visibility: Visibility,
     /// Other attributes that the analysis reads (`acquire`, `guard`, `must_use`, `test`, ...).
     pub attrs: Vec<Attr>,
     /// The kind of item, with its definition.
     pub kind: ItemKind,
+}
+
+/// The code that can name an item or field.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum Visibility {
+    Private,
+    Super,
+    /// `pub(crate)` or `pub(in ..)`.
+    Crate,
+    Public,
 }
 
 /// The name of the item for an `include!`, which is lowered like a module with `#[path]`.
@@ -251,6 +263,7 @@ pub struct Generics {
     pub params: ThinVec<GenericParam>,
     /// The names of the const generic parameters.
     pub consts: ThinVec<Name>,
+    pub(crate) has_lifetimes: bool,
     /// `where` predicates on anything but a plain parameter.
     pub predicates: ThinVec<(TypeRef, Vec<TypeRef>)>,
 }
@@ -270,6 +283,8 @@ pub struct GenericParam {
 /// A struct's declaration.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct StructDef {
+    /// The arguments of each attribute, on the type or within it, that a derive may read.
+    pub(crate) helper_args: ThinVec<Name>,
     /// Generic parameters.
     pub generics: Generics,
     /// Fields in order; tuple fields are named `0`, `1`, ...
@@ -283,6 +298,7 @@ pub struct Field {
     pub name: Name,
     /// Declared type.
     pub ty: TypeRef,
+    pub(crate) visibility: Visibility,
     /// The field's `cfg` predicate.
     pub cfg: Option<CfgExpr>,
     /// The range of the declaration.
@@ -292,6 +308,8 @@ pub struct Field {
 /// An enum's declaration.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct EnumDef {
+    /// The arguments of each attribute, on the type or within it, that a derive may read.
+    pub(crate) helper_args: ThinVec<Name>,
     /// Generic parameters.
     pub generics: Generics,
     /// Variants in order.
@@ -368,6 +386,8 @@ pub struct FnDef {
     pub body: Option<Code<Block>>,
     /// The range of the function's name.
     pub name_range: TextRange,
+    /// The lints that an `allow` or `expect` names, on the function or on one of its statements.
+    pub(crate) allowed_lints: ThinVec<Name>,
 }
 
 /// The `self` parameter of a method.
@@ -396,7 +416,7 @@ pub enum TypeRef {
     /// `a::b<T>`, also a bound.
     Path(PathRef),
     /// `&T`, `&mut T`, `*const T`.
-    Ref(Box<TypeRef>),
+    Ref(Box<TypeRef>, Pointer),
     /// `(A, B)`; `()` is the empty tuple.
     Tuple(Vec<TypeRef>),
     /// `[T]` and `[T; N]`.
@@ -425,6 +445,17 @@ pub enum TypeRef {
     Never,
     /// `_`, or a form that is not modelled.
     Infer,
+}
+
+/// The kind of a reference type.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Pointer {
+    /// `&T`
+    Shared,
+    /// `&mut T`
+    Mutable,
+    /// `*const T` or `*mut T`
+    Raw,
 }
 
 /// A path as written.
@@ -713,7 +744,7 @@ pub enum ExprKind {
 }
 
 /// An operator with one operand.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub enum UnaryOp {
     /// `!`
     Not,
@@ -728,7 +759,7 @@ pub enum UnaryOp {
 }
 
 /// An operator with two operands.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub enum BinaryOp {
     /// `&&`
     And,
@@ -738,8 +769,14 @@ pub enum BinaryOp {
     Eq,
     /// `!=`
     Ne,
-    /// `<`, `<=`, `>`, `>=`
-    Order,
+    /// `<`
+    Lt,
+    /// `<=`
+    Le,
+    /// `>`
+    Gt,
+    /// `>=`
+    Ge,
     /// `+`
     Add,
     /// `-`
@@ -762,19 +799,19 @@ pub enum BinaryOp {
     Shr,
 }
 
-/// The kinds of literals that the analysis distinguishes.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+/// A literal. Where the value is not kept, a hash tells equal literals from different ones.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub enum Literal {
     /// `"..."`, `c"..."`
-    Str,
+    Str(u32),
     /// `b"..."`
-    Bytes,
+    Bytes(u32),
     /// `true`, `false`
     Bool(bool),
     /// `1`, distinguished because a semaphore with one permit acts as a lock.
     One,
     /// Another number, or a character.
-    Scalar,
+    Scalar(u32),
     /// An integer other than `1` that fits 32 bits.
     Integer(u32),
 }
@@ -852,8 +889,8 @@ pub enum Pat {
     Or(Vec<Pat>),
     /// A path of more than one segment: a constant or unit variant.
     Path(PathRef),
-    /// A literal or range.
-    Literal,
+    /// A literal or range, by its hash.
+    Literal(u32),
     /// `..`
     Rest,
     /// `pat: T` (closure parameters).
@@ -880,6 +917,8 @@ pub enum MacroArgs {
     Select(Vec<SelectBranch>),
     /// `matches!(expr, pat if guard)`, `assert_matches!`.
     Matches(Box<Arm>, Box<Expr>),
+    /// The predicate of `cfg!`.
+    Cfg(Box<CfgExpr>),
     /// The tokens match none of the other forms. The call counts as not analysed.
     Unread,
 }

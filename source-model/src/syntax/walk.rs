@@ -1,6 +1,8 @@
 //! Lists the direct subexpressions of an expression or block, in evaluation order.
 
-use crate::syntax::ir::{Arm, Block, Expr, ExprKind, MacroArgs, SelectBranch, StmtKind};
+use crate::base::names::Name;
+use crate::base::span::TextRange;
+use crate::syntax::ir::{Arm, Block, Expr, ExprKind, MacroArgs, Pat, SelectBranch, StmtKind};
 
 /// Returns the direct subexpressions of `expr`, including those in its blocks, match arms and macro
 /// arguments.
@@ -84,7 +86,7 @@ fn in_macro(args: &MacroArgs) -> Vec<&Expr> {
         MacroArgs::Matches(arm, scrutinee) => {
             std::iter::once(&**scrutinee).chain(in_arm(arm)).collect()
         }
-        MacroArgs::Unread => Vec::new(),
+        MacroArgs::Cfg(_) | MacroArgs::Unread => Vec::new(),
     }
 }
 
@@ -131,5 +133,47 @@ pub(crate) fn operands(kind: &ExprKind) -> Vec<&Expr> {
             list.iter().collect()
         }
         _ => Vec::new(),
+    }
+}
+
+/// A variable that a pattern binds.
+#[derive(Clone, Copy)]
+pub(crate) struct Binding {
+    pub(crate) name: Name,
+    pub(crate) range: TextRange,
+    pub(crate) is_ref: bool,
+    pub(crate) is_mutable: bool,
+}
+
+/// Returns the names that a pattern binds. A constant such as `None` looks the same, and is
+/// included.
+pub(crate) fn bindings_of(pat: &Pat) -> Vec<Binding> {
+    match pat {
+        Pat::Bind {
+            name,
+            by_ref,
+            mutable,
+            sub,
+            range,
+        } => {
+            let own = Binding {
+                name: *name,
+                range: *range,
+                is_ref: *by_ref,
+                is_mutable: *mutable,
+            };
+            let inner = sub.iter().flat_map(|sub| bindings_of(sub));
+            std::iter::once(own).chain(inner).collect()
+        }
+        Pat::Tuple(parts)
+        | Pat::TupleStruct { elems: parts, .. }
+        | Pat::Slice(parts)
+        | Pat::Or(parts) => parts.iter().flat_map(bindings_of).collect(),
+        Pat::Struct { fields, .. } => {
+            let patterns = fields.iter().map(|(_, pat)| pat);
+            patterns.flat_map(bindings_of).collect()
+        }
+        Pat::Ref(inner) | Pat::Typed(inner, _) => bindings_of(inner),
+        Pat::Wild | Pat::Path(_) | Pat::Literal(_) | Pat::Rest => Vec::new(),
     }
 }

@@ -18,6 +18,8 @@ mod wrappers;
 
 use std::sync::Arc;
 
+use thin_vec::ThinVec;
+
 use rayon::prelude::*;
 use rustc_hash::{FxHashMap as HashMap, FxHashSet as HashSet};
 use semver::Version;
@@ -25,6 +27,10 @@ use semver::Version;
 use crate::base::cfg::CfgSet;
 use crate::base::ids::{FnId, TraitId, TypeId, position};
 use crate::project::expansions::Expansions;
+use crate::syntax::ir::{
+    AliasDef, EnumDef, Field, FnDef, Generics, ImplDef, Item, Name, StaticDef, StructDef, TraitDef,
+    TypeRef, UseLeaf, Visibility,
+};
 use crate::types::drops::DropGlue;
 pub(crate) use mentions::{Mentions, names_in};
 pub(crate) use well_known::WellKnown;
@@ -35,10 +41,6 @@ use crate::project::library_models::{
     FnModel, MODELS, TypeModel, exists_in, parsed_model, used_models,
 };
 use crate::project::sources::Sources;
-use crate::syntax::ir::{
-    AliasDef, EnumDef, Field, FnDef, Generics, ImplDef, Item, Name, StaticDef, StructDef, TraitDef,
-    TypeRef, UseLeaf,
-};
 use crate::types::Ty;
 use crate::types::resolve::ResolveMemo;
 
@@ -63,7 +65,7 @@ pub(crate) struct CrateData {
     extern_versions: HashMap<Name, Version>,
     /// The crates imported with `#[macro_use]`.
     pub(crate) macro_crates: Vec<Name>,
-    cfg: CfgSet,
+    pub(crate) cfg: CfgSet,
 }
 
 /// A module, or the scope of a block that declares items.
@@ -75,6 +77,7 @@ pub(crate) struct ModuleData {
     pub(crate) krate: u32,
     pub(crate) parent: Option<ModuleId>,
     pub(crate) is_block: bool,
+    pub(crate) visibility: Visibility,
     pub(crate) path: Name,
     pub(crate) file: FileId,
     pub(crate) names: HashMap<Name, Vec<Def>>,
@@ -126,6 +129,7 @@ pub(crate) struct TypeData {
     pub(crate) model: TypeModel,
     /// The last path segment of each trait that the type derives.
     pub(crate) derives: Box<[Name]>,
+    pub(crate) visibility: Visibility,
     /// The range of the declaration, including attributes, in its module's file.
     pub(crate) range: crate::base::span::TextRange,
     pub(crate) is_public: bool,
@@ -219,6 +223,9 @@ pub(crate) struct FnData {
     /// `true` if an unknown attribute macro may have turned the function into something else, such
     /// as a stream.
     pub(crate) is_rewritten: bool,
+    /// The arguments of `#[instrument]`, if the function has it.
+    pub(crate) instrument: Option<ThinVec<Name>>,
+    pub(crate) visibility: Visibility,
     pub(crate) is_model: bool,
     pub(crate) is_public: bool,
     pub(crate) is_test: bool,
@@ -487,6 +494,7 @@ impl Index {
             uses: HashMap::default(),
             globs: Vec::new(),
             exports: Vec::new(),
+            visibility: Visibility::Private,
             is_test,
         });
         id
@@ -537,6 +545,12 @@ impl Index {
                 .any(|attr| !PLAIN_ATTRIBUTES.contains(&attr.name.as_str())),
             is_model: self.crates[data.krate as usize].is_model,
             is_public: item.is_public,
+            visibility: item.visibility,
+            instrument: item
+                .attrs
+                .iter()
+                .find(|attr| attr.name == "instrument")
+                .map(|attr| attr.args[..].into()),
             is_test: is_test || data.is_test || item.attrs.iter().any(|attr| attr.name == "test"),
             is_to_panic: item.attrs.iter().any(|attr| attr.name == "should_panic"),
             span: self.span(data.file, item.range),

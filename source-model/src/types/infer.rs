@@ -76,7 +76,7 @@ impl Index {
         };
         match ty {
             TypeRef::Path(path) => self.lower_path(path, scope, depth),
-            TypeRef::Ref(inner) => Ty::reference(self.lower_at(inner, scope, depth + 1)),
+            TypeRef::Ref(inner, _) => Ty::reference(self.lower_at(inner, scope, depth + 1)),
             TypeRef::Tuple(parts) => Ty::Tuple(lower_all(parts).into()),
             TypeRef::Slice(inner) => Ty::Slice(Arc::new(self.lower_at(inner, scope, depth + 1))),
             TypeRef::Dyn(bounds) | TypeRef::ImplTrait(bounds) => {
@@ -314,7 +314,7 @@ impl Index {
         let mut scope = TypeScope::of_module(data.module);
         self.declare_params_at(&data.def.generics, &mut scope, depth);
         let header = match &data.def.self_ty {
-            TypeRef::Ref(inner) => inner,
+            TypeRef::Ref(inner, _) => inner,
             other => other,
         };
         self.unify_header(header, self_ty.peeled(), &mut scope, &data.def.generics);

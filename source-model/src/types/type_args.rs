@@ -152,9 +152,9 @@ pub(super) fn names_in(ty: &TypeRef, into: &mut Vec<Name>) {
                 segment.args.iter().for_each(|arg| names_in(arg, into));
             }
         }
-        TypeRef::Ref(inner) | TypeRef::Slice(inner) | TypeRef::Projection { base: inner, .. } => {
-            names_in(inner, into)
-        }
+        TypeRef::Ref(inner, _)
+        | TypeRef::Slice(inner)
+        | TypeRef::Projection { base: inner, .. } => names_in(inner, into),
         TypeRef::Tuple(parts) => parts.iter().for_each(|part| names_in(part, into)),
         _ => {}
     }

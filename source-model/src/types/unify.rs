@@ -112,8 +112,8 @@ impl Index {
         match (written, actual) {
             (_, Ty::Unknown(_)) => {}
             (TypeRef::Path(path), _) => self.unify_path(path, actual, to, depth),
-            (TypeRef::Ref(inner), Ty::Ref(actual)) => self.unify_at(inner, actual, to, depth),
-            (TypeRef::Ref(inner), _) => self.unify_at(inner, actual, to, depth),
+            (TypeRef::Ref(inner, _), Ty::Ref(actual)) => self.unify_at(inner, actual, to, depth),
+            (TypeRef::Ref(inner, _), _) => self.unify_at(inner, actual, to, depth),
             (TypeRef::Tuple(parts), Ty::Tuple(actual)) => {
                 for (part, actual) in parts.iter().zip(actual.iter()) {
                     self.unify_at(part, actual, to, depth);

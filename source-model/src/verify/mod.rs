@@ -13,7 +13,7 @@ use crate::analysis::workspace::{Tables, Workspace};
 #[derive(Debug, Default)]
 struct VerifierTables {
     proved: prover::Memos,
-    /// The outlines on which orders are decided.
+    /// The tables on which orders are decided.
     program: OnceLock<orders::Program>,
 }
 

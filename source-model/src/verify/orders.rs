@@ -1,20 +1,21 @@
 //! Declared orders: rules such as "after `A`, `B` comes before `C`", decided on every path.
 //! `docs/lock-order.md` has the rules.
 //!
-//! `lower` reduces each function to its control flow and calls (`code`). `events` finds the code
-//! that can reach an order's events. `paths`, `invoke` and `deferred` run that code on the states of
+//! `annotate` resolves the calls and patterns of each typed body (`code`). `events` finds the code
+//! that can reach an order's events. `eval`, `invoke` and `deferred` run that code on the states of
 //! the order's automaton (`state`), and summarise each callee once for each state and arguments.
 //! `hidden` finds the code that runs without being named, and `tasks` the code that runs later.
 
+mod annotate;
 mod breaches;
 mod code;
 mod conditions;
 mod deferred;
+mod eval;
 mod events;
 mod habits;
 mod hidden;
 mod invoke;
-mod lower;
 mod paths;
 mod sites;
 mod state;

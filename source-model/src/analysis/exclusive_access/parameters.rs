@@ -37,7 +37,7 @@ impl Workspace {
             return declared.lends_receiver(body.function);
         }
         let def = self.function_of(body);
-        matches!(def.as_ref().and_then(|def| param_type(def, index)), Some(TypeRef::Ref(to)) if !declared.points_to_shared(to))
+        matches!(def.as_ref().and_then(|def| param_type(def, index)), Some(TypeRef::Ref(to, _)) if !declared.points_to_shared(to))
     }
 }
 

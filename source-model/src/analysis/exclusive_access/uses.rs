@@ -374,8 +374,7 @@ impl<'a> Walk<'a> {
         code.descendants().any(|node| match node.kind() {
             // Only the tokens of an unread macro are known.
             NodeKind::Other => node
-                .text()
-                .split(' ')
+                .unread_tokens()
                 .any(|word| self.bindings.iter().any(|binding| binding.name() == word)),
             _ => node
                 .binding()

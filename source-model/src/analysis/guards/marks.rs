@@ -8,18 +8,19 @@ use crate::analysis::guards::owned::Owned;
 use crate::analysis::guards::solve::TrackedResource;
 use crate::base::locks::Acquisition;
 use crate::body::facts::Held;
-use crate::body::flow::graph::{RawBody, SlotId};
+use crate::body::flow::graph::{Moment, RawBody, SlotId};
+use crate::body::typed::ExprId;
 use crate::syntax::ir::Name;
 
 /// The guards that are held at the start or end of a reachable expression (an `Op::Mark`).
 #[derive(Clone, Debug)]
 pub(crate) struct Mark {
-    /// The index of the expression in `Trace::exprs`.
-    pub(crate) expr: usize,
+    pub(crate) expr: ExprId,
+    pub(crate) moment: Moment,
     /// The guards that are held on some path.
     pub(crate) held: Vec<Arc<Acquisition>>,
     /// The held guards that the expression's value owns. Only set at the end of the expression.
-    pub(crate) owned: Option<Vec<Arc<Acquisition>>>,
+    pub(crate) owned: Vec<Arc<Acquisition>>,
     /// The guards of `held` with their owners and certainty.
     pub(crate) guards: Vec<Held>,
     /// The guards that the body received as arguments and still holds.
@@ -41,20 +42,14 @@ pub(super) fn mark(
     body: &RawBody,
     tracked: &[TrackedResource],
     state: &Owned,
-    expr: usize,
-    owners: Option<&[SlotId]>,
+    (expr, moment): (ExprId, Moment),
+    owners: &[SlotId],
 ) -> Mark {
     let guard = |(_, resource, _): (SlotId, u32, bool)| match &tracked[resource as usize] {
         TrackedResource::Guard { acquisition, .. } => Some(Arc::clone(acquisition)),
         _ => None,
     };
-    let owned = |owners: &[SlotId]| {
-        state
-            .iter()
-            .filter(|(slot, ..)| owners.contains(slot))
-            .filter_map(guard)
-            .collect()
-    };
+    let owned = state.iter().filter(|(slot, ..)| owners.contains(slot));
     let given = |(slot, resource, must): (SlotId, u32, bool)| match tracked[resource as usize] {
         TrackedResource::Given { param } => Some(GivenGuard {
             param,
@@ -68,6 +63,7 @@ pub(super) fn mark(
         guards: held(body, tracked, state, body.span, None),
         given: state.iter().filter_map(given).collect(),
         held: state.iter().filter_map(guard).collect(),
-        owned: owners.map(owned),
+        moment,
+        owned: owned.filter_map(guard).collect(),
     }
 }

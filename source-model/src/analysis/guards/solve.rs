@@ -462,8 +462,12 @@ impl Flow<'_> {
                 solved.never_suspends = false;
                 (*span, PointKind::Await { at: *at })
             }
-            Op::Mark { expr, owners } => {
-                let mark = mark(self.body, &self.tracked, state, *expr, owners.as_deref());
+            Op::Mark {
+                expr,
+                moment,
+                owners,
+            } => {
+                let mark = mark(self.body, &self.tracked, state, (*expr, *moment), owners);
                 return solved.marks.push(mark);
             }
             Op::Unread => {

@@ -1,4 +1,4 @@
-//! Maps a position to the marks of a traced function, and reads the function's own guards there.
+//! Maps a position to the marks of a typed body, and reads the function's own guards there.
 
 use std::cmp::Reverse;
 
@@ -9,8 +9,9 @@ use crate::analysis::workspace::Workspace;
 use crate::base::ids::FnId;
 use crate::base::span::Span;
 use crate::body::facts::{Body, Held};
-use crate::body::flow::graph::Resource;
-use crate::body::flow::trace::{Form, Trace, Traced, trace_with_blocks};
+use crate::body::flow::graph::{Moment, Resource};
+use crate::body::flow::inference::{Purpose, infer_function};
+use crate::body::typed::{ExprRef, NodeKind, TypedBody};
 use crate::types::index::Index;
 
 /// The answer for one function, without its callers.
@@ -22,27 +23,6 @@ pub(super) struct OwnGuards {
     pub(super) guard_params: Vec<u32>,
 }
 
-/// The start or end of an entry of a trace.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Moment {
-    Before(usize),
-    After(usize),
-}
-
-impl Moment {
-    fn of(mark: &Mark) -> Moment {
-        match mark.owned {
-            None => Moment::Before(mark.expr),
-            Some(_) => Moment::After(mark.expr),
-        }
-    }
-
-    fn expr(self) -> usize {
-        let (Moment::Before(expr) | Moment::After(expr)) = self;
-        expr
-    }
-}
-
 /// Returns the guards that `function`, or its closure or async block around `at`, holds there.
 pub(super) fn guards_at(
     workspace: &Workspace,
@@ -51,32 +31,37 @@ pub(super) fn guards_at(
     at: Span,
 ) -> Result<OwnGuards, HeldAtError> {
     let id = FnId(function.id.function);
-    let (trace, bodies) = trace_with_blocks(index, id);
-    let around = innermost(&trace, at);
-    let moments: Vec<Moment> = match around.as_slice() {
+    let (typed, bodies) = infer_function(index, id, Purpose::Positions);
+    let around = innermost(&typed, at);
+    let moments: Vec<(ExprRef<'_>, Moment)> = match around.as_slice() {
         // The position is in the signature.
-        [] => vec![Moment::Before(0)],
-        all => all.iter().map(|own| moment(&trace, *own, at)).collect(),
+        [] => vec![(
+            typed.evaluated().next().ok_or(HeldAtError::NoFunction)?,
+            Moment::Before,
+        )],
+        all => all.iter().map(|expr| moment(*expr, at)).collect(),
     };
-    let first = trace.exprs.get(moments[0].expr());
-    let body = first.ok_or(HeldAtError::NoFunction)?.body;
+    let body = moments[0].0.body;
 
     let mut gaps = Vec::new();
-    for expr in around.iter().map(|own| &trace.exprs[*own]) {
-        match &expr.form {
-            Form::Off(predicate) => {
-                return Err(unanalysed::disabled(&workspace.sources, at, predicate));
-            }
-            _ if expr.span.range.start == at.range.start => {}
-            _ => gaps.extend(unread_part(&trace, expr, at).map(HeldAtGap::Unread)),
+    for expr in &around {
+        if let Some(predicate) = expr.cfg_of(NodeKind::Disabled) {
+            return Err(unanalysed::disabled(&workspace.sources, at, predicate));
         }
+        let unread = typed.evaluated().find(|other| {
+            other.kind() == NodeKind::Other
+                && other.body == expr.body
+                && has_position(other.span(), at)
+        });
+        let unread = unread.filter(|_| expr.span().range.start != at.range.start);
+        gaps.extend(unread.map(|code| HeldAtGap::Unread(code.span())));
     }
 
     let raw = bodies.into_iter().find(|raw| raw.id == body);
     let raw = workspace.objects.named(raw.ok_or(HeldAtError::NoFunction)?);
     let solved = solve(&raw, &workspace.summaries);
     gaps.extend(solved.is_cut_off.then_some(HeldAtGap::CutOff));
-    let is_here = |mark: &&Mark| moments.contains(&Moment::of(mark));
+    let is_here = |mark: &&Mark| moments.contains(&(typed.at(mark.expr), mark.moment));
     let here: Vec<&Mark> = solved.marks.iter().filter(is_here).collect();
     let Some(first) = here.first() else {
         return Err(HeldAtError::Unreachable(function.item));
@@ -88,14 +73,12 @@ pub(super) fn guards_at(
         _ => None,
     });
     Ok(OwnGuards {
-        around: around
-            .first()
-            .map_or(function.span, |own| trace.exprs[*own].span),
+        around: around.first().map_or(function.span, |expr| expr.span()),
         guard_params: guard_params.collect(),
         held_at: HeldAt {
             span: at,
             body,
-            later: later_in_line(&trace, &solved.marks, at, &own),
+            later: later_in_line(&typed, &solved.marks, at, &own),
             own,
             given: first.given.clone(),
             by_callers: Vec::new(),
@@ -105,75 +88,70 @@ pub(super) fn guards_at(
     })
 }
 
-/// Returns the smallest entries around `at`, or the largest that start there. There are several if
-/// a macro repeats its argument.
-fn innermost(trace: &Trace, at: Span) -> Vec<usize> {
-    let span = |expr: usize| trace.exprs[expr].span;
-    let around: Vec<usize> = (0..trace.exprs.len())
-        .filter(|expr| has_position(span(*expr), at))
-        .collect();
-    let starts_here = |expr: &&usize| span(**expr).range.start == at.range.start;
-    let largest = around.iter().filter(starts_here).map(|expr| span(*expr));
-    let smallest = || {
-        let spans = around.iter().map(|expr| span(*expr));
-        spans.max_by_key(|span| (span.range.start, Reverse(span.range.end)))
-    };
-    let Some(best) = largest.max_by_key(|span| span.range.end).or_else(smallest) else {
-        return Vec::new();
-    };
+/// Returns the smallest nodes around `at`, or the largest that start there. There are several if a
+/// macro repeats its argument.
+fn innermost(body: &TypedBody, at: Span) -> Vec<ExprRef<'_>> {
+    let mut around = Vec::from_iter(
+        body.evaluated()
+            .filter(|expr| has_position(expr.span(), at)),
+    );
+    let spans = || around.iter().map(|expr| expr.span());
+    let largest = spans()
+        .filter(|span| span.range.start == at.range.start)
+        .max_by_key(|span| span.range.end);
+    let best =
+        largest.or_else(|| spans().max_by_key(|span| (span.range.start, Reverse(span.range.end))));
+    around.retain(|expr| Some(expr.span()) == best);
 
-    // A block, its expression and its statement may have one span. Only the block's own entry ends
-    // before its variables are dropped.
-    let same = around.into_iter().filter(|expr| span(*expr) == best);
-    let (blocks, others): (Vec<usize>, Vec<usize>) = same.partition(|expr| trace.is_block(*expr));
-    let same = if blocks.is_empty() { others } else { blocks };
-    let is_outermost = |expr: &usize| !trace.ancestors(*expr).any(|outer| same.contains(&outer));
-    same.iter().copied().filter(is_outermost).collect()
+    // A block and its statement may have one span. Only the block has a mark before its drops.
+    if around.iter().copied().any(is_written_block) {
+        around.retain(|expr| is_written_block(*expr));
+    }
+    around
+        .iter()
+        .copied()
+        .filter(|expr| !expr.ancestors().any(|outer| around.contains(&outer)))
+        .collect()
+}
+
+/// Returns `true` for a block that is not part of a macro's definition.
+fn is_written_block(expr: ExprRef<'_>) -> bool {
+    expr.kind() == NodeKind::Block && expr.range().start.call() == 0
 }
 
 /// Returns the moment at which control reaches `at`. The position is in the syntax of `expr`
 /// itself: a keyword, pattern, method name, bracket or comment.
-fn moment(trace: &Trace, expr: usize, at: Span) -> Moment {
-    let (outer, at) = (&trace.exprs[expr], at.range.start);
-    if outer.span.range.start == at {
-        return Moment::Before(expr);
+fn moment(expr: ExprRef<'_>, at: Span) -> (ExprRef<'_>, Moment) {
+    let (span, at) = (expr.span(), at.range.start);
+    if span.range.start == at {
+        return (expr, Moment::Before);
     }
 
     // A closure's code is another body, which runs at another time.
-    let is_closure = outer.form == Form::Closure;
     let parts = || {
-        let all = (expr..).zip(trace.within(expr));
-        all.filter(|(_, part)| is_strictly_within(part.span, outer.span))
-            .filter(move |(_, part)| is_closure || part.body == outer.body)
+        expr.descendants().filter(|part| {
+            part.is_evaluated()
+                && is_strictly_within(part.span(), span)
+                && (expr.is_closure() || part.body == expr.body)
+        })
     };
     let next = parts()
-        .filter(|(_, part)| part.span.range.start >= at)
-        .min_by_key(|(_, part)| part.span.range.start);
+        .filter(|part| part.span().range.start >= at)
+        .min_by_key(|part| part.span().range.start);
     let previous = parts()
-        .filter(|(_, part)| part.span.range.end <= at)
-        .min_by_key(|(_, part)| Reverse(part.span.range.end));
-
-    let has_branches = trace.is_block(expr)
-        || (expr..).zip(trace.within(expr)).any(|(_, part)| {
-            part.span == outer.span && matches!(part.form, Form::Branch | Form::Macro { .. })
-        });
+        .filter(|part| part.span().range.end <= at)
+        .min_by_key(|part| Reverse(part.span().range.end));
+    let has_branches = expr
+        .descendants()
+        .any(|part| part.span() == span && (part.is_branch() || part.macro_name().is_some()));
     match (next, previous) {
-        (Some((next, _)), _) => Moment::Before(next),
-        // The last part is one of several branches, or a statement whose temporaries are gone.
-        (None, _) if has_branches => Moment::After(expr),
-        (None, Some((previous, _))) => Moment::After(previous),
-        (None, None) => Moment::Before(expr),
+        (Some(next), _) => (next, Moment::Before),
+        // The last part is a statement whose temporaries are gone, or one of several branches.
+        (None, _) if is_written_block(expr) => (expr, Moment::BeforeDrops),
+        (None, _) if has_branches => (expr, Moment::After),
+        (None, Some(previous)) => (previous, Moment::After),
+        (None, None) => (expr, Moment::Before),
     }
-}
-
-/// Returns the span of the code at `at` if it was not read. `expr` is the smallest entry around it.
-fn unread_part(trace: &Trace, expr: &Traced, at: Span) -> Option<Span> {
-    let is_unread = |own: &&Traced| {
-        matches!(own.form, Form::Opaque | Form::Macro { is_read: false, .. })
-            && own.body == expr.body
-            && has_position(own.span, at)
-    };
-    trace.exprs.iter().find(is_unread).map(|own| own.span)
 }
 
 /// Returns the guards of several marks. A guard is held on every path only if it is at each mark.
@@ -196,22 +174,23 @@ fn merged(marks: &[&Mark]) -> Vec<Held> {
 
 /// Returns the guards, other than those of `before`, that are held somewhere between `at` and the
 /// end of its line. A guard that moves into a variable there is named after the variable.
-fn later_in_line(trace: &Trace, marks: &[Mark], at: Span, before: &[Held]) -> Vec<Held> {
+fn later_in_line(body: &TypedBody, marks: &[Mark], at: Span, before: &[Held]) -> Vec<Held> {
     let at = at.range.start;
     let mut found: Vec<Held> = Vec::new();
     for mark in marks {
-        let expr = &trace.exprs[mark.expr];
-        let position = match Moment::of(mark) {
-            Moment::Before(_) => expr.span.range.start,
-            Moment::After(_) => expr.span.range.end,
+        let expr = body.at(mark.expr);
+        let range = expr.span().range;
+        let position = match mark.moment {
+            Moment::Before => range.start,
+            Moment::BeforeDrops | Moment::After => range.end,
         };
         if position.line != at.line || position <= at {
             continue;
         }
 
         // The end of a branching construct also has the guards of branches in other lines.
-        let is_reached_from_here = expr.span.range.start.line == at.line
-            || matches!(expr.form, Form::Method(_) | Form::Call(_) | Form::Await);
+        let is_reached_from_here =
+            range.start.line == at.line || expr.is_call() || expr.kind() == NodeKind::Await;
         for guard in &mark.guards {
             if let Some(known) = found.iter_mut().find(|known| is_same(known, guard)) {
                 known.variable = known.variable.or(guard.variable);

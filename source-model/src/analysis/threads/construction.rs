@@ -197,7 +197,7 @@ impl Workspace {
         let (mut returned, mut given) = (Vec::new(), Vec::new());
         names_in(&def.ret, &mut returned);
         for param in &def.params {
-            let lent = if let TypeRef::Ref(to) = &param.ty {
+            let lent = if let TypeRef::Ref(to, _) = &param.ty {
                 to
             } else {
                 &param.ty

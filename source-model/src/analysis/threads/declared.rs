@@ -211,7 +211,7 @@ fn is_exclusive(receiver: &SelfParam) -> bool {
         Some(TypeRef::Path(path)) => path
             .segments
             .last()
-            .is_some_and(|last| matches!(last.args[..], [TypeRef::Ref(_)])),
+            .is_some_and(|last| matches!(last.args[..], [TypeRef::Ref(..)])),
         _ => false,
     };
     (receiver.by_ref && receiver.mutable) || is_pinned()
@@ -315,7 +315,7 @@ impl Pointers {
     /// Returns `true` if a value of type `ty` points to data that it does not exclusively own.
     fn points_to_shared(&self, ty: &TypeRef) -> bool {
         match ty {
-            TypeRef::Ref(_) => true,
+            TypeRef::Ref(..) => true,
             TypeRef::Path(path) => path.segments.last().is_some_and(|last| {
                 self.pointers.contains(&last.name)
                     || (!self.locks.contains(&last.name)

@@ -1,12 +1,10 @@
 //! The type of a node, and the facts about its syntax that a rule would otherwise read from text.
 
-use std::collections::BTreeMap;
-use std::sync::Arc;
-
-use super::{Detail, Node, NodeKind};
+use super::{Node, NodeKind};
 use crate::base::ids::FnId;
 use crate::base::pool::in_pool;
-use crate::body::flow::trace::trace_function;
+use crate::body::flow::inference::{Purpose, infer_function};
+use crate::body::typed::Detail;
 use crate::syntax::ir::BinaryOp;
 use crate::types::Ty;
 use crate::types::index::Index;
@@ -95,7 +93,7 @@ impl<'w> Type<'w> {
 
 impl<'t> NodeFacts<'t> for Node<'t> {
     fn ty(self) -> Type<'t> {
-        let (index, function) = (self.workspace.definitions(), FnId(self.source.id));
+        let (index, function) = (self.tree.workspace.definitions(), FnId(self.tree.source.id));
         let ty = match self.kind() {
             NodeKind::Binding => self.uses().next().map(|used| used.ty().ty),
             NodeKind::Function => {
@@ -103,16 +101,14 @@ impl<'t> NodeFacts<'t> for Node<'t> {
                 Some(index.lower(&data.def.ret, &TypeScope::of_module(data.module)))
             }
             _ => {
-                let types = self.workspace.trees.types.get(function.0, || {
-                    // Inner expressions come later, and replace a statement with the same range.
-                    let exprs = in_pool(|| trace_function(index, function).0)
-                        .exprs
-                        .into_iter();
-                    Arc::new(BTreeMap::from_iter(
-                        exprs.map(|expr| (expr.range, expr.value.ty)),
-                    ))
+                let types = self.tree.workspace.trees.types.get(function.0, || {
+                    let (body, _) = in_pool(|| infer_function(index, function, Purpose::Proof));
+                    body.root()
+                        .descendants()
+                        .map(|expr| expr.ty().clone())
+                        .collect()
                 });
-                types.get(&self.data().ir_range).cloned()
+                types.get(self.expr().id as usize).cloned()
             }
         };
         let ty = ty.map_or(Ty::Unknown("no expression"), |ty| ty.peeled().clone());
@@ -120,30 +116,30 @@ impl<'t> NodeFacts<'t> for Node<'t> {
     }
 
     fn integer(self) -> Option<u32> {
-        match self.data().detail {
-            Detail::Integer(value) => Some(value),
-            _ => None,
-        }
+        self.expr().integer()
     }
 
     fn is_addition(self) -> bool {
-        self.data().detail == Detail::Operator(BinaryOp::Add)
+        *self.expr().detail() == Detail::Binary(BinaryOp::Add)
     }
 
     fn is_move(self) -> bool {
-        self.data().detail == Detail::Move
+        matches!(self.expr().detail(), Detail::Closure { is_move: true, .. })
     }
 
     fn is_borrowed(self) -> bool {
-        self.data().is_borrowed
+        matches!(
+            wrappers(self).last(),
+            Some(NodeKind::Borrow | NodeKind::Formatted)
+        )
     }
 
     fn is_dereferenced(self) -> bool {
-        self.data().is_dereferenced
+        wrappers(self).any(|kind| kind == NodeKind::Deref)
     }
 
     fn is_in_public_function(self) -> bool {
-        self.source.is_public
+        self.tree.source.is_public
     }
 
     fn is_in_last_statement(self) -> bool {
@@ -164,15 +160,17 @@ impl<'t> NodeFacts<'t> for Node<'t> {
 
     fn is_same_expression(self, other: Node<'_>) -> bool {
         let key = |node: Node<'_>| {
-            // The IR has no value for a string or float, so its token stands for it.
-            let token =
-                (node.kind() == NodeKind::Literal && node.integer().is_none()).then(|| node.text());
+            let detail = Some(node.expr().detail()).filter(|detail| {
+                matches!(
+                    detail,
+                    Detail::Literal(_) | Detail::Unary(_) | Detail::Binary(_)
+                )
+            });
             (
                 node.kind(),
                 node.name(),
-                node.data().detail,
+                detail.cloned(),
                 node.binding().map(Node::id),
-                token,
             )
         };
         self.descendants().map(key).eq(other.descendants().map(key))
@@ -183,4 +181,12 @@ impl<'t> NodeFacts<'t> for Node<'t> {
             .find(|outer| outer.starts().is_some())
             .unwrap_or(self)
     }
+}
+
+/// Returns the references, dereferences and casts around a node, innermost first.
+fn wrappers(node: Node<'_>) -> impl Iterator<Item = NodeKind> {
+    node.expr()
+        .ancestors()
+        .take_while(|outer| outer.is_hidden())
+        .map(|outer| outer.kind())
 }

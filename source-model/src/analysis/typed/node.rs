@@ -2,106 +2,19 @@
 
 use std::fmt;
 
-use super::{FunctionSource, NodeData};
+use super::join::Joined;
+use super::{NodeKind, Tree};
 use crate::analysis::cuts::may_go_on;
-use crate::analysis::workspace::Workspace;
 use crate::base::locks::{Acquisition, BodyId, LockClass};
 use crate::base::span::Span;
 use crate::body::facts::{Body, Call, Held, Point, PointKind};
 use crate::body::notes::{Note, ValueNote};
+use crate::body::typed::ExprRef;
 use crate::syntax::ir::Name;
 use crate::types::primitives::Primitive;
 
 /// The most definitions through which a value is traced within its function.
 const MAX_DEFINITIONS: usize = 32;
-
-/// The kind of a node. Each variant lists the node's children, which are in evaluation order.
-/// References, dereferences, casts and parentheses have no node of their own.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
-pub enum NodeKind {
-    /// The root: one `Binding` for each parameter, starting with `self`, then the `Block`.
-    Function,
-    /// A closure: one pattern for each parameter, then the body.
-    Closure,
-    /// An async block: the `Block`.
-    Async,
-    /// A block: `Let` and `Statement` nodes, then the tail expression if there is one.
-    Block,
-    /// An expression whose value is dropped: the expression.
-    Statement,
-    /// A `let`: the initialiser if there is one, the pattern, then the `else` block if there is one.
-    Let,
-    /// The `let` of a condition, or `matches!`: the scrutinee, the pattern, then any guard.
-    Matches,
-    /// An `if`: the condition, the `Block`, then the `else` branch if there is one.
-    If,
-    /// A `match`: the scrutinee, then each `Arm`.
-    Match,
-    /// An arm: the pattern, the guard if there is one, then the body.
-    Arm,
-    /// A `loop`: the `Block`.
-    Loop,
-    /// A `while`: the condition and the `Block`.
-    While,
-    /// A `for`: the iterated value, the pattern and the `Block`.
-    For,
-    /// A `select!` of futures or channels: each `SelectArm`.
-    Select,
-    /// A branch of a `select!`: the future, the pattern, the precondition if there is one, then the
-    /// handler. An `else` or `default` branch has only the handler.
-    SelectArm,
-    /// A `return`, `bail!` excluded: the value if there is one.
-    Return,
-    /// A `break`: the value if there is one.
-    Break,
-    /// A `continue`.
-    Continue,
-    /// An `.await`: the future.
-    Await,
-    /// A `?`: the operand.
-    Try,
-    /// A method call, named after the method: the receiver, then the arguments.
-    MethodCall,
-    /// A call of a function or constructor, named after the path's last segment: the arguments.
-    Call,
-    /// A call of a closure or function pointer: the called value, then the arguments.
-    ValueCall,
-    /// Any other macro call, named after the macro: the arguments that could be parsed.
-    Macro,
-    /// An assignment: the value, then the target.
-    Assign,
-    /// An assignment such as `+=`: the value, then the target.
-    Update,
-    /// A use of a local variable, named after it.
-    Variable,
-    /// A constant, static, unit variant or function, named after the path's last segment.
-    Path,
-    /// A field access, named after the field: the base.
-    Field,
-    /// An index expression: the base and the index.
-    Index,
-    /// A struct expression, named after the type: each `FieldValue`, then the base if there is one.
-    Struct,
-    /// A field of a struct expression, named after the field: the value.
-    FieldValue,
-    /// A tuple, array or range: the elements.
-    Tuple,
-    /// An operator, named `!`, `&&`, `||`, `==`, `!=` or `<` (any ordering), or else nameless: the
-    /// operands.
-    Operator,
-    /// A literal, in an expression or pattern. It is named `true`, `false` or `1`, or else nameless.
-    Literal,
-    /// A pattern that binds a variable, named after it: the pattern after `@` if there is one.
-    Binding,
-    /// The pattern `_` or `..`.
-    Wildcard,
-    /// A pattern named after its struct, variant or constant, such as `Ok`: the sub-patterns. A
-    /// tuple or slice is nameless, and alternatives are named `|`.
-    Pattern,
-    /// Code that is not modelled.
-    Other,
-}
 
 /// The id of a node, which is the same in every set of trees of a workspace.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -113,9 +26,7 @@ pub struct NodeId {
 /// An expression, statement or pattern of a function.
 #[derive(Clone, Copy)]
 pub struct Node<'t> {
-    pub(super) workspace: &'t Workspace,
-    pub(super) source: &'t FunctionSource,
-    nodes: &'t [NodeData<'t>],
+    pub(super) tree: &'t Tree<'t>,
     index: u32,
 }
 
@@ -136,32 +47,27 @@ impl fmt::Debug for Node<'_> {
 
 /// Structure.
 impl<'t> Node<'t> {
-    pub(super) fn root(
-        workspace: &'t Workspace,
-        source: &'t FunctionSource,
-        nodes: &'t [NodeData<'t>],
-    ) -> Node<'t> {
-        Node {
-            workspace,
-            source,
-            nodes,
-            index: 0,
-        }
+    pub(super) fn root(tree: &'t Tree<'t>) -> Node<'t> {
+        Node { tree, index: 0 }
     }
 
     pub(super) fn at(self, index: u32) -> Node<'t> {
         Node { index, ..self }
     }
 
-    pub(super) fn data(self) -> &'t NodeData<'t> {
-        &self.nodes[self.index as usize]
+    pub(crate) fn expr(self) -> ExprRef<'t> {
+        self.tree.body.at(self.index)
+    }
+
+    fn joined(self) -> Joined<'t> {
+        self.tree.joined[self.index as usize]
     }
 
     /// Returns the node's id.
     #[must_use]
     pub fn id(self) -> NodeId {
         NodeId {
-            function: self.source.id,
+            function: self.tree.source.id,
             at: self.index,
         }
     }
@@ -169,47 +75,50 @@ impl<'t> Node<'t> {
     /// Returns the node's kind.
     #[must_use]
     pub fn kind(self) -> NodeKind {
-        self.data().kind
+        self.expr().kind()
     }
 
     /// Returns the name that [`NodeKind`] describes, or an empty string.
     #[must_use]
     pub fn name(self) -> &'static str {
-        self.data().name.as_str()
+        self.expr().ident().as_str()
     }
 
     /// Returns the span for a report. That of a method call starts at the method's name.
     #[must_use]
     pub fn span(self) -> Span {
-        let (file, range) = (self.data().file, self.data().range);
-        Span { file, range }
+        self.expr().call_span()
     }
 
     /// Returns the span of the whole expression.
     #[must_use]
     pub fn extent(self) -> Span {
-        let (file, range) = (self.data().file, self.data().extent);
-        Span { file, range }
+        self.expr().span()
     }
 
     /// Returns the tokens of the whole expression, separated by spaces.
     #[must_use]
     pub fn text(self) -> String {
-        self.workspace.digest_text(self.extent())
+        self.tree.workspace.digest_text(self.extent())
+    }
+
+    /// Returns the tokens of an `Other` node.
+    pub(crate) fn unread_tokens(self) -> impl Iterator<Item = &'t str> {
+        self.tree.workspace.unread_tokens(self.extent())
     }
 
     /// Returns the parent, or `None` for the root.
     #[must_use]
     pub fn parent(self) -> Option<Node<'t>> {
-        (self.index > 0).then(|| self.at(self.data().parent))
+        let parent = self.expr().ancestors().find(|outer| !outer.is_hidden())?;
+        Some(self.at(parent.id))
     }
 
     /// Returns the children in evaluation order.
     pub fn children(self) -> impl Iterator<Item = Node<'t>> {
-        let inside = move |at: u32| (at < self.data().end).then(|| self.at(at));
-        std::iter::successors(inside(self.index + 1), move |child| {
-            inside(child.data().end)
-        })
+        self.expr()
+            .nearest_below(|inner| !inner.is_hidden())
+            .map(move |child| self.at(child.id))
     }
 
     /// Returns the child at `position`.
@@ -237,20 +146,23 @@ impl<'t> Node<'t> {
 
     /// Returns the node and all nodes below it, in pre-order.
     pub fn descendants(self) -> impl DoubleEndedIterator<Item = Node<'t>> {
-        (self.index..self.data().end).map(move |at| self.at(at))
+        self.expr()
+            .descendants()
+            .filter(|inner| !inner.is_hidden())
+            .map(move |inner| self.at(inner.id))
     }
 
     /// Returns the descendants that are not inside a nested closure or async block.
     pub fn own_descendants(self) -> impl Iterator<Item = Node<'t>> {
-        let part = self.starts().map_or(self.data().parts.0, |body| body.part);
+        let part = self.joined().inner_part;
         self.descendants()
-            .filter(move |node| *node == self || node.data().parts.0 == part)
+            .filter(move |node| *node == self || node.joined().part == part)
     }
 
     /// Returns `true` if `other` is this node or lies below it.
     #[must_use]
     pub fn contains(self, other: Node<'_>) -> bool {
-        self.source.id == other.source.id && (self.index..self.data().end).contains(&other.index)
+        self.tree.source.id == other.tree.source.id && self.expr().contains(other.expr())
     }
 
     /// Returns `true` if the node is completely evaluated before `other` is, on a path through both
@@ -259,7 +171,7 @@ impl<'t> Node<'t> {
     /// ancestors.
     #[must_use]
     pub fn precedes(self, other: Node<'t>) -> bool {
-        if self.source.id != other.source.id || self.contains(other) {
+        if self.tree.source.id != other.tree.source.id || self.contains(other) {
             return false;
         }
         let below = self.ancestors().take_while(|node| !node.contains(other));
@@ -301,30 +213,23 @@ impl<'t> Node<'t> {
     /// Returns `true` for a `loop`, `while` or `for`.
     #[must_use]
     pub fn is_loop(self) -> bool {
-        matches!(
-            self.kind(),
-            NodeKind::Loop | NodeKind::While | NodeKind::For
-        )
+        self.expr().is_loop()
     }
 
     /// Returns the loop or labelled block of a `break` or `continue`.
     #[must_use]
     pub fn jump_target(self) -> Option<Node<'t>> {
-        let is_jump = matches!(self.kind(), NodeKind::Break | NodeKind::Continue);
-        self.linked().filter(|_| is_jump)
+        Some(self.at(self.expr().jump_target()?.id))
     }
 
     /// Returns the `Binding` that declares a `Variable`.
     #[must_use]
     pub fn binding(self) -> Option<Node<'t>> {
-        self.linked().filter(|_| self.kind() == NodeKind::Variable)
+        Some(self.at(self.expr().binding()?.id))
     }
 
     pub(crate) fn is_pattern(self) -> bool {
-        matches!(
-            self.kind(),
-            NodeKind::Binding | NodeKind::Pattern | NodeKind::Wildcard
-        )
+        self.expr().is_pattern()
     }
 
     /// Returns `true` for a call of a method with one of these names.
@@ -346,7 +251,7 @@ impl<'t> Node<'t> {
                     .is_some_and(|user| user.kind() != NodeKind::For)
                     && !values.contains(&source)
                     && may_go_on(
-                        self.workspace,
+                        self.tree.workspace,
                         (values.len(), MAX_DEFINITIONS),
                         "definitions",
                         self.body().span,
@@ -368,10 +273,6 @@ impl<'t> Node<'t> {
             .rsplit("::")
             .nth(1)?;
         Some(owner.trim_matches(['<', '>']))
-    }
-
-    fn linked(self) -> Option<Node<'t>> {
-        (self.data().link > 0).then(|| self.at(self.data().link))
     }
 
     /// Returns the `Variable` nodes that use a `Binding`, including those in closures.
@@ -417,9 +318,9 @@ impl<'t> Node<'t> {
     /// Returns the function, closure or async block that evaluates the node.
     #[must_use]
     pub fn body(self) -> &'t Body {
-        self.workspace.body(BodyId {
-            function: self.source.id,
-            part: self.data().parts.0,
+        self.tree.workspace.body(BodyId {
+            function: self.tree.source.id,
+            part: self.joined().part,
         })
     }
 
@@ -431,8 +332,8 @@ impl<'t> Node<'t> {
             NodeKind::Function | NodeKind::Closure | NodeKind::Async
         );
         is_body.then(|| BodyId {
-            function: self.source.id,
-            part: self.data().parts.1,
+            function: self.tree.source.id,
+            part: self.joined().inner_part,
         })
     }
 
@@ -440,7 +341,7 @@ impl<'t> Node<'t> {
     /// only if it is polled in the same expression, and unreachable code has none.
     #[must_use]
     pub fn point(self) -> Option<&'t Point> {
-        self.data().point
+        self.joined().point
     }
 
     /// Returns the guards held at the node's point.
@@ -506,7 +407,29 @@ impl<'t> Node<'t> {
     }
 
     fn notes(self) -> impl Iterator<Item = &'t Note> {
-        self.data().notes.iter().map(|noted| &noted.note)
+        // Other nodes may have the range of a noted expression.
+        let can_have_notes = self.expr().is_call()
+            || matches!(
+                self.kind(),
+                NodeKind::Await
+                    | NodeKind::Field
+                    | NodeKind::Index
+                    | NodeKind::Path
+                    | NodeKind::Struct
+                    | NodeKind::Try
+                    | NodeKind::Variable
+            );
+        let (notes, range) = (
+            if can_have_notes {
+                &*self.tree.source.notes
+            } else {
+                &[]
+            },
+            self.expr().range(),
+        );
+        let rest = notes[notes.partition_point(|noted| noted.range < range)..].iter();
+        rest.take_while(move |noted| noted.range == range)
+            .map(|noted| &noted.note)
     }
 
     fn future(self) -> Option<(Name, Option<u32>)> {

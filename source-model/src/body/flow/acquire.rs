@@ -30,7 +30,7 @@ impl Builder<'_> {
             .self_ty
             .as_ref()
             .or(values.first().map(|first| &first.ty));
-        self.note_traced(|call| {
+        self.record(|call| {
             call.acquires = lock.map(|lock| (acquisition.clone(), lock.peeled().clone()))
         });
 

@@ -357,7 +357,7 @@ impl Builder<'_> {
 fn is_generic_or_dyn(ty: &TypeRef, generics: &Generics) -> bool {
     match ty {
         TypeRef::Dyn(_) | TypeRef::ImplTrait(_) => true,
-        TypeRef::Ref(inner) => is_generic_or_dyn(inner, generics),
+        TypeRef::Ref(inner, _) => is_generic_or_dyn(inner, generics),
         TypeRef::Path(path) => path.segments.last().is_some_and(|last| {
             (path.segments.len() == 1
                 && generics.params.iter().any(|param| param.name == last.name))

@@ -7,8 +7,8 @@ use crate::base::span::TextRange;
 use crate::body::facts::Construct;
 use crate::body::flow::build::{Builder, Value};
 use crate::body::flow::exprs::merged;
-use crate::body::flow::graph::Op;
-use crate::body::flow::trace::Form;
+use crate::body::flow::graph::{Moment, Op};
+use crate::body::typed::SyntaxPtr;
 use crate::project::Edition;
 use crate::syntax::ir::{Block, Expr, ExprKind, LetStmt, Pat, Stmt, StmtKind};
 use crate::types::Ty;
@@ -24,7 +24,7 @@ impl Builder<'_> {
         let extendable = self.extendable.take();
         self.push_scope(true);
         self.env.push(HashMap::default());
-        self.open_block(block.range);
+        self.mark_block(block, Moment::Before);
 
         let index = self.index;
         let is_on = |stmt: &&Stmt| index.predicate_holds(outer, stmt.cfg.as_ref());
@@ -36,7 +36,7 @@ impl Builder<'_> {
         let chosen = last.and_then(conditional_value);
         for stmt in &block.stmts {
             if !is_on(&stmt) {
-                self.note_cfg_disabled(stmt.range, stmt.cfg.as_ref());
+                self.evaluate(SyntaxPtr::Stmt(stmt), |_| Value::unit());
             } else if chosen.is_none() || !last.is_some_and(|last| std::ptr::eq(last, stmt)) {
                 self.statement(stmt);
             }
@@ -46,7 +46,7 @@ impl Builder<'_> {
             None => self.end_of_block(block),
         };
 
-        self.close_block(&value);
+        self.mark_block(block, Moment::BeforeDrops);
         self.env.pop();
         self.pop_scope();
         self.types.module = outer;
@@ -91,11 +91,7 @@ impl Builder<'_> {
 
     fn statement(&mut self, stmt: &Stmt) {
         self.push_scope(false);
-        let form = |_: &Self| match stmt.kind {
-            StmtKind::Let(_) => Form::Let,
-            StmtKind::Expr(_) => Form::Statement(stmt.cfg.clone()),
-        };
-        self.traced(stmt.range, form, |builder| {
+        self.evaluate(SyntaxPtr::Stmt(stmt), |builder| {
             match &stmt.kind {
                 StmtKind::Let(binding) => builder.let_statement(binding),
                 StmtKind::Expr(expr) => {
@@ -142,7 +138,7 @@ impl Builder<'_> {
         self.extendable = None;
         self.extend_to = None;
         value.ty = merged(declared, value.ty);
-        self.note_declared(&value.ty);
+        self.record_declared(&value.ty);
         if binds_by_ref && !is_place(init) {
             self.lend(&value);
             value = self.lift(value, block);
@@ -155,7 +151,6 @@ impl Builder<'_> {
                 self.set_flag(name, Some(init));
             }
             self.note_bound(pat, init);
-            self.note_constant(pat);
             return;
         };
 

@@ -17,9 +17,9 @@ use crate::body::flow::captures::MovedIn;
 use crate::body::flow::extensions::Extension;
 use crate::body::flow::flags::Candidate;
 use crate::body::flow::graph::{BasicBlock, Op, Place, RawBody, RawCall, Resource, SlotId};
+use crate::body::flow::inference::Inference;
 use crate::body::flow::objects::CyclicObject;
 use crate::body::flow::tally::Tally;
-use crate::body::flow::trace::Trace;
 use crate::body::flow::value_facts::Fact;
 use crate::body::notes::Noted;
 use crate::project::Edition;
@@ -248,8 +248,8 @@ pub(crate) struct Builder<'a> {
     pub(crate) declared_result: Option<(TextRange, Ty)>,
     /// The ranges of the method calls whose results do not outlive the statements being lowered.
     pub(crate) short_lived: Vec<TextRange>,
-    /// A record of every lowered expression. Only built for `cargo interlock audit`.
-    pub(crate) trace: Option<Trace>,
+    /// The typed body to fill, if one is asked for.
+    pub(crate) inference: Option<Inference>,
     /// The notes for the function's typed tree.
     pub(crate) notes: Vec<Noted>,
 }
@@ -285,7 +285,7 @@ impl<'a> Builder<'a> {
             own_future: None,
             declared_result: None,
             short_lived: Vec::new(),
-            trace: None,
+            inference: None,
             notes: Vec::new(),
         }
     }
@@ -524,7 +524,6 @@ impl<'a> Builder<'a> {
     // ---- variables ----
 
     pub(crate) fn declare(&mut self, name: Name, value: Value, body: Option<BodyId>) {
-        self.trace.iter_mut().for_each(|trace| trace.shadow(name));
         let body = body.unwrap_or(self.state().id);
         let scope = self
             .state()

@@ -12,9 +12,9 @@ use crate::body::flow::callee::Callee;
 use crate::body::flow::closures::{run_of, run_through};
 use crate::body::flow::graph::{Op, Place, RawCall, Runnable};
 use crate::body::flow::implicit::DISPLAY;
-use crate::body::flow::trace::Called;
 use crate::body::flow::value_facts::Given;
 use crate::body::places::element_of;
+use crate::body::typed::Called;
 use crate::syntax::ir::{Expr, ExprKind, Name, TypeRef};
 use crate::types::methods::MethodMatch;
 use crate::types::{Bound, CallableTy, Ty};
@@ -348,7 +348,7 @@ impl Builder<'_> {
         escaping_args: Vec<(u32, Runnable)>,
     ) {
         let span = self.span(range);
-        self.note_traced(|call| {
+        self.record(|call| {
             _ = call
                 .callee
                 .get_or_insert(path.map_or(Called::Unknown, Called::Outside))
@@ -488,7 +488,7 @@ impl Builder<'_> {
         name: Option<&Name>,
         extend_to: Option<usize>,
     ) -> Value {
-        self.note_traced(|call| call.callee = Some(Called::Value));
+        self.record(|call| call.callee = Some(Called::Value));
         let callable = self.callable(&callee.ty);
         let values: Vec<Value> = args
             .iter()

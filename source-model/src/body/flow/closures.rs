@@ -68,7 +68,7 @@ impl Builder<'_> {
             })),
             false => ret,
         };
-        self.note_traced(|traced| traced.n_params = Some(def.params.len()));
+
         let params = expected
             .map(|callable| callable.params.clone())
             .unwrap_or_default();

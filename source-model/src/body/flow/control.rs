@@ -7,6 +7,7 @@ use crate::body::flow::build::{Builder, LoopFrame, Pending, Value};
 use crate::body::flow::exprs::merged;
 use crate::body::flow::extensions::kept_over;
 use crate::body::flow::graph::{Op, RESULT, SlotId};
+use crate::body::typed::SyntaxPtr;
 use crate::project::Edition;
 use crate::syntax::exits::is_diverging_macro;
 use crate::syntax::ir::{Arm, Block, Expr, ExprKind, Name, Pat, StmtKind};
@@ -32,7 +33,7 @@ impl Builder<'_> {
                 let value = self.match_scrutinee(scrutinee, arms, expr.range.end);
                 self.extendable = extendable;
                 let value = self.as_original(scrutinee, value);
-                self.match_value(scrutinee, &value, arms)
+                self.match_value(scrutinee, &value, &Vec::from_iter(arms))
             }
             ExprKind::While { label, cond, body } => self.while_expr(label.as_ref(), cond, body),
             ExprKind::Loop { label, body } => self.loop_expr(label.as_ref(), body),
@@ -235,7 +236,7 @@ impl Builder<'_> {
         }
     }
 
-    pub(crate) fn match_value(&mut self, scrutinee: &Expr, value: &Value, arms: &[Arm]) -> Value {
+    pub(crate) fn match_value(&mut self, scrutinee: &Expr, value: &Value, arms: &[&Arm]) -> Value {
         let extendable = self.extendable.take();
         let mut joined = self.start_join();
         let outer = self.state().scopes.len() - 1;
@@ -245,7 +246,7 @@ impl Builder<'_> {
         for (at, arm) in arms.iter().enumerate() {
             self.switch_to(entry);
             if !self.index.predicate_holds(module, arm.cfg.as_ref()) {
-                self.note_cfg_disabled(arm.body.range, arm.cfg.as_ref());
+                self.evaluate(SyntaxPtr::Arm(*arm), |_| Value::unit());
                 continue;
             }
             self.continue_in_new();

@@ -97,6 +97,6 @@ fn binds_nothing(pat: &Pat) -> bool {
         | Pat::Or(parts) => parts.iter().all(binds_nothing),
         Pat::Struct { fields, .. } => fields.iter().all(|(_, pat)| binds_nothing(pat)),
         Pat::Typed(inner, _) | Pat::Ref(inner) => binds_nothing(inner),
-        Pat::Wild | Pat::Path(_) | Pat::Literal | Pat::Rest => true,
+        Pat::Wild | Pat::Path(_) | Pat::Literal(_) | Pat::Rest => true,
     }
 }

@@ -117,7 +117,7 @@ impl Builder<'_> {
     }
 
     pub(super) fn name_function(&mut self, id: FnId) {
-        self.note_traced(|path| path.named = Some(id));
+        self.record(|path| path.named = Some(id));
         self.note_used_as_value(id);
     }
 
@@ -129,7 +129,7 @@ impl Builder<'_> {
     }
 
     pub(super) fn note_outside_value(&mut self) {
-        self.note_traced(|path| path.is_outside_function = true);
+        self.record(|path| path.is_outside_function = true);
         self.state_mut().made.push(Construction::NamedOutside);
     }
 

@@ -14,9 +14,8 @@ use crate::types::index::Shape;
 use std::sync::Arc;
 
 impl Builder<'_> {
-    /// Lowers an expression according to its kind. Unlike `expr`, this does not add the expression
-    /// to the record that audits use.
-    pub(super) fn untraced(&mut self, expr: &Expr) -> Value {
+    /// Lowers an expression according to its kind. Only `expr` calls this.
+    pub(super) fn expr_by_kind(&mut self, expr: &Expr) -> Value {
         let awaiting = std::mem::take(&mut self.awaiting);
         let extend_to = self.extend_to.take();
         let extendable = self.extendable.take();
@@ -524,9 +523,9 @@ pub(crate) fn merged(written: Ty, inferred: Ty) -> Ty {
 
 fn literal_type(literal: Literal) -> Ty {
     match literal {
-        Literal::Str => Ty::reference(Ty::Str),
-        Literal::Bytes => Ty::reference(Ty::Slice(Arc::new(Ty::Scalar))),
-        Literal::Bool(_) | Literal::One | Literal::Scalar | Literal::Integer(_) => Ty::Scalar,
+        Literal::Str(_) => Ty::reference(Ty::Str),
+        Literal::Bytes(_) => Ty::reference(Ty::Slice(Arc::new(Ty::Scalar))),
+        Literal::Bool(_) | Literal::One | Literal::Scalar(_) | Literal::Integer(_) => Ty::Scalar,
     }
 }
 

@@ -232,7 +232,7 @@ impl Builder<'_> {
             Pat::Typed(inner, _) => self.binds_no_borrow(inner),
             // `&n` copies the referent.
             Pat::Ref(inner) => !binds_by_ref(inner),
-            Pat::Wild | Pat::Path(_) | Pat::Literal | Pat::Rest => true,
+            Pat::Wild | Pat::Path(_) | Pat::Literal(_) | Pat::Rest => true,
         }
     }
 
@@ -277,7 +277,7 @@ impl Builder<'_> {
 
     fn field_borrows(&self, module: ModuleId, ty: &TypeRef, depth: u32) -> bool {
         match ty {
-            TypeRef::Ref(_) => true,
+            TypeRef::Ref(..) => true,
             TypeRef::Tuple(parts) => parts
                 .iter()
                 .any(|part| self.field_borrows(module, part, depth)),

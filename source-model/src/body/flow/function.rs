@@ -7,6 +7,7 @@ use crate::body::flow::graph::{Op, RawBody, Resource};
 use crate::body::flow::tally::Tally;
 use crate::body::flow::value_facts::FIRST_CONST;
 use crate::body::notes::Noted;
+use crate::syntax::ir::Block;
 use crate::types::Ty;
 use crate::types::index::{FnData, Index, Owner};
 
@@ -22,7 +23,9 @@ pub(crate) struct BuiltFn {
 /// Lowers a function with a body.
 pub(crate) fn build_function(index: &Index, id: FnId) -> BuiltFn {
     let mut builder = Builder::new(index, id, index.fn_data(id));
-    builder.function_body();
+    if let Some(code) = &index.fn_data(id).def.body {
+        builder.function_body(&code.decode());
+    }
     builder.notes.sort_by_key(|noted| noted.range);
     BuiltFn {
         notes: builder.notes,
@@ -32,9 +35,8 @@ pub(crate) fn build_function(index: &Index, id: FnId) -> BuiltFn {
 }
 
 impl Builder<'_> {
-    pub(super) fn function_body(&mut self) {
+    pub(super) fn function_body(&mut self, block: &Block) {
         let data = self.index.fn_data(FnId(self.function));
-        let Some(code) = &data.def.body else { return };
         let kind = if data.def.is_async {
             BodyKind::AsyncFunction
         } else {
@@ -43,9 +45,8 @@ impl Builder<'_> {
 
         self.enter(kind, data.span);
         self.parameters(data);
-        let block = code.decode();
-        self.note_if_may_suspend(data, &block);
-        let value = self.block(&block);
+        self.note_if_may_suspend(data, block);
+        let value = self.block(block);
         self.yields_object(&value.place);
         let chain = if data.def.is_async {
             Vec::new()

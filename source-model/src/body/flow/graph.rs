@@ -12,6 +12,7 @@ use crate::body::facts::{BodyKind, Branch, Dispatch, Spawn};
 use crate::body::flow::extensions::Extension;
 use crate::body::flow::tuples::Position;
 use crate::body::flow::value_facts::{Claim, Fact, Given};
+use crate::body::typed::ExprId;
 use crate::syntax::ir::Name;
 use crate::types::drops::Glue;
 
@@ -149,11 +150,12 @@ pub(crate) enum Op {
     Park { call: Box<RawCall>, slot: SlotId },
     /// Unanalysed code, which may suspend the task.
     Unread,
-    /// The start or end of expression number `expr` in the record that audits use. At the end,
-    /// `owners` lists the variables and temporaries that own the expression's value.
+    /// A moment of an expression of the typed body. After it, `owners` lists the variables and
+    /// temporaries that own its value.
     Mark {
-        expr: usize,
-        owners: Option<Box<[SlotId]>>,
+        expr: ExprId,
+        moment: Moment,
+        owners: Box<[SlotId]>,
     },
     /// A task starts.
     Spawn { spawn: Box<Spawn>, span: Span },
@@ -235,6 +237,15 @@ pub(crate) enum Op {
     /// The future parked in `slot` was never polled, and so holds nothing, if the async code in
     /// `ahead` completes without suspending.
     Overtaken { slot: SlotId, ahead: Box<[BodyId]> },
+}
+
+/// A moment in the evaluation of an expression.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum Moment {
+    Before,
+    /// The end of a block's code, where its variables still live.
+    BeforeDrops,
+    After,
 }
 
 /// A straight-line sequence of operations.

@@ -134,7 +134,9 @@ pub(super) fn binary_methods(op: BinaryOp) -> Option<(TraitMethod, TraitMethod)>
     Some(match op {
         BinaryOp::And | BinaryOp::Or => return None,
         BinaryOp::Eq | BinaryOp::Ne => (("PartialEq", "eq"), ("PartialEq", "eq")),
-        BinaryOp::Order => (("PartialOrd", "partial_cmp"), ("PartialOrd", "partial_cmp")),
+        BinaryOp::Lt | BinaryOp::Le | BinaryOp::Gt | BinaryOp::Ge => {
+            (("PartialOrd", "partial_cmp"), ("PartialOrd", "partial_cmp"))
+        }
         BinaryOp::Add => (("Add", "add"), ("AddAssign", "add_assign")),
         BinaryOp::Sub => (("Sub", "sub"), ("SubAssign", "sub_assign")),
         BinaryOp::Mul => (("Mul", "mul"), ("MulAssign", "mul_assign")),

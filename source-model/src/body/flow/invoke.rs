@@ -11,8 +11,8 @@ use crate::body::flow::collecting::is_collect;
 use crate::body::flow::combinators::{bounded, may_run};
 use crate::body::flow::exprs::merged;
 use crate::body::flow::graph::{Op, Place, RawCall, SlotId};
-use crate::body::flow::trace::{Called, Form};
 use crate::body::places::{element_of, guarded};
+use crate::body::typed::{Called, SyntaxPtr};
 use crate::project::library_models::FnModel;
 use crate::syntax::ir::{ExprKind, Generics};
 use crate::types::Ty;
@@ -33,7 +33,7 @@ impl Builder<'_> {
             through_trait,
             ..
         } = site;
-        self.note_traced(|call| {
+        self.record(|call| {
             call.callee = Some(Called::Function {
                 function,
                 through_trait,
@@ -163,11 +163,9 @@ impl Builder<'_> {
                         Ty::Callable(callable) => Some(&**callable),
                         _ => None,
                     };
-                    self.traced(
-                        arg.range,
-                        |_| Form::Closure,
-                        |builder| builder.closure(def, expected, &given_place),
-                    )
+                    self.evaluate(SyntaxPtr::Expr(arg), |builder| {
+                        builder.closure(def, expected, &given_place)
+                    })
                 }
                 _ => self.operand(arg, Construct::Argument, site.range),
             };

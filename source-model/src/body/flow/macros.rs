@@ -106,9 +106,10 @@ impl Builder<'_> {
                     body,
                     cfg: None,
                 };
-                self.match_value(scrutinee, &value, &[(**arm).clone(), rest]);
+                self.match_value(scrutinee, &value, &[arm, &rest]);
                 Value::of(Ty::Scalar)
             }
+            MacroArgs::Cfg(_) => self.macro_exprs(expr, &name, &[], extendable),
             MacroArgs::Unread => {
                 self.note_unread();
                 Value::unknown("unread macro")

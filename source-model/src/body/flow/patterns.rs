@@ -97,7 +97,7 @@ impl Builder<'_> {
                 let fields = fields.iter().map(|(name, pat)| (name.clone(), pat));
                 self.bind_fields(path, fields.collect(), &value);
             }
-            Pat::Wild | Pat::Path(_) | Pat::Literal | Pat::Rest => {}
+            Pat::Wild | Pat::Path(_) | Pat::Literal(_) | Pat::Rest => {}
         }
     }
 

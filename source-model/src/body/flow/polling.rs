@@ -68,7 +68,7 @@ pub(super) fn is_format_call(name: &str, exprs: &[Expr]) -> bool {
     is_format_macro_name(name)
         && exprs
             .iter()
-            .any(|expr| matches!(expr.kind, ExprKind::Literal(Literal::Str)))
+            .any(|expr| matches!(expr.kind, ExprKind::Literal(Literal::Str(_))))
 }
 
 /// Returns `true` if the name is that of a logging or formatting macro.

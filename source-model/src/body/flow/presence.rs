@@ -115,7 +115,7 @@ impl Builder<'_> {
 
     /// Records what is known about the scrutinee when `arm` is entered: its pattern matched, and
     /// the `earlier` arms did not.
-    pub(super) fn arm_reached(&mut self, arm: &Arm, earlier: &[Arm], value: &Value) {
+    pub(super) fn arm_reached(&mut self, arm: &Arm, earlier: &[&Arm], value: &Value) {
         let is_rest = match &arm.pat {
             Pat::Wild => true,
             Pat::Bind {

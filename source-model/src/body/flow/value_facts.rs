@@ -374,7 +374,7 @@ impl Builder<'_> {
     }
 
     /// Records the facts for a catch-all arm: the value matched none of the earlier arms.
-    pub(super) fn learn_rest(&mut self, earlier: &[Arm], value: &Value) {
+    pub(super) fn learn_rest(&mut self, earlier: &[&Arm], value: &Value) {
         let excluded = earlier
             .iter()
             .filter(|arm| arm.guard.is_none())

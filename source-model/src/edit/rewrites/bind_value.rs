@@ -23,14 +23,15 @@
 
 use std::ops::Range;
 
-use super::site::{Part, Site, bindings_of, root_of};
+use super::site::{Part, Site, root_of};
 use super::{Refusal, Rewrite};
 use crate::base::span::TextRange;
 use crate::base::tokens::{TokenKind, tokens};
-use crate::body::flow::trace::Called;
+use crate::body::typed::Called;
 use crate::project::Edition;
 use crate::syntax::ir::{BinaryOp, Block, Expr, ExprKind, Pat, TypeRef};
 use crate::syntax::walk;
+use crate::syntax::walk::bindings_of;
 use crate::types::Ty;
 
 /// The way in which the code around a value uses it.
@@ -459,7 +460,7 @@ impl Operand<'_> {
         statement: usize,
         name: &str,
     ) -> Result<Replacement, Refusal> {
-        let own = match site.traced(call).and_then(|own| own.callee.as_ref()) {
+        let own = match site.inferred(call).and_then(|own| own.callee.as_ref()) {
             Some(Called::Function { function, .. }) => {
                 site.index.fn_data(*function).def.self_param.as_ref()
             }
@@ -468,7 +469,7 @@ impl Operand<'_> {
         let own = own.ok_or(Refusal::Form(
             "the method that receives the value is unknown",
         ))?;
-        if !own.by_ref && !matches!(own.ty, Some(TypeRef::Ref(_))) {
+        if !own.by_ref && !matches!(own.ty, Some(TypeRef::Ref(..))) {
             return Ok(self.before(site, statement, (name, name)));
         }
 

@@ -17,7 +17,7 @@ use super::{Refusal, Rewrite};
 use crate::base::locks::Mode;
 use crate::base::span::TextRange;
 use crate::body::facts::{Held, PointKind};
-use crate::body::flow::trace::Form;
+use crate::body::typed::NodeKind;
 use crate::syntax::ir::{Block, Expr, ExprKind, StmtKind};
 use crate::types::Ty;
 
@@ -206,14 +206,14 @@ fn check_following(site: &Site<'_>, path: &[Part<'_>]) -> Result<(), Refusal> {
             end: pair[0].range().end,
         };
         let macros: Vec<TextRange> = site
-            .traced_in(following)
-            .filter(|own| matches!(own.form, Form::Macro { .. }))
-            .map(|own| own.span.range)
+            .exprs_in(following)
+            .filter(|expr| expr.macro_name().is_some())
+            .map(|call| call.span().range)
             .collect();
         let mut calls = site
-            .traced_in(following)
-            .filter(|own| matches!(own.form, Form::Method(_) | Form::Call(_) | Form::Off(_)));
-        if calls.any(|call| !macros.iter().any(|own| own.contains(call.span.range))) {
+            .exprs_in(following)
+            .filter(|expr| expr.is_call() || expr.kind() == NodeKind::Disabled);
+        if calls.any(|call| !macros.iter().any(|own| own.contains(call.span().range))) {
             return Err(Refusal::Form(
                 "a call after the removal may expect the key to be gone",
             ));

@@ -13,14 +13,15 @@
 
 use std::ops::Range;
 
-use super::site::{Binding, Part, Site, bindings_of};
+use super::site::{Part, Site};
 use super::value_types::parts_of;
 use super::{Refusal, Rewrite};
 use crate::base::span::{LineCol, TextRange};
 use crate::base::tokens::tokens;
 use crate::body::facts::Held;
-use crate::body::flow::trace::{Form, Traced};
+use crate::body::typed::{ExprRef, NodeKind};
 use crate::syntax::ir::{Expr, ExprKind, Name, StmtKind};
+use crate::syntax::walk::{Binding, bindings_of};
 use crate::types::Ty;
 
 /// The guard and the variables that may borrow from it.
@@ -91,9 +92,9 @@ const UNBOUND: Refusal = Refusal::Form(
 
 /// Checks that within `range` the variable holds only a guard of some data, and is not moved.
 fn check_uses(site: &Site<'_>, name: Name, range: TextRange) -> Result<(), Refusal> {
-    let is_use = |own: &&Traced| own.form == Form::Variable(name);
-    for traced in site.traced_in(range).filter(is_use) {
-        let ty = &traced.value.ty;
+    let is_use = |own: &ExprRef<'_>| own.kind() == NodeKind::Variable && own.ident() == name;
+    for expr in site.exprs_in(range).filter(is_use) {
+        let ty = &expr.value.ty;
         let guards_nothing = |own: &Ty| {
             site.index.is_guard(own) && matches!(own.args(), [Ty::Tuple(data)] if data.is_empty())
         };
@@ -110,11 +111,10 @@ fn check_uses(site: &Site<'_>, name: Name, range: TextRange) -> Result<(), Refus
         if has_other_parts {
             return Err(Refusal::Form("the variable holds more than the guard"));
         }
-        let parent = traced.parent.map(|at| &site.trace.exprs[at].form);
-        if matches!(
-            parent,
-            Some(Form::Statement(_) | Form::Try | Form::Macro { .. })
-        ) {
+        if expr.user().is_some_and(|user| {
+            matches!(user.kind(), NodeKind::Statement | NodeKind::Try)
+                || user.macro_name().is_some()
+        }) {
             return Err(Refusal::Form("earlier code may move the guard"));
         }
     }
@@ -284,16 +284,18 @@ impl Borrowers<'_> {
     /// Returns `true` if code within `range` may store a borrow in the variable.
     fn may_receive(&self, variable: &Binding, range: TextRange) -> bool {
         let site = self.site;
-        let is_use = |own: &&Traced| own.form == Form::Variable(variable.name);
-        let is_harmless = |own: &Traced| {
-            let parent = own.parent.map(|at| &site.trace.exprs[at].form);
+        let is_use =
+            |own: &ExprRef<'_>| own.kind() == NodeKind::Variable && own.ident() == variable.name;
+        let is_harmless = |own: ExprRef<'_>| {
             let writable = match &own.value.ty {
                 Ty::Ref(target) if !variable.is_mutable => &**target,
                 other => other,
             };
-            parent == Some(&Form::Formatted) || site.is_owned(writable)
+            own.user()
+                .is_some_and(|user| user.kind() == NodeKind::Formatted)
+                || site.is_owned(writable)
         };
-        let uses: Vec<&Traced> = site.traced_in(range).filter(is_use).collect();
+        let uses: Vec<ExprRef<'_>> = site.exprs_in(range).filter(is_use).collect();
         let is_unread = uses.is_empty() && site.words(site.bytes(range)).contains(&&*variable.name);
         is_unread || !uses.into_iter().all(is_harmless)
     }

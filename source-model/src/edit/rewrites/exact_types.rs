@@ -5,7 +5,7 @@
 //! only if the value comes from a declaration or from a method that copies.
 
 use super::site::Site;
-use crate::body::flow::trace::Called;
+use crate::body::typed::Called;
 use crate::syntax::ir::{Block, Expr, ExprKind};
 
 /// Methods of `std` whose result does not borrow from their receiver.
@@ -87,7 +87,7 @@ impl Site<'_> {
     /// Returns `None` unless `expr` calls a function of the workspace. Its signature gives the type,
     /// except for the lifetime bound of a trait object.
     fn is_declared_exactly(&self, expr: &Expr) -> Option<bool> {
-        let Called::Function { function, .. } = self.traced(expr)?.callee.as_ref()? else {
+        let Called::Function { function, .. } = self.inferred(expr)?.callee.as_ref()? else {
             return None;
         };
         let data = Some(self.index.fn_data(*function)).filter(|data| !data.is_model)?;

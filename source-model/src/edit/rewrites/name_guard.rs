@@ -19,9 +19,8 @@ use super::{Refusal, Rewrite};
 use crate::analysis::typed::Operation;
 use crate::base::locks::BodyId;
 use crate::base::span::{Span, TextRange};
-use crate::base::tokens::code_tokens;
 use crate::body::facts::{Dispatch, Held, Point, PointKind};
-use crate::body::flow::trace::{Called, Form, Traced};
+use crate::body::typed::{Called, ExprRef, NodeKind};
 use crate::syntax::ir::{Expr, ExprKind, StmtKind};
 use crate::types::Ty;
 
@@ -148,14 +147,15 @@ fn with_lenders<'a>(site: &Site<'_>, name: &'a str, at: TextRange) -> Vec<&'a st
 }
 
 /// Returns the bodies that another crate can call through traits, if `call` passes values to it.
-fn callbacks(site: &Site<'_>, call: &Traced) -> Vec<BodyId> {
+fn callbacks(site: &Site<'_>, call: ExprRef<'_>) -> Vec<BodyId> {
     let is_own = matches!(call.callee, Some(Called::Function { function, .. })
         if !site.index.fn_data(function).is_model);
-    if is_own || !matches!(call.form, Form::Method(_) | Form::Call(_)) {
+    if is_own || !call.is_call() {
         return Vec::new();
     }
-    let operands = call.children.iter().map(|at| &site.trace.exprs[*at]);
-    let types = operands.flat_map(|own| parts_of(own.value.ty.peeled()));
+    let types = call
+        .subexpressions()
+        .flat_map(|operand| parts_of(operand.ty().peeled()));
     let types = types.filter_map(Ty::head);
     let impls = types
         .filter(|id| !site.index.is_model_type(*id))
@@ -168,18 +168,20 @@ fn callbacks(site: &Site<'_>, call: &Traced) -> Vec<BodyId> {
 }
 
 /// Returns `true` for a static whose initialiser may run at its first use.
-fn is_lazy(site: &Site<'_>, traced: &Traced) -> bool {
-    let path = match &traced.value.ty {
+fn is_lazy(site: &Site<'_>, expr: ExprRef<'_>) -> bool {
+    let path = match &expr.value.ty {
         Ty::Adt(id, _) => site.index.type_data(*id).path,
         Ty::Outside(path, _) => *path,
         _ => return false,
     };
-    matches!(traced.form, Form::Static(_)) && path.contains("::Lazy")
+    expr.static_id.is_some() && path.contains("::Lazy")
 }
 
-/// Returns `true` if the code has a loop that may poll for another task or thread, or never end.
-fn has_open_loop(code: &str) -> bool {
-    code_tokens(code).any(|token| matches!(&code[token.bytes()], "loop" | "while"))
+/// Returns `true` for a loop that may poll for another task or thread, or never end. Unread code
+/// may have one.
+fn may_be_open_loop(expr: ExprRef<'_>) -> bool {
+    matches!(expr.kind(), NodeKind::Loop | NodeKind::While)
+        || (expr.kind() == NodeKind::Other && expr.macro_name().is_some())
 }
 
 /// Checks that the code in `rest`, and everything that it calls, may run under the guard.
@@ -192,22 +194,22 @@ fn check_rest(site: &Site<'_>, guard: &Held, rest: TextRange) -> Result<(), Refu
     if site.data.is_test {
         return Err(Refusal::Form("the waits of test code are not analysed"));
     }
-    for traced in site.traced_in(rest) {
-        match traced.form {
-            Form::Await if guard.acquisition.blocking_guard => {
-                return held("the task is suspended", traced.span);
+    for expr in site.exprs_in(rest) {
+        match expr.kind() {
+            NodeKind::Await if guard.acquisition.blocking_guard => {
+                return held("the task is suspended", expr.span());
             }
-            Form::Off(_) | Form::Opaque | Form::Macro { is_read: false, .. } => {
-                return held("code runs that is not analysed", traced.span);
+            NodeKind::Disabled | NodeKind::Other => {
+                return held("code runs that is not analysed", expr.span());
             }
-            _ if is_lazy(site, traced) => {
-                return held("the initialiser of a static may run", traced.span);
+            _ if is_lazy(site, expr) => {
+                return held("the initialiser of a static may run", expr.span());
             }
             _ => {}
         }
     }
 
-    let calls = site.traced_in(rest);
+    let calls = site.exprs_in(rest);
     let mut reached: BTreeSet<BodyId> = calls.flat_map(|own| callbacks(site, own)).collect();
     let called_back = reached.iter().flat_map(|id| &workspace.body(*id).points);
     let mut open: Vec<&Point> = called_back.chain(site.points_in(rest)).collect();
@@ -235,16 +237,18 @@ fn check_rest(site: &Site<'_>, guard: &Held, rest: TextRange) -> Result<(), Refu
         }
     }
 
-    let own = Span {
+    let here = site.exprs_in(rest).any(may_be_open_loop).then_some(Span {
         file: site.file,
         range: rest,
-    };
-    let called = reached.iter().map(|id| workspace.body(*id).span);
-    for span in std::iter::once(own).chain(called) {
-        let file = workspace.file(span.file);
-        if has_open_loop(&file.text()[file.bytes(span.range)]) {
-            return held("a loop runs that may wait or never end", span);
-        }
+    });
+    let called = reached.iter().find(|id| {
+        workspace.tree(**id).is_some_and(|tree| {
+            tree.code(**id)
+                .is_some_and(|code| code.expr().descendants().any(may_be_open_loop))
+        })
+    });
+    if let Some(span) = here.or(called.map(|id| workspace.body(*id).span)) {
+        return held("a loop runs that may wait or never end", span);
     }
 
     let trees = workspace.trees();

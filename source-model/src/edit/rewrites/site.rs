@@ -10,10 +10,12 @@ use crate::base::locks::LockClass;
 use crate::base::span::{FileId, TextRange};
 use crate::base::tokens::{byte_range, code_tokens, is_word};
 use crate::body::facts::{Point, PointKind};
-use crate::body::flow::trace::{Form, Trace, Traced, trace_function};
+use crate::body::flow::inference::{Purpose, infer_function};
+use crate::body::typed::{ExprRef, Inferred, NodeKind, TypedBody};
 use crate::project::Edition;
-use crate::syntax::ir::{Block, Expr, ExprKind, Name, Pat, Stmt, StmtKind};
+use crate::syntax::ir::{Block, Expr, ExprKind, Pat, Pointer, Stmt, StmtKind, TypeRef};
 use crate::syntax::walk;
+use crate::syntax::walk::{Binding, bindings_of};
 use crate::types::Ty;
 use crate::types::index::{FnData, Index, Owner};
 
@@ -29,7 +31,7 @@ pub(super) struct Site<'a> {
     pub(super) data: &'a FnData,
     pub(super) file: FileId,
     pub(super) text: &'a str,
-    pub(super) trace: Trace,
+    body: TypedBody,
     function: u32,
     code: Block,
     /// The byte ranges of the function's tokens, without comments.
@@ -42,15 +44,6 @@ pub(super) enum Part<'a> {
     Block(&'a Block),
     Stmt(&'a Stmt),
     Expr(&'a Expr),
-}
-
-/// A variable that a pattern binds.
-#[derive(Clone, Copy)]
-pub(super) struct Binding {
-    pub(super) name: Name,
-    pub(super) range: TextRange,
-    pub(super) is_ref: bool,
-    pub(super) is_mutable: bool,
 }
 
 impl<'a> Site<'a> {
@@ -74,7 +67,7 @@ impl<'a> Site<'a> {
             data,
             file,
             text,
-            trace: trace_function(index, FnId(function)).0,
+            body: infer_function(index, FnId(function), Purpose::Proof).0,
             function,
             code,
             tokens,
@@ -132,19 +125,23 @@ impl<'a> Site<'a> {
         })
     }
 
-    /// Returns the traced expressions within `range`.
-    pub(super) fn traced_in(&self, range: TextRange) -> impl Iterator<Item = &Traced> {
-        let all = self.trace.exprs.iter();
-        all.filter(move |traced| range.contains(traced.span.range))
+    /// Returns the evaluated expressions within `range`.
+    pub(super) fn exprs_in(&self, range: TextRange) -> impl Iterator<Item = ExprRef<'_>> {
+        self.body
+            .evaluated()
+            .filter(move |expr| range.contains(expr.span().range))
     }
 
-    pub(super) fn traced(&self, expr: &Expr) -> Option<&Traced> {
-        let mut all = self.trace.exprs.iter();
-        all.rfind(|traced| traced.range == expr.range && !matches!(traced.form, Form::Statement(_)))
+    pub(super) fn inferred(&self, expr: &Expr) -> Option<&Inferred> {
+        let found = self
+            .body
+            .evaluated()
+            .rfind(|node| node.range() == expr.range && node.kind() != NodeKind::Statement);
+        found.map(ExprRef::inferred)
     }
 
     pub(super) fn type_of(&self, expr: &Expr) -> &Ty {
-        self.traced(expr).map_or(&UNTYPED, |own| &own.value.ty)
+        self.inferred(expr).map_or(&UNTYPED, |own| &own.value.ty)
     }
 
     /// Returns the variables that the function's patterns bind, without its parameters.
@@ -165,8 +162,9 @@ impl<'a> Site<'a> {
 
     /// Returns `true` for a static, or a parameter that is a shared reference.
     pub(super) fn is_shared(&self, root: &Expr) -> bool {
-        let form = self.traced(root).map(|own| &own.form);
-        matches!(form, Some(Form::Static(_))) || self.is_shared_parameter(self.source(root.range))
+        self.inferred(root)
+            .is_some_and(|root| root.static_id.is_some())
+            || self.is_shared_parameter(self.source(root.range))
     }
 
     pub(super) fn is_shared_parameter(&self, name: &str) -> bool {
@@ -175,16 +173,7 @@ impl<'a> Site<'a> {
             return own.is_some_and(|own| own.by_ref && !own.mutable);
         }
 
-        let body = self.data.def.body.as_ref().map(|body| body.range);
-        let signature = self.words(0..self.bytes(body.unwrap_or_default()).start);
-        let declares = |words: &[&str]| match words {
-            [own, ":", "&", lifetime, next, ..] if lifetime.starts_with('\'') => {
-                *own == name && *next != "mut"
-            }
-            [own, ":", "&", next, ..] => *own == name && *next != "mut",
-            _ => false,
-        };
-        (0..signature.len()).any(|at| declares(&signature[at..]))
+        self.data.def.params.iter().any(|param| matches!((&param.pat, &param.ty), (Pat::Bind { name: bound, .. }, TypeRef::Ref(_, Pointer::Shared)) if bound == name))
             && self.locals().iter().all(|own| own.name != name)
     }
 
@@ -370,39 +359,6 @@ impl<'a> Part<'a> {
             _ => Vec::new(),
         };
         patterns.into_iter().flat_map(bindings_of).collect()
-    }
-}
-
-/// Returns the names that a pattern binds. A constant such as `None` looks the same, and is
-/// included.
-pub(super) fn bindings_of(pat: &Pat) -> Vec<Binding> {
-    match pat {
-        Pat::Bind {
-            name,
-            by_ref,
-            mutable,
-            sub,
-            range,
-        } => {
-            let own = Binding {
-                name: *name,
-                range: *range,
-                is_ref: *by_ref,
-                is_mutable: *mutable,
-            };
-            let inner = sub.iter().flat_map(|sub| bindings_of(sub));
-            std::iter::once(own).chain(inner).collect()
-        }
-        Pat::Tuple(parts)
-        | Pat::TupleStruct { elems: parts, .. }
-        | Pat::Slice(parts)
-        | Pat::Or(parts) => parts.iter().flat_map(bindings_of).collect(),
-        Pat::Struct { fields, .. } => {
-            let patterns = fields.iter().map(|(_, pat)| pat);
-            patterns.flat_map(bindings_of).collect()
-        }
-        Pat::Ref(inner) | Pat::Typed(inner, _) => bindings_of(inner),
-        Pat::Wild | Pat::Path(_) | Pat::Literal | Pat::Rest => Vec::new(),
     }
 }
 

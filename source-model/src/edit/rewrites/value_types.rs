@@ -5,7 +5,7 @@ use super::site::Site;
 use crate::base::ids::{TypeId, position};
 use crate::base::span::TextRange;
 use crate::base::tokens::normalised_tokens;
-use crate::body::flow::trace::{Called, Form, Traced};
+use crate::body::typed::{Called, ExprRef, NodeKind};
 use crate::syntax::ir::Expr;
 use crate::types::Ty;
 use crate::types::index::ModuleId;
@@ -39,12 +39,15 @@ impl Site<'_> {
     /// Returns `true` if the value of `expr` borrows from no guard and no temporary.
     pub(super) fn is_detached(&self, expr: &Expr) -> bool {
         // The data in a lock is older than the guard, so its type cannot name the guard's lifetime.
-        let types = self.traced_in(expr.range).map(|own| own.value.ty.peeled());
+        let types = self.exprs_in(expr.range).map(|part| part.ty().peeled());
         let guards = types.filter(|ty| self.index.is_guard(ty));
         let mut stored: Vec<&Ty> = guards.flat_map(Ty::args).flat_map(parts_of).collect();
 
         // A function can build a value of the same type with a shorter lifetime.
-        for call in self.traced_in(expr.range).filter(|own| self.may_build(own)) {
+        for call in self
+            .exprs_in(expr.range)
+            .filter(|part| self.may_build(*part))
+        {
             let built = parts_of(match &call.value.ty {
                 Ty::Future(future) => &future.output,
                 other => other,
@@ -59,25 +62,25 @@ impl Site<'_> {
     }
 
     /// Returns `true` for a call of anything but a method of a library model.
-    fn may_build(&self, call: &Traced) -> bool {
-        match (&call.form, &call.callee) {
-            (Form::Method(_), Some(Called::Function { function, .. })) => {
+    fn may_build(&self, call: ExprRef<'_>) -> bool {
+        match (call.kind(), &call.callee) {
+            (NodeKind::MethodCall, Some(Called::Function { function, .. })) => {
                 !self.index.fn_data(*function).is_model
             }
-            (form, _) => matches!(form, Form::Call(_)),
+            (kind, _) => matches!(kind, NodeKind::Call | NodeKind::ValueCall),
         }
     }
 
     /// Returns `true` if a `clone` or `to_owned` within `range` may copy a reference. Inference
     /// gives such a call the type behind the reference.
     pub(super) fn may_clone_reference(&self, range: TextRange) -> bool {
-        self.traced_in(range).any(|call| {
-            let receiver = call.children.first();
-            let receiver = receiver.map(|at| &self.trace.exprs[*at].value.ty);
-            let (Form::Method(name), Some(Ty::Ref(target))) = (&call.form, receiver) else {
+        self.exprs_in(range).any(|call| {
+            let (NodeKind::MethodCall, Some(Ty::Ref(target))) =
+                (call.kind(), call.child(0).map(ExprRef::ty))
+            else {
                 return false;
             };
-            match (name.as_str(), &**target) {
+            match (call.ident().as_str(), &**target) {
                 ("clone" | "to_owned", Ty::Ref(_)) | ("clone", Ty::Str | Ty::Slice(_)) => true,
                 ("clone" | "to_owned", other) => self.may_lack_clone(other),
                 _ => false,
@@ -124,7 +127,7 @@ impl Site<'_> {
             Ty::Dyn(_) => stored.contains(&ty),
             Ty::Adt(..) if self.index.is_guard(ty) => false,
             Ty::Adt(id, args) if !self.index.is_model_type(*id) => {
-                self.is_declared_without_lifetime(*id) && all(args)
+                !self.index.type_data(*id).generics().has_lifetimes && all(args)
             }
             Ty::Adt(_, args) if self.is_std(ty, &CONTAINERS) => all(args),
             Ty::Adt(_, args) if self.is_std(ty, &POINTERS) => {
@@ -211,21 +214,6 @@ impl Site<'_> {
         let written = self.index.impls_of_type(id);
         let mut traits = derives.chain(written.filter_map(|data| data.trait_name()));
         traits.any(|own| own == name)
-    }
-
-    /// Returns `true` if no lifetime opens the type's generic parameters, where lifetimes must come
-    /// first.
-    fn is_declared_without_lifetime(&self, id: TypeId) -> bool {
-        let data = self.index.type_data(id);
-        self.declaration(data.module, data.range)
-            .is_some_and(|tokens| {
-                let words: Vec<&str> = tokens.split(' ').collect();
-                let is_keyword = |word: &&str| matches!(*word, "struct" | "enum" | "union");
-                let Some(keyword) = words.iter().position(is_keyword) else {
-                    return false;
-                };
-                !matches!(words[keyword..], [_, _, "<", first, ..] if first.starts_with(['\'', '#']))
-            })
     }
 
     /// Returns `true` if the workspace uses a matching type in a field that names no lifetime. A

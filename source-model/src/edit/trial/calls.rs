@@ -4,7 +4,6 @@ use super::host::last_segment;
 use super::kinds::{Bindings, Kind, Scope};
 use super::values::{Writer, Written};
 use crate::base::ids::FnId;
-use crate::base::tokens::joined_tokens;
 use crate::syntax::ir::{Name, Pat, SelfParam};
 use crate::types::index::{Def, FnData, Owner};
 
@@ -168,21 +167,13 @@ impl Writer<'_> {
     }
 
     fn arguments(&mut self, data: &FnData, scope: &Scope) -> Written {
-        let tokens = joined_tokens(self.host.text(data.span)).replace(" : : ", "::");
-        let mut signature = tokens.split(" { ").next().unwrap_or_default();
-
         let mut arguments = Vec::new();
         for param in &data.def.params {
             self.label = match &param.pat {
                 Pat::Bind { name, .. } => *name,
                 _ => Name::new("_"),
             };
-            let mut kind = self.host.kind(scope, &param.ty);
-            if let Some((_, rest)) = signature.split_once(&format!(" {} : ", self.label)) {
-                signature = rest;
-                kind = kind.with_mutability(rest.split(" : ").next().unwrap_or_default());
-            }
-            arguments.push(self.value(&kind)?);
+            arguments.push(self.value(&self.host.kind(scope, &param.ty))?);
         }
         Ok(arguments.join(", "))
     }

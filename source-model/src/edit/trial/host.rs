@@ -7,10 +7,9 @@ use super::TrialPlan;
 use crate::analysis::workspace::Workspace;
 use crate::base::ids::{FnId, TypeId};
 use crate::base::locks::BodyId;
-use crate::base::span::{FileId, Span, TextRange};
-use crate::base::tokens::{code_tokens, is_word};
+use crate::base::span::{FileId, Span};
 use crate::body::facts::PointKind;
-use crate::syntax::ir::Name;
+use crate::syntax::ir::{Name, Visibility};
 use crate::types::index::{Def, FnData, Index, ModuleId, Owner};
 use crate::types::resolve::Namespace;
 
@@ -96,7 +95,7 @@ impl<'a> Host<'a> {
     pub(super) fn type_path(&self, id: TypeId) -> Option<String> {
         let data = self.index.type_data(id);
         let path = self.path_of(&Def::Type(id), data.module, last_segment(&data.path));
-        path.filter(|_| data.is_public || self.sees(data.module, data.range))
+        path.filter(|_| self.sees(data.module, data.visibility))
     }
 
     /// Returns the name of a library's type if the host imports it, and otherwise its path.
@@ -118,24 +117,18 @@ impl<'a> Host<'a> {
             Owner::Impl(id) => self.index.impls[id as usize].def.of_trait.is_some(),
             Owner::Trait(_) => true,
         };
-        is_of_trait || data.is_public || self.sees_text(data.module, self.text(data.span))
+        is_of_trait || self.sees(data.module, data.visibility)
     }
 
-    /// Returns `true` if the host can see the declaration at `range` in `module`.
-    pub(super) fn sees(&self, module: ModuleId, range: TextRange) -> bool {
-        self.sees_text(module, self.declaration(module, range))
-    }
-
-    /// Returns the text of the declaration at `range` in `module`.
-    pub(super) fn declaration(&self, module: ModuleId, range: TextRange) -> &'a str {
-        let file = self.index.module(module).file;
-        let span = self.index.in_definition(file, range);
-        self.text(span.unwrap_or_else(|| self.index.span(file, range)))
-    }
-
-    pub(super) fn text(&self, span: Span) -> &'a str {
-        let file = self.workspace.file(span.file);
-        file.text().get(file.bytes(span.range)).unwrap_or_default()
+    /// Returns `true` if the host can see a declaration in `module`.
+    pub(super) fn sees(&self, module: ModuleId, visibility: Visibility) -> bool {
+        let is_around = |outer: ModuleId| ancestors(self.index, self.module).any(|at| at == outer);
+        match visibility {
+            Visibility::Private => is_around(module),
+            Visibility::Super => is_around(self.index.module(module).parent.unwrap_or(module)),
+            Visibility::Crate => self.is_in_crate(module),
+            Visibility::Public => true,
+        }
     }
 
     /// Returns `true` if a function is known to use the network, or to start or end a process.
@@ -174,22 +167,22 @@ impl<'a> Host<'a> {
 
     /// Ranks an enum variant: 0 if a line to reach names it, 1 if its function does, otherwise 2.
     pub(super) fn rank_of_variant(&self, variant: &str) -> u8 {
-        let pattern = format!("::{variant}");
-        let is_on_line = |goal: &Span| {
-            let mut lines = self.workspace.file(goal.file).text().lines();
-            let line = lines.nth((goal.range.start.line as usize).saturating_sub(1));
-            line.is_some_and(|line| has_word(line, &pattern))
+        let rank = |goal: &Span| {
+            let function = self
+                .workspace
+                .functions()
+                .iter()
+                .find(|function| function.span.contains(*goal))?;
+            let tree = self.workspace.tree(*function.bodies.first()?)?;
+            let paths = tree
+                .root()
+                .descendants()
+                .filter(|node| matches!(node.expr().segments(), [_, .., last] if last == variant));
+            paths
+                .map(|path| u8::from(path.span().range.start.line != goal.range.start.line))
+                .min()
         };
-        let is_in_function = |goal: &Span| {
-            let functions = self.workspace.functions().iter();
-            let mut around = functions.filter(|own| own.span.contains(*goal));
-            around.any(|own| has_word(self.text(own.span), &pattern))
-        };
-        match &self.plan.goals {
-            goals if goals.iter().any(is_on_line) => 0,
-            goals if goals.iter().any(is_in_function) => 1,
-            _ => 2,
-        }
+        self.plan.goals.iter().filter_map(rank).min().unwrap_or(2)
     }
 
     fn module_path(&self, module: ModuleId) -> Option<String> {
@@ -203,25 +196,9 @@ impl<'a> Host<'a> {
         };
 
         let name = last_segment(&data.path);
-        let file = self.workspace.file(self.index.module(parent).file);
-        let declaration = format!("mod {name}");
-        let mut lines = file.text().lines();
-        let is_visible = !data.is_block
-            && lines.any(|line| has_word(line, &declaration) && self.sees_text(parent, line));
+        let is_visible = !data.is_block && self.sees(parent, data.visibility);
         let above = self.module_path(parent).filter(|_| is_visible)?;
         Some(format!("{above}::{name}"))
-    }
-
-    fn sees_text(&self, module: ModuleId, declaration: &str) -> bool {
-        let is_around = |own: ModuleId| ancestors(self.index, self.module).any(|at| at == own);
-        match first_words(declaration)[..] {
-            _ if is_around(module) => true,
-            ["pub", "(", "self"] => false,
-            ["pub", "(", "super"] => self.index.module(module).parent.is_some_and(is_around),
-            ["pub", "(", _] => self.is_in_crate(module),
-            ["pub", ..] => true,
-            _ => false,
-        }
     }
 
     fn is_in_crate(&self, module: ModuleId) -> bool {
@@ -236,22 +213,4 @@ pub(super) fn last_segment(path: &str) -> &str {
 /// Iterates over a module and the modules around it.
 fn ancestors(index: &Index, module: ModuleId) -> impl Iterator<Item = ModuleId> {
     successors(Some(module), |own| index.module(*own).parent)
-}
-
-/// Returns `true` if `text` contains `end`, and no word goes on after it.
-fn has_word(text: &str, end: &str) -> bool {
-    let mut matches = text.match_indices(end);
-    matches.any(|(at, _)| !text[at + end.len()..].starts_with(is_word))
-}
-
-/// Returns the first three tokens of a declaration after its attributes.
-fn first_words(declaration: &str) -> Vec<&str> {
-    let mut depth = 0_usize;
-    let words = code_tokens(declaration).map(|token| &declaration[token.bytes()]);
-    let after = words.skip_while(|word| {
-        let is_attribute = depth > 0 || matches!(*word, "#" | "[");
-        depth = (depth + usize::from(*word == "[")).saturating_sub(usize::from(*word == "]"));
-        is_attribute
-    });
-    after.take(3).collect()
 }

@@ -2,7 +2,7 @@
 
 use super::host::{Host, last_segment};
 use crate::base::ids::{TraitId, TypeId};
-use crate::syntax::ir::{Field, Generics, Name, PathRef, TypeRef};
+use crate::syntax::ir::{Field, Generics, Name, PathRef, Pointer, TypeRef};
 use crate::types::index::{Def, FnData, ImplData, ModuleId, Owner};
 use crate::types::resolve::Namespace;
 
@@ -81,32 +81,6 @@ impl Kind {
         }
     }
 
-    /// Marks the references that are mutable in the joined `tokens` of the type's declaration. The
-    /// IR does not tell `&mut T` from `&T`.
-    pub(super) fn with_mutability(mut self, tokens: &str) -> Kind {
-        let is_mutable =
-            |rest: &str| rest.split(' ').find(|own| !own.starts_with('\'')) == Some("mut");
-        self.mark(&mut tokens.split("& ").skip(1).map(is_mutable));
-        self
-    }
-
-    fn mark(&mut self, are_mutable: &mut dyn Iterator<Item = bool>) {
-        match self {
-            Kind::Ref(inner) => {
-                let is_mutable = are_mutable.next() == Some(true);
-                inner.mark(are_mutable);
-                if is_mutable {
-                    *self = Kind::Mut(inner.clone());
-                }
-            }
-            Kind::Slice(item) => item.mark(are_mutable),
-            Kind::Tuple(parts) | Kind::Library(_, parts) | Kind::Own(_, parts) => {
-                parts.iter_mut().for_each(|part| part.mark(are_mutable));
-            }
-            _ => {}
-        }
-    }
-
     /// Binds the parameters in `self` so that it becomes `wanted`. Returns `false` if none do.
     pub(super) fn unify(&self, wanted: &Kind, bindings: &mut Bindings) -> bool {
         let mut all = |own: &[Kind], other: &[Kind]| {
@@ -156,7 +130,8 @@ impl Host<'_> {
         match ty {
             _ if scope.depth > DEPTH_MAX => Kind::Unknown("a deeply nested type".to_owned()),
             TypeRef::Path(path) => self.kind_of_path(scope, path),
-            TypeRef::Ref(inner) => Kind::Ref(boxed(inner)),
+            TypeRef::Ref(inner, Pointer::Mutable) => Kind::Mut(boxed(inner)),
+            TypeRef::Ref(inner, _) => Kind::Ref(boxed(inner)),
             TypeRef::Slice(inner) => Kind::Slice(boxed(inner)),
             TypeRef::Tuple(parts) => Kind::Tuple(self.kinds(scope, parts)),
             TypeRef::Dyn(bounds) => Kind::Dyn(Box::new(self.kind_within(scope, bounds))),

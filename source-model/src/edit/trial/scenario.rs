@@ -89,7 +89,7 @@ impl Writer<'_> {
         if n_fields > 0 && matches!(data.shape, Shape::Struct(_)) {
             for field in data.fields() {
                 let inner = self.host.kind_of_field(*id, args, field);
-                if self.host.sees(data.module, field.range) {
+                if self.host.sees(data.module, field.visibility) {
                     parts.extend(self.parts(
                         &format!("{path}.{}", field.name),
                         &inner,

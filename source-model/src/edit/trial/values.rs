@@ -6,7 +6,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::host::{Host, last_segment};
 use super::kinds::{Bindings, Kind};
 use crate::base::ids::{FnId, TypeId, position};
-use crate::base::tokens::joined_tokens;
 use crate::syntax::ir::{Field, Name, Variant};
 use crate::types::index::{Owner, Shape};
 
@@ -252,7 +251,7 @@ impl<'a> Writer<'a> {
             Shape::Enum(def) => ways.extend(def.variants.iter().map(Way::Variant)),
             Shape::Struct(def) => {
                 let mut fields = def.fields.iter();
-                let is_open = fields.all(|field| host.sees(data.module, field.range));
+                let is_open = fields.all(|field| host.sees(data.module, field.visibility));
                 ways.extend(is_open.then_some(Way::Literal));
             }
         }
@@ -353,9 +352,8 @@ impl<'a> Writer<'a> {
         let (mut parts, mut is_tuple) = (Vec::new(), false);
         for field in fields {
             self.label = field.name;
-            let tokens = joined_tokens(host.declaration(module, field.range));
-            let value =
-                self.value(&host.kind_of_field(id, args, field).with_mutability(&tokens))?;
+
+            let value = self.value(&host.kind_of_field(id, args, field))?;
             is_tuple = field.name.starts_with(|char: char| char.is_ascii_digit());
             parts.push(match is_tuple {
                 true => value,

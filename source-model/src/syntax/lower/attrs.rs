@@ -1,5 +1,7 @@
 //! Lowers attributes: `cfg` predicates, and the other attributes that the analysis reads.
 
+use thin_vec::ThinVec;
+
 use proc_macro2::{TokenStream, TokenTree};
 use syn::parse::{Parse, ParseStream};
 use syn::{Attribute, Meta};
@@ -30,11 +32,6 @@ pub(crate) fn predicate(attrs: &[Attribute]) -> Option<CfgExpr> {
     }
 }
 
-/// Parses the text between the parentheses of a `cfg!`.
-pub(crate) fn predicate_in(text: &str) -> Option<CfgExpr> {
-    Some(syn::parse_str::<Predicate>(text).ok()?.0)
-}
-
 /// Returns the conjunction of two optional predicates.
 pub(crate) fn both(outer: Option<CfgExpr>, inner: Option<CfgExpr>) -> Option<CfgExpr> {
     match (outer, inner) {
@@ -50,13 +47,17 @@ pub(crate) fn path_attr(attrs: &[Attribute]) -> Option<String> {
 
 pub(crate) fn path_of(meta: &Meta) -> Option<String> {
     match meta {
-        Meta::NameValue(pair) if pair.path.is_ident("path") => match &pair.value {
-            syn::Expr::Lit(syn::ExprLit {
-                lit: syn::Lit::Str(text),
-                ..
-            }) => Some(text.value()),
-            _ => None,
-        },
+        Meta::NameValue(pair) if pair.path.is_ident("path") => string_of(&pair.value),
+        _ => None,
+    }
+}
+
+fn string_of(value: &syn::Expr) -> Option<String> {
+    match value {
+        syn::Expr::Lit(syn::ExprLit {
+            lit: syn::Lit::Str(text),
+            ..
+        }) => Some(text.value()),
         _ => None,
     }
 }
@@ -84,30 +85,59 @@ pub(crate) fn conditional_metas(input: ParseStream<'_>) -> syn::Result<(CfgExpr,
 
 /// Returns the attributes that are not ignored, as names and arguments.
 pub(crate) fn kept(attrs: &[Attribute]) -> Vec<Attr> {
-    attrs.iter().filter_map(kept_attr).collect()
+    let mut all = Vec::new();
+    for attr in attrs {
+        if !attr.path().is_ident("cfg_attr") {
+            all.extend(kept_attr(&attr.meta));
+        } else if let Ok((_, metas)) = attr.parse_args_with(conditional_metas) {
+            // These two only add code, so they are treated as unconditional.
+            all.extend(
+                metas
+                    .iter()
+                    .filter_map(kept_attr)
+                    .filter(|attr| attr.name == "derive" || attr.name == "instrument"),
+            );
+        }
+    }
+    all
 }
 
-fn kept_attr(attr: &Attribute) -> Option<Attr> {
-    let name = attr.path().segments.last()?.ident.to_string();
-    // A conditional derive is treated as unconditional.
-    if name == "cfg_attr" {
-        let metas = attr.parse_args_with(conditional_metas).ok()?.1;
-        let derives = metas
+/// Returns the arguments of each attribute that may name a function for a derive to call.
+pub(crate) fn helper_args<'a>(attrs: impl Iterator<Item = &'a Attribute>) -> ThinVec<Name> {
+    let helpers = attrs.filter(|attr| {
+        !IGNORED
             .iter()
-            .filter(|meta| meta.path().is_ident("derive"))
-            .filter_map(|meta| meta.require_list().ok());
-        let args: Vec<Name> = derives.flat_map(|list| arguments(&list.tokens)).collect();
-        return (!args.is_empty()).then(|| Attr {
-            name: "derive".into(),
-            args,
-        });
-    }
+            .chain(&["derive"])
+            .any(|name| attr.path().is_ident(name))
+    });
+    let args = helpers.filter_map(|attr| match &attr.meta {
+        Meta::List(list) => Some(list.tokens.to_string()),
+        Meta::NameValue(pair) => Some(format!("={}", string_of(&pair.value)?)),
+        Meta::Path(_) => None,
+    });
+    args.filter(|args| args.contains(['=', ',']))
+        .map(|args| args.replace([' ', '"'], "").into())
+        .collect()
+}
 
-    let first = attr.path().segments.first()?.ident.to_string();
+/// Returns the lints that `allow` and `expect` name, without their tool.
+pub(crate) fn allowed_lints(attrs: &[Attribute]) -> impl Iterator<Item = Name> {
+    let allows = attrs
+        .iter()
+        .filter(|attr| attr.path().is_ident("allow") || attr.path().is_ident("expect"));
+    let args = allows
+        .filter_map(|attr| attr.meta.require_list().ok())
+        .flat_map(|list| arguments(&list.tokens));
+    args.filter_map(|path| path.rsplit("::").next().map(Name::new))
+}
+
+fn kept_attr(meta: &Meta) -> Option<Attr> {
+    let name = meta.path().segments.last()?.ident.to_string();
+    let first = meta.path().segments.first()?.ident.to_string();
     if IGNORED.contains(&name.as_str()) || TOOLS.contains(&first.as_str()) {
         return None;
     }
-    let args = match &attr.meta {
+    let args = match meta {
         Meta::List(list) => arguments(&list.tokens),
         _ => Vec::new(),
     };

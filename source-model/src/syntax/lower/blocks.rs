@@ -5,7 +5,7 @@ use syn::parse::Parser;
 use crate::base::cfg::CfgExpr;
 use crate::base::span::TextRange;
 use crate::syntax::ir::{
-    Block, Expr, ExprKind, Item, ItemKind, LetStmt, Pat, Stmt, StmtKind, TypeRef,
+    Block, Expr, ExprKind, Item, ItemKind, LetStmt, Pat, Stmt, StmtKind, TypeRef, Visibility,
 };
 use crate::syntax::lower::expand::{Spliced, Within};
 use crate::syntax::lower::ranges::{attributes_start, end_of, macro_range, range_of, start_of};
@@ -62,6 +62,7 @@ impl Lowerer {
             range,
             cfg: None,
             is_public: false,
+            visibility: Visibility::Private,
             attrs: Vec::new(),
             kind,
         });
@@ -129,6 +130,7 @@ impl Lowerer {
             syn::Stmt::Expr(syn::Expr::Verbatim(tokens), Some(_)) if tokens.is_empty() => {}
             syn::Stmt::Expr(expr, semi) => {
                 let written = leading_attrs(expr);
+                self.allowed_lints.extend(attrs::allowed_lints(written));
                 let expr = self.expr(expr);
                 let start = attributes_start(written).map_or(expr.range.start, start_of);
                 let end = semi.map_or(expr.range.end, |semi| end_of(semi.span));
@@ -146,6 +148,8 @@ impl Lowerer {
     }
 
     fn local(&mut self, local: &syn::Local) -> Stmt {
+        self.allowed_lints
+            .extend(attrs::allowed_lints(&local.attrs));
         let start = start_of(attributes_start(&local.attrs).unwrap_or(local.let_token.span));
         let range = TextRange::from_to(start, end_of(local.semi_token.span));
         let init = local.init.as_ref().map(|init| self.expr(&init.expr));

@@ -7,9 +7,10 @@ use syn::spanned::Spanned;
 
 use crate::base::span::{LineCol, TextRange};
 use crate::syntax::ir::{
-    Arm, BinaryOp, Block, ClosureDef, Expr, ExprKind, Literal, Name, Param, Pat, TypeRef, UnaryOp,
+    Arm, BinaryOp, Block, ClosureDef, Expr, ExprKind, Name, Param, Pat, TypeRef, UnaryOp,
 };
 use crate::syntax::lower::lists::exact;
+use crate::syntax::lower::literals::literal_kind;
 use crate::syntax::lower::patterns::member;
 use crate::syntax::lower::ranges::{between, end_of, macro_range, path_range, range_of, start_of};
 use crate::syntax::lower::types::{self, lower_qualified, name_of};
@@ -496,7 +497,10 @@ fn binary_kind(op: syn::BinOp, left: Box<Expr>, right: Box<Expr>) -> ExprKind {
         B::BitXorAssign(_) => (BinaryOp::BitXor, true),
         B::ShlAssign(_) => (BinaryOp::Shl, true),
         B::ShrAssign(_) => (BinaryOp::Shr, true),
-        _ => (BinaryOp::Order, false),
+        B::Le(_) => (BinaryOp::Le, false),
+        B::Gt(_) => (BinaryOp::Gt, false),
+        B::Ge(_) => (BinaryOp::Ge, false),
+        _ => (BinaryOp::Lt, false),
     };
     if assigns {
         ExprKind::AssignOp { op, left, right }
@@ -537,19 +541,6 @@ fn label(label: Option<&syn::Label>) -> Option<Name> {
 
 fn lifetime(lifetime: Option<&syn::Lifetime>) -> Option<Name> {
     lifetime.map(|lifetime| format!("'{}", lifetime.ident).into())
-}
-
-fn literal_kind(literal: &syn::Lit) -> Literal {
-    match literal {
-        syn::Lit::Str(_) | syn::Lit::CStr(_) => Literal::Str,
-        syn::Lit::ByteStr(_) => Literal::Bytes,
-        syn::Lit::Bool(value) => Literal::Bool(value.value),
-        syn::Lit::Int(value) if value.base10_digits() == "1" => Literal::One,
-        syn::Lit::Int(value) if let Ok(value) = value.base10_digits().parse() => {
-            Literal::Integer(value)
-        }
-        _ => Literal::Scalar,
-    }
 }
 
 #[cfg(test)]

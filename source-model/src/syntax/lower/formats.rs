@@ -198,7 +198,7 @@ fn formatted(expr: Expr, op: UnaryOp) -> Expr {
         || matches!(
             expr.kind,
             ExprKind::Literal(
-                Literal::Str | Literal::Scalar | Literal::Integer(_) | Literal::Bool(_)
+                Literal::Str(_) | Literal::Scalar(_) | Literal::Integer(_) | Literal::Bool(_)
             )
         )
     {

@@ -9,7 +9,7 @@ use crate::base::cfg::CfgExpr;
 use crate::base::span::TextRange;
 use crate::syntax::ir::{
     AliasDef, Attr, Code, EnumDef, Field, FnDef, Gap, ImplDef, Item, ItemKind, Name, Param,
-    SelfParam, StaticDef, StructDef, TraitDef, TypeRef, Variant,
+    SelfParam, StaticDef, StructDef, TraitDef, TypeRef, Variant, Visibility,
 };
 use crate::syntax::lower::imports::{extern_crate, use_item};
 use crate::syntax::lower::lists::exact;
@@ -61,6 +61,7 @@ impl Head {
             range: self.range,
             cfg: self.cfg,
             is_public: false,
+            visibility: Visibility::Private,
             attrs: self.attrs,
             kind,
         }
@@ -76,12 +77,11 @@ impl Lowerer {
     pub(crate) fn item(&mut self, item: &syn::Item, into: &mut Vec<Item>) {
         let n_before = into.len();
         self.lowered(item, into);
-        let is_public = visibility_of(item)
-            .is_some_and(|visibility| matches!(visibility, syn::Visibility::Public(_)));
-        into[n_before..]
-            .iter_mut()
-            .filter(|_| is_public)
-            .for_each(|item| item.is_public = true);
+        if let Some(written) = visibility_of(item) {
+            into[n_before..]
+                .iter_mut()
+                .for_each(|item| set_visibility(item, written));
+        }
     }
 
     fn lowered(&mut self, item: &syn::Item, into: &mut Vec<Item>) {
@@ -226,6 +226,7 @@ impl Lowerer {
             ret: types::return_type(&sig.output),
             is_async: sig.asyncness.is_some(),
             body: None,
+            allowed_lints: attrs::allowed_lints(written).collect(),
             name_range: range_of(sig.ident.span()),
         };
         for input in &sig.inputs {
@@ -242,7 +243,10 @@ impl Lowerer {
         }
 
         if let Body::Block(block) = body {
+            let n_outer = self.allowed_lints.len();
             def.body = Some(Code::of(&self.block(block)));
+            def.allowed_lints
+                .extend(self.allowed_lints.drain(n_outer..));
         }
         head.item(ItemKind::Fn(Arc::new(def)))
     }
@@ -399,11 +403,10 @@ impl Lowerer {
                         visibility_start(&def.vis),
                         default_start(def.modifiers.defaultness),
                     ];
-                    let item = self.function(&def.attrs, &words, &def.sig, Body::Block(&def.block));
-                    items.push(Item {
-                        is_public: matches!(def.vis, syn::Visibility::Public(_)),
-                        ..item
-                    });
+                    let mut item =
+                        self.function(&def.attrs, &words, &def.sig, Body::Block(&def.block));
+                    set_visibility(&mut item, &def.vis);
+                    items.push(item);
                 }
                 syn::ImplItem::Type(def) => {
                     let words = [
@@ -454,6 +457,20 @@ fn visibility_of(item: &syn::Item) -> Option<&syn::Visibility> {
         syn::Item::Mod(def) => Some(&def.vis),
         syn::Item::Use(def) => Some(&def.vis),
         _ => None,
+    }
+}
+
+fn set_visibility(item: &mut Item, written: &syn::Visibility) {
+    item.visibility = visibility(written);
+    item.is_public = item.visibility == Visibility::Public;
+}
+
+fn visibility(written: &syn::Visibility) -> Visibility {
+    match written {
+        syn::Visibility::Public(_) => Visibility::Public,
+        syn::Visibility::Restricted(to) if to.path.is_ident("super") => Visibility::Super,
+        syn::Visibility::Restricted(to) if !to.path.is_ident("self") => Visibility::Crate,
+        _ => Visibility::Private,
     }
 }
 
@@ -511,7 +528,7 @@ fn struct_item(def: &syn::ItemStruct) -> Item {
         def.struct_token.span,
         last,
     );
-    head.item(struct_kind(&def.generics, fields(def.fields.iter())))
+    head.item(struct_kind(&def.attrs, &def.generics, def.fields.iter()))
 }
 
 fn union_item(def: &syn::ItemUnion) -> Item {
@@ -524,13 +541,23 @@ fn union_item(def: &syn::ItemUnion) -> Item {
         def.union_token.span,
         last,
     );
-    head.item(struct_kind(&def.generics, fields(def.fields.named.iter())))
+    head.item(struct_kind(
+        &def.attrs,
+        &def.generics,
+        def.fields.named.iter(),
+    ))
 }
 
-fn struct_kind(generics: &syn::Generics, fields: Vec<Field>) -> ItemKind {
+fn struct_kind(
+    written: &[syn::Attribute],
+    generics: &syn::Generics,
+    members: syn::punctuated::Iter<'_, syn::Field>,
+) -> ItemKind {
+    let inner = members.clone().flat_map(|field| &field.attrs);
     ItemKind::Struct(Arc::new(StructDef {
+        helper_args: attrs::helper_args(written.iter().chain(inner)),
         generics: types::generics(generics),
-        fields,
+        fields: fields(members),
     }))
 }
 
@@ -545,6 +572,7 @@ fn field(at: usize, field: &syn::Field) -> Field {
             .as_ref()
             .map_or_else(|| at.to_string().into(), name_of),
         ty: types::lower(&field.ty),
+        visibility: visibility(&field.vis),
         cfg: attrs::predicate(&field.attrs),
         range: range_of(field.span()),
     }
@@ -565,7 +593,14 @@ fn enum_item(def: &syn::ItemEnum) -> Item {
         fields: fields(variant.fields.iter()),
     };
     let variants = exact(def.variants.iter().map(variant));
+    let inner = def.variants.iter().flat_map(|variant| {
+        variant
+            .attrs
+            .iter()
+            .chain(variant.fields.iter().flat_map(|field| &field.attrs))
+    });
     head.item(ItemKind::Enum(Arc::new(EnumDef {
+        helper_args: attrs::helper_args(def.attrs.iter().chain(inner)),
         generics: types::generics(&def.generics),
         variants,
     })))

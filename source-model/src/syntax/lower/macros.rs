@@ -28,6 +28,7 @@ use syn::punctuated::Punctuated;
 
 use crate::base::span::TextRange;
 use crate::syntax::ir::{Arm, Expr, ExprKind, MacroArgs, MacroCall, Pat, SelectBranch};
+use crate::syntax::lower::attrs::Predicate;
 use crate::syntax::lower::expand::Position;
 use crate::syntax::lower::formats::{formatted_by_sigil, mark_formatted, mark_formatted_in_pieces};
 use crate::syntax::lower::generators::deferred;
@@ -159,6 +160,9 @@ impl Lowerer {
             "include" => {
                 self.n_macros_unread += 1;
                 Some(MacroArgs::Unread)
+            }
+            "cfg" if let Ok(Predicate(predicate)) = call.parse_body() => {
+                Some(MacroArgs::Cfg(Box::new(predicate)))
             }
             _ if NOT_CODE.contains(&name) => Some(MacroArgs::Exprs(Vec::new())),
             "select" | "select_biased" => self.select(name, tokens),

@@ -15,6 +15,7 @@ mod includes;
 mod item_macros;
 mod items;
 mod lists;
+mod literals;
 mod macros;
 pub(crate) mod nesting;
 mod patterns;
@@ -29,6 +30,7 @@ use std::borrow::Cow;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use crate::base::cfg::CfgExpr;
+use crate::base::names::Name;
 use crate::base::span::{LineCol, TextRange};
 use crate::syntax::encoding::{EncodedFile, in_file};
 use crate::syntax::ir::{FileIr, Gap, Item};
@@ -43,6 +45,8 @@ pub(crate) struct Lowerer {
     /// is later added next to its function.
     scopes: Vec<Item>,
     n_macros_unread: u32,
+    /// The lints that the statements of the functions being lowered allow.
+    allowed_lints: Vec<Name>,
     gaps: Vec<Gap>,
     expander: Expander,
     generators: generators::Generators,

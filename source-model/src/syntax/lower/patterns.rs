@@ -45,7 +45,7 @@ impl Lowerer {
             syn::Pat::Guard(guarded) => self.pat(&guarded.pat),
             // `box pat` and other nightly-only forms.
             syn::Pat::Verbatim(_) => Pat::Wild,
-            _ => Pat::Literal,
+            other => Pat::Literal(super::literals::pattern_hash(other)),
         }
     }
 

@@ -5,7 +5,7 @@ use syn::{
     WherePredicate,
 };
 
-use crate::syntax::ir::{GenericParam, Generics, Name, PathRef, Segment, TypeRef};
+use crate::syntax::ir::{GenericParam, Generics, Name, PathRef, Pointer, Segment, TypeRef};
 use crate::syntax::lower::lists::{exact, trimmed};
 
 pub(crate) fn name_of(ident: &syn::Ident) -> Name {
@@ -16,8 +16,13 @@ pub(crate) fn name_of(ident: &syn::Ident) -> Name {
 pub(crate) fn lower(ty: &syn::Type) -> TypeRef {
     match ty {
         syn::Type::Path(path) => lower_type_path(path),
-        syn::Type::Reference(reference) => TypeRef::Ref(Box::new(lower(&reference.elem))),
-        syn::Type::Ptr(pointer) => TypeRef::Ref(Box::new(lower(&pointer.elem))),
+        syn::Type::Reference(reference) => TypeRef::Ref(
+            Box::new(lower(&reference.elem)),
+            reference
+                .mutability
+                .map_or(Pointer::Shared, |_| Pointer::Mutable),
+        ),
+        syn::Type::Ptr(pointer) => TypeRef::Ref(Box::new(lower(&pointer.elem)), Pointer::Raw),
         syn::Type::Paren(inner) => lower(&inner.elem),
         syn::Type::Group(inner) => lower(&inner.elem),
         syn::Type::Tuple(tuple) => TypeRef::Tuple(exact(tuple.elems.iter().map(lower))),
@@ -216,7 +221,10 @@ pub(crate) fn turbofish(args: Option<&syn::AngleBracketedGenericArguments>) -> V
 }
 
 pub(crate) fn generics(generics: &syn::Generics) -> Generics {
-    let mut lowered = Generics::default();
+    let mut lowered = Generics {
+        has_lifetimes: generics.lifetimes().next().is_some(),
+        ..Generics::default()
+    };
     for param in &generics.params {
         if let SynParam::Const(param) = param {
             lowered.consts.push(name_of(&param.ident));

@@ -126,6 +126,11 @@ impl Collector<'_, '_> {
             .push(def);
     }
 
+    fn define_module(&mut self, parent: ModuleId, item: &Item, id: ModuleId) {
+        self.index.modules[id.0 as usize].visibility = item.visibility;
+        self.define(parent, &item.name, Def::Module(id));
+    }
+
     fn add_type(&mut self, module: ModuleId, item: &Item, shape: Shape) {
         let id = TypeId(position(self.index.types.len()));
         let path = self.unique_path(module, &item.name);
@@ -151,6 +156,7 @@ impl Collector<'_, '_> {
             model,
             derives,
             range: item.range,
+            visibility: item.visibility,
             is_public: item.is_public,
         });
         self.define(module, &item.name, Def::Type(id));
@@ -236,7 +242,7 @@ impl Collector<'_, '_> {
             let id =
                 self.index
                     .new_module(self.krate, Some(parent), path, parent_file, false, is_test);
-            self.define(parent, &item.name, Def::Module(id));
+            self.define_module(parent, item, id);
             self.items(id, items);
             return;
         }
@@ -266,7 +272,7 @@ impl Collector<'_, '_> {
             let id = self
                 .index
                 .new_module(self.krate, Some(parent), path, *file, false, is_test);
-            self.define(parent, &item.name, Def::Module(id));
+            self.define_module(parent, item, id);
             id
         };
         let items = self

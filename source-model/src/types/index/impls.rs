@@ -26,7 +26,7 @@ impl Index {
             let self_type = match &def.self_ty {
                 TypeRef::Path(path) => self.head_type(module, path, &def.generics),
                 TypeRef::Slice(_) => Some(self.well_known.slice),
-                TypeRef::Ref(inner) => match &**inner {
+                TypeRef::Ref(inner, _) => match &**inner {
                     TypeRef::Path(path) => self.head_type(module, path, &def.generics),
                     _ => None,
                 },
@@ -124,7 +124,7 @@ impl Index {
 /// Returns `true` for a blanket impl: `impl<T> Trait for T`.
 fn is_blanket(def: &ImplDef) -> bool {
     let self_ty = match &def.self_ty {
-        TypeRef::Ref(inner) => inner,
+        TypeRef::Ref(inner, _) => inner,
         other => other,
     };
     matches!(self_ty, TypeRef::Path(path) if path.segments.len() == 1
@@ -139,7 +139,7 @@ fn format_type(ty: &TypeRef) -> String {
             .segments
             .last()
             .map_or_else(String::new, |segment| segment.name.to_string()),
-        TypeRef::Ref(inner) => format_type(inner),
+        TypeRef::Ref(inner, _) => format_type(inner),
         TypeRef::Slice(inner) => format!("[{}]", format_type(inner)),
         TypeRef::Dyn(bounds) | TypeRef::ImplTrait(bounds) => {
             bounds.first().map_or_else(String::new, format_type)

@@ -1,5 +1,5 @@
-//! The outline of a function: its control flow, its calls, and the values that decide a branch or
-//! run later.
+//! The side tables from which orders are decided: the sites of each function, and the meaning of
+//! the nodes of its typed body.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -9,17 +9,18 @@ use rayon::prelude::*;
 use crate::analysis::workspace::Workspace;
 use crate::base::pool::in_pool;
 use crate::base::span::Span;
+use crate::body::typed::{ExprId, ExprRef, NodeKind, TypedBody};
 use crate::syntax::ir::Name;
 use crate::types::index::Index;
 use crate::verify::prover::Subject;
 
-/// A variable of a function. Later declarations have higher numbers.
-pub(super) type Var = usize;
+/// A variable, as its unit and the id of its binding. Later declarations are greater.
+pub(super) type Var = (usize, ExprId);
 
 /// A variant, as the path of its enum and its position there.
 pub(super) type Variant = (Name, usize);
 
-/// The outlines of all functions of a workspace.
+/// The tables of all functions of a workspace.
 #[derive(Debug, Default)]
 pub(crate) struct Program {
     pub(super) functions: BTreeMap<u32, Routine>,
@@ -35,7 +36,7 @@ pub(crate) struct Program {
     pub(super) awaited: BTreeSet<Name>,
 }
 
-/// The outline of one function.
+/// One function, with its tables.
 #[derive(Debug, Default)]
 pub(super) struct Routine {
     pub(super) path: Name,
@@ -44,6 +45,8 @@ pub(super) struct Routine {
     pub(super) span: Span,
     pub(super) is_async: bool,
     pub(super) is_test: bool,
+    /// The function's code, followed by the initialiser of each constant or static that it uses.
+    pub(super) units: Vec<Unit>,
     /// The closures and async blocks, followed by the function's own body.
     pub(super) parts: Vec<Part>,
     pub(super) sites: Vec<Site>,
@@ -54,10 +57,13 @@ pub(super) struct Routine {
 }
 
 /// The body of a function, closure or async block.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug)]
 pub(super) struct Part {
     pub(super) params: Vec<Pattern>,
-    pub(super) code: Code,
+    pub(super) unit_idx: usize,
+    pub(super) code: ExprId,
+    /// The part that an async closure returns, instead of running its code.
+    pub(super) returns: Option<usize>,
     pub(super) is_future: bool,
     pub(super) sites: Range<usize>,
     /// The captured variables, with `true` if the body may change them.
@@ -177,73 +183,116 @@ pub(super) struct Variants {
 /// A test of an expression over local variables.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Choice {
-    /// The expression's latest variable, and a name that equal expressions share.
-    pub(super) key: (Var, Name),
+    /// The expression's latest variable, and a hash that equal expressions share.
+    pub(super) key: (Var, u64),
     pub(super) site: usize,
     /// `true` if the expression has no call, so that a loop cannot expect it to change by itself.
     pub(super) is_fixed: bool,
 }
 
-/// An arm of a `match`, or a handler of a `select!`.
+/// A typed body, and the annotations of the nodes that have one.
 #[derive(Debug)]
-pub(super) struct Arm {
-    pub(super) span: Span,
-    pub(super) pattern: Pattern,
-    pub(super) guard: Option<Code>,
-    pub(super) body: Code,
+pub(super) struct Unit {
+    pub(super) body: TypedBody,
+    pub(super) annotations: BTreeMap<ExprId, Annotation>,
 }
 
-/// An expression. A `usize` is the index of a site, unless the variant says otherwise.
+/// The facts about a node that need its types or resolved names.
 #[derive(Debug, Default)]
-pub(super) enum Code {
+pub(super) struct Annotation {
+    pub(super) meaning: Meaning,
+    /// The site of the stored closure or future that the value is, unless it is known.
+    pub(super) or_stored: Option<usize>,
+    /// The site at which the value is put where it is not tracked.
+    pub(super) escape: Option<usize>,
+    /// The test that a condition is, with 1 if it is negated; or that of an arm, with its outcome.
+    pub(super) choice: Option<(Choice, u64)>,
+}
+
+/// The resolved meaning of a node. A `usize` is the index of a site, unless it says otherwise.
+#[derive(Debug, Default)]
+pub(super) enum Meaning {
+    /// The kind of the node says all.
     #[default]
-    Unknown,
+    Plain,
+    /// A use of a variable that cannot change it.
+    Inspected,
+    Pattern(Box<Pattern>),
+    /// An expression that is `true` if the child matches the pattern, or the opposite.
+    Test {
+        operand: ExprId,
+        pattern: Box<Pattern>,
+        is_negated: bool,
+    },
+    /// `None`.
     Tag(bool),
     /// A `cfg!`, with its value and the builds in which it has the other value.
     Cfg(usize, bool, Box<Subject>),
-    Read(Var),
-    /// A use of a variable that may change it.
-    Lend(Var),
-    Bind(Pattern, Box<Code>),
-    /// Statements, and the first variable that they declare. The last one gives the value.
-    Block(Var, Vec<Code>),
-    /// A value that is put where it is not tracked.
-    Store(usize, Box<Code>),
-    /// A value that is a stored closure or future, unless it is known.
-    OrStored(usize, Box<Code>),
-    Test(Pattern, Box<Code>),
-    /// The code that runs if a test has the named outcome.
-    Chosen(Choice, Name, Box<Code>),
-    /// An assignment to a variable or to a part of it, after which its tests may differ.
-    Written(Var),
-    /// The condition and the two branches. An `if` has the location of its condition.
-    Branch(Option<Span>, Box<[Code; 3]>),
-    Match(Box<Code>, Vec<Arm>),
-    /// A loop with its label.
-    Loop(usize, Box<Code>),
-    /// A block with its label.
-    Labelled(usize, Box<Code>),
-    /// A jump to the end of a label.
-    Break(usize, Box<Code>),
-    /// A jump to the start of a label.
-    Continue(usize),
-    Return(Span, Box<Code>),
-    Try(Span, Box<Code>),
-    Panic,
+    /// A constant or static: its unit, and the expressions there that run at this use.
+    Initialiser(usize, Vec<ExprId>),
     /// A closure or async block, by the index of its part.
     Part(usize),
     /// A function or constructor that is used as a value.
     Item(usize),
-    Call(usize, Vec<Code>),
-    /// A call of the first operand.
-    Apply(usize, Vec<Code>),
-    Await(usize, Box<Code>),
-    /// The futures of a `select!`, and one handler for each.
-    Select(usize, Vec<Code>, Vec<Arm>),
-    /// The futures of a `join!`, with `true` for `try_join!`.
-    Join(usize, Vec<Code>, bool),
-    /// The arguments of a macro that may not evaluate them, with `true` if it may also return.
-    Macro(usize, Box<Code>, bool),
+    Call(usize),
+    /// A constructor with fields, and the tag of its result.
+    Construct(usize, Option<bool>),
+    /// A call of the first child.
+    Apply(usize),
+    /// An `.await`, `select!` or `for`, which runs the code in its operands.
+    Drives(usize),
+    /// A `join!`, with `true` for `try_join!`.
+    Join(usize, bool),
+    /// A macro that yields its only argument.
+    Identity,
+    /// A macro that returns an error or panics: always, or if its first argument is false.
+    Fails {
+        returns: bool,
+        has_condition: bool,
+    },
+    /// A macro that may not evaluate its arguments, with `true` if it may also return.
+    Macro(usize, bool),
+}
+
+impl Pattern {
+    /// Returns the pattern that exactly the values with this tag match.
+    pub(super) fn of_tag(tag: bool) -> Pattern {
+        Pattern {
+            tag: Some(tag),
+            is_total: true,
+            ..Pattern::default()
+        }
+    }
+}
+
+/// Returns the receiver and arguments of a call.
+pub(super) fn call_operands(call: ExprRef<'_>) -> impl Iterator<Item = ExprRef<'_>> {
+    call.children()
+        .skip(usize::from(call.kind() == NodeKind::Call))
+}
+
+/// Returns the binding of which an assignment to `place` changes a part.
+pub(super) fn written_binding(place: ExprRef<'_>) -> Option<ExprRef<'_>> {
+    std::iter::successors(Some(place), |outer| outer.child(0)).find_map(ExprRef::binding)
+}
+
+/// Returns `true` if a statement is its block's value, which only its `cfg` keeps from being the tail.
+pub(super) fn is_conditional_tail(statement: ExprRef<'_>) -> bool {
+    statement.cfg_of(NodeKind::Statement).is_some()
+        && statement
+            .child(0)
+            .is_some_and(|value| value.range().end == statement.range().end)
+}
+
+/// Returns the guard of a `match` arm, or the future of a `select!` arm.
+pub(super) fn arm_head(arm: ExprRef<'_>) -> Option<ExprRef<'_>> {
+    arm.child(2)?;
+    arm.child(usize::from(arm.kind() == NodeKind::Arm))
+}
+
+/// Returns the precondition of a `select!` arm.
+pub(super) fn precondition(arm: ExprRef<'_>) -> Option<ExprRef<'_>> {
+    arm.child(3).and(arm.child(2))
 }
 
 impl Program {
@@ -257,7 +306,8 @@ impl Program {
                 named.entry(name).or_default().push(*id);
             }
             let impls = super::hidden::library_impls(index);
-            let lower = |id: &u32| super::lower::routine(workspace, index, (&named, &impls), *id);
+            let lower =
+                |id: &u32| super::annotate::routine(workspace, index, (&named, &impls), *id);
             ids.par_iter().map(lower).collect()
         });
 

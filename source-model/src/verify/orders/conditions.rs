@@ -1,98 +1,54 @@
-//! Reduces patterns and conditions, and recognises a condition that is tested twice.
+//! Resolves patterns and conditions, and recognises a condition that is tested twice.
 
 use std::collections::BTreeSet;
+use std::hash::BuildHasher;
 
-use super::code::{Choice, Code, Kind, Pattern, Var, Variant, Variants};
-use super::lower::{Lowerer, branch, sequence};
-use crate::base::span::TextRange;
-use crate::syntax::ir::{Arm, BinaryOp, Expr, ExprKind, Literal, MacroArgs, Name, Pat, UnaryOp};
-use crate::syntax::walk::parts;
+use rustc_hash::FxBuildHasher;
+
+use super::annotate::Annotator;
+use super::code::{Choice, Kind, Meaning, Pattern, Variant, Variants, arm_head};
+use crate::body::typed::{Detail, ExprRef, NodeKind};
+use crate::syntax::ir::{BinaryOp, Literal, Name};
 use crate::types::index::{Def, Shape};
-use crate::types::segment_names;
 
-fn negated_if(is_negated: bool, code: Code) -> Code {
-    branch(None, code, Code::Tag(!is_negated), Code::Tag(is_negated))
+fn is_irrefutable(pattern: ExprRef<'_>) -> bool {
+    let is_tuple = pattern.kind() == NodeKind::Pattern
+        && pattern.ident().is_empty()
+        && *pattern.detail() == Detail::None;
+    (is_tuple || matches!(pattern.kind(), NodeKind::Wildcard | NodeKind::Binding))
+        && pattern.children().all(is_irrefutable)
 }
 
-/// Returns the path with which a pattern names a variant.
-fn names_of(pat: &Pat) -> Option<Vec<Name>> {
-    match pat {
-        Pat::Bind {
-            name, sub: None, ..
-        } if name.starts_with(char::is_uppercase) => Some(vec![*name]),
-        Pat::Path(path) | Pat::TupleStruct { path, .. } | Pat::Struct { path, .. } => {
-            Some(segment_names(path).to_vec())
+/// Returns a hash that is equal for the arms of one variant, or of equal patterns and guards.
+pub(super) fn outcome(arm: ExprRef<'_>) -> u64 {
+    match (arm.child(0), arm_head(arm)) {
+        (Some(pattern), None) if !pattern.segments().is_empty() => {
+            FxBuildHasher.hash_one(pattern.ident().as_str())
         }
-        _ => None,
-    }
-}
-
-fn is_irrefutable(pat: &Pat) -> bool {
-    matches!(pat, Pat::Wild | Pat::Rest | Pat::Bind { sub: None, .. }) && names_of(pat).is_none()
-}
-
-impl Lowerer<'_> {
-    pub(super) fn binding(&mut self, name: Name) -> Pattern {
-        let variable = self.n_variables;
-        self.n_variables += 1;
-        self.variables.push((name, variable));
-        Pattern {
-            tag: None,
-            is_total: true,
-            whole: Some(variable),
-            bound: variable..variable + 1,
-            variants: None,
+        (pattern, guard) => {
+            FxBuildHasher.hash_one([pattern, guard].map(|part| part.map(ExprRef::syntax_hash)))
         }
     }
+}
 
-    pub(super) fn pattern(&mut self, pat: &Pat) -> Pattern {
-        let first = self.n_variables;
-        let mut all = |parts: &mut dyn Iterator<Item = &Pat>| {
-            let parts: Vec<Pattern> = parts.map(|part| self.pattern(part)).collect();
-            parts.iter().all(|part| part.is_total && part.tag.is_none())
-        };
-        let (tag, is_total) = match pat {
-            Pat::Ref(inner) | Pat::Typed(inner, _) => return self.pattern(inner),
-            Pat::Bind { name, .. } if name.starts_with(char::is_uppercase) => {
-                let tag = self.tag_of(&[*name]);
-                (tag, tag.is_some())
-            }
-            Pat::Bind {
-                name, sub: None, ..
-            } => return self.binding(*name),
-            Pat::Bind { name, sub, .. } => {
-                all(&mut sub.as_deref().into_iter());
-                self.binding(*name);
-                (None, false)
-            }
-            Pat::Wild | Pat::Rest => (None, true),
-            Pat::Literal | Pat::Path(_) => (None, false),
-            Pat::Tuple(parts) => (None, all(&mut parts.iter())),
-            Pat::Slice(parts) | Pat::Or(parts) => {
-                all(&mut parts.iter());
-                (None, false)
-            }
-            Pat::Struct { fields, .. } => {
-                all(&mut fields.iter().map(|(_, part)| part));
-                (None, false)
-            }
-            Pat::TupleStruct { path, elems } => {
-                let is_total = all(&mut elems.iter());
-                let tag = self.tag_of(&crate::types::segment_names(path));
-                (tag, is_total && tag.is_some())
-            }
-        };
+impl Annotator<'_> {
+    pub(super) fn pattern(&self, pattern: ExprRef<'_>) -> Pattern {
+        let tag = self.tag_of(pattern.segments());
+        let is_whole =
+            matches!(pattern.detail(), Detail::Binding { .. }) && pattern.child(0).is_none();
         Pattern {
             tag,
-            is_total,
-            whole: None,
-            bound: first..self.n_variables,
-            variants: self.variants(pat),
+            is_total: is_irrefutable(pattern)
+                || (tag.is_some() && pattern.children().all(is_irrefutable)),
+            whole: is_whole.then_some((self.unit_idx, pattern.id)),
+            bound: (self.unit_idx, pattern.id)..(self.unit_idx, pattern.end()),
+            variants: self.variants(pattern),
         }
     }
 
     /// Returns the variant of a workspace enum that `names` refer to.
     pub(super) fn variant(&self, names: &[Name]) -> Option<Variant> {
+        names.last()?;
         let (ty, at) = match self.resolved(names) {
             Some(Def::Variant(ty, at)) => (ty, at as usize),
             _ => {
@@ -101,150 +57,129 @@ impl Lowerer<'_> {
                     return None;
                 };
                 let mut all = def.variants.iter();
-                (ty, all.position(|own| Some(&own.name) == names.last())?)
+                (
+                    ty,
+                    all.position(|variant| Some(&variant.name) == names.last())?,
+                )
             }
         };
         (!self.index.is_model_type(ty)).then(|| (self.index.type_data(ty).path, at))
     }
 
-    fn variants(&self, pat: &Pat) -> Option<Variants> {
-        let is_total = match pat {
-            Pat::Or(parts) => {
-                let parts = parts.iter().map(|own| self.variants(own));
-                let parts: Vec<Variants> = parts.collect::<Option<_>>()?;
-                return Some(Variants {
-                    is_total: parts.iter().all(|own| own.is_total),
-                    any_of: parts.into_iter().flat_map(|own| own.any_of).collect(),
-                });
-            }
-            Pat::TupleStruct { elems, .. } => elems.iter().all(is_irrefutable),
-            Pat::Struct { fields, .. } => fields.iter().all(|(_, own)| is_irrefutable(own)),
-            _ => true,
-        };
-        let any_of = vec![self.variant(&names_of(pat)?)?];
-        Some(Variants { any_of, is_total })
+    fn variants(&self, pattern: ExprRef<'_>) -> Option<Variants> {
+        if pattern.ident() != "|" {
+            return Some(Variants {
+                any_of: vec![self.variant(pattern.segments())?],
+                is_total: pattern.children().all(is_irrefutable),
+            });
+        }
+        let cases: Vec<Variants> = pattern
+            .children()
+            .map(|case| self.variants(case))
+            .collect::<Option<_>>()?;
+        Some(Variants {
+            is_total: cases.iter().all(|case| case.is_total),
+            any_of: cases.into_iter().flat_map(|case| case.any_of).collect(),
+        })
     }
 
-    /// Reduces `==` or `!=`. A comparison with a `bool` or a variant is a test of the other side.
-    pub(super) fn comparison(&mut self, op: BinaryOp, left: &Expr, right: &Expr) -> Code {
-        for (value, constant) in [(left, right), (right, left)] {
-            let variant = match &constant.kind {
-                ExprKind::Literal(Literal::Bool(wanted)) => {
-                    return negated_if(*wanted == (op == BinaryOp::Ne), self.condition(value));
-                }
-                ExprKind::Path(path) => self.variant(&segment_names(path)),
-                _ => None,
-            };
-            let is_by_hand = |(owner, _): &Variant| {
-                self.impls.iter().any(|data| {
-                    data.trait_name().is_some_and(|name| name == "PartialEq")
-                        && data
-                            .self_type
-                            .is_some_and(|ty| self.index.type_data(ty).path == *owner)
-                })
-            };
+    /// Resolves `==` or `!=`. A comparison with a `bool` or a variant is a test of the other side.
+    pub(super) fn comparison(&mut self, expr: ExprRef<'_>) -> Meaning {
+        let (sides, is_negated) = (Vec::from_iter(expr.children()), expr.ident() == "!=");
+        for (value, constant) in [(sides[0], sides[1]), (sides[1], sides[0])] {
             // The variant is built first, so the other side must be free of events.
-            let is_plain = self.variable(value).is_some()
-                || matches!(value.kind, ExprKind::Deref(_) if parts(value).iter().all(|own| self.variable(own).is_some()));
-            if let Some(variant) = variant.filter(|own| is_plain && !is_by_hand(own)) {
-                let pattern = Pattern {
+            let is_plain = value
+                .descendants()
+                .all(|part| matches!(part.kind(), NodeKind::Deref | NodeKind::Variable));
+            let pattern = if let Detail::Literal(Literal::Bool(wanted)) = constant.detail() {
+                self.condition(value);
+                Pattern::of_tag(*wanted)
+            } else if is_plain
+                && constant.kind() == NodeKind::Path
+                && let Some(variant) = self.variant(constant.segments())
+                && !self.has_written_eq(variant)
+            {
+                self.inspected(value);
+                self.expr(constant);
+                Pattern {
                     variants: Some(Variants {
                         any_of: vec![variant],
                         is_total: true,
                     }),
                     ..Pattern::default()
-                };
-                let test = Code::Test(pattern, Box::new(self.inspected(value)));
-                return sequence(vec![
-                    self.expr(constant),
-                    negated_if(op == BinaryOp::Ne, test),
-                ]);
-            }
-        }
-        self.stored([left, right])
-    }
-
-    /// Reduces an expression whose value decides a branch.
-    pub(super) fn condition(&mut self, expr: &Expr) -> Code {
-        let (text, is_negated) = match &expr.kind {
-            ExprKind::Path(_)
-            | ExprKind::Unary {
-                op: UnaryOp::Not, ..
-            }
-            | ExprKind::Binary {
-                op: BinaryOp::And | BinaryOp::Or,
-                ..
-            } => return self.inspected(expr),
-            ExprKind::Binary {
-                op: op @ (BinaryOp::Eq | BinaryOp::Ne),
-                left,
-                right,
-            } => (
-                format!("{}=={}", self.text(left), self.text(right)),
-                *op == BinaryOp::Ne,
-            ),
-            _ => (self.text(expr).to_owned(), false),
-        };
-        let choice = self.choice(expr, &text);
-        let code = self.inspected(expr);
-        let Some(choice) = choice else { return code };
-        let taking = |holds: bool| {
-            let outcome = Name::from((holds != is_negated).to_string());
-            Code::Chosen(choice, outcome, Box::new(Code::Tag(holds)))
-        };
-        branch(None, code, taking(true), taking(false))
-    }
-
-    fn text(&self, expr: &Expr) -> &str {
-        self.workspace.text(self.span(expr.range))
-    }
-
-    /// Returns a name for an arm that is equal for the arms of equal patterns. `previous` is the
-    /// expression before the arm.
-    pub(super) fn outcome(&self, previous: &Expr, arm: &Arm) -> Name {
-        let variant = names_of(&arm.pat).and_then(|names| names.last().copied());
-        variant.filter(|_| arm.guard.is_none()).unwrap_or_else(|| {
-            let range = TextRange {
-                start: previous.range.end.min(arm.body.range.start),
-                end: arm.body.range.start,
+                }
+            } else {
+                continue;
             };
-            let text = self.workspace.text(self.span(range));
-            let is_kept = |c: &char| !c.is_whitespace() && !matches!(c, ',' | '{');
-            Name::from(text.chars().filter(is_kept).collect::<String>())
+            return Meaning::Test {
+                operand: value.id,
+                pattern: Box::new(pattern),
+                is_negated,
+            };
+        }
+        sides.into_iter().for_each(|side| self.stored(side));
+        Meaning::Plain
+    }
+
+    fn has_written_eq(&self, (owner, _): Variant) -> bool {
+        self.impls.iter().any(|data| {
+            data.trait_name().is_some_and(|name| name == "PartialEq")
+                && data
+                    .self_type
+                    .is_some_and(|ty| self.index.type_data(ty).path == owner)
         })
+    }
+
+    /// Annotates an expression whose value decides a branch.
+    pub(super) fn condition(&mut self, expr: ExprRef<'_>) {
+        let hash = match expr.detail() {
+            _ if expr.is_not() || expr.kind() == NodeKind::Variable => None,
+            Detail::Binary(BinaryOp::And | BinaryOp::Or) => None,
+            // `a != b` repeats the test `a == b`.
+            Detail::Binary(BinaryOp::Eq | BinaryOp::Ne) => Some(
+                FxBuildHasher.hash_one(Vec::from_iter(expr.children().map(ExprRef::syntax_hash))),
+            ),
+            _ => Some(expr.syntax_hash()),
+        };
+        if let Some(choice) = hash.and_then(|hash| self.choice(expr, hash)) {
+            self.annotation(expr).choice = Some((choice, u64::from(expr.ident() == "!=")));
+        }
+        self.inspected(expr);
     }
 
     /// Returns the identity of a tested expression, if it reads local variables and does not wait.
-    pub(super) fn choice(&mut self, expr: &Expr, text: &str) -> Option<Choice> {
-        let (mut open, mut variables, mut is_fixed) = (vec![expr], BTreeSet::<Var>::new(), true);
-        while let Some(next) = open.pop() {
-            match &next.kind {
-                ExprKind::Await(_) | ExprKind::Try(_) | ExprKind::Closure(_) => return None,
-                ExprKind::Macro(call) if matches!(call.args, MacroArgs::Matches(..)) => {}
-                ExprKind::Call { .. } | ExprKind::MethodCall { .. } | ExprKind::Macro(_) => {
-                    is_fixed = false
-                }
-                _ => variables.extend(self.variable(next)),
-            }
-            open.extend(parts(next));
+    pub(super) fn choice(&mut self, expr: ExprRef<'_>, hash: u64) -> Option<Choice> {
+        if expr.descendants().any(|part| {
+            matches!(
+                part.kind(),
+                NodeKind::Await | NodeKind::Try | NodeKind::Closure
+            )
+        }) {
+            return None;
         }
-        let writes = self.writes.iter().filter(|own| variables.contains(own));
-        let text: String = text.split_whitespace().collect();
+        let bindings = expr
+            .descendants()
+            .filter_map(ExprRef::binding)
+            .filter(|binding| !expr.contains(*binding));
+        let variables = BTreeSet::from_iter(bindings.map(|binding| (self.unit_idx, binding.id)));
+        let n_writes = self
+            .writes
+            .iter()
+            .filter(|written| variables.contains(written))
+            .count();
         Some(Choice {
             key: (
                 *variables.last()?,
-                Name::from(format!("{variables:?} {} {text}", writes.count())),
+                FxBuildHasher.hash_one((&variables, n_writes, hash)),
             ),
-            site: self.mark(expr.range, "condition", Kind::Syntax),
-            is_fixed,
+            site: self.mark(expr, "condition", Kind::Syntax),
+            is_fixed: !expr.descendants().any(|part| {
+                part.is_call()
+                    || matches!(
+                        part.kind(),
+                        NodeKind::Macro | NodeKind::Select | NodeKind::Other
+                    )
+            }),
         })
-    }
-
-    /// Returns the variable of which an assignment to `place` changes a part.
-    pub(super) fn written(&mut self, place: &Expr) -> Option<Var> {
-        let mut bases = std::iter::successors(Some(place), |own| parts(own).first().copied());
-        let variable = bases.find_map(|own| self.variable(own));
-        self.writes.extend(variable);
-        variable
     }
 }

@@ -2,7 +2,7 @@
 
 use std::rc::Rc;
 
-use super::code::{Code, Kind, Yields};
+use super::code::{Kind, Yields};
 use super::paths::{Machine, split};
 use super::state::{Lazy, SiteId, State, Value, absorb, yielding};
 
@@ -62,7 +62,7 @@ impl Machine<'_> {
         closure: &Value,
         state: State,
     ) -> Vec<State> {
-        let (holds, fails) = split(&Code::Unknown, vec![state]);
+        let (holds, fails) = split(None, vec![state]);
         let mut all = Vec::new();
         for (tag, mut states) in [(true, holds), (false, fails)] {
             if tag == runs_on {
@@ -84,7 +84,7 @@ impl Machine<'_> {
         all
     }
 
-    fn escape_results(&mut self, id: SiteId, states: Vec<State>) -> Vec<State> {
+    pub(super) fn escape_results(&mut self, id: SiteId, states: Vec<State>) -> Vec<State> {
         self.each(states, |own, state| {
             let result = state.value.clone();
             own.escape(id, &[result], state)
@@ -246,7 +246,7 @@ impl Machine<'_> {
             let midway = self.detach_all(id, &others, vec![state.clone()]);
             let done = self.each(midway, |own, state| own.poll(id, future, state));
             if is_try {
-                let failed = self.detach_all(id, &others, split(&Code::Unknown, done).1);
+                let failed = self.detach_all(id, &others, split(None, done).1);
                 all.extend(yielding(failed, &Value::Tag(false)));
             }
         }
@@ -258,7 +258,7 @@ impl Machine<'_> {
             for future in ordered {
                 states = self.each(states, |own, state| own.poll(id, future, state));
                 if is_try {
-                    states = split(&Code::Unknown, states).0;
+                    states = split(None, states).0;
                 }
             }
             all.extend(yielding(

@@ -3,15 +3,14 @@
 
 use std::collections::BTreeSet;
 
-use super::code::{Code, Kind, Output, Site};
-use super::lower::{Lowerer, sequence};
+use super::annotate::Annotator;
+use super::code::{Kind, Output, Site};
 use crate::base::ids::FnId;
 use crate::body::facts::PointKind;
-use crate::body::flow::trace::{Called, Form, Traced};
-use crate::syntax::ir::{Expr, ExprKind, Name};
-use crate::syntax::walk::parts;
+use crate::body::typed::{Called, ExprId, ExprRef, NodeKind, TypedBody};
+use crate::syntax::ir::Name;
+use crate::types::Ty;
 use crate::types::index::{Def, ImplData, Index, Owner};
-use crate::types::{Ty, segment_names};
 use crate::verify::prover::{may_be_equal, traits_by_result};
 
 /// The traits whose implementations an `.await` runs.
@@ -56,7 +55,7 @@ fn is_of(data: &ImplData, traits: &[&str]) -> bool {
         .is_some_and(|own| traits.contains(&own.as_str()))
 }
 
-impl Lowerer<'_> {
+impl Annotator<'_> {
     /// Returns `true` if `fits` holds for a type within `ty`. A derived implementation calls that
     /// of each field, so the fields count if the type derives the trait of `data`.
     fn has_part(&self, ty: &Ty, data: &ImplData, fits: impl Fn(&Ty) -> bool) -> bool {
@@ -98,11 +97,6 @@ impl Lowerer<'_> {
         functions(self.impls.iter().copied().filter(fits))
     }
 
-    fn operand_types(&self, expr: &Traced) -> Vec<&Ty> {
-        let children = expr.children.iter();
-        children.map(|at| &self.trace.exprs[*at].value.ty).collect()
-    }
-
     /// Returns the `from` and `into` functions that may convert a value within `source`.
     fn conversions(&self, traits: &[&str], source: &Ty) -> Vec<u32> {
         let index = self.index;
@@ -125,10 +119,10 @@ impl Lowerer<'_> {
     }
 
     /// Returns the trait methods that a call of a library function may be, or may run.
-    pub(super) fn run_by_library(&self, site: &Site, call: Option<&Traced>) -> Vec<u32> {
-        let unknown = Ty::Unknown("the call is not traced");
-        let given = call.map_or_else(Vec::new, |own| self.operand_types(own));
-        let result = call.map_or(&unknown, |own| &own.value.ty);
+    pub(super) fn run_by_library(&self, site: &Site, call: Option<ExprRef<'_>>) -> Vec<u32> {
+        let unknown = Ty::Unknown("no call");
+        let given = call.map_or_else(Vec::new, operand_types);
+        let result = call.map_or(&unknown, ExprRef::ty);
         let (traits, first) = (traits_by_result(&site.name), given.first().copied());
         let is_of_option = first.is_some_and(|ty| {
             let mut all = self.index.derefs(ty);
@@ -168,8 +162,8 @@ impl Lowerer<'_> {
         };
         found.extend(functions(self.impls.iter().copied().filter(is_run)));
 
-        if let Some(Called::Outside(_)) = call.and_then(|own| own.callee.as_ref()) {
-            let is_method = call.is_some_and(|own| matches!(own.form, Form::Method(_)));
+        if let Some(Called::Outside(_)) = call.and_then(|call| call.inferred().callee.as_ref()) {
+            let is_method = call.is_some_and(|call| call.kind() == NodeKind::MethodCall);
             let receiver = first.filter(|_| is_method).unwrap_or(&unknown);
             found.extend(self.extensions(site.name, receiver));
         }
@@ -194,7 +188,7 @@ impl Lowerer<'_> {
     }
 
     /// Records the code that a call may run besides its targets, now or when its result is polled.
-    pub(super) fn add_hidden(&self, site: &mut Site, call: Option<&Traced>) {
+    pub(super) fn add_hidden(&self, site: &mut Site, call: Option<ExprRef<'_>>) {
         if site.kind != Kind::Own {
             let found = self.run_by_library(site, call);
             site.hidden = found;
@@ -208,16 +202,19 @@ impl Lowerer<'_> {
 
     /// Returns the trait methods that the function's dereferences, operators, format strings, `for`
     /// loops and `?` may run.
-    fn run_by_syntax(&self) -> Vec<u32> {
+    fn run_by_syntax(&self, body: &TypedBody) -> Vec<u32> {
         let (index, mut found) = (self.index, Vec::new());
         let pointers = self.impls.iter().copied();
         let pointers: Vec<&ImplData> = pointers
             .filter(|own| is_of(own, &["Deref", "DerefMut"]))
             .collect();
-        for expr in &self.trace.exprs {
-            let given = self.operand_types(expr);
+        for expr in body.evaluated() {
+            let given = operand_types(expr);
             // A reference can be coerced wherever it is used.
-            let is_coerced = matches!(expr.form, Form::Method(_) | Form::Field(_) | Form::Deref);
+            let is_coerced = matches!(
+                expr.kind(),
+                NodeKind::MethodCall | NodeKind::Field | NodeKind::Deref
+            );
             let own = Some(&expr.value.ty).filter(|ty| matches!(ty, Ty::Ref(_)));
             let bases = given
                 .first()
@@ -234,12 +231,14 @@ impl Lowerer<'_> {
             }
 
             let Some(first) = given.first() else { continue };
-            found.extend(match expr.form {
-                Form::Formatted => self.implemented(&FORMATTING, first),
-                Form::Operator => self.implemented(&["PartialEq", "PartialOrd"], first),
-                Form::For => self.implemented(&["IntoIterator", "Iterator"], first),
-                Form::Try if first.head() == Some(index.well_known.option) => continue,
-                Form::Try => self.conversions(&["From"], &first.arg(1)),
+            found.extend(match expr.kind() {
+                NodeKind::Formatted => self.implemented(&FORMATTING, first),
+                NodeKind::Operator if expr.is_operator() => {
+                    self.implemented(&["PartialEq", "PartialOrd"], first)
+                }
+                NodeKind::For => self.implemented(&["IntoIterator", "Iterator"], first),
+                NodeKind::Try if first.head() == Some(index.well_known.option) => continue,
+                NodeKind::Try => self.conversions(&["From"], &first.arg(1)),
                 _ => continue,
             });
         }
@@ -247,7 +246,7 @@ impl Lowerer<'_> {
     }
 
     /// Adds the site for the functions that `id` runs without naming them.
-    pub(super) fn implicit_site(&mut self, id: u32) -> usize {
+    pub(super) fn implicit_site(&mut self, id: u32, body: &TypedBody) -> usize {
         let points = self
             .workspace
             .bodies_of(id)
@@ -268,7 +267,7 @@ impl Lowerer<'_> {
         };
         let mut guesses: Vec<u32> = calls.flatten().map(|body| body.function).collect();
         guesses.retain(is_implicit);
-        let mut hidden = self.run_by_syntax();
+        let mut hidden = self.run_by_syntax(body);
         hidden.sort_unstable();
         hidden.dedup();
         guesses.sort_unstable();
@@ -283,33 +282,27 @@ impl Lowerer<'_> {
         })
     }
 
-    /// Reduces the closures and functions in the initialiser of a static, which makes them stored
-    /// ones. Those that a call receives, as in `LazyLock::new`, may run at any use of the static.
-    pub(super) fn held_by_static(&mut self, init: &Expr) -> Code {
-        let (mut open, mut handed) = (vec![(init, false)], Vec::new());
-        while let Some((next, is_argument)) = open.pop() {
-            let is_code = match &next.kind {
-                ExprKind::Call { args, .. } => {
-                    open.extend(args.iter().map(|own| (own, true)));
-                    continue;
-                }
-                ExprKind::Path(path) => {
-                    let names = segment_names(path);
-                    matches!(self.resolved(&names), Some(Def::Static(_)))
-                        || names
-                            .last()
-                            .is_some_and(|own| !own.starts_with(char::is_uppercase))
-                }
-                other => matches!(other, ExprKind::Closure(_)),
-            };
-            if is_code {
-                let code = self.stored([next]);
-                handed.extend(is_argument.then_some(code));
-            } else {
-                open.extend(parts(next).into_iter().map(|own| (own, false)));
+    /// Makes the closures and functions in the initialiser of a static stored ones. Returns those
+    /// that a call receives, as in `LazyLock::new`, since they may run at any use of the static.
+    pub(super) fn held_by_static(&mut self, init: ExprRef<'_>) -> Vec<ExprId> {
+        let is_code = |part: ExprRef<'_>| match part.kind() {
+            NodeKind::Path => {
+                !part.is_hidden()
+                    && (matches!(self.resolved(part.segments()), Some(Def::Static(_)))
+                        || !part.ident().starts_with(char::is_uppercase))
             }
-        }
-        handed.push(Code::Unknown);
-        sequence(handed)
+            kind => kind == NodeKind::Closure,
+        };
+        let mut held = Vec::from_iter(init.parent().unwrap_or(init).nearest_below(is_code));
+        held.iter().for_each(|code| self.stored(*code));
+        held.retain(|code| {
+            code.parent()
+                .is_some_and(|call| call.kind() == NodeKind::Call)
+        });
+        held.iter().map(|code| code.id).collect()
     }
+}
+
+fn operand_types(expr: ExprRef<'_>) -> Vec<&Ty> {
+    expr.subexpressions().map(ExprRef::ty).collect()
 }

@@ -272,11 +272,15 @@ impl Machine<'_> {
         let implicit = self.events.implicit(&routine.sites[routine.implicit]);
         let frame = Frame {
             function,
+            unit_idx: part.unit_idx,
             implicit,
             ..Frame::default()
         };
         let outer = std::mem::replace(&mut self.frame, frame);
-        let mut exits = self.eval(&part.code, vec![state]);
+        let mut exits = match part.returns {
+            Some(future) => self.closure(future, vec![state]),
+            None => self.eval(routine.units[part.unit_idx].body.at(part.code), vec![state]),
+        };
         exits.append(&mut self.frame.returns);
         for state in &mut exits {
             state.stack.clear();

@@ -1,18 +1,18 @@
-//! Reduces the calls, paths and unread code of a function to sites.
+//! Resolves the calls, paths and unread code of a function to sites.
 
-use super::code::{Code, Kind, Output, Pattern, Site, Yields};
+use super::annotate::Annotator;
+use super::code::{Kind, Meaning, Output, Pattern, Site, Unit, Yields, call_operands};
 use super::hidden::POLLING;
-use super::lower::{Lowerer, sequence};
 use crate::base::cfg::CfgExpr;
 use crate::base::ids::{FnId, TypeId};
-use crate::base::span::TextRange;
-use crate::body::flow::trace::{Called, Form, Traced};
-use crate::syntax::ir::{Expr, ExprKind, Name, PathRef};
-use crate::syntax::walk::{operands, parts};
+use crate::base::names::joined;
+use crate::base::tokens::is_word;
+use crate::body::typed::{Called, ExprRef, NodeKind};
+use crate::syntax::ir::{Name, PathRef};
+use crate::types::Ty;
 use crate::types::index::{Def, FnData, Shape};
 use crate::types::primitives::Primitive;
 use crate::types::resolve::Namespace;
-use crate::types::{Ty, segment_names};
 use crate::verify::prover::Subject;
 
 /// The depth to which constants are replaced by their initialisers.
@@ -76,12 +76,7 @@ fn runnable_in(ty: &Ty) -> Option<bool> {
     }
 }
 
-fn joined(names: &[Name]) -> Name {
-    let names: Vec<&str> = names.iter().map(Name::as_str).collect();
-    names.join("::").into()
-}
-
-impl Lowerer<'_> {
+impl Annotator<'_> {
     pub(super) fn resolved(&self, names: &[Name]) -> Option<Def> {
         let found = self.index.resolve(self.module, names, Namespace::Values)?;
         (found.n_used == names.len()).then_some(found.def)
@@ -137,86 +132,98 @@ impl Lowerer<'_> {
         Some(format!("{}::{}", data.path, variant.name).into())
     }
 
-    pub(super) fn constructor(&mut self, range: TextRange, path: &PathRef) -> usize {
-        let names = segment_names(path);
-        let (built, written) = (self.built(&names), joined(&names));
-        let path = built.unwrap_or(written);
+    pub(super) fn constructor(&mut self, expr: ExprRef<'_>) -> usize {
+        let names = expr.segments();
+        let built = self.built(names);
+        let path = built.unwrap_or_else(|| joined(names));
         let name = Name::from(path.rsplit("::").next().unwrap_or_default());
         self.add(Site {
-            span: self.span(range),
+            span: expr.span(),
             name,
             kind: Kind::Constructor,
-            variant: self.variant(&names),
+            variant: self.variant(names),
             paths: vec![path],
             words: Vec::from_iter(built.is_none().then_some(name)),
             ..Site::default()
         })
     }
 
-    pub(super) fn path(&mut self, expr: &Expr, path: &PathRef) -> Code {
-        let is_path = |form: &Form| matches!(form, Form::Variable(_) | Form::Item(_));
-        let ty = self.traced(expr.range, is_path).map(|own| &own.value.ty);
-        if self.variable(expr).is_some() {
-            return match ty {
-                Some(Ty::Scalar) => self.inspected(expr),
-                _ => self.lent(expr),
-            };
-        }
-        let names = segment_names(path);
-        let name = names.last().copied().unwrap_or_default();
-        let function = match (self.resolved(&names), ty) {
-            _ if self.tag_of(&names) == Some(false) && name == "None" => return Code::Tag(false),
-            (Some(Def::Static(id)), _) => return self.constant(expr.range, id),
+    pub(super) fn path(&mut self, expr: ExprRef<'_>) -> Meaning {
+        let (names, name) = (expr.segments(), expr.ident());
+        let function = match (self.resolved(names), expr.ty()) {
+            _ if self.tag_of(names) == Some(false) && name == "None" => return Meaning::Tag(false),
+            (Some(Def::Static(id)), _) => return self.constant(expr, id),
             (Some(Def::Fn(function)), _) => Some(function),
-            (_, Some(Ty::Callable(callable))) => callable.body.map(|body| FnId(body.function)),
+            (_, Ty::Callable(callable)) => callable.body.map(|body| FnId(body.function)),
             _ => None,
         };
-        if name.starts_with(char::is_uppercase) && function.is_none() {
-            let site = self.constructor(expr.range, path);
-            if !matches!(ty, Some(Ty::Callable(_))) {
-                return Code::Call(site, Vec::new());
+        let site = if name.starts_with(char::is_uppercase) && function.is_none() {
+            let site = self.constructor(expr);
+            if !matches!(expr.ty(), Ty::Callable(_)) {
+                return Meaning::Call(site);
             }
-            self.routine.escapes.push((site..site + 1, false));
-            return Code::Item(site);
-        }
-
-        let mut site = Site {
-            span: self.span(expr.range),
-            name,
-            ..Site::default()
+            site
+        } else {
+            let mut site = Site {
+                span: expr.span(),
+                name,
+                ..Site::default()
+            };
+            match function {
+                Some(function) => self.declared(&mut site, function, vec![function]),
+                None => self.unresolved(&mut site, joined(names), None),
+            }
+            self.add_hidden(&mut site, None);
+            self.add(site)
         };
-        match function {
-            Some(function) => self.declared(&mut site, function, vec![function]),
-            None => self.unresolved(&mut site, joined(&names), None),
-        }
-        self.add_hidden(&mut site, None);
-        let site = self.add(site);
         self.routine.escapes.push((site..site + 1, false));
-        Code::Item(site)
+        Meaning::Item(site)
     }
 
-    /// Reduces a use of a constant to its initialiser, as the compiler does. Of a static, only the
+    /// Replaces a use of a constant by its initialiser, as the compiler does. Of a static, only the
     /// code that it holds matters.
-    fn constant(&mut self, range: TextRange, id: u32) -> Code {
+    fn constant(&mut self, used: ExprRef<'_>, id: u32) -> Meaning {
         let data = &self.index.statics[id as usize];
-        let init = data.def.init.as_ref();
-        let Some(init) = init.filter(|_| self.n_constants < CONSTANTS_MAX) else {
-            return Code::Unknown;
+        let Some(init) = data
+            .def
+            .init
+            .as_ref()
+            .filter(|_| self.n_constants < CONSTANTS_MAX)
+        else {
+            return Meaning::Plain;
         };
-        let (span, first) = (self.span(range), self.routine.sites.len());
-        let outer = (self.module, self.file);
-        (self.module, self.file) = (data.module, self.index.module(data.module).file);
+        let body = self
+            .index
+            .body_builder(data.module, None)
+            .initialiser(&init.decode());
+        let (value, first_site, unit_idx) =
+            (body.at(1), self.routine.sites.len(), self.units.len());
+
+        let outer = (
+            self.module,
+            self.unit_idx,
+            std::mem::take(&mut self.annotations),
+        );
+        (self.module, self.unit_idx) = (data.module, unit_idx);
+        self.units.push(None);
         self.n_constants += 1;
-        let code = match data.def.is_const {
-            true => self.expr(&init.decode()),
-            false => self.held_by_static(&init.decode()),
+        let run = if data.def.is_const {
+            self.expr(value);
+            vec![value.id]
+        } else {
+            self.held_by_static(value)
         };
         self.n_constants -= 1;
-        (self.module, self.file) = outer;
-        self.routine.sites[first..]
-            .iter_mut()
-            .for_each(|site| site.span = span);
-        code
+        self.units[unit_idx] = Some(Unit {
+            body: body.without_inference(),
+            annotations: std::mem::take(&mut self.annotations),
+        });
+        (self.module, self.unit_idx, self.annotations) = outer;
+
+        for site in &mut self.routine.sites[first_site..] {
+            site.span = used.span();
+        }
+        Meaning::Initialiser(unit_idx, run)
     }
 
     fn declared(&self, site: &mut Site, function: FnId, targets: Vec<FnId>) {
@@ -245,179 +252,157 @@ impl Lowerer<'_> {
         site.paths.push(written);
     }
 
-    pub(super) fn call(&mut self, expr: &Expr) -> Code {
-        let mut given = operands(&expr.kind);
-        let (names, range) = match &expr.kind {
-            ExprKind::MethodCall {
-                method, call_range, ..
-            } => (vec![*method], *call_range),
-            _ => match &given[0].kind {
-                ExprKind::Path(path) if self.variable(given[0]).is_none() => {
-                    given.remove(0);
-                    (segment_names(path).to_vec(), expr.range)
-                }
-                _ => return self.apply(expr.range, &given),
-            },
-        };
-        let name = names.last().copied().unwrap_or_default();
-        let is_it =
-            |form: &Form| matches!(form, Form::Method(own) | Form::Call(own) if *own == name);
-        let traced = self.traced(expr.range, is_it);
-        let callee = traced.and_then(|own| own.callee.as_ref());
-        if let ExprKind::Call { callee: path, .. } = &expr.kind
-            && let ExprKind::Path(path) = &path.kind
-            && !matches!(callee, Some(Called::Function { .. }))
-        {
-            if matches!(self.resolved(&names), Some(Def::Static(_))) {
-                return self.apply(expr.range, &operands(&expr.kind));
+    pub(super) fn call(&mut self, call: ExprRef<'_>) -> Meaning {
+        let (name, given) = (call.ident(), Vec::from_iter(call_operands(call)));
+        let receiver = call
+            .child(0)
+            .filter(|_| call.kind() == NodeKind::MethodCall);
+        if receiver.is_none() && !matches!(call.callee, Some(Called::Function { .. })) {
+            if matches!(self.resolved(call.segments()), Some(Def::Static(_))) {
+                return self.apply(call);
             }
             if name.starts_with(char::is_uppercase) {
-                let fields = self.stored(given);
-                let built = Code::Call(self.constructor(range, path), Vec::new());
-                let tag = self.tag_of(&names).map(Code::Tag);
-                return sequence([fields, built].into_iter().chain(tag).collect());
+                given.iter().for_each(|field| self.stored(*field));
+                return Meaning::Construct(self.constructor(call), self.tag_of(call.segments()));
             }
         }
 
-        let is_method = matches!(expr.kind, ExprKind::MethodCall { .. });
-        let children = traced.map_or(&[][..], |own| &own.children);
-        let trace = self.trace;
-        let type_of = |at: usize| children.get(at).map(|own| &trace.exprs[*own].value.ty);
-        let site = self.site(
-            (&names, range),
-            traced,
-            type_of(0).filter(|_| is_method),
-            given.len(),
-        );
+        let site = self.site(call, receiver.map(ExprRef::ty), given.len());
         if site.kind != Kind::Own
-            && let ([receiver], "is_some" | "is_ok" | "is_none" | "is_err") = (&*given, &*name)
+            && let (&[tested], "is_some" | "is_ok" | "is_none" | "is_err") = (&*given, &*name)
         {
-            let tag = Some(name == "is_some" || name == "is_ok");
-            let pattern = Pattern {
-                tag,
-                is_total: true,
-                ..Pattern::default()
+            self.inspected(tested);
+            let pattern = Box::new(Pattern::of_tag(name == "is_some" || name == "is_ok"));
+            return Meaning::Test {
+                operand: tested.id,
+                pattern,
+                is_negated: false,
             };
-            return Code::Test(pattern, Box::new(self.inspected(receiver)));
         }
 
-        let mut codes = Vec::new();
-        for (at, operand) in given.into_iter().enumerate() {
-            let is_receiver = is_method && at == 0;
-            let code = if is_receiver {
+        for &operand in &given {
+            if Some(operand) == receiver {
                 self.lent(operand)
             } else {
                 self.expr(operand)
-            };
-            let runnable = type_of(at).and_then(runnable_in);
-            codes.push(self.operand(site.kind, operand, code, runnable.filter(|_| !is_receiver)));
+            }
+            if !matches!(site.kind, Kind::Own | Kind::Foreign | Kind::Wraps) {
+                self.used_up(operand);
+            }
+            let is_known = matches!(
+                self.source(operand).1,
+                Meaning::Part(_) | Meaning::Item(_) | Meaning::Call(_)
+            );
+            let may_run = Some(operand) != receiver
+                && !matches!(site.kind, Kind::Own | Kind::Wraps | Kind::Drops);
+            if let Some(is_future) = runnable_in(operand.ty()).filter(|_| may_run && !is_known) {
+                self.or_stored(operand, is_future);
+            }
         }
-        if let (Kind::Spawns | Kind::Races | Kind::Blocks, Some(last)) = (site.kind, codes.last()) {
-            self.expect_future(last);
+        if let (Kind::Spawns | Kind::Races | Kind::Blocks, Some(last)) = (site.kind, given.last()) {
+            self.expect_future(*last);
         }
+
         let is_future = site.output == Output::Future;
         let site = self.add(site);
         if is_future {
             self.routine.escapes.push((site..site + 1, true));
         }
-        Code::Call(site, codes)
+        Meaning::Call(site)
     }
 
-    /// Adapts the code of an operand to the function that receives it.
-    fn operand(&mut self, kind: Kind, expr: &Expr, code: Code, runnable: Option<bool>) -> Code {
-        if !matches!(kind, Kind::Own | Kind::Foreign | Kind::Wraps) {
-            self.used_up(&code);
-        }
-        match (kind, runnable, &code) {
-            (Kind::Own | Kind::Wraps | Kind::Drops, ..) | (_, None, _) => code,
-            (.., Code::Part(_) | Code::Item(_) | Code::Call(..)) => code,
-            (_, Some(is_future), _) => self.or_stored(expr, code, is_future),
-        }
-    }
-
-    fn or_stored(&mut self, expr: &Expr, code: Code, is_future: bool) -> Code {
-        let mut heads =
-            std::iter::successors(Some(expr), |own| operands(&own.kind).first().copied());
-        let name = heads.find_map(|own| match &own.kind {
-            ExprKind::Field { name, .. } => Some(*name),
-            ExprKind::Path(path) => Some(path.segments.last()?.name.as_written()),
-            _ => None,
+    fn or_stored(&mut self, expr: ExprRef<'_>, is_future: bool) {
+        let heads = std::iter::successors(Some(expr), |outer| outer.child(0));
+        let mut heads = heads.take_while(|head| {
+            !head.is_closure()
+                && !head.is_branch()
+                && head.kind() != NodeKind::Block
+                && head.macro_name().is_none()
         });
-        let name = name.map_or("closure", |name| name.as_str());
-        let site = self.mark(expr.range, name, Kind::Stored { is_future });
+        let named = heads.find(|head| {
+            matches!(
+                head.kind(),
+                NodeKind::Field | NodeKind::Path | NodeKind::Variable
+            )
+        });
+        let site = self.mark(
+            expr,
+            named.map_or("closure", |head| head.ident().as_str()),
+            Kind::Stored { is_future },
+        );
         if is_future {
             self.routine.sites[site].hidden = self.polled_by_hand(expr);
         }
-        Code::OrStored(site, Box::new(code))
+        self.annotation(expr).or_stored = Some(site);
     }
 
     /// Returns the methods of the hand-written futures that an expression may be.
-    fn polled_by_hand(&self, expr: &Expr) -> Vec<u32> {
-        let here = self.trace.exprs.iter().find(|own| own.range == expr.range);
-        here.map_or_else(Vec::new, |own| self.implemented(&POLLING, &own.value.ty))
+    fn polled_by_hand(&self, expr: ExprRef<'_>) -> Vec<u32> {
+        self.implemented(&POLLING, expr.ty())
     }
 
-    /// Records that the closure or future which `code` has just created is not stored.
-    fn used_up(&mut self, code: &Code) {
-        let sites = match code {
-            Code::Block(_, codes) => {
-                return codes.last().into_iter().for_each(|it| self.used_up(it));
+    /// Records that the closure or future which `expr` has just created is not stored.
+    fn used_up(&mut self, expr: ExprRef<'_>) {
+        let sites = match self.source(expr) {
+            (block, _)
+                if block.is_plain_block()
+                    && let Some(tail) = block.children().last() =>
+            {
+                return self.used_up(tail);
             }
-            Code::Part(part) => self.routine.parts[*part].sites.clone(),
-            Code::Item(site) | Code::Call(site, _) => *site..site + 1,
+            (_, Meaning::Part(part)) => self.routine.parts[*part].sites.clone(),
+            (_, Meaning::Item(site) | Meaning::Call(site)) => *site..site + 1,
             _ => return,
         };
         self.routine.escapes.pop_if(|(last, _)| *last == sites);
     }
 
-    /// Reduces a future that is polled here.
-    pub(super) fn polled(&mut self, expr: &Expr) -> Code {
-        let here = self.trace.exprs.iter().find(|own| own.range == expr.range);
-        let is_code = here.is_none_or(|own| {
-            own.value.ty.is_unknown() || runnable_in(&own.value.ty) == Some(true)
-        });
-        let code = self.expr(expr);
-        self.expect_future(&code);
-        self.used_up(&code);
-        // Only these calls make their future. Others, such as `unwrap`, may hand a stored one on.
-        let is_maker = |at: usize| matches!(self.routine.sites[at].kind, Kind::Own | Kind::Foreign);
-        let is_future = |at: usize| self.routine.sites[at].output == Output::Future;
-        let is_by_hand = || !self.polled_by_hand(expr).is_empty();
-        match code {
-            Code::Call(at, _) if is_maker(at) && (is_future(at) || !is_by_hand()) => code,
-            Code::Part(_) => code,
-            _ if is_code || is_by_hand() => self.or_stored(expr, code, true),
-            _ => code,
+    /// Annotates a future that is polled here.
+    pub(super) fn polled(&mut self, future: ExprRef<'_>) {
+        self.expr(future);
+        self.expect_future(future);
+        self.used_up(future);
+
+        let is_by_hand = || !self.polled_by_hand(future).is_empty();
+        let is_made_here = match *self.source(future).1 {
+            // Other calls, such as `unwrap`, may hand a stored future on.
+            Meaning::Call(idx) => {
+                let site = &self.routine.sites[idx];
+                matches!(site.kind, Kind::Own | Kind::Foreign)
+                    && (site.output == Output::Future || !is_by_hand())
+            }
+            Meaning::Part(_) => true,
+            _ => false,
+        };
+        let is_code = future.ty().is_unknown() || runnable_in(future.ty()) == Some(true);
+        if !is_made_here && (is_code || is_by_hand()) {
+            self.or_stored(future, true);
         }
     }
 
-    fn apply(&mut self, range: TextRange, given: &[&Expr]) -> Code {
-        let callee = self.expr(given[0]);
-        self.used_up(&callee);
-        let mut codes = vec![self.or_stored(given[0], callee, false)];
-        codes.extend(given[1..].iter().map(|own| self.expr(own)));
-        Code::Apply(self.mark(range, "closure", Kind::Syntax), codes)
+    pub(super) fn apply(&mut self, call: ExprRef<'_>) -> Meaning {
+        for (position, operand) in call.children().enumerate() {
+            self.expr(operand);
+            if position == 0 {
+                self.used_up(operand);
+                self.or_stored(operand, false);
+            }
+        }
+        Meaning::Apply(self.mark(call, "closure", Kind::Syntax))
     }
 
-    fn site(
-        &self,
-        (names, range): (&[Name], TextRange),
-        traced: Option<&Traced>,
-        receiver: Option<&Ty>,
-        n_operands: usize,
-    ) -> Site {
-        let (index, name) = (self.index, names.last().copied().unwrap_or_default());
-        let result = traced.map(|own| &own.value.ty);
+    fn site(&self, call: ExprRef<'_>, receiver: Option<&Ty>, n_operands: usize) -> Site {
+        let (index, name, result) = (self.index, call.ident(), call.ty());
         let mut site = Site {
-            span: self.span(range),
+            span: call.call_span(),
             name,
-            is_command: result.is_some_and(|ty| self.is_nothing(ty)),
-            output: result.map_or(Output::Unknown, |ty| self.output(ty)),
+            is_command: self.is_nothing(result),
+            output: self.output(result),
             ..Site::default()
         };
         let receivers: Vec<Ty> = receiver.iter().flat_map(|ty| index.derefs(ty)).collect();
         let mut declaration = None;
-        match traced.and_then(|own| own.callee.as_ref()) {
+        match &call.callee {
             Some(Called::Function {
                 function,
                 through_trait,
@@ -452,9 +437,10 @@ impl Lowerer<'_> {
                     self.unresolved(&mut site, name, Some(n_operands));
                 }
             }
-            _ => self.unresolved(&mut site, joined(names), Some(n_operands)),
+            _ if receiver.is_some() => self.unresolved(&mut site, name, Some(n_operands)),
+            _ => self.unresolved(&mut site, joined(call.segments()), Some(n_operands)),
         }
-        if let Some((own, _)) = traced.and_then(|own| own.acquires.as_ref()) {
+        if let Some((own, _)) = &call.acquires {
             site.paths
                 .push(format!("{}::{}", own.lock_type, own.operation).into());
         }
@@ -467,10 +453,9 @@ impl Lowerer<'_> {
             let is_handle = |ty: &Ty| is_named(ty, "::JoinHandle");
             site.is_scoped = receivers.iter().any(|ty| is_named(ty, "::Scope"));
             site.needs_handle = !site.is_scoped
-                && (n_operands == 1
-                    || result.is_some_and(|ty| is_handle(ty) || is_handle(&ty.arg(0))));
+                && (n_operands == 1 || is_handle(result) || is_handle(&result.arg(0)));
         }
-        self.add_hidden(&mut site, traced);
+        self.add_hidden(&mut site, Some(call));
         site
     }
 
@@ -519,18 +504,6 @@ impl Lowerer<'_> {
         }
     }
 
-    /// Records that the value of `code` is dropped.
-    pub(super) fn discard(&mut self, code: &Code) {
-        match code {
-            Code::Try(_, inner) | Code::Await(_, inner) => self.discard(inner),
-            Code::Call(at, operands) => match (self.routine.sites[*at].kind, operands.first()) {
-                (Kind::Selects { .. }, Some(receiver)) => self.discard(receiver),
-                _ => self.routine.sites[*at].is_command = true,
-            },
-            _ => {}
-        }
-    }
-
     fn output(&self, ty: &Ty) -> Output {
         // A handle or receiver can be awaited, but the call that returns it has done its work.
         let is_handle = self
@@ -551,7 +524,7 @@ impl Lowerer<'_> {
         site: &Site,
         declaration: Option<&FnData>,
         receiver: Option<&Ty>,
-        result: Option<&Ty>,
+        result: &Ty,
     ) -> Kind {
         let (index, name) = (self.index, site.name.as_str());
         let known = [index.well_known.option, index.well_known.result];
@@ -589,7 +562,7 @@ impl Lowerer<'_> {
             _ if model.bounded && is_future => Kind::Races,
             "block_on" if model.in_place => Kind::Blocks,
             _ if is_future || model.in_place => Kind::Foreign,
-            _ if is_iterator(result) => Kind::Adapts,
+            _ if is_iterator(Some(result)) => Kind::Adapts,
             _ if calls && CALLING_ONCE.contains(&name) => Kind::CallsOnce,
             _ if (calls && !model.lazy) || is_iterator(receiver) => Kind::Visits,
             _ => Kind::Foreign,
@@ -597,14 +570,14 @@ impl Lowerer<'_> {
     }
 
     /// Adds a site that may run any function with one of the names.
-    fn mention(&mut self, range: TextRange, name: &str, words: Vec<Name>) -> usize {
+    fn mention(&mut self, code: ExprRef<'_>, name: &str, words: Vec<Name>) -> usize {
         let guesses = words
             .iter()
             .filter_map(|word| self.named.get(word))
             .flatten();
         let guesses = guesses.filter(|id| !self.index.fn_data(FnId(**id)).is_test);
         self.add(Site {
-            span: self.span(range),
+            span: code.span(),
             name: name.into(),
             kind: Kind::Syntax,
             guesses: guesses.copied().collect(),
@@ -613,52 +586,40 @@ impl Lowerer<'_> {
         })
     }
 
-    pub(super) fn unread(&mut self, range: TextRange, name: &str) -> Code {
-        let text = self.workspace.text(self.span(range));
-        let words = text.split(|c: char| !c.is_alphanumeric() && c != '_');
-        let words = words.filter(|word| !word.is_empty()).map(Name::from);
-        let site = self.mention(range, name, words.collect());
-        Code::Macro(
-            site,
-            Box::default(),
-            text.contains("return") || text.contains('?'),
-        )
+    pub(super) fn unread(&mut self, code: ExprRef<'_>) -> Meaning {
+        let tokens = Vec::from_iter(self.workspace.unread_tokens(code.span()));
+        let words = tokens
+            .iter()
+            .filter(|token| token.starts_with(is_word))
+            .map(|word| Name::new(word));
+        let name = code
+            .macro_name()
+            .map_or("expression".to_owned(), |name| format!("{name}!"));
+        let may_return = tokens.iter().any(|token| matches!(*token, "return" | "?"));
+        Meaning::Macro(self.mention(code, &name, words.collect()), may_return)
     }
 
     /// Records the names in code that a `cfg` disables. The code never runs, but its function is
     /// followed, so that an audit can ask for the other build.
-    pub(super) fn disabled(&mut self, expr: &Expr) {
-        let (mut open, mut words) = (vec![expr], Vec::new());
-        while let Some(next) = open.pop() {
-            match &next.kind {
-                ExprKind::MethodCall { method, .. } => words.push(*method),
-                ExprKind::Path(path) | ExprKind::Struct { path, .. } => {
-                    words.extend(path.segments.last().map(|last| last.name));
-                }
-                _ => {}
-            }
-            open.extend(parts(next));
-        }
-        self.mention(expr.range, "cfg", words);
+    pub(super) fn disabled(&mut self, code: ExprRef<'_>) {
+        let named = code.descendants().filter(|part| {
+            matches!(
+                part.kind(),
+                NodeKind::MethodCall | NodeKind::Path | NodeKind::Struct
+            )
+        });
+        self.mention(code, "cfg", named.map(ExprRef::ident).collect());
     }
 
-    pub(super) fn cfg(&mut self, range: TextRange) -> Code {
-        let text = self.workspace.text(self.span(range));
-        let inner = text
-            .split_once("cfg!(")
-            .filter(|(path, _)| !path.contains('!'));
-        let inner = inner.and_then(|(_, rest)| rest.strip_suffix(')'));
-        let Some(predicate) = inner.and_then(crate::syntax::lower::attrs::predicate_in) else {
-            return Code::Unknown;
-        };
-        let holds = self.index.predicate_holds(self.module, Some(&predicate));
-        let predicate = match predicate {
+    pub(super) fn cfg(&mut self, call: ExprRef<'_>, predicate: &CfgExpr) -> Meaning {
+        let holds = self.index.predicate_holds(self.module, Some(predicate));
+        let predicate = match predicate.clone() {
             CfgExpr::Not(inner) if holds => *inner,
             own if holds => CfgExpr::Not(Box::new(own)),
             own => own,
         };
         let krate = self.index.crate_of(self.module).name;
-        let site = self.mark(range, "cfg!", Kind::Syntax);
-        Code::Cfg(site, holds, Box::new(Subject::Cfg { krate, predicate }))
+        let site = self.mark(call, "cfg!", Kind::Syntax);
+        Meaning::Cfg(site, holds, Box::new(Subject::Cfg { krate, predicate }))
     }
 }

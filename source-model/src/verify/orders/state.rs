@@ -7,7 +7,6 @@ use super::code::{Var, Variant};
 use super::events::Mask;
 use super::{DeclaredOrder, OrderDoubt, OrderStep};
 use crate::base::span::Span;
-use crate::syntax::ir::Name;
 
 /// The depth to which closures and futures inside each other are tracked.
 const DEPTH_MAX: u8 = 6;
@@ -122,7 +121,7 @@ pub(super) struct State {
     pub(super) stack: Vec<Value>,
     pub(super) facts: BTreeMap<Var, Value>,
     /// The outcomes that the last test of each condition may have had, with the site of that test.
-    pub(super) choices: BTreeMap<(Var, Name), (usize, BTreeSet<Name>)>,
+    pub(super) choices: BTreeMap<(Var, u64), (usize, BTreeSet<u64>)>,
     pub(super) tasks: BTreeMap<SiteId, Task>,
     pub(super) steps: Vec<Rc<OrderStep>>,
 }

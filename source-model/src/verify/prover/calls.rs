@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use crate::base::ids::FnId;
 use crate::base::locks::{LockClass, LockFamily};
-use crate::body::flow::trace::{Called, Form};
+use crate::body::typed::{Called, NodeKind};
 use crate::project::library_models::CALLING_BACK;
 use crate::syntax::ir::Name;
 use crate::types::Ty;
@@ -154,7 +154,8 @@ impl Cursor<'_> {
     }
 
     fn is_foreign_constructor(self) -> bool {
-        matches!(self.form, Form::Call(name) if name.starts_with(char::is_uppercase))
+        self.kind() == NodeKind::Call
+            && self.ident().starts_with(char::is_uppercase)
             && !self.is_missing()
     }
 
@@ -200,7 +201,7 @@ impl Cursor<'_> {
     /// scoped, so the spawner does not wait for it.
     pub(super) fn is_detached(self) -> bool {
         let wraps = |outer: &Cursor<'_>| {
-            !outer.is_spawn() && (outer.form == Form::Block || outer.value.pending.is_some())
+            !outer.is_spawn() && (outer.is_plain_block() || outer.value.pending.is_some())
         };
         let spawn = self
             .around()
@@ -232,7 +233,7 @@ impl Cursor<'_> {
         for (at, operand) in self
             .operands()
             .enumerate()
-            .filter(|(at, _)| *at == 0 || self.form != Form::For)
+            .filter(|(at, _)| *at == 0 || self.kind() != NodeKind::For)
         {
             match use_by_name(&data.name) {
                 Some(used) => operand.used(used, leads),

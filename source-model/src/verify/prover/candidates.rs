@@ -3,7 +3,7 @@
 
 use crate::base::ids::FnId;
 use crate::base::locks::LockFamily;
-use crate::body::flow::trace::{Called, Form};
+use crate::body::typed::{Called, Detail, NodeKind};
 use crate::types::Ty;
 use crate::types::index::Owner;
 use crate::verify::prover::identity::may_be_equal;
@@ -62,8 +62,7 @@ impl<'a> Cursor<'a> {
         }
 
         let is_conversion = traits.contains(&"From");
-        let is_open =
-            is_conversion || self.value.ty.is_unit() || matches!(self.form, Form::Item(_));
+        let is_open = is_conversion || self.value.ty.is_unit() || self.is_item();
         if traits == ["Default"] && !is_open && !is_opaque(&self.value.ty) {
             return self.used(Use::Default, leads);
         }
@@ -76,7 +75,7 @@ impl<'a> Cursor<'a> {
 
     /// Returns the type of this call. The signature gives that of a function's last expression.
     fn result_type(self) -> Ty {
-        let is_last = self.around().all(|own| own.form == Form::Block);
+        let is_last = self.around().all(|own| own.is_plain_block());
         let declared = self
             .declared_result()
             .filter(|ty| is_last && matches!(ty, Ty::Adt(..)));
@@ -113,8 +112,8 @@ impl<'a> Cursor<'a> {
             .index()
             .trait_impl_of(method)
             .and_then(|own| own.trait_name());
-        of_trait.is_some_and(|name| match self.form {
-            Form::Try => name == "From",
+        of_trait.is_some_and(|name| match self.kind() {
+            NodeKind::Try => name == "From",
             _ => {
                 self.declaration().is_none_or(|own| own.is_model)
                     && traits_by_result(&self.name()).contains(&name.as_str())
@@ -181,12 +180,7 @@ impl<'a> Cursor<'a> {
 
     /// Returns the first segment of this call's path.
     fn first_written(self) -> &'a str {
-        let text = self
-            .prover
-            .workspace
-            .text(self.span)
-            .trim_start_matches('<');
-        text.split([':', ' ', '>']).next().unwrap_or_default()
+        self.segments().first().map_or("", |first| first.as_str())
     }
 
     fn is_generic_name(self, name: &str) -> bool {
@@ -203,11 +197,11 @@ impl<'a> Cursor<'a> {
         let is_own =
             |ty: &Ty| index.is_lock(ty) || ty.head().is_some_and(|id| !index.is_model_type(id));
         if !is_opaque(&self.value.ty) {
-            return !contains(&self.value.ty, &is_own) && !matches!(self.form, Form::Item(_));
+            return !contains(&self.value.ty, &is_own) && !self.is_item();
         }
-        let is_of_library = match (&self.form, &self.callee) {
-            (Form::Await | Form::Try | Form::Borrow, _) => true,
-            (Form::Method(_), Some(Called::Outside(_) | Called::Unknown))
+        let is_of_library = match (self.kind(), &self.callee) {
+            (NodeKind::Await | NodeKind::Try | NodeKind::Borrow, _) => true,
+            (NodeKind::MethodCall, Some(Called::Outside(_) | Called::Unknown))
             | (_, Some(Called::Outside(_))) => {
                 let is_extension = |function| {
                     index
@@ -219,7 +213,18 @@ impl<'a> Cursor<'a> {
             _ => self.declaration().is_some_and(|data| data.is_model),
         };
         is_of_library
-            && !self.prover.workspace.text(self.span).contains('<')
+            && !self.descendants().any(|part| {
+                matches!(
+                    part.detail(),
+                    Detail::Path {
+                        has_type_args: true,
+                        ..
+                    } | Detail::Method {
+                        has_type_args: true,
+                        ..
+                    }
+                )
+            })
             && self.operands().all(Cursor::is_foreign)
     }
 

@@ -26,7 +26,7 @@ use crate::base::locks::{Acquisition, Root};
 use crate::body::flow::build::Pending;
 use crate::body::flow::macros::has_rule;
 use crate::body::flow::polling::is_format_macro_name;
-use crate::body::flow::trace::{Called, Form};
+use crate::body::typed::{Called, Detail, NodeKind};
 use crate::syntax::ir::Name;
 use crate::types::Ty;
 use crate::types::index::{FnData, Owner};
@@ -38,11 +38,7 @@ impl Cursor<'_> {
     /// Adds to `leads` each guard that this expression moves to where the flow analysis cannot
     /// track its release.
     pub(super) fn escapes(self, leads: &mut Vec<Lead>) {
-        if self
-            .around()
-            .next()
-            .is_none_or(|outer| outer.form == Form::Exit)
-        {
+        if self.around().next().is_none_or(|outer| outer.is_jump()) {
             // The flow analysis does not track a guard returned to a call made by the compiler or a
             // library.
             let of_trait = self
@@ -61,24 +57,27 @@ impl Cursor<'_> {
             }));
         }
 
-        let is_call = matches!(self.form, Form::Method(_) | Form::Call(_));
-        match self.form {
-            _ if is_call => self
+        match self.kind() {
+            _ if self.is_call() => self
                 .operands()
                 .for_each(|operand| self.passes(operand, leads)),
-            Form::Macro { name, .. } => self
+            _ if let Some(name) = self.macro_name() => self
                 .operands()
                 .for_each(|operand| self.expands(&name, operand, leads)),
-            Form::Aggregate => self
+            _ if self.is_aggregate() => self
                 .operands()
                 .for_each(|operand| self.moves(operand, leads)),
-            Form::Assign | Form::Let | Form::Exit => {
+            NodeKind::Assign
+            | NodeKind::Let
+            | NodeKind::Return
+            | NodeKind::Break
+            | NodeKind::Continue => {
                 self.operands()
                     .take(1)
                     .for_each(|operand| self.moves(operand, leads));
             }
             // The flow analysis assumes that the error which `?` returns owns no guard.
-            Form::Try => {
+            NodeKind::Try => {
                 let errors = self.operands().map(|result| result.value.ty.arg(1));
                 leads.extend(
                     errors
@@ -105,19 +104,25 @@ impl Cursor<'_> {
         } else {
             &self.guards().after
         };
-        let is_lost = |guard: &&Arc<_>| self.form != Form::Exit && !followed.contains(guard);
+        let is_lost = |guard: &&Arc<_>| !self.is_jump() && !followed.contains(guard);
         leads.extend(owned.iter().filter(is_lost).map(escaped));
 
         // `None` and `Vec::new()` have the type of a guard's owner, but no guard.
-        let is_empty = matches!(operand.form, Form::Item(_) | Form::Call(_))
-            && operand.children.is_empty()
+        let is_empty = (operand.is_item() || operand.kind() == NodeKind::Call)
+            && operand.operands().next().is_none()
             && operand
                 .declaration()
                 .map_or(operand.callee.is_none(), |data| data.is_model);
-        let untracked = match self.form {
+        let untracked = match self.kind() {
             _ if !owned.is_empty() || is_empty => None,
-            Form::Let | Form::Exit => self.guard_in(&operand.value.ty),
-            Form::Method(_) | Form::Call(_) if self.stored_guard(&self.value.ty).is_some() => None,
+            NodeKind::Let | NodeKind::Return | NodeKind::Break | NodeKind::Continue => {
+                self.guard_in(&operand.value.ty)
+            }
+            NodeKind::MethodCall | NodeKind::Call | NodeKind::ValueCall
+                if self.stored_guard(&self.value.ty).is_some() =>
+            {
+                None
+            }
             _ => self.stored_guard(&operand.value.ty),
         };
         leads.extend(untracked.map(typed));
@@ -139,12 +144,12 @@ impl Cursor<'_> {
         // As a statement, `pin!(x)` is tokio's, which hides `x` behind a reference to it.
         let hides =
             name == "pin" && self.is_statement() && !matches!(operand.value.ty, Ty::Future(_));
-        match operand.form {
+        match operand.kind() {
             _ if name == "vec" => self.moves(operand, leads),
             _ if has_rule(name) && !hides => {}
             _ if is_format_macro_name(name) => {}
             // The expansion may declare this variable in the enclosing block.
-            Form::Let => {
+            NodeKind::Let => {
                 let Guards { before, after, .. } = operand.guards();
                 let bound = operand
                     .operands()
@@ -163,7 +168,7 @@ impl Cursor<'_> {
     /// Adds to `leads` the guards of `operand` that may outlive this call.
     fn passes(self, operand: Cursor<'_>, leads: &mut Vec<Lead>) {
         let (index, declaration) = (self.index(), self.declaration());
-        let is_receiver = self.receiver().is_some_and(|own| own.at == operand.at);
+        let is_receiver = self.receiver().is_some_and(|own| own.id == operand.id);
         if !is_receiver {
             leads.extend(self.taken_through(operand).map(typed));
         }
@@ -200,7 +205,7 @@ impl Cursor<'_> {
             }
             // A closure's own code shows what a call does with the guards that it has captured.
             None if matches!(self.callee, Some(Called::Value))
-                && self.children[0] == operand.at =>
+                && self.is_first_operand(operand) =>
             {
                 if self.may_pass_on(operand) {
                     self.moves(operand, leads);
@@ -250,8 +255,7 @@ impl Cursor<'_> {
     /// finds them in the result.
     fn keeps_unseen(self, data: &FnData, operand: Cursor<'_>) -> bool {
         if data.is_model {
-            let keeps =
-                |own: Cursor<'_>| matches!(own.form, Form::Item(_)) && own.may_keep_argument();
+            let keeps = |own: Cursor<'_>| own.is_item() && own.may_keep_argument();
             return self.stores_in_receiver(data, operand)
                 || (data.model.yields && self.operands().any(keeps));
         }
@@ -260,8 +264,8 @@ impl Cursor<'_> {
         }
 
         let is_seen = self.sees_guard(data, operand);
-        let hides = |expr: Cursor<'_>| match expr.form {
-            Form::Closure if is_seen => {
+        let hides = |expr: Cursor<'_>| match expr.kind() {
+            NodeKind::Closure | NodeKind::Async if is_seen => {
                 expr.value.may_own() && expr.parts().any(Cursor::is_given_guard)
             }
             _ => !is_seen && expr.declaration().is_some_and(|data| data.model.forget),
@@ -285,7 +289,7 @@ impl Cursor<'_> {
             data.model.same && !receiver.by_ref && !matches!(self.value.ty, Ty::Ref(_));
         let is_followed = data.model.put || is_returned;
         !is_followed
-            && self.children[0] != operand.at
+            && !self.is_first_operand(operand)
             && self
                 .declared(data, operand)
                 .is_some_and(|ty| contains(&ty, &is_content))
@@ -308,7 +312,7 @@ impl Cursor<'_> {
     /// Returns the type that the callee declares for `operand`.
     fn declared(self, data: &FnData, operand: Cursor<'_>) -> Option<Ty> {
         let scope = self.index().fn_scope(data, None);
-        let at = self.operands().position(|own| own.at == operand.at)?;
+        let at = self.operands().position(|own| own.id == operand.id)?;
         match at.checked_sub(usize::from(data.def.self_param.is_some())) {
             Some(at) => Some(self.index().lower(&data.def.params.get(at)?.ty, &scope)),
             None => scope.self_ty,
@@ -335,13 +339,13 @@ impl Cursor<'_> {
         result: Cursor<'_>,
     ) -> bool {
         let index = self.index();
-        let others = || self.operands().filter(|other| other.at != operand.at);
-        if others().any(|other| matches!(other.form, Form::Item(_)) && other.may_keep_argument()) {
+        let others = || self.operands().filter(|other| other.id != operand.id);
+        if others().any(|other| other.is_item() && other.may_keep_argument()) {
             return false;
         }
 
         // The guard of a concurrent map's iterator ends with the iterator, unless items have it.
-        let is_receiver = self.children[0] == operand.at;
+        let is_receiver = self.is_first_operand(operand);
         let is_spent = is_receiver && self.gives_guard_to_closure();
         let is_drained = (is_receiver || data.name == "extend")
             && index.is_iterator(&operand.value.ty)
@@ -375,7 +379,7 @@ impl Cursor<'_> {
     /// The closure's code is examined like any other, so a result of unknown type has no guard.
     fn gives_guard_to_closure(self) -> bool {
         let takes = |closure: Cursor<'_>| match &closure.value.ty {
-            Ty::Callable(callable) if closure.form == Form::Closure => {
+            Ty::Callable(callable) if closure.is_closure() => {
                 callable.params.iter().any(|ty| self.guard_in(ty).is_some())
                     && !self.shows_owner(&callable.ret)
             }
@@ -411,8 +415,9 @@ impl Cursor<'_> {
     fn may_pass_on(self, operand: Cursor<'_>) -> bool {
         let result = self.result();
         let keeps = |other: Cursor<'_>| {
-            other.at != operand.at
-                && !matches!(other.form, Form::Closure | Form::Item(_))
+            other.id != operand.id
+                && !other.is_closure()
+                && !other.is_item()
                 && self.has_room(&other.value.ty)
         };
         (!result.is_statement() && self.has_room(&result.value.ty)) || self.operands().any(keeps)
@@ -422,7 +427,7 @@ impl Cursor<'_> {
     fn lends_room(self, operand: Cursor<'_>) -> bool {
         self.operands().any(|other| {
             let is_lent = !other.is_moved() || matches!(other.value.ty, Ty::Ref(_));
-            other.at != operand.at && is_lent && self.has_room(&other.value.ty)
+            other.id != operand.id && is_lent && self.has_room(&other.value.ty)
         })
     }
 
@@ -430,14 +435,14 @@ impl Cursor<'_> {
     fn result(self) -> Self {
         let outer = self.around().next();
         outer
-            .filter(|outer| outer.form == Form::Await)
+            .filter(|outer| outer.kind() == NodeKind::Await)
             .unwrap_or(self)
     }
 
     fn is_statement(self) -> bool {
         self.around()
             .next()
-            .is_some_and(|outer| matches!(outer.form, Form::Statement(_)))
+            .is_some_and(|outer| outer.kind() == NodeKind::Statement)
     }
 
     /// Returns `true` if this expression may create a future that is neither awaited, spawned nor
@@ -447,48 +452,52 @@ impl Cursor<'_> {
         let is_future = |ty: &Ty| index.derefs(ty).any(|at| matches!(at, Ty::Future(_)));
         let is_async =
             |function| index.fn_data(function).is_async && !index.fn_data(function).is_model;
-        let makes = match self.form {
-            Form::Method(name) if self.declaration().is_none() && self.path().is_none() => {
-                self.prover.named(name).any(is_async)
+        let makes = match self.kind() {
+            NodeKind::MethodCall if self.declaration().is_none() && self.path().is_none() => {
+                self.prover.named(self.ident()).any(is_async)
             }
-            Form::Closure if self.is_async_closure() => true,
-            Form::Method(_) | Form::Call(_) | Form::Closure => is_future(&self.value.ty),
-            Form::Await => is_future(&self.value.ty),
+            _ if self.is_async_closure() => true,
+            kind if self.is_call() || self.is_closure() || kind == NodeKind::Await => {
+                is_future(&self.value.ty)
+            }
             _ => false,
         };
         makes && !self.is_polled()
-    }
-
-    pub(super) fn is_async_closure(self) -> bool {
-        self.form == Form::Closure
-            && matches!(self.value.ty, Ty::Callable(_))
-            && self.prover.workspace.text(self.span).starts_with("async")
     }
 
     fn is_polled(self) -> bool {
         let Some(outer) = self.around().next() else {
             // A function's result belongs to its caller, and a closure's result goes wherever the
             // closure goes. Polling an async block does not poll the value that it returns.
-            let closure = self.parent.map(|at| Cursor { at, ..self });
+            let closure = self.user().map(|closure| self.to(closure));
             return closure.is_none_or(|own| {
                 !matches!(own.value.ty, Ty::Future(_)) && !own.is_async_closure() && own.is_polled()
             });
         };
 
-        match outer.form {
-            Form::Await | Form::Exit => true,
-            Form::Macro { name, .. } if name.contains("join") => true,
+        let name = outer.macro_name().unwrap_or_default();
+        match outer.kind() {
+            NodeKind::Await | NodeKind::Return | NodeKind::Break | NodeKind::Continue => true,
+            _ if name.contains("join") => true,
             // An earlier branch that is always ready prevents this future from ever being polled.
-            Form::Macro { name, .. } if name.contains("select") => {
-                let text = self.prover.workspace.digest_text(outer.span);
-                outer.children[0] == self.at
-                    || !(name.contains("biased") || text.contains(" biased ;"))
+            _ if name.contains("select") => {
+                outer.is_first_operand(self)
+                    || matches!(
+                        outer.detail(),
+                        Detail::Macro {
+                            is_biased: false,
+                            ..
+                        }
+                    )
             }
-            Form::Branch | Form::While { .. } if outer.children[0] == self.at => false,
-            Form::Statement(_) | Form::Assign | Form::Aggregate => false,
-            Form::Let => self.prover.exprs(self.lowered).any(|other| {
+            NodeKind::If | NodeKind::Match | NodeKind::While if outer.is_first_operand(self) => {
+                false
+            }
+            NodeKind::Statement | NodeKind::Assign => false,
+            _ if outer.is_aggregate() => false,
+            NodeKind::Let => self.prover.exprs(self.lowered).any(|other| {
                 let is_same = other.value.ty == self.value.ty && other.value.pending.is_some();
-                matches!(other.form, Form::Variable(_))
+                other.kind() == NodeKind::Variable
                     && is_same
                     && self.surely_leads_to(other)
                     && other.is_polled()
@@ -504,18 +513,19 @@ impl Cursor<'_> {
 
     /// Returns `true` if no branch or early exit lies between this expression and `later`.
     fn surely_leads_to(self, later: Cursor<'_>) -> bool {
-        let end = self.at + self.lowered.trace.within(self.at).len();
-        let is_skipping = |between: Cursor<'_>| match between.form {
-            _ if between.body != self.body => false,
-            Form::Exit | Form::Try => !later.is_within(between),
-            Form::Branch | Form::For | Form::While { .. } | Form::And | Form::Or => {
-                between.operands().skip(1).any(|arm| later.is_within(arm))
+        let is_skipping = |between: Cursor<'_>| match between.kind() {
+            _ if !between.is_evaluated() || between.body != self.body => false,
+            NodeKind::Return | NodeKind::Break | NodeKind::Continue | NodeKind::Try => {
+                !later.is_within(between)
             }
-            _ => false,
+            _ => {
+                between.is_conditional()
+                    && between.operands().skip(1).any(|arm| later.is_within(arm))
+            }
         };
-        end <= later.at
-            && !(end..later.at)
-                .map(|at| Cursor { at, ..self })
+        self.end() <= later.id
+            && !(self.end()..later.id)
+                .map(|id| self.to(self.lowered.typed.at(id)))
                 .any(is_skipping)
     }
 
@@ -535,12 +545,12 @@ impl Cursor<'_> {
                 let is_dropped = other
                     .operands()
                     .any(|call| call.declaration().is_some_and(|data| data.model.drops));
-                let is_statement =
-                    matches!(other.form, Form::Let | Form::Statement(_)) || other.parent.is_none();
+                let is_statement = matches!(other.kind(), NodeKind::Let | NodeKind::Statement)
+                    || other.user().is_none();
                 let is_used = other.guards().owned.contains(guard)
-                    && (other.parent.is_none()
+                    && (other.user().is_none()
                         || (self.index().is_guard(&other.value.ty) && !other.is_moved()));
-                let outlasts = other.parent.is_none() && other.form != Form::Let
+                let outlasts = other.user().is_none() && other.kind() != NodeKind::Let
                     || other.guards().after.contains(guard);
                 is_used
                     || (is_statement

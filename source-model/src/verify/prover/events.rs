@@ -7,12 +7,13 @@ use std::sync::Arc;
 use crate::base::cfg::CfgExpr;
 use crate::base::ids::FnId;
 use crate::base::locks::{BodyId, LockFamily};
+use crate::base::tokens::is_word;
 use crate::body::facts::{Dispatch, Point, PointKind};
 use crate::body::flow::polling::is_format_macro_name;
-use crate::body::flow::trace::Form;
+use crate::body::typed::{Detail, NodeKind};
 use crate::syntax::ir::Name;
 use crate::types::Ty;
-use crate::verify::prover::leads::{Escaped, Event, Gap, Lead, Node, Use};
+use crate::verify::prover::leads::{Escaped, Event, Lead, Node, Use};
 use crate::verify::prover::lowered::{Cursor, Lowered, first_segment, last_segment};
 use crate::verify::prover::values::{Origin, Walk};
 use crate::verify::prover::waits::is_initialiser;
@@ -90,13 +91,7 @@ impl Prover<'_> {
         let (index, data) = (self.index, self.index.fn_data(function));
         let mut leads = vec![Lead::Callee];
 
-        let text = self.workspace.digest_text(data.span);
-        let attributes = text
-            .split(" fn ")
-            .next()
-            .filter(|head| head.starts_with('#'))
-            .unwrap_or_default();
-        if attributes.contains("instrument") {
+        if let Some(args) = &data.instrument {
             let scope = index.fn_scope(data, None);
             let walk = Walk {
                 index,
@@ -112,9 +107,9 @@ impl Prover<'_> {
                 .map(|param| index.lower(&param.ty, &scope))
                 .chain(scope.self_ty.clone());
             types.for_each(|ty| walk.through(&ty, &mut leads));
-            let called = attributes
-                .split(" (")
-                .filter_map(|before| Name::find(before.rsplit(' ').next()?));
+            let heads = args.iter().flat_map(|arg| arg.rsplit('(').skip(1));
+            let called =
+                heads.filter_map(|head| Name::find(head.rsplit(|char| !is_word(char)).next()?));
             leads.extend(called.flat_map(|name| self.named(name)).map(Lead::guess));
         }
 
@@ -193,11 +188,11 @@ impl Cursor<'_> {
         let (mut step, mut leads) = (self.step(), Vec::new());
         let krate = first_segment(&self.lowered.item).into();
 
-        match &self.form {
-            Form::Off(predicate) => {
+        match (self.kind(), self.detail()) {
+            (NodeKind::Disabled, Detail::Cfg(predicate)) => {
                 step.subject = Subject::Cfg {
                     krate,
-                    predicate: predicate.clone(),
+                    predicate: CfgExpr::clone(predicate),
                 };
                 leads.push(Lead::Unread(
                     "has code here that was not read".into(),
@@ -206,10 +201,10 @@ impl Cursor<'_> {
             }
             // In a build where this statement's `cfg` is false, the guards that the statement drops
             // stay held.
-            Form::Statement(Some(predicate)) => {
+            (NodeKind::Statement, Detail::Cfg(predicate)) => {
                 step.subject = Subject::Cfg {
                     krate,
-                    predicate: CfgExpr::Not(Box::new(predicate.clone())),
+                    predicate: CfgExpr::Not(predicate.clone()),
                 };
                 let dropped = self
                     .guards()
@@ -222,9 +217,11 @@ impl Cursor<'_> {
         }
 
         let mut held = self.guards().before.clone();
-        let n_operands = match self.form {
-            Form::Loop | Form::While { .. } | Form::Block | Form::Branch => 0,
-            Form::For => 1,
+        let n_operands = match self.kind() {
+            NodeKind::Loop | NodeKind::While | NodeKind::Block | NodeKind::If | NodeKind::Match => {
+                0
+            }
+            NodeKind::For => 1,
             _ => usize::MAX,
         };
         held.extend(
@@ -266,9 +263,9 @@ impl Cursor<'_> {
     /// is still held. A guard outlives those variables if it is assigned, returned, or a temporary
     /// of a block's tail expression.
     fn late_drops(self) -> Vec<Event> {
-        let outer = self.around().next().map(|outer| outer.form.clone());
-        let is_last = matches!(outer, None | Some(Form::Block))
-            && !matches!(self.form, Form::Let | Form::Statement(_));
+        let outer = self.around().next();
+        let is_last = outer.is_none_or(|outer| outer.is_plain_block())
+            && !matches!(self.kind(), NodeKind::Let | NodeKind::Statement);
         let guards = self.guards();
         let outliving = if is_last {
             &guards.after
@@ -280,14 +277,20 @@ impl Cursor<'_> {
             .filter(|guard| !guards.before.contains(guard) || guards.owned.contains(guard))
             .cloned()
             .collect();
-        if held.is_empty() || !(is_last || matches!(outer, Some(Form::Assign | Form::Exit))) {
+        if held.is_empty()
+            || !(is_last
+                || outer.is_some_and(|outer| outer.kind() == NodeKind::Assign || outer.is_jump()))
+        {
             return Vec::new();
         }
 
         let goes_first = |other: &Cursor<'_>| {
-            let is_in_scope = other.parent == self.parent
+            let is_in_scope = other.user() == self.user()
                 || (!is_last && other.around().all(|block| self.is_within(block)));
-            other.form == Form::Let && other.at < self.at && other.body == self.body && is_in_scope
+            other.kind() == NodeKind::Let
+                && other.id < self.id
+                && other.body == self.body
+                && is_in_scope
         };
         let dropped = |value: Cursor<'_>| {
             let mut leads = Vec::new();
@@ -311,50 +314,45 @@ impl Cursor<'_> {
             .collect()
     }
 
-    /// Returns the text of this unanalysed expression, unless it comes from a macro's definition.
-    fn gap(self) -> Gap {
-        match self.range.start.call() {
-            0 => Gap::Text(self.prover.workspace.text(self.span).into()),
-            _ => Gap::Unknown,
-        }
-    }
-
     fn leads(self, leads: &mut Vec<Lead>) {
         let on_operands = |used: Use, leads: &mut Vec<Lead>| {
             self.operands()
                 .for_each(|operand| operand.used(used, leads))
         };
         self.call_leads(leads);
-        match self.form {
-            Form::Static(id) => leads.push(Lead::May(Node::Static(id, self.lowered.function))),
-            Form::Item(name) => self.item_leads(name, leads),
-            Form::Closure if !self.is_detached() => {
+        let name = self.ident();
+        match self.kind() {
+            _ if let Some(id) = self.static_id => {
+                leads.push(Lead::May(Node::Static(id, self.lowered.function)))
+            }
+            NodeKind::Path => self.item_leads(name, leads),
+            NodeKind::Closure | NodeKind::Async if !self.is_detached() => {
                 leads.extend(self.code().map(|code| Lead::May(Node::Body(code))));
             }
-            Form::Macro { name, is_read } => self.macro_leads(name, is_read, leads),
-            Form::Await => self.operands().for_each(|future| future.polled(leads)),
-            Form::Method(name) if name == "join" || name == "block_on" => self
+            _ if let Some(name) = self.macro_name() => self.macro_leads(name, leads),
+            NodeKind::Await => self.operands().for_each(|future| future.polled(leads)),
+            NodeKind::MethodCall if name == "join" || name == "block_on" => self
                 .operands()
-                .next_back()
+                .last()
                 .into_iter()
                 .for_each(|future| future.polled(leads)),
-            Form::Method(name) if is_initialiser(&name) => {
+            NodeKind::MethodCall if is_initialiser(&name) => {
                 leads.extend(
                     self.receiver()
                         .map(|cell| Lead::May(Node::Initialisers(cell.name()))),
                 );
             }
-            Form::For if self.acquires.is_none() => self
+            NodeKind::For if self.acquires.is_none() => self
                 .operands()
                 .take(1)
                 .for_each(|head| head.used(Use::Run, leads)),
-            Form::Try => {
+            NodeKind::Try => {
                 let results = self
                     .operands()
                     .filter(|own| own.value.ty.head() != Some(self.index().well_known.option));
                 results.for_each(|result| self.converts_error(&result.value.ty, leads));
             }
-            Form::Operator | Form::Not => {
+            _ if self.is_operator() || self.is_not() => {
                 on_operands(Use::Operate, leads);
                 // A concurrent map's operators insert, get and remove entries.
                 let maps = self
@@ -366,8 +364,8 @@ impl Cursor<'_> {
                     map.used(Use::Reach, leads);
                 }
             }
-            Form::Formatted => on_operands(Use::Format, leads),
-            Form::Opaque => leads.push(Lead::Unread(
+            NodeKind::Formatted => on_operands(Use::Format, leads),
+            NodeKind::Other => leads.push(Lead::Unread(
                 "has syntax that was not read".into(),
                 self.gap(),
             )),
@@ -450,11 +448,14 @@ impl Cursor<'_> {
         self.by_result(leads);
     }
 
-    fn macro_leads(self, name: Name, is_read: bool, leads: &mut Vec<Lead>) {
+    fn macro_leads(self, name: Name, leads: &mut Vec<Lead>) {
         if INERT.contains(&name.as_str()) {
             return;
         }
-        if !is_read || name == "include" || self.prover.workspace.sources.macros.defines(name) {
+        if self.kind() == NodeKind::Other
+            || name == "include"
+            || self.prover.workspace.sources.macros.defines(name)
+        {
             let reason = "stands for code that was not read".into();
             leads.push(Lead::Unread(reason, self.gap()));
         }
@@ -465,7 +466,7 @@ impl Cursor<'_> {
             "join" | "try_join" | "select" | "select_biased" => {
                 let futures: Vec<_> = self
                     .operands()
-                    .filter(|own| !matches!(own.form, Form::Block | Form::Exit))
+                    .filter(|operand| !operand.is_plain_block() && !operand.is_jump())
                     .collect();
                 return futures.into_iter().for_each(|future| future.polled(leads));
             }
@@ -488,11 +489,11 @@ impl Cursor<'_> {
     /// and the initialiser of a lazy cell.
     fn dereferences(self, leads: &mut Vec<Lead>) {
         let index = self.index();
-        let has_field = |outer: Cursor<'_>| match (&outer.form, self.value.ty.peeled().head()) {
-            (Form::Field(name), Some(ty)) => index
+        let has_field = |outer: Cursor<'_>| match (outer.kind(), self.value.ty.peeled().head()) {
+            (NodeKind::Field, Some(ty)) => index
                 .type_data(ty)
                 .fields()
-                .any(|field| field.name == *name),
+                .any(|field| field.name == outer.ident()),
             _ => false,
         };
         if self.around().next().is_some_and(has_field) {
@@ -503,7 +504,7 @@ impl Cursor<'_> {
             if index.is_model_type(ty) {
                 let is_lazy = last_segment(&index.type_data(ty).path).starts_with("Lazy");
                 leads.extend(
-                    (is_lazy && matches!(self.form, Form::Field(_) | Form::Variable(_)))
+                    (is_lazy && matches!(self.kind(), NodeKind::Field | NodeKind::Variable))
                         .then_some(Lead::Stored(None)),
                 );
                 continue;
@@ -518,7 +519,7 @@ impl Cursor<'_> {
             );
         }
 
-        if matches!(self.form, Form::Deref | Form::Field(_))
+        if matches!(self.kind(), NodeKind::Deref | NodeKind::Field)
             && self.operands().any(|own| {
                 matches!(
                     own.value.ty.peeled(),
@@ -537,27 +538,30 @@ impl Cursor<'_> {
         let is_overwritten = self
             .around()
             .next()
-            .is_some_and(|outer| outer.form == Form::Assign);
-        let is_shown = self.around().next().is_some_and(
-            |outer| matches!(outer.form, Form::Macro { name, .. } if is_format_macro_name(&name)),
-        );
-        match self.form {
+            .is_some_and(|outer| outer.kind() == NodeKind::Assign);
+        let is_shown = self.around().next().is_some_and(|outer| {
+            outer
+                .macro_name()
+                .is_some_and(|name| is_format_macro_name(&name))
+        });
+        match self.kind() {
             // Dropping the clone of an `Arc` does not drop the contents, because the original still
             // exists.
-            Form::Method(name) | Form::Call(name) if name == "clone" => !self
+            NodeKind::MethodCall | NodeKind::Call if self.ident() == "clone" => !self
                 .value
                 .ty
                 .head()
                 .is_some_and(|ty| self.index().well_known.shares(ty)),
             // The receiver, which held the value, has been counted.
-            Form::Method(_) if self.is_unwrapping() => self
+            NodeKind::MethodCall if self.is_unwrapping() => self
                 .receiver()
                 .is_none_or(|own| !own.guards().owned.is_empty()),
-            Form::Method(_) | Form::Call(_) => {
+            NodeKind::MethodCall | NodeKind::Call | NodeKind::ValueCall => {
                 !self.declaration().is_some_and(|data| data.is_async)
             }
-            Form::Aggregate | Form::Item(_) | Form::Await | Form::Macro { .. } => true,
-            Form::Variable(_) | Form::Field(_) | Form::Static(_) => self.is_moved() && !is_shown,
+            NodeKind::Await => true,
+            _ if self.is_aggregate() || self.is_item() || self.macro_name().is_some() => true,
+            NodeKind::Variable | NodeKind::Field | NodeKind::Path => self.is_moved() && !is_shown,
             _ => is_overwritten,
         }
     }

@@ -25,10 +25,9 @@ impl Prover<'_> {
             .and_then(|function| {
                 let lowered = self.lowered(*function);
                 let all = lowered
-                    .trace
-                    .exprs
-                    .iter()
-                    .filter_map(|expr| expr.acquires.as_ref());
+                    .typed
+                    .evaluated()
+                    .filter_map(|expr| expr.inferred().acquires.as_ref());
                 let mut here = all.filter(|(own, _)| {
                     (own.span, own.in_macro) == (acquisition.span, acquisition.in_macro)
                 });

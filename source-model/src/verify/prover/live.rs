@@ -8,8 +8,8 @@ use crate::base::ids::FnId;
 use crate::base::locks::Root;
 use crate::base::span::Span;
 use crate::body::facts::{ChainStep, Dispatch, Point, PointKind};
-use crate::body::flow::trace::{Form, Traced};
-use crate::syntax::ir::{Name, Pat};
+use crate::body::typed::{Detail, ExprRef, NodeKind};
+use crate::syntax::ir::{BinaryOp, Name, Pat};
 use crate::types::Ty;
 use crate::verify::prover::Prover;
 use crate::verify::prover::identity::may_be_equal;
@@ -60,9 +60,9 @@ impl Prover<'_> {
         while let Some((body, chain, outer, fixed)) = open.pop_front() {
             let lowered = self.lowered(FnId(body.function));
             for point in lowered.points.get(body.part as usize).into_iter().flatten() {
-                let exprs = self
-                    .exprs(&lowered)
-                    .filter(|expr| expr.body == body && expr.span.range.contains(point.span.range));
+                let exprs = self.exprs(&lowered).filter(|expr| {
+                    expr.body == body && expr.span().range.contains(point.span.range)
+                });
                 let expr = exprs.last();
                 let doubt = outer.or(expr.and_then(|expr| expr.skip_reason(&fixed, is_assumed)));
 
@@ -187,10 +187,12 @@ impl Prover<'_> {
                     .is_some_and(|outer| outer.acquires.is_some())
         });
         let whole = guarded.filter(|expr| {
-            matches!(expr.form, Form::Statement(None) | Form::Closure) && expr.children.len() == 1
+            (expr.is_closure()
+                || (expr.kind() == NodeKind::Statement && *expr.detail() == Detail::None))
+                && expr.subexpressions().count() == 1
         });
         whole
-            .map(|expr| lowered.trace.exprs[expr.children[0]].span)
+            .filter_map(|expr| Some(expr.subexpressions().next()?.span()))
             .collect()
     }
 }
@@ -199,39 +201,29 @@ impl Cursor<'_> {
     /// Returns `true` if any part of this expression may have a different value in another run.
     /// `fixed` lists the parameters known to be constant.
     fn varies(self, fixed: &[Name]) -> bool {
-        let is_constant = |callee: &FnId| matches!(&self.prover.lowered(*callee).trace.exprs[..], [only] if only.constant.is_some());
-        self.parts().any(|part| match part.form {
-            Form::Static(id) => !self.index().statics[id as usize].def.is_const,
-            Form::Variable(name) => !fixed.contains(&name) && !part.is_bound_to_variant(name),
-            Form::Field(_) | Form::Closure => true,
+        let is_constant = |callee: &FnId| {
+            let callee = self.prover.lowered(*callee);
+            let mut exprs = callee.typed.evaluated();
+            exprs.next().is_some_and(|first| first.constant.is_some()) && exprs.next().is_none()
+        };
+        self.parts().any(|part| match part.kind() {
+            _ if let Some(id) = part.static_id => !self.index().statics[id as usize].def.is_const,
+            NodeKind::Variable => {
+                !fixed.contains(&part.ident())
+                    && !part
+                        .fixed_value()
+                        .is_some_and(|value| value.is_item() && value.ty().head().is_some())
+            }
+            NodeKind::Field | NodeKind::Closure | NodeKind::Async => true,
             _ => {
-                part.callee.is_some() && !is_empty(&part) && !part.targets().iter().any(is_constant)
+                part.callee.is_some() && !is_empty(*part) && !part.targets().iter().any(is_constant)
             }
         })
     }
 
-    /// Returns `true` if the last preceding `let` of `name` has no `mut` and is initialized with a
-    /// path such as `None`.
-    fn is_bound_to_variant(self, name: Name) -> bool {
-        let binds = |other: &Cursor<'_>| {
-            other.form == Form::Let
-                && other.at < self.at
-                && self
-                    .prover
-                    .workspace
-                    .digest_text(other.span)
-                    .starts_with(&format!("let {name} "))
-        };
-        let last = self.prover.exprs(self.lowered).filter(binds).last();
-        last.and_then(|own| own.operands().next())
-            .is_some_and(|value| {
-                matches!(value.form, Form::Item(_)) && value.value.ty.head().is_some()
-            })
-    }
-
     /// Returns the parameters of `callee` for which this call passes constants.
     fn fixed_parameters(self, callee: FnId, fixed: &[Name]) -> Vec<Name> {
-        let call = if self.form == Form::Await {
+        let call = if self.kind() == NodeKind::Await {
             self.operands().next().unwrap_or(self)
         } else {
             self
@@ -244,13 +236,13 @@ impl Cursor<'_> {
             .params
             .iter()
             .rev()
-            .zip(call.operands().rev());
+            .zip(Vec::from_iter(call.operands()).into_iter().rev());
         let constants =
             given.filter(|(_, given)| call.targets().contains(&callee) && !given.varies(fixed));
         constants
             .filter_map(|(param, _)| {
                 if let Pat::Bind { name, .. } = &param.pat {
-                    Some(*name)
+                    Some(name.as_written())
                 } else {
                     None
                 }
@@ -261,45 +253,40 @@ impl Cursor<'_> {
     /// Returns `true` for a branch or loop whose condition may be constant: it has no variables, or
     /// compares a value with an extreme such as `MAX` or with itself.
     fn is_fixed(self, fixed: &[Name]) -> bool {
-        let is_branch = matches!(
-            self.form,
-            Form::Branch | Form::While { .. } | Form::For | Form::And | Form::Or
-        );
         let Some(head) = self
             .operands()
             .next()
-            .filter(|head| is_branch && head.constant.is_none())
+            .filter(|head| self.is_conditional() && head.constant.is_none())
         else {
             return false;
         };
-
-        let text = format!("{} ", self.prover.workspace.digest_text(head.span));
-        let sides: Vec<String> = head
-            .operands()
-            .map(|side| self.prover.workspace.digest_text(side.span))
-            .collect();
-        if let (Form::For, [start, end]) = (&self.form, sides.as_slice())
-            && let (Ok(start), Ok(end)) = (start.parse::<u64>(), end.parse::<u64>())
-        {
-            return start >= end;
+        if let (Some(left), Some(right)) = (head.child(0), head.child(1)) {
+            if let (Detail::Range, Some(start), Some(end)) =
+                (head.detail(), left.integer(), right.integer())
+            {
+                return start >= end;
+            }
+            let is_extreme = right
+                .descendants()
+                .next_back()
+                .is_some_and(|last| matches!(last.ident().as_str(), "ZERO" | "MIN" | "MAX"))
+                || (right.integer() == Some(0)
+                    && matches!(head.detail(), Detail::Binary(BinaryOp::Lt | BinaryOp::Ge)));
+            if head.is_operator() && (is_extreme || left.syntax_hash() == right.syntax_hash()) {
+                return true;
+            }
         }
 
-        let is_extreme = ["ZERO ", "MIN ", "MAX ", "< 0 ", "> = 0 ", ">= 0 "]
-            .iter()
-            .any(|end| text.ends_with(&format!(" {end}")));
-        let is_plain = head.form == Form::Operator && (is_extreme || sides.first() == sides.last());
-        let all = self.lowered.trace.within(head.at);
-        let has_constant_closure = |own: &Traced| {
-            own.form == Form::Closure
-                && own
-                    .children
-                    .iter()
-                    .any(|code| self.lowered.trace.exprs[*code].constant.is_some())
+        let selects_all_or_none = |part: Cursor<'_>| match part.kind() {
+            NodeKind::Closure | NodeKind::Async => {
+                part.subexpressions().any(|code| code.constant.is_some())
+            }
+            NodeKind::MethodCall => {
+                part.ident() == "take" && part.child(1).and_then(ExprRef::integer) == Some(0)
+            }
+            _ => false,
         };
-        is_plain
-            || !head.varies(fixed)
-            || all.iter().any(has_constant_closure)
-            || text.contains(". take ( 0 )")
+        !head.varies(fixed) || head.parts().any(selects_all_or_none)
     }
 
     /// Returns the reason why this expression may never run, although the control-flow graph has a
@@ -338,15 +325,15 @@ impl Cursor<'_> {
             return Some("its future may never be polled");
         }
 
-        self.around().find_map(|outer| match &outer.form {
-            Form::Statement(Some(_)) => Some("other builds lack it"),
-            Form::Macro { name, .. } if name.starts_with("assert") || name == "ensure" => {
+        self.around().find_map(|outer| match outer.macro_name() {
+            _ if outer.cfg_of(NodeKind::Statement).is_some() => Some("other builds lack it"),
+            Some(name) if name.starts_with("assert") || name == "ensure" => {
                 let mut message = outer.operands().skip(1 + usize::from(name.contains('_')));
                 message
                     .any(|part| self.is_within(part))
                     .then_some("only a failed assertion evaluates its message")
             }
-            Form::Macro { name, .. } if !EVALUATING.contains(&name.as_str()) => {
+            Some(name) if !EVALUATING.contains(&name.as_str()) => {
                 Some("the macro around it may not evaluate it")
             }
             _ => None,
@@ -360,20 +347,15 @@ impl Cursor<'_> {
         fixed: &[Name],
         is_assumed: &dyn Fn(&str) -> bool,
     ) -> Option<&'static str> {
-        let (trace, workspace) = (&self.lowered.trace, self.prover.workspace);
-        let is_around = |other: &Cursor<'_>| self.around().any(|outer| outer.at == other.at);
+        let workspace = self.prover.workspace;
+        let is_around = |other: &Cursor<'_>| self.around().any(|outer| outer.id == other.id);
         let earlier = || {
             self.prover
                 .exprs(self.lowered)
-                .filter(|other| other.at < self.at && other.body == self.body && !is_around(other))
+                .filter(|other| other.id < self.id && other.body == self.body && !is_around(other))
         };
-        let exits = |branch: &Cursor<'_>| {
-            branch.form == Form::Branch
-                && trace
-                    .within(branch.at)
-                    .iter()
-                    .any(|own| own.form == Form::Exit)
-        };
+        let exits =
+            |branch: &Cursor<'_>| branch.is_branch() && branch.parts().any(|own| own.is_jump());
 
         if !is_assumed("if")
             && self
@@ -386,19 +368,18 @@ impl Cursor<'_> {
             );
         }
 
-        let returns =
-            |own: &Traced| own.form == Form::Exit && workspace.text(own.span).starts_with("return");
+        let returns = |part: Cursor<'_>| part.kind() == NodeKind::Return;
         let compares = |branch: &Cursor<'_>| {
             branch
                 .operands()
                 .next()
-                .is_some_and(|head| head.form == Form::Operator)
+                .is_some_and(|head| head.is_operator())
         };
         if !is_assumed("return")
             && earlier()
                 .filter(exits)
                 .filter(compares)
-                .any(|branch| trace.within(branch.at).iter().any(returns))
+                .any(|branch| branch.parts().any(returns))
         {
             return Some(
                 "it stands behind a `return` whose comparison is not evaluated (if that can fail, assume `call = \"return\"`)",
@@ -407,7 +388,7 @@ impl Cursor<'_> {
 
         let is_on_way = |call: &Cursor<'_>| {
             call.around()
-                .filter(|outer| outer.form == Form::Branch || outer.is_spawn())
+                .filter(|outer| outer.is_branch() || outer.is_spawn())
                 .all(|outer| is_around(&outer))
         };
         let never_returns = |call: Cursor<'_>| {
@@ -424,9 +405,10 @@ impl Cursor<'_> {
 }
 
 /// Returns `true` for a call of a constructor without arguments.
-fn is_empty(call: &Traced) -> bool {
-    call.children.is_empty()
-        && matches!(call.form, Form::Call(name) if matches!(name.as_str(), "new" | "default" | "empty"))
+fn is_empty(call: ExprRef<'_>) -> bool {
+    call.kind() == NodeKind::Call
+        && call.subexpressions().next().is_none()
+        && matches!(call.ident().as_str(), "new" | "default" | "empty")
 }
 
 /// Macros that evaluate their arguments in every build and at every log level.

@@ -1,5 +1,5 @@
-//! The prover's view of a function: a list of its typed expressions, and the guards held before and
-//! after each reachable one.
+//! A typed body with the prover's side table: the guards held before and after each reachable
+//! expression.
 
 use std::sync::Arc;
 
@@ -8,7 +8,9 @@ use crate::base::ids::FnId;
 use crate::base::locks::Acquisition;
 use crate::base::pool::in_pool;
 use crate::body::facts::Point;
-use crate::body::flow::trace::{Called, Form, Trace, Traced, trace_function, trace_static};
+use crate::body::flow::graph::Moment;
+use crate::body::flow::inference::{Purpose, infer_function, infer_static};
+use crate::body::typed::{Called, ExprRef, NodeKind, TypedBody};
 use crate::syntax::ir::Name;
 use crate::types::index::{FnData, Index};
 use crate::verify::prover::{DoubtStep, Prover, Subject};
@@ -17,8 +19,8 @@ use crate::verify::prover::{DoubtStep, Prover, Subject};
 pub(super) struct Lowered {
     pub(super) function: FnId,
     pub(super) item: Name,
-    pub(super) trace: Trace,
-    /// The guards held before and after each expression, indexed like `trace.exprs`.
+    pub(super) typed: TypedBody,
+    /// The guards held before and after each expression, by its id.
     pub(super) guards: Vec<Guards>,
     /// The acquisitions, calls, awaits and spawns of each body of the function, indexed by
     /// `BodyId::part`.
@@ -43,22 +45,22 @@ pub(super) struct Guards {
 pub(super) struct Cursor<'a> {
     pub(super) prover: &'a Prover<'a>,
     pub(super) lowered: &'a Lowered,
-    pub(super) at: usize,
+    pub(super) expr: ExprRef<'a>,
 }
 
 impl Prover<'_> {
     pub(super) fn lowered(&self, function: FnId) -> Arc<Lowered> {
         let (index, workspace) = (self.index, self.workspace);
         let lower = || {
-            let (trace, bodies) = trace_function(index, function);
+            let (typed, bodies) = infer_function(index, function, Purpose::Proof);
             let (item, guards) = (
                 index.fn_data(function).path,
-                vec![Guards::default(); trace.exprs.len()],
+                vec![Guards::default(); typed.n_nodes()],
             );
             let mut lowered = Lowered {
                 function,
                 item,
-                trace,
+                typed,
                 guards,
                 points: Vec::new(),
                 is_cut_off: false,
@@ -67,10 +69,10 @@ impl Prover<'_> {
             for body in bodies {
                 let solved = solve(&workspace.objects.named(body), &workspace.summaries);
                 for mark in solved.marks {
-                    let guards = &mut lowered.guards[mark.expr];
-                    match mark.owned {
-                        None => (guards.is_live, guards.before) = (true, mark.held),
-                        Some(owned) => (guards.owned, guards.after) = (owned, mark.held),
+                    let guards = &mut lowered.guards[mark.expr as usize];
+                    match mark.moment {
+                        Moment::Before => (guards.is_live, guards.before) = (true, mark.held),
+                        _ => (guards.owned, guards.after) = (mark.owned, mark.held),
                     }
                 }
                 lowered.is_cut_off |= solved.is_cut_off;
@@ -88,34 +90,32 @@ impl Prover<'_> {
 
     pub(super) fn lowered_static(&self, id: u32, function: FnId) -> Lowered {
         let index = self.index;
-        let trace = in_pool(|| trace_static(index, id, function));
+        let typed = in_pool(|| infer_static(index, id, function));
 
         // Guard scopes are not computed for an initialiser, so each guard counts as held at every
         // other expression.
-        let acquired = trace
-            .exprs
-            .iter()
-            .enumerate()
-            .filter_map(|(at, expr)| Some((at, Arc::new(expr.acquires.as_ref()?.0.clone()))));
-        let acquired: Vec<(usize, Arc<Acquisition>)> = acquired.collect();
-        let around = |at: usize| {
-            let before = acquired
-                .iter()
-                .filter(|(own, _)| *own != at)
-                .map(|(_, guard)| Arc::clone(guard))
-                .collect();
-            Guards {
-                is_live: true,
-                before,
-                ..Guards::default()
-            }
-        };
-        let guards = (0..trace.exprs.len()).map(around).collect();
+        let acquired = Vec::from_iter(
+            typed
+                .evaluated()
+                .filter_map(|expr| Some((expr.id, Arc::new(expr.acquires.as_ref()?.0.clone())))),
+        );
+        let guards = typed
+            .root()
+            .descendants()
+            .map(|expr| {
+                let others = acquired.iter().filter(|(id, _)| *id != expr.id);
+                Guards {
+                    is_live: expr.is_evaluated(),
+                    before: others.map(|(_, guard)| Arc::clone(guard)).collect(),
+                    ..Guards::default()
+                }
+            })
+            .collect();
 
         Lowered {
             function,
             item: index.statics[id as usize].path,
-            trace,
+            typed,
             guards,
             points: Vec::new(),
             is_cut_off: false,
@@ -124,20 +124,23 @@ impl Prover<'_> {
 
     /// Returns the expressions that some path reaches.
     pub(super) fn exprs<'a>(&'a self, lowered: &'a Lowered) -> impl Iterator<Item = Cursor<'a>> {
-        let live = (0..lowered.guards.len()).filter(|at| lowered.guards[*at].is_live);
-        live.map(move |at| Cursor {
+        let live = lowered
+            .typed
+            .evaluated()
+            .filter(|expr| lowered.guards[expr.id as usize].is_live);
+        live.map(move |expr| Cursor {
             prover: self,
             lowered,
-            at,
+            expr,
         })
     }
 }
 
-impl std::ops::Deref for Cursor<'_> {
-    type Target = Traced;
+impl<'a> std::ops::Deref for Cursor<'a> {
+    type Target = ExprRef<'a>;
 
-    fn deref(&self) -> &Traced {
-        &self.lowered.trace.exprs[self.at]
+    fn deref(&self) -> &ExprRef<'a> {
+        &self.expr
     }
 }
 
@@ -147,44 +150,51 @@ impl<'a> Cursor<'a> {
     }
 
     pub(super) fn guards(self) -> &'a Guards {
-        &self.lowered.guards[self.at]
+        &self.lowered.guards[self.id as usize]
     }
 
     /// Returns the direct subexpressions. A closure's code is excluded, because it is a separate
     /// body.
-    pub(super) fn operands(self) -> impl DoubleEndedIterator<Item = Cursor<'a>> {
-        let children = self.lowered.trace.exprs[self.at]
-            .children
-            .iter()
-            .map(move |at| Cursor { at: *at, ..self });
-        children.filter(move |child| child.body == self.body)
+    pub(super) fn operands(self) -> impl Iterator<Item = Cursor<'a>> {
+        self.subexpressions()
+            .filter(move |inner| inner.body == self.body)
+            .map(move |inner| self.to(inner))
+    }
+
+    pub(super) fn is_first_operand(self, operand: Cursor<'_>) -> bool {
+        self.operands()
+            .next()
+            .is_some_and(|first| first.id == operand.id)
+    }
+
+    pub(super) fn to(self, expr: ExprRef<'a>) -> Cursor<'a> {
+        Cursor { expr, ..self }
     }
 
     /// Returns the enclosing expressions within the same body, innermost first.
     pub(super) fn around(self) -> impl Iterator<Item = Cursor<'a>> {
-        let ancestors = self
-            .lowered
-            .trace
-            .ancestors(self.at)
-            .map(move |at| Cursor { at, ..self });
-        ancestors.take_while(move |outer| outer.body == self.body)
+        self.ancestors()
+            .filter(|outer| outer.is_evaluated())
+            .take_while(move |outer| outer.body == self.body)
+            .map(move |outer| self.to(outer))
     }
 
     /// Returns this expression and all its descendants.
     pub(super) fn parts(self) -> impl Iterator<Item = Cursor<'a>> {
-        (self.at..self.at + self.lowered.trace.within(self.at).len())
-            .map(move |at| Cursor { at, ..self })
+        self.descendants()
+            .filter(|part| part.is_evaluated())
+            .map(move |part| self.to(part))
     }
 
     /// Returns `true` if this expression is `outer` or a descendant of it.
     pub(super) fn is_within(self, outer: Cursor<'_>) -> bool {
-        (outer.at..outer.at + self.lowered.trace.within(outer.at).len()).contains(&self.at)
+        outer.contains(self.expr)
     }
 
     pub(super) fn receiver(self) -> Option<Cursor<'a>> {
         self.operands()
             .next()
-            .filter(|_| matches!(self.form, Form::Method(_)))
+            .filter(|_| self.kind() == NodeKind::MethodCall)
     }
 
     /// Returns the declaration of the function that this expression calls.
@@ -204,9 +214,10 @@ impl<'a> Cursor<'a> {
         let Some(outer) = self.around().next() else {
             return true;
         };
-        match outer.form {
-            Form::Field(_) | Form::Borrow | Form::Deref | Form::Formatted | Form::Operator => false,
-            Form::Method(_) if outer.children[0] == self.at => outer
+        match outer.kind() {
+            NodeKind::Field | NodeKind::Borrow | NodeKind::Deref | NodeKind::Formatted => false,
+            _ if outer.is_operator() => false,
+            NodeKind::MethodCall if outer.is_first_operand(self) => outer
                 .declaration()
                 .and_then(|data| data.def.self_param.as_ref())
                 .is_some_and(|own| !own.by_ref),
@@ -216,28 +227,33 @@ impl<'a> Cursor<'a> {
 
     /// Returns the name by which reports refer to this expression.
     pub(super) fn name(self) -> Name {
-        match self.form {
-            Form::Variable(name) => name.as_written(),
-            Form::Item(name) | Form::Field(name) | Form::Method(name) => name,
-            Form::Call(name) if !name.is_empty() => name,
-            Form::Static(id) => {
-                last_segment(self.index().statics[id as usize].path.as_str()).into()
-            }
-            Form::Macro { name, .. } => format!("{name}!").into(),
-            Form::Loop => "loop".into(),
-            Form::While { .. } => "while".into(),
-            Form::Closure => "closure".into(),
-            _ => self
-                .operands()
-                .next()
-                .map_or_else(|| "expression".into(), Cursor::name),
+        if let Some(id) = self.static_id {
+            return last_segment(self.index().statics[id as usize].path.as_str()).into();
         }
+        if let Some(name) = self.macro_name() {
+            return format!("{name}!").into();
+        }
+        let named_after = match self.kind() {
+            NodeKind::Variable
+            | NodeKind::Path
+            | NodeKind::Field
+            | NodeKind::MethodCall
+            | NodeKind::Call => return self.ident(),
+            NodeKind::Loop => return "loop".into(),
+            NodeKind::While => return "while".into(),
+            NodeKind::Closure | NodeKind::Async => return "closure".into(),
+            NodeKind::Update => self.operands().last(),
+            _ => self.operands().next(),
+        };
+        named_after.map_or_else(|| "expression".into(), Cursor::name)
     }
 
     pub(super) fn path(self) -> Option<Name> {
         match self.callee {
             Some(Called::Outside(path)) => Some(path),
-            None if matches!(self.form, Form::Await | Form::Try) => self.operands().next()?.path(),
+            None if matches!(self.kind(), NodeKind::Await | NodeKind::Try) => {
+                self.operands().next()?.path()
+            }
             _ => self.declaration().map(|data| data.path),
         }
     }
@@ -248,7 +264,7 @@ impl<'a> Cursor<'a> {
             path: self.path(),
         };
         DoubtStep {
-            span: self.span,
+            span: self.span(),
             item: self.lowered.item,
             subject,
         }

@@ -6,12 +6,11 @@ use std::sync::Arc;
 
 use crate::base::ids::{FnId, TypeId, position};
 use crate::base::locks::LockClass;
-use crate::base::span::Span;
 use crate::body::facts::{Point, PointKind};
-use crate::body::flow::trace::Form;
+use crate::body::typed::NodeKind;
 use crate::syntax::ir::Name;
 use crate::types::Ty;
-use crate::types::index::{Def, ImplData, TypeData};
+use crate::types::index::{Def, ImplData, Shape, TypeData};
 use crate::types::infer::TypeScope;
 use crate::types::resolve::Namespace;
 use crate::verify::prover::Prover;
@@ -215,9 +214,9 @@ impl Prover<'_> {
                 ..Event::of(leads)
             })
         };
-        let calls = self
-            .exprs(&lowered)
-            .filter(|own| own.callee.is_some() || own.named.is_some() || own.form == Form::Try);
+        let calls = self.exprs(&lowered).filter(|own| {
+            own.callee.is_some() || own.named.is_some() || own.kind() == NodeKind::Try
+        });
         calls.filter_map(event).collect()
     }
 
@@ -416,17 +415,13 @@ impl Prover<'_> {
             return Vec::new();
         }
 
-        let text = self.workspace.digest_text(Span {
-            file: self.index.module(data.module).file,
-            range: data.range.plain(),
-        });
-        let attributes = text
-            .split("# [")
-            .skip(1)
-            .filter_map(|rest| rest.split(" ]").next());
+        let attributes = match &data.shape {
+            Shape::Struct(def) => &def.helper_args,
+            Shape::Enum(def) => &def.helper_args,
+        };
         let values = attributes
-            .flat_map(|attribute| attribute.split(['=', ',']).skip(1))
-            .map(|value| value.replace([' ', '"'], ""));
+            .iter()
+            .flat_map(|args| args.split(['=', ',']).skip(1));
 
         let mut leads = Vec::new();
         for value in values {

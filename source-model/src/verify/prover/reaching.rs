@@ -10,6 +10,7 @@ use crate::analysis::workspace::Workspace;
 use crate::base::ids::FnId;
 use crate::base::locks::{Acquisition, BodyId};
 use crate::base::span::FileId;
+use crate::base::tokens::is_word;
 use crate::body::facts::{Body, Dispatch, Point, PointKind};
 use crate::syntax::ir::Name;
 use crate::verify::prover::calls::is_scoped;
@@ -49,6 +50,20 @@ pub(super) fn possible_callers(
     sites.map(|site| site.caller.id).chain(parent.flatten())
 }
 
+/// Returns `true` if a field, variable or accessor in the function of `body` is named after the lock.
+fn names_lock(workspace: &Workspace, body: BodyId, acquisition: &Acquisition) -> bool {
+    let class = acquisition.lock.class.to_string();
+    let name = last_segment(&class)
+        .split(|char| !is_word(char))
+        .next()
+        .unwrap_or_default();
+    workspace.tree(body).is_some_and(|tree| {
+        tree.root()
+            .descendants()
+            .any(|node| node.name().contains(name))
+    })
+}
+
 impl Reaching {
     /// Finds the code that reaches `goal`, or acquires one of `locks`.
     pub(super) fn of(prover: &Prover<'_>, goal: Goal<'_>, locks: &[&Lock<'_>]) -> Reaching {
@@ -86,13 +101,8 @@ impl Reaching {
                     matches!(&point.kind, PointKind::Call(call)
                         if call.dispatch == Dispatch::Unknown && lock.has_operation(call.name))
                 };
-                let function = prover.index.fn_data(FnId(body.id.function)).span;
-                let class = || lock.acquisition.lock.class.to_string();
                 body.points.iter().any(is_operation)
-                    && prover
-                        .workspace
-                        .text(function)
-                        .contains(last_segment(&class()))
+                    && names_lock(prover.workspace, body.id, lock.acquisition)
             })
         };
         let is_callee = |body: &Body| match goal {

@@ -6,7 +6,6 @@ use std::sync::Arc;
 use crate::base::ids::FnId;
 use crate::base::locks::{BodyId, Root};
 use crate::body::facts::{Body, BodyKind};
-use crate::body::flow::trace::Form;
 use crate::syntax::ir::Name;
 use crate::types::index::Owner;
 use crate::types::{CallableTy, Ty};
@@ -22,7 +21,7 @@ use crate::verify::prover::{DoubtStep, Prover, Subject};
 /// The facts that decide in which function values a closure may be stored.
 pub(super) struct Closure {
     ty: Arc<CallableTy>,
-    n_params: Option<usize>,
+    n_params: usize,
     is_detached: bool,
     is_run: bool,
 }
@@ -44,7 +43,7 @@ impl Closure {
         };
         let mut params = self.ty.params.iter().zip(&signature.params);
         !self.is_run
-            && self.n_params.is_none_or(|n| n == signature.params.len())
+            && self.n_params == signature.params.len()
             && params.all(|(one, other)| may_be_equal(one.peeled(), other.peeled()))
     }
 }
@@ -199,13 +198,13 @@ impl Prover<'_> {
     fn closure(&self, body: BodyId) -> Option<Closure> {
         let lowered = self.lowered(FnId(body.function));
         let mut exprs = self.exprs(&lowered);
-        let expr = exprs.find(|own| own.form == Form::Closure && own.code() == Some(body))?;
+        let expr = exprs.find(|own| own.is_closure() && own.code() == Some(body))?;
         let Ty::Callable(ty) = &expr.value.ty else {
             return None;
         };
         Some(Closure {
             ty: Arc::clone(ty),
-            n_params: expr.n_params,
+            n_params: expr.children().count() - 1,
             is_detached: expr.is_detached(),
             is_run: expr.is_run(),
         })
@@ -217,10 +216,8 @@ impl Prover<'_> {
         let mut events = Vec::new();
         for lowered in self.lowered_statics() {
             let is_stored = |own: &Cursor<'_>| {
-                matches!(own.form, Form::Closure | Form::Item(_))
-                    && own
-                        .parent
-                        .is_none_or(|at| !Cursor { at, ..*own }.runs(*own))
+                (own.is_closure() || own.is_item())
+                    && own.user().is_none_or(|call| !own.to(call).runs(*own))
             };
             let values = self.exprs(&lowered).filter(is_stored);
             events.extend(values.flat_map(Cursor::parts).map(Cursor::event));
@@ -275,20 +272,15 @@ impl Prover<'_> {
 impl Cursor<'_> {
     /// Returns the body of this closure or async block.
     pub(super) fn code(self) -> Option<BodyId> {
-        let first = self.children.first()?;
-        Some(self.lowered.trace.exprs[*first].body)
+        Some(self.subexpressions().next()?.body)
     }
 
     /// Returns `true` if this value comes from a parameter of a closure that may be stored.
     pub(super) fn is_of_stored_closure(self) -> bool {
         let root = self.value.place.path.as_ref().map(|path| &path.root);
-        let mut outer = self
-            .lowered
-            .trace
-            .ancestors(self.at)
-            .map(|at| Cursor { at, ..self });
+        let mut outer = self.ancestors().map(|outer| self.to(outer));
         matches!(root, Some(Root::Param { body, .. })
-            if outer.any(|own| own.form == Form::Closure && own.code() == Some(*body) && !own.is_run()))
+            if outer.any(|own| own.is_closure() && own.code() == Some(*body) && !own.is_run()))
     }
 
     /// Adds to `leads` the code that may run when the function that this path names applies `used` to
@@ -297,7 +289,7 @@ impl Cursor<'_> {
         match self.around().next().filter(|_| self.is_run()) {
             Some(call) => call
                 .operands()
-                .filter(|own| own.at != self.at)
+                .filter(|own| own.id != self.id)
                 .for_each(|own| own.used(used, leads)),
             None => leads.extend(Lead::on_any_value(used)),
         }
@@ -315,7 +307,7 @@ impl Cursor<'_> {
         let Some(data) = self.declaration() else {
             return self.callee.is_some() && index.runs_at_once(&self.name());
         };
-        let position = self.operands().position(|own| own.at == code.at);
+        let position = self.operands().position(|own| own.id == code.id);
         let param = position
             .and_then(|at| at.checked_sub(usize::from(data.def.self_param.is_some())))
             .and_then(|at| data.def.params.get(at));

@@ -1,6 +1,11 @@
 //! Tracks code that was not analysed, and the functions and types that it may affect: items
 //! disabled by `cfg`, parse gaps and missing files.
 
+#![expect(
+    clippy::disallowed_methods,
+    reason = "this code has nothing but its text"
+)]
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::sync::Arc;
@@ -16,7 +21,7 @@ use crate::syntax::ir::{Item, ItemKind, Name, TypeRef};
 use crate::syntax::lower::parse_file;
 use crate::types::index::Owner;
 use crate::verify::prover::leads::{Event, Gap, Lead, Use};
-use crate::verify::prover::lowered::{Lowered, first_segment, last_segment};
+use crate::verify::prover::lowered::{Cursor, Lowered, first_segment, last_segment};
 use crate::verify::prover::{DoubtStep, Prover, Subject};
 
 /// The maximum depth to which the files of a disabled module are read. `#[path]` attributes can
@@ -69,7 +74,10 @@ struct Owners {
 
 impl Unread {
     pub(super) fn of(workspace: &Workspace) -> Unread {
-        let mut unread = Unread::default();
+        let mut unread = Unread {
+            function_constants: function_constants(workspace),
+            ..Unread::default()
+        };
         for source in &workspace.sources.crates {
             let files: BTreeSet<FileId> = source
                 .module_files
@@ -263,13 +271,6 @@ impl Unread {
         }
 
         let text = file.text();
-        let constants = text
-            .split("const ")
-            .skip(1)
-            .filter_map(|rest| rest.split(['=', ';']).next()?.split_once(':'));
-        let functions = constants.filter(|(_, ty)| ty.contains("fn(") || ty.contains("Fn("));
-        self.function_constants
-            .extend(functions.map(|(name, _)| Name::new(name.trim())));
 
         let tokens = text
             .contains("include!")
@@ -407,8 +408,12 @@ impl Prover<'_> {
                 .is_some_and(|id| index.is_own_trait(id));
 
         let krate = index.crate_of(data.module).name;
-        let text = self.workspace.digest_text(data.span);
-        let words: BTreeSet<Name> = text.split(' ').filter_map(Name::find).collect();
+        // Under another `cfg`, any name in the function may stand for an unread item.
+        let words: BTreeSet<Name> = self
+            .workspace
+            .unread_tokens(data.span)
+            .filter_map(Name::find)
+            .collect();
         let mut events = self.unread().events(|other| {
             let is_cfg_variant = (other.step.item == krate && other.owner.ty == own.ty)
                 || (is_dispatched && other.owner.of_trait == own.of_trait);
@@ -478,11 +483,9 @@ impl Prover<'_> {
 /// in the arguments of a macro that was not expanded.
 fn unread_functions(workspace: &Workspace) -> BTreeSet<Name> {
     let mut counts: BTreeMap<&str, i32> = BTreeMap::new();
-    for file in workspace.files() {
-        for rest in file.text().split("fn ").skip(1) {
-            let name = rest.split(|c| !is_word(c)).next().unwrap_or_default();
-            *counts.entry(name).or_default() += 1;
-        }
+    let mut tokens = workspace.all_tokens();
+    while tokens.any(|token| token == "fn") {
+        *counts.entry(tokens.next().unwrap_or_default()).or_default() += 1;
     }
     let mut seen = BTreeSet::new();
     for function in workspace
@@ -496,6 +499,23 @@ fn unread_functions(workspace: &Workspace) -> BTreeSet<Name> {
     }
     let unread = counts.into_iter().filter(|(_, n)| *n > 0);
     unread.map(|(name, _)| Name::new(name)).collect()
+}
+
+/// Returns the names of the constants whose type has a function in it, in unread code too.
+fn function_constants(workspace: &Workspace) -> BTreeSet<Name> {
+    let (mut tokens, mut names) = (workspace.all_tokens(), BTreeSet::new());
+    while tokens.any(|token| token == "const") {
+        if let (Some(name), Some(":")) = (tokens.next(), tokens.next()) {
+            let mut ty = tokens
+                .by_ref()
+                .take_while(|token| !matches!(*token, "=" | ";" | "{"));
+            names.extend(
+                ty.any(|token| matches!(token, "fn" | "Fn"))
+                    .then(|| Name::new(name)),
+            );
+        }
+    }
+    names
 }
 
 /// Returns `true` if the predicate only holds for tests and documentation, so that the code is not
@@ -533,7 +553,17 @@ fn owners(item: &Item) -> Owners {
 fn type_name(ty: &TypeRef) -> Option<Name> {
     match ty {
         TypeRef::Path(path) => path.segments.last().map(|last| last.name),
-        TypeRef::Ref(inner) => type_name(inner),
+        TypeRef::Ref(inner, _) => type_name(inner),
         _ => None,
+    }
+}
+
+impl Cursor<'_> {
+    /// Returns the text of this unanalysed expression, unless it comes from a macro's definition.
+    pub(super) fn gap(self) -> Gap {
+        match self.range().start.call() {
+            0 => Gap::Text(self.prover.workspace.text(self.span()).into()),
+            _ => Gap::Unknown,
+        }
     }
 }

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use crate::base::ids::{FnId, TypeId};
 use crate::base::locks::{LockClass, LockFamily, Root};
 use crate::body::flow::build::Pending;
-use crate::body::flow::trace::{Called, Form};
+use crate::body::typed::{Called, NodeKind};
 use crate::types::index::{FnData, ImplData, Index};
 use crate::types::{Bound, Ty};
 use crate::verify::prover::leads::{Lead, Node, Use};
@@ -238,7 +238,7 @@ impl<'a> Cursor<'a> {
             // Waiting on this handle waits for this particular task.
             let task = self
                 .operands()
-                .next_back()
+                .last()
                 .filter(|_| matches!(used, Use::Run | Use::Any));
             return task.into_iter().for_each(|task| task.used(Use::Run, leads));
         }
@@ -265,16 +265,16 @@ impl<'a> Cursor<'a> {
         if !is_opaque(ty) || (used == Use::Drop && is_borrowed()) {
             return;
         }
-        match &self.form {
-            Form::Variable(_) if self.origin() == Origin::Given => {}
-            Form::Variable(_) => {
+        match self.kind() {
+            NodeKind::Variable if self.origin() == Origin::Given => {}
+            NodeKind::Variable => {
                 leads.push(Lead::May(Node::Variables(function, used)));
                 // The caller of a stored closure counts the drops of its arguments.
                 let is_any =
                     used != Use::Drop && ty.peeled().is_unknown() && self.is_of_stored_closure();
                 leads.extend(is_any.then_some(Lead::OnArgument(used)));
             }
-            Form::Await => self
+            NodeKind::Await => self
                 .operands()
                 .for_each(|future| future.sources(used, leads)),
             _ => self.sources(used, leads),
@@ -285,23 +285,22 @@ impl<'a> Cursor<'a> {
     /// built from, and adds the code that may run to `leads`.
     fn sources(self, used: Use, leads: &mut Vec<Lead>) {
         let function = self.lowered.function;
-        if let (Form::Field(name), true) = (&self.form, self.value.ty.is_unknown()) {
-            leads.extend((used == Use::Reach).then_some(Lead::May(Node::MapsNamed(*name))));
+        if self.kind() == NodeKind::Field && self.value.ty.is_unknown() {
+            leads.extend((used == Use::Reach).then_some(Lead::May(Node::MapsNamed(self.ident()))));
         }
 
-        match &self.form {
+        match self.kind() {
             _ if self.acquires.is_some() => {}
-            Form::Variable(_) => leads.push(Lead::May(Node::Variables(function, used))),
-            Form::Field(_) if !self.value.ty.is_unknown() => {}
+            NodeKind::Variable => leads.push(Lead::May(Node::Variables(function, used))),
+            NodeKind::Field if !self.value.ty.is_unknown() => {}
             // The closure's result, and the values that it captures.
-            Form::Closure => {
-                let within = (self.at..).zip(self.lowered.trace.within(self.at)).skip(1);
+            NodeKind::Closure | NodeKind::Async => {
+                let result = self.subexpressions().last();
                 let is_part = |part: &Cursor<'_>| {
-                    Some(&part.at) == self.children.last()
-                        || (used == Use::Drop && matches!(part.form, Form::Variable(_)))
+                    Some(part.expr) == result
+                        || (used == Use::Drop && part.kind() == NodeKind::Variable)
                 };
-                within
-                    .map(|(at, _)| Cursor { at, ..self })
+                self.parts()
                     .filter(is_part)
                     .for_each(|part| part.used(used, leads));
             }
@@ -364,19 +363,21 @@ impl<'a> Cursor<'a> {
     fn origin(self) -> Origin {
         let path = self.value.place.path.as_ref();
         match (
-            &self.form,
+            self.kind(),
             path.map(|path| (&path.root, path.projections.is_empty())),
         ) {
-            (Form::Variable(_), Some((Root::Param { body, .. }, true))) if body.part == 0 => {
+            (NodeKind::Variable, Some((Root::Param { body, .. }, true))) if body.part == 0 => {
                 Origin::Given
             }
-            (Form::Variable(_), _) if self.value.pending.is_some() || self.is_plain_iterator() => {
+            (NodeKind::Variable, _) if self.value.pending.is_some() || self.is_plain_iterator() => {
                 Origin::Operands
             }
-            (Form::Variable(_) | Form::Field(_) | Form::Static(_), _) => Origin::Stored,
+            (NodeKind::Variable | NodeKind::Field | NodeKind::Path, _) if !self.is_item() => {
+                Origin::Stored
+            }
             // A value taken from a lock or a channel.
             _ if self.acquires.is_some() && self.value.pending.is_none() => Origin::Stored,
-            (Form::Await, _) if self.operands().any(|future| future.targets().is_empty()) => {
+            (NodeKind::Await, _) if self.operands().any(|future| future.targets().is_empty()) => {
                 Origin::Stored
             }
             _ => Origin::Operands,
@@ -393,24 +394,29 @@ impl<'a> Cursor<'a> {
     /// destination may hide part of it.
     pub(super) fn is_kept(self) -> bool {
         let Some(outer) = self.around().next() else {
-            return self.body.part == 0 && self.form != Form::Let && self.is_erased();
+            return self.body.part == 0 && self.kind() != NodeKind::Let && self.is_erased();
         };
-        match outer.form {
-            Form::Let | Form::Branch | Form::For | Form::While { .. } | Form::Macro { .. } => {
+        match outer.kind() {
+            kind if matches!(
+                kind,
+                NodeKind::Let | NodeKind::If | NodeKind::Match | NodeKind::For | NodeKind::While
+            ) || outer.macro_name().is_some() =>
+            {
                 // The parts that a pattern takes from another crate's type have no known type.
                 is_opaque(&self.value.ty)
-                    || (outer.form == Form::Branch
+                    || (outer.is_branch()
                         && matches!(self.value.ty.peeled(), Ty::Outside(_, args) if !args.is_empty()))
             }
-            Form::Assign => true,
-            Form::Exit => self.is_erased(),
-            Form::Method(_) | Form::Call(_) if outer.may_mix_operands() => {
+            NodeKind::Assign => true,
+            NodeKind::Return | NodeKind::Break | NodeKind::Continue => self.is_erased(),
+            NodeKind::MethodCall | NodeKind::Call | NodeKind::ValueCall
+                if outer.may_mix_operands() =>
+            {
                 outer.operands().any(|other| {
-                    let is_filled = matches!(other.form, Form::Variable(_) | Form::Borrow)
+                    let is_filled = matches!(other.kind(), NodeKind::Variable | NodeKind::Borrow)
                         && has_unknown(&other.value.ty);
-                    other.at != self.at
-                        && (is_filled
-                            || (other.form == Form::Closure && has_unknown(&self.value.ty)))
+                    other.id != self.id
+                        && (is_filled || (other.is_closure() && has_unknown(&self.value.ty)))
                 })
             }
             _ => false,

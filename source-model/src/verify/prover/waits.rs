@@ -1,7 +1,7 @@
 //! Detects waits for another task or thread, which may itself need a lock before it responds.
 
 use crate::base::locks::{LockFamily, Wait};
-use crate::body::flow::trace::Form;
+use crate::body::typed::NodeKind;
 use crate::types::Ty;
 use crate::types::index::TypeData;
 use crate::verify::prover::leads::Lead;
@@ -85,7 +85,7 @@ impl Cursor<'_> {
         let is_awaited = self
             .around()
             .next()
-            .is_some_and(|outer| outer.form == Form::Await);
+            .is_some_and(|outer| outer.kind() == NodeKind::Await);
         let receiver = self
             .receiver()
             .and_then(|own| self.index().derefs(&own.value.ty).last());
@@ -137,9 +137,8 @@ impl Cursor<'_> {
                 call.targets().is_empty() && call.reads_shared_state()
             })
         };
-        let exits = |branch: &Cursor<'_>| {
-            branch.form == Form::Branch && branch.parts().any(|own| own.form == Form::Exit)
-        };
+        let exits =
+            |branch: &Cursor<'_>| branch.is_branch() && branch.parts().any(|own| own.is_jump());
         let ends_by_others = || {
             self.parts()
                 .filter(exits)
@@ -147,16 +146,22 @@ impl Cursor<'_> {
                 .any(asks)
         };
 
-        let polls = match self.form {
+        let polls = match self.kind() {
             // A loop that drains a queue ends when the queue is empty.
-            Form::While { is_let: true } => calls(&POLLING),
-            Form::For => calls(&POLLING) && (calls(&["load", "try_recv"]) || ends_by_others()),
-            Form::While { .. } => {
-                (self.children.len() == 1 && !calls(&["next", "pop", "pop_front"]))
+            NodeKind::While
+                if self.child(0).is_some_and(|head| {
+                    head.kind() == NodeKind::Matches && head.macro_name().is_none()
+                }) =>
+            {
+                calls(&POLLING)
+            }
+            NodeKind::For => calls(&POLLING) && (calls(&["load", "try_recv"]) || ends_by_others()),
+            NodeKind::While => {
+                (self.operands().count() == 1 && !calls(&["next", "pop", "pop_front"]))
                     || pauses()
                     || self.operands().take(1).any(asks)
             }
-            Form::Loop => {
+            NodeKind::Loop => {
                 let is_exchange = calls(&["compare_exchange", "compare_exchange_weak"]);
                 pauses()
                     || ends_by_others()
@@ -170,7 +175,7 @@ impl Cursor<'_> {
             let mut earlier = self
                 .prover
                 .exprs(self.lowered)
-                .filter(|other| other.at < self.at && other.callee.is_some());
+                .filter(|other| other.id < self.id && other.callee.is_some());
             earlier.any(|other| other.calls_within(N_CALLS_DEEP, &|call| call.is_spawn()))
         };
         polls.then(|| Lead::Polls(self.innermost_loop().is_none() && !has_spawn()))
@@ -182,7 +187,7 @@ impl Cursor<'_> {
         let expects_constant = self
             .operands()
             .nth(1)
-            .is_some_and(|old| matches!(old.form, Form::Literal(_) | Form::Static(_)));
+            .is_some_and(|old| old.kind() == NodeKind::Literal || old.static_id.is_some());
         self.acquires.is_some()
             || ["borrow", "load", "lock", "strong_count", "swap", "try_recv"]
                 .contains(&self.name().as_str())
@@ -196,18 +201,15 @@ impl Cursor<'_> {
             let lowered = self.prover.lowered(callee);
             self.prover
                 .exprs(&lowered)
-                .filter(|own| own.parent.is_none())
+                .filter(|own| own.user().is_none())
                 .any(|own| own.calls_within(depth - 1, predicate))
         };
-        let mut calls = self
-            .parts()
-            .filter(|part| matches!(part.form, Form::Method(_) | Form::Call(_)));
+        let mut calls = self.parts().filter(|part| part.is_call());
         calls
             .any(|call| predicate(call) || (depth > 0 && call.targets().into_iter().any(in_callee)))
     }
 
     pub(super) fn innermost_loop(self) -> Option<Self> {
-        self.around()
-            .find(|outer| matches!(outer.form, Form::For | Form::While { .. } | Form::Loop))
+        self.around().find(|outer| outer.is_loop())
     }
 }
