@@ -3,7 +3,7 @@
 
 pub mod web {
     pub struct Data<T>;
-    impl<T> Data<T> { #[same] pub fn new(value: T) -> Data<T> {} #[same] pub fn get_ref(&self) -> &T {} #[same] pub fn into_inner(self) -> std::sync::Arc<T> {} #[same] pub fn clone(&self) -> Data<T> {} #[same] pub fn from(value: std::sync::Arc<T>) -> Data<T> {} }
+    impl<T> Data<T> { #[same] #[passive] pub fn new(value: T) -> Data<T> {} #[same] pub fn get_ref(&self) -> &T {} #[same] pub fn into_inner(self) -> std::sync::Arc<T> {} #[same] pub fn clone(&self) -> Data<T> {} #[same] pub fn from(value: std::sync::Arc<T>) -> Data<T> {} }
     impl<T> Deref for Data<T> { type Target = std::sync::Arc<T>; }
     pub struct ThinData<T>(pub T);
     impl<T> Deref for ThinData<T> { type Target = T; }

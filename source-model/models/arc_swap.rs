@@ -7,18 +7,18 @@ pub type ArcSwapWeak<T> = ArcSwapAny<std::sync::Weak<T>, DefaultStrategy>;
 pub struct DefaultStrategy;
 pub struct ArcSwapAny<P, S>;
 impl<P, S> ArcSwapAny<P, S> {
-    pub fn new(value: P) -> ArcSwapAny<P, S> {}
+    #[passive] pub fn new(value: P) -> ArcSwapAny<P, S> {}
     pub fn from_pointee<V>(value: V) -> ArcSwapAny<P, S> {}
     pub fn empty() -> ArcSwapAny<P, S> {}
     pub fn const_empty() -> ArcSwapAny<P, S> {}
     pub fn with_strategy(value: P, strategy: S) -> ArcSwapAny<P, S> {}
-    #[same] pub fn load(&self) -> Guard<P, S> {}
+    #[same] #[passive] pub fn load(&self) -> Guard<P, S> {}
     #[same] pub fn load_full(&self) -> P {}
-    pub fn store(&self, value: P) {}
+    #[passive] pub fn store(&self, value: P) {}
     pub fn swap(&self, value: P) -> P {}
     pub fn compare_and_swap<C>(&self, current: C, value: P) -> Guard<P, S> {}
     pub fn rcu<R, F: FnMut(&P) -> R>(&self, f: F) -> P {}
-    #[lazy] pub fn map<I, R, F: Fn(&I) -> &R>(&self, f: F) -> access::Map<&Self, I, F> {}
+    #[lazy] #[passive] pub fn map<I, R, F: Fn(&I) -> &R>(&self, f: F) -> access::Map<&Self, I, F> {}
     #[same] pub fn into_inner(self) -> P {}
 }
 pub struct Guard<P, S>;
@@ -28,13 +28,13 @@ pub use arc_swap::cache::Cache;
 pub mod cache {
     pub struct Cache<A, P>;
     impl<A, P> Cache<A, P> {
-        #[same] pub fn new(source: A) -> Cache<A, P> {}
-        #[same] pub fn load(&mut self) -> &P {}
-        #[lazy] pub fn map<U, F: FnMut(&P) -> &U>(self, f: F) -> MapCache<A, P, F> {}
+        #[same] #[passive] pub fn new(source: A) -> Cache<A, P> {}
+        #[same] #[passive] pub fn load(&mut self) -> &P {}
+        #[lazy] #[passive] pub fn map<U, F: FnMut(&P) -> &U>(self, f: F) -> MapCache<A, P, F> {}
     }
     pub struct MapCache<A, P, F>;
 }
 pub mod access {
     pub struct Map<A, T, F>;
-    impl<A, T, F> Map<A, T, F> { #[lazy] pub fn new<R, G: Fn(&T) -> &R>(source: A, f: G) -> Map<A, T, G> {} }
+    impl<A, T, F> Map<A, T, F> { #[lazy] #[passive] pub fn new<R, G: Fn(&T) -> &R>(source: A, f: G) -> Map<A, T, G> {} }
 }

@@ -4,7 +4,7 @@
 pub mod futures {}
 #[lock(mutex)] pub struct Mutex<T>;
 impl<T> Mutex<T> {
-    #[same] pub fn new(value: T) -> Mutex<T> {}
+    #[same] #[passive] pub fn new(value: T) -> Mutex<T> {}
     #[acquire(exclusive)] pub async fn lock(&self) -> MutexGuard<T> {}
     #[acquire(exclusive)] pub async fn lock_arc(&self) -> MutexGuardArc<T> {}
     #[acquire(exclusive)] pub fn lock_blocking(&self) -> MutexGuard<T> {}
@@ -21,7 +21,7 @@ impl<T> Deref for MutexGuardArc<T> { type Target = T; }
 
 #[lock(rwlock)] pub struct RwLock<T>;
 impl<T> RwLock<T> {
-    #[same] pub fn new(value: T) -> RwLock<T> {}
+    #[same] #[passive] pub fn new(value: T) -> RwLock<T> {}
     #[acquire(shared)] pub async fn read(&self) -> RwLockReadGuard<T> {}
     #[acquire(exclusive)] pub async fn write(&self) -> RwLockWriteGuard<T> {}
     #[acquire(shared, upgradable)] pub async fn upgradable_read(&self) -> RwLockUpgradableReadGuard<T> {}
@@ -53,7 +53,7 @@ impl<T> RwLockWriteGuard<T> {
 impl<T> Deref for RwLockWriteGuard<T> { type Target = T; }
 #[guard(task)] pub struct RwLockUpgradableReadGuard<T>;
 impl<T> RwLockUpgradableReadGuard<T> {
-    #[same] #[becomes(exclusive)] pub async fn upgrade(guard: RwLockUpgradableReadGuard<T>) -> RwLockWriteGuard<T> {}
+    #[same] #[becomes(exclusive)] #[passive] pub async fn upgrade(guard: RwLockUpgradableReadGuard<T>) -> RwLockWriteGuard<T> {}
     #[same] #[becomes(exclusive)] pub fn upgrade_blocking(guard: RwLockUpgradableReadGuard<T>) -> RwLockWriteGuard<T> {}
     #[same] pub fn try_upgrade(guard: RwLockUpgradableReadGuard<T>) -> Result<RwLockWriteGuard<T>, Self> {}
     #[same] #[becomes(shared)] pub fn downgrade(guard: RwLockUpgradableReadGuard<T>) -> RwLockReadGuard<T> {}
@@ -69,7 +69,7 @@ impl<T> RwLockWriteGuardArc<T> {
 impl<T> Deref for RwLockWriteGuardArc<T> { type Target = T; }
 #[guard(task)] pub struct RwLockUpgradableReadGuardArc<T>;
 impl<T> RwLockUpgradableReadGuardArc<T> {
-    #[same] #[becomes(exclusive)] pub async fn upgrade(guard: RwLockUpgradableReadGuardArc<T>) -> RwLockWriteGuardArc<T> {}
+    #[same] #[becomes(exclusive)] #[passive] pub async fn upgrade(guard: RwLockUpgradableReadGuardArc<T>) -> RwLockWriteGuardArc<T> {}
     #[same] #[becomes(exclusive)] pub fn upgrade_blocking(guard: RwLockUpgradableReadGuardArc<T>) -> RwLockWriteGuardArc<T> {}
     #[same] pub fn try_upgrade(guard: RwLockUpgradableReadGuardArc<T>) -> Result<RwLockWriteGuardArc<T>, Self> {}
     #[same] #[becomes(shared)] pub fn downgrade(guard: RwLockUpgradableReadGuardArc<T>) -> RwLockReadGuardArc<T> {}
@@ -78,7 +78,7 @@ impl<T> Deref for RwLockUpgradableReadGuardArc<T> { type Target = T; }
 
 #[lock(semaphore)] pub struct Semaphore;
 impl Semaphore {
-    pub fn new(n: usize) -> Semaphore {}
+    #[passive] pub fn new(n: usize) -> Semaphore {}
     #[acquire(shared)] pub async fn acquire(&self) -> SemaphoreGuard {}
     #[acquire(shared)] pub async fn acquire_arc(&self) -> SemaphoreGuardArc {}
     #[acquire(shared)] pub fn acquire_blocking(&self) -> SemaphoreGuard {}
@@ -92,12 +92,12 @@ impl SemaphoreGuard { pub fn forget(self) {} }
 #[guard(task)] pub struct SemaphoreGuardArc;
 impl SemaphoreGuardArc { pub fn forget(self) {} }
 pub struct Barrier;
-impl Barrier { pub fn new(n: usize) -> Barrier {} pub async fn wait(&self) -> BarrierWaitResult {} pub fn wait_blocking(&self) -> BarrierWaitResult {} }
+impl Barrier { #[passive] pub fn new(n: usize) -> Barrier {} pub async fn wait(&self) -> BarrierWaitResult {} pub fn wait_blocking(&self) -> BarrierWaitResult {} }
 pub struct BarrierWaitResult;
 impl BarrierWaitResult { pub fn is_leader(&self) -> bool {} }
 pub struct OnceCell<T>;
 impl<T> OnceCell<T> {
-    pub fn new() -> OnceCell<T> {}
+    #[passive] pub fn new() -> OnceCell<T> {}
     #[same] pub fn get(&self) -> Option<&T> {}
     #[same] pub fn get_mut(&mut self) -> Option<&mut T> {}
     #[same] pub fn into_inner(self) -> Option<T> {}
@@ -110,6 +110,6 @@ impl<T> OnceCell<T> {
     #[same] pub async fn set(&self, value: T) -> Result<&T, T> {}
     #[same] pub fn set_blocking(&self, value: T) -> Result<&T, T> {}
     #[same] pub fn get_unchecked(&self) -> &T {}
-    #[same] #[take] pub fn take(&mut self) -> Option<T> {}
+    #[same] #[take] #[passive] pub fn take(&mut self) -> Option<T> {}
     pub fn is_initialized(&self) -> bool {}
 }

@@ -18,7 +18,7 @@ pub mod task {
     impl<T> Future for JoinHandle<T> { type Output = T; }
     pub struct Builder;
     impl Builder {
-        pub fn new() -> Builder {} pub fn name(self, name: String) -> Builder {}
+        #[passive] pub fn new() -> Builder {} pub fn name(self, name: String) -> Builder {}
         #[spawn] pub fn spawn<F: Future>(self, future: F) -> std::io::Result<JoinHandle<<F as Future>::Output>> {}
         #[spawn] pub fn local<F: Future>(self, future: F) -> std::io::Result<JoinHandle<<F as Future>::Output>> {}
         #[in_place] pub fn blocking<F: Future>(self, future: F) -> <F as Future>::Output {}

@@ -7,16 +7,16 @@ pub use crossbeam::thread::scope;
 pub mod utils {
     pub use std::cell::RefCell;
     pub struct CachePadded<T>;
-    impl<T> CachePadded<T> { #[same] pub fn new(value: T) -> CachePadded<T> {} #[same] pub fn into_inner(self) -> T {} }
+    impl<T> CachePadded<T> { #[same] #[passive] pub fn new(value: T) -> CachePadded<T> {} #[same] pub fn into_inner(self) -> T {} }
     impl<T> Deref for CachePadded<T> { type Target = T; }
     pub struct Backoff;
-    impl Backoff { pub fn new() -> Backoff {} pub fn spin(&self) {} pub fn snooze(&self) {} pub fn reset(&self) {} pub fn is_completed(&self) -> bool {} }
+    impl Backoff { #[passive] pub fn new() -> Backoff {} pub fn spin(&self) {} pub fn snooze(&self) {} pub fn reset(&self) {} pub fn is_completed(&self) -> bool {} }
 }
 pub use crossbeam::utils::{Backoff, CachePadded};
 pub mod sync {
     #[lock(rwlock)] pub struct ShardedLock<T>;
     impl<T> ShardedLock<T> {
-        #[same] pub fn new(value: T) -> ShardedLock<T> {}
+        #[same] #[passive] pub fn new(value: T) -> ShardedLock<T> {}
         #[acquire(shared)] pub fn read(&self) -> std::sync::LockResult<ShardedLockReadGuard<T>> {}
         #[acquire(exclusive)] pub fn write(&self) -> std::sync::LockResult<ShardedLockWriteGuard<T>> {}
         #[acquire(shared, try)] pub fn try_read(&self) -> std::sync::TryLockResult<ShardedLockReadGuard<T>> {}
@@ -30,9 +30,9 @@ pub mod sync {
     #[guard(blocking)] pub struct ShardedLockWriteGuard<T>;
     impl<T> Deref for ShardedLockWriteGuard<T> { type Target = T; }
     pub struct WaitGroup;
-    impl WaitGroup { pub fn new() -> WaitGroup {} pub fn wait(self) {} pub fn clone(&self) -> WaitGroup {} }
+    impl WaitGroup { #[passive] pub fn new() -> WaitGroup {} pub fn wait(self) {} pub fn clone(&self) -> WaitGroup {} }
     pub struct Parker; pub struct Unparker;
-    impl Parker { pub fn new() -> Parker {} pub fn park(&self) {} pub fn unparker(&self) -> &Unparker {} }
+    impl Parker { #[passive] pub fn new() -> Parker {} pub fn park(&self) {} pub fn unparker(&self) -> &Unparker {} }
     impl Unparker { pub fn unpark(&self) {} pub fn clone(&self) -> Unparker {} }
 }
 pub mod thread {
@@ -56,10 +56,10 @@ pub mod channel {
     pub enum TrySendError<T> { Full(T), Disconnected(T) } pub enum TryRecvError { Empty, Disconnected }
     pub enum SendTimeoutError<T> { Timeout(T), Disconnected(T) } pub enum RecvTimeoutError { Timeout, Disconnected }
     impl<T> Sender<T> {
-        pub fn send(&self, value: T) -> Result<(), SendError<T>> {}
-        pub fn try_send(&self, value: T) -> Result<(), TrySendError<T>> {}
+        #[passive] pub fn send(&self, value: T) -> Result<(), SendError<T>> {}
+        #[passive] pub fn try_send(&self, value: T) -> Result<(), TrySendError<T>> {}
         pub fn send_timeout(&self, value: T, d: std::time::Duration) -> Result<(), SendTimeoutError<T>> {}
-        pub fn is_empty(&self) -> bool {} pub fn is_full(&self) -> bool {} pub fn len(&self) -> usize {}
+        #[passive] pub fn is_empty(&self) -> bool {} pub fn is_full(&self) -> bool {} #[passive] pub fn len(&self) -> usize {}
         #[same] pub fn clone(&self) -> Sender<T> {}
     }
     impl<T> Receiver<T> {
@@ -67,8 +67,8 @@ pub mod channel {
         pub fn try_recv(&self) -> Result<T, TryRecvError> {}
         pub fn recv_timeout(&self, d: std::time::Duration) -> Result<T, RecvTimeoutError> {}
         pub fn recv_deadline(&self, d: std::time::Instant) -> Result<T, RecvTimeoutError> {}
-        pub fn iter(&self) -> impl Iterator<Item = T> {} pub fn try_iter(&self) -> impl Iterator<Item = T> {}
-        pub fn is_empty(&self) -> bool {} pub fn is_full(&self) -> bool {} pub fn len(&self) -> usize {}
+        #[passive] pub fn iter(&self) -> impl Iterator<Item = T> {} pub fn try_iter(&self) -> impl Iterator<Item = T> {}
+        #[passive] pub fn is_empty(&self) -> bool {} pub fn is_full(&self) -> bool {} #[passive] pub fn len(&self) -> usize {}
         #[same] pub fn clone(&self) -> Receiver<T> {}
     }
     impl<T> IntoIterator for Receiver<T> { type Item = T; }

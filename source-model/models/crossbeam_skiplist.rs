@@ -4,24 +4,24 @@
 pub mod map {
     pub struct SkipMap<K, V>;
     impl<K, V> SkipMap<K, V> {
-        pub fn new() -> SkipMap<K, V> {}
-        #[element] pub fn get<Q>(&self, key: &Q) -> Option<Entry<K, V>> {}
+        #[passive] pub fn new() -> SkipMap<K, V> {}
+        #[element] #[by_key] pub fn get<Q>(&self, key: &Q) -> Option<Entry<K, V>> {}
         #[element] pub fn get_or_insert(&self, key: K, value: V) -> Entry<K, V> {}
         #[element] pub fn get_or_insert_with<F: FnOnce() -> V>(&self, key: K, value: F) -> Entry<K, V> {}
-        #[element] pub fn insert(&self, key: K, value: V) -> Entry<K, V> {}
-        #[element] pub fn remove<Q>(&self, key: &Q) -> Option<Entry<K, V>> {}
+        #[element] #[by_key] pub fn insert(&self, key: K, value: V) -> Entry<K, V> {}
+        #[element] #[by_key] pub fn remove<Q>(&self, key: &Q) -> Option<Entry<K, V>> {}
         #[element] pub fn front(&self) -> Option<Entry<K, V>> {}
         #[element] pub fn back(&self) -> Option<Entry<K, V>> {}
-        #[element] pub fn pop_front(&self) -> Option<Entry<K, V>> {}
-        #[element] pub fn pop_back(&self) -> Option<Entry<K, V>> {}
+        #[element] #[passive] pub fn pop_front(&self) -> Option<Entry<K, V>> {}
+        #[element] #[passive] pub fn pop_back(&self) -> Option<Entry<K, V>> {}
         #[element] pub fn lower_bound<Q>(&self, bound: Q) -> Option<Entry<K, V>> {}
         #[element] pub fn upper_bound<Q>(&self, bound: Q) -> Option<Entry<K, V>> {}
-        #[element] pub fn iter(&self) -> impl Iterator<Item = Entry<K, V>> {}
+        #[element] #[passive] pub fn iter(&self) -> impl Iterator<Item = Entry<K, V>> {}
         #[element] pub fn range<Q, R>(&self, range: R) -> impl Iterator<Item = Entry<K, V>> {}
-        pub fn contains_key<Q>(&self, key: &Q) -> bool {}
-        pub fn len(&self) -> usize {}
-        pub fn is_empty(&self) -> bool {}
-        pub fn clear(&self) {}
+        #[by_key] pub fn contains_key<Q>(&self, key: &Q) -> bool {}
+        #[passive] pub fn len(&self) -> usize {}
+        #[passive] pub fn is_empty(&self) -> bool {}
+        #[passive] pub fn clear(&self) {}
     }
     impl<K, V> IntoIterator for SkipMap<K, V> { type Item = Entry<K, V>; }
     pub struct Entry<K, V>;
@@ -37,15 +37,15 @@ pub mod map {
 pub mod set {
     pub struct SkipSet<T>;
     impl<T> SkipSet<T> {
-        pub fn new() -> SkipSet<T> {}
+        #[passive] pub fn new() -> SkipSet<T> {}
         #[element] pub fn get<Q>(&self, key: &Q) -> Option<Entry<T>> {}
         #[element] pub fn insert(&self, key: T) -> Entry<T> {}
         #[element] pub fn remove<Q>(&self, key: &Q) -> Option<Entry<T>> {}
-        #[element] pub fn iter(&self) -> impl Iterator<Item = Entry<T>> {}
+        #[element] #[passive] pub fn iter(&self) -> impl Iterator<Item = Entry<T>> {}
         pub fn contains<Q>(&self, key: &Q) -> bool {}
-        pub fn len(&self) -> usize {}
-        pub fn is_empty(&self) -> bool {}
-        pub fn clear(&self) {}
+        #[passive] pub fn len(&self) -> usize {}
+        #[passive] pub fn is_empty(&self) -> bool {}
+        #[passive] pub fn clear(&self) {}
     }
     pub struct Entry<T>;
     impl<T> Entry<T> { #[same] pub fn value(&self) -> &T {} pub fn remove(&self) -> bool {} }

@@ -4,7 +4,7 @@
 pub use dashmap::mapref::entry::{Entry, OccupiedEntry, VacantEntry};
 #[lock(map)] pub struct DashMap<K, V, S = ()>;
 impl<K, V, S> DashMap<K, V, S> {
-    pub fn new() -> DashMap<K, V, S> {}
+    #[passive] pub fn new() -> DashMap<K, V, S> {}
     pub fn with_capacity(n: usize) -> DashMap<K, V, S> {}
     pub fn with_hasher(s: S) -> DashMap<K, V, S> {}
     pub fn with_shard_amount(n: usize) -> DashMap<K, V, S> {}
@@ -12,29 +12,29 @@ impl<K, V, S> DashMap<K, V, S> {
     pub fn with_capacity_and_shard_amount(n: usize, shards: usize) -> DashMap<K, V, S> {}
     pub fn with_hasher_and_shard_amount(s: S, shards: usize) -> DashMap<K, V, S> {}
     pub fn with_capacity_and_hasher_and_shard_amount(n: usize, s: S, shards: usize) -> DashMap<K, V, S> {}
-    #[acquire(shared, shard)] #[element] pub fn get<Q>(&self, key: &Q) -> Option<Ref<K, V>> {}
-    #[acquire(exclusive, shard)] #[element] pub fn get_mut<Q>(&self, key: &Q) -> Option<RefMut<K, V>> {}
+    #[acquire(shared, shard)] #[element] #[by_key] pub fn get<Q>(&self, key: &Q) -> Option<Ref<K, V>> {}
+    #[acquire(exclusive, shard)] #[element] #[by_key] pub fn get_mut<Q>(&self, key: &Q) -> Option<RefMut<K, V>> {}
     #[acquire(shared, shard, try)] #[element] pub fn try_get<Q>(&self, key: &Q) -> TryResult<Ref<K, V>> {}
     #[acquire(exclusive, shard, try)] #[element] pub fn try_get_mut<Q>(&self, key: &Q) -> TryResult<RefMut<K, V>> {}
-    #[acquire(exclusive, shard)] #[element] pub fn entry(&self, key: K) -> Entry<K, V> {}
+    #[acquire(exclusive, shard)] #[element] #[by_key] pub fn entry(&self, key: K) -> Entry<K, V> {}
     #[acquire(exclusive, shard, try)] #[element] pub fn try_entry(&self, key: K) -> Option<Entry<K, V>> {}
     #[acquire(exclusive, shard)] #[element] #[version(">=7.0.0-0")] pub fn entry_ref<Q>(&self, key: &Q) -> mapref::entry_ref::EntryRef<K, Q, V> {}
-    #[acquire(exclusive, shard)] pub fn insert(&self, key: K, value: V) -> Option<V> {}
-    #[acquire(exclusive, shard)] pub fn remove<Q>(&self, key: &Q) -> Option<(K, V)> {}
+    #[acquire(exclusive, shard)] #[by_key] pub fn insert(&self, key: K, value: V) -> Option<V> {}
+    #[acquire(exclusive, shard)] #[by_key] pub fn remove<Q>(&self, key: &Q) -> Option<(K, V)> {}
     #[acquire(exclusive, shard)] pub fn remove_if<Q, F: FnOnce(&K, &V) -> bool>(&self, key: &Q, f: F) -> Option<(K, V)> {}
     #[acquire(exclusive, shard)] pub fn remove_if_mut<Q, F: FnOnce(&K, &mut V) -> bool>(&self, key: &Q, f: F) -> Option<(K, V)> {}
     #[acquire(exclusive, shard)] pub fn alter<Q, F: FnOnce(&K, V) -> V>(&self, key: &Q, f: F) {}
     #[acquire(exclusive, iterate)] pub fn alter_all<F: FnMut(&K, V) -> V>(&self, f: F) {}
     #[acquire(exclusive, iterate)] pub fn retain<F: FnMut(&K, &mut V) -> bool>(&self, f: F) {}
-    #[acquire(exclusive, iterate)] pub fn clear(&self) {}
+    #[acquire(exclusive, iterate)] #[passive] pub fn clear(&self) {}
     #[acquire(exclusive, iterate)] pub fn shrink_to_fit(&self) {}
-    #[acquire(shared, shard)] pub fn contains_key<Q>(&self, key: &Q) -> bool {}
+    #[acquire(shared, shard)] #[by_key] pub fn contains_key<Q>(&self, key: &Q) -> bool {}
     #[acquire(shared, shard)] pub fn view<Q, R, F: FnOnce(&K, &V) -> R>(&self, key: &Q, f: F) -> Option<R> {}
-    #[acquire(shared, iterate)] pub fn len(&self) -> usize {}
-    #[acquire(shared, iterate)] pub fn is_empty(&self) -> bool {}
+    #[acquire(shared, iterate)] #[passive] pub fn len(&self) -> usize {}
+    #[acquire(shared, iterate)] #[passive] pub fn is_empty(&self) -> bool {}
     #[acquire(shared, iterate)] pub fn capacity(&self) -> usize {}
-    #[acquire(shared, iterate)] #[element] pub fn iter(&self) -> Iter<RefMulti<K, V>> {}
-    #[acquire(exclusive, iterate)] #[element] pub fn iter_mut(&self) -> Iter<RefMutMulti<K, V>> {}
+    #[acquire(shared, iterate)] #[element] #[passive] pub fn iter(&self) -> Iter<RefMulti<K, V>> {}
+    #[acquire(exclusive, iterate)] #[element] #[passive] pub fn iter_mut(&self) -> Iter<RefMutMulti<K, V>> {}
     #[acquire(shared, iterate)] #[element] pub fn par_iter(&self) -> Iter<RefMulti<K, V>> {}
     #[acquire(exclusive, iterate)] #[element] pub fn par_iter_mut(&self) -> Iter<RefMutMulti<K, V>> {}
     #[element] pub fn into_iter(self) -> impl Iterator<Item = (K, V)> {}
@@ -45,7 +45,7 @@ impl<K, V, S> IntoIterator for DashMap<K, V, S> { type Item = (K, V); }
 impl<K, V, S> FromIterator<(K, V)> for DashMap<K, V, S> {}
 #[lock(map)] pub struct DashSet<K, S = ()>;
 impl<K, S> DashSet<K, S> {
-    pub fn new() -> DashSet<K, S> {}
+    #[passive] pub fn new() -> DashSet<K, S> {}
     pub fn with_capacity(n: usize) -> DashSet<K, S> {}
     pub fn with_hasher(s: S) -> DashSet<K, S> {}
     pub fn with_capacity_and_hasher(n: usize, s: S) -> DashSet<K, S> {}
@@ -55,12 +55,12 @@ impl<K, S> DashSet<K, S> {
     #[acquire(shared, shard)] pub fn contains<Q>(&self, key: &Q) -> bool {}
     #[acquire(shared, shard)] #[element] pub fn get<Q>(&self, key: &Q) -> Option<setref::one::Ref<K>> {}
     #[acquire(exclusive, iterate)] pub fn retain<F: FnMut(&K) -> bool>(&self, f: F) {}
-    #[acquire(exclusive, iterate)] pub fn clear(&self) {}
+    #[acquire(exclusive, iterate)] #[passive] pub fn clear(&self) {}
     #[acquire(exclusive, iterate)] pub fn shrink_to_fit(&self) {}
-    #[acquire(shared, iterate)] pub fn len(&self) -> usize {}
-    #[acquire(shared, iterate)] pub fn is_empty(&self) -> bool {}
+    #[acquire(shared, iterate)] #[passive] pub fn len(&self) -> usize {}
+    #[acquire(shared, iterate)] #[passive] pub fn is_empty(&self) -> bool {}
     #[acquire(shared, iterate)] pub fn capacity(&self) -> usize {}
-    #[acquire(shared, iterate)] #[element] pub fn iter(&self) -> Iter<setref::multiple::RefMulti<K>> {}
+    #[acquire(shared, iterate)] #[element] #[passive] pub fn iter(&self) -> Iter<setref::multiple::RefMulti<K>> {}
     #[acquire(shared, iterate)] #[element] pub fn par_iter(&self) -> Iter<setref::multiple::RefMulti<K>> {}
     #[element] pub fn into_iter(self) -> impl Iterator<Item = K> {}
     #[acquire(shared, iterate)] pub fn clone(&self) -> DashSet<K, S> {}
@@ -71,8 +71,8 @@ pub struct ReadOnlyView<K, V, S = ()>;
 impl<K, V, S> ReadOnlyView<K, V, S> {
     #[element] pub fn get<Q>(&self, key: &Q) -> Option<&V> {}
     #[element] pub fn get_key_value<Q>(&self, key: &Q) -> Option<(&K, &V)> {}
-    #[element] pub fn iter(&self) -> impl Iterator<Item = (&K, &V)> {}
-    #[element] pub fn values(&self) -> impl Iterator<Item = &V> {}
+    #[element] #[passive] pub fn iter(&self) -> impl Iterator<Item = (&K, &V)> {}
+    #[element] #[passive] pub fn values(&self) -> impl Iterator<Item = &V> {}
     #[same] pub fn into_inner(self) -> DashMap<K, V, S> {}
 }
 pub mod iter {
@@ -96,7 +96,7 @@ pub mod setref {
 impl<R> Iterator for Iter<R> { type Item = R; }
 pub mod try_result { pub use dashmap::TryResult; }
 pub enum TryResult<R> { Present(R), Absent, Locked }
-impl<R> TryResult<R> { #[same] pub fn unwrap(self) -> R {} #[same] pub fn try_unwrap(self) -> Option<R> {} pub fn is_locked(&self) -> bool {} pub fn is_absent(&self) -> bool {} pub fn is_present(&self) -> bool {} }
+impl<R> TryResult<R> { #[same] #[passive] pub fn unwrap(self) -> R {} #[same] pub fn try_unwrap(self) -> Option<R> {} pub fn is_locked(&self) -> bool {} pub fn is_absent(&self) -> bool {} pub fn is_present(&self) -> bool {} }
 pub mod mapref {
     pub mod one {
         pub use dashmap::{Ref, RefMut};
@@ -179,7 +179,7 @@ impl<K, V> Ref<K, V> {
     #[same] pub fn value(&self) -> &V {}
     pub fn key(&self) -> &K {}
     #[same] pub fn pair(&self) -> (&K, &V) {}
-    #[same] #[yields] pub fn map<U, F: FnOnce(&V) -> &U>(self, f: F) -> Ref<K, U> {}
+    #[same] #[yields] #[passive] pub fn map<U, F: FnOnce(&V) -> &U>(self, f: F) -> Ref<K, U> {}
     #[same] #[yields] pub fn try_map<U, F: FnOnce(&V) -> Option<&U>>(self, f: F) -> Result<Ref<K, U>, Self> {}
 }
 impl<K, V> Deref for Ref<K, V> { type Target = V; }
@@ -191,7 +191,7 @@ impl<K, V> RefMut<K, V> {
     #[same] pub fn pair(&self) -> (&K, &V) {}
     #[same] pub fn pair_mut(&mut self) -> (&K, &mut V) {}
     #[same] #[becomes(shared)] pub fn downgrade(self) -> Ref<K, V> {}
-    #[same] #[yields] pub fn map<U, F: FnOnce(&mut V) -> &mut U>(self, f: F) -> RefMut<K, U> {}
+    #[same] #[yields] #[passive] pub fn map<U, F: FnOnce(&mut V) -> &mut U>(self, f: F) -> RefMut<K, U> {}
     #[same] #[yields] pub fn try_map<U, F: FnOnce(&mut V) -> Option<&mut U>>(self, f: F) -> Result<RefMut<K, U>, Self> {}
 }
 impl<K, V> Deref for RefMut<K, V> { type Target = V; }

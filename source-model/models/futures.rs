@@ -27,7 +27,7 @@ pub mod executor {
     pub struct LocalPool; pub struct LocalSpawner; pub struct ThreadPool;
     impl LocalPool { pub fn spawner(&self) -> LocalSpawner {} #[in_place] pub fn run_until<F: Future>(&mut self, future: F) -> <F as Future>::Output {} }
     impl LocalSpawner { #[spawn] pub fn spawn<F: Future>(&self, future: F) -> Result<(), futures::task::SpawnError> {} #[spawn] pub fn spawn_local<F: Future>(&self, future: F) -> Result<(), futures::task::SpawnError> {} }
-    impl ThreadPool { pub fn new() -> std::io::Result<ThreadPool> {} #[spawn] pub fn spawn_ok<F: Future>(&self, future: F) {} #[spawn] pub fn spawn<F: Future>(&self, future: F) -> Result<(), futures::task::SpawnError> {} }
+    impl ThreadPool { #[passive] pub fn new() -> std::io::Result<ThreadPool> {} #[spawn] pub fn spawn_ok<F: Future>(&self, future: F) {} #[spawn] pub fn spawn<F: Future>(&self, future: F) -> Result<(), futures::task::SpawnError> {} }
 }
 pub mod task { pub use std::task::{Context, Poll, Waker}; pub struct SpawnError; }
 pub mod channel {
@@ -36,8 +36,8 @@ pub mod channel {
         pub fn unbounded<T>() -> (UnboundedSender<T>, UnboundedReceiver<T>) {}
         #[hollow] pub struct Sender<T>; #[hollow] pub struct UnboundedSender<T>; pub struct Receiver<T>; pub struct UnboundedReceiver<T>;
         pub struct SendError; pub struct TrySendError<T>; pub struct RecvError; pub struct TryRecvError;
-        impl<T> Sender<T> { pub async fn send(&mut self, value: T) -> Result<(), SendError> {} pub fn try_send(&mut self, value: T) -> Result<(), TrySendError<T>> {} #[same] pub fn clone(&self) -> Sender<T> {} }
-        impl<T> UnboundedSender<T> { pub async fn send(&mut self, value: T) -> Result<(), SendError> {} pub fn unbounded_send(&self, value: T) -> Result<(), TrySendError<T>> {} #[same] pub fn clone(&self) -> UnboundedSender<T> {} }
+        impl<T> Sender<T> { #[passive] pub async fn send(&mut self, value: T) -> Result<(), SendError> {} #[passive] pub fn try_send(&mut self, value: T) -> Result<(), TrySendError<T>> {} #[same] pub fn clone(&self) -> Sender<T> {} }
+        impl<T> UnboundedSender<T> { #[passive] pub async fn send(&mut self, value: T) -> Result<(), SendError> {} pub fn unbounded_send(&self, value: T) -> Result<(), TrySendError<T>> {} #[same] pub fn clone(&self) -> UnboundedSender<T> {} }
         impl<T> Receiver<T> { pub async fn recv(&mut self) -> Result<T, RecvError> {} pub fn try_recv(&mut self) -> Result<T, TryRecvError> {} }
         impl<T> UnboundedReceiver<T> { pub async fn recv(&mut self) -> Result<T, RecvError> {} pub fn try_recv(&mut self) -> Result<T, TryRecvError> {} }
         impl<T> futures::Stream for Receiver<T> { type Item = T; }
@@ -46,7 +46,7 @@ pub mod channel {
     pub mod oneshot {
         pub fn channel<T>() -> (Sender<T>, Receiver<T>) {}
         #[hollow] pub struct Sender<T>; pub struct Receiver<T>; pub struct Canceled;
-        impl<T> Sender<T> { pub fn send(self, value: T) -> Result<(), T> {} }
+        impl<T> Sender<T> { #[passive] pub fn send(self, value: T) -> Result<(), T> {} }
         impl<T> Receiver<T> { pub fn try_recv(&mut self) -> Result<Option<T>, Canceled> {} }
         impl<T> Future for Receiver<T> { type Output = Result<T, Canceled>; }
     }
@@ -54,7 +54,7 @@ pub mod channel {
 pub mod lock {
     #[lock(mutex)] pub struct Mutex<T>;
     impl<T> Mutex<T> {
-        #[same] pub fn new(value: T) -> Mutex<T> {}
+        #[same] #[passive] pub fn new(value: T) -> Mutex<T> {}
         #[acquire(exclusive)] pub async fn lock(&self) -> MutexGuard<T> {}
         #[acquire(exclusive)] pub async fn lock_owned(self) -> OwnedMutexGuard<T> {}
         #[acquire(exclusive, try)] pub fn try_lock(&self) -> Option<MutexGuard<T>> {}
@@ -63,7 +63,7 @@ pub mod lock {
     }
     #[guard(task)] pub struct MutexGuard<T>;
     impl<T> Deref for MutexGuard<T> { type Target = T; }
-    impl<T> MutexGuard<T> { #[same] pub fn map<U, F: FnOnce(&mut T) -> &mut U>(guard: MutexGuard<T>, f: F) -> MappedMutexGuard<T, U> {} }
+    impl<T> MutexGuard<T> { #[same] #[passive] pub fn map<U, F: FnOnce(&mut T) -> &mut U>(guard: MutexGuard<T>, f: F) -> MappedMutexGuard<T, U> {} }
     #[guard(task)] pub struct MappedMutexGuard<T, U>;
     impl<T, U> Deref for MappedMutexGuard<T, U> { type Target = U; }
     #[guard(task)] pub struct OwnedMutexGuard<T>;

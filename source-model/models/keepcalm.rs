@@ -4,7 +4,7 @@
 
 #[lock(rwlock)] pub struct SharedMut<T>;
 impl<T> SharedMut<T> {
-    #[same] pub fn new(value: T) -> SharedMut<T> {}
+    #[same] #[passive] pub fn new(value: T) -> SharedMut<T> {}
     #[same] pub fn new_mutex(value: T) -> SharedMut<T> {}
     #[acquire(shared)] pub fn read(&self) -> SharedReadLock<T> {}
     #[acquire(exclusive)] pub fn write(&self) -> SharedWriteLock<T> {}
@@ -13,7 +13,7 @@ impl<T> SharedMut<T> {
 }
 #[lock(rwlock)] pub struct Shared<T>;
 impl<T> Shared<T> {
-    #[same] pub fn new(value: T) -> Shared<T> {}
+    #[same] #[passive] pub fn new(value: T) -> Shared<T> {}
     #[acquire(shared)] pub fn read(&self) -> SharedReadLock<T> {}
     #[same] pub fn clone(&self) -> Shared<T> {}
 }

@@ -9,7 +9,7 @@ pub mod mutex {
     use std::time::{Duration, Instant};
     #[lock(mutex)] pub struct Mutex<R, T>;
     impl<R, T> Mutex<R, T> {
-        #[same] pub fn new(value: T) -> Mutex<R, T> {}
+        #[same] #[passive] pub fn new(value: T) -> Mutex<R, T> {}
         #[same] pub fn get_mut(&mut self) -> &mut T {}
         #[same] pub fn into_inner(self) -> T {}
         #[same] pub fn from_raw(raw: R, value: T) -> Mutex<R, T> {}
@@ -26,7 +26,7 @@ pub mod mutex {
     }
     #[guard(blocking)] pub struct MutexGuard<R, T>;
     impl<R, T> MutexGuard<R, T> {
-        #[same] #[yields] pub fn map<U>(guard: MutexGuard<R, T>, f: impl FnOnce(&mut T) -> &mut U) -> MappedMutexGuard<R, U> {}
+        #[same] #[yields] #[passive] pub fn map<U>(guard: MutexGuard<R, T>, f: impl FnOnce(&mut T) -> &mut U) -> MappedMutexGuard<R, U> {}
         #[same] #[yields] pub fn try_map<U>(guard: MutexGuard<R, T>, f: impl FnOnce(&mut T) -> Option<&mut U>) -> Result<MappedMutexGuard<R, U>, Self> {}
         #[same] #[yields] pub fn try_map_or_err<U, E>(guard: MutexGuard<R, T>, f: impl FnOnce(&mut T) -> Result<&mut U, E>) -> Result<MappedMutexGuard<R, U>, (Self, E)> {}
         #[same] #[forget] pub fn leak(guard: MutexGuard<R, T>) -> &mut T {}
@@ -38,7 +38,7 @@ pub mod mutex {
     impl<R, T> Deref for MutexGuard<R, T> { type Target = T; }
     #[guard(blocking)] pub struct MappedMutexGuard<R, T>;
     impl<R, T> MappedMutexGuard<R, T> {
-        #[same] #[yields] pub fn map<U>(guard: MappedMutexGuard<R, T>, f: impl FnOnce(&mut T) -> &mut U) -> MappedMutexGuard<R, U> {}
+        #[same] #[yields] #[passive] pub fn map<U>(guard: MappedMutexGuard<R, T>, f: impl FnOnce(&mut T) -> &mut U) -> MappedMutexGuard<R, U> {}
         #[same] #[yields] pub fn try_map<U>(guard: MappedMutexGuard<R, T>, f: impl FnOnce(&mut T) -> Option<&mut U>) -> Result<MappedMutexGuard<R, U>, Self> {}
         #[same] #[yields] pub fn try_map_or_err<U, E>(guard: MappedMutexGuard<R, T>, f: impl FnOnce(&mut T) -> Result<&mut U, E>) -> Result<MappedMutexGuard<R, U>, (Self, E)> {}
         pub fn unlock_fair(guard: MappedMutexGuard<R, T>) {}
@@ -59,7 +59,7 @@ pub mod remutex {
     use std::time::{Duration, Instant};
     #[lock(mutex, reentrant)] pub struct ReentrantMutex<R, G, T>;
     impl<R, G, T> ReentrantMutex<R, G, T> {
-        #[same] pub fn new(value: T) -> ReentrantMutex<R, G, T> {}
+        #[same] #[passive] pub fn new(value: T) -> ReentrantMutex<R, G, T> {}
         #[same] pub fn get_mut(&mut self) -> &mut T {}
         #[same] pub fn into_inner(self) -> T {}
         #[same] pub fn from_raw(raw: R, thread: G, value: T) -> ReentrantMutex<R, G, T> {}
@@ -76,7 +76,7 @@ pub mod remutex {
     }
     #[guard(blocking)] pub struct ReentrantMutexGuard<R, G, T>;
     impl<R, G, T> ReentrantMutexGuard<R, G, T> {
-        #[same] #[yields] pub fn map<U>(guard: ReentrantMutexGuard<R, G, T>, f: impl FnOnce(&T) -> &U) -> MappedReentrantMutexGuard<R, G, U> {}
+        #[same] #[yields] #[passive] pub fn map<U>(guard: ReentrantMutexGuard<R, G, T>, f: impl FnOnce(&T) -> &U) -> MappedReentrantMutexGuard<R, G, U> {}
         #[same] #[yields] pub fn try_map<U>(guard: ReentrantMutexGuard<R, G, T>, f: impl FnOnce(&T) -> Option<&U>) -> Result<MappedReentrantMutexGuard<R, G, U>, Self> {}
         #[same] #[yields] pub fn try_map_or_err<U, E>(guard: ReentrantMutexGuard<R, G, T>, f: impl FnOnce(&T) -> Result<&U, E>) -> Result<MappedReentrantMutexGuard<R, G, U>, (Self, E)> {}
         pub fn unlock_fair(guard: ReentrantMutexGuard<R, G, T>) {}
@@ -87,7 +87,7 @@ pub mod remutex {
     impl<R, G, T> Deref for ReentrantMutexGuard<R, G, T> { type Target = T; }
     #[guard(blocking)] pub struct MappedReentrantMutexGuard<R, G, T>;
     impl<R, G, T> MappedReentrantMutexGuard<R, G, T> {
-        #[same] #[yields] pub fn map<U>(guard: MappedReentrantMutexGuard<R, G, T>, f: impl FnOnce(&T) -> &U) -> MappedReentrantMutexGuard<R, G, U> {}
+        #[same] #[yields] #[passive] pub fn map<U>(guard: MappedReentrantMutexGuard<R, G, T>, f: impl FnOnce(&T) -> &U) -> MappedReentrantMutexGuard<R, G, U> {}
         #[same] #[yields] pub fn try_map<U>(guard: MappedReentrantMutexGuard<R, G, T>, f: impl FnOnce(&T) -> Option<&U>) -> Result<MappedReentrantMutexGuard<R, G, U>, Self> {}
         #[same] #[yields] pub fn try_map_or_err<U, E>(guard: MappedReentrantMutexGuard<R, G, T>, f: impl FnOnce(&T) -> Result<&U, E>) -> Result<MappedReentrantMutexGuard<R, G, U>, (Self, E)> {}
         pub fn unlock_fair(guard: MappedReentrantMutexGuard<R, G, T>) {}
@@ -108,7 +108,7 @@ pub mod rwlock {
     use std::time::{Duration, Instant};
     #[lock(rwlock)] pub struct RwLock<R, T>;
     impl<R, T> RwLock<R, T> {
-        #[same] pub fn new(value: T) -> RwLock<R, T> {}
+        #[same] #[passive] pub fn new(value: T) -> RwLock<R, T> {}
         #[same] pub fn get_mut(&mut self) -> &mut T {}
         #[same] pub fn into_inner(self) -> T {}
         #[same] pub fn from_raw(raw: R, value: T) -> RwLock<R, T> {}
@@ -150,7 +150,7 @@ pub mod rwlock {
     }
     #[guard(blocking)] pub struct RwLockReadGuard<R, T>;
     impl<R, T> RwLockReadGuard<R, T> {
-        #[same] #[yields] pub fn map<U>(guard: RwLockReadGuard<R, T>, f: impl FnOnce(&T) -> &U) -> MappedRwLockReadGuard<R, U> {}
+        #[same] #[yields] #[passive] pub fn map<U>(guard: RwLockReadGuard<R, T>, f: impl FnOnce(&T) -> &U) -> MappedRwLockReadGuard<R, U> {}
         #[same] #[yields] pub fn try_map<U>(guard: RwLockReadGuard<R, T>, f: impl FnOnce(&T) -> Option<&U>) -> Result<MappedRwLockReadGuard<R, U>, Self> {}
         #[same] #[yields] pub fn try_map_or_err<U, E>(guard: RwLockReadGuard<R, T>, f: impl FnOnce(&T) -> Result<&U, E>) -> Result<MappedRwLockReadGuard<R, U>, (Self, E)> {}
         pub fn unlock_fair(guard: RwLockReadGuard<R, T>) {}
@@ -161,7 +161,7 @@ pub mod rwlock {
     impl<R, T> Deref for RwLockReadGuard<R, T> { type Target = T; }
     #[guard(blocking)] pub struct RwLockWriteGuard<R, T>;
     impl<R, T> RwLockWriteGuard<R, T> {
-        #[same] #[yields] pub fn map<U>(guard: RwLockWriteGuard<R, T>, f: impl FnOnce(&mut T) -> &mut U) -> MappedRwLockWriteGuard<R, U> {}
+        #[same] #[yields] #[passive] pub fn map<U>(guard: RwLockWriteGuard<R, T>, f: impl FnOnce(&mut T) -> &mut U) -> MappedRwLockWriteGuard<R, U> {}
         #[same] #[yields] pub fn try_map<U>(guard: RwLockWriteGuard<R, T>, f: impl FnOnce(&mut T) -> Option<&mut U>) -> Result<MappedRwLockWriteGuard<R, U>, Self> {}
         #[same] #[yields] pub fn try_map_or_err<U, E>(guard: RwLockWriteGuard<R, T>, f: impl FnOnce(&mut T) -> Result<&mut U, E>) -> Result<MappedRwLockWriteGuard<R, U>, (Self, E)> {}
         #[same] #[becomes(shared)] pub fn downgrade(guard: RwLockWriteGuard<R, T>) -> RwLockReadGuard<R, T> {}
@@ -174,7 +174,7 @@ pub mod rwlock {
     impl<R, T> Deref for RwLockWriteGuard<R, T> { type Target = T; }
     #[guard(blocking)] pub struct RwLockUpgradableReadGuard<R, T>;
     impl<R, T> RwLockUpgradableReadGuard<R, T> {
-        #[same] #[becomes(exclusive)] pub fn upgrade(guard: RwLockUpgradableReadGuard<R, T>) -> RwLockWriteGuard<R, T> {}
+        #[same] #[becomes(exclusive)] #[passive] pub fn upgrade(guard: RwLockUpgradableReadGuard<R, T>) -> RwLockWriteGuard<R, T> {}
         #[same] pub fn try_upgrade(guard: RwLockUpgradableReadGuard<R, T>) -> Result<RwLockWriteGuard<R, T>, Self> {}
         #[same] pub fn try_upgrade_for(guard: RwLockUpgradableReadGuard<R, T>, d: Duration) -> Result<RwLockWriteGuard<R, T>, Self> {}
         #[same] pub fn try_upgrade_until(guard: RwLockUpgradableReadGuard<R, T>, at: Instant) -> Result<RwLockWriteGuard<R, T>, Self> {}
@@ -191,7 +191,7 @@ pub mod rwlock {
     impl<R, T> Deref for RwLockUpgradableReadGuard<R, T> { type Target = T; }
     #[guard(blocking)] pub struct MappedRwLockReadGuard<R, T>;
     impl<R, T> MappedRwLockReadGuard<R, T> {
-        #[same] #[yields] pub fn map<U>(guard: MappedRwLockReadGuard<R, T>, f: impl FnOnce(&T) -> &U) -> MappedRwLockReadGuard<R, U> {}
+        #[same] #[yields] #[passive] pub fn map<U>(guard: MappedRwLockReadGuard<R, T>, f: impl FnOnce(&T) -> &U) -> MappedRwLockReadGuard<R, U> {}
         #[same] #[yields] pub fn try_map<U>(guard: MappedRwLockReadGuard<R, T>, f: impl FnOnce(&T) -> Option<&U>) -> Result<MappedRwLockReadGuard<R, U>, Self> {}
         #[same] #[yields] pub fn try_map_or_err<U, E>(guard: MappedRwLockReadGuard<R, T>, f: impl FnOnce(&T) -> Result<&U, E>) -> Result<MappedRwLockReadGuard<R, U>, (Self, E)> {}
         #[same] #[yields] pub fn try_map_or_else<U, E>(guard: MappedRwLockReadGuard<R, T>, f: impl FnOnce(&T) -> Result<&U, E>) -> Result<MappedRwLockReadGuard<R, U>, (Self, E)> {}
@@ -200,7 +200,7 @@ pub mod rwlock {
     impl<R, T> Deref for MappedRwLockReadGuard<R, T> { type Target = T; }
     #[guard(blocking)] pub struct MappedRwLockWriteGuard<R, T>;
     impl<R, T> MappedRwLockWriteGuard<R, T> {
-        #[same] #[yields] pub fn map<U>(guard: MappedRwLockWriteGuard<R, T>, f: impl FnOnce(&mut T) -> &mut U) -> MappedRwLockWriteGuard<R, U> {}
+        #[same] #[yields] #[passive] pub fn map<U>(guard: MappedRwLockWriteGuard<R, T>, f: impl FnOnce(&mut T) -> &mut U) -> MappedRwLockWriteGuard<R, U> {}
         #[same] #[yields] pub fn try_map<U>(guard: MappedRwLockWriteGuard<R, T>, f: impl FnOnce(&mut T) -> Option<&mut U>) -> Result<MappedRwLockWriteGuard<R, U>, Self> {}
         #[same] #[yields] pub fn try_map_or_err<U, E>(guard: MappedRwLockWriteGuard<R, T>, f: impl FnOnce(&mut T) -> Result<&mut U, E>) -> Result<MappedRwLockWriteGuard<R, U>, (Self, E)> {}
         pub fn unlock_fair(guard: MappedRwLockWriteGuard<R, T>) {}
@@ -230,7 +230,7 @@ pub mod rwlock {
     impl<R, T> Deref for ArcRwLockWriteGuard<R, T> { type Target = T; }
     #[guard(blocking)] pub struct ArcRwLockUpgradableReadGuard<R, T>;
     impl<R, T> ArcRwLockUpgradableReadGuard<R, T> {
-        #[same] #[becomes(exclusive)] pub fn upgrade(guard: ArcRwLockUpgradableReadGuard<R, T>) -> ArcRwLockWriteGuard<R, T> {}
+        #[same] #[becomes(exclusive)] #[passive] pub fn upgrade(guard: ArcRwLockUpgradableReadGuard<R, T>) -> ArcRwLockWriteGuard<R, T> {}
         #[same] pub fn try_upgrade(guard: ArcRwLockUpgradableReadGuard<R, T>) -> Result<ArcRwLockWriteGuard<R, T>, Self> {}
         #[same] pub fn try_upgrade_for(guard: ArcRwLockUpgradableReadGuard<R, T>, d: Duration) -> Result<ArcRwLockWriteGuard<R, T>, Self> {}
         #[same] pub fn try_upgrade_until(guard: ArcRwLockUpgradableReadGuard<R, T>, at: Instant) -> Result<ArcRwLockWriteGuard<R, T>, Self> {}

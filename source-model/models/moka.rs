@@ -18,7 +18,7 @@ pub mod sync {
         #[element] pub fn entry(&self, key: K) -> EntrySelector<K, V> {} #[element] pub fn entry_by_ref<Q>(&self, key: &Q) -> EntrySelector<K, V> {}
         #[put] pub fn insert(&self, key: K, value: V) {}
         #[take] #[element] pub fn remove<Q>(&self, key: &Q) -> Option<V> {}
-        #[element] pub fn iter(&self) -> impl Iterator<Item = (std::sync::Arc<K>, V)> {}
+        #[element] #[passive] pub fn iter(&self) -> impl Iterator<Item = (std::sync::Arc<K>, V)> {}
     }
     impl<K, V> EntrySelector<K, V> {
         #[same] pub fn or_default(self) -> moka::Entry<K, V> {} #[same] pub fn or_insert(self, value: V) -> moka::Entry<K, V> {}
@@ -43,7 +43,7 @@ pub mod future {
         #[element] pub fn entry(&self, key: K) -> EntrySelector<K, V> {} #[element] pub fn entry_by_ref<Q>(&self, key: &Q) -> EntrySelector<K, V> {}
         pub async fn insert(&self, key: K, value: V) {} pub async fn invalidate<Q>(&self, key: &Q) {} pub async fn run_pending_tasks(&self) {}
         #[take] #[element] pub async fn remove<Q>(&self, key: &Q) -> Option<V> {}
-        #[element] pub fn iter(&self) -> impl Iterator<Item = (std::sync::Arc<K>, V)> {}
+        #[element] #[passive] pub fn iter(&self) -> impl Iterator<Item = (std::sync::Arc<K>, V)> {}
     }
     impl<K, V> EntrySelector<K, V> {
         #[same] pub async fn or_default(self) -> moka::Entry<K, V> {} #[same] pub async fn or_insert(self, value: V) -> moka::Entry<K, V> {}

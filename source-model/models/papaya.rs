@@ -5,8 +5,8 @@
 pub struct HashMap<K, V, S = ()>; pub type HashMapRef<K, V, S, G> = HashMap<K, V, S>;
 impl<K, V, S> HashMap<K, V, S> {
     #[same] pub fn pin(&self) -> &HashMap<K, V, S> {} #[same] pub fn pin_owned(&self) -> &HashMap<K, V, S> {}
-    #[element] pub fn get<Q>(&self, key: &Q) -> Option<&V> {} #[element] pub fn get_key_value<Q>(&self, key: &Q) -> Option<(&K, &V)> {}
-    #[element] pub fn insert(&self, key: K, value: V) -> Option<&V> {} #[element] pub fn remove<Q>(&self, key: &Q) -> Option<&V> {}
+    #[element] #[by_key] pub fn get<Q>(&self, key: &Q) -> Option<&V> {} #[element] pub fn get_key_value<Q>(&self, key: &Q) -> Option<(&K, &V)> {}
+    #[element] #[by_key] pub fn insert(&self, key: K, value: V) -> Option<&V> {} #[element] #[by_key] pub fn remove<Q>(&self, key: &Q) -> Option<&V> {}
     #[element] pub fn get_or_insert(&self, key: K, value: V) -> &V {}
     #[element] pub fn get_or_insert_with<F: FnOnce() -> V>(&self, key: K, f: F) -> &V {}
     #[element] pub fn try_insert_with<F: FnOnce() -> V>(&self, key: K, f: F) -> Result<&V, &V> {}
@@ -16,7 +16,7 @@ impl<K, V, S> HashMap<K, V, S> {
     #[element] pub fn compute<F: FnMut(Option<(&K, &V)>) -> papaya::Operation<V, T>, T>(&self, key: K, f: F) -> papaya::Compute<K, V, T> {}
     #[element] pub fn remove_if<Q, F: FnMut(&K, &V) -> bool>(&self, key: &Q, f: F) -> Result<Option<(&K, &V)>, (&K, &V)> {}
     #[element] pub fn retain<F: FnMut(&K, &V) -> bool>(&self, f: F) {}
-    #[element] pub fn iter(&self) -> impl Iterator<Item = (&K, &V)> {} #[element] pub fn values(&self) -> impl Iterator<Item = &V> {}
-    pub fn keys(&self) -> impl Iterator<Item = &K> {}
+    #[element] #[passive] pub fn iter(&self) -> impl Iterator<Item = (&K, &V)> {} #[element] #[passive] pub fn values(&self) -> impl Iterator<Item = &V> {}
+    #[passive] pub fn keys(&self) -> impl Iterator<Item = &K> {}
 }
 impl<K, V, S> IntoIterator for HashMap<K, V, S> { type Item = (K, V); }

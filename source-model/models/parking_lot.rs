@@ -13,7 +13,7 @@ pub struct RawMutex; pub struct RawFairMutex; pub struct RawRwLock; pub struct R
 
 #[lock(mutex)] pub struct Mutex<T>;
 impl<T> Mutex<T> {
-    #[same] pub fn new(value: T) -> Mutex<T> {}
+    #[same] #[passive] pub fn new(value: T) -> Mutex<T> {}
     #[same] pub fn get_mut(&mut self) -> &mut T {}
     #[same] pub fn into_inner(self) -> T {}
     #[acquire(exclusive)] pub fn lock(&self) -> MutexGuard<T> {}
@@ -28,7 +28,7 @@ impl<T> Mutex<T> {
 }
 #[guard(blocking)] pub struct MutexGuard<T>;
 impl<T> MutexGuard<T> {
-    #[same] #[yields] pub fn map<U>(guard: MutexGuard<T>, f: impl FnOnce(&mut T) -> &mut U) -> MappedMutexGuard<U> {}
+    #[same] #[yields] #[passive] pub fn map<U>(guard: MutexGuard<T>, f: impl FnOnce(&mut T) -> &mut U) -> MappedMutexGuard<U> {}
     #[same] #[yields] pub fn try_map<U>(guard: MutexGuard<T>, f: impl FnOnce(&mut T) -> Option<&mut U>) -> Result<MappedMutexGuard<U>, Self> {}
     #[same] #[yields] pub fn try_map_or_err<U, E>(guard: MutexGuard<T>, f: impl FnOnce(&mut T) -> Result<&mut U, E>) -> Result<MappedMutexGuard<U>, (Self, E)> {}
     #[same] #[forget] pub fn leak(guard: MutexGuard<T>) -> &mut T {}
@@ -40,7 +40,7 @@ impl<T> MutexGuard<T> {
 impl<T> Deref for MutexGuard<T> { type Target = T; }
 #[guard(blocking)] pub struct MappedMutexGuard<T>;
 impl<T> MappedMutexGuard<T> {
-    #[same] #[yields] pub fn map<U>(guard: MappedMutexGuard<T>, f: impl FnOnce(&mut T) -> &mut U) -> MappedMutexGuard<U> {}
+    #[same] #[yields] #[passive] pub fn map<U>(guard: MappedMutexGuard<T>, f: impl FnOnce(&mut T) -> &mut U) -> MappedMutexGuard<U> {}
     #[same] #[yields] pub fn try_map<U>(guard: MappedMutexGuard<T>, f: impl FnOnce(&mut T) -> Option<&mut U>) -> Result<MappedMutexGuard<U>, Self> {}
     #[same] #[yields] pub fn try_map_or_err<U, E>(guard: MappedMutexGuard<T>, f: impl FnOnce(&mut T) -> Result<&mut U, E>) -> Result<MappedMutexGuard<U>, (Self, E)> {}
     pub fn unlock_fair(guard: MappedMutexGuard<T>) {}
@@ -48,7 +48,7 @@ impl<T> MappedMutexGuard<T> {
 impl<T> Deref for MappedMutexGuard<T> { type Target = T; }
 #[lock(mutex)] pub struct FairMutex<T>;
 impl<T> FairMutex<T> {
-    #[same] pub fn new(value: T) -> FairMutex<T> {}
+    #[same] #[passive] pub fn new(value: T) -> FairMutex<T> {}
     #[same] pub fn get_mut(&mut self) -> &mut T {}
     #[same] pub fn into_inner(self) -> T {}
     #[acquire(exclusive)] pub fn lock(&self) -> FairMutexGuard<T> {}
@@ -65,7 +65,7 @@ pub type FairMutexGuard<T> = lock_api::MutexGuard<RawFairMutex, T>;
 pub type MappedFairMutexGuard<T> = lock_api::MappedMutexGuard<RawFairMutex, T>;
 #[lock(mutex, reentrant)] pub struct ReentrantMutex<T>;
 impl<T> ReentrantMutex<T> {
-    #[same] pub fn new(value: T) -> ReentrantMutex<T> {}
+    #[same] #[passive] pub fn new(value: T) -> ReentrantMutex<T> {}
     #[same] pub fn get_mut(&mut self) -> &mut T {}
     #[same] pub fn into_inner(self) -> T {}
     #[acquire(exclusive)] pub fn lock(&self) -> ReentrantMutexGuard<T> {}
@@ -83,7 +83,7 @@ pub type MappedReentrantMutexGuard<T> = lock_api::MappedReentrantMutexGuard<RawM
 
 #[lock(rwlock)] pub struct RwLock<T>;
 impl<T> RwLock<T> {
-    #[same] pub fn new(value: T) -> RwLock<T> {}
+    #[same] #[passive] pub fn new(value: T) -> RwLock<T> {}
     #[same] pub fn get_mut(&mut self) -> &mut T {}
     #[same] pub fn into_inner(self) -> T {}
     #[acquire(shared)] pub fn read(&self) -> RwLockReadGuard<T> {}
@@ -123,7 +123,7 @@ impl<T> RwLock<T> {
 }
 #[guard(blocking)] pub struct RwLockReadGuard<T>;
 impl<T> RwLockReadGuard<T> {
-    #[same] #[yields] pub fn map<U>(guard: RwLockReadGuard<T>, f: impl FnOnce(&T) -> &U) -> MappedRwLockReadGuard<U> {}
+    #[same] #[yields] #[passive] pub fn map<U>(guard: RwLockReadGuard<T>, f: impl FnOnce(&T) -> &U) -> MappedRwLockReadGuard<U> {}
     #[same] #[yields] pub fn try_map<U>(guard: RwLockReadGuard<T>, f: impl FnOnce(&T) -> Option<&U>) -> Result<MappedRwLockReadGuard<U>, Self> {}
     #[same] #[yields] pub fn try_map_or_err<U, E>(guard: RwLockReadGuard<T>, f: impl FnOnce(&T) -> Result<&U, E>) -> Result<MappedRwLockReadGuard<U>, (Self, E)> {}
     pub fn unlock_fair(guard: RwLockReadGuard<T>) {}
@@ -134,7 +134,7 @@ impl<T> RwLockReadGuard<T> {
 impl<T> Deref for RwLockReadGuard<T> { type Target = T; }
 #[guard(blocking)] pub struct RwLockWriteGuard<T>;
 impl<T> RwLockWriteGuard<T> {
-    #[same] #[yields] pub fn map<U>(guard: RwLockWriteGuard<T>, f: impl FnOnce(&mut T) -> &mut U) -> MappedRwLockWriteGuard<U> {}
+    #[same] #[yields] #[passive] pub fn map<U>(guard: RwLockWriteGuard<T>, f: impl FnOnce(&mut T) -> &mut U) -> MappedRwLockWriteGuard<U> {}
     #[same] #[yields] pub fn try_map<U>(guard: RwLockWriteGuard<T>, f: impl FnOnce(&mut T) -> Option<&mut U>) -> Result<MappedRwLockWriteGuard<U>, Self> {}
     #[same] #[yields] pub fn try_map_or_err<U, E>(guard: RwLockWriteGuard<T>, f: impl FnOnce(&mut T) -> Result<&mut U, E>) -> Result<MappedRwLockWriteGuard<U>, (Self, E)> {}
     #[same] #[becomes(shared)] pub fn downgrade(guard: RwLockWriteGuard<T>) -> RwLockReadGuard<T> {}
@@ -147,7 +147,7 @@ impl<T> RwLockWriteGuard<T> {
 impl<T> Deref for RwLockWriteGuard<T> { type Target = T; }
 #[guard(blocking)] pub struct RwLockUpgradableReadGuard<T>;
 impl<T> RwLockUpgradableReadGuard<T> {
-    #[same] #[becomes(exclusive)] pub fn upgrade(guard: RwLockUpgradableReadGuard<T>) -> RwLockWriteGuard<T> {}
+    #[same] #[becomes(exclusive)] #[passive] pub fn upgrade(guard: RwLockUpgradableReadGuard<T>) -> RwLockWriteGuard<T> {}
     #[same] pub fn try_upgrade(guard: RwLockUpgradableReadGuard<T>) -> Result<RwLockWriteGuard<T>, Self> {}
     #[same] pub fn try_upgrade_for(guard: RwLockUpgradableReadGuard<T>, d: Duration) -> Result<RwLockWriteGuard<T>, Self> {}
     #[same] pub fn try_upgrade_until(guard: RwLockUpgradableReadGuard<T>, at: Instant) -> Result<RwLockWriteGuard<T>, Self> {}
@@ -164,7 +164,7 @@ impl<T> RwLockUpgradableReadGuard<T> {
 impl<T> Deref for RwLockUpgradableReadGuard<T> { type Target = T; }
 #[guard(blocking)] pub struct MappedRwLockReadGuard<T>;
 impl<T> MappedRwLockReadGuard<T> {
-    #[same] #[yields] pub fn map<U>(guard: MappedRwLockReadGuard<T>, f: impl FnOnce(&T) -> &U) -> MappedRwLockReadGuard<U> {}
+    #[same] #[yields] #[passive] pub fn map<U>(guard: MappedRwLockReadGuard<T>, f: impl FnOnce(&T) -> &U) -> MappedRwLockReadGuard<U> {}
     #[same] #[yields] pub fn try_map<U>(guard: MappedRwLockReadGuard<T>, f: impl FnOnce(&T) -> Option<&U>) -> Result<MappedRwLockReadGuard<U>, Self> {}
     #[same] #[yields] pub fn try_map_or_err<U, E>(guard: MappedRwLockReadGuard<T>, f: impl FnOnce(&T) -> Result<&U, E>) -> Result<MappedRwLockReadGuard<U>, (Self, E)> {}
     #[same] #[yields] pub fn try_map_or_else<U, E>(guard: MappedRwLockReadGuard<T>, f: impl FnOnce(&T) -> Result<&U, E>) -> Result<MappedRwLockReadGuard<U>, (Self, E)> {}
@@ -173,7 +173,7 @@ impl<T> MappedRwLockReadGuard<T> {
 impl<T> Deref for MappedRwLockReadGuard<T> { type Target = T; }
 #[guard(blocking)] pub struct MappedRwLockWriteGuard<T>;
 impl<T> MappedRwLockWriteGuard<T> {
-    #[same] #[yields] pub fn map<U>(guard: MappedRwLockWriteGuard<T>, f: impl FnOnce(&mut T) -> &mut U) -> MappedRwLockWriteGuard<U> {}
+    #[same] #[yields] #[passive] pub fn map<U>(guard: MappedRwLockWriteGuard<T>, f: impl FnOnce(&mut T) -> &mut U) -> MappedRwLockWriteGuard<U> {}
     #[same] #[yields] pub fn try_map<U>(guard: MappedRwLockWriteGuard<T>, f: impl FnOnce(&mut T) -> Option<&mut U>) -> Result<MappedRwLockWriteGuard<U>, Self> {}
     #[same] #[yields] pub fn try_map_or_err<U, E>(guard: MappedRwLockWriteGuard<T>, f: impl FnOnce(&mut T) -> Result<&mut U, E>) -> Result<MappedRwLockWriteGuard<U>, (Self, E)> {}
     pub fn unlock_fair(guard: MappedRwLockWriteGuard<T>) {}
@@ -182,7 +182,7 @@ impl<T> Deref for MappedRwLockWriteGuard<T> { type Target = T; }
 
 #[version(">=0.13")] #[lock(rwlock, reader_preferring)] pub struct RecursiveRwLock<T>;
 #[version(">=0.13")] impl<T> RecursiveRwLock<T> {
-    #[same] pub fn new(value: T) -> RecursiveRwLock<T> {}
+    #[same] #[passive] pub fn new(value: T) -> RecursiveRwLock<T> {}
     #[same] pub fn get_mut(&mut self) -> &mut T {}
     #[same] pub fn into_inner(self) -> T {}
     #[acquire(shared)] pub fn read(&self) -> RecursiveRwLockReadGuard<T> {}
@@ -220,7 +220,7 @@ pub type MappedRecursiveRwLockWriteGuard<T> = lock_api::MappedRwLockWriteGuard<R
 
 pub struct Condvar;
 impl Condvar {
-    pub fn new() -> Condvar {}
+    #[passive] pub fn new() -> Condvar {}
     pub fn wait<T>(&self, guard: &mut MutexGuard<T>) {}
     pub fn wait_for<T>(&self, guard: &mut MutexGuard<T>, d: Duration) -> WaitTimeoutResult {}
     pub fn wait_until<T>(&self, guard: &mut MutexGuard<T>, at: Instant) -> WaitTimeoutResult {}
@@ -234,7 +234,7 @@ pub struct WaitTimeoutResult;
 impl WaitTimeoutResult { pub fn timed_out(&self) -> bool {} }
 pub struct Once;
 impl Once {
-    pub fn new() -> Once {}
+    #[passive] pub fn new() -> Once {}
     pub fn call_once<F: FnOnce()>(&self, f: F) {}
     pub fn call_once_force<F: FnOnce(OnceState)>(&self, f: F) {}
     #[version(">=0.13")] pub fn wait(&self) {}

@@ -5,7 +5,7 @@
 pub mod sync {
     #[lock(map)] pub struct Cache<K, V, W = (), B = (), L = ()>;
     impl<K, V, W, B, L> Cache<K, V, W, B, L> {
-        pub fn new(n: usize) -> Cache<K, V, W, B, L> {}
+        #[passive] pub fn new(n: usize) -> Cache<K, V, W, B, L> {}
         #[acquire(shared, shard)] #[element] pub fn get<Q>(&self, key: &Q) -> Option<V> {}
         #[acquire(shared, shard)] #[element] pub fn peek<Q>(&self, key: &Q) -> Option<V> {}
         #[acquire(shared, shard)] pub fn contains_key<Q>(&self, key: &Q) -> bool {}
@@ -13,11 +13,11 @@ pub mod sync {
         #[acquire(exclusive, shard)] pub fn remove<Q>(&self, key: &Q) -> Option<(K, V)> {}
         #[acquire(exclusive, shard)] pub fn remove_if<Q, F: FnOnce(&V) -> bool>(&self, key: &Q, f: F) -> Option<(K, V)> {}
         #[acquire(exclusive, iterate)] pub fn retain<F: Fn(&K, &V) -> bool>(&self, f: F) {}
-        #[acquire(exclusive, iterate)] pub fn clear(&self) {}
-        #[acquire(shared, iterate)] pub fn len(&self) -> usize {} #[acquire(shared, iterate)] pub fn is_empty(&self) -> bool {}
+        #[acquire(exclusive, iterate)] #[passive] pub fn clear(&self) {}
+        #[acquire(shared, iterate)] #[passive] pub fn len(&self) -> usize {} #[acquire(shared, iterate)] #[passive] pub fn is_empty(&self) -> bool {}
         #[element] pub fn get_or_insert_with<Q, E, F: FnOnce() -> Result<V, E>>(&self, key: &Q, f: F) -> Result<V, E> {}
         #[element] #[in_place] pub fn get_or_insert_async<Q, E, F: Future>(&self, key: &Q, init: F) -> impl Future<Output = Result<V, E>> {}
-        #[element] pub fn iter(&self) -> impl Iterator<Item = (K, V)> {}
+        #[element] #[passive] pub fn iter(&self) -> impl Iterator<Item = (K, V)> {}
     }
 }
 pub mod unsync {
@@ -26,6 +26,6 @@ pub mod unsync {
         #[element] pub fn get<Q>(&self, key: &Q) -> Option<&V> {} #[element] pub fn peek<Q>(&self, key: &Q) -> Option<&V> {}
         #[put] pub fn insert(&mut self, key: K, value: V) {} #[take] #[element] pub fn remove<Q>(&mut self, key: &Q) -> Option<(K, V)> {}
         #[element] pub fn get_or_insert_with<Q, E, F: FnOnce() -> Result<V, E>>(&mut self, key: &Q, f: F) -> Result<Option<&V>, E> {}
-        #[element] pub fn iter(&self) -> impl Iterator<Item = (&K, &V)> {}
+        #[element] #[passive] pub fn iter(&self) -> impl Iterator<Item = (&K, &V)> {}
     }
 }

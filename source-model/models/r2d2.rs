@@ -3,7 +3,7 @@
 
 #[lock(semaphore)] pub struct Pool<M>; #[guard(task)] #[hollow] pub struct PooledConnection<M>; pub struct Error;
 impl<M> Pool<M> {
-    pub fn new(manager: M) -> Result<Pool<M>, Error> {} #[same] pub fn clone(&self) -> Pool<M> {}
+    #[passive] pub fn new(manager: M) -> Result<Pool<M>, Error> {} #[same] pub fn clone(&self) -> Pool<M> {}
     #[acquire(shared)] pub fn get(&self) -> Result<PooledConnection<M>, Error> {} #[acquire(shared, try)] pub fn try_get(&self) -> Option<PooledConnection<M>> {}
     #[acquire(shared)] pub fn get_timeout(&self, limit: std::time::Duration) -> Result<PooledConnection<M>, Error> {}
 }

@@ -30,7 +30,7 @@ impl ThreadPool {
 }
 pub struct ThreadPoolBuilder; pub struct ThreadPoolBuildError;
 impl ThreadPoolBuilder {
-    pub fn new() -> Self {} pub fn num_threads(self, n: usize) -> Self {} pub fn stack_size(self, n: usize) -> Self {} pub fn use_current_thread(self) -> Self {}
+    #[passive] pub fn new() -> Self {} pub fn num_threads(self, n: usize) -> Self {} pub fn stack_size(self, n: usize) -> Self {} pub fn use_current_thread(self) -> Self {}
     #[lazy] pub fn thread_name<F: FnMut(usize) -> String>(self, f: F) -> Self {}
     #[spawn] pub fn start_handler<F: Fn(usize)>(self, f: F) -> Self {}
     #[spawn] pub fn exit_handler<F: Fn(usize)>(self, f: F) -> Self {}

@@ -11,13 +11,13 @@ impl<T> Task<T> { pub fn detach(self) {} pub async fn cancel(self) -> Option<T> 
 impl<T> Future for Task<T> { type Output = T; }
 pub struct Executor;
 impl Executor {
-    pub fn new() -> Executor {}
+    #[passive] pub fn new() -> Executor {}
     #[spawn] pub fn spawn<F: Future>(&self, future: F) -> Task<<F as Future>::Output> {}
     #[in_place] pub fn run<F: Future>(&self, future: F) -> impl Future<Output = <F as Future>::Output> {}
 }
 pub struct LocalExecutor;
 impl LocalExecutor {
-    pub fn new() -> LocalExecutor {}
+    #[passive] pub fn new() -> LocalExecutor {}
     #[spawn] pub fn spawn<F: Future>(&self, future: F) -> Task<<F as Future>::Output> {}
     #[in_place] pub fn run<F: Future>(&self, future: F) -> impl Future<Output = <F as Future>::Output> {}
 }

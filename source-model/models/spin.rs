@@ -12,7 +12,7 @@ pub mod mutex {
     pub use self::ticket::{TicketMutex, TicketMutexGuard};
     #[lock(mutex)] pub struct Mutex<T>;
     impl<T> Mutex<T> {
-        #[same] pub fn new(value: T) -> Mutex<T> {}
+        #[same] #[passive] pub fn new(value: T) -> Mutex<T> {}
         #[same] pub fn get_mut(&mut self) -> &mut T {}
         #[same] pub fn into_inner(self) -> T {}
         #[acquire(exclusive)] pub fn lock(&self) -> MutexGuard<T> {}
@@ -24,7 +24,7 @@ pub mod mutex {
     pub mod fair {
         #[lock(mutex)] pub struct FairMutex<T>;
         impl<T> FairMutex<T> {
-            #[same] pub fn new(value: T) -> FairMutex<T> {}
+            #[same] #[passive] pub fn new(value: T) -> FairMutex<T> {}
             #[same] pub fn get_mut(&mut self) -> &mut T {}
             #[same] pub fn into_inner(self) -> T {}
             #[acquire(exclusive)] pub fn lock(&self) -> FairMutexGuard<T> {}
@@ -39,7 +39,7 @@ pub mod mutex {
     pub mod spin {
         #[lock(mutex)] pub struct SpinMutex<T>;
         impl<T> SpinMutex<T> {
-            #[same] pub fn new(value: T) -> SpinMutex<T> {}
+            #[same] #[passive] pub fn new(value: T) -> SpinMutex<T> {}
             #[same] pub fn get_mut(&mut self) -> &mut T {}
             #[same] pub fn into_inner(self) -> T {}
             #[acquire(exclusive)] pub fn lock(&self) -> SpinMutexGuard<T> {}
@@ -53,7 +53,7 @@ pub mod mutex {
     pub mod ticket {
         #[lock(mutex)] pub struct TicketMutex<T>;
         impl<T> TicketMutex<T> {
-            #[same] pub fn new(value: T) -> TicketMutex<T> {}
+            #[same] #[passive] pub fn new(value: T) -> TicketMutex<T> {}
             #[same] pub fn get_mut(&mut self) -> &mut T {}
             #[same] pub fn into_inner(self) -> T {}
             #[acquire(exclusive)] pub fn lock(&self) -> TicketMutexGuard<T> {}
@@ -67,7 +67,7 @@ pub mod mutex {
 pub mod rwlock {
     #[lock(rwlock, reader_preferring)] pub struct RwLock<T>;
     impl<T> RwLock<T> {
-        #[same] pub fn new(value: T) -> RwLock<T> {}
+        #[same] #[passive] pub fn new(value: T) -> RwLock<T> {}
         #[acquire(shared)] pub fn read(&self) -> RwLockReadGuard<T> {}
         #[acquire(exclusive)] pub fn write(&self) -> RwLockWriteGuard<T> {}
         #[acquire(shared, upgradable, bars_readers)] pub fn upgradeable_read(&self) -> RwLockUpgradableGuard<T> {}
@@ -90,7 +90,7 @@ pub mod rwlock {
     impl<T> Deref for RwLockWriteGuard<T> { type Target = T; }
     #[guard(blocking)] pub struct RwLockUpgradableGuard<T>;
     impl<T> RwLockUpgradableGuard<T> {
-        #[same] #[becomes(exclusive)] pub fn upgrade(self) -> RwLockWriteGuard<T> {}
+        #[same] #[becomes(exclusive)] #[passive] pub fn upgrade(self) -> RwLockWriteGuard<T> {}
         #[same] pub fn try_upgrade(self) -> Result<RwLockWriteGuard<T>, Self> {}
         #[same] pub fn try_upgrade_weak(self) -> Result<RwLockWriteGuard<T>, Self> {}
         #[same] #[becomes(shared)] pub fn downgrade(self) -> RwLockReadGuard<T> {}
@@ -108,7 +108,7 @@ pub mod lock_api {
 pub mod once {
     pub struct Once<T = ()>;
     impl<T> Once<T> {
-        pub fn new() -> Once<T> {}
+        #[passive] pub fn new() -> Once<T> {}
         #[same] pub fn initialized(value: T) -> Once<T> {}
         #[same] pub fn call_once<F: FnOnce() -> T>(&self, f: F) -> &T {}
         #[same] pub fn try_call_once<E, F: FnOnce() -> Result<T, E>>(&self, f: F) -> Result<&T, E> {}
@@ -122,11 +122,11 @@ pub mod once {
 }
 pub mod lazy {
     pub struct Lazy<T, F>;
-    impl<T, F> Lazy<T, F> { #[same] #[lazy] pub fn new<G: FnOnce() -> T>(f: G) -> Lazy<T, G> {} #[same] pub fn force(lazy: &Lazy<T, F>) -> &T {} }
+    impl<T, F> Lazy<T, F> { #[same] #[lazy] #[passive] pub fn new<G: FnOnce() -> T>(f: G) -> Lazy<T, G> {} #[same] pub fn force(lazy: &Lazy<T, F>) -> &T {} }
     impl<T, F> Deref for Lazy<T, F> { type Target = T; }
 }
 pub mod lazylock { pub use spin::lazy::Lazy as LazyLock; }
 pub mod barrier {
     pub struct Barrier;
-    impl Barrier { pub fn new(n: usize) -> Barrier {} pub fn wait(&self) -> std::sync::BarrierWaitResult {} }
+    impl Barrier { #[passive] pub fn new(n: usize) -> Barrier {} pub fn wait(&self) -> std::sync::BarrierWaitResult {} }
 }

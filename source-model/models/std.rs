@@ -24,39 +24,39 @@ pub mod prelude {
 pub mod option {
     pub enum Option<T> { None, Some(T) }
     impl<T> Option<T> {
-        #[same] pub fn unwrap(self) -> T {}
-        #[same] pub fn expect(self, message: &str) -> T {}
-        #[same] pub fn unwrap_or(self, default: T) -> T {}
-        #[same] pub fn unwrap_or_else<F: FnOnce() -> T>(self, f: F) -> T {}
+        #[same] #[passive] pub fn unwrap(self) -> T {}
+        #[same] #[passive] pub fn expect(self, message: &str) -> T {}
+        #[same] #[passive] pub fn unwrap_or(self, default: T) -> T {}
+        #[same] #[passive] pub fn unwrap_or_else<F: FnOnce() -> T>(self, f: F) -> T {}
         #[same] pub fn unwrap_or_default(self) -> T {}
-        #[same] #[yields] pub fn map<U, F: FnOnce(T) -> U>(self, f: F) -> Option<U> {}
+        #[same] #[yields] #[passive] pub fn map<U, F: FnOnce(T) -> U>(self, f: F) -> Option<U> {}
         pub fn map_or<U, F: FnOnce(T) -> U>(self, default: U, f: F) -> U {}
         pub fn map_or_else<U, D: FnOnce() -> U, F: FnOnce(T) -> U>(self, default: D, f: F) -> U {}
-        #[yields] pub fn and_then<U, F: FnOnce(T) -> Option<U>>(self, f: F) -> Option<U> {}
+        #[yields] #[passive] pub fn and_then<U, F: FnOnce(T) -> Option<U>>(self, f: F) -> Option<U> {}
         pub fn and<U>(self, other: Option<U>) -> Option<U> {}
         #[same] pub fn or(self, other: Option<T>) -> Option<T> {}
         #[same] pub fn or_else<F: FnOnce() -> Option<T>>(self, f: F) -> Option<T> {}
         #[same] pub fn filter<P: FnOnce(&T) -> bool>(self, predicate: P) -> Option<T> {}
         #[same] pub fn inspect<F: FnOnce(&T)>(self, f: F) -> Option<T> {}
-        #[same] pub fn ok_or<E>(self, error: E) -> Result<T, E> {}
-        #[same] pub fn ok_or_else<E, F: FnOnce() -> E>(self, error: F) -> Result<T, E> {}
-        pub fn is_some(&self) -> bool {}
-        pub fn is_none(&self) -> bool {}
+        #[same] #[passive] pub fn ok_or<E>(self, error: E) -> Result<T, E> {}
+        #[same] #[passive] pub fn ok_or_else<E, F: FnOnce() -> E>(self, error: F) -> Result<T, E> {}
+        #[passive] pub fn is_some(&self) -> bool {}
+        #[passive] pub fn is_none(&self) -> bool {}
         pub fn is_some_and<F: FnOnce(T) -> bool>(self, f: F) -> bool {}
         pub fn is_none_or<F: FnOnce(T) -> bool>(self, f: F) -> bool {}
         #[same] pub fn as_ref(&self) -> Option<&T> {}
         #[same] pub fn as_mut(&mut self) -> Option<&mut T> {}
         #[same] pub fn as_deref(&self) -> Option<&<T as Deref>::Target> {}
         #[same] pub fn as_deref_mut(&mut self) -> Option<&mut <T as Deref>::Target> {}
-        #[same] #[take] #[replaces] pub fn take(&mut self) -> Option<T> {}
-        #[same] #[take] #[put] #[replaces] pub fn replace(&mut self, value: T) -> Option<T> {}
+        #[same] #[take] #[replaces] #[passive] pub fn take(&mut self) -> Option<T> {}
+        #[same] #[take] #[put] #[replaces] #[passive] pub fn replace(&mut self, value: T) -> Option<T> {}
         #[same] #[put] #[replaces] pub fn insert(&mut self, value: T) -> &mut T {}
         #[same] #[put] pub fn get_or_insert(&mut self, value: T) -> &mut T {}
         #[same] pub fn get_or_insert_with<F: FnOnce() -> T>(&mut self, f: F) -> &mut T {}
         #[same] pub fn get_or_insert_default(&mut self) -> &mut T {}
         #[same] #[take] #[replaces] pub fn take_if<P: FnOnce(&mut T) -> bool>(&mut self, predicate: P) -> Option<T> {}
-        #[same] pub fn iter(&self) -> impl Iterator<Item = &T> {}
-        #[same] pub fn iter_mut(&mut self) -> impl Iterator<Item = &mut T> {}
+        #[same] #[passive] pub fn iter(&self) -> impl Iterator<Item = &T> {}
+        #[same] #[passive] pub fn iter_mut(&mut self) -> impl Iterator<Item = &mut T> {}
         #[same] pub fn into_iter(self) -> impl Iterator<Item = T> {}
         #[same] pub fn cloned(self) -> Option<<T as Deref>::Target> {}
         #[same] pub fn copied(self) -> Option<<T as Deref>::Target> {}
@@ -70,33 +70,33 @@ pub mod option {
 pub mod result {
     pub enum Result<T, E> { Ok(T), Err(E) }
     impl<T, E> Result<T, E> {
-        #[same] pub fn unwrap(self) -> T {}
-        #[same] pub fn expect(self, message: &str) -> T {}
+        #[same] #[passive] pub fn unwrap(self) -> T {}
+        #[same] #[passive] pub fn expect(self, message: &str) -> T {}
         pub fn unwrap_err(self) -> E {}
         pub fn expect_err(self, message: &str) -> E {}
-        #[same] pub fn unwrap_or(self, default: T) -> T {}
-        #[same] pub fn unwrap_or_else<F: FnOnce(E) -> T>(self, f: F) -> T {}
+        #[same] #[passive] pub fn unwrap_or(self, default: T) -> T {}
+        #[same] #[passive] pub fn unwrap_or_else<F: FnOnce(E) -> T>(self, f: F) -> T {}
         #[same] pub fn unwrap_or_default(self) -> T {}
-        #[same] #[yields] pub fn map<U, F: FnOnce(T) -> U>(self, f: F) -> Result<U, E> {}
-        #[same] pub fn map_err<O, F: FnOnce(E) -> O>(self, f: F) -> Result<T, O> {}
+        #[same] #[yields] #[passive] pub fn map<U, F: FnOnce(T) -> U>(self, f: F) -> Result<U, E> {}
+        #[same] #[passive] pub fn map_err<O, F: FnOnce(E) -> O>(self, f: F) -> Result<T, O> {}
         pub fn map_or<U, F: FnOnce(T) -> U>(self, default: U, f: F) -> U {}
         pub fn map_or_else<U, D: FnOnce(E) -> U, F: FnOnce(T) -> U>(self, default: D, f: F) -> U {}
-        #[yields] pub fn and_then<U, F: FnOnce(T) -> Result<U, E>>(self, f: F) -> Result<U, E> {}
+        #[yields] #[passive] pub fn and_then<U, F: FnOnce(T) -> Result<U, E>>(self, f: F) -> Result<U, E> {}
         #[same] pub fn or<O>(self, other: Result<T, O>) -> Result<T, O> {}
         #[same] pub fn or_else<O, F: FnOnce(E) -> Result<T, O>>(self, f: F) -> Result<T, O> {}
         #[same] pub fn inspect_err<F: FnOnce(&E)>(self, f: F) -> Result<T, E> {}
         #[same] pub fn inspect<F: FnOnce(&T)>(self, f: F) -> Result<T, E> {}
-        pub fn is_ok(&self) -> bool {}
-        pub fn is_err(&self) -> bool {}
+        #[passive] pub fn is_ok(&self) -> bool {}
+        #[passive] pub fn is_err(&self) -> bool {}
         pub fn is_ok_and<F: FnOnce(T) -> bool>(self, f: F) -> bool {}
         pub fn is_err_and<F: FnOnce(E) -> bool>(self, f: F) -> bool {}
-        #[same] pub fn ok(self) -> Option<T> {}
-        pub fn err(self) -> Option<E> {}
+        #[same] #[passive] pub fn ok(self) -> Option<T> {}
+        #[passive] pub fn err(self) -> Option<E> {}
         #[same] pub fn as_ref(&self) -> Result<&T, &E> {}
         #[same] pub fn as_mut(&mut self) -> Result<&mut T, &mut E> {}
         #[same] pub fn as_deref(&self) -> Result<&<T as Deref>::Target, &E> {}
         #[same] pub fn as_deref_mut(&mut self) -> Result<&mut <T as Deref>::Target, &mut E> {}
-        #[same] pub fn iter(&self) -> impl Iterator<Item = &T> {}
+        #[same] #[passive] pub fn iter(&self) -> impl Iterator<Item = &T> {}
         #[same] pub fn into_iter(self) -> impl Iterator<Item = T> {}
         #[same] pub fn cloned(self) -> Result<<T as Deref>::Target, E> {}
         #[same] pub fn copied(self) -> Result<<T as Deref>::Target, E> {}
@@ -108,7 +108,7 @@ pub mod result {
 pub mod ops {
     pub trait Deref { type Target; #[same] fn deref(&self) -> &Self::Target; }
     pub trait DerefMut: Deref { #[same] fn deref_mut(&mut self) -> &mut <Self as Deref>::Target; }
-    pub trait Drop { fn drop(&mut self); }
+    pub trait Drop { #[passive] fn drop(&mut self); }
     pub trait Fn {}
     pub trait FnMut {}
     pub trait FnOnce {}
@@ -150,17 +150,17 @@ pub mod borrow {
 }
 
 pub mod mem {
-    #[drops] pub fn drop<T>(value: T) {}
-    #[same] #[take] #[replaces] pub fn take<T>(place: &mut T) -> T {}
-    #[same] #[take] #[put] #[replaces] pub fn replace<T>(place: &mut T, value: T) -> T {}
+    #[drops] #[passive] pub fn drop<T>(value: T) {}
+    #[same] #[take] #[replaces] #[passive] pub fn take<T>(place: &mut T) -> T {}
+    #[same] #[take] #[put] #[replaces] #[passive] pub fn replace<T>(place: &mut T, value: T) -> T {}
     #[replaces] pub fn swap<T>(a: &mut T, b: &mut T) {}
     #[forget] pub fn forget<T>(value: T) {}
     pub struct ManuallyDrop<T>;
     impl<T> ManuallyDrop<T> {
-        #[same] #[forget] pub fn new(value: T) -> ManuallyDrop<T> {}
+        #[same] #[forget] #[passive] pub fn new(value: T) -> ManuallyDrop<T> {}
         #[same] pub fn into_inner(slot: ManuallyDrop<T>) -> T {}
-        #[same] #[take] pub fn take(slot: &mut ManuallyDrop<T>) -> T {}
-        #[clear] pub fn drop(slot: &mut ManuallyDrop<T>) {}
+        #[same] #[take] #[passive] pub fn take(slot: &mut ManuallyDrop<T>) -> T {}
+        #[clear] #[passive] pub fn drop(slot: &mut ManuallyDrop<T>) {}
     }
     impl<T> Deref for ManuallyDrop<T> { type Target = T; }
     pub fn size_of<T>() -> usize {}
@@ -169,7 +169,7 @@ pub mod mem {
 pub mod boxed {
     pub struct Box<T>;
     impl<T> Box<T> {
-        #[same] pub fn new(value: T) -> Box<T> {}
+        #[same] #[passive] pub fn new(value: T) -> Box<T> {}
         #[same] pub fn pin(value: T) -> std::pin::Pin<Box<T>> {}
         #[same] #[forget] pub fn leak(value: Box<T>) -> &mut T {}
         #[same] pub fn into_pin(value: Box<T>) -> std::pin::Pin<Box<T>> {}
@@ -179,7 +179,7 @@ pub mod boxed {
 pub mod rc {
     pub struct Rc<T>;
     impl<T> Rc<T> {
-        #[same] pub fn new(value: T) -> Rc<T> {}
+        #[same] #[passive] pub fn new(value: T) -> Rc<T> {}
         #[same] pub fn clone(&self) -> Rc<T> {}
         #[same] pub fn downgrade(value: &Rc<T>) -> Weak<T> {}
         pub fn ptr_eq(a: &Rc<T>, b: &Rc<T>) -> bool {}
@@ -191,12 +191,12 @@ pub mod rc {
     }
     impl<T> Deref for Rc<T> { type Target = T; }
     pub struct Weak<T>;
-    impl<T> Weak<T> { #[same] pub fn upgrade(&self) -> Option<Rc<T>> {} #[same] pub fn clone(&self) -> Weak<T> {} pub fn new() -> Weak<T> {} }
+    impl<T> Weak<T> { #[same] #[passive] pub fn upgrade(&self) -> Option<Rc<T>> {} #[same] pub fn clone(&self) -> Weak<T> {} #[passive] pub fn new() -> Weak<T> {} }
 }
 pub mod pin {
     pub struct Pin<P>;
     impl<P> Pin<P> {
-        #[same] pub fn new(pointer: P) -> Pin<P> {}
+        #[same] #[passive] pub fn new(pointer: P) -> Pin<P> {}
         #[same] pub fn as_mut(&mut self) -> Pin<&mut <P as Deref>::Target> {}
         #[same] pub fn as_ref(&self) -> Pin<&<P as Deref>::Target> {}
         #[same] pub fn get_mut(self) -> &mut <P as Deref>::Target {}
@@ -213,14 +213,14 @@ pub mod pin {
 pub mod cell {
     #[lock(cell)] pub struct RefCell<T>;
     impl<T> RefCell<T> {
-        #[same] pub fn new(value: T) -> RefCell<T> {}
+        #[same] #[passive] pub fn new(value: T) -> RefCell<T> {}
         #[acquire(shared)] pub fn borrow(&self) -> Ref<T> {}
         #[acquire(exclusive)] pub fn borrow_mut(&self) -> RefMut<T> {}
         #[acquire(shared, try)] pub fn try_borrow(&self) -> Result<Ref<T>, BorrowError> {}
         #[acquire(exclusive, try)] pub fn try_borrow_mut(&self) -> Result<RefMut<T>, BorrowMutError> {}
-        #[acquire(exclusive)] #[take] pub fn replace(&self, value: T) -> T {}
+        #[acquire(exclusive)] #[take] #[passive] pub fn replace(&self, value: T) -> T {}
         #[acquire(exclusive)] #[take] pub fn replace_with<F: FnOnce(&mut T) -> T>(&self, f: F) -> T {}
-        #[acquire(exclusive)] #[take] pub fn take(&self) -> T {}
+        #[acquire(exclusive)] #[take] #[passive] pub fn take(&self) -> T {}
         #[acquire(exclusive)] pub fn swap(&self, other: &RefCell<T>) {}
         #[same] pub fn get_mut(&mut self) -> &mut T {}
         #[same] pub fn into_inner(self) -> T {}
@@ -228,37 +228,37 @@ pub mod cell {
     pub struct BorrowError; pub struct BorrowMutError;
     #[guard(task)] pub struct Ref<T>;
     impl<T> Ref<T> {
-        #[same] #[yields] pub fn map<U>(guard: Ref<T>, f: impl FnOnce(&T) -> &U) -> Ref<U> {}
+        #[same] #[yields] #[passive] pub fn map<U>(guard: Ref<T>, f: impl FnOnce(&T) -> &U) -> Ref<U> {}
         #[same] #[yields] pub fn filter_map<U>(guard: Ref<T>, f: impl FnOnce(&T) -> Option<&U>) -> Result<Ref<U>, Self> {}
         pub fn map_split<U, V>(guard: Ref<T>, f: impl FnOnce(&T) -> (&U, &V)) -> (Ref<U>, Ref<V>) {}
     }
     impl<T> Deref for Ref<T> { type Target = T; }
     #[guard(task)] pub struct RefMut<T>;
     impl<T> RefMut<T> {
-        #[same] #[yields] pub fn map<U>(guard: RefMut<T>, f: impl FnOnce(&mut T) -> &mut U) -> RefMut<U> {}
+        #[same] #[yields] #[passive] pub fn map<U>(guard: RefMut<T>, f: impl FnOnce(&mut T) -> &mut U) -> RefMut<U> {}
         #[same] #[yields] pub fn filter_map<U>(guard: RefMut<T>, f: impl FnOnce(&mut T) -> Option<&mut U>) -> Result<RefMut<U>, Self> {}
         pub fn map_split<U, V>(guard: RefMut<T>, f: impl FnOnce(&mut T) -> (&mut U, &mut V)) -> (RefMut<U>, RefMut<V>) {}
     }
     impl<T> Deref for RefMut<T> { type Target = T; }
     pub struct Cell<T>;
-    impl<T> Cell<T> { pub fn new(value: T) -> Cell<T> {} pub fn get(&self) -> T {} pub fn set(&self, value: T) {} pub fn take(&self) -> T {} pub fn replace(&self, value: T) -> T {} pub fn update<F: FnOnce(T) -> T>(&self, f: F) {} }
+    impl<T> Cell<T> { #[passive] pub fn new(value: T) -> Cell<T> {} pub fn get(&self) -> T {} pub fn set(&self, value: T) {} #[passive] pub fn take(&self) -> T {} #[passive] pub fn replace(&self, value: T) -> T {} pub fn update<F: FnOnce(T) -> T>(&self, f: F) {} }
     pub struct UnsafeCell<T>;
-    impl<T> UnsafeCell<T> { #[same] pub fn new(value: T) -> UnsafeCell<T> {} #[same] pub fn get(&self) -> &mut T {} #[same] pub fn get_mut(&mut self) -> &mut T {} }
+    impl<T> UnsafeCell<T> { #[same] #[passive] pub fn new(value: T) -> UnsafeCell<T> {} #[same] pub fn get(&self) -> &mut T {} #[same] pub fn get_mut(&mut self) -> &mut T {} }
     pub struct OnceCell<T>;
     impl<T> OnceCell<T> {
-        pub fn new() -> OnceCell<T> {}
+        #[passive] pub fn new() -> OnceCell<T> {}
         #[same] pub fn get(&self) -> Option<&T> {}
         #[same] pub fn get_or_init<F: FnOnce() -> T>(&self, f: F) -> &T {}
         #[same] pub fn get_or_try_init<E, F: FnOnce() -> Result<T, E>>(&self, f: F) -> Result<&T, E> {}
         #[same] pub fn get_mut_or_init<F: FnOnce() -> T>(&mut self, f: F) -> &mut T {}
         #[same] pub fn get_mut(&mut self) -> Option<&mut T> {}
         #[same] pub fn into_inner(self) -> Option<T> {}
-        #[same] #[take] pub fn take(&mut self) -> Option<T> {}
+        #[same] #[take] #[passive] pub fn take(&mut self) -> Option<T> {}
         pub fn set(&self, value: T) -> Result<(), T> {}
     }
     pub struct LazyCell<T, F>;
     impl<T, F> LazyCell<T, F> {
-        #[same] #[lazy] pub fn new<G: FnOnce() -> T>(f: G) -> LazyCell<T, G> {}
+        #[same] #[lazy] #[passive] pub fn new<G: FnOnce() -> T>(f: G) -> LazyCell<T, G> {}
         #[same] pub fn force(lazy: &LazyCell<T, F>) -> &T {}
         #[same] pub fn force_mut(lazy: &mut LazyCell<T, F>) -> &mut T {}
     }
@@ -269,7 +269,7 @@ pub mod sync {
     pub use std::rc::Weak as RcWeak;
     pub struct Arc<T>;
     impl<T> Arc<T> {
-        #[same] pub fn new(value: T) -> Arc<T> {}
+        #[same] #[passive] pub fn new(value: T) -> Arc<T> {}
         #[same] pub fn from(value: T) -> Arc<T> {}
         #[same] pub fn pin(value: T) -> std::pin::Pin<Arc<T>> {}
         #[cyclic] pub fn new_cyclic<F: FnOnce(&Weak<T>) -> T>(f: F) -> Arc<T> {}
@@ -284,7 +284,7 @@ pub mod sync {
     }
     impl<T> Deref for Arc<T> { type Target = T; }
     pub struct Weak<T>;
-    impl<T> Weak<T> { #[same] pub fn upgrade(&self) -> Option<Arc<T>> {} #[same] pub fn clone(&self) -> Weak<T> {} pub fn new() -> Weak<T> {} }
+    impl<T> Weak<T> { #[same] #[passive] pub fn upgrade(&self) -> Option<Arc<T>> {} #[same] pub fn clone(&self) -> Weak<T> {} #[passive] pub fn new() -> Weak<T> {} }
 
     pub type LockResult<G> = Result<G, PoisonError<G>>;
     pub type TryLockResult<G> = Result<G, TryLockError<G>>;
@@ -298,12 +298,12 @@ pub mod sync {
 
     #[lock(mutex)] pub struct Mutex<T>;
     impl<T> Mutex<T> {
-        #[same] pub fn new(value: T) -> Mutex<T> {}
+        #[same] #[passive] pub fn new(value: T) -> Mutex<T> {}
         #[acquire(exclusive)] pub fn lock(&self) -> LockResult<MutexGuard<T>> {}
         #[acquire(exclusive, try)] pub fn try_lock(&self) -> TryLockResult<MutexGuard<T>> {}
         #[acquire(exclusive)] pub fn get_cloned(&self) -> Result<T, PoisonError<()>> {}
         #[acquire(exclusive)] pub fn set(&self, value: T) -> Result<(), PoisonError<T>> {}
-        #[acquire(exclusive)] #[take] pub fn replace(&self, value: T) -> LockResult<T> {}
+        #[acquire(exclusive)] #[take] #[passive] pub fn replace(&self, value: T) -> LockResult<T> {}
         #[same] pub fn get_mut(&mut self) -> LockResult<&mut T> {}
         #[same] pub fn into_inner(self) -> LockResult<T> {}
         pub fn is_poisoned(&self) -> bool {}
@@ -311,19 +311,19 @@ pub mod sync {
     }
     #[guard(blocking)] pub struct MutexGuard<T>;
     impl<T> MutexGuard<T> {
-        #[same] #[yields] pub fn map<U>(guard: MutexGuard<T>, f: impl FnOnce(&mut T) -> &mut U) -> MappedMutexGuard<U> {}
+        #[same] #[yields] #[passive] pub fn map<U>(guard: MutexGuard<T>, f: impl FnOnce(&mut T) -> &mut U) -> MappedMutexGuard<U> {}
         #[same] #[yields] pub fn filter_map<U>(guard: MutexGuard<T>, f: impl FnOnce(&mut T) -> Option<&mut U>) -> Result<MappedMutexGuard<U>, Self> {}
     }
     impl<T> Deref for MutexGuard<T> { type Target = T; }
     #[guard(blocking)] pub struct MappedMutexGuard<T>;
     impl<T> MappedMutexGuard<T> {
-        #[same] #[yields] pub fn map<U>(guard: MappedMutexGuard<T>, f: impl FnOnce(&mut T) -> &mut U) -> MappedMutexGuard<U> {}
+        #[same] #[yields] #[passive] pub fn map<U>(guard: MappedMutexGuard<T>, f: impl FnOnce(&mut T) -> &mut U) -> MappedMutexGuard<U> {}
         #[same] #[yields] pub fn filter_map<U>(guard: MappedMutexGuard<T>, f: impl FnOnce(&mut T) -> Option<&mut U>) -> Result<MappedMutexGuard<U>, Self> {}
     }
     impl<T> Deref for MappedMutexGuard<T> { type Target = T; }
     #[lock(mutex, reentrant)] pub struct ReentrantLock<T>;
     impl<T> ReentrantLock<T> {
-        #[same] pub fn new(value: T) -> ReentrantLock<T> {}
+        #[same] #[passive] pub fn new(value: T) -> ReentrantLock<T> {}
         #[same] pub fn get_mut(&mut self) -> &mut T {}
         #[same] pub fn into_inner(self) -> T {}
         #[acquire(exclusive)] pub fn lock(&self) -> ReentrantLockGuard<T> {}
@@ -333,40 +333,40 @@ pub mod sync {
 
     #[lock(rwlock)] pub struct RwLock<T>;
     impl<T> RwLock<T> {
-        #[same] pub fn new(value: T) -> RwLock<T> {}
+        #[same] #[passive] pub fn new(value: T) -> RwLock<T> {}
         #[acquire(shared)] pub fn read(&self) -> LockResult<RwLockReadGuard<T>> {}
         #[acquire(exclusive)] pub fn write(&self) -> LockResult<RwLockWriteGuard<T>> {}
         #[acquire(shared, try)] pub fn try_read(&self) -> TryLockResult<RwLockReadGuard<T>> {}
         #[acquire(exclusive, try)] pub fn try_write(&self) -> TryLockResult<RwLockWriteGuard<T>> {}
         #[acquire(shared)] pub fn get_cloned(&self) -> Result<T, PoisonError<()>> {}
         #[acquire(exclusive)] pub fn set(&self, value: T) -> Result<(), PoisonError<T>> {}
-        #[acquire(exclusive)] #[take] pub fn replace(&self, value: T) -> LockResult<T> {}
+        #[acquire(exclusive)] #[take] #[passive] pub fn replace(&self, value: T) -> LockResult<T> {}
         #[same] pub fn get_mut(&mut self) -> LockResult<&mut T> {}
         #[same] pub fn into_inner(self) -> LockResult<T> {}
         pub fn is_poisoned(&self) -> bool {}
     }
     #[guard(blocking)] pub struct RwLockReadGuard<T>;
     impl<T> RwLockReadGuard<T> {
-        #[same] #[yields] pub fn map<U>(guard: RwLockReadGuard<T>, f: impl FnOnce(&T) -> &U) -> MappedRwLockReadGuard<U> {}
+        #[same] #[yields] #[passive] pub fn map<U>(guard: RwLockReadGuard<T>, f: impl FnOnce(&T) -> &U) -> MappedRwLockReadGuard<U> {}
         #[same] #[yields] pub fn filter_map<U>(guard: RwLockReadGuard<T>, f: impl FnOnce(&T) -> Option<&U>) -> Result<MappedRwLockReadGuard<U>, Self> {}
     }
     impl<T> Deref for RwLockReadGuard<T> { type Target = T; }
     #[guard(blocking)] pub struct RwLockWriteGuard<T>;
     impl<T> RwLockWriteGuard<T> {
-        #[same] #[yields] pub fn map<U>(guard: RwLockWriteGuard<T>, f: impl FnOnce(&mut T) -> &mut U) -> MappedRwLockWriteGuard<U> {}
+        #[same] #[yields] #[passive] pub fn map<U>(guard: RwLockWriteGuard<T>, f: impl FnOnce(&mut T) -> &mut U) -> MappedRwLockWriteGuard<U> {}
         #[same] #[yields] pub fn filter_map<U>(guard: RwLockWriteGuard<T>, f: impl FnOnce(&mut T) -> Option<&mut U>) -> Result<MappedRwLockWriteGuard<U>, Self> {}
         #[same] #[becomes(shared)] pub fn downgrade(guard: RwLockWriteGuard<T>) -> RwLockReadGuard<T> {}
     }
     impl<T> Deref for RwLockWriteGuard<T> { type Target = T; }
     #[guard(blocking)] pub struct MappedRwLockReadGuard<T>;
     impl<T> MappedRwLockReadGuard<T> {
-        #[same] #[yields] pub fn map<U>(guard: MappedRwLockReadGuard<T>, f: impl FnOnce(&T) -> &U) -> MappedRwLockReadGuard<U> {}
+        #[same] #[yields] #[passive] pub fn map<U>(guard: MappedRwLockReadGuard<T>, f: impl FnOnce(&T) -> &U) -> MappedRwLockReadGuard<U> {}
         #[same] #[yields] pub fn filter_map<U>(guard: MappedRwLockReadGuard<T>, f: impl FnOnce(&T) -> Option<&U>) -> Result<MappedRwLockReadGuard<U>, Self> {}
     }
     impl<T> Deref for MappedRwLockReadGuard<T> { type Target = T; }
     #[guard(blocking)] pub struct MappedRwLockWriteGuard<T>;
     impl<T> MappedRwLockWriteGuard<T> {
-        #[same] #[yields] pub fn map<U>(guard: MappedRwLockWriteGuard<T>, f: impl FnOnce(&mut T) -> &mut U) -> MappedRwLockWriteGuard<U> {}
+        #[same] #[yields] #[passive] pub fn map<U>(guard: MappedRwLockWriteGuard<T>, f: impl FnOnce(&mut T) -> &mut U) -> MappedRwLockWriteGuard<U> {}
         #[same] #[yields] pub fn filter_map<U>(guard: MappedRwLockWriteGuard<T>, f: impl FnOnce(&mut T) -> Option<&mut U>) -> Result<MappedRwLockWriteGuard<U>, Self> {}
     }
     impl<T> Deref for MappedRwLockWriteGuard<T> { type Target = T; }
@@ -375,7 +375,7 @@ pub mod sync {
     pub struct WaitTimeoutResult;
     impl WaitTimeoutResult { pub fn timed_out(&self) -> bool {} }
     impl Condvar {
-        pub fn new() -> Condvar {}
+        #[passive] pub fn new() -> Condvar {}
         #[same] pub fn wait<T>(&self, guard: MutexGuard<T>) -> LockResult<MutexGuard<T>> {}
         #[same] pub fn wait_while<T, F: FnMut(&mut T) -> bool>(&self, guard: MutexGuard<T>, condition: F) -> LockResult<MutexGuard<T>> {}
         pub fn wait_timeout<T>(&self, guard: MutexGuard<T>, timeout: std::time::Duration) -> LockResult<(MutexGuard<T>, WaitTimeoutResult)> {}
@@ -385,7 +385,7 @@ pub mod sync {
     }
     pub struct OnceLock<T>;
     impl<T> OnceLock<T> {
-        pub fn new() -> OnceLock<T> {}
+        #[passive] pub fn new() -> OnceLock<T> {}
         #[same] pub fn get(&self) -> Option<&T> {}
         #[same] pub fn get_or_init<F: FnOnce() -> T>(&self, f: F) -> &T {}
         #[same] pub fn get_or_try_init<E, F: FnOnce() -> Result<T, E>>(&self, f: F) -> Result<&T, E> {}
@@ -394,26 +394,26 @@ pub mod sync {
         #[same] pub fn get_mut(&mut self) -> Option<&mut T> {}
         #[same] pub fn wait(&self) -> &T {}
         #[same] pub fn into_inner(self) -> Option<T> {}
-        #[same] #[take] pub fn take(&mut self) -> Option<T> {}
+        #[same] #[take] #[passive] pub fn take(&mut self) -> Option<T> {}
         pub fn set(&self, value: T) -> Result<(), T> {}
     }
     pub struct LazyLock<T, F>;
     impl<T, F> LazyLock<T, F> {
-        #[same] #[lazy] pub fn new<G: FnOnce() -> T>(f: G) -> LazyLock<T, G> {}
+        #[same] #[lazy] #[passive] pub fn new<G: FnOnce() -> T>(f: G) -> LazyLock<T, G> {}
         #[same] pub fn force(lazy: &LazyLock<T, F>) -> &T {}
         #[same] pub fn force_mut(lazy: &mut LazyLock<T, F>) -> &mut T {}
     }
     impl<T, F> Deref for LazyLock<T, F> { type Target = T; }
     pub struct Once;
     impl Once {
-        pub fn new() -> Once {}
+        #[passive] pub fn new() -> Once {}
         pub fn call_once<F: FnOnce()>(&self, f: F) {}
         pub fn call_once_force<F: FnOnce(&OnceState)>(&self, f: F) {}
         pub fn wait(&self) {} pub fn wait_force(&self) {}
     }
     pub struct OnceState;
     pub struct Barrier;
-    impl Barrier { pub fn new(n: usize) -> Barrier {} pub fn wait(&self) -> BarrierWaitResult {} }
+    impl Barrier { #[passive] pub fn new(n: usize) -> Barrier {} pub fn wait(&self) -> BarrierWaitResult {} }
     pub struct BarrierWaitResult;
     impl BarrierWaitResult { pub fn is_leader(&self) -> bool {} }
     pub mod poison { pub use std::sync::{Condvar, LockResult, Mutex, PoisonError, RwLock, TryLockError, TryLockResult, MappedMutexGuard, MappedRwLockReadGuard, MappedRwLockWriteGuard, MutexGuard, RwLockReadGuard, RwLockWriteGuard}; }
@@ -423,19 +423,19 @@ pub mod sync {
         pub struct WouldBlock;
         #[lock(mutex)] pub struct Mutex<T>;
         impl<T> Mutex<T> {
-            #[same] pub fn new(value: T) -> Mutex<T> {}
+            #[same] #[passive] pub fn new(value: T) -> Mutex<T> {}
             #[same] pub fn get_mut(&mut self) -> &mut T {}
             #[same] pub fn into_inner(self) -> T {}
             #[acquire(exclusive)] pub fn lock(&self) -> MutexGuard<T> {}
             #[acquire(exclusive, try)] pub fn try_lock(&self) -> TryLockResult<MutexGuard<T>> {}
             #[acquire(exclusive)] pub fn get_cloned(&self) -> T {}
             #[acquire(exclusive)] pub fn set(&self, value: T) {}
-            #[acquire(exclusive)] #[take] pub fn replace(&self, value: T) -> T {}
+            #[acquire(exclusive)] #[take] #[passive] pub fn replace(&self, value: T) -> T {}
             #[acquire(exclusive)] pub fn with_mut<R, F: FnOnce(&mut T) -> R>(&self, f: F) -> R {}
         }
         #[lock(rwlock)] pub struct RwLock<T>;
         impl<T> RwLock<T> {
-            #[same] pub fn new(value: T) -> RwLock<T> {}
+            #[same] #[passive] pub fn new(value: T) -> RwLock<T> {}
             #[same] pub fn get_mut(&mut self) -> &mut T {}
             #[same] pub fn into_inner(self) -> T {}
             #[acquire(shared)] pub fn read(&self) -> RwLockReadGuard<T> {}
@@ -444,7 +444,7 @@ pub mod sync {
             #[acquire(exclusive, try)] pub fn try_write(&self) -> TryLockResult<RwLockWriteGuard<T>> {}
             #[acquire(shared)] pub fn get_cloned(&self) -> T {}
             #[acquire(exclusive)] pub fn set(&self, value: T) {}
-            #[acquire(exclusive)] #[take] pub fn replace(&self, value: T) -> T {}
+            #[acquire(exclusive)] #[take] #[passive] pub fn replace(&self, value: T) -> T {}
             #[acquire(shared)] pub fn with<R, F: FnOnce(&T) -> R>(&self, f: F) -> R {}
             #[acquire(exclusive)] pub fn with_mut<R, F: FnOnce(&mut T) -> R>(&self, f: F) -> R {}
         }
@@ -460,7 +460,7 @@ pub mod sync {
         pub enum Ordering { Relaxed, Release, Acquire, AcqRel, SeqCst }
         pub struct AtomicBool; pub struct AtomicU8; pub struct AtomicU16; pub struct AtomicU32; pub struct AtomicU64; pub struct AtomicUsize;
         pub struct AtomicI8; pub struct AtomicI16; pub struct AtomicI32; pub struct AtomicI64; pub struct AtomicIsize; pub struct AtomicPtr<T>;
-        impl AtomicBool { pub fn new(value: bool) -> AtomicBool {} pub fn load(&self, order: Ordering) -> bool {} pub fn store(&self, value: bool, order: Ordering) {} pub fn swap(&self, value: bool, order: Ordering) -> bool {} pub fn compare_exchange(&self, a: bool, b: bool, c: Ordering, d: Ordering) -> Result<bool, bool> {} pub fn fetch_or(&self, value: bool, order: Ordering) -> bool {} pub fn fetch_and(&self, value: bool, order: Ordering) -> bool {} }
+        impl AtomicBool { #[passive] pub fn new(value: bool) -> AtomicBool {} #[passive] pub fn load(&self, order: Ordering) -> bool {} #[passive] pub fn store(&self, value: bool, order: Ordering) {} pub fn swap(&self, value: bool, order: Ordering) -> bool {} pub fn compare_exchange(&self, a: bool, b: bool, c: Ordering, d: Ordering) -> Result<bool, bool> {} pub fn fetch_or(&self, value: bool, order: Ordering) -> bool {} pub fn fetch_and(&self, value: bool, order: Ordering) -> bool {} }
         impl AtomicBool { pub fn fetch_update<F: FnMut(bool) -> Option<bool>>(&self, a: Ordering, b: Ordering, f: F) -> Result<bool, bool> {} pub fn try_update<F: FnMut(bool) -> Option<bool>>(&self, a: Ordering, b: Ordering, f: F) -> Result<bool, bool> {} pub fn update<F: FnMut(bool) -> bool>(&self, a: Ordering, b: Ordering, f: F) -> bool {} }
         impl AtomicU8 { pub fn fetch_update<F: FnMut(u8) -> Option<u8>>(&self, a: Ordering, b: Ordering, f: F) -> Result<u8, u8> {} pub fn try_update<F: FnMut(u8) -> Option<u8>>(&self, a: Ordering, b: Ordering, f: F) -> Result<u8, u8> {} pub fn update<F: FnMut(u8) -> u8>(&self, a: Ordering, b: Ordering, f: F) -> u8 {} }
         impl AtomicU16 { pub fn fetch_update<F: FnMut(u16) -> Option<u16>>(&self, a: Ordering, b: Ordering, f: F) -> Result<u16, u16> {} pub fn try_update<F: FnMut(u16) -> Option<u16>>(&self, a: Ordering, b: Ordering, f: F) -> Result<u16, u16> {} pub fn update<F: FnMut(u16) -> u16>(&self, a: Ordering, b: Ordering, f: F) -> u16 {} }
@@ -478,13 +478,13 @@ pub mod sync {
         pub fn sync_channel<T>(bound: usize) -> (SyncSender<T>, Receiver<T>) {}
         #[hollow] pub struct Sender<T>; #[hollow] pub struct SyncSender<T>; pub struct Receiver<T>;
         pub struct SendError<T>; pub struct RecvError;
-        impl<T> Sender<T> { pub fn send(&self, value: T) -> Result<(), SendError<T>> {} #[same] pub fn clone(&self) -> Sender<T> {} }
-        impl<T> SyncSender<T> { pub fn send(&self, value: T) -> Result<(), SendError<T>> {} pub fn try_send(&self, value: T) -> Result<(), SendError<T>> {} #[same] pub fn clone(&self) -> SyncSender<T> {} }
+        impl<T> Sender<T> { #[passive] pub fn send(&self, value: T) -> Result<(), SendError<T>> {} #[same] pub fn clone(&self) -> Sender<T> {} }
+        impl<T> SyncSender<T> { #[passive] pub fn send(&self, value: T) -> Result<(), SendError<T>> {} #[passive] pub fn try_send(&self, value: T) -> Result<(), SendError<T>> {} #[same] pub fn clone(&self) -> SyncSender<T> {} }
         impl<T> Receiver<T> {
             pub fn recv(&self) -> Result<T, RecvError> {}
             pub fn try_recv(&self) -> Result<T, RecvError> {}
             pub fn recv_timeout(&self, timeout: std::time::Duration) -> Result<T, RecvError> {}
-            pub fn iter(&self) -> impl Iterator<Item = T> {}
+            #[passive] pub fn iter(&self) -> impl Iterator<Item = T> {}
             pub fn try_iter(&self) -> impl Iterator<Item = T> {}
         }
     }
@@ -502,7 +502,7 @@ pub mod thread {
     impl Thread { pub fn unpark(&self) {} pub fn id(&self) -> ThreadId {} pub fn name(&self) -> Option<&str> {} }
     pub struct ThreadId;
     pub struct Builder;
-    impl Builder { pub fn new() -> Builder {} pub fn name(self, name: String) -> Builder {} pub fn stack_size(self, size: usize) -> Builder {} #[spawn] pub fn spawn<T, F: FnOnce() -> T>(self, f: F) -> std::io::Result<JoinHandle<T>> {} }
+    impl Builder { #[passive] pub fn new() -> Builder {} pub fn name(self, name: String) -> Builder {} pub fn stack_size(self, size: usize) -> Builder {} #[spawn] pub fn spawn<T, F: FnOnce() -> T>(self, f: F) -> std::io::Result<JoinHandle<T>> {} }
     impl Builder {
         #[spawn] pub fn spawn_unchecked<T, F: FnOnce() -> T>(self, f: F) -> std::io::Result<JoinHandle<T>> {}
         #[spawn] pub fn spawn_scoped<T, F: FnOnce() -> T>(self, scope: &Scope, f: F) -> std::io::Result<ScopedJoinHandle<T>> {}
@@ -542,7 +542,7 @@ pub mod future {
 }
 pub mod task {
     pub enum Poll<T> { Ready(T), Pending }
-    impl<T> Poll<T> { pub fn is_ready(&self) -> bool {} pub fn is_pending(&self) -> bool {} #[same] pub fn map<U, F: FnOnce(T) -> U>(self, f: F) -> Poll<U> {} }
+    impl<T> Poll<T> { pub fn is_ready(&self) -> bool {} pub fn is_pending(&self) -> bool {} #[same] #[passive] pub fn map<U, F: FnOnce(T) -> U>(self, f: F) -> Poll<U> {} }
     pub struct Context; pub struct Waker;
     impl Context { pub fn waker(&self) -> &Waker {} }
     impl Waker { pub fn wake(self) {} pub fn wake_by_ref(&self) {} pub fn clone(&self) -> Waker {} pub fn will_wake(&self, other: &Waker) -> bool {} }
@@ -567,11 +567,11 @@ pub mod iter {
         #[same] fn next(&mut self) -> Option<Self::Item>;
         #[same] fn next_back(&mut self) -> Option<Self::Item>;
         #[same] fn nth(&mut self, n: usize) -> Option<Self::Item>;
-        #[same] fn last(self) -> Option<Self::Item>;
-        #[same] fn iter(&self) -> impl Iterator<Item = Self::Item>;
+        #[same] #[passive] fn last(self) -> Option<Self::Item>;
+        #[same] #[passive] fn iter(&self) -> impl Iterator<Item = Self::Item>;
         #[same] fn into_iter(self) -> impl Iterator<Item = Self::Item>;
         #[same] fn by_ref(&mut self) -> impl Iterator<Item = Self::Item>;
-        #[same] fn map<B, F: FnMut(Self::Item) -> B>(self, f: F) -> impl Iterator<Item = B>;
+        #[same] #[passive] fn map<B, F: FnMut(Self::Item) -> B>(self, f: F) -> impl Iterator<Item = B>;
         #[same] fn filter<P: FnMut(&Self::Item) -> bool>(self, p: P) -> impl Iterator<Item = Self::Item>;
         #[same] fn filter_map<B, F: FnMut(Self::Item) -> Option<B>>(self, f: F) -> impl Iterator<Item = B>;
         #[same] fn flat_map<U, F: FnMut(Self::Item) -> U>(self, f: F) -> impl Iterator<Item = <U as IntoIterator>::Item>;
@@ -580,7 +580,7 @@ pub mod iter {
         #[same] fn enumerate(self) -> impl Iterator<Item = (usize, Self::Item)>;
         #[same] fn peekable(self) -> Peekable<Self::Item>;
         #[same] fn skip(self, n: usize) -> impl Iterator<Item = Self::Item>;
-        #[same] fn take(self, n: usize) -> impl Iterator<Item = Self::Item>;
+        #[same] #[passive] fn take(self, n: usize) -> impl Iterator<Item = Self::Item>;
         #[same] fn step_by(self, n: usize) -> impl Iterator<Item = Self::Item>;
         #[same] fn skip_while<P: FnMut(&Self::Item) -> bool>(self, p: P) -> impl Iterator<Item = Self::Item>;
         #[same] fn take_while<P: FnMut(&Self::Item) -> bool>(self, p: P) -> impl Iterator<Item = Self::Item>;
@@ -623,7 +623,7 @@ pub mod iter {
         #[same] fn min_by<F: FnMut(&Self::Item, &Self::Item) -> std::cmp::Ordering>(self, f: F) -> Option<Self::Item>;
         #[same] fn partition<B, F: FnMut(&Self::Item) -> bool>(self, f: F) -> (B, B);
         fn count(self) -> usize;
-        #[lazy] fn len(&self) -> usize;
+        #[lazy] #[passive] fn len(&self) -> usize;
         fn sum<S>(self) -> S;
         fn product<S>(self) -> S;
     }
@@ -644,16 +644,16 @@ pub mod cmp {
 pub mod slice {
     pub struct Slice<T>;
     impl<T> Slice<T> {
-        #[element] pub fn iter(&self) -> impl Iterator<Item = &T> {}
-        #[element] pub fn iter_mut(&mut self) -> impl Iterator<Item = &mut T> {}
+        #[element] #[passive] pub fn iter(&self) -> impl Iterator<Item = &T> {}
+        #[element] #[passive] pub fn iter_mut(&mut self) -> impl Iterator<Item = &mut T> {}
         #[element] pub fn into_iter(self) -> impl Iterator<Item = T> {}
         #[element] pub fn par_iter(&self) -> impl Iterator<Item = &T> {}
         #[element] pub fn par_iter_mut(&mut self) -> impl Iterator<Item = &mut T> {}
         #[element] pub fn into_par_iter(self) -> impl Iterator<Item = T> {}
         #[element] pub fn get(&self, index: usize) -> Option<&T> {}
         #[element] pub fn get_mut(&mut self, index: usize) -> Option<&mut T> {}
-        #[element] pub fn first(&self) -> Option<&T> {}
-        #[element] pub fn last(&self) -> Option<&T> {}
+        #[element] #[passive] pub fn first(&self) -> Option<&T> {}
+        #[element] #[passive] pub fn last(&self) -> Option<&T> {}
         #[element] pub fn first_mut(&mut self) -> Option<&mut T> {}
         #[element] pub fn last_mut(&mut self) -> Option<&mut T> {}
         #[element] pub fn get_unchecked(&self, index: usize) -> &T {}
@@ -664,8 +664,8 @@ pub mod slice {
         pub fn split_at_mut(&mut self, n: usize) -> (&mut [T], &mut [T]) {}
         pub fn split_first(&self) -> Option<(&T, &[T])> {}
         pub fn split_last(&self) -> Option<(&T, &[T])> {}
-        pub fn len(&self) -> usize {}
-        pub fn is_empty(&self) -> bool {}
+        #[passive] pub fn len(&self) -> usize {}
+        #[passive] pub fn is_empty(&self) -> bool {}
         pub fn contains(&self, value: &T) -> bool {}
         pub fn to_vec(&self) -> Vec<T> {}
         pub fn into_vec(self) -> Vec<T> {}
@@ -689,14 +689,14 @@ pub mod slice {
         #[element] pub fn split<P: FnMut(&T) -> bool>(&self, p: P) -> impl Iterator<Item = &[T]> {}
         #[element] pub fn chunk_by<F: FnMut(&T, &T) -> bool>(&self, f: F) -> impl Iterator<Item = &[T]> {}
         pub fn fill_with<F: FnMut() -> T>(&mut self, f: F) {}
-        pub fn map<U, F: FnMut(T) -> U>(self, f: F) -> [U] {}
+        #[passive] pub fn map<U, F: FnMut(T) -> U>(self, f: F) -> [U] {}
         pub fn starts_with(&self, other: &[T]) -> bool {}
         pub fn ends_with(&self, other: &[T]) -> bool {}
         pub fn copy_from_slice(&mut self, other: &[T]) {}
         pub fn fill(&mut self, value: T) {}
         pub fn concat(&self) -> Vec<u8> {}
         pub fn join(&self, separator: &str) -> String {}
-        pub fn as_slice(&self) -> &[T] {}
+        #[passive] pub fn as_slice(&self) -> &[T] {}
         pub fn as_ptr(&self) -> &T {}
     }
     impl<T> IntoIterator for Slice<T> { type Item = T; }
@@ -704,15 +704,15 @@ pub mod slice {
 pub mod vec {
     pub struct Vec<T>;
     impl<T> Vec<T> {
-        pub fn new() -> Vec<T> {}
+        #[passive] pub fn new() -> Vec<T> {}
         pub fn with_capacity(n: usize) -> Vec<T> {}
         #[same] #[forget] pub fn leak(self) -> &mut [T] {}
-        #[put] pub fn push(&mut self, value: T) {}
-        #[element] #[take] pub fn pop(&mut self) -> Option<T> {}
+        #[put] #[passive] pub fn push(&mut self, value: T) {}
+        #[element] #[take] #[passive] pub fn pop(&mut self) -> Option<T> {}
         #[put] pub fn insert(&mut self, index: usize, value: T) {}
         #[element] #[take] pub fn remove(&mut self, index: usize) -> T {}
         #[element] #[take] pub fn swap_remove(&mut self, index: usize) -> T {}
-        #[element] #[take] pub fn drain<R>(&mut self, range: R) -> impl Iterator<Item = T> {}
+        #[element] #[take] #[passive] pub fn drain<R>(&mut self, range: R) -> impl Iterator<Item = T> {}
         #[same] pub fn split_off(&mut self, at: usize) -> Vec<T> {}
         #[element] #[drops] pub fn retain<F: FnMut(&T) -> bool>(&mut self, f: F) {}
         #[element] #[drops] pub fn retain_mut<F: FnMut(&mut T) -> bool>(&mut self, f: F) {}
@@ -722,7 +722,7 @@ pub mod vec {
         #[clear] pub fn truncate(&mut self, n: usize) {}
         pub fn resize(&mut self, n: usize, value: T) {}
         pub fn resize_with<F: FnMut() -> T>(&mut self, n: usize, f: F) {}
-        #[clear] pub fn clear(&mut self) {}
+        #[clear] #[passive] pub fn clear(&mut self) {}
         pub fn reserve(&mut self, n: usize) {}
         pub fn capacity(&self) -> usize {}
         pub fn dedup(&mut self) {}
@@ -731,7 +731,7 @@ pub mod vec {
         #[element] #[take] pub fn pop_if<F: FnOnce(&mut T) -> bool>(&mut self, f: F) -> Option<T> {}
         #[element] #[take] pub fn extract_if<R, F: FnMut(&mut T) -> bool>(&mut self, range: R, f: F) -> impl Iterator<Item = T> {}
         #[same] pub fn into_boxed_slice(self) -> Box<[T]> {}
-        #[same] pub fn as_slice(&self) -> &[T] {}
+        #[same] #[passive] pub fn as_slice(&self) -> &[T] {}
         #[same] pub fn as_mut_slice(&mut self) -> &mut [T] {}
         #[same] pub fn clone(&self) -> Vec<T> {}
     }
@@ -745,31 +745,31 @@ pub mod collections {
     pub mod hash_map {
         pub struct HashMap<K, V, S = ()>;
         impl<K, V, S> HashMap<K, V, S> {
-            pub fn new() -> HashMap<K, V, S> {}
+            #[passive] pub fn new() -> HashMap<K, V, S> {}
             pub fn with_capacity(n: usize) -> HashMap<K, V, S> {}
-            #[element] pub fn get<Q>(&self, key: &Q) -> Option<&V> {}
-            #[element] pub fn get_mut<Q>(&mut self, key: &Q) -> Option<&mut V> {}
+            #[element] #[by_key] pub fn get<Q>(&self, key: &Q) -> Option<&V> {}
+            #[element] #[by_key] pub fn get_mut<Q>(&mut self, key: &Q) -> Option<&mut V> {}
             #[element] pub fn get_key_value<Q>(&self, key: &Q) -> Option<(&K, &V)> {}
-            #[put] #[element] pub fn insert(&mut self, key: K, value: V) -> Option<V> {}
-            #[take] #[element] pub fn remove<Q>(&mut self, key: &Q) -> Option<V> {}
+            #[put] #[element] #[by_key] pub fn insert(&mut self, key: K, value: V) -> Option<V> {}
+            #[take] #[element] #[by_key] pub fn remove<Q>(&mut self, key: &Q) -> Option<V> {}
             #[take] #[element] pub fn remove_entry<Q>(&mut self, key: &Q) -> Option<(K, V)> {}
-            #[element] pub fn entry(&mut self, key: K) -> Entry<K, V> {}
-            pub fn contains_key<Q>(&self, key: &Q) -> bool {}
-            #[element] pub fn iter(&self) -> impl Iterator<Item = (&K, &V)> {}
-            #[element] pub fn iter_mut(&mut self) -> impl Iterator<Item = (&K, &mut V)> {}
+            #[element] #[by_key] pub fn entry(&mut self, key: K) -> Entry<K, V> {}
+            #[by_key] pub fn contains_key<Q>(&self, key: &Q) -> bool {}
+            #[element] #[passive] pub fn iter(&self) -> impl Iterator<Item = (&K, &V)> {}
+            #[element] #[passive] pub fn iter_mut(&mut self) -> impl Iterator<Item = (&K, &mut V)> {}
             #[element] pub fn into_iter(self) -> impl Iterator<Item = (K, V)> {}
-            #[take] #[element] pub fn drain(&mut self) -> impl Iterator<Item = (K, V)> {}
-            pub fn keys(&self) -> impl Iterator<Item = &K> {}
+            #[take] #[element] #[passive] pub fn drain(&mut self) -> impl Iterator<Item = (K, V)> {}
+            #[passive] pub fn keys(&self) -> impl Iterator<Item = &K> {}
             pub fn into_keys(self) -> impl Iterator<Item = K> {}
-            #[element] pub fn values(&self) -> impl Iterator<Item = &V> {}
-            #[element] pub fn values_mut(&mut self) -> impl Iterator<Item = &mut V> {}
+            #[element] #[passive] pub fn values(&self) -> impl Iterator<Item = &V> {}
+            #[element] #[passive] pub fn values_mut(&mut self) -> impl Iterator<Item = &mut V> {}
             #[element] pub fn into_values(self) -> impl Iterator<Item = V> {}
             #[element] #[drops] pub fn retain<F: FnMut(&K, &mut V) -> bool>(&mut self, f: F) {}
             #[element] #[take] pub fn extract_if<F: FnMut(&K, &mut V) -> bool>(&mut self, f: F) -> impl Iterator<Item = (K, V)> {}
             pub fn extend<I: IntoIterator>(&mut self, items: I) {}
-            pub fn len(&self) -> usize {}
-            pub fn is_empty(&self) -> bool {}
-            #[clear] pub fn clear(&mut self) {}
+            #[passive] pub fn len(&self) -> usize {}
+            #[passive] pub fn is_empty(&self) -> bool {}
+            #[clear] #[passive] pub fn clear(&mut self) {}
             pub fn reserve(&mut self, n: usize) {}
             #[same] pub fn clone(&self) -> HashMap<K, V, S> {}
         }
@@ -793,33 +793,33 @@ pub mod collections {
         pub use std::collections::hash_map::{Entry, OccupiedEntry, VacantEntry};
         pub struct BTreeMap<K, V>;
         impl<K, V> BTreeMap<K, V> {
-            pub fn new() -> BTreeMap<K, V> {}
-            #[element] pub fn get<Q>(&self, key: &Q) -> Option<&V> {}
-            #[element] pub fn get_mut<Q>(&mut self, key: &Q) -> Option<&mut V> {}
-            #[put] #[element] pub fn insert(&mut self, key: K, value: V) -> Option<V> {}
-            #[take] #[element] pub fn remove<Q>(&mut self, key: &Q) -> Option<V> {}
-            #[element] pub fn entry(&mut self, key: K) -> std::collections::hash_map::Entry<K, V> {}
-            pub fn contains_key<Q>(&self, key: &Q) -> bool {}
+            #[passive] pub fn new() -> BTreeMap<K, V> {}
+            #[element] #[by_key] pub fn get<Q>(&self, key: &Q) -> Option<&V> {}
+            #[element] #[by_key] pub fn get_mut<Q>(&mut self, key: &Q) -> Option<&mut V> {}
+            #[put] #[element] #[by_key] pub fn insert(&mut self, key: K, value: V) -> Option<V> {}
+            #[take] #[element] #[by_key] pub fn remove<Q>(&mut self, key: &Q) -> Option<V> {}
+            #[element] #[by_key] pub fn entry(&mut self, key: K) -> std::collections::hash_map::Entry<K, V> {}
+            #[by_key] pub fn contains_key<Q>(&self, key: &Q) -> bool {}
             #[element] pub fn first_key_value(&self) -> Option<(&K, &V)> {}
             #[element] pub fn last_key_value(&self) -> Option<(&K, &V)> {}
             #[take] #[element] pub fn pop_first(&mut self) -> Option<(K, V)> {}
             #[take] #[element] pub fn pop_last(&mut self) -> Option<(K, V)> {}
-            #[element] pub fn iter(&self) -> impl Iterator<Item = (&K, &V)> {}
-            #[element] pub fn iter_mut(&mut self) -> impl Iterator<Item = (&K, &mut V)> {}
+            #[element] #[passive] pub fn iter(&self) -> impl Iterator<Item = (&K, &V)> {}
+            #[element] #[passive] pub fn iter_mut(&mut self) -> impl Iterator<Item = (&K, &mut V)> {}
             #[element] pub fn into_iter(self) -> impl Iterator<Item = (K, V)> {}
             #[element] pub fn range<R>(&self, range: R) -> impl Iterator<Item = (&K, &V)> {}
             #[element] pub fn range_mut<R>(&mut self, range: R) -> impl Iterator<Item = (&K, &mut V)> {}
-            pub fn keys(&self) -> impl Iterator<Item = &K> {}
-            #[element] pub fn values(&self) -> impl Iterator<Item = &V> {}
-            #[element] pub fn values_mut(&mut self) -> impl Iterator<Item = &mut V> {}
+            #[passive] pub fn keys(&self) -> impl Iterator<Item = &K> {}
+            #[element] #[passive] pub fn values(&self) -> impl Iterator<Item = &V> {}
+            #[element] #[passive] pub fn values_mut(&mut self) -> impl Iterator<Item = &mut V> {}
             #[element] pub fn into_values(self) -> impl Iterator<Item = V> {}
             #[element] #[drops] pub fn retain<F: FnMut(&K, &mut V) -> bool>(&mut self, f: F) {}
             #[element] #[take] pub fn extract_if<R, F: FnMut(&K, &mut V) -> bool>(&mut self, range: R, f: F) -> impl Iterator<Item = (K, V)> {}
             #[same] pub fn split_off<Q>(&mut self, key: &Q) -> BTreeMap<K, V> {}
             pub fn extend<I: IntoIterator>(&mut self, items: I) {}
-            pub fn len(&self) -> usize {}
-            pub fn is_empty(&self) -> bool {}
-            #[clear] pub fn clear(&mut self) {}
+            #[passive] pub fn len(&self) -> usize {}
+            #[passive] pub fn is_empty(&self) -> bool {}
+            #[clear] #[passive] pub fn clear(&mut self) {}
             #[same] pub fn clone(&self) -> BTreeMap<K, V> {}
         }
         impl<K, V> IntoIterator for BTreeMap<K, V> { type Item = (K, V); }
@@ -827,30 +827,30 @@ pub mod collections {
     }
     pub struct HashSet<T, S = ()>;
     impl<T, S> HashSet<T, S> {
-        pub fn new() -> HashSet<T, S> {}
+        #[passive] pub fn new() -> HashSet<T, S> {}
         pub fn with_capacity(n: usize) -> HashSet<T, S> {}
         pub fn insert(&mut self, value: T) -> bool {}
         pub fn remove<Q>(&mut self, value: &Q) -> bool {}
         pub fn contains<Q>(&self, value: &Q) -> bool {}
         #[element] pub fn get<Q>(&self, value: &Q) -> Option<&T> {}
-        #[element] pub fn iter(&self) -> impl Iterator<Item = &T> {}
+        #[element] #[passive] pub fn iter(&self) -> impl Iterator<Item = &T> {}
         #[element] pub fn into_iter(self) -> impl Iterator<Item = T> {}
-        #[element] pub fn drain(&mut self) -> impl Iterator<Item = T> {}
+        #[element] #[passive] pub fn drain(&mut self) -> impl Iterator<Item = T> {}
         #[element] pub fn difference(&self, other: &HashSet<T, S>) -> impl Iterator<Item = &T> {}
         #[element] pub fn intersection(&self, other: &HashSet<T, S>) -> impl Iterator<Item = &T> {}
         #[element] pub fn union(&self, other: &HashSet<T, S>) -> impl Iterator<Item = &T> {}
         #[element] #[drops] pub fn retain<F: FnMut(&T) -> bool>(&mut self, f: F) {}
         #[element] #[take] pub fn extract_if<F: FnMut(&T) -> bool>(&mut self, f: F) -> impl Iterator<Item = T> {}
-        pub fn len(&self) -> usize {}
-        pub fn is_empty(&self) -> bool {}
-        #[clear] pub fn clear(&mut self) {}
+        #[passive] pub fn len(&self) -> usize {}
+        #[passive] pub fn is_empty(&self) -> bool {}
+        #[clear] #[passive] pub fn clear(&mut self) {}
         pub fn extend<I: IntoIterator>(&mut self, items: I) {}
         #[same] pub fn clone(&self) -> HashSet<T, S> {}
     }
     impl<T, S> IntoIterator for HashSet<T, S> { type Item = T; }
     impl<T, S> FromIterator<T> for HashSet<T, S> {}
     pub struct BTreeSet<T>;
-    impl<T> BTreeSet<T> { pub fn new() -> BTreeSet<T> {} pub fn insert(&mut self, value: T) -> bool {} pub fn remove<Q>(&mut self, value: &Q) -> bool {} pub fn contains<Q>(&self, value: &Q) -> bool {} #[element] pub fn iter(&self) -> impl Iterator<Item = &T> {} #[element] pub fn into_iter(self) -> impl Iterator<Item = T> {} pub fn len(&self) -> usize {} pub fn is_empty(&self) -> bool {} #[element] pub fn first(&self) -> Option<&T> {} #[element] pub fn last(&self) -> Option<&T> {} #[element] pub fn pop_first(&mut self) -> Option<T> {} pub fn extend<I: IntoIterator>(&mut self, items: I) {} #[clear] pub fn clear(&mut self) {} #[element] pub fn range<R>(&self, range: R) -> impl Iterator<Item = &T> {} #[same] pub fn clone(&self) -> BTreeSet<T> {} }
+    impl<T> BTreeSet<T> { #[passive] pub fn new() -> BTreeSet<T> {} pub fn insert(&mut self, value: T) -> bool {} pub fn remove<Q>(&mut self, value: &Q) -> bool {} pub fn contains<Q>(&self, value: &Q) -> bool {} #[element] #[passive] pub fn iter(&self) -> impl Iterator<Item = &T> {} #[element] pub fn into_iter(self) -> impl Iterator<Item = T> {} #[passive] pub fn len(&self) -> usize {} #[passive] pub fn is_empty(&self) -> bool {} #[element] #[passive] pub fn first(&self) -> Option<&T> {} #[element] #[passive] pub fn last(&self) -> Option<&T> {} #[element] pub fn pop_first(&mut self) -> Option<T> {} pub fn extend<I: IntoIterator>(&mut self, items: I) {} #[clear] #[passive] pub fn clear(&mut self) {} #[element] pub fn range<R>(&self, range: R) -> impl Iterator<Item = &T> {} #[same] pub fn clone(&self) -> BTreeSet<T> {} }
     impl<T> BTreeSet<T> {
         #[element] #[drops] pub fn retain<F: FnMut(&T) -> bool>(&mut self, f: F) {}
         #[element] #[take] pub fn extract_if<R, F: FnMut(&T) -> bool>(&mut self, range: R, f: F) -> impl Iterator<Item = T> {}
@@ -859,22 +859,22 @@ pub mod collections {
     impl<T> FromIterator<T> for BTreeSet<T> {}
     pub struct VecDeque<T>;
     impl<T> VecDeque<T> {
-        pub fn new() -> VecDeque<T> {}
+        #[passive] pub fn new() -> VecDeque<T> {}
         pub fn with_capacity(n: usize) -> VecDeque<T> {}
-        #[put] pub fn push_back(&mut self, value: T) {}
-        #[put] pub fn push_front(&mut self, value: T) {}
-        #[take] #[element] pub fn pop_back(&mut self) -> Option<T> {}
-        #[take] #[element] pub fn pop_front(&mut self) -> Option<T> {}
+        #[put] #[passive] pub fn push_back(&mut self, value: T) {}
+        #[put] #[passive] pub fn push_front(&mut self, value: T) {}
+        #[take] #[element] #[passive] pub fn pop_back(&mut self) -> Option<T> {}
+        #[take] #[element] #[passive] pub fn pop_front(&mut self) -> Option<T> {}
         #[element] pub fn front(&self) -> Option<&T> {}
         #[element] pub fn back(&self) -> Option<&T> {}
         #[element] pub fn front_mut(&mut self) -> Option<&mut T> {}
         #[element] pub fn back_mut(&mut self) -> Option<&mut T> {}
         #[element] pub fn get(&self, index: usize) -> Option<&T> {}
         #[element] pub fn get_mut(&mut self, index: usize) -> Option<&mut T> {}
-        #[element] pub fn iter(&self) -> impl Iterator<Item = &T> {}
-        #[element] pub fn iter_mut(&mut self) -> impl Iterator<Item = &mut T> {}
+        #[element] #[passive] pub fn iter(&self) -> impl Iterator<Item = &T> {}
+        #[element] #[passive] pub fn iter_mut(&mut self) -> impl Iterator<Item = &mut T> {}
         #[element] pub fn into_iter(self) -> impl Iterator<Item = T> {}
-        #[take] #[element] pub fn drain<R>(&mut self, range: R) -> impl Iterator<Item = T> {}
+        #[take] #[element] #[passive] pub fn drain<R>(&mut self, range: R) -> impl Iterator<Item = T> {}
         #[take] #[element] pub fn remove(&mut self, index: usize) -> Option<T> {}
         #[element] #[drops] pub fn retain<F: FnMut(&T) -> bool>(&mut self, f: F) {}
         #[element] #[drops] pub fn retain_mut<F: FnMut(&mut T) -> bool>(&mut self, f: F) {}
@@ -888,9 +888,9 @@ pub mod collections {
         pub fn extend<I: IntoIterator>(&mut self, items: I) {}
         pub fn append(&mut self, other: &mut VecDeque<T>) {}
         #[clear] pub fn truncate(&mut self, n: usize) {}
-        pub fn len(&self) -> usize {}
-        pub fn is_empty(&self) -> bool {}
-        #[clear] pub fn clear(&mut self) {}
+        #[passive] pub fn len(&self) -> usize {}
+        #[passive] pub fn is_empty(&self) -> bool {}
+        #[clear] #[passive] pub fn clear(&mut self) {}
         #[same] pub fn clone(&self) -> VecDeque<T> {}
     }
     impl<T> IntoIterator for VecDeque<T> { type Item = T; }
@@ -903,7 +903,7 @@ pub mod collections {
 }
 pub mod string {
     pub struct String;
-    impl String { pub fn new() -> String {} pub fn with_capacity(n: usize) -> String {} pub fn from(value: &str) -> String {} pub fn from_utf8(bytes: Vec<u8>) -> Result<String, FromUtf8Error> {} pub fn from_utf8_lossy(bytes: &[u8]) -> std::borrow::Cow<str> {} pub fn push_str(&mut self, text: &str) {} pub fn push(&mut self, c: char) {} pub fn as_str(&self) -> &str {} pub fn into_bytes(self) -> Vec<u8> {} pub fn as_bytes(&self) -> &[u8] {} pub fn clear(&mut self) {} pub fn len(&self) -> usize {} pub fn is_empty(&self) -> bool {} pub fn clone(&self) -> String {} pub fn retain<F: FnMut(char) -> bool>(&mut self, f: F) {} }
+    impl String { #[passive] pub fn new() -> String {} pub fn with_capacity(n: usize) -> String {} pub fn from(value: &str) -> String {} pub fn from_utf8(bytes: Vec<u8>) -> Result<String, FromUtf8Error> {} pub fn from_utf8_lossy(bytes: &[u8]) -> std::borrow::Cow<str> {} pub fn push_str(&mut self, text: &str) {} #[passive] pub fn push(&mut self, c: char) {} pub fn as_str(&self) -> &str {} pub fn into_bytes(self) -> Vec<u8> {} pub fn as_bytes(&self) -> &[u8] {} #[passive] pub fn clear(&mut self) {} #[passive] pub fn len(&self) -> usize {} #[passive] pub fn is_empty(&self) -> bool {} pub fn clone(&self) -> String {} pub fn retain<F: FnMut(char) -> bool>(&mut self, f: F) {} }
     impl Deref for String { type Target = str; }
     pub struct FromUtf8Error;
     pub trait ToString { fn to_string(&self) -> String; }
@@ -917,7 +917,7 @@ pub mod str {
     pub struct Str;
     impl Str {
         pub fn to_string(&self) -> String {} pub fn to_owned(&self) -> String {} pub fn into_string(self) -> String {}
-        pub fn as_bytes(&self) -> &[u8] {} pub fn as_str(&self) -> &str {} pub fn len(&self) -> usize {} pub fn is_empty(&self) -> bool {}
+        pub fn as_bytes(&self) -> &[u8] {} pub fn as_str(&self) -> &str {} #[passive] pub fn len(&self) -> usize {} #[passive] pub fn is_empty(&self) -> bool {}
         pub fn trim(&self) -> &str {} pub fn trim_start(&self) -> &str {} pub fn trim_end(&self) -> &str {} pub fn trim_matches<P>(&self, p: P) -> &str {} pub fn trim_start_matches<P>(&self, p: P) -> &str {} pub fn trim_end_matches<P>(&self, p: P) -> &str {}
         pub fn to_lowercase(&self) -> String {} pub fn to_uppercase(&self) -> String {} pub fn to_ascii_lowercase(&self) -> String {} pub fn to_ascii_uppercase(&self) -> String {} pub fn repeat(&self, n: usize) -> String {}
         pub fn split<P>(&self, p: P) -> impl Iterator<Item = &str> {} pub fn rsplit<P>(&self, p: P) -> impl Iterator<Item = &str> {} pub fn splitn<P>(&self, n: usize, p: P) -> impl Iterator<Item = &str> {} pub fn rsplitn<P>(&self, n: usize, p: P) -> impl Iterator<Item = &str> {} pub fn split_whitespace(&self) -> impl Iterator<Item = &str> {} pub fn lines(&self) -> impl Iterator<Item = &str> {}
@@ -925,7 +925,7 @@ pub mod str {
         pub fn chars(&self) -> impl Iterator<Item = char> {} pub fn char_indices(&self) -> impl Iterator<Item = (usize, char)> {} pub fn bytes(&self) -> impl Iterator<Item = u8> {}
         pub fn starts_with<P>(&self, p: P) -> bool {} pub fn ends_with<P>(&self, p: P) -> bool {} pub fn contains<P>(&self, p: P) -> bool {} pub fn eq_ignore_ascii_case(&self, o: &str) -> bool {}
         pub fn find<P>(&self, p: P) -> Option<usize> {} pub fn rfind<P>(&self, p: P) -> Option<usize> {}
-        pub fn replace<P>(&self, p: P, with: &str) -> String {} pub fn strip_prefix<P>(&self, p: P) -> Option<&str> {} pub fn strip_suffix<P>(&self, p: P) -> Option<&str> {}
+        #[passive] pub fn replace<P>(&self, p: P, with: &str) -> String {} pub fn strip_prefix<P>(&self, p: P) -> Option<&str> {} pub fn strip_suffix<P>(&self, p: P) -> Option<&str> {}
         pub fn get<R>(&self, r: R) -> Option<&str> {} pub fn parse<F>(&self) -> Result<F, ParseError> {}
     }
     pub struct ParseError;
@@ -942,7 +942,7 @@ pub mod time {
 pub mod io {
     pub type Result<T> = std::result::Result<T, Error>;
     pub struct Error; pub enum ErrorKind { Other }
-    impl Error { pub fn new<E>(kind: ErrorKind, error: E) -> Error {} pub fn other<E>(error: E) -> Error {} pub fn kind(&self) -> ErrorKind {} pub fn last_os_error() -> Error {} }
+    impl Error { #[passive] pub fn new<E>(kind: ErrorKind, error: E) -> Error {} pub fn other<E>(error: E) -> Error {} pub fn kind(&self) -> ErrorKind {} pub fn last_os_error() -> Error {} }
     pub fn stdout() -> Stdout {} pub fn stderr() -> Stderr {} pub fn stdin() -> Stdin {}
     #[lock(mutex, reentrant)] pub struct Stdout; #[lock(mutex, reentrant)] pub struct Stderr; #[lock(mutex)] pub struct Stdin;
     impl Stdout { #[acquire(exclusive)] pub fn lock(&self) -> StdoutLock {} pub fn flush(&mut self) -> Result<()> {} }
@@ -958,6 +958,6 @@ pub mod process { pub fn exit(code: i32) -> ! {} pub fn abort() -> ! {} pub fn i
 pub mod path {
     pub struct Path; pub struct PathBuf;
     impl Deref for PathBuf { type Target = Path; }
-    impl PathBuf { pub fn new() -> PathBuf {} pub fn from<T>(value: T) -> PathBuf {} pub fn push<P>(&mut self, p: P) {} pub fn clone(&self) -> PathBuf {} pub fn as_path(&self) -> &Path {} }
-    impl Path { pub fn new<T>(value: &T) -> &Path {} pub fn join<P>(&self, p: P) -> PathBuf {} pub fn exists(&self) -> bool {} pub fn is_dir(&self) -> bool {} pub fn is_file(&self) -> bool {} pub fn parent(&self) -> Option<&Path> {} pub fn to_path_buf(&self) -> PathBuf {} pub fn file_name(&self) -> Option<&std::ffi::OsStr> {} pub fn extension(&self) -> Option<&std::ffi::OsStr> {} pub fn to_str(&self) -> Option<&str> {} pub fn to_string_lossy(&self) -> std::borrow::Cow<str> {} }
+    impl PathBuf { #[passive] pub fn new() -> PathBuf {} pub fn from<T>(value: T) -> PathBuf {} #[passive] pub fn push<P>(&mut self, p: P) {} pub fn clone(&self) -> PathBuf {} pub fn as_path(&self) -> &Path {} }
+    impl Path { #[passive] pub fn new<T>(value: &T) -> &Path {} pub fn join<P>(&self, p: P) -> PathBuf {} pub fn exists(&self) -> bool {} pub fn is_dir(&self) -> bool {} pub fn is_file(&self) -> bool {} pub fn parent(&self) -> Option<&Path> {} pub fn to_path_buf(&self) -> PathBuf {} pub fn file_name(&self) -> Option<&std::ffi::OsStr> {} pub fn extension(&self) -> Option<&std::ffi::OsStr> {} pub fn to_str(&self) -> Option<&str> {} pub fn to_string_lossy(&self) -> std::borrow::Cow<str> {} }
 }

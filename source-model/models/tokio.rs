@@ -24,7 +24,7 @@ pub mod task {
     impl JoinError { pub fn is_panic(&self) -> bool {} pub fn is_cancelled(&self) -> bool {} }
     pub struct JoinSet<T>;
     impl<T> JoinSet<T> {
-        pub fn new() -> JoinSet<T> {}
+        #[passive] pub fn new() -> JoinSet<T> {}
         #[spawn] pub fn spawn<F: Future>(&mut self, future: F) -> AbortHandle {}
         #[spawn] pub fn spawn_blocking<F: FnOnce() -> T>(&mut self, f: F) -> AbortHandle {}
         #[spawn] pub fn spawn_local<F: Future>(&mut self, future: F) -> AbortHandle {}
@@ -38,19 +38,19 @@ pub mod task {
         pub async fn join_all(self) -> Vec<T> {}
         pub async fn shutdown(&mut self) {}
         pub fn abort_all(&mut self) {}
-        pub fn len(&self) -> usize {}
-        pub fn is_empty(&self) -> bool {}
+        #[passive] pub fn len(&self) -> usize {}
+        #[passive] pub fn is_empty(&self) -> bool {}
     }
     pub struct LocalSet;
     impl LocalSet {
-        pub fn new() -> LocalSet {}
+        #[passive] pub fn new() -> LocalSet {}
         #[spawn] pub fn spawn_local<F: Future>(&self, future: F) -> JoinHandle<<F as Future>::Output> {}
         #[in_place] pub fn run_until<F: Future>(&self, future: F) -> impl Future<Output = <F as Future>::Output> {}
         #[in_place] pub fn block_on<F: Future>(&self, runtime: &tokio::runtime::Runtime, future: F) -> <F as Future>::Output {}
     }
     pub struct Builder;
     impl Builder {
-        pub fn new() -> Builder {}
+        #[passive] pub fn new() -> Builder {}
         pub fn name(&self, name: &str) -> Builder {}
         #[spawn] pub fn spawn<F: Future>(self, future: F) -> std::io::Result<JoinHandle<<F as Future>::Output>> {}
         #[spawn] pub fn spawn_local<F: Future>(self, future: F) -> std::io::Result<JoinHandle<<F as Future>::Output>> {}
@@ -71,7 +71,7 @@ pub mod task {
 pub mod runtime {
     pub struct Runtime;
     impl Runtime {
-        pub fn new() -> std::io::Result<Runtime> {}
+        #[passive] pub fn new() -> std::io::Result<Runtime> {}
         #[in_place] pub fn block_on<F: Future>(&self, future: F) -> <F as Future>::Output {}
         #[spawn] pub fn spawn<F: Future>(&self, future: F) -> tokio::task::JoinHandle<<F as Future>::Output> {}
         #[spawn] pub fn spawn_blocking<T, F: FnOnce() -> T>(&self, f: F) -> tokio::task::JoinHandle<T> {}
@@ -89,7 +89,7 @@ pub mod runtime {
     pub struct TryCurrentError;
     pub struct LocalRuntime;
     impl LocalRuntime {
-        pub fn new() -> std::io::Result<LocalRuntime> {}
+        #[passive] pub fn new() -> std::io::Result<LocalRuntime> {}
         #[in_place] pub fn block_on<F: Future>(&self, future: F) -> <F as Future>::Output {}
         #[spawn] pub fn spawn_local<F: Future>(&self, future: F) -> tokio::task::JoinHandle<<F as Future>::Output> {}
         #[spawn] pub fn spawn_blocking<T, F: FnOnce() -> T>(&self, f: F) -> tokio::task::JoinHandle<T> {}
@@ -140,7 +140,7 @@ pub mod sync {
     pub struct TryLockError; pub struct AcquireError; pub struct TryAcquireError;
     #[lock(mutex)] pub struct Mutex<T>;
     impl<T> Mutex<T> {
-        #[same] pub fn new(value: T) -> Mutex<T> {}
+        #[same] #[passive] pub fn new(value: T) -> Mutex<T> {}
         #[same] pub fn const_new(value: T) -> Mutex<T> {}
         #[acquire(exclusive)] pub async fn lock(&self) -> MutexGuard<T> {}
         #[acquire(exclusive)] pub async fn lock_owned(self) -> OwnedMutexGuard<T> {}
@@ -153,31 +153,31 @@ pub mod sync {
     }
     #[guard(task)] pub struct MutexGuard<T>;
     impl<T> MutexGuard<T> {
-        #[same] #[yields] pub fn map<U>(guard: MutexGuard<T>, f: impl FnOnce(&mut T) -> &mut U) -> MappedMutexGuard<U> {}
+        #[same] #[yields] #[passive] pub fn map<U>(guard: MutexGuard<T>, f: impl FnOnce(&mut T) -> &mut U) -> MappedMutexGuard<U> {}
         #[same] #[yields] pub fn try_map<U>(guard: MutexGuard<T>, f: impl FnOnce(&mut T) -> Option<&mut U>) -> Result<MappedMutexGuard<U>, Self> {}
     }
     impl<T> Deref for MutexGuard<T> { type Target = T; }
     #[guard(task)] pub struct MappedMutexGuard<T>;
     impl<T> MappedMutexGuard<T> {
-        #[same] #[yields] pub fn map<U>(guard: MappedMutexGuard<T>, f: impl FnOnce(&mut T) -> &mut U) -> MappedMutexGuard<U> {}
+        #[same] #[yields] #[passive] pub fn map<U>(guard: MappedMutexGuard<T>, f: impl FnOnce(&mut T) -> &mut U) -> MappedMutexGuard<U> {}
         #[same] #[yields] pub fn try_map<U>(guard: MappedMutexGuard<T>, f: impl FnOnce(&mut T) -> Option<&mut U>) -> Result<MappedMutexGuard<U>, Self> {}
     }
     impl<T> Deref for MappedMutexGuard<T> { type Target = T; }
     #[guard(task)] pub struct OwnedMutexGuard<T>;
     impl<T> OwnedMutexGuard<T> {
-        #[same] #[yields] pub fn map<U>(guard: OwnedMutexGuard<T>, f: impl FnOnce(&mut T) -> &mut U) -> OwnedMappedMutexGuard<T, U> {}
+        #[same] #[yields] #[passive] pub fn map<U>(guard: OwnedMutexGuard<T>, f: impl FnOnce(&mut T) -> &mut U) -> OwnedMappedMutexGuard<T, U> {}
         #[same] #[yields] pub fn try_map<U>(guard: OwnedMutexGuard<T>, f: impl FnOnce(&mut T) -> Option<&mut U>) -> Result<OwnedMappedMutexGuard<T, U>, Self> {}
     }
     impl<T> Deref for OwnedMutexGuard<T> { type Target = T; }
     #[guard(task)] pub struct OwnedMappedMutexGuard<T, U>;
     impl<T, U> OwnedMappedMutexGuard<T, U> {
-        #[same] #[yields] pub fn map<V>(guard: OwnedMappedMutexGuard<T, U>, f: impl FnOnce(&mut U) -> &mut V) -> OwnedMappedMutexGuard<T, V> {}
+        #[same] #[yields] #[passive] pub fn map<V>(guard: OwnedMappedMutexGuard<T, U>, f: impl FnOnce(&mut U) -> &mut V) -> OwnedMappedMutexGuard<T, V> {}
         #[same] #[yields] pub fn try_map<V>(guard: OwnedMappedMutexGuard<T, U>, f: impl FnOnce(&mut U) -> Option<&mut V>) -> Result<OwnedMappedMutexGuard<T, V>, Self> {}
     }
     impl<T, U> Deref for OwnedMappedMutexGuard<T, U> { type Target = U; }
     #[lock(rwlock)] pub struct RwLock<T>;
     impl<T> RwLock<T> {
-        #[same] pub fn new(value: T) -> RwLock<T> {}
+        #[same] #[passive] pub fn new(value: T) -> RwLock<T> {}
         #[same] pub fn const_new(value: T) -> RwLock<T> {}
         #[same] pub fn with_max_readers(value: T, n: u32) -> RwLock<T> {}
         #[same] pub fn const_with_max_readers(value: T, n: u32) -> RwLock<T> {}
@@ -198,13 +198,13 @@ pub mod sync {
     }
     #[guard(task)] pub struct RwLockReadGuard<T>;
     impl<T> RwLockReadGuard<T> {
-        #[same] #[yields] pub fn map<U>(guard: RwLockReadGuard<T>, f: impl FnOnce(&T) -> &U) -> RwLockReadGuard<U> {}
+        #[same] #[yields] #[passive] pub fn map<U>(guard: RwLockReadGuard<T>, f: impl FnOnce(&T) -> &U) -> RwLockReadGuard<U> {}
         #[same] #[yields] pub fn try_map<U>(guard: RwLockReadGuard<T>, f: impl FnOnce(&T) -> Option<&U>) -> Result<RwLockReadGuard<U>, Self> {}
     }
     impl<T> Deref for RwLockReadGuard<T> { type Target = T; }
     #[guard(task)] pub struct RwLockWriteGuard<T>;
     impl<T> RwLockWriteGuard<T> {
-        #[same] #[yields] pub fn map<U>(guard: RwLockWriteGuard<T>, f: impl FnOnce(&mut T) -> &mut U) -> RwLockMappedWriteGuard<U> {}
+        #[same] #[yields] #[passive] pub fn map<U>(guard: RwLockWriteGuard<T>, f: impl FnOnce(&mut T) -> &mut U) -> RwLockMappedWriteGuard<U> {}
         #[same] #[yields] pub fn try_map<U>(guard: RwLockWriteGuard<T>, f: impl FnOnce(&mut T) -> Option<&mut U>) -> Result<RwLockMappedWriteGuard<U>, Self> {}
         #[same] pub fn into_mapped(guard: RwLockWriteGuard<T>) -> RwLockMappedWriteGuard<T> {}
         #[same] #[becomes(shared)] pub fn downgrade(self) -> RwLockReadGuard<T> {}
@@ -214,19 +214,19 @@ pub mod sync {
     impl<T> Deref for RwLockWriteGuard<T> { type Target = T; }
     #[guard(task)] pub struct RwLockMappedWriteGuard<T>;
     impl<T> RwLockMappedWriteGuard<T> {
-        #[same] #[yields] pub fn map<U>(guard: RwLockMappedWriteGuard<T>, f: impl FnOnce(&mut T) -> &mut U) -> RwLockMappedWriteGuard<U> {}
+        #[same] #[yields] #[passive] pub fn map<U>(guard: RwLockMappedWriteGuard<T>, f: impl FnOnce(&mut T) -> &mut U) -> RwLockMappedWriteGuard<U> {}
         #[same] #[yields] pub fn try_map<U>(guard: RwLockMappedWriteGuard<T>, f: impl FnOnce(&mut T) -> Option<&mut U>) -> Result<RwLockMappedWriteGuard<U>, Self> {}
     }
     impl<T> Deref for RwLockMappedWriteGuard<T> { type Target = T; }
     #[guard(task)] pub struct OwnedRwLockReadGuard<T>;
     impl<T> OwnedRwLockReadGuard<T> {
-        #[same] #[yields] pub fn map<U>(guard: OwnedRwLockReadGuard<T>, f: impl FnOnce(&T) -> &U) -> OwnedRwLockReadGuard<U> {}
+        #[same] #[yields] #[passive] pub fn map<U>(guard: OwnedRwLockReadGuard<T>, f: impl FnOnce(&T) -> &U) -> OwnedRwLockReadGuard<U> {}
         #[same] #[yields] pub fn try_map<U>(guard: OwnedRwLockReadGuard<T>, f: impl FnOnce(&T) -> Option<&U>) -> Result<OwnedRwLockReadGuard<U>, Self> {}
     }
     impl<T> Deref for OwnedRwLockReadGuard<T> { type Target = T; }
     #[guard(task)] pub struct OwnedRwLockWriteGuard<T>;
     impl<T> OwnedRwLockWriteGuard<T> {
-        #[same] #[yields] pub fn map<U>(guard: OwnedRwLockWriteGuard<T>, f: impl FnOnce(&mut T) -> &mut U) -> OwnedRwLockMappedWriteGuard<T, U> {}
+        #[same] #[yields] #[passive] pub fn map<U>(guard: OwnedRwLockWriteGuard<T>, f: impl FnOnce(&mut T) -> &mut U) -> OwnedRwLockMappedWriteGuard<T, U> {}
         #[same] #[yields] pub fn try_map<U>(guard: OwnedRwLockWriteGuard<T>, f: impl FnOnce(&mut T) -> Option<&mut U>) -> Result<OwnedRwLockMappedWriteGuard<T, U>, Self> {}
         #[same] pub fn into_mapped(guard: OwnedRwLockWriteGuard<T>) -> OwnedRwLockMappedWriteGuard<T, T> {}
         #[same] #[becomes(shared)] pub fn downgrade(self) -> OwnedRwLockReadGuard<T> {}
@@ -236,13 +236,13 @@ pub mod sync {
     impl<T> Deref for OwnedRwLockWriteGuard<T> { type Target = T; }
     #[guard(task)] pub struct OwnedRwLockMappedWriteGuard<T, U>;
     impl<T, U> OwnedRwLockMappedWriteGuard<T, U> {
-        #[same] #[yields] pub fn map<V>(guard: OwnedRwLockMappedWriteGuard<T, U>, f: impl FnOnce(&mut U) -> &mut V) -> OwnedRwLockMappedWriteGuard<T, V> {}
+        #[same] #[yields] #[passive] pub fn map<V>(guard: OwnedRwLockMappedWriteGuard<T, U>, f: impl FnOnce(&mut U) -> &mut V) -> OwnedRwLockMappedWriteGuard<T, V> {}
         #[same] #[yields] pub fn try_map<V>(guard: OwnedRwLockMappedWriteGuard<T, U>, f: impl FnOnce(&mut U) -> Option<&mut V>) -> Result<OwnedRwLockMappedWriteGuard<T, V>, Self> {}
     }
     impl<T, U> Deref for OwnedRwLockMappedWriteGuard<T, U> { type Target = U; }
     #[lock(semaphore)] pub struct Semaphore;
     impl Semaphore {
-        pub fn new(n: usize) -> Semaphore {}
+        #[passive] pub fn new(n: usize) -> Semaphore {}
         pub const fn const_new(n: usize) -> Semaphore {}
         #[acquire(shared)] pub async fn acquire(&self) -> Result<SemaphorePermit, AcquireError> {}
         #[acquire(shared)] pub async fn acquire_many(&self, n: u32) -> Result<SemaphorePermit, AcquireError> {}
@@ -265,12 +265,12 @@ pub mod sync {
     #[guard(task)] pub struct OwnedSemaphorePermit;
     impl OwnedSemaphorePermit { pub fn forget(self) {} #[put] pub fn merge(&mut self, other: Self) {} }
     pub struct Notify;
-    impl Notify { pub fn new() -> Notify {} pub fn notify_one(&self) {} pub fn notify_waiters(&self) {} pub async fn notified(&self) {} pub async fn notified_owned(self) {} pub fn notify_last(&self) {} pub fn const_new() -> Notify {} }
+    impl Notify { #[passive] pub fn new() -> Notify {} pub fn notify_one(&self) {} pub fn notify_waiters(&self) {} pub async fn notified(&self) {} pub async fn notified_owned(self) {} pub fn notify_last(&self) {} pub fn const_new() -> Notify {} }
     pub struct Barrier;
-    impl Barrier { pub fn new(n: usize) -> Barrier {} pub async fn wait(&self) {} }
+    impl Barrier { #[passive] pub fn new(n: usize) -> Barrier {} pub async fn wait(&self) {} }
     pub struct OnceCell<T>;
     impl<T> OnceCell<T> {
-        pub fn new() -> OnceCell<T> {} pub const fn const_new() -> OnceCell<T> {}
+        #[passive] pub fn new() -> OnceCell<T> {} pub const fn const_new() -> OnceCell<T> {}
         #[same] pub fn get(&self) -> Option<&T> {}
         pub fn set(&self, value: T) -> Result<(), T> {}
         #[same] pub async fn get_or_init<F>(&self, f: F) -> &T {}
@@ -278,11 +278,11 @@ pub mod sync {
         pub fn new_with(value: Option<T>) -> OnceCell<T> {} pub fn const_new_with(value: T) -> OnceCell<T> {}
         #[same] pub fn get_mut(&mut self) -> Option<&mut T> {}
         #[same] pub fn into_inner(self) -> Option<T> {}
-        #[same] #[take] pub fn take(&mut self) -> Option<T> {}
+        #[same] #[take] #[passive] pub fn take(&mut self) -> Option<T> {}
     }
     pub struct SetOnce<T>;
     impl<T> SetOnce<T> {
-        pub fn new() -> SetOnce<T> {} pub fn const_new() -> SetOnce<T> {}
+        #[passive] pub fn new() -> SetOnce<T> {} pub fn const_new() -> SetOnce<T> {}
         #[same] pub fn get(&self) -> Option<&T> {}
         pub fn set(&self, value: T) -> Result<(), T> {}
         #[same] pub async fn wait(&self) -> &T {}
@@ -295,7 +295,7 @@ pub mod sync {
         #[hollow] pub struct Permit<T>; #[hollow] pub struct OwnedPermit<T>;
         pub struct Receiver<T>; pub struct UnboundedReceiver<T>;
         pub mod error { pub struct SendError<T>; pub struct TrySendError<T>; pub struct SendTimeoutError<T>; pub struct TryRecvError; }
-        impl<T> Sender<T> { pub async fn send(&self, value: T) -> Result<(), error::SendError<T>> {} pub fn try_send(&self, value: T) -> Result<(), error::TrySendError<T>> {} pub fn blocking_send(&self, value: T) -> Result<(), error::SendError<T>> {} pub async fn reserve(&self) -> Result<Permit<T>, error::SendError<()>> {} pub async fn closed(&self) {} pub fn is_closed(&self) -> bool {} #[same] pub fn clone(&self) -> Sender<T> {} pub fn capacity(&self) -> usize {} pub fn max_capacity(&self) -> usize {} }
+        impl<T> Sender<T> { #[passive] pub async fn send(&self, value: T) -> Result<(), error::SendError<T>> {} #[passive] pub fn try_send(&self, value: T) -> Result<(), error::TrySendError<T>> {} pub fn blocking_send(&self, value: T) -> Result<(), error::SendError<T>> {} pub async fn reserve(&self) -> Result<Permit<T>, error::SendError<()>> {} pub async fn closed(&self) {} pub fn is_closed(&self) -> bool {} #[same] pub fn clone(&self) -> Sender<T> {} pub fn capacity(&self) -> usize {} pub fn max_capacity(&self) -> usize {} }
         impl<T> Sender<T> {
             pub async fn send_timeout(&self, value: T, d: std::time::Duration) -> Result<(), error::SendTimeoutError<T>> {}
             pub async fn reserve_owned(self) -> Result<OwnedPermit<T>, error::SendError<()>> {}
@@ -303,17 +303,17 @@ pub mod sync {
             pub fn try_reserve(&self) -> Result<Permit<T>, error::TrySendError<()>> {}
             #[same] pub fn downgrade(&self) -> WeakSender<T> {}
         }
-        impl<T> WeakSender<T> { #[same] pub fn upgrade(&self) -> Option<Sender<T>> {} }
-        impl<T> WeakUnboundedSender<T> { #[same] pub fn upgrade(&self) -> Option<UnboundedSender<T>> {} }
-        impl<T> UnboundedSender<T> { pub fn send(&self, value: T) -> Result<(), error::SendError<T>> {} pub fn is_closed(&self) -> bool {} #[same] pub fn clone(&self) -> UnboundedSender<T> {} #[same] pub fn downgrade(&self) -> WeakUnboundedSender<T> {} pub async fn closed(&self) {} }
-        impl<T> Receiver<T> { pub async fn recv(&mut self) -> Option<T> {} pub fn try_recv(&mut self) -> Result<T, error::TryRecvError> {} pub fn blocking_recv(&mut self) -> Option<T> {} pub fn blocking_recv_many(&mut self, buffer: &mut Vec<T>, n: usize) -> usize {} pub fn close(&mut self) {} pub fn len(&self) -> usize {} pub async fn recv_many(&mut self, buffer: &mut Vec<T>, n: usize) -> usize {} pub fn is_empty(&self) -> bool {} pub fn is_closed(&self) -> bool {} }
-        impl<T> UnboundedReceiver<T> { pub async fn recv(&mut self) -> Option<T> {} pub fn try_recv(&mut self) -> Result<T, error::TryRecvError> {} pub fn blocking_recv(&mut self) -> Option<T> {} pub fn blocking_recv_many(&mut self, buffer: &mut Vec<T>, n: usize) -> usize {} pub fn close(&mut self) {} pub fn len(&self) -> usize {} pub async fn recv_many(&mut self, buffer: &mut Vec<T>, n: usize) -> usize {} }
+        impl<T> WeakSender<T> { #[same] #[passive] pub fn upgrade(&self) -> Option<Sender<T>> {} }
+        impl<T> WeakUnboundedSender<T> { #[same] #[passive] pub fn upgrade(&self) -> Option<UnboundedSender<T>> {} }
+        impl<T> UnboundedSender<T> { #[passive] pub fn send(&self, value: T) -> Result<(), error::SendError<T>> {} pub fn is_closed(&self) -> bool {} #[same] pub fn clone(&self) -> UnboundedSender<T> {} #[same] pub fn downgrade(&self) -> WeakUnboundedSender<T> {} pub async fn closed(&self) {} }
+        impl<T> Receiver<T> { pub async fn recv(&mut self) -> Option<T> {} pub fn try_recv(&mut self) -> Result<T, error::TryRecvError> {} pub fn blocking_recv(&mut self) -> Option<T> {} pub fn blocking_recv_many(&mut self, buffer: &mut Vec<T>, n: usize) -> usize {} pub fn close(&mut self) {} #[passive] pub fn len(&self) -> usize {} pub async fn recv_many(&mut self, buffer: &mut Vec<T>, n: usize) -> usize {} #[passive] pub fn is_empty(&self) -> bool {} pub fn is_closed(&self) -> bool {} }
+        impl<T> UnboundedReceiver<T> { pub async fn recv(&mut self) -> Option<T> {} pub fn try_recv(&mut self) -> Result<T, error::TryRecvError> {} pub fn blocking_recv(&mut self) -> Option<T> {} pub fn blocking_recv_many(&mut self, buffer: &mut Vec<T>, n: usize) -> usize {} pub fn close(&mut self) {} #[passive] pub fn len(&self) -> usize {} pub async fn recv_many(&mut self, buffer: &mut Vec<T>, n: usize) -> usize {} }
     }
     pub mod oneshot {
         pub fn channel<T>() -> (Sender<T>, Receiver<T>) {}
         #[hollow] pub struct Sender<T>; pub struct Receiver<T>;
         pub mod error { pub struct RecvError; pub struct TryRecvError; }
-        impl<T> Sender<T> { pub fn send(self, value: T) -> Result<(), T> {} pub fn is_closed(&self) -> bool {} pub async fn closed(&mut self) {} }
+        impl<T> Sender<T> { #[passive] pub fn send(self, value: T) -> Result<(), T> {} pub fn is_closed(&self) -> bool {} pub async fn closed(&mut self) {} }
         impl<T> Receiver<T> { pub fn try_recv(&mut self) -> Result<T, error::TryRecvError> {} pub fn blocking_recv(self) -> Result<T, error::RecvError> {} pub fn close(&mut self) {} }
         impl<T> Future for Receiver<T> { type Output = Result<T, error::RecvError>; }
     }
@@ -321,7 +321,7 @@ pub mod sync {
         pub fn channel<T>(bound: usize) -> (Sender<T>, Receiver<T>) {}
         #[hollow] pub struct Sender<T>; pub struct Receiver<T>;
         pub mod error { pub struct SendError<T>; pub enum RecvError { Closed, Lagged(u64) } pub enum TryRecvError { Empty, Closed, Lagged(u64) } }
-        impl<T> Sender<T> { pub fn send(&self, value: T) -> Result<usize, error::SendError<T>> {} pub fn subscribe(&self) -> Receiver<T> {} pub async fn closed(&self) {} pub fn receiver_count(&self) -> usize {} #[same] pub fn clone(&self) -> Sender<T> {} pub fn len(&self) -> usize {} }
+        impl<T> Sender<T> { #[passive] pub fn send(&self, value: T) -> Result<usize, error::SendError<T>> {} pub fn subscribe(&self) -> Receiver<T> {} pub async fn closed(&self) {} pub fn receiver_count(&self) -> usize {} #[same] pub fn clone(&self) -> Sender<T> {} #[passive] pub fn len(&self) -> usize {} }
         impl<T> Receiver<T> { pub async fn recv(&mut self) -> Result<T, error::RecvError> {} pub fn try_recv(&mut self) -> Result<T, error::TryRecvError> {} pub fn blocking_recv(&mut self) -> Result<T, error::RecvError> {} pub fn resubscribe(&self) -> Receiver<T> {} }
     }
     pub mod watch {
@@ -332,8 +332,8 @@ pub mod sync {
         #[guard(blocking)] pub struct Ref<T>;
         impl<T> Deref for Ref<T> { type Target = T; }
         impl<T> Sender<T> {
-            #[same] pub fn new(value: T) -> Sender<T> {}
-            #[acquire(exclusive)] pub fn send(&self, value: T) -> Result<(), error::SendError<T>> {}
+            #[same] #[passive] pub fn new(value: T) -> Sender<T> {}
+            #[acquire(exclusive)] #[passive] pub fn send(&self, value: T) -> Result<(), error::SendError<T>> {}
             #[acquire(exclusive)] pub fn send_replace(&self, value: T) -> T {}
             #[acquire(exclusive)] pub fn send_modify<F: FnOnce(&mut T)>(&self, f: F) {}
             #[acquire(exclusive)] pub fn send_if_modified<F: FnOnce(&mut T) -> bool>(&self, f: F) -> bool {}

@@ -5,7 +5,7 @@
 pub mod sync {
     pub struct CancellationToken; pub struct DropGuard;
     impl CancellationToken {
-        pub fn new() -> CancellationToken {} pub fn child_token(&self) -> CancellationToken {} #[same] pub fn clone(&self) -> CancellationToken {}
+        #[passive] pub fn new() -> CancellationToken {} pub fn child_token(&self) -> CancellationToken {} #[same] pub fn clone(&self) -> CancellationToken {}
         pub fn cancel(&self) {} pub fn is_cancelled(&self) -> bool {} pub fn drop_guard(self) -> DropGuard {}
         pub async fn cancelled(&self) {} pub async fn cancelled_owned(self) {}
         #[in_place] pub fn run_until_cancelled<F: Future>(&self, future: F) -> impl Future<Output = Option<<F as Future>::Output>> {}
@@ -18,7 +18,7 @@ pub mod task {
         pub struct TaskTracker; pub struct TrackedJoinHandle<T>; pub struct RemoteJoinHandle;
         impl<T> Future for TrackedJoinHandle<T> { type Output = Result<T, tokio::task::JoinError>; }
         impl TaskTracker {
-            pub fn new() -> TaskTracker {} #[same] pub fn clone(&self) -> TaskTracker {} pub fn close(&self) -> bool {} pub async fn wait(&self) {}
+            #[passive] pub fn new() -> TaskTracker {} #[same] pub fn clone(&self) -> TaskTracker {} pub fn close(&self) -> bool {} pub async fn wait(&self) {}
             #[spawn] pub fn spawn<F: Future>(&self, future: F) -> TrackedJoinHandle<<F as Future>::Output> {}
             #[spawn] pub fn spawn_local<F: Future>(&self, future: F) -> TrackedJoinHandle<<F as Future>::Output> {}
             #[spawn] pub fn spawn_blocking<F: FnOnce() -> T, T>(&self, f: F) -> TrackedJoinHandle<T> {}

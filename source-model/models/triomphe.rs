@@ -3,5 +3,5 @@
 
 pub use std::sync::Arc;
 pub struct UniqueArc<T>;
-impl<T> UniqueArc<T> { #[same] pub fn new(value: T) -> UniqueArc<T> {} #[same] pub fn shareable(self) -> std::sync::Arc<T> {} }
+impl<T> UniqueArc<T> { #[same] #[passive] pub fn new(value: T) -> UniqueArc<T> {} #[same] pub fn shareable(self) -> std::sync::Arc<T> {} }
 impl<T> Deref for UniqueArc<T> { type Target = T; }

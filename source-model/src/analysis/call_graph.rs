@@ -3,10 +3,10 @@
 //! The edges out of a body are its points. This module inverts them once, and each query chooses
 //! the edges that count for it with a [`Follow`].
 
-use std::collections::BTreeSet;
+use std::hash::Hash;
 use std::sync::OnceLock;
 
-use rustc_hash::FxHashMap;
+use rustc_hash::{FxHashMap, FxHashSet};
 
 use crate::analysis::cuts::CallBudget;
 use crate::analysis::typed::NodeKind;
@@ -51,9 +51,17 @@ pub struct CallGraph<'w>(&'w Workspace);
 /// The inverted edges. Each list is built on first use, and sorted.
 #[derive(Debug, Default)]
 pub(crate) struct CallIndex {
-    by_target: OnceLock<Box<[(BodyId, SiteId)]>>,
+    by_target: OnceLock<Edges>,
     /// The calls without a target in the workspace.
     by_name: OnceLock<FxHashMap<Name, Vec<SiteId>>>,
+}
+
+/// The sites that may run each body.
+#[derive(Debug)]
+struct Edges {
+    sites: Box<[SiteId]>,
+    /// The index of the first site of each body, and then the number of sites.
+    starts: Box<[u32]>,
 }
 
 /// The position of a body in the workspace, and of a point in that body.
@@ -100,10 +108,13 @@ impl<'w> CallGraph<'w> {
     /// Returns the sites that run `target`, those in tests too, in the order of the bodies.
     pub fn sites(self, target: BodyId, follow: Follow) -> impl Iterator<Item = CallSite<'w>> {
         let edges = self.0.call_index.by_target.get_or_init(|| self.edges());
-        let rest = &edges[edges.partition_point(|(other, _)| *other < target)..];
-        rest.iter()
-            .take_while(move |(other, _)| *other == target)
-            .map(move |(_, id)| self.site(*id))
+        let idx = self.0.summaries.positions.get(target);
+        let range = idx.map_or(0..0, |idx| {
+            edges.starts[idx] as usize..edges.starts[idx + 1] as usize
+        });
+        edges.sites[range]
+            .iter()
+            .map(move |id| self.site(*id))
             .filter(move |site| follow.targets(site.point).any(|other| other == target))
     }
 
@@ -276,17 +287,28 @@ impl<'w> CallGraph<'w> {
         })
     }
 
-    fn edges(self) -> Box<[(BodyId, SiteId)]> {
+    fn edges(self) -> Edges {
         let mut edges = Vec::new();
         for (id, point) in self.points() {
             let targets = Follow::Handed
                 .targets(point)
                 .chain(Follow::Spawns.targets(point));
-            edges.extend(targets.map(|target| (target, id)));
+            edges.extend(targets.filter_map(|target| {
+                Some((position(self.0.summaries.positions.get(target)?), id))
+            }));
         }
         edges.sort_unstable();
         edges.dedup();
-        edges.into()
+
+        let mut starts = Vec::with_capacity(self.0.bodies.len() + 1);
+        for (idx, (target, _)) in edges.iter().enumerate() {
+            starts.resize(*target as usize + 1, position(idx));
+        }
+        starts.resize(self.0.bodies.len() + 1, position(edges.len()));
+        Edges {
+            sites: edges.iter().map(|(_, id)| *id).collect(),
+            starts: starts.into(),
+        }
     }
 
     fn points(self) -> impl Iterator<Item = (SiteId, &'w Point)> {
@@ -334,8 +356,8 @@ impl Workspace {
 
 /// Adds `starts` to `found`, with everything that `next` leads to. Its time is linear in the size
 /// of the graph, so it is for results that many queries share.
-pub(crate) fn close_over<T: Copy + Ord, I: IntoIterator<Item = T>>(
-    found: &mut BTreeSet<T>,
+pub(crate) fn close_over<T: Copy + Eq + Hash, I: IntoIterator<Item = T>>(
+    found: &mut FxHashSet<T>,
     starts: impl IntoIterator<Item = T>,
     next: impl Fn(T) -> I,
 ) {

@@ -11,6 +11,7 @@ use std::sync::OnceLock;
 
 use rustc_hash::FxHashSet as HashSet;
 
+use crate::analysis::call_graph::Follow;
 use crate::analysis::objects::Aliasing;
 use crate::analysis::substitution::as_called;
 use crate::analysis::workspace::Workspace;
@@ -20,11 +21,11 @@ use crate::base::locks::{
 };
 use crate::body::built::BuiltBody;
 use crate::body::constructions::Construction;
-use crate::body::facts::{Body, Dispatch, Held, PointKind};
+use crate::body::facts::{Held, PointKind};
 use crate::body::flow::graph::Place;
 use crate::syntax::ir::{Name, TypeRef};
 use crate::types::Ty;
-use crate::types::index::{FnData, Index, Owner};
+use crate::types::index::Index;
 use crate::types::infer::TypeScope;
 
 /// The maximum number of gates (locks held by every caller) stored for one body.
@@ -54,8 +55,6 @@ pub struct Gate {
 /// compute them.
 #[derive(Debug, Default)]
 pub(crate) struct Gates {
-    /// The functions that code outside the workspace can call.
-    open: HashSet<u32>,
     /// Semaphores with one permit.
     single: HashSet<LockClass>,
     /// The thread-local statics that are locks.
@@ -67,12 +66,6 @@ pub(crate) struct Gates {
 
 impl Gates {
     pub(crate) fn of(index: &Index, bodies: &[BuiltBody]) -> Gates {
-        let fns = index
-            .fns
-            .iter()
-            .enumerate()
-            .filter(|(_, data)| !data.is_model && is_open(index, data));
-
         let statics = index.statics.iter().filter(|data| {
             let TypeRef::Path(path) = &data.def.ty else {
                 return false;
@@ -89,7 +82,6 @@ impl Gates {
         });
 
         Gates {
-            open: fns.map(|(at, _)| position(at)).collect(),
             single: single(bodies),
             thread_locals: statics.map(|data| data.path).collect(),
             around: OnceLock::new(),
@@ -107,29 +99,6 @@ fn single(bodies: &[BuiltBody]) -> HashSet<LockClass> {
     }
     single.retain(|class| !others.contains(class));
     single
-}
-
-/// Returns `true` if code outside the workspace can call the function.
-fn is_open(index: &Index, data: &FnData) -> bool {
-    let is_library = index.crate_of(data.module).is_library;
-    match data.owner {
-        Owner::Module => is_library && data.is_public,
-        Owner::Trait(of) => is_library && index.trait_data(of).is_public,
-        Owner::Impl(id) => {
-            let own = &index.impls[id as usize];
-            match (&own.def.of_trait, own.of_trait) {
-                (None, _) => {
-                    let is_named = own.self_type.is_none_or(|ty| index.type_data(ty).is_public);
-                    is_library && data.is_public && is_named
-                }
-                (Some(_), Some(of)) => {
-                    let of = index.trait_data(of);
-                    index.crate_of(of.module).is_model || (is_library && of.is_public)
-                }
-                (Some(_), None) => true,
-            }
-        }
-    }
 }
 
 impl Gate {
@@ -257,10 +226,7 @@ impl Workspace {
     #[must_use]
     pub fn gates_around(&self, body: BodyId) -> &[Gate] {
         let around = self.gates.around.get_or_init(|| around(self));
-        let start = self
-            .starts
-            .get(&body.function)
-            .map(|start| start + body.part as usize);
+        let start = self.summaries.positions.get(body);
         let found = start
             .and_then(|at| around.get(at))
             .and_then(Option::as_deref);
@@ -325,9 +291,8 @@ impl Workspace {
 fn around(workspace: &Workspace) -> Vec<Option<Vec<Gate>>> {
     let bodies = workspace.bodies();
     let mut around: Vec<Option<Vec<Gate>>> = vec![None; bodies.len()];
-    let is_free = free(workspace);
     let mut open: Vec<usize> = (0..bodies.len())
-        .filter(|at| is_free(&bodies[*at]))
+        .filter(|at| may_start_unlocked(workspace, bodies[*at].id))
         .collect();
     open.iter().for_each(|at| around[*at] = Some(Vec::new()));
 
@@ -338,14 +303,10 @@ fn around(workspace: &Workspace) -> Vec<Option<Vec<Gate>>> {
                 continue;
             };
             for target in &call.targets {
-                let Some(to) = workspace
-                    .starts
-                    .get(&target.function)
-                    .map(|start| start + target.part as usize)
-                else {
+                let Some(to) = workspace.summaries.positions.get(*target) else {
                     continue;
                 };
-                if to >= bodies.len() || around[to].as_ref().is_some_and(Vec::is_empty) {
+                if around[to].as_ref().is_some_and(Vec::is_empty) {
                     continue;
                 }
 
@@ -376,35 +337,11 @@ fn around(workspace: &Workspace) -> Vec<Option<Vec<Gate>>> {
     around
 }
 
-/// Returns a predicate for the bodies that may run with no lock held: those that start a thread,
-/// and those with external or unknown callers.
-fn free(workspace: &Workspace) -> impl Fn(&Body) -> bool {
-    let (mut called, mut started) = (HashSet::default(), HashSet::default());
-    let mut unknown: HashSet<(&str, &str)> = HashSet::default();
-    for body in workspace.bodies().iter().filter(|body| !body.is_test) {
-        for point in &body.points {
-            match &point.kind {
-                PointKind::Call(call) if call.dispatch == Dispatch::Unknown => {
-                    unknown.insert((krate(body), call.name.as_str()));
-                }
-                PointKind::Call(call) => called.extend(call.targets.iter().copied()),
-                PointKind::Spawn(spawn) => started.extend(spawn.body),
-                _ => {}
-            }
-        }
-    }
-
-    let open = &workspace.gates.open;
-    move |body| {
-        let name = body.item.as_str().rsplit("::").next().unwrap_or_default();
-        let is_called_unseen =
-            || open.contains(&body.id.function) || unknown.contains(&(krate(body), name));
-        !called.contains(&body.id)
-            || started.contains(&body.id)
-            || (body.id.part == 0 && is_called_unseen())
-    }
-}
-
-fn krate(body: &Body) -> &'static str {
-    body.item.as_str().split("::").next().unwrap_or_default()
+/// Returns `true` unless calls in the workspace's programs are all that runs `body`.
+fn may_start_unlocked(workspace: &Workspace, body: BodyId) -> bool {
+    let calls = workspace.calls();
+    calls
+        .sites(body, Follow::Possible)
+        .all(|site| site.caller.is_test)
+        || !calls.are_all_callers_known(body)
 }

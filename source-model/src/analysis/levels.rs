@@ -5,6 +5,7 @@ use petgraph::algo::tarjan_scc;
 use petgraph::graph::{DiGraph, NodeIndex};
 use rustc_hash::FxHashMap as HashMap;
 
+use crate::analysis::positions::Positions;
 use crate::base::locks::BodyId;
 use crate::body::built::BuiltBody;
 
@@ -18,8 +19,8 @@ pub(crate) struct Level {
 }
 
 /// Partitions all bodies into levels.
-pub(crate) fn levels(bodies: &[BuiltBody]) -> Vec<Level> {
-    let graph = call_graph(bodies);
+pub(crate) fn levels(bodies: &[BuiltBody], positions: &Positions) -> Vec<Level> {
+    let graph = dependencies(bodies, positions);
     let mut levels: Vec<Level> = Vec::new();
     let mut level_of: Vec<Option<usize>> = vec![None; bodies.len()];
 
@@ -50,21 +51,26 @@ pub(crate) fn levels(bodies: &[BuiltBody]) -> Vec<Level> {
     levels
 }
 
-/// Builds the call graph. A node's index is the position of its body.
-fn call_graph(bodies: &[BuiltBody]) -> DiGraph<(), ()> {
+/// Returns the bodies whose summaries each body needs. A node's index is the position of its body.
+fn dependencies(bodies: &[BuiltBody], positions: &Positions) -> DiGraph<(), ()> {
     let mut graph = DiGraph::with_capacity(bodies.len(), bodies.len());
-    let mut nodes: HashMap<BodyId, NodeIndex> = bodies
-        .iter()
-        .map(|body| (body.id, graph.add_node(())))
-        .collect();
+    let mut returned: HashMap<BodyId, usize> = HashMap::default();
     for body in bodies {
-        let future = body.yields.and_then(|future| nodes.get(&future).copied());
-        nodes.extend(future.map(|node| (BodyId::returned_by(body.id.function), node)));
+        graph.add_node(());
+        let future = body.yields.and_then(|future| {
+            positions
+                .get(future)
+                .or_else(|| returned.get(&future).copied())
+        });
+        returned.extend(future.map(|idx| (BodyId::returned_by(body.id.function), idx)));
     }
-    for body in bodies {
+    for (from, body) in bodies.iter().enumerate() {
         for target in &body.callees {
-            if let Some(to) = nodes.get(target) {
-                graph.update_edge(nodes[&body.id], *to, ());
+            if let Some(to) = positions
+                .get(*target)
+                .or_else(|| returned.get(target).copied())
+            {
+                graph.update_edge(NodeIndex::new(from), NodeIndex::new(to), ());
             }
         }
     }

@@ -19,6 +19,7 @@ pub(crate) mod lazy_statics;
 pub(crate) mod levels;
 pub(crate) mod line_coverage;
 pub(crate) mod objects;
+pub(crate) mod positions;
 pub(crate) mod preconditions;
 pub(crate) mod substitution;
 pub(crate) mod summaries;

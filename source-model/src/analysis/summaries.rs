@@ -16,6 +16,7 @@ use crate::analysis::guards::orders::{self, Order};
 use crate::analysis::guards::solve::{Solved, solve};
 use crate::analysis::levels::levels;
 use crate::analysis::objects::Objects;
+use crate::analysis::positions::Positions;
 use crate::analysis::preconditions::{Feasible, Preconditions};
 use crate::analysis::substitution::as_called;
 use crate::analysis::threads::Declared;
@@ -85,10 +86,12 @@ struct CallArgs {
 #[derive(Debug, Default)]
 pub(crate) struct Summaries {
     summaries: HashMap<BodyId, Box<Summary>>,
-    items: HashMap<BodyId, Name>,
+    pub(crate) positions: Positions,
+    /// The path of the function around each body, by position.
+    items: Vec<Name>,
     /// The events of each body (acquisitions, calls, awaits and so on), until `take_points` removes
     /// them.
-    points: HashMap<BodyId, Vec<Point>>,
+    points: Vec<Vec<Point>>,
     /// The arguments of each call that acquires a lock, keyed by body and point index.
     args: HashMap<(BodyId, u32), CallArgs>,
     /// The bodies whose summaries are incomplete because a size limit was reached.
@@ -129,17 +132,17 @@ impl Summaries {
         let mut summaries = Summaries {
             ignored,
             declared: Arc::clone(declared),
+            positions: Positions::of(bodies),
+            items: bodies.iter().map(|body| body.item).collect(),
+            points: vec![Vec::new(); bodies.len()],
+            yields: bodies
+                .iter()
+                .filter_map(|body| Some((body.id.function, body.yields?)))
+                .collect(),
             ..Summaries::default()
         };
 
-        for body in bodies {
-            summaries.items.insert(body.id, body.item.clone());
-            summaries
-                .yields
-                .extend(body.yields.map(|future| (body.id.function, future)));
-        }
-
-        for level in levels(bodies) {
+        for level in levels(bodies, &summaries.positions) {
             for alone in level.alone.chunks(BATCH_SIZE) {
                 let found = alone
                     .par_iter()
@@ -149,7 +152,10 @@ impl Summaries {
                 }
             }
             for group in &level.groups {
-                summaries.solve_group(members(bodies, group, objects));
+                summaries.solve_group(
+                    &Vec::from_iter(group.iter().map(|idx| &bodies[*idx])),
+                    objects,
+                );
             }
         }
         summaries
@@ -164,17 +170,28 @@ impl Summaries {
 
     /// Analyses mutually recursive bodies repeatedly until their summaries stop changing, but at
     /// most `MAX_ROUNDS` times.
-    fn solve_group(&mut self, group: Vec<RawBody>) {
+    fn solve_group(&mut self, members: &[&BuiltBody], objects: &Objects) {
+        let group: Vec<RawBody> = members
+            .par_iter()
+            .map(|member| objects.named(member.decode()))
+            .collect();
         let mut solved: HashMap<BodyId, Solved> = HashMap::default();
-        for _ in 0..MAX_ROUNDS {
-            let mut changed = false;
-            for body in &group {
+        let mut changed_at: HashMap<BodyId, usize> = HashMap::default();
+        let turns = members
+            .iter()
+            .zip(&group)
+            .cycle()
+            .take(MAX_ROUNDS * group.len());
+        for (turn, (member, body)) in turns.enumerate() {
+            // A body is solved again only if a callee has changed since its last turn.
+            let mut changes = member
+                .callees
+                .iter()
+                .filter_map(|callee| changed_at.get(&self.run_by(*callee)?));
+            if turn < group.len() || changes.any(|at| at + group.len() >= turn) {
                 let found = solve(body, self);
-                changed |= self.summarise(body.id, &found);
+                changed_at.extend(self.summarise(body.id, &found).then_some((body.id, turn)));
                 solved.insert(body.id, found);
-            }
-            if !changed {
-                break;
             }
         }
 
@@ -271,8 +288,9 @@ impl Summaries {
         self.put_summary(body, summary, is_cut_off);
         self.args
             .extend(args.into_iter().map(|(at, args)| ((body, at), args)));
-        self.points
-            .extend((!points.is_empty()).then_some((body, points)));
+        if let Some(idx) = self.positions.get(body) {
+            self.points[idx] = points;
+        }
     }
 
     fn put_summary(&mut self, body: BodyId, mut summary: Summary, is_cut_off: bool) {
@@ -304,12 +322,12 @@ impl Summaries {
 
     /// Returns `true` if the body belongs to the workspace.
     pub(crate) fn knows(&self, body: BodyId) -> bool {
-        self.items.contains_key(&body)
+        self.positions.get(body).is_some()
     }
 
-    /// Removes and returns the events of a body: its lock acquisitions, calls, awaits and so on.
-    pub(crate) fn take_points(&mut self, body: BodyId) -> Vec<Point> {
-        self.points.remove(&body).unwrap_or_default()
+    /// Removes and returns the points of each body.
+    pub(crate) fn take_points(&mut self) -> Vec<Vec<Point>> {
+        std::mem::take(&mut self.points)
     }
 
     /// Returns the summary `before`, extended with the lock acquisitions in `solved`. The flag is
@@ -555,7 +573,9 @@ impl Summaries {
     }
 
     pub(crate) fn item(&self, body: BodyId) -> Name {
-        self.items.get(&body).cloned().unwrap_or_default()
+        self.positions
+            .get(body)
+            .map_or(Name::default(), |idx| self.items[idx])
     }
 
     /// Returns the acquisitions that happen at a point of a body, with their call chains.
@@ -675,11 +695,4 @@ impl Summary {
                 + self.across_awaits.len(),
         ]
     }
-}
-
-fn members(bodies: &[BuiltBody], group: &[usize], objects: &Objects) -> Vec<RawBody> {
-    group
-        .iter()
-        .map(|member| objects.named(bodies[*member].decode()))
-        .collect()
 }

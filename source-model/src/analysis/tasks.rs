@@ -17,13 +17,12 @@ mod endings;
 mod owners;
 mod stored_handles;
 
-use std::collections::BTreeMap;
-
 use crate::analysis::cuts::CallBudget;
+use crate::analysis::positions::Positions;
 use crate::analysis::workspace::Workspace;
 use crate::base::locks::BodyId;
 use crate::body::built::BuiltBody;
-use crate::body::facts::{Body, Dispatch, Point, PointKind, Spawn, TaskOutput};
+use crate::body::facts::{Body, Point, PointKind, Spawn, TaskOutput};
 use crate::syntax::ir::{FnDef, Name, PathRef, TypeRef};
 
 /// The problem that goes unnoticed when a task's handle is dropped.
@@ -197,43 +196,29 @@ fn returns_result(function: &FnDef) -> bool {
 
 /// Records for each spawn whether its task loops, in its own body or in a function that the body
 /// calls.
-pub(crate) fn mark_looping_spawns(
-    bodies: &mut [Body],
-    raw: &[BuiltBody],
-    starts: &BTreeMap<u32, usize>,
-) {
-    let at = |id: BodyId| {
-        starts
-            .get(&id.function)
-            .map(|start| start + id.part as usize)
-    };
-    let callees: Vec<Vec<usize>> = bodies
-        .iter()
-        .map(|body| {
-            let calls = body.points.iter().filter_map(|point| match &point.kind {
-                PointKind::Call(call) if call.dispatch == Dispatch::Direct => {
-                    Some(call.targets.iter())
-                }
-                _ => None,
-            });
-            calls.flatten().filter_map(|target| at(*target)).collect()
-        })
-        .collect();
-
-    let grade = |spawn: &mut Spawn| {
-        let Some(own) = spawn.body.and_then(at) else {
-            return;
-        };
-        let mut reached = vec![own];
-        reached.extend(&callees[own]);
-        spawn.loops = reached.iter().any(|body| raw[*body].has_loop);
-        spawn.runs_forever = reached.iter().any(|body| raw[*body].runs_forever);
-    };
-
-    for point in bodies.iter_mut().flat_map(|body| &mut body.points) {
-        match &mut point.kind {
-            PointKind::Spawn(spawn) | PointKind::HandleDropped { spawn, .. } => grade(spawn),
-            _ => {}
+pub(crate) fn mark_looping_spawns(bodies: &mut [Body], raw: &[BuiltBody], positions: &Positions) {
+    for body_idx in 0..bodies.len() {
+        for point_idx in 0..bodies[body_idx].points.len() {
+            let spawn = spawn_of(&mut bodies[body_idx].points[point_idx]);
+            let Some(task) = spawn.and_then(|spawn| positions.get(spawn.body?)) else {
+                continue;
+            };
+            let callees = bodies[task]
+                .points
+                .iter()
+                .filter_map(|point| positions.get(point.certain_target()?));
+            let reached = Vec::from_iter(callees.chain([task]).map(|idx| &raw[idx]));
+            if let Some(spawn) = spawn_of(&mut bodies[body_idx].points[point_idx]) {
+                spawn.loops = reached.iter().any(|body| body.has_loop);
+                spawn.runs_forever = reached.iter().any(|body| body.runs_forever);
+            }
         }
+    }
+}
+
+fn spawn_of(point: &mut Point) -> Option<&mut Spawn> {
+    match &mut point.kind {
+        PointKind::Spawn(spawn) | PointKind::HandleDropped { spawn, .. } => Some(spawn),
+        _ => None,
     }
 }

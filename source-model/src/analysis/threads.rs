@@ -31,16 +31,18 @@ use crate::project::conditions::Condition;
 use crate::syntax::ir::Name;
 use construction::ConstructionIndex;
 pub(crate) use declared::Declared;
-use phases::Phases;
 use roots::{Roots, ThreadRoot};
 
 /// The results of the thread analysis of a workspace.
 #[derive(Debug, Default)]
 pub(crate) struct Threads {
     declared: Arc<Declared>,
-    /// The thread roots, computed on first use, as are `phases` and `making`.
+    /// The thread roots, computed on first use, as is `making`.
     roots: OnceLock<Roots>,
-    phases: OnceLock<Phases>,
+    /// `true` for a body that always finishes before a signal is sent.
+    phases: Memo<BodyId, bool>,
+    /// The library type of the first signal that a body itself sends or checks.
+    signals: Memo<BodyId, Option<&'static str>>,
     making: OnceLock<ConstructionIndex>,
     /// Paths of types that can be cloned.
     clones: FxHashSet<Name>,
@@ -286,8 +288,6 @@ sites.all(|site| matches!(&site.point.kind, PointKind::Spawn(spawn) if starts_th
 
     /// Returns the index of a body in the list of all bodies.
     fn position(&self, id: BodyId) -> usize {
-        self.starts
-            .get(&id.function)
-            .map_or(usize::MAX, |start| start + id.part as usize)
+        self.summaries.positions.get(id).unwrap_or(usize::MAX)
     }
 }

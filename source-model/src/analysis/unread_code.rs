@@ -16,6 +16,17 @@ impl Workspace {
         tokens_of(self.text(span))
     }
 
+    /// Returns the position and the tokens of each file in which `word` may be one.
+    pub(crate) fn tokens_of_files_with(
+        &self,
+        word: &str,
+    ) -> impl Iterator<Item = (usize, impl Iterator<Item = &str>)> {
+        let texts = self.files().iter().map(|file| file.text()).enumerate();
+        texts
+            .filter(move |(_, text)| text.contains(word))
+            .map(|(idx, text)| (idx, tokens_of(text)))
+    }
+
     /// Returns the tokens of all files, for a question about every piece of unread code at once.
     pub(crate) fn all_tokens(&self) -> impl Iterator<Item = &str> {
         self.files().iter().flat_map(|file| tokens_of(file.text()))

@@ -1,7 +1,7 @@
 //! Determines which functions and types the workspace's programs use, and which only its tests use.
 
 use std::collections::BTreeSet;
-use std::sync::OnceLock;
+use std::sync::{Arc, OnceLock};
 
 use rustc_hash::{FxHashMap as HashMap, FxHashSet as HashSet};
 
@@ -10,6 +10,7 @@ use crate::analysis::lazy_statics::named_in_statics;
 use crate::analysis::workspace::Workspace;
 use crate::base::ids::FnId;
 use crate::base::locks::BodyId;
+use crate::base::memo::Memo;
 use crate::base::tokens::is_word;
 use crate::body::built::BuiltBody;
 use crate::body::constructions::Construction;
@@ -48,9 +49,8 @@ pub(crate) struct Usage {
 struct Unused {
     functions: HashMap<Name, InTests>,
     types: HashMap<Name, InTests>,
-    /// The names of the unused functions that also occur in the source text outside their
-    /// declaration.
-    mentioned: OnceLock<HashSet<String>>,
+    /// The words of each file that was searched for a function, with their counts.
+    words: Memo<usize, Arc<HashMap<Name, usize>>>,
 }
 
 /// `true` if tests use the function or type.
@@ -188,27 +188,22 @@ impl Workspace {
     /// in a static table of functions.
     fn is_mentioned(&self, item: &str) -> bool {
         let name = item.rsplit("::").next().unwrap_or_default();
-        let mentioned = &self.unused().mentioned;
-        mentioned.get_or_init(|| self.mentioned()).contains(name)
-    }
-
-    /// Returns the names of the unused functions that occur more than once, in one pass over the
-    /// workspace's text.
-    fn mentioned(&self) -> HashSet<String> {
-        let unused = self.functions().iter().map(|function| &function.path);
-        let names: HashSet<&str> = unused
-            .filter(|path| self.unused().functions.contains_key(*path))
-            .filter_map(|path| path.rsplit("::").next())
-            .collect();
-
-        let mut seen = HashSet::default();
-        // Attributes, unread macros and disabled code have only tokens. A comment uses nothing.
-        let words = self
-            .all_tokens()
-            .flat_map(|text| text.split(|char| !is_word(char)));
-        let repeated =
-            words.filter(|word| !word.is_empty() && names.contains(word) && !seen.insert(*word));
-        repeated.map(str::to_owned).collect()
+        // Attributes, unread macros and disabled code have only tokens.
+        let mut n_mentions = 0;
+        self.tokens_of_files_with(name).any(|(file_idx, tokens)| {
+            let counts = self.unused().words.get(file_idx, || {
+                let mut counts = HashMap::default();
+                for word in tokens
+                    .flat_map(|token| token.split(|char| !is_word(char)))
+                    .filter(|word| !word.is_empty())
+                {
+                    *counts.entry(Name::new(word)).or_default() += 1;
+                }
+                Arc::new(counts)
+            });
+            n_mentions += counts.get(&Name::new(name)).unwrap_or(&0);
+            n_mentions > 1
+        })
     }
 
     /// Returns `true` if no program constructs the type at path `ty`.
@@ -270,7 +265,7 @@ impl Unused {
         };
         let functions = || bodies.iter().filter(|body| body.id.part == 0);
 
-        let (mut used, mut tested) = (BTreeSet::new(), BTreeSet::new());
+        let (mut used, mut tested) = (HashSet::default(), HashSet::default());
         let entries = functions().filter(|body| {
             !body.is_test
                 && (!usage.internal.contains(&body.id.function)
@@ -305,9 +300,9 @@ impl Unused {
         let types = usage
             .makers
             .iter()
-            .filter(|(_, makers)| makers.is_disjoint(&used));
+            .filter(|(_, makers)| !makers.iter().any(|maker| used.contains(maker)));
         let is_made_in_tests = |ty: &Name, makers: &BTreeSet<u32>| {
-            !makers.is_disjoint(&tested) || usage.made_in_tests.contains(ty)
+            makers.iter().any(|maker| tested.contains(maker)) || usage.made_in_tests.contains(ty)
         };
         Unused {
             functions: unused
@@ -316,7 +311,7 @@ impl Unused {
             types: types
                 .map(|(ty, makers)| (*ty, is_made_in_tests(ty, makers)))
                 .collect(),
-            mentioned: OnceLock::new(),
+            words: Memo::default(),
         }
     }
 }

@@ -3,7 +3,7 @@
 //! "points").
 
 use std::any::Any;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::fmt::Debug;
 use std::panic::{RefUnwindSafe, UnwindSafe};
 use std::path::Path;
@@ -74,7 +74,6 @@ pub(crate) trait Tables: Any + Debug + Send + Sync + UnwindSafe + RefUnwindSafe 
 pub struct Workspace {
     pub(crate) sources: Sources,
     pub(crate) bodies: Vec<Body>,
-    pub(crate) starts: BTreeMap<u32, usize>,
     functions: Vec<Function>,
     pub(crate) summaries: Summaries,
     coverage: Coverage,
@@ -190,18 +189,16 @@ impl Workspace {
     /// Panics if the id belongs to another workspace.
     #[must_use]
     pub fn body(&self, id: BodyId) -> &Body {
-        let start = self
-            .starts
-            .get(&id.function)
-            .expect("an id of this workspace");
-        &self.bodies[start + id.part as usize]
+        &self.bodies[self
+            .summaries
+            .positions
+            .get(id)
+            .expect("an id of this workspace")]
     }
 
     /// Returns the bodies of one function, starting with its own.
     pub(crate) fn bodies_of(&self, function: u32) -> &[Body] {
-        let start = self.starts.get(&function).copied();
-        let rest = &self.bodies[start.unwrap_or(self.bodies.len())..];
-        &rest[..rest.partition_point(|body| body.id.function == function)]
+        &self.bodies[self.summaries.positions.of_function(function)]
     }
 
     /// Returns all functions, sorted by path.
@@ -383,11 +380,14 @@ impl Workspace {
 fn analyse(sources: Sources) -> Workspace {
     let index = Index::build(&sources);
     let mut built = build(&index, &sources);
-    let mut coverage = coverage(&sources, &index, &mut built);
+    let notes = std::mem::take(&mut built.notes);
+    let (mut coverage, (trees, lazy_statics)) = rayon::join(
+        || coverage(&sources, &index, &mut built),
+        || (TreeSources::of(&index, notes), lazy_statics(&index)),
+    );
     let features_hint = sources.features_hint(coverage.n_bodies);
     coverage.notes.extend(features_hint.clone());
-    let trees = TreeSources::of(&index, std::mem::take(&mut built.notes));
-    let lazy_statics = lazy_statics(&index);
+
     let generic = index
         .types
         .iter()
@@ -413,8 +413,9 @@ fn analyse(sources: Sources) -> Workspace {
             )
         },
     );
-    let ((), cache_notes) = rayon::join(|| drop(index), || sources.keep(&built.entries));
-
+    // The index is dropped first, so that the points can take its memory.
+    let models = index.curated_models.clone();
+    let ((), cache_notes) = rayon::join(|| drop(index), || sources.keep(&models, &built.entries));
     let raw = built.bodies;
     let mut summaries = Summaries::compute(&raw, &objects, threads.declared(), sources.ignored);
     let coverage = Coverage {
@@ -422,21 +423,17 @@ fn analyse(sources: Sources) -> Workspace {
         ..coverage
     };
 
-    let mut starts = BTreeMap::new();
-    let mut bodies = Vec::with_capacity(raw.len());
-    for body in &raw {
-        if body.id.part == 0 {
-            starts.insert(body.id.function, bodies.len());
-        }
-        let points = summaries.take_points(body.id);
-        bodies.push(public_body(body, points));
-    }
-    mark_looping_spawns(&mut bodies, &raw, &starts);
+    let points = summaries.take_points();
+    let mut bodies = Vec::from_iter(
+        raw.iter()
+            .zip(points)
+            .map(|(body, points)| public_body(body, points)),
+    );
+    mark_looping_spawns(&mut bodies, &raw, &summaries.positions);
 
     Workspace {
         sources,
         bodies,
-        starts,
         functions,
         summaries,
         coverage,
@@ -495,7 +492,7 @@ fn functions(index: &Index, raw: &[BuiltBody]) -> Vec<Function> {
         .chunk_by(|a, b| a.id.function == b.id.function)
         .map(function)
         .collect();
-    functions.sort_by(|a, b| a.path.cmp(&b.path).then(a.span.cmp(&b.span)));
+    functions.sort_by_cached_key(|function| (function.path.as_str(), function.span));
     // A file that two targets include declares its functions twice, but one symbol for each is
     // enough.
     functions.dedup_by(|a, b| a.path == b.path && a.span == b.span);

@@ -33,7 +33,7 @@ use std::fs::File;
 use std::io::{BufWriter, Read, Seek, SeekFrom, Write};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
-use std::sync::{Mutex, PoisonError};
+use std::sync::{LazyLock, Mutex, PoisonError};
 
 use rustc_hash::FxHashMap;
 use serde::{Deserialize, Serialize};
@@ -97,12 +97,11 @@ pub(crate) fn key_of(kind: &str, parts: &[&[u8]]) -> Key {
 /// Returns a digest that identifies this build of the tool. A build from other sources may compute
 /// different results, so it must not reuse the cache.
 fn tool() -> Key {
-    let identity = format!(
-        "{FORMAT} {} {}",
-        env!("CARGO_PKG_VERSION"),
-        env!("INTERLOCK_SOURCE_DIGEST")
-    );
-    blake3::hash(identity.as_bytes()).into()
+    static IDENTITY: LazyLock<Key> = LazyLock::new(|| {
+        let (version, sources) = (env!("CARGO_PKG_VERSION"), env!("INTERLOCK_SOURCE_DIGEST"));
+        blake3::hash(format!("{FORMAT} {version} {sources}").as_bytes()).into()
+    });
+    *IDENTITY
 }
 
 impl Cache {
@@ -309,7 +308,10 @@ fn write_entries(path: &Path, entries: &[(Key, &[u8])]) -> std::io::Result<()> {
         })
         .collect();
     let table = postcard::to_stdvec(&rows).map_err(std::io::Error::other)?;
-    let mut file = BufWriter::new(File::options().write(true).create_new(true).open(path)?);
+    let mut file = BufWriter::with_capacity(
+        1 << 16,
+        File::options().write(true).create_new(true).open(path)?,
+    );
     file.write_all(MAGIC)?;
     file.write_all(&tool())?;
     file.write_all(&(table.len() as u64).to_le_bytes())?;

@@ -4,6 +4,7 @@
 //! ordered by their text. The interner is hand-written because the maintained crates either reserve
 //! megabytes up front or need a handle to the table to read a name, and names are read everywhere.
 
+use std::cell::Cell;
 use std::cmp::Ordering;
 use std::fmt;
 use std::hash::BuildHasher;
@@ -21,6 +22,9 @@ const N_SHARDS: usize = 32;
 const FIRST_BLOCK: u32 = 1 << 10;
 /// The number of blocks in the interner's number-to-text table, enough for every `u32`.
 const N_BLOCKS: usize = 23;
+/// The number of names that each thread remembers.
+const N_RECENT: usize = 1 << 10;
+
 /// The size of the arena chunks in which the strings are stored.
 const ARENA_BYTES: usize = 1 << 14;
 
@@ -32,9 +36,7 @@ pub struct Name(u32);
 /// The process-wide interner.
 struct Names {
     shards: [Mutex<Shard>; N_SHARDS],
-    /// The text of each interned name, indexed by the name's number and split into blocks. A block
-    /// never moves, so reading takes no lock.
-    blocks: [OnceLock<Box<[OnceLock<&'static str>]>>; N_BLOCKS],
+
     next: Mutex<u32>,
 }
 
@@ -46,10 +48,21 @@ struct Shard {
     arena: &'static mut [u8],
 }
 
+/// The text of each interned name, indexed by the name's number and split into blocks. A block
+/// never moves, so reading takes no lock.
+static BLOCKS: [OnceLock<Box<[OnceLock<&'static str>]>>; N_BLOCKS] =
+    [const { OnceLock::new() }; N_BLOCKS];
+
+thread_local! {
+    /// The names that this thread has interned last, by hash. Most are found here, without a lock.
+    static RECENT: [Cell<(&'static str, u32)>; N_RECENT] =
+        const { [const { Cell::new(("", 0)) }; N_RECENT] };
+}
+
 static NAMES: LazyLock<Names> = LazyLock::new(|| {
     let names = Names {
         shards: std::array::from_fn(|_| Mutex::default()),
-        blocks: std::array::from_fn(|_| OnceLock::new()),
+
         next: Mutex::new(0),
     };
     // The empty name is number 0, which is also the default.
@@ -61,13 +74,25 @@ impl Name {
     /// Interns `text`.
     #[must_use]
     pub fn new(text: &str) -> Name {
-        Name(NAMES.intern(text))
+        let slot = (FxBuildHasher.hash_one(text) >> 32) as usize % N_RECENT;
+        RECENT.with(|recent| {
+            if recent[slot].get().0 != text {
+                let name = Name(NAMES.intern(text));
+                recent[slot].set((name.as_str(), name.0));
+            }
+            Name(recent[slot].get().1)
+        })
     }
 
     /// Returns the name's text.
     #[must_use]
     pub fn as_str(&self) -> &'static str {
-        NAMES.text(self.0)
+        let (block, at) = place(self.0);
+        // Only the default name can exist before its text does.
+        BLOCKS[block]
+            .get()
+            .and_then(|block| block[at].get())
+            .map_or("", |text| text)
     }
 
     /// Returns the name for `text` if it is already interned.
@@ -117,7 +142,7 @@ impl Names {
             .unwrap_or_else(PoisonError::into_inner);
         shard
             .numbers
-            .find(hash, |number| self.text(*number) == text)
+            .find(hash, |number| Name(*number).as_str() == text)
             .copied()
     }
 
@@ -129,14 +154,14 @@ impl Names {
             .unwrap_or_else(PoisonError::into_inner);
         if let Some(known) = shard
             .numbers
-            .find(hash, |number| self.text(*number) == text)
+            .find(hash, |number| Name(*number).as_str() == text)
         {
             return *known;
         }
         let kept = shard.keep(text);
         let number = self.number(kept);
         shard.numbers.insert_unique(hash, number, |number| {
-            FxBuildHasher.hash_one(self.text(*number))
+            FxBuildHasher.hash_one(Name(*number).as_str())
         });
         number
     }
@@ -153,18 +178,10 @@ impl Names {
         };
         let (block, at) = place(number);
         let size = (FIRST_BLOCK as usize) << block;
-        let block = self.blocks[block]
+        let block = BLOCKS[block]
             .get_or_init(|| std::iter::repeat_with(OnceLock::new).take(size).collect());
         block[at].set(text).expect("a number is given once");
         number
-    }
-
-    fn text(&self, number: u32) -> &'static str {
-        let (block, at) = place(number);
-        self.blocks[block]
-            .get()
-            .and_then(|block| block[at].get())
-            .expect("a number was given")
     }
 }
 

@@ -71,7 +71,7 @@ pub(crate) fn position_of(text: &str, offset: usize) -> LineCol {
         .count();
     let position = |count: usize| u32::try_from(count).unwrap_or(u32::MAX - 1) + 1;
     LineCol {
-        line: position(before.matches('\n').count()),
+        line: position(before.bytes().filter(|byte| *byte == b'\n').count()),
         column: position(columns),
     }
 }

@@ -140,7 +140,7 @@ pub(crate) fn build(index: &Index, sources: &Sources) -> Built {
         }
     }
 
-    let digest = sources.digest();
+    let digest = sources.digest(&index.curated_models);
     let files: Vec<_> = by_file.into_iter().collect();
     let built: Vec<_> = files
         .into_par_iter()
@@ -168,7 +168,7 @@ fn file_built(
     fns: &[FnId],
 ) -> (Option<Key>, Arc<[u8]>, BuiltFile) {
     let key = digest.map(|digest| sources.built_key(digest, file));
-    if let Some(bytes) = key.and_then(|key| sources.kept(&key)) {
+    if let Some(bytes) = key.and_then(|key| sources.cache.get(&key)) {
         let bytes: Arc<[u8]> = bytes.into();
         if let Some(file) = decode_part(&bytes) {
             return (key, bytes, file);

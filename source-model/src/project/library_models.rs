@@ -7,6 +7,7 @@ use std::sync::OnceLock;
 
 use semver::{Version, VersionReq};
 
+use crate::base::cache::{Cache, Key, key_of};
 use crate::base::ids::{TraitId, TypeId};
 use crate::base::locks::{Extent, LockFamily, Mode};
 use crate::base::pool::in_pool;
@@ -82,11 +83,15 @@ pub(crate) const MODELS: &[(&str, &str)] = curated![
     triomphe,
 ];
 
-/// Returns the curated library model at this position of `MODELS`. It is parsed once per process.
-pub(crate) fn parsed_model(at: usize) -> &'static EncodedFile {
+/// Returns the curated library model at this position of `MODELS`. It is parsed once per process,
+/// unless the cache has it.
+pub(crate) fn parsed_model(at: usize, cache: &Cache) -> &'static EncodedFile {
     static PARSED: [OnceLock<EncodedFile>; MODELS.len()] =
         [const { OnceLock::new() }; MODELS.len()];
     PARSED[at].get_or_init(|| {
+        if let Some(bytes) = cache.get(&model_key(at)) {
+            return EncodedFile::from_bytes(bytes);
+        }
         let text = MODELS[at].1;
         let parsed = encode_file(text, FileMacros::of_text(text));
         debug_assert!(
@@ -96,6 +101,11 @@ pub(crate) fn parsed_model(at: usize) -> &'static EncodedFile {
         );
         parsed
     })
+}
+
+/// Returns the cache key of a curated model. The identity of the tool covers its text.
+pub(crate) fn model_key(at: usize) -> Key {
+    key_of("model", &[&at.to_le_bytes()])
 }
 
 /// Returns the positions in `MODELS` of the library models that a workspace needs. These cover
@@ -266,7 +276,7 @@ impl UserModel {
 const ATTRIBUTES: &[&str] = &[
     "lock", "guard", "handle", "hollow", "acquire", "spawn", "in_place", "bounded", "same",
     "element", "put", "take", "clear", "forget", "drops", "becomes", "lazy", "version", "yields",
-    "replaces", "ends", "cyclic",
+    "replaces", "ends", "cyclic", "passive", "by_key",
 ];
 /// The valid arguments of `#[lock(..)]`.
 const LOCK_WORDS: &[&str] = &[
@@ -420,6 +430,10 @@ pub(crate) struct FnModel {
     pub(crate) cyclic: bool,
     /// `#[lazy]`: closure and iterator arguments are stored, and do not run during the call.
     pub(crate) lazy: bool,
+    /// `#[passive]`: the call moves, borrows or counts values, and does not compare or hash them.
+    pub(crate) passive: bool,
+    /// `#[by_key]`: a method of a map compares or hashes its key, and never a value.
+    pub(crate) by_key: bool,
 }
 
 /// The arguments of `#[acquire(..)]`, which describe how a function acquires a lock.
@@ -524,6 +538,8 @@ impl FnModel {
             yields: find(attrs, "yields").is_some(),
             replaces: find(attrs, "replaces").is_some(),
             ends: find(attrs, "ends").is_some(),
+            passive: find(attrs, "passive").is_some(),
+            by_key: find(attrs, "by_key").is_some(),
             cyclic: find(attrs, "cyclic").is_some(),
         }
     }

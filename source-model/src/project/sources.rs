@@ -22,7 +22,7 @@ use crate::base::span::{FileId, TextRange};
 use crate::base::tokens::{line_starts, offset_in};
 use crate::project::conditions::{Condition, Ignored};
 use crate::project::declared_orders::{DeclaredOrder, LockOrder};
-use crate::project::library_models::{UserModel, parsed_model, used_models};
+use crate::project::library_models::{UserModel, model_key, parsed_model};
 use crate::project::macro_files::macros_of;
 use crate::project::{Edition, LoadError, LoadOptions, Package, Project, TargetKind, discover};
 use crate::syntax::encoding::EncodedFile;
@@ -55,7 +55,7 @@ pub struct Sources {
     /// The deadlock conditions that are disabled.
     pub(crate) ignored: Ignored,
     /// The cache of results from earlier runs.
-    cache: Arc<Cache>,
+    pub(crate) cache: Arc<Cache>,
     /// The macros defined in the workspace's files.
     pub(crate) macros: Arc<Macros>,
 }
@@ -156,7 +156,8 @@ impl Sources {
     /// Finds the workspace and loads every file of its crates.
     pub fn load(options: &LoadOptions) -> Result<Sources, LoadError> {
         // Parse the library model of `std` while `cargo metadata` runs.
-        let (project, _) = in_pool(|| rayon::join(|| discover(options), || parsed_model(0)));
+        let (project, _) =
+            in_pool(|| rayon::join(|| discover(options), || parsed_model(0, &Cache::none())));
         Ok(Sources::of_project(project?, options))
     }
 
@@ -297,20 +298,19 @@ impl Sources {
 
     /// Saves the results derived from the files to the cache. Returns notes about the cache for the
     /// user.
-    pub(crate) fn keep(&self, built: &[(Key, Arc<[u8]>)]) -> Vec<String> {
+    pub(crate) fn keep(&self, models: &[usize], built: &[(Key, Arc<[u8]>)]) -> Vec<String> {
         let files = self.files.iter().map(|file| (file.key, file.facts.bytes()));
         let built = built.iter().map(|(key, bytes)| (*key, &**bytes));
-        self.cache.keep(&files.chain(built).collect::<Vec<_>>())
-    }
-
-    /// Returns the cache entry stored under `key`.
-    pub(crate) fn kept(&self, key: &Key) -> Option<Vec<u8>> {
-        self.cache.get(key)
+        let models = models
+            .iter()
+            .map(|at| (model_key(*at), parsed_model(*at, &self.cache).bytes()));
+        self.cache
+            .keep(&files.chain(models).chain(built).collect::<Vec<_>>())
     }
 
     /// Returns a digest of all cross-file inputs to lowering: the packages, the module trees and
     /// every file's declarations. Returns `None` if the cache is disabled.
-    pub(crate) fn digest(&self) -> Option<Key> {
+    pub(crate) fn digest(&self, curated_models: &[usize]) -> Option<Key> {
         if !self.cache.is_on() {
             return None;
         }
@@ -321,7 +321,7 @@ impl Sources {
                 &self.project.packages,
                 &self.project.lock_file,
                 &self.models,
-                used_models(self)
+                curated_models
             )
         );
         for source in &self.crates {

@@ -24,6 +24,8 @@ pub(crate) struct Macros {
     by_name: BTreeMap<Name, Vec<PackageMacro>>,
     /// The `#[macro_use]` attributes of each package.
     mentions: FxHashMap<usize, MacroUses>,
+    /// The definitions in each file that has some, with the digest of the text that was scanned.
+    by_file: FxHashMap<PathBuf, (blake3::Hash, Vec<Arc<Definition>>)>,
 }
 
 /// A definition and the package whose directory contains it.
@@ -115,14 +117,16 @@ impl Macros {
             let text = str::from_utf8(&text).ok()?;
             let found = definitions(text, path);
             let mentions = MacroUses::of(text);
-            (!found.is_empty() || !mentions.is_empty()).then_some((found, mentions))
+            (!found.is_empty() || !mentions.is_empty())
+                .then(|| (found, mentions, blake3::hash(text.as_bytes())))
         };
         let all: Vec<_> = files.par_iter().map(read).collect();
 
         for (path, found) in files.iter().zip(all) {
-            let Some((found, mentions)) = found else {
+            let Some((found, mentions, digest)) = found else {
                 continue;
             };
+            macros.by_file.insert(path.clone(), (digest, found.clone()));
             let Some(package) = macros.package_of(path) else {
                 continue;
             };
@@ -170,11 +174,12 @@ impl Macros {
 
     /// Returns the innermost package whose directory contains the file.
     fn package_of(&self, file: &Path) -> Option<usize> {
-        let holding = self
-            .packages
-            .iter()
-            .enumerate()
-            .filter(|(_, package)| file.starts_with(&package.directory));
+        let holding = self.packages.iter().enumerate().filter(|(_, package)| {
+            // Comparing bytes first spares most of the parsing of paths.
+            let [inner, outer] =
+                [file, &package.directory].map(|path| path.as_os_str().as_encoded_bytes());
+            inner.starts_with(outer) && file.starts_with(&package.directory)
+        });
         holding
             .max_by_key(|(_, package)| package.directory.as_os_str().len())
             .map(|(position, _)| position)
@@ -183,7 +188,10 @@ impl Macros {
     /// Returns the macro definitions that a file can use. This includes macros that are only called
     /// by other macros.
     pub(crate) fn of_file(&self, file: &Path, text: &str) -> FileMacros {
-        let own = definitions(text, file);
+        let own = match self.by_file.get(file) {
+            Some((digest, known)) if *digest == blake3::hash(text.as_bytes()) => known.clone(),
+            _ => definitions(text, file),
+        };
         let mut macros = FileMacros {
             own,
             ..FileMacros::default()

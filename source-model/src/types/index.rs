@@ -27,6 +27,7 @@ use semver::Version;
 use crate::base::cfg::CfgSet;
 use crate::base::ids::{FnId, TraitId, TypeId, position};
 use crate::project::expansions::Expansions;
+use crate::project::sources::{CrateSource, Sources};
 use crate::syntax::ir::{
     AliasDef, EnumDef, Field, FnDef, Generics, ImplDef, Item, Name, StaticDef, StructDef, TraitDef,
     TypeRef, UseLeaf, Visibility,
@@ -40,7 +41,6 @@ use crate::project::Edition;
 use crate::project::library_models::{
     FnModel, MODELS, TypeModel, exists_in, parsed_model, used_models,
 };
-use crate::project::sources::Sources;
 use crate::types::Ty;
 use crate::types::resolve::ResolveMemo;
 
@@ -174,7 +174,6 @@ pub(crate) struct TraitData {
     pub(crate) path: Name,
     pub(crate) module: ModuleId,
     pub(crate) def: Arc<TraitDef>,
-    pub(crate) is_public: bool,
     /// The transitive supertraits that are in the index, without duplicates.
     pub(crate) supers: Vec<TraitId>,
     pub(crate) fns: HashMap<Name, FnId>,
@@ -237,6 +236,8 @@ pub(crate) struct FnData {
 /// All definitions of the workspace and of the library models.
 #[derive(Debug, Default)]
 pub(crate) struct Index {
+    /// The positions in `MODELS` of the library models that are indexed.
+    pub(crate) curated_models: Vec<usize>,
     pub(crate) crates: Vec<CrateData>,
     /// The kind of primitive that each type is, by type.
     pub(crate) primitives: Vec<Option<crate::types::primitives::Primitive>>,
@@ -292,12 +293,14 @@ const PLAIN_ATTRIBUTES: &[&str] = &[
     "async_recursion",
     "async_trait",
     "bench",
+    "by_key",
     "cold",
     "deprecated",
     "instrument",
     "main",
     "must_use",
     "no_mangle",
+    "passive",
     "should_panic",
     "target_feature",
     "test",
@@ -310,22 +313,39 @@ const MODEL_FILES: u32 = u32::MAX / 2;
 impl Index {
     /// Indexes the curated library models and every crate of the workspace.
     pub(crate) fn build(sources: &Sources) -> Index {
-        let mut index = Index::default();
-        for position in used_models(sources) {
+        let mut index = Index {
+            curated_models: Vec::from_iter(used_models(sources)),
+            ..Index::default()
+        };
+        let models = index
+            .curated_models
+            .par_iter()
+            .map(|at| (*at, parsed_model(*at, &sources.cache).items()));
+        for (position, items) in models.collect::<Vec<_>>() {
             let file = FileId(MODEL_FILES + u32::try_from(position).unwrap_or(0));
-            index.add_curated_model(
-                MODELS[position].0,
-                file,
-                &parsed_model(position).items(),
-                sources,
-            );
+            index.add_curated_model(MODELS[position].0, file, &items, sources);
         }
 
         index.expansions = Arc::new(Expansions::of(sources));
         index.well_known = index.find_well_known();
         index.add_user_models(sources);
-        for source in &sources.crates {
-            index.add_crate(sources, source);
+        let decode = |idx: usize| {
+            let files = sources
+                .crates
+                .get(idx)
+                .map(CrateSource::files)
+                .unwrap_or_default();
+            files
+                .into_par_iter()
+                .map(|file| (file, sources.file(file).items()))
+                .collect()
+        };
+        let mut decoded = decode(0);
+        for (idx, source) in sources.crates.iter().enumerate() {
+            ((), decoded) = rayon::join(
+                || index.add_crate(sources, source, decoded),
+                || decode(idx + 1),
+            );
         }
         index.put_user_models_first();
 
@@ -339,9 +359,10 @@ impl Index {
         index.describe_wrappers();
 
         let mentions = Mentions::of(&index);
-        index.drops = DropGlue::of(&index, &mentions);
-        index.guard_holders = index.find_guard_holders(&mentions);
-        index.primitives = index.find_primitives();
+        (index.drops, (index.guard_holders, index.primitives)) = rayon::join(
+            || DropGlue::of(&index, &mentions),
+            || (index.find_guard_holders(&mentions), index.find_primitives()),
+        );
         index
     }
 
@@ -394,7 +415,12 @@ impl Index {
         root
     }
 
-    fn add_crate(&mut self, sources: &Sources, source: &crate::project::sources::CrateSource) {
+    fn add_crate(
+        &mut self,
+        sources: &Sources,
+        source: &CrateSource,
+        mut decoded: HashMap<FileId, Vec<Item>>,
+    ) {
         let package = &sources.project.packages[source.package];
         let mut externs: HashMap<Name, Name> = package
             .dependencies
@@ -449,12 +475,7 @@ impl Index {
             self.note_own_library(krate, &source.name);
         }
 
-        let items = file.items();
-        let decoded = source
-            .module_files
-            .par_iter()
-            .map(|(_, file)| (*file, sources.file(*file).items()))
-            .collect();
+        let items = decoded.remove(&source.root).unwrap_or_else(|| file.items());
         collect::Collector {
             index: self,
             krate,

@@ -72,7 +72,7 @@ pub(super) enum TrackedResource {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Solved {
     pub(crate) points: Vec<Point>,
-    /// The locations of each call's arguments, keyed by the call's index in `points`.
+    /// The arguments of each call that acquires a lock, keyed by its index in `points`.
     pub(crate) args: HashMap<u32, Vec<Place>>,
     /// Guards that the body returns.
     pub(crate) returned: Vec<Returned>,
@@ -114,7 +114,7 @@ pub(crate) fn solve(body: &RawBody, summaries: &Summaries) -> Solved {
         from_calls: HashMap::default(),
     };
     let entry = flow.fixpoint(&order);
-    flow.collect(&order, &entry)
+    flow.collect(&order, entry)
 }
 
 fn own_resources(body: &RawBody, summaries: &Summaries) -> Vec<TrackedResource> {
@@ -175,37 +175,34 @@ pub(super) struct Flow<'a> {
 
 impl Flow<'_> {
     /// Computes the state at the entry of each reachable block.
-    fn fixpoint(&mut self, order: &[u32]) -> HashMap<u32, Owned> {
-        let mut entry: HashMap<u32, Owned> = HashMap::from_iter([(0, Owned::default())]);
-
-        let mut changed = true;
-        while changed {
-            changed = false;
+    fn fixpoint(&mut self, order: &[u32]) -> Vec<Option<Owned>> {
+        let blocks = &self.body.blocks;
+        let (mut entry, mut is_stale) = (vec![None; blocks.len()], vec![false; blocks.len()]);
+        (entry[0], is_stale[0]) = (Some(Owned::default()), true);
+        while is_stale.contains(&true) {
             for block in order {
-                let Some(mut state) = entry.get(block).cloned() else {
-                    continue;
-                };
-                let body = self.body;
-                let ops = &body.blocks[*block as usize].ops;
-                if !ops
-                    .iter()
-                    .enumerate()
-                    .all(|(at, (op, _))| self.step(&mut state, op, (*block, at)))
-                {
+                let idx = *block as usize;
+                if !std::mem::take(&mut is_stale[idx]) {
                     continue;
                 }
-                for next in &body.blocks[*block as usize].successors {
-                    match entry.get_mut(next) {
-                        Some(known) => changed |= known.join(&state),
-                        None => {
-                            entry.insert(*next, state.clone());
-                            changed = true;
+                let (mut state, mut ops) = (
+                    entry[idx].clone().unwrap_or_default(),
+                    blocks[idx].ops.iter().enumerate(),
+                );
+                if !ops.all(|(at, (op, _))| self.step(&mut state, op, (*block, at))) {
+                    continue;
+                }
+                for next in blocks[idx].successors.iter().map(|next| *next as usize) {
+                    is_stale[next] |= match &mut entry[next] {
+                        Some(known) => known.join(&state),
+                        unseen => {
+                            *unseen = Some(state.clone());
+                            true
                         }
-                    }
+                    };
                 }
             }
         }
-
         entry
     }
 
@@ -328,7 +325,7 @@ impl Flow<'_> {
 
     // ---- points ----
 
-    fn collect(&mut self, order: &[u32], entry: &HashMap<u32, Owned>) -> Solved {
+    fn collect(&mut self, order: &[u32], mut entry: Vec<Option<Owned>>) -> Solved {
         let is_future = matches!(
             self.body.kind,
             BodyKind::AsyncFunction | BodyKind::AsyncBlock
@@ -345,7 +342,7 @@ impl Flow<'_> {
         let mut elsewhere = AcquisitionFacts::default();
 
         'blocks: for block in order {
-            let Some(mut state) = entry.get(block).cloned() else {
+            let Some(mut state) = entry[*block as usize].take() else {
                 continue;
             };
             let mut known = facts.get(block).cloned().unwrap_or_default();
@@ -446,10 +443,14 @@ impl Flow<'_> {
                 _ => return,
             },
             Op::Call { call, .. } => {
-                solved.args.insert(
-                    crate::base::ids::position(solved.points.len()),
-                    call.args.clone(),
-                );
+                if call
+                    .targets
+                    .iter()
+                    .any(|target| self.summaries.acquires(*target))
+                {
+                    let at = crate::base::ids::position(solved.points.len());
+                    solved.args.insert(at, call.args.clone());
+                }
                 (
                     call.span,
                     PointKind::Call(public_call(call, self.summaries)),

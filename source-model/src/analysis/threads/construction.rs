@@ -1,8 +1,9 @@
 //! Finds code that only runs while an object is being constructed, before any thread that could
 //! access the object is spawned.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
+
+use rustc_hash::FxHashSet;
 
 use crate::analysis::call_graph::{Follow, close_over};
 use crate::analysis::threads::roots::ThreadRoot;
@@ -19,11 +20,11 @@ use crate::types::index::names_in;
 #[derive(Debug)]
 pub(super) struct ConstructionIndex {
     /// The bodies that reach each construction or spawn, memoized.
-    reaching: Memo<ReachTarget, Arc<BTreeSet<BodyId>>>,
+    reaching: Memo<ReachTarget, Arc<FxHashSet<BodyId>>>,
     /// Memoized results per body and type: `true` if only that type's constructors run the body.
     /// For `None`, `true` if only `main` runs it, before spawning a thread.
     only_makers: Memo<(BodyId, Option<Name>), bool>,
-    starts_threads: BTreeSet<BodyId>,
+    starts_threads: FxHashSet<BodyId>,
 }
 
 /// A construction or spawn for which all transitive callers are looked up.
@@ -149,7 +150,7 @@ impl Workspace {
         &self,
         body: BodyId,
         at: usize,
-        makers: Option<&BTreeSet<BodyId>>,
+        makers: Option<&FxHashSet<BodyId>>,
     ) -> bool {
         let points = &self.body(body).points;
         let made_at = match makers {
@@ -209,7 +210,7 @@ impl Workspace {
     }
 
     /// Returns all bodies that reach the given construction or spawn.
-    fn bodies_reaching(&self, asked: ReachTarget) -> Arc<BTreeSet<BodyId>> {
+    fn bodies_reaching(&self, asked: ReachTarget) -> Arc<FxHashSet<BodyId>> {
         self.making().reaching.get(asked, || {
             Arc::new(match asked {
                 ReachTarget::Object(owner) => self.with_transitive_callers(self.makers(owner)),
@@ -228,15 +229,15 @@ impl Workspace {
     }
 
     /// Returns the given bodies and their transitive callers on the same thread.
-    fn with_transitive_callers(&self, bodies: impl Iterator<Item = BodyId>) -> BTreeSet<BodyId> {
-        let mut found = BTreeSet::new();
+    fn with_transitive_callers(&self, bodies: impl Iterator<Item = BodyId>) -> FxHashSet<BodyId> {
+        let mut found = FxHashSet::default();
         close_over(&mut found, bodies, |body| self.calls().callers(body));
         found
     }
 }
 
 /// Returns `true` if `point` is a call that may run one of `bodies`.
-fn calls_any(point: &Point, bodies: &BTreeSet<BodyId>) -> bool {
+fn calls_any(point: &Point, bodies: &FxHashSet<BodyId>) -> bool {
     Follow::Possible
         .targets(point)
         .any(|target| bodies.contains(&target))

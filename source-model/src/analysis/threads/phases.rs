@@ -3,76 +3,44 @@
 
 use std::collections::BTreeSet;
 
+use crate::analysis::cuts::CallBudget;
 use crate::analysis::workspace::Workspace;
-use crate::base::locks::LockClass;
+use crate::base::locks::{BodyId, LockClass};
 use crate::body::facts::{Body, BodyKind, Point, PointKind};
-
-/// The maximum number of caller levels followed up from a body.
-const MAX_DEPTH: u32 = 4;
-
-/// One flag per body: `true` if the body always finishes before a signal, such as a `Notify` or
-/// `Barrier`, is sent.
-#[derive(Debug)]
-pub(super) struct Phases(Vec<bool>);
-
-/// One entry per body: the library type (`Notify`, `Barrier`, ..) of the first signal that the body
-/// itself sends or checks.
-type Signals = [Option<&'static str>];
-
-impl Phases {
-    fn of(workspace: &Workspace) -> Phases {
-        let bodies = &workspace.bodies;
-        let own: Vec<_> = bodies
-            .iter()
-            .map(|body| body.points.iter().find_map(signal_at))
-            .collect();
-        let signals = |body: &Body| {
-            body.points
-                .iter()
-                .any(|point| workspace.signal(point, &own).is_some())
-        };
-        let signals: Vec<bool> = bodies.iter().map(signals).collect();
-
-        // The callers of a body that send no signal afterwards, or `None` if it has no callers.
-        let silent = |at: usize| {
-            let callers = workspace.calls().callers(bodies[at].id);
-            let gives = |caller: usize| {
-                caller != at && signals[caller] && workspace.signals_after(caller, at, &own)
-            };
-            let silent = callers
-                .map(|caller| workspace.position(caller))
-                .filter(|caller| !gives(*caller));
-            workspace.is_called(bodies[at].id).then(|| silent.collect())
-        };
-        let silent: Vec<Option<Vec<usize>>> = (0..bodies.len()).map(silent).collect();
-
-        let mut ends_before = vec![false; bodies.len()];
-        for _ in 0..MAX_DEPTH {
-            let ends = |silent: &Option<Vec<usize>>| {
-                silent
-                    .as_ref()
-                    .is_some_and(|silent| silent.iter().all(|caller| ends_before[*caller]))
-            };
-            ends_before = silent.iter().map(ends).collect();
-        }
-
-        Phases(ends_before)
-    }
-}
 
 impl Workspace {
     /// Returns `true` if the two bodies probably run one after the other. That is assumed if
     /// exactly one of them finishes before a signal, such as a `Notify`, that other code waits for.
     /// The arguments are indices into the list of bodies.
     pub(crate) fn are_phases(&self, first: usize, second: usize) -> bool {
-        let Phases(ends_before) = self.threads.phases.get_or_init(|| Phases::of(self));
-        ends_before[first] != ends_before[second]
+        self.ends_before_signal(self.bodies[first].id)
+            != self.ends_before_signal(self.bodies[second].id)
+    }
+
+    /// Returns `true` if every chain of calls to `body` has a caller that sends a signal afterwards.
+    fn ends_before_signal(&self, body: BodyId) -> bool {
+        self.threads.phases.get(body, || {
+            let (budget, mut is_followed) =
+                (CallBudget::new(self, "callers", self.body(body).span), true);
+            // Depth first, since most searches end at the first entry point.
+            let (mut open, mut seen, mut has_signal) = (vec![body], BTreeSet::from([body]), false);
+            while is_followed && let Some(callee) = open.pop() {
+                is_followed = self.is_called(callee) && budget.spend();
+                for caller in self.calls().callers(callee) {
+                    if caller != callee && self.signals_after(self.body(caller), callee) {
+                        has_signal = true;
+                    } else if seen.insert(caller) {
+                        open.push(caller);
+                    }
+                }
+            }
+            is_followed && has_signal
+        })
     }
 
     /// Returns `true` if `caller` sends a signal, such as a `Notify`, after calling `callee`. The
     /// caller's type must also have a method that does nothing but wait for that signal.
-    fn signals_after(&self, caller: usize, callee: usize, own: &Signals) -> bool {
-        let (body, callee) = (&self.bodies[caller], self.bodies[callee].id);
+    fn signals_after(&self, body: &Body, callee: BodyId) -> bool {
         let calls = |point: &Point| matches!(&point.kind, PointKind::Call(call) if call.targets.contains(&callee));
         let Some((last, owner)) = body.points.iter().rposition(calls).zip(owner(&body.item)) else {
             return false;
@@ -80,14 +48,14 @@ impl Workspace {
         let after = &body.points[last + 1..];
         let signals: BTreeSet<&str> = after
             .iter()
-            .filter_map(|point| self.signal(point, own))
+            .filter_map(|point| self.signal(point))
             .collect();
         if signals.is_empty() {
             return false;
         }
         let flags: BTreeSet<&LockClass> = after.iter().filter_map(acquired).collect();
         self.methods(owner)
-            .any(|method| self.awaits_only(method, &signals, &flags, own))
+            .any(|method| self.awaits_only(method, &signals, &flags))
     }
 
     /// Returns `true` if `body` is an `async fn` that only waits for one of `signals`. It may also
@@ -97,9 +65,8 @@ impl Workspace {
         body: &Body,
         signals: &BTreeSet<&str>,
         flags: &BTreeSet<&LockClass>,
-        own: &Signals,
     ) -> bool {
-        let is_about_it = |point: &Point| match (&point.kind, self.signal(point, own)) {
+        let is_about_it = |point: &Point| match (&point.kind, self.signal(point)) {
             (_, Some(signal)) => Some(signals.contains(signal)),
             (PointKind::Acquire(_), None) => acquired(point).map(|class| flags.contains(class)),
             (PointKind::Call(call), None) if !call.targets.is_empty() => Some(false),
@@ -115,7 +82,7 @@ impl Workspace {
 
     /// Returns the library type (`Notify`, `Barrier`, ..) of the signal that `point` sends or
     /// checks, directly or in the function that it calls.
-    fn signal(&self, point: &Point, own: &Signals) -> Option<&'static str> {
+    fn signal(&self, point: &Point) -> Option<&'static str> {
         let PointKind::Call(call) = &point.kind else {
             return signal_at(point);
         };
@@ -123,7 +90,9 @@ impl Workspace {
             let [target] = call.targets[..] else {
                 return None;
             };
-            own[self.position(target)]
+            self.threads.signals.get(target, || {
+                self.body(target).points.iter().find_map(signal_at)
+            })
         })
     }
 

@@ -111,7 +111,7 @@ impl Processes {
     /// Returns the processes that the item at `path` can be part of, or all processes if its crate
     /// is unknown.
     pub(crate) fn of_item(&self, path: &str) -> &ProcessSet {
-        let name = path.split("::").next().and_then(Name::find);
+        let name = path.split(':').next().map(Name::new);
         name.and_then(|name| self.by_crate.get(&name))
             .unwrap_or(&self.all)
     }

@@ -1,8 +1,6 @@
 //! Finds the entry points of threads and tasks (the "roots"), and the roots from which each body is
 //! reached.
 
-use std::collections::BTreeSet;
-
 use rustc_hash::{FxHashMap as HashMap, FxHashSet as HashSet};
 
 use crate::analysis::call_graph::{Follow, close_over};
@@ -68,7 +66,7 @@ pub(crate) struct Roots {
     reached: Vec<Reached>,
 
     /// The bodies that run in a loop, directly or through their callers.
-    repeated: BTreeSet<BodyId>,
+    repeated: HashSet<BodyId>,
     branches: Branches,
 }
 
@@ -307,7 +305,7 @@ fn crate_name(body: &Body) -> &str {
 }
 
 /// Returns the bodies that are called or spawned in a loop, directly or transitively.
-fn repeated(workspace: &Workspace, callees: &[Vec<usize>]) -> BTreeSet<BodyId> {
+fn repeated(workspace: &Workspace, callees: &[Vec<usize>]) -> HashSet<BodyId> {
     let bodies = workspace.bodies();
     let points = bodies
         .iter()
@@ -317,7 +315,7 @@ fn repeated(workspace: &Workspace, callees: &[Vec<usize>]) -> BTreeSet<BodyId> {
         .filter(|point| point.in_loop)
         .flat_map(|point| Follow::ThroughSpawns.targets(point));
 
-    let mut repeated = BTreeSet::new();
+    let mut repeated = HashSet::default();
     close_over(&mut repeated, in_loops, |body| {
         let at = workspace.position(body);
         let called = callees

@@ -227,7 +227,7 @@ fn check_rest(site: &Site<'_>, guard: &Held, rest: TextRange) -> Result<(), Refu
             }
             PointKind::Call(call) => {
                 for target in call.targets.iter().chain(&call.handed) {
-                    let is_analysed = workspace.starts.contains_key(&target.function);
+                    let is_analysed = workspace.has(*target);
                     if is_analysed && reached.insert(*target) {
                         open.extend(&workspace.body(*target).points);
                     }

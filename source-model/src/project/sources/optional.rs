@@ -100,7 +100,7 @@ impl Sources {
         })?;
         // The other builds find the parsed files in the cache.
         if all.files.iter().any(|file| !file.is_kept) {
-            all.keep(&[]);
+            all.keep(&[], &[]);
         }
 
         let project = Arc::clone(&all.project);

@@ -1,5 +1,8 @@
 //! Lowers types, paths and generics.
 
+use std::cell::RefCell;
+use std::fmt::Write;
+
 use syn::{
     GenericArgument, GenericParam as SynParam, PathArguments, ReturnType, TypeParamBound,
     WherePredicate,
@@ -9,8 +12,15 @@ use crate::syntax::ir::{GenericParam, Generics, Name, PathRef, Pointer, Segment,
 use crate::syntax::lower::lists::{exact, trimmed};
 
 pub(crate) fn name_of(ident: &syn::Ident) -> Name {
-    let text = ident.to_string();
-    text.strip_prefix("r#").unwrap_or(&text).into()
+    thread_local! {
+        /// An identifier gives its text only by printing it, which would otherwise allocate.
+        static BUFFER: RefCell<String> = const { RefCell::new(String::new()) };
+    }
+    BUFFER.with_borrow_mut(|text| {
+        text.clear();
+        let _ = write!(text, "{ident}");
+        text.strip_prefix("r#").unwrap_or(text).into()
+    })
 }
 
 pub(crate) fn lower(ty: &syn::Type) -> TypeRef {

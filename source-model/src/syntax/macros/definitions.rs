@@ -52,33 +52,22 @@ pub(crate) fn definitions(text: &str, file: &Path) -> Vec<Arc<Definition>> {
     }
 
     let end = position_of(text, text.len());
-    let reexported: Vec<bool> = scan
-        .found
-        .iter()
-        .map(|(one, _)| is_in_use(text, &tokens, one.name.as_str()))
-        .collect();
-    let found = scan.found.into_iter().zip(reexported);
-    let finish =
-        |((mut definition, closed), is_reexported): ((Definition, Option<usize>), bool)| {
-            definition.scope.end = closed.map_or(end, |byte| position_of(text, byte));
-            definition.is_reexported = is_reexported;
-            Arc::new(definition)
-        };
-    found.map(finish).collect()
+    let imported = imported_words(text, &tokens);
+    let finish = |(mut definition, closed): (Definition, Option<usize>)| {
+        definition.scope.end = closed.map_or(end, |byte| position_of(text, byte));
+        definition.is_reexported = imported.contains(&definition.name.as_str());
+        Arc::new(definition)
+    };
+    scan.found.into_iter().map(finish).collect()
 }
 
-/// Returns `true` if a `use` declaration in the text contains the name.
-fn is_in_use(text: &str, tokens: &[Token], name: &str) -> bool {
-    let mut in_use = false;
-    for token in tokens {
-        match &text[token.bytes()] {
-            "use" => in_use = true,
-            ";" => in_use = false,
-            word if in_use && word == name => return true,
-            _ => {}
-        }
+/// Returns the tokens of the text's `use` declarations.
+fn imported_words<'t>(text: &'t str, tokens: &[Token]) -> Vec<&'t str> {
+    let (mut words, mut imported) = (tokens.iter().map(|token| &text[token.bytes()]), Vec::new());
+    while words.any(|word| word == "use") {
+        imported.extend(words.by_ref().take_while(|word| *word != ";"));
     }
-    false
+    imported
 }
 
 struct Scan<'a> {

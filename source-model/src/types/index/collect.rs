@@ -188,7 +188,6 @@ impl Collector<'_, '_> {
             path,
             module,
             def: Arc::clone(def),
-            is_public: item.is_public,
             supers: Vec::new(),
             fns,
         });

@@ -2,10 +2,12 @@
 
 use std::sync::Arc;
 
+use rayon::prelude::*;
+
 use rustc_hash::FxHashMap as HashMap;
 
 use super::{ImplData, Index, ModuleId, Owner, position};
-use crate::base::ids::TypeId;
+use crate::base::ids::{TraitId, TypeId};
 use crate::syntax::ir::{Code, ImplDef, ItemKind, Name, TypeRef};
 use crate::types::Ty;
 use crate::types::infer::TypeScope;
@@ -21,21 +23,13 @@ impl Index {
                 .sum(),
         );
 
-        for (module, def, is_exposed) in std::mem::take(&mut self.pending_impls) {
+        let pending = std::mem::take(&mut self.pending_impls);
+        let heads: Vec<_> = pending
+            .par_iter()
+            .map(|(module, def, _)| self.type_and_trait(*module, def))
+            .collect();
+        for ((module, def, is_exposed), (self_type, of_trait)) in pending.into_iter().zip(heads) {
             let id = position(self.impls.len());
-            let self_type = match &def.self_ty {
-                TypeRef::Path(path) => self.head_type(module, path, &def.generics),
-                TypeRef::Slice(_) => Some(self.well_known.slice),
-                TypeRef::Ref(inner, _) => match &**inner {
-                    TypeRef::Path(path) => self.head_type(module, path, &def.generics),
-                    _ => None,
-                },
-                _ => None,
-            };
-            let of_trait = def
-                .of_trait
-                .as_ref()
-                .and_then(|path| self.trait_of(module, path));
             let mut data = ImplData {
                 module,
                 of_trait,
@@ -64,13 +58,31 @@ impl Index {
             self.impls.push(data);
         }
 
-        for at in 0..self.impls.len() {
-            let data = &self.impls[at];
+        let headers = self.impls.par_iter().map(|data| {
             let mut scope = TypeScope::of_module(data.module);
             self.declare_params(&data.def.generics, &mut scope);
-            let header = self.lower(&data.def.self_ty, &scope);
-            self.impls[at].header = header.peeled().clone();
+            self.lower(&data.def.self_ty, &scope).peeled().clone()
+        });
+        for (header, data) in headers.collect::<Vec<_>>().into_iter().zip(&mut self.impls) {
+            data.header = header;
         }
+    }
+
+    fn type_and_trait(&self, module: ModuleId, def: &ImplDef) -> (Option<TypeId>, Option<TraitId>) {
+        let self_type = match &def.self_ty {
+            TypeRef::Path(path) => self.head_type(module, path, &def.generics),
+            TypeRef::Slice(_) => Some(self.well_known.slice),
+            TypeRef::Ref(inner, _) => match &**inner {
+                TypeRef::Path(path) => self.head_type(module, path, &def.generics),
+                _ => None,
+            },
+            _ => None,
+        };
+        let of_trait = def
+            .of_trait
+            .as_ref()
+            .and_then(|path| self.trait_of(module, path));
+        (self_type, of_trait)
     }
 
     fn impl_path(&self, module: ModuleId, def: &ImplDef, self_type: Option<TypeId>) -> Name {

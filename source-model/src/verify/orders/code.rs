@@ -297,7 +297,12 @@ pub(super) fn precondition(arm: ExprRef<'_>) -> Option<ExprRef<'_>> {
 
 impl Program {
     pub(super) fn of(workspace: &Workspace) -> Program {
-        let ids: Vec<u32> = workspace.starts.keys().copied().collect();
+        let ids: Vec<u32> = workspace
+            .bodies()
+            .iter()
+            .filter(|body| body.id.part == 0)
+            .map(|body| body.id.function)
+            .collect();
         let lowered: Vec<_> = in_pool(|| {
             let index: &Index = workspace.definitions();
             let mut named: BTreeMap<Name, Vec<u32>> = BTreeMap::new();

@@ -228,7 +228,7 @@ impl Annotator<'_> {
 
     fn declared(&self, site: &mut Site, function: FnId, targets: Vec<FnId>) {
         let data = self.index.fn_data(function);
-        let has_code = |id: &u32| self.workspace.starts.contains_key(id);
+        let has_code = |id: &u32| !self.workspace.bodies_of(*id).is_empty();
         site.name = data.name;
         site.paths = vec![data.path];
         site.targets = targets.iter().map(|id| id.0).filter(has_code).collect();

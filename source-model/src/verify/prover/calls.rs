@@ -28,62 +28,6 @@ const REPLACING: [&str; 8] = [
     "store",
 ];
 
-/// Library functions that move, borrow or count values, and call none of their traits.
-const MOVING: &[&str] = &[
-    "and_then",
-    "as_slice",
-    "clear",
-    "drain",
-    "drop",
-    "err",
-    "expect",
-    "first",
-    "is_empty",
-    "is_err",
-    "is_none",
-    "is_ok",
-    "is_some",
-    "iter",
-    "iter_mut",
-    "keys",
-    "last",
-    "len",
-    "load",
-    "map",
-    "map_err",
-    "new",
-    "ok",
-    "ok_or",
-    "ok_or_else",
-    "pop",
-    "pop_back",
-    "pop_front",
-    "push",
-    "push_back",
-    "push_front",
-    "replace",
-    "send",
-    "store",
-    "take",
-    "try_send",
-    "unwrap",
-    "unwrap_or",
-    "unwrap_or_else",
-    "upgrade",
-    "values",
-    "values_mut",
-];
-
-/// The methods of a map that hash or compare a key, and never a value.
-const BY_KEY: [&str; 6] = [
-    "contains_key",
-    "entry",
-    "get",
-    "get_mut",
-    "insert",
-    "remove",
-];
-
 impl Cursor<'_> {
     /// Returns the workspace functions that this call resolves to.
     pub(super) fn targets(self) -> Vec<FnId> {
@@ -330,16 +274,13 @@ impl Cursor<'_> {
         let index = self.index();
         let acquires = self.acquires.as_ref();
         let is_whole_lock = acquires.is_some_and(|(own, _)| own.family != LockFamily::Map);
-        if is_whole_lock || (MOVING.contains(&data.name.as_str()) && !self.is_of_heap(data)) {
+        if is_whole_lock || data.model.passive {
             return;
         }
         let receiver = self.receiver();
         let map = receiver.and_then(|own| index.derefs(&own.value.ty).last());
-        let is_map = |ty: &Ty| {
-            let path = ty.head().map(|id| index.type_data(id).path);
-            path.is_some_and(|path| path.ends_with("Map")) && ty.args().len() >= 2
-        };
-        match map.filter(|own| is_map(own) && BY_KEY.contains(&data.name.as_str())) {
+
+        match map.filter(|map| data.model.by_key && map.args().len() >= 2) {
             Some(map) if at == 0 => {
                 let others = map.args().iter().enumerate().filter(|(at, _)| *at != 1);
                 others.for_each(|(_, ty)| operand.used_as(ty, Use::Operate, leads));
@@ -347,11 +288,6 @@ impl Cursor<'_> {
             Some(_) if at > 1 => {}
             _ => operand.used(Use::Operate, leads),
         }
-    }
-
-    /// Returns `true` for the methods of a heap, which compare elements whenever they move one.
-    fn is_of_heap(self, data: &FnData) -> bool {
-        data.path.contains("Heap")
     }
 
     /// Returns `true` if this call only takes a value out of its `Option` or `Result`.

@@ -1,8 +1,6 @@
 //! Reasons from a query's goal outwards: finds the functions that can acquire the lock or make the
 //! call. Code that the prover cannot follow matters only if it may run one of them.
 
-use std::collections::BTreeSet;
-
 use rustc_hash::FxHashSet as HashSet;
 
 use crate::analysis::call_graph::{Follow, close_over};
@@ -23,9 +21,9 @@ use crate::verify::prover::{Goal, Prover, Subject};
 /// The code from which a query's goal can be reached.
 pub(super) struct Reaching {
     /// The bodies that reach the goal through resolved calls.
-    certain: BTreeSet<BodyId>,
+    certain: HashSet<BodyId>,
     /// These, and the bodies that reach it through one unresolved call.
-    possible: BTreeSet<BodyId>,
+    possible: HashSet<BodyId>,
     /// The names of the functions in `certain`.
     names: HashSet<Name>,
     /// The files that contain the goal itself. Privacy lets the code in them name a lock.
@@ -118,7 +116,7 @@ impl Reaching {
             .iter()
             .filter(|body| is_callee(body) || body.points.iter().any(is_goal));
         let goals: Vec<&Body> = goals.collect();
-        let mut certain = BTreeSet::new();
+        let mut certain = HashSet::default();
         close_over(&mut certain, goals.iter().map(|body| body.id), callers);
         let others = bodies.iter().filter(|body| !certain.contains(&body.id));
         let passing = others.filter(|body| passes_lock(body)).map(|body| body.id);
