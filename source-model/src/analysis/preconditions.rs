@@ -93,9 +93,11 @@ impl Preconditions {
 
     /// Returns `true` if `others` contains all of these preconditions.
     pub(crate) fn is_subset_of(&self, others: &Preconditions) -> bool {
-        self.facts()
-            .iter()
-            .all(|fact| others.facts().contains(fact))
+        std::ptr::eq(self.facts(), others.facts())
+            || self
+                .facts()
+                .iter()
+                .all(|fact| others.facts().contains(fact))
     }
 
     /// Returns the preconditions that both sets imply.
@@ -120,6 +122,9 @@ impl Preconditions {
     fn and(&self, other: &Preconditions) -> Preconditions {
         if other.is_subset_of(self) || self.facts().len() == MAX_PRECONDITIONS {
             return self.clone();
+        }
+        if self.facts().is_empty() {
+            return other.clone();
         }
         let more = other
             .facts()

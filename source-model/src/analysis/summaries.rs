@@ -146,6 +146,7 @@ impl Summaries {
             for alone in level.alone.chunks(BATCH_SIZE) {
                 let found = alone
                     .par_iter()
+                    .with_max_len(8)
                     .map(|at| summaries.found(&objects.named(bodies[*at].decode())));
                 for found in found.collect::<Vec<SolvedBody>>() {
                     summaries.put(found);

@@ -17,10 +17,10 @@ use std::sync::{Arc, OnceLock};
 use crate::analysis::workspace::Workspace;
 use crate::base::cfg::CfgSet;
 use crate::base::locks::BodyId;
-use crate::base::memo::Memo;
+use crate::base::memo::{Memo, Recent};
 use crate::base::span::{FileId, Span};
 use crate::body::facts::Point;
-use crate::body::typed::{Parameter, TypedBody, parameters};
+use crate::body::typed::{Parameter, parameters};
 use crate::project::expansions::Expansions;
 use crate::syntax::ir::{Block, Code};
 use crate::types::Ty;
@@ -44,9 +44,7 @@ pub struct Trees<'w> {
 pub(crate) struct Tree<'w> {
     workspace: &'w Workspace,
     source: &'w FunctionSource,
-    body: TypedBody,
-    /// The side table of points, by node.
-    joined: Vec<join::Joined<'w>>,
+    data: Arc<join::JoinedBody>,
 }
 
 /// The data from which the trees of a workspace are built.
@@ -57,6 +55,7 @@ pub(crate) struct TreeSources {
     expansions: Arc<Expansions>,
     /// The configuration of each crate.
     cfgs: Vec<CfgSet>,
+    long_bodies: Recent<u32, Arc<join::JoinedBody>, 16>,
     flows: OnceLock<Flows>,
     /// The types of the expressions of each function that was asked for one.
     types: Memo<u32, Arc<[Ty]>>,

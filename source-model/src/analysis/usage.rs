@@ -16,9 +16,9 @@ use crate::body::built::BuiltBody;
 use crate::body::constructions::Construction;
 use crate::project::sources::Sources;
 use crate::project::{Package, TargetKind};
-use crate::syntax::ir::Name;
+use crate::syntax::ir::{Name, TypeRef};
 use crate::types::index::exports::Exports;
-use crate::types::index::{Index, Owner, names_in};
+use crate::types::index::{FnData, Index, Owner, names_in};
 
 /// The usage of functions and types in packages that nothing outside the workspace can depend on.
 #[derive(Debug, Default)]
@@ -36,6 +36,8 @@ pub(crate) struct Usage {
     pub(crate) naming_outside: HashSet<u32>,
     /// The non-test functions that contain a struct expression of each type, by type path.
     makers: HashMap<Name, BTreeSet<u32>>,
+    /// The functions that return their own type, and take no value of that type.
+    pub(crate) constructors: HashSet<u32>,
     /// The types that tests construct with a struct expression.
     made_in_tests: HashSet<Name>,
     /// The names that occur in the types of statics, whose initialisers belong to no function.
@@ -95,10 +97,13 @@ impl Usage {
                 }
             }
 
-            if body.is_test {
+            let data = &index.fns[body.id.function as usize];
+            usage
+                .constructors
+                .extend(is_constructor(data).then_some(body.id.function));
+            if body.is_test || body.id.part > 0 {
                 continue;
             }
-            let data = &index.fns[body.id.function as usize];
             let is_of_trait = match data.owner {
                 Owner::Trait(_) => true,
                 Owner::Impl(id) => index.impls[id as usize].def.of_trait.is_some(),
@@ -314,4 +319,20 @@ impl Unused {
             words: Memo::default(),
         }
     }
+}
+
+fn is_constructor(data: &FnData) -> bool {
+    let names_owner = |ty: &TypeRef| {
+        let (owner, mut names) = (
+            data.path.rsplit("::").nth(1).unwrap_or_default(),
+            Vec::new(),
+        );
+        names_in(ty, &mut names);
+        names.iter().any(|name| name == "Self" || name == owner)
+    };
+    let mut given = data.def.params.iter().map(|param| match &param.ty {
+        TypeRef::Ref(to, _) => to,
+        ty => ty,
+    });
+    data.def.self_param.is_none() && names_owner(&data.def.ret) && !given.any(names_owner)
 }

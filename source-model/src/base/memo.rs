@@ -1,5 +1,6 @@
 //! Memoization: values that are computed on first use.
 
+use std::collections::VecDeque;
 use std::hash::Hash;
 use std::sync::{Mutex, PoisonError};
 
@@ -31,6 +32,37 @@ impl<K: Eq + Hash, V: Clone> Memo<K, V> {
         }
         let value = compute();
         known().insert(key, value.clone());
+        value
+    }
+}
+
+/// The last `N` values that were asked for, where keeping all would take too much memory.
+#[derive(Debug)]
+pub(crate) struct Recent<K, V, const N: usize> {
+    /// The values, newest last. The lock is held as that of [`Memo`] is.
+    known: Mutex<VecDeque<(K, V)>>,
+}
+
+impl<K, V, const N: usize> Default for Recent<K, V, N> {
+    fn default() -> Self {
+        Recent {
+            known: Mutex::default(),
+        }
+    }
+}
+
+impl<K: Eq, V: Clone, const N: usize> Recent<K, V, N> {
+    pub(crate) fn get(&self, key: K, compute: impl FnOnce() -> V) -> V {
+        let known = || self.known.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some((_, value)) = known().iter().find(|(other, _)| *other == key) {
+            return value.clone();
+        }
+        let value = compute();
+        let mut known = known();
+        if known.len() == N {
+            known.pop_front();
+        }
+        known.push_back((key, value.clone()));
         value
     }
 }

@@ -144,6 +144,7 @@ pub(crate) fn build(index: &Index, sources: &Sources) -> Built {
     let files: Vec<_> = by_file.into_iter().collect();
     let built: Vec<_> = files
         .into_par_iter()
+        .with_max_len(1)
         .map(|(file, fns)| file_built(index, sources, digest, file, &fns))
         .collect();
 

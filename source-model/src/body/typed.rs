@@ -151,7 +151,6 @@ impl TypedBody {
     pub(crate) fn without_inference(mut self) -> TypedBody {
         self.inferred = vec![Inferred::blank(BodyId::default())];
         self.nodes.iter_mut().for_each(|node| node.inferred_idx = 0);
-        self.nodes.shrink_to_fit();
         self
     }
 }

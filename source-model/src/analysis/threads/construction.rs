@@ -13,8 +13,7 @@ use crate::base::memo::Memo;
 use crate::base::span::Span;
 use crate::body::facts::{Body, Point, PointKind};
 use crate::project::conditions::Condition;
-use crate::syntax::ir::{Name, TypeRef};
-use crate::types::index::names_in;
+use crate::syntax::ir::Name;
 
 /// An index of the bodies that construct each type and of those that spawn threads.
 #[derive(Debug)]
@@ -177,38 +176,6 @@ impl Workspace {
         body.part == 0 && matches!(roots, [ThreadRoot::Main(main)] if *main == self.body(body).item)
     }
 
-    /// Returns `true` if the function returns its own type and takes no value of that type.
-    fn is_constructor(&self, body: BodyId) -> bool {
-        if body.part != 0 || self.threads.declared.has_receiver(body.function) {
-            return false;
-        }
-
-        let owner = self
-            .body(body)
-            .item
-            .as_str()
-            .rsplit("::")
-            .nth(1)
-            .unwrap_or_default();
-        let is_own = |name: &Name| matches!(name.as_str(), "Self") || *name.as_str() == *owner;
-        let Some(def) = self.function_of(body) else {
-            return false;
-        };
-
-        let (mut returned, mut given) = (Vec::new(), Vec::new());
-        names_in(&def.ret, &mut returned);
-        for param in &def.params {
-            let lent = if let TypeRef::Ref(to, _) = &param.ty {
-                to
-            } else {
-                &param.ty
-            };
-            names_in(lent, &mut given);
-        }
-
-        returned.iter().any(is_own) && !given.iter().any(is_own)
-    }
-
     /// Returns all bodies that reach the given construction or spawn.
     fn bodies_reaching(&self, asked: ReachTarget) -> Arc<FxHashSet<BodyId>> {
         self.making().reaching.get(asked, || {
@@ -226,6 +193,10 @@ impl Workspace {
         self.threads
             .making
             .get_or_init(|| ConstructionIndex::of(self))
+    }
+
+    fn is_constructor(&self, body: BodyId) -> bool {
+        body.part == 0 && self.usage.constructors.contains(&body.function)
     }
 
     /// Returns the given bodies and their transitive callers on the same thread.

@@ -56,11 +56,11 @@ impl<'t> Node<'t> {
     }
 
     pub(crate) fn expr(self) -> ExprRef<'t> {
-        self.tree.body.at(self.index)
+        self.tree.data.body.at(self.index)
     }
 
-    fn joined(self) -> Joined<'t> {
-        self.tree.joined[self.index as usize]
+    fn joined(self) -> Joined {
+        self.tree.data.joined[self.index as usize]
     }
 
     /// Returns the node's id.
@@ -341,7 +341,9 @@ impl<'t> Node<'t> {
     /// only if it is polled in the same expression, and unreachable code has none.
     #[must_use]
     pub fn point(self) -> Option<&'t Point> {
-        self.joined().point
+        self.joined()
+            .point_idx
+            .map(|idx| &self.body().points[idx as usize])
     }
 
     /// Returns the guards held at the node's point.

@@ -118,6 +118,7 @@ impl<'a> BodyBuilder<'a> {
             }
             tree.block(block);
         });
+        self.body.nodes.shrink_to_fit();
         self.body
     }
 

@@ -257,8 +257,10 @@ impl Files {
             .into_iter()
             .filter(|path| !self.parsed.contains_key(*path))
             .collect();
+        // Files differ widely in size, so a thread takes one at a time.
         let read: Vec<_> = new
             .into_par_iter()
+            .with_max_len(1)
             .map(|path| (path.clone(), read_and_parse(path, cache, macros)))
             .collect();
         for (path, parsed) in read {

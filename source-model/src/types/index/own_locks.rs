@@ -5,6 +5,8 @@
 //! dereferences to a type parameter, and is either a library's guard or has its own `Drop` impl.
 //! Calls of these methods count as acquisitions, and their bodies are still analysed.
 
+use rayon::prelude::*;
+
 use rustc_hash::FxHashSet as HashSet;
 
 use super::{ImplData, Index, position};
@@ -28,7 +30,7 @@ impl Index {
     pub(super) fn find_own_locks(&mut self) {
         self.wrappers = self.find_wrappers();
         let guards = self.own_guards();
-        let ids = (0..position(self.types.len())).map(TypeId);
+        let ids = (0..position(self.types.len())).into_par_iter().map(TypeId);
         let locks: Vec<OwnLock> = ids.filter_map(|id| self.own_lock(id, &guards)).collect();
 
         // A candidate guard that no lock returns is just a smart pointer with a `Drop` impl.

@@ -5,6 +5,8 @@
 //! This also applies to a wrapper of a wrapper, and to a wrapper with further fields that has
 //! acquiring methods (`wrapped_methods`).
 
+use rayon::prelude::*;
+
 use rustc_hash::{FxHashMap as HashMap, FxHashSet as HashSet};
 
 use super::own_locks::acquires;
@@ -22,21 +24,24 @@ const MAX_DEPTH: usize = 3;
 
 impl Index {
     pub(super) fn find_wrappers(&self) -> HashMap<TypeId, Name> {
-        let ids = (0..position(self.types.len())).map(TypeId);
+        let ids = (0..position(self.types.len())).into_par_iter().map(TypeId);
         ids.filter_map(|id| Some((id, self.wrapped_field(id)?)))
             .collect()
     }
 
     /// Marks the methods of wrappers as acquisitions, innermost wrapper first.
     pub(super) fn describe_wrappers(&mut self) {
-        let ids = (0..position(self.types.len())).map(TypeId);
+        let ids = (0..position(self.types.len())).into_par_iter().map(TypeId);
         let mut open: Vec<TypeId> = ids.filter(|id| self.may_wrap(*id)).collect();
         let guards: HashSet<TypeId> = self
             .pointers_to_params()
             .filter(|id| self.may_be_guard(*id))
             .collect();
         for _ in 0..MAX_DEPTH {
-            let found: Vec<Wrapper> = open.iter().filter_map(|id| self.wrapper(*id)).collect();
+            let found: Vec<Wrapper> = open.par_iter().filter_map(|id| self.wrapper(*id)).collect();
+            if found.is_empty() {
+                break;
+            }
             let is_ready = |wrapper: &&Wrapper| {
                 found
                     .iter()
