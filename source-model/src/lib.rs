@@ -13,7 +13,9 @@ mod analysis;
 mod base;
 mod body;
 mod compat;
+#[expect(clippy::disallowed_methods, reason = "this layer edits text")]
 mod edit;
+#[expect(clippy::disallowed_methods, reason = "this layer loads text")]
 mod project;
 mod syntax;
 mod types;

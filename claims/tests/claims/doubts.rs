@@ -629,3 +629,21 @@ fn erased_values_behind_a_guard_may_be_of_any_type() {
         static LEASES: Mutex<Vec<Box<dyn Send>>> = Mutex::new(Vec::new());";
     check_twins(items, "LEASES.lock().unwrap().clear();");
 }
+
+#[test]
+fn conditional_attributes_run_code() {
+    check_twins(
+        "#[cfg_attr(traced, tracing::instrument(fields(n = match depth() { n => n })))]
+        fn step() {} fn depth() -> u8 { NODE.touch() }",
+        "step();",
+    );
+}
+
+#[test]
+fn variables_without_a_plain_binding_are_followed() {
+    check_twins("", "let Run = || node.touch(); LOCK Run();");
+    check_twins(
+        "fn second<F: Fn() -> u8>((_n, run): (u8, F)) { run(); }",
+        "let run = || node.touch(); LOCK second((1, run));",
+    );
+}

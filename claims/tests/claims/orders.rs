@@ -629,3 +629,58 @@ fn the_orders_of_the_engine_are_proved() {
         );
     }
 }
+
+#[test]
+fn comments_and_layout_do_not_decide() {
+    let tested_twice = |first: &str, second: &str| {
+        let body =
+            format!("s.remove(); if {first} {{ s.stop().await }} if {second} {{ s.start() }}");
+        decide(STOP_BETWEEN, "", &body, "").status.word()
+    };
+    let repeated = tested_twice("n > 2", "n > 2");
+    assert_ne!(repeated, "fail");
+    assert_eq!(tested_twice("n > 2", "n /* again */ > 0x2"), repeated);
+    assert_eq!(tested_twice("n > 2", "n < 2"), "fail");
+    assert_eq!(tested_twice("n == b'a'", "n == b'b'"), "fail");
+    assert_eq!(
+        tested_twice("cfg ! (all())", "true"),
+        tested_twice("cfg!(all())", "true")
+    );
+}
+
+#[test]
+fn names_and_jumps_are_resolved_as_the_compiler_does() {
+    check(
+        STOP_BETWEEN,
+        "fn is<T>(n: u8) -> bool { n > 0 }",
+        &[
+            (
+                "fail",
+                "'l: while { if a { s.remove(); break 'l } n > 0 } {} s.start()",
+            ),
+            (
+                "fail",
+                "s.remove(); if is::<u8>(n) { s.stop().await } if is::<i8>(n) { s.start() }",
+            ),
+            (
+                "fail",
+                "let mut z = true; s.remove();
+                tokio::select! { z = async {}, if std::mem::take(&mut z) => {} }
+                if z { s.stop().await } s.start()",
+            ),
+            (
+                "pass",
+                "s.remove(); (async |z: bool| if z { s.stop().await })(true).await; s.start()",
+            ),
+        ],
+    );
+    let external = STOP_BETWEEN.replace("Slot::stop", "other::stop");
+    check(
+        &external,
+        "",
+        &[(
+            "fail",
+            "s.remove(); let f = &mut other::stop(); s.start(); f.await",
+        )],
+    );
+}

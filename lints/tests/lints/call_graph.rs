@@ -92,3 +92,22 @@ fn a_recursive_helper_does_not_use_up_the_budget() {
         pub async fn run(lock: &std::sync::Mutex<u8>) { let _held = lock.lock(); work(); }",
     );
 }
+
+#[test]
+fn recursion_that_does_not_settle_is_counted() {
+    let note = |n_functions: usize| {
+        let ring = (0..n_functions).map(|idx| format!("fn f{idx}() {{ f{}() }}", idx + 1));
+        let last = format!("fn f{n_functions}() {{ drop(M.lock()); f0() }}");
+        let text = format!(
+            "static M: std::sync::Mutex<u8> = todo!(); {} {last}",
+            String::from_iter(ring)
+        );
+        interlock_source::internal::cuts_note(&analysed(&text))
+    };
+    assert_eq!(note(3), None);
+    assert!(
+        note(12)
+            .unwrap()
+            .ends_with("1 for locks in recursive functions")
+    );
+}

@@ -183,3 +183,13 @@ fn who_waits_at_a_gate_waits_for_no_lock_behind_it() {
         (0, 1)
     );
 }
+
+#[test]
+fn a_function_that_is_also_stored_has_no_gate() {
+    let gated = |call: &str| format!("let _big = self.big.write().unwrap(); self.{call}();");
+    assert_eq!(rings(&gated("ab"), &gated("ba")), 0);
+    assert_eq!(
+        rings(&gated("ab"), &(gated("ba") + "other::jobs([Self::ba]);")),
+        1
+    );
+}

@@ -111,14 +111,16 @@ pub(crate) struct Cuts {
     places: Mutex<BTreeMap<&'static str, BTreeSet<Span>>>,
 }
 
+impl Cuts {
+    pub(crate) fn count(&self, subject: &'static str, at: Span) {
+        let mut places = self.places.lock().unwrap_or_else(PoisonError::into_inner);
+        places.entry(subject).or_default().insert(at);
+    }
+}
+
 /// Records that the search for `subject` stops at `at`, because its budget is spent.
 pub fn count_cut(workspace: &Workspace, subject: &'static str, at: Span) {
-    let mut places = workspace
-        .cuts
-        .places
-        .lock()
-        .unwrap_or_else(PoisonError::into_inner);
-    places.entry(subject).or_default().insert(at);
+    workspace.cuts.count(subject, at);
 }
 
 /// Returns `true` if a search has spent less than its budget, and otherwise counts a cut.

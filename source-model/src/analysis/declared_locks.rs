@@ -22,12 +22,12 @@ impl Workspace {
         let index = || in_pool(|| self.definitions());
         match class {
             LockClass::Field { owner, field } => {
-                let owners = index().types.iter().filter(|own| own.path == *owner);
+                let owners = index().types.iter().filter(|data| data.path == *owner);
                 owners
-                    .flat_map(|own| own.fields())
-                    .any(|own| own.name == *field)
+                    .flat_map(|data| data.fields())
+                    .any(|declared| declared.name == *field)
             }
-            LockClass::Static(path) => index().statics.iter().any(|own| own.path == *path),
+            LockClass::Static(path) => index().statics.iter().any(|data| data.path == *path),
             LockClass::Element(collection) => self.declares(collection),
             LockClass::Local { .. } | LockClass::Param { .. } | LockClass::Accessor(_) => false,
         }

@@ -339,9 +339,15 @@ fn around(workspace: &Workspace) -> Vec<Option<Vec<Gate>>> {
 
 /// Returns `true` unless calls in the workspace's programs are all that runs `body`.
 fn may_start_unlocked(workspace: &Workspace, body: BodyId) -> bool {
-    let calls = workspace.calls();
-    calls
-        .sites(body, Follow::Possible)
-        .all(|site| site.caller.is_test)
+    let (calls, krate) = (
+        workspace.calls(),
+        workspace.body(body).item.as_str().split(':').next(),
+    );
+    // A gate silences a cycle, so a namesake anywhere in the crate is doubt enough.
+    let mut unresolved = calls.unresolved_sites(body).map(|site| site.caller);
+    unresolved.any(|caller| !caller.is_test && caller.item.split(':').next() == krate)
+        || calls
+            .sites(body, Follow::Possible)
+            .all(|site| site.caller.is_test)
         || !calls.are_all_callers_known(body)
 }

@@ -99,6 +99,10 @@ impl Workspace {
         line: u32,
         column: Option<u32>,
     ) -> Result<Vec<HeldAt>, HeldAtError> {
+        #[expect(
+            clippy::disallowed_methods,
+            reason = "the user names a position in the text"
+        )]
         let text = self.file(file).text();
         let code = text.lines().nth(line.saturating_sub(1) as usize);
         let code = code.ok_or_else(|| HeldAtError::PastEnd(text.lines().count()))?;
@@ -125,7 +129,7 @@ impl Workspace {
             let found = innermost(found.collect())?;
             Ok(found
                 .into_iter()
-                .map(|own| callers::add(self, index, own))
+                .map(|guards| callers::add(self, index, guards))
                 .collect())
         })
     }
@@ -147,10 +151,16 @@ impl Workspace {
 fn innermost(
     found: Vec<Result<marks::OwnGuards, HeldAtError>>,
 ) -> Result<Vec<marks::OwnGuards>, HeldAtError> {
-    let error = found.iter().find_map(|own| own.as_ref().err().cloned());
+    let error = found
+        .iter()
+        .find_map(|result| result.as_ref().err().cloned());
     let mut found: Vec<_> = found.into_iter().flatten().collect();
-    let spans: Vec<Span> = found.iter().map(|own| own.around).collect();
-    found.retain(|own| !spans.iter().any(|it| is_strictly_within(*it, own.around)));
+    let spans: Vec<Span> = found.iter().map(|guards| guards.around).collect();
+    found.retain(|guards| {
+        !spans
+            .iter()
+            .any(|it| is_strictly_within(*it, guards.around))
+    });
     if found.is_empty() {
         return Err(error.unwrap_or(HeldAtError::NoFunction));
     }

@@ -41,15 +41,19 @@ impl Workspace {
             return vec![LineGap::Unparsed(gap.reason.clone())];
         }
 
-        let mut bodies: Vec<_> = self.bodies.iter().filter(|own| is_here(own.span)).collect();
+        let mut bodies: Vec<_> = self
+            .bodies
+            .iter()
+            .filter(|body| is_here(body.span))
+            .collect();
         let disabled = self.disabled_at(file, &has_line);
         if let Some((_, item)) = disabled {
             // A function does not contain the code of a disabled item that it declares.
-            bodies.retain(|own| !own.span.range.contains(item));
+            bodies.retain(|body| !body.span.range.contains(item));
         }
         // The innermost function starts last.
-        let Some(body) = bodies.iter().max_by_key(|own| own.span.range.start) else {
-            return vec![disabled.map_or(LineGap::NoFunction, |own| LineGap::Disabled(own.0))];
+        let Some(body) = bodies.iter().max_by_key(|body| body.span.range.start) else {
+            return vec![disabled.map_or(LineGap::NoFunction, |item| LineGap::Disabled(item.0))];
         };
 
         in_pool(|| {
@@ -88,11 +92,19 @@ impl Workspace {
     ) -> Option<(CfgExpr, TextRange)> {
         let source = self.file(file);
         let items = in_pool(|| source.items());
-        let crates = self.sources.crates.iter().filter(|own| own.has_file(file));
-        let predicates = crates.map(|own| {
-            let whole = source.outline.cfg.iter().find(|cfg| !own.cfg.matches(cfg));
+        let crates = self
+            .sources
+            .crates
+            .iter()
+            .filter(|krate| krate.has_file(file));
+        let predicates = crates.map(|krate| {
+            let whole = source
+                .outline
+                .cfg
+                .iter()
+                .find(|cfg| !krate.cfg.matches(cfg));
             let whole = whole.map(|cfg| (cfg, TextRange::default()));
-            whole.or_else(|| false_predicate(&items, &own.cfg, has_line))
+            whole.or_else(|| false_predicate(&items, &krate.cfg, has_line))
         });
         let predicates: Vec<_> = predicates.collect::<Option<_>>()?;
         predicates
@@ -109,8 +121,11 @@ fn false_predicate<'a>(
 ) -> Option<(&'a CfgExpr, TextRange)> {
     let mut around = items.iter().filter(|item| has_line(item.range));
     around.find_map(|item| {
-        let own = item.cfg.as_ref().filter(|own| !cfg.matches(own));
-        let own = own.map(|own| (own, item.range));
+        let own = item
+            .cfg
+            .as_ref()
+            .filter(|predicate| !cfg.matches(predicate));
+        let own = own.map(|predicate| (predicate, item.range));
         own.or_else(|| false_predicate(item.members(), cfg, has_line))
     })
 }

@@ -33,6 +33,7 @@ mod holdings;
 mod names;
 mod sources;
 
+use crate::analysis::cuts::Cuts;
 use crate::analysis::objects::aliases::PathAliases;
 use crate::analysis::objects::holdings::Holdings;
 use crate::analysis::objects::names::Names;
@@ -65,13 +66,17 @@ pub enum Aliasing {
 }
 
 impl Objects {
-    pub(crate) fn of(index: &Index, bodies: &[BuiltBody]) -> Objects {
+    pub(crate) fn of(index: &Index, bodies: &[BuiltBody], cuts: &Cuts) -> Objects {
         let made = Constructions::of(bodies);
-        Objects {
+        let objects = Objects {
             names: Names::of(&made, index),
             ways: PathAliases::of(&made),
             holdings: Holdings::of(&made),
+        };
+        for function in made.cut_at.take() {
+            cuts.count("shared objects", index.fns[function as usize].span);
         }
+        objects
     }
 
     /// Rewrites the lock classes in `body`, so that all fields that hold clones of one lock use the

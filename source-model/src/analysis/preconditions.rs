@@ -322,7 +322,7 @@ fn handed(call: &RawCall, index: u32, place: &AccessPath) -> Option<AccessPath> 
         .types
         .iter()
         .find(|(at, _)| *at == index)
-        .map(|(_, own)| own);
+        .map(|(_, given)| given);
     let mut path = own.or_else(argument).filter(|path| is_plain(path))?.clone();
     path.projections.extend_from_slice(&place.projections);
     Some(path)

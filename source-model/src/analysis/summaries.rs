@@ -1,6 +1,7 @@
 //! Computes a summary of each function, closure and async block: the locks that it acquires,
 //! directly or through calls. Callees are summarised before their callers.
 
+mod recursion;
 mod suspension;
 
 use std::collections::BTreeSet;
@@ -9,7 +10,7 @@ use std::sync::Arc;
 use rayon::prelude::*;
 use rustc_hash::FxHashMap as HashMap;
 
-use crate::analysis::branches::conditional_acquisitions;
+use crate::analysis::cuts::Cuts;
 use crate::analysis::effects::{AcquisitionView, CallPath, Entries, Entry};
 use crate::analysis::guards::callbacks::Callback;
 use crate::analysis::guards::orders::{self, Order};
@@ -35,8 +36,6 @@ use crate::syntax::ir::Name;
 const MAX_EFFECTS: usize = 256;
 /// The number of bodies solved in one parallel batch before their results are stored.
 const BATCH_SIZE: usize = 512;
-/// The maximum number of iterations over a group of mutually recursive bodies.
-const MAX_ROUNDS: usize = 8;
 
 /// A guard that a body returns.
 #[derive(Clone, Debug)]
@@ -128,6 +127,7 @@ impl Summaries {
         objects: &Objects,
         declared: &Arc<Declared>,
         ignored: Ignored,
+        cuts: &Cuts,
     ) -> Summaries {
         let mut summaries = Summaries {
             ignored,
@@ -156,6 +156,7 @@ impl Summaries {
                 summaries.solve_group(
                     &Vec::from_iter(group.iter().map(|idx| &bodies[*idx])),
                     objects,
+                    cuts,
                 );
             }
         }
@@ -167,58 +168,6 @@ impl Summaries {
         let solved = solve(body, self);
         let (summary, is_cut_off) = self.summarised(body.id, Summary::default(), &solved);
         self.kept(body.id, summary, is_cut_off, solved)
-    }
-
-    /// Analyses mutually recursive bodies repeatedly until their summaries stop changing, but at
-    /// most `MAX_ROUNDS` times.
-    fn solve_group(&mut self, members: &[&BuiltBody], objects: &Objects) {
-        let group: Vec<RawBody> = members
-            .par_iter()
-            .map(|member| objects.named(member.decode()))
-            .collect();
-        let mut solved: HashMap<BodyId, Solved> = HashMap::default();
-        let mut changed_at: HashMap<BodyId, usize> = HashMap::default();
-        let turns = members
-            .iter()
-            .zip(&group)
-            .cycle()
-            .take(MAX_ROUNDS * group.len());
-        for (turn, (member, body)) in turns.enumerate() {
-            // A body is solved again only if a callee has changed since its last turn.
-            let mut changes = member
-                .callees
-                .iter()
-                .filter_map(|callee| changed_at.get(&self.run_by(*callee)?));
-            if turn < group.len() || changes.any(|at| at + group.len() >= turn) {
-                let found = solve(body, self);
-                changed_at.extend(self.summarise(body.id, &found).then_some((body.id, turn)));
-                solved.insert(body.id, found);
-            }
-        }
-
-        for body in &group {
-            self.conditional_acquisitions
-                .extend(conditional_acquisitions(body));
-            let summary = *self.summaries.get(&body.id).cloned().unwrap_or_default();
-            let found = self.kept(
-                body.id,
-                summary,
-                false,
-                solved.remove(&body.id).unwrap_or_default(),
-            );
-            self.put(found);
-        }
-    }
-
-    /// Adds the lock acquisitions in `solved` to the summary of `body`. Returns `true` if the
-    /// summary changed.
-    fn summarise(&mut self, body: BodyId, solved: &Solved) -> bool {
-        let before = *self.summaries.remove(&body).unwrap_or_default();
-        let n_before = before.counts();
-        let (summary, is_cut_off) = self.summarised(body, before, solved);
-        let changed = n_before != summary.counts();
-        self.put_summary(body, summary, is_cut_off);
-        changed
     }
 
     /// Keeps the parts of an analysis result that are needed later: the body's events, and the
@@ -479,7 +428,7 @@ impl Summaries {
             .get(&body)?
             .returned_params
             .iter()
-            .find(|(own, ..)| *own == param);
+            .find(|(index, ..)| *index == param);
         found.map(|(_, must, part)| (*must, *part))
     }
 

@@ -29,7 +29,7 @@ pub fn query_without<T>(
     ];
     conditions
         .iter()
-        .all(|own| of_queries.contains(own))
+        .all(|condition| of_queries.contains(condition))
         .then(|| {
             let before = workspace
                 .suspended

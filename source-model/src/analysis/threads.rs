@@ -40,7 +40,7 @@ pub(crate) struct Threads {
     /// The thread roots, computed on first use, as is `making`.
     roots: OnceLock<Roots>,
     /// `true` for a body that always finishes before a signal is sent.
-    phases: Memo<BodyId, bool>,
+    phases: Memo<(BodyId, u32), bool>,
     /// The library type of the first signal that a body itself sends or checks.
     signals: Memo<BodyId, Option<&'static str>>,
     making: OnceLock<ConstructionIndex>,

@@ -179,10 +179,13 @@ impl<'w> Trees<'w> {
                 .into_iter()
                 .flat_map(Node::descendants)
         };
-        let is_own = |node: &Node<'_>| node.point().is_some_and(|own| std::ptr::eq(own, point));
+        let is_own = |node: &Node<'_>| {
+            node.point()
+                .is_some_and(|joined| std::ptr::eq(joined, point))
+        };
         nodes()
             .find(is_own)
-            .or_else(|| nodes().filter(|node| node.span() == point.span).last())
+            .or_else(|| nodes().rfind(|node| node.span() == point.span))
     }
 
     /// Returns the node with the given id.

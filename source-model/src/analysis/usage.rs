@@ -110,7 +110,10 @@ impl Usage {
                 Owner::Module => false,
             };
             let krate = body.item.split("::").next().unwrap_or_default();
-            let is_exposed = data.is_rewritten || index.exposed.contains(&FnId(body.id.function));
+            // An attribute may register a function, but on a private method it only wraps the code.
+            let is_private_method = data.def.self_param.is_some() && !data.is_public;
+            let is_exposed = (data.is_rewritten && !is_private_method)
+                || index.exposed.contains(&FnId(body.id.function));
             if data.is_public && !is_of_trait && !is_exposed && crates.contains(krate) {
                 usage.internal.insert(body.id.function);
             }

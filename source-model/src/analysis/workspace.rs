@@ -10,6 +10,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use crate::analysis::call_graph::{CallIndex, Follow};
+use crate::analysis::cuts::Cuts;
 use crate::analysis::gates::Gates;
 use crate::analysis::lazy_statics::{LazyStatic, lazy_statics};
 use crate::analysis::objects::Objects;
@@ -94,7 +95,7 @@ pub struct Workspace {
 
     /// The tables of the layer `verify`, whose type is unknown here.
     pub(crate) verifier_tables: std::sync::OnceLock<Box<dyn Tables>>,
-    pub(crate) cuts: crate::analysis::cuts::Cuts,
+    pub(crate) cuts: Cuts,
     pub(crate) suspended: crate::analysis::suspended_conditions::Suspended,
     cache_notes: Vec<String>,
     features_hint: Option<String>,
@@ -365,6 +366,7 @@ impl Workspace {
 
     /// Returns the source text of a span.
     #[must_use]
+    #[expect(clippy::disallowed_methods, reason = "this method is disallowed too")]
     pub fn text(&self, span: Span) -> &str {
         let file = self.file(span.file);
         &file.text()[file.bytes(span.range)]
@@ -372,6 +374,7 @@ impl Workspace {
 
     /// Returns the normalised tokens of a span, from which digests and fingerprints are computed.
     #[must_use]
+    #[expect(clippy::disallowed_methods, reason = "this method is disallowed too")]
     pub fn digest_text(&self, span: Span) -> String {
         joined_tokens(self.text(span))
     }
@@ -395,10 +398,10 @@ fn analyse(sources: Sources) -> Workspace {
     let generic_types = generic.map(|data| data.path).collect();
 
     let knows_objects = !sources.ignored.has(Condition::Objects);
-    let lowered = &built.bodies;
+    let (lowered, cuts) = (&built.bodies, Cuts::default());
     let objects = || {
         if knows_objects {
-            Objects::of(&index, lowered)
+            Objects::of(&index, lowered, &cuts)
         } else {
             Objects::default()
         }
@@ -417,7 +420,8 @@ fn analyse(sources: Sources) -> Workspace {
     let models = index.curated_models.clone();
     let ((), cache_notes) = rayon::join(|| drop(index), || sources.keep(&models, &built.entries));
     let raw = built.bodies;
-    let mut summaries = Summaries::compute(&raw, &objects, threads.declared(), sources.ignored);
+    let mut summaries =
+        Summaries::compute(&raw, &objects, threads.declared(), sources.ignored, &cuts);
     let coverage = Coverage {
         n_effects_cut_off: summaries.truncated.len(),
         ..coverage
@@ -448,7 +452,7 @@ fn analyse(sources: Sources) -> Workspace {
         declarations: Memo::default(),
         index: std::sync::OnceLock::new(),
         verifier_tables: std::sync::OnceLock::new(),
-        cuts: crate::analysis::cuts::Cuts::default(),
+        cuts,
         suspended: crate::analysis::suspended_conditions::Suspended::default(),
         cache_notes,
         features_hint,

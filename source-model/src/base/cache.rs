@@ -15,9 +15,10 @@
 //!   bodies. It does include the bodies that are read when a caller is lowered: accessors, lookups
 //!   that clone an element, and generic methods that return a guard.
 //!
-//! Held sets, summaries, the lock graph and findings are computed on every run. A pack from another
-//! version of the tool is replaced silently. The pack is written only when there is something new,
-//! and entries of deleted files are dropped then.
+//! Each library model has an entry too. Held sets, summaries, the lock graph and findings are
+//! computed on every run: summaries share their acquisitions across files, which entries cannot. A
+//! pack from another version of the tool is replaced silently. The pack is written only when there
+//! is something new, and entries of deleted files are dropped then.
 //!
 //! `check` and `graph` cache their per-file results in `target/interlock/facts.pack`, so later runs
 //! parse only changed files. A target directory outside the workspace may be shared, so there the

@@ -147,13 +147,13 @@ impl CfgSet {
         };
         let off = only_in(self, other)
             .into_iter()
-            .map(|own| format!("not({own})"));
+            .map(|flag| format!("not({flag})"));
         off.chain(only_in(other, self)).collect()
     }
 
     /// Returns the values that are enabled for a key, such as `feature`.
     pub(crate) fn values_of<'a>(&'a self, key: &'a str) -> impl Iterator<Item = &'a str> {
-        let values = self.values.iter().filter(move |(own, _)| own == key);
+        let values = self.values.iter().filter(move |(name, _)| name == key);
         values.map(|(_, value)| value.as_str())
     }
 
@@ -171,7 +171,7 @@ impl CfgSet {
         let flag = flag.trim();
         let off = flag
             .strip_prefix("not(")
-            .and_then(|own| own.strip_suffix(')'));
+            .and_then(|rest| rest.strip_suffix(')'));
         let option = off.unwrap_or(flag);
         let pair = option.split_once('=').map(|(key, value)| {
             let value = value.trim().trim_matches('"');

@@ -146,7 +146,12 @@ impl Scope<'_> {
     }
 
     fn value(&self, name: &Name) -> Option<(Ty, Place)> {
-        if let Some((_, ty, place)) = self.bound.iter().rev().find(|(own, ..)| own == name) {
+        if let Some((_, ty, place)) = self
+            .bound
+            .iter()
+            .rev()
+            .find(|(variable, ..)| variable == name)
+        {
             return Some((ty.clone(), place.clone()));
         }
         let offset = usize::from(self.def.self_param.is_some());
@@ -238,7 +243,7 @@ pub(crate) fn evaluate(index: &Index, expr: &Expr, scope: &Scope<'_>) -> Option<
         }
         ExprKind::Ref(base) | ExprKind::Deref(base) => evaluate(index, base, scope),
         ExprKind::Block { block, label: None } => evaluate(index, only_tail(block)?, scope),
-        ExprKind::Index { base, index: at } if !matches!(at.kind, ExprKind::Range(_)) => {
+        ExprKind::Index { base, index: at } if !matches!(at.kind, ExprKind::Range(..)) => {
             let (ty, place) = evaluate(index, base, scope)?;
             Some((index.element(&ty), element_of(&place)))
         }

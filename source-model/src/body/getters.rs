@@ -55,12 +55,9 @@ pub(crate) fn shares_by_clone(index: &Index, data: &FnData) -> bool {
     };
 
     !copies
-        && of.self_type.is_some_and(|own| {
-            !index
-                .type_data(own)
-                .fields()
-                .any(|field| is_lock(&field.ty))
-        })
+        && of
+            .self_type
+            .is_some_and(|ty| !index.type_data(ty).fields().any(|field| is_lock(&field.ty)))
 }
 
 /// Returns `true` if `expr` is a part of one of the variables in `names`.

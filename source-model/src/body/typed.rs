@@ -47,6 +47,9 @@ struct NodeData {
     name: Name,
     range: TextRange,
     detail: Detail,
+    /// A hash of the syntax that is not kept, such as written types. It tells equal code from
+    /// other.
+    rest: u32,
     parent: ExprId,
     /// The id after the node's last descendant.
     end: ExprId,

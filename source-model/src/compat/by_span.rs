@@ -23,6 +23,7 @@ impl Workspace {
 
     /// Returns the path of the type that an `.await` awaits, such as `tokio::task::JoinHandle`.
     /// Returns `None` for other points and for unknown types.
+    #[deprecated(note = "ask the node of `Workspace::trees`")]
     #[must_use]
     pub fn awaited_type(&self, body: &Body, point: &Point) -> Option<String> {
         let tree = self.tree(body.id)?;

@@ -65,7 +65,8 @@ pub fn test_modules(text: &str) -> Vec<String> {
             };
             let is_test = is_test || part.is_for_tests();
             let mut attributes = part.attributes.iter();
-            let path = attributes.find_map(|own| own.strip_prefix("path")?.split('"').nth(1));
+            let path =
+                attributes.find_map(|attribute| attribute.strip_prefix("path")?.split('"').nth(1));
             let path = format!("{above}{}", path.unwrap_or(name));
             match &part.inner {
                 Some((_, inner)) => add(inner, (&format!("{path}/"), is_test), found),
@@ -92,7 +93,7 @@ pub fn with_tests_of(old: &str, new: &str) -> String {
 /// the old version of the crate lacks. The remaining lines keep their numbers.
 #[must_use]
 pub fn without_other_tests(new: &str, old: &str, kept: &[&str]) -> String {
-    let words_of = |text| Vec::from_iter(code_tokens(text).map(|own| &text[own.bytes()]));
+    let words_of = |text| Vec::from_iter(code_tokens(text).map(|token| &text[token.bytes()]));
     let mut known = Vec::new();
     let old_parts = parts(old);
     visit(&old_parts, &mut Vec::new(), &mut |_, part| {
@@ -124,23 +125,27 @@ pub fn without_other_tests(new: &str, old: &str, kept: &[&str]) -> String {
 impl<'t> Part<'t> {
     /// Returns the item's name, if `keyword` declares it.
     fn name(&self, keyword: &str) -> Option<&'t str> {
-        let at = self.header.iter().position(|own| *own == keyword)?;
+        let at = self.header.iter().position(|word| *word == keyword)?;
         self.header.get(at + 1).copied()
     }
 
     fn has_attribute(&self, name: &str) -> bool {
         let attributes = self.attributes.iter();
-        let mut paths = attributes.filter_map(|own| own.split(['(', '=']).next());
+        let mut paths = attributes.filter_map(|attribute| attribute.split(['(', '=']).next());
         paths.any(|path| path.rsplit("::").next().map(str::trim) == Some(name))
     }
 
     fn is_for_tests(&self) -> bool {
-        let is_test = |own: &CfgExpr| matches!(own, CfgExpr::Flag(flag) if flag == "test");
+        let is_test =
+            |predicate: &CfgExpr| matches!(predicate, CfgExpr::Flag(flag) if flag == "test");
         let needs_test = |attribute: &&str| {
             let rest = attribute.strip_prefix("cfg")?.trim();
             parse_predicate(rest.strip_prefix('(')?.strip_suffix(')')?)?.value_given(&is_test)
         };
-        let attributes = self.attributes.iter().filter(|own| own.contains("test"));
+        let attributes = self
+            .attributes
+            .iter()
+            .filter(|attribute| attribute.contains("test"));
         self.has_attribute("test") || attributes.filter_map(needs_test).any(|is_on| !is_on)
     }
 
@@ -172,10 +177,10 @@ fn merge(
     (text, new): (&str, &[&Part<'_>]),
     edits: &mut Edits,
 ) {
-    let mut at = old.first().map_or(empty_at, |own| own.bytes.start);
+    let mut at = old.first().map_or(empty_at, |other| other.bytes.start);
     for part in new {
-        let same = old.iter().find(|own| own.header == part.header);
-        at = same.map_or(at, |own| own.bytes.end);
+        let same = old.iter().find(|other| other.header == part.header);
+        at = same.map_or(at, |other| other.bytes.end);
         if part.is_for_tests() {
             edits.push((at..at, format!("\n{}\n", &text[part.bytes.clone()])));
         }
@@ -186,10 +191,10 @@ fn merge(
             edits.push((part.bytes.clone(), String::new()));
         } else if let Some((start, inner)) = &part.inner {
             // Several `impl` blocks may have one header. The first gets the test code of all.
-            let is_same = |own: &Part<'_>| own.header == part.header && !own.is_for_tests();
+            let is_same = |other: &Part<'_>| other.header == part.header && !other.is_for_tests();
             let is_first = !old[..idx].iter().any(is_same);
-            let same = new.iter().filter(|own| is_first && is_same(own));
-            let members = Vec::from_iter(same.flat_map(|own| own.members()));
+            let same = new.iter().filter(|other| is_first && is_same(other));
+            let members = Vec::from_iter(same.flat_map(|other| other.members()));
             merge((*start, inner), (text, &members), edits);
         }
     }
@@ -276,7 +281,7 @@ fn parts(text: &str) -> Vec<Part<'_>> {
         let own = &text[token.bytes()];
         token.kind != TokenKind::Comment || own.starts_with("///") || own.starts_with("/**")
     };
-    let tokens = tokens(text).filter(|own| is_kept(own) && &text[own.bytes()] != "\u{feff}");
+    let tokens = tokens(text).filter(|token| is_kept(token) && &text[token.bytes()] != "\u{feff}");
     split(text, &Vec::from_iter(tokens), 0)
 }
 
@@ -326,7 +331,7 @@ fn split<'t>(text: &'t str, mut rest: &[Token], depth: usize) -> Vec<Part<'t>> {
 fn ends_in_semicolon(header: &[&str]) -> bool {
     let mut words = header
         .iter()
-        .filter(|own| **own != "pub" && !own.starts_with('('));
+        .filter(|word| **word != "pub" && !word.starts_with('('));
     match words.next().copied() {
         Some("use" | "static") => true,
         Some("const") => words.nth(1) == Some(&":"),

@@ -291,7 +291,7 @@ fn method_value(receiver: Value, method: &str, argument: Option<Value>) -> Optio
 fn environment(name: &str, cfg: &CfgSet) -> Option<Value> {
     if let Some(wanted) = name.strip_prefix("CARGO_FEATURE_") {
         let mut features = cfg.values_of("feature");
-        let is_on = features.any(|own| own.to_uppercase().replace('-', "_") == wanted);
+        let is_on = features.any(|enabled| enabled.to_uppercase().replace('-', "_") == wanted);
         return Some(
             is_on
                 .then(|| "1".to_owned())
@@ -381,7 +381,9 @@ fn aliases_on(aliases: &[(String, CfgExpr)], cfg: &CfgSet) -> BTreeSet<String> {
     let mut on = BTreeSet::new();
     for _ in aliases {
         let cfg = cfg.clone().with_flags(&on);
-        let holding = aliases.iter().filter(|(_, own)| cfg.matches(own));
+        let holding = aliases
+            .iter()
+            .filter(|(_, predicate)| cfg.matches(predicate));
         let next = holding.map(|(name, _)| name.clone()).collect();
         if std::mem::replace(&mut on, next) == on {
             break;

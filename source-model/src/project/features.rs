@@ -29,7 +29,9 @@ impl<'a> Resolver<'a> {
             .into_iter()
             .find_map(|table| table?.get("resolver")?.as_str());
         let edition = match package.and_then(|package| package.get("edition")) {
-            Some(Value::Table(_)) => workspace.and_then(|own| own.get("package")?.get("edition")),
+            Some(Value::Table(_)) => {
+                workspace.and_then(|table| table.get("package")?.get("edition"))
+            }
             own => own,
         };
         let is_old = matches!(
@@ -51,7 +53,7 @@ impl<'a> Resolver<'a> {
         for request in requests(self.options) {
             outcome = outcome.and(turn_on_request(packages, request));
         }
-        for package in packages.iter_mut().filter(|own| is_member(own)) {
+        for package in packages.iter_mut().filter(|package| is_member(package)) {
             if self.options.all_features {
                 package.features_on = package.features.keys().cloned().collect();
             } else if !self.options.no_default_features {

@@ -83,15 +83,11 @@ pub(crate) const MODELS: &[(&str, &str)] = curated![
     triomphe,
 ];
 
-/// Returns the curated library model at this position of `MODELS`. It is parsed once per process,
-/// unless the cache has it.
-pub(crate) fn parsed_model(at: usize, cache: &Cache) -> &'static EncodedFile {
+/// Returns the curated library model at this position of `MODELS`. It is parsed once per process.
+pub(crate) fn parsed_model(at: usize) -> &'static EncodedFile {
     static PARSED: [OnceLock<EncodedFile>; MODELS.len()] =
         [const { OnceLock::new() }; MODELS.len()];
     PARSED[at].get_or_init(|| {
-        if let Some(bytes) = cache.get(&model_key(at)) {
-            return EncodedFile::from_bytes(bytes);
-        }
         let text = MODELS[at].1;
         let parsed = encode_file(text, FileMacros::of_text(text));
         debug_assert!(
@@ -103,9 +99,15 @@ pub(crate) fn parsed_model(at: usize, cache: &Cache) -> &'static EncodedFile {
     })
 }
 
-/// Returns the cache key of a curated model. The identity of the tool covers its text.
-pub(crate) fn model_key(at: usize) -> Key {
-    key_of("model", &[&at.to_le_bytes()])
+/// Returns a curated model with its cache key. The identity of the tool covers its text.
+pub(crate) fn cached_model(at: usize, cache: &Cache) -> (Key, EncodedFile) {
+    let key = key_of("model", &[&at.to_le_bytes()]);
+    (
+        key,
+        cache
+            .get(&key)
+            .map_or_else(|| parsed_model(at).clone(), EncodedFile::from_bytes),
+    )
 }
 
 /// Returns the positions in `MODELS` of the library models that a workspace needs. These cover
@@ -149,7 +151,7 @@ pub(crate) fn used_models(sources: &Sources) -> BTreeSet<usize> {
             ALIASES
                 .iter()
                 .find(|(alias, _)| *alias == name)
-                .map_or(name, |(_, own)| *own)
+                .map_or(name, |(_, library)| *library)
         };
         let mentioned: BTreeSet<&str> = qualifiers.map(unaliased).collect();
         for (at, (name, own)) in all() {

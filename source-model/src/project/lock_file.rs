@@ -89,11 +89,14 @@ impl LockFile {
     ) -> Option<Version> {
         let name = dependency.package.replace('-', "_");
         let locked = self.crates.get(&name).into_iter().flat_map(BTreeMap::keys);
-        let mut allowed: Vec<&Version> = locked.filter(|own| dependency.allows(own)).collect();
+        let mut allowed: Vec<&Version> = locked
+            .filter(|version| dependency.allows(version))
+            .collect();
 
         if let (Some(version), [_, _, ..]) = (&package.version, allowed.as_slice()) {
             let listed = self.dependencies(&package.name.replace('-', "_"), version);
-            allowed.sort_by_key(|own| listed.contains(&(name.clone(), Version::clone(own))));
+            allowed
+                .sort_by_key(|version| listed.contains(&(name.clone(), Version::clone(version))));
         }
         let locked = allowed.pop().cloned();
         locked.or_else(|| newest_allowed(&dependency.requirement))

@@ -111,8 +111,9 @@ fn inherited(path: &Path, table: &Table) -> Inherited {
     };
     let containing = |above: &Path| {
         let found = at(above)?;
-        let lists =
-            |key| strings(found.table.get(key)).any(|own| folder.starts_with(above.join(own)));
+        let lists = |key| {
+            strings(found.table.get(key)).any(|listed| folder.starts_with(above.join(listed)))
+        };
         (lists("members") || !lists("exclude")).then_some(found)
     };
     of(path.to_owned(), table)
@@ -215,7 +216,7 @@ fn package(path: &Path, table: &Table, inherited: &Inherited) -> Option<PackageD
             Some(Value::Boolean(false)) => None,
             _ => Some(folder.join("build.rs")).filter(|script| script.is_file()),
         },
-        version: field(header, workspace, "version").and_then(|own| own.as_str()?.parse().ok()),
+        version: field(header, workspace, "version").and_then(|text| text.as_str()?.parse().ok()),
         workspace_manifest: inherited.manifest.clone(),
         manifest: path.to_owned(),
         dependencies,
@@ -334,7 +335,7 @@ fn dependency(folder: &Path, key: &str, entry: &Value, inherited: &Inherited) ->
         is_dev: false,
         platform: None,
         requirement: requirement
-            .and_then(|own| own.parse().ok())
+            .and_then(|text| text.parse().ok())
             .unwrap_or_default(),
         path: text("path").map(|path| joined(root.unwrap_or(folder), path)),
         is_from_crates_io: text("git").or(text("registry")).is_none(),

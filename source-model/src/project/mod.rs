@@ -99,16 +99,20 @@ impl Project {
         let mut n_known = 0;
         while n_known < kept.len() {
             n_known = kept.len();
-            let users = self.packages.iter().filter(|own| kept.contains(&own.name));
+            let users = self
+                .packages
+                .iter()
+                .filter(|package| kept.contains(&package.name));
             let needed: BTreeSet<&str> = users
-                .flat_map(|own| &own.dependencies)
+                .flat_map(|package| &package.dependencies)
                 .map(|dependency| dependency.crate_name.as_str())
                 .collect();
-            let is_needed = |own: &&Package| own.library().is_some_and(|lib| needed.contains(lib));
+            let is_needed =
+                |package: &&Package| package.library().is_some_and(|lib| needed.contains(lib));
             let packages = self.packages.iter().filter(is_needed);
-            kept.extend(packages.map(|own| own.name.clone()));
+            kept.extend(packages.map(|package| package.name.clone()));
         }
-        self.packages.retain(|own| kept.contains(&own.name));
+        self.packages.retain(|package| kept.contains(&package.name));
     }
 
     /// Creates a project with one package per file, without any manifest.
@@ -593,7 +597,12 @@ fn build_script_cfgs(
 fn modelled_dependencies(packages: &[Package], lock: &LockFile) -> BTreeSet<(String, Version)> {
     let direct = packages.iter().flat_map(|package| &package.dependencies);
     let mut open: Vec<(String, Version)> = direct
-        .filter_map(|own| Some((own.crate_name.to_string(), own.version.clone()?)))
+        .filter_map(|dependency| {
+            Some((
+                dependency.crate_name.to_string(),
+                dependency.version.clone()?,
+            ))
+        })
         .collect();
     let mut found = BTreeSet::new();
     while let Some(library) = open.pop() {

@@ -44,7 +44,7 @@ impl Search {
         let mut wanted = Vec::new();
         for package in &draft.packages {
             let built = package.dependencies.iter();
-            for dependency in built.filter(|own| resolver.builds(package, own)) {
+            for dependency in built.filter(|dependency| resolver.builds(package, dependency)) {
                 let folder = dependency.path.as_deref();
                 let folder = folder.or_else(|| self.patch_of(dependency)).map(real);
                 wanted.extend(folder.map(|folder| (folder, package.name.clone())));
@@ -88,8 +88,10 @@ impl Search {
     /// target and the non-dev dependencies.
     fn library_at(&self, path: &Path, known: &[PackageDraft]) -> Result<PackageDraft, String> {
         let mut package = manifest::package_at(path)?;
-        package.targets.retain(|(own, _)| own.kind.is_library());
-        package.dependencies.retain(|own| !own.is_dev);
+        package
+            .targets
+            .retain(|(target, _)| target.kind.is_library());
+        package.dependencies.retain(|dependency| !dependency.is_dev);
 
         // Crates are resolved by name, so a second one would be mixed up with the first.
         let library = package.library().ok_or("it has no library")?;

@@ -22,7 +22,7 @@ pub fn targets_cfg(flag: &str) -> String {
 /// Returns a flag that names a target which the project does not build.
 #[must_use]
 pub fn unmatched_target<'a>(project: &Project, options: &'a LoadOptions) -> Option<&'a str> {
-    let targets = || project.packages.iter().flat_map(|own| &own.targets);
+    let targets = || project.packages.iter().flat_map(|package| &package.targets);
     flags(options)
         .filter(|flag| *flag == "--lib" || flag.contains('='))
         .find(|flag| !targets().any(|target| selects(flag, target)))
@@ -36,7 +36,8 @@ pub fn selects_package(spec: &str, package: &Package) -> bool {
     };
     let version = package.version.clone().unwrap_or(Version::new(0, 0, 0));
     matches_pattern(name, &package.name)
-        && VersionReq::parse(&format!("={wanted}")).is_ok_and(|own| own.matches(&version))
+        && VersionReq::parse(&format!("={wanted}"))
+            .is_ok_and(|requirement| requirement.matches(&version))
 }
 
 /// Returns `true` if the target is read. A library always is, because the other targets call it.
@@ -73,8 +74,10 @@ pub(super) fn profile_cfgs(
             .filter_map(|file| file.get("profile")?.get("release"))
     };
     let setting = |key: &str| {
-        let overrides = profiles().filter_map(|own| own.get("package")?.get(package));
-        overrides.chain(profiles()).find_map(|own| own.get(key))
+        let overrides = profiles().filter_map(|profile| profile.get("package")?.get(package));
+        overrides
+            .chain(profiles())
+            .find_map(|profile| profile.get(key))
     };
 
     let mut cfgs = Vec::new();
@@ -115,7 +118,7 @@ fn matches_pattern(pattern: &str, name: &str) -> bool {
     for wanted in pattern.chars() {
         let fits = |end: &usize| {
             name.get(*end)
-                .is_some_and(|own| wanted == '?' || wanted == *own)
+                .is_some_and(|char| wanted == '?' || wanted == *char)
         };
         ends = match (wanted, ends.first()) {
             ('*', Some(&first)) => (first..=name.len()).collect(),

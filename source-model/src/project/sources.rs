@@ -22,7 +22,7 @@ use crate::base::span::{FileId, TextRange};
 use crate::base::tokens::{line_starts, offset_in};
 use crate::project::conditions::{Condition, Ignored};
 use crate::project::declared_orders::{DeclaredOrder, LockOrder};
-use crate::project::library_models::{UserModel, model_key, parsed_model};
+use crate::project::library_models::{UserModel, cached_model, parsed_model};
 use crate::project::macro_files::macros_of;
 use crate::project::{Edition, LoadError, LoadOptions, Package, Project, TargetKind, discover};
 use crate::syntax::encoding::EncodedFile;
@@ -142,7 +142,7 @@ impl SourceFile {
         let text = self.text();
         let starts = self.line_starts.get_or_init(|| line_starts(text).collect());
         let [start, end] =
-            [range.start, range.end].map(|own| offset_in(text, starts.iter().copied(), own));
+            [range.start, range.end].map(|place| offset_in(text, starts.iter().copied(), place));
         start..end.max(start)
     }
 
@@ -156,8 +156,7 @@ impl Sources {
     /// Finds the workspace and loads every file of its crates.
     pub fn load(options: &LoadOptions) -> Result<Sources, LoadError> {
         // Parse the library model of `std` while `cargo metadata` runs.
-        let (project, _) =
-            in_pool(|| rayon::join(|| discover(options), || parsed_model(0, &Cache::none())));
+        let (project, _) = in_pool(|| rayon::join(|| discover(options), || parsed_model(0)));
         Ok(Sources::of_project(project?, options))
     }
 
@@ -271,13 +270,13 @@ impl Sources {
             .map(|(position, file)| (file.absolute.as_path(), file_id(position)))
             .collect();
 
-        let of_file = |(own, file): (FileId, &SourceFile)| {
+        let of_file = |(id, file): (FileId, &SourceFile)| {
             let origins = file.outline.origins.iter();
             let files = origins.map(|path| {
                 path.as_ref()
-                    .map_or(Some(own), |path| ids.get(Path::new(path)).copied())
+                    .map_or(Some(id), |path| ids.get(Path::new(path)).copied())
             });
-            (own, files.collect())
+            (id, files.collect())
         };
         with_origins().map(of_file).collect()
     }
@@ -301,9 +300,8 @@ impl Sources {
     pub(crate) fn keep(&self, models: &[usize], built: &[(Key, Arc<[u8]>)]) -> Vec<String> {
         let files = self.files.iter().map(|file| (file.key, file.facts.bytes()));
         let built = built.iter().map(|(key, bytes)| (*key, &**bytes));
-        let models = models
-            .iter()
-            .map(|at| (model_key(*at), parsed_model(*at, &self.cache).bytes()));
+        let models = Vec::from_iter(models.iter().map(|at| cached_model(*at, &self.cache)));
+        let models = models.iter().map(|(key, model)| (*key, model.bytes()));
         self.cache
             .keep(&files.chain(models).chain(built).collect::<Vec<_>>())
     }

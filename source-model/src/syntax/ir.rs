@@ -201,7 +201,8 @@ impl Item {
 pub struct Attr {
     /// Last segment of the attribute's path.
     pub name: Name,
-    /// Arguments between the parentheses, split at commas, whitespace removed.
+    /// Arguments between the parentheses, split at commas, whitespace removed. For `instrument`,
+    /// the names of the functions that they call.
     pub args: Vec<Name>,
 }
 
@@ -386,7 +387,7 @@ pub struct FnDef {
     pub body: Option<Code<Block>>,
     /// The range of the function's name.
     pub name_range: TextRange,
-    /// The lints that an `allow` or `expect` names, on the function or on one of its statements.
+    /// The lints that an `allow` or `expect` names, on the function or within it.
     pub(crate) allowed_lints: ThinVec<Name>,
 }
 
@@ -411,7 +412,7 @@ pub struct Param {
 }
 
 /// A type as written.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Hash, Serialize, Deserialize)]
 pub enum TypeRef {
     /// `a::b<T>`, also a bound.
     Path(PathRef),
@@ -448,7 +449,7 @@ pub enum TypeRef {
 }
 
 /// The kind of a reference type.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub enum Pointer {
     /// `&T`
     Shared,
@@ -459,7 +460,7 @@ pub enum Pointer {
 }
 
 /// A path as written.
-#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, Hash, Serialize, Deserialize)]
 pub struct PathRef {
     /// Segments in order.
     pub segments: Vec<Segment>,
@@ -470,7 +471,7 @@ pub struct PathRef {
 }
 
 /// A segment of a path.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Hash, Serialize, Deserialize)]
 pub struct Segment {
     /// The identifier (raw identifiers without `r#`).
     pub name: Name,
@@ -726,7 +727,7 @@ pub enum ExprKind {
         index: Box<Expr>,
     },
     /// `a..b`, with the bounds that are present, in order.
-    Range(Vec<Expr>),
+    Range(Vec<Expr>, RangeForm),
     /// `expr as T`.
     Cast {
         /// The value.
@@ -741,6 +742,13 @@ pub enum ExprKind {
     /// An expression form that is not modelled.
     #[default]
     Opaque,
+}
+
+/// The form of a range.
+#[derive(Clone, Copy, Debug, Hash, Serialize, Deserialize)]
+pub struct RangeForm {
+    pub(crate) has_start: bool,
+    pub(crate) is_inclusive: bool,
 }
 
 /// An operator with one operand.

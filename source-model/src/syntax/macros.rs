@@ -83,6 +83,19 @@ impl FileMacros {
         self.own.is_empty() && self.others.is_empty()
     }
 
+    /// Returns `true` if a rule may depend on the lines of a doc comment.
+    pub(crate) fn may_match_docs(&self) -> bool {
+        let others = self
+            .others
+            .values()
+            .flatten()
+            .map(|other| &other.definition);
+        self.own
+            .iter()
+            .chain(others)
+            .any(|definition| definition.text.contains("[doc"))
+    }
+
     /// Returns a description of everything outside the file that affects its macro expansions, for
     /// the cache key.
     pub(crate) fn digest_input(&self) -> String {

@@ -129,7 +129,7 @@ pub(crate) fn operands(kind: &ExprKind) -> Vec<&Expr> {
             .map(|(_, value)| value)
             .chain(rest.iter().map(|rest| &**rest))
             .collect(),
-        ExprKind::Tuple(list) | ExprKind::Array(list) | ExprKind::Range(list) => {
+        ExprKind::Tuple(list) | ExprKind::Array(list) | ExprKind::Range(list, _) => {
             list.iter().collect()
         }
         _ => Vec::new(),

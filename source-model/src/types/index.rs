@@ -39,7 +39,7 @@ pub(crate) use well_known::WellKnown;
 use crate::base::span::{FileId, Span};
 use crate::project::Edition;
 use crate::project::library_models::{
-    FnModel, MODELS, TypeModel, exists_in, parsed_model, used_models,
+    FnModel, MODELS, TypeModel, cached_model, exists_in, used_models,
 };
 use crate::types::Ty;
 use crate::types::resolve::ResolveMemo;
@@ -222,7 +222,7 @@ pub(crate) struct FnData {
     /// `true` if an unknown attribute macro may have turned the function into something else, such
     /// as a stream.
     pub(crate) is_rewritten: bool,
-    /// The arguments of `#[instrument]`, if the function has it.
+    /// The names of the functions that `#[instrument]` calls, if the function has it.
     pub(crate) instrument: Option<ThinVec<Name>>,
     pub(crate) visibility: Visibility,
     pub(crate) is_model: bool,
@@ -320,7 +320,7 @@ impl Index {
         let models = index
             .curated_models
             .par_iter()
-            .map(|at| (*at, parsed_model(*at, &sources.cache).items()));
+            .map(|at| (*at, cached_model(*at, &sources.cache).1.items()));
         for (position, items) in models.collect::<Vec<_>>() {
             let file = FileId(MODEL_FILES + u32::try_from(position).unwrap_or(0));
             index.add_curated_model(MODELS[position].0, file, &items, sources);
@@ -389,8 +389,8 @@ impl Index {
         let lock_file = &sources.project.lock_file;
         let used = version
             .iter()
-            .flat_map(|own| lock_file.dependencies(name, own));
-        let extern_versions = used.map(|(name, own)| (name.into(), own)).collect();
+            .flat_map(|version| lock_file.dependencies(name, version));
+        let extern_versions = used.map(|(name, version)| (name.into(), version)).collect();
         let krate = self.new_crate(CrateData {
             name: name.into(),
             root: ModuleId(0),
@@ -448,7 +448,9 @@ impl Index {
             extern_versions: package
                 .dependencies
                 .iter()
-                .filter_map(|own| Some((own.extern_name, own.version.clone()?)))
+                .filter_map(|dependency| {
+                    Some((dependency.extern_name, dependency.version.clone()?))
+                })
                 .collect(),
             macro_crates: Vec::new(),
             cfg: source.cfg.clone(),
@@ -548,6 +550,11 @@ impl Index {
         let id = FnId(position(self.fns.len()));
         let data = &self.modules[module.0 as usize];
 
+        let mut instruments = item
+            .attrs
+            .iter()
+            .filter(|attr| attr.name == "instrument")
+            .peekable();
         self.fns.push(FnData {
             name: item.name.clone(),
             path,
@@ -567,11 +574,10 @@ impl Index {
             is_model: self.crates[data.krate as usize].is_model,
             is_public: item.is_public,
             visibility: item.visibility,
-            instrument: item
-                .attrs
-                .iter()
-                .find(|attr| attr.name == "instrument")
-                .map(|attr| attr.args[..].into()),
+            instrument: instruments
+                .peek()
+                .is_some()
+                .then(|| instruments.flat_map(|attr| &attr.args).copied().collect()),
             is_test: is_test || data.is_test || item.attrs.iter().any(|attr| attr.name == "test"),
             is_to_panic: item.attrs.iter().any(|attr| attr.name == "should_panic"),
             span: self.span(data.file, item.range),

@@ -233,12 +233,9 @@ impl Index {
         let future = self.well_known.future;
         // A subtrait of `Future` without functions of its own is just an alias for `Future`.
         let is_name =
-            |own: TraitId| self.trait_data(own).fns.is_empty() && self.is_subtrait_of(own, future);
-        let is_future = |bound: &&Bound| {
-            bound
-                .of_trait
-                .is_some_and(|own| own == future || is_name(own))
-        };
+            |id: TraitId| self.trait_data(id).fns.is_empty() && self.is_subtrait_of(id, future);
+        let is_future =
+            |bound: &&Bound| bound.of_trait.is_some_and(|id| id == future || is_name(id));
         if let Some(bound) = lowered.iter().find(is_future) {
             let output = match bound.bindings.iter().find(|(name, _)| name == "Output") {
                 Some((_, ty)) => ty.clone(),

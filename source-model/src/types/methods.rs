@@ -138,7 +138,7 @@ impl Index {
         inherent
             .chain(of_traits)
             .filter_map(|data| data.fns.get(name).copied())
-            .find(|own| is_wanted(*own))
+            .find(|function| is_wanted(*function))
             .or_else(|| {
                 self.impls_of_type(id)
                     .filter(fits)
@@ -212,11 +212,11 @@ impl Index {
             return true;
         }
 
-        let implemented = |own: Option<TypeId>| {
+        let implemented = |self_type: Option<TypeId>| {
             let is_open =
                 |header: &Ty| matches!(header, Ty::Param(..) | Ty::Future(_) | Ty::Callable(_));
             self.impls_of_trait(wanted)
-                .any(|data| data.self_type == own || is_open(&data.header))
+                .any(|data| data.self_type == self_type || is_open(&data.header))
         };
         match actual {
             Ty::Adt(id, _) => implemented(Some(*id)),
@@ -376,7 +376,7 @@ impl Index {
             .filter(|bound| {
                 bound
                     .of_trait
-                    .is_some_and(|own| own != of_trait && is_known(own))
+                    .is_some_and(|id| id != of_trait && is_known(id))
             })
             .collect()
     }

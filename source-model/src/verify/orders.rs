@@ -13,10 +13,10 @@ mod conditions;
 mod deferred;
 mod eval;
 mod events;
-mod habits;
 mod hidden;
 mod invoke;
 mod paths;
+mod proposals;
 mod sites;
 mod state;
 mod tasks;
@@ -32,8 +32,8 @@ use crate::verify::prover::Subject;
 
 pub(crate) use code::Program;
 use events::{AFTER, BEFORE};
-pub use habits::Habit;
 use paths::Machine;
+pub use proposals::Habit;
 
 const MAY_FULFIL: &str = "the required event may happen here, which an assumption cannot establish";
 const MAY_BE_IMPOSSIBLE: &str = "the path needs this condition to differ from its earlier test";

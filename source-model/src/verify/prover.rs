@@ -2,16 +2,16 @@
 //! may run, and the calls that it definitely can reach. `docs/doubts.md` has the rules.
 //!
 //! The lints follow only resolved calls, which cannot prove that something never happens. The
-//! prover lowers functions again, records every expression, and follows every call that the types
+//! prover infers the type of every expression, and follows every call that the types
 //! allow. A path that it cannot rule out is reported as a [`Doubt`].
 
 mod calls;
 mod candidates;
+mod effects;
 mod escapes;
 mod events;
 mod identity;
 mod impls;
-mod leads;
 mod live;
 mod lowered;
 mod nodes;
@@ -46,8 +46,8 @@ use crate::base::span::Span;
 use crate::body::facts::PointKind;
 use crate::syntax::ir::Name;
 use crate::types::index::Index;
+use effects::{Event, Node, Use};
 use impls::Impls;
-use leads::{Event, Node, Use};
 pub use live::LiveCall;
 use lowered::Lowered;
 use stored::{Closure, LibraryValue};
@@ -240,7 +240,7 @@ impl<'w> Prover<'w> {
         let is_assumed = |step: &DoubtStep| (question.is_assumed)(&step.subject);
         let found = explain(self, question, &is_assumed);
         Answer {
-            doubts: found.causes.into_iter().map(|own| own.doubt).collect(),
+            doubts: found.causes.into_iter().map(|cause| cause.doubt).collect(),
             ..found.answer
         }
     }

@@ -163,6 +163,7 @@ fn what_was_not_read_may_suspend() {
 }
 
 #[test]
+#[expect(deprecated, reason = "the released query keeps working")]
 fn the_awaited_type_is_known_on_demand() {
     let text =
         "async fn f() { let task = tokio::spawn(async {}); task.await; outside::get().await; }";

@@ -143,3 +143,28 @@ fn local_types_of_one_name_are_distinct() {
 
     assert_eq!(related(text, 2), [2]);
 }
+
+#[test]
+fn nodes_look_through_references_and_leave_out_disabled_code() {
+    let workspace =
+        analysed("fn f((a, b): (u8, &u8)) { #[cfg(any())] let b = off(); g(&*b as _, a) }");
+    let trees = workspace.trees();
+    let call = named(&trees, "g").unwrap();
+    let args = Vec::from_iter(
+        call.args()
+            .map(|arg| (arg.kind(), arg.name(), arg.parent())),
+    );
+    assert_eq!(
+        args,
+        ["b", "a"].map(|name| (NodeKind::Variable, name, Some(call)))
+    );
+    assert_eq!(call.child(0).unwrap().definition(), None);
+    assert_eq!(named(&trees, "off"), None);
+}
+
+#[test]
+fn a_function_starts_at_the_first_line_of_its_docs() {
+    let workspace = analysed("//! a\n//! b\n/// c\n///\n/// d\nfn f() {}");
+    let range = workspace.find_functions("f")[0].span.range;
+    assert_eq!((range.start.line, range.end.line), (3, 6));
+}

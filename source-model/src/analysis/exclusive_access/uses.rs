@@ -140,14 +140,16 @@ impl Uses {
                 to.is_none_or(|to| other.from <= to) && other.to.is_none_or(|end| from <= end);
             overlaps || self.overlaps_next_iteration(&other.loops, other.to, at)
         };
-        let is_own = |other: &SharedRegion| own.is_some_and(|own| std::ptr::eq(own, other));
-        let uses_meanwhile = |own: &SharedRegion| {
-            let code = own.task.unwrap_or_default();
+        let is_own = |other: &SharedRegion| own.is_some_and(|current| std::ptr::eq(current, other));
+        let uses_meanwhile = |current: &SharedRegion| {
+            let code = current.task.unwrap_or_default();
             self.own.iter().any(|mention| {
                 let is_within = code.start <= *mention && *mention < code.end;
-                let is_meanwhile = *mention >= own.from && own.to.is_none_or(|to| *mention < to);
+                let is_meanwhile =
+                    *mention >= current.from && current.to.is_none_or(|to| *mention < to);
                 !is_within
-                    && (is_meanwhile || self.overlaps_next_iteration(&own.loops, own.to, *mention))
+                    && (is_meanwhile
+                        || self.overlaps_next_iteration(&current.loops, current.to, *mention))
             })
         };
 
@@ -155,8 +157,9 @@ impl Uses {
             .shared
             .iter()
             .any(|other| !is_own(other) && meets(other))
-            && !own.is_some_and(|own| {
-                self.overlaps_next_iteration(&own.loops, own.to, at) || uses_meanwhile(own)
+            && !own.is_some_and(|current| {
+                self.overlaps_next_iteration(&current.loops, current.to, at)
+                    || uses_meanwhile(current)
             })
     }
 

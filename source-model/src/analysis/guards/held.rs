@@ -103,7 +103,7 @@ pub(super) fn held(
         entry.variable = entry.variable.take().or(variable);
         entry.argument = entry.argument.or(moved
             .iter()
-            .find(|(_, own)| *own == slot)
+            .find(|(_, moved_slot)| *moved_slot == slot)
             .map(|(argument, _)| *argument));
     }
 

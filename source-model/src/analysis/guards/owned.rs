@@ -189,7 +189,7 @@ pub(super) fn share(state: &mut Owned, from: SlotId, to: SlotId, position: Optio
             .part
             .outermost()
             .zip(position)
-            .filter(|(own, asked)| own.len == asked.len)
+            .filter(|(outermost, asked)| outermost.len == asked.len)
         {
             Some((own, asked)) if own == asked => {
                 state.add(to, resource, hold.at(hold.part.inner()))

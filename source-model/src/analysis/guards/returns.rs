@@ -45,7 +45,7 @@ impl Flow<'_> {
             resources.extend(
                 yielded
                     .into_iter()
-                    .map(|(resource, must, own)| (resource, is_all(must), part(own))),
+                    .map(|(resource, must, inner)| (resource, is_all(must), part(inner))),
             );
         }
 

@@ -261,7 +261,7 @@ impl Flow<'_> {
             }
             Op::Unpack { slot } => state.change(*slot, |_, hold| hold.part = hold.part.inner()),
             Op::HandBack { from, to, given } => self.move_arg_to_result(state, *from, *to, *given),
-            Op::Shed { slot } => state.keep(*slot, |resource| {
+            Op::KeepOnlyGuards { slot } => state.keep(*slot, |resource| {
                 !matches!(tracked[resource as usize], TrackedResource::Value { .. })
             }),
             Op::SetFlag { flag, value } => state.set_flag(*flag, *value),

@@ -60,7 +60,13 @@ pub(super) fn add(workspace: &Workspace, index: &Index, own: OwnGuards) -> HeldA
             reached = Some(site.caller.id);
         }
     }
-    found.sort_by_key(|own| (own.assumption.is_some(), !own.held.must, own.chain.len()));
+    found.sort_by_key(|entry| {
+        (
+            entry.assumption.is_some(),
+            !entry.held.must,
+            entry.chain.len(),
+        )
+    });
 
     let places = calls_of(body.id).map(|site| site.point.span);
     let mut held_at = HeldAt {

@@ -161,7 +161,7 @@ fn merged(marks: &[&Mark]) -> Vec<Held> {
         if !all.iter().any(|known| is_same(known, guard)) {
             let is_certain = |mark: &&Mark| {
                 let mut guards = mark.guards.iter();
-                guards.any(|own| own.must && is_same(own, guard))
+                guards.any(|other| other.must && is_same(other, guard))
             };
             all.push(Held {
                 must: marks.iter().all(is_certain),

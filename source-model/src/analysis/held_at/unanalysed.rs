@@ -17,9 +17,12 @@ pub(super) fn cause(sources: &Sources, at: Span) -> Option<HeldAtError> {
 
     let mut predicates: Vec<CfgExpr> = file.outline.cfg.iter().cloned().collect();
     add_predicates(&file.items(), at_start, &mut predicates);
-    let crates = sources.crates.iter().filter(|own| own.has_file(at.file));
-    let causes = crates.map(|own| {
-        let off = predicates.iter().find(|it| !own.cfg.matches(it))?;
+    let crates = sources
+        .crates
+        .iter()
+        .filter(|krate| krate.has_file(at.file));
+    let causes = crates.map(|krate| {
+        let off = predicates.iter().find(|it| !krate.cfg.matches(it))?;
         Some(disabled(sources, at, off))
     });
     causes.collect::<Option<Vec<_>>>()?.into_iter().next()
@@ -27,8 +30,11 @@ pub(super) fn cause(sources: &Sources, at: Span) -> Option<HeldAtError> {
 
 /// Returns the error for the code at `at`, whose `predicate` is false.
 pub(super) fn disabled(sources: &Sources, at: Span, predicate: &CfgExpr) -> HeldAtError {
-    let mut crates = sources.crates.iter().filter(|own| own.has_file(at.file));
-    if crates.any(|own| own.cfg.clone().with_flag("test").matches(predicate)) {
+    let mut crates = sources
+        .crates
+        .iter()
+        .filter(|krate| krate.has_file(at.file));
+    if crates.any(|krate| krate.cfg.clone().with_flag("test").matches(predicate)) {
         HeldAtError::TestCode
     } else {
         HeldAtError::Disabled(predicate.clone())

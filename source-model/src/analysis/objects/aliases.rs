@@ -12,7 +12,8 @@ use crate::syntax::ir::Name;
 
 /// The maximum length of the field paths that are followed.
 const MAX_STEPS: usize = 4;
-/// The maximum depth to which functions that return another function's result are followed.
+/// The maximum depth to which functions that return another function's result are followed. It is
+/// below the common budget, because each level multiplies the paths.
 const MAX_CALLS: u32 = 3;
 /// The maximum number of field paths followed from one object.
 const MAX_PATHS: usize = 64;
@@ -341,6 +342,7 @@ impl Walk<'_> {
             return;
         };
         if self.n_calls >= MAX_CALLS {
+            self.made.cut_at.borrow_mut().insert(callee);
             return;
         }
 

@@ -1,18 +1,18 @@
 //! Collects the workspace's operations that create or store objects, and traces an object back to
 //! where it was created.
 
+use std::cell::RefCell;
 use std::collections::BTreeSet;
 
 use rustc_hash::{FxHashMap as HashMap, FxHashSet as HashSet};
 
+use crate::analysis::cuts::MAX_CALL_DEPTH;
 use crate::base::locks::{AccessPath, LockClass, Projection, Root};
 use crate::body::built::BuiltBody;
 use crate::body::constructions::{Construction, FieldSource};
 use crate::body::flow::graph::Place;
 use crate::syntax::ir::Name;
 
-/// The maximum depth to which callers are followed.
-const MAX_DEPTH: u32 = 4;
 /// The maximum number of sources tracked for a field. Further sources count as unknown.
 const MAX_SOURCES: usize = 32;
 
@@ -60,6 +60,8 @@ pub(super) struct Constructions<'a> {
     pub(super) shared: HashSet<&'a LockClass>,
     /// The paths of the functions that contain a construction.
     pub(super) items: HashMap<u32, Name>,
+    /// The functions at which a search has stopped for lack of budget.
+    pub(super) cut_at: RefCell<BTreeSet<u32>>,
 }
 
 impl<'a> Constructions<'a> {
@@ -132,6 +134,13 @@ impl<'a> Constructions<'a> {
         }
     }
 
+    /// Returns `true` if a search that has followed `depth` calls may enter `function`.
+    pub(super) fn may_enter(&self, function: u32, depth: usize) -> bool {
+        let fits = depth < MAX_CALL_DEPTH;
+        self.cut_at.borrow_mut().extend((!fits).then_some(function));
+        fits
+    }
+
     /// Returns the cyclic access paths, each with the type of the object at which it starts. A path
     /// is cyclic if a pointer to that same object was stored at its end.
     pub(super) fn back_references(&self) -> Vec<(Name, AccessPath)> {
@@ -192,7 +201,7 @@ impl<'a> Constructions<'a> {
 
     /// Returns `true` if the object is created for its variable, by a struct expression or by a
     /// function that returns a new object.
-    pub(super) fn is_new(&self, object: ObjectId, depth: u32) -> bool {
+    pub(super) fn is_new(&self, object: ObjectId, depth: usize) -> bool {
         let yields_new = |callee: &u32| match self.returned.get(callee) {
             Some(Some(AccessPath { projections, .. })) if !projections.is_empty() => {
                 matches!(projections.last(), Some(Projection::Holder(_)))
@@ -205,11 +214,10 @@ impl<'a> Constructions<'a> {
             _ => false,
         };
         self.objects.contains_key(&object)
-            || (depth < MAX_DEPTH
-                && self
-                    .calls
-                    .get(&object)
-                    .is_some_and(|(callee, _)| yields_new(callee)))
+            || self
+                .calls
+                .get(&object)
+                .is_some_and(|(callee, _)| self.may_enter(*callee, depth) && yields_new(callee))
     }
 
     /// Adds the possible sources of the lock at `place` to `into`.
@@ -233,12 +241,12 @@ struct Search<'a> {
 }
 
 impl Search<'_> {
-    fn param(&mut self, function: u32, at: u32, depth: u32) {
+    fn param(&mut self, function: u32, at: u32, depth: usize) {
         let callers = self
             .made
             .callers
             .get(&function)
-            .filter(|_| depth < MAX_DEPTH);
+            .filter(|_| self.made.may_enter(function, depth));
         let Some(callers) = callers.filter(|_| self.found.len() < MAX_SOURCES) else {
             self.found.insert(Source::Unknown);
             return;
@@ -253,7 +261,7 @@ impl Search<'_> {
         }
     }
 
-    fn place(&mut self, function: u32, place: &Place, depth: u32) {
+    fn place(&mut self, function: u32, place: &Place, depth: usize) {
         let whole = place
             .path
             .as_ref()

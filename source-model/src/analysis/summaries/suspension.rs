@@ -21,8 +21,9 @@ impl Summaries {
         let Some(summary) = self.summaries.get(&body) else {
             return Vec::new();
         };
-        let is_queue = |own: &Acquisition| {
-            own.wait == Wait::Task && matches!(own.family, LockFamily::Mutex | LockFamily::RwLock)
+        let is_queue = |wanted: &Acquisition| {
+            wanted.wait == Wait::Task
+                && matches!(wanted.family, LockFamily::Mutex | LockFamily::RwLock)
         };
         let effects = self.effects_of(body).into_iter();
         let queued =
@@ -30,7 +31,7 @@ impl Summaries {
         let held = summary
             .across_awaits
             .iter()
-            .map(|own| (own.clone(), Vec::new()));
+            .map(|guard| (guard.clone(), Vec::new()));
         queued
             .map(|effect| (effect.acquisition, effect.chain))
             .chain(held)

@@ -3,39 +3,33 @@
 
 use std::collections::BTreeSet;
 
-use crate::analysis::cuts::CallBudget;
 use crate::analysis::workspace::Workspace;
 use crate::base::locks::{BodyId, LockClass};
 use crate::body::facts::{Body, BodyKind, Point, PointKind};
+
+/// The number of nested callers whose signal can be about a body. A farther one says little.
+const N_NEAR_CALLERS: u32 = 4;
 
 impl Workspace {
     /// Returns `true` if the two bodies probably run one after the other. That is assumed if
     /// exactly one of them finishes before a signal, such as a `Notify`, that other code waits for.
     /// The arguments are indices into the list of bodies.
     pub(crate) fn are_phases(&self, first: usize, second: usize) -> bool {
-        self.ends_before_signal(self.bodies[first].id)
-            != self.ends_before_signal(self.bodies[second].id)
+        self.ends_before_signal(self.bodies[first].id, N_NEAR_CALLERS)
+            != self.ends_before_signal(self.bodies[second].id, N_NEAR_CALLERS)
     }
 
-    /// Returns `true` if every chain of calls to `body` has a caller that sends a signal afterwards.
-    fn ends_before_signal(&self, body: BodyId) -> bool {
-        self.threads.phases.get(body, || {
-            let (budget, mut is_followed) =
-                (CallBudget::new(self, "callers", self.body(body).span), true);
-            // Depth first, since most searches end at the first entry point.
-            let (mut open, mut seen, mut has_signal) = (vec![body], BTreeSet::from([body]), false);
-            while is_followed && let Some(callee) = open.pop() {
-                is_followed = self.is_called(callee) && budget.spend();
-                for caller in self.calls().callers(callee) {
-                    if caller != callee && self.signals_after(self.body(caller), callee) {
-                        has_signal = true;
-                    } else if seen.insert(caller) {
-                        open.push(caller);
-                    }
-                }
-            }
-            is_followed && has_signal
-        })
+    /// Returns `true` if, on every chain of calls to `body`, one of the nearest `n_callers` sends a
+    /// signal afterwards.
+    fn ends_before_signal(&self, body: BodyId, n_callers: u32) -> bool {
+        n_callers > 0
+            && self.threads.phases.get((body, n_callers), || {
+                self.is_called(body)
+                    && self.calls().callers(body).all(|caller| {
+                        (caller != body && self.signals_after(self.body(caller), body))
+                            || self.ends_before_signal(caller, n_callers - 1)
+                    })
+            })
     }
 
     /// Returns `true` if `caller` sends a signal, such as a `Notify`, after calling `callee`. The

@@ -30,7 +30,7 @@ impl ProcessSet {
         self.0
             .iter()
             .zip(&other.0)
-            .any(|(own, other)| own & other != 0)
+            .any(|(word, other)| word & other != 0)
     }
 
     /// Adds the processes of `other`. Returns `true` if the set grew.

@@ -98,6 +98,7 @@ impl<'t> Node<'t> {
 
     /// Returns the tokens of the whole expression, separated by spaces.
     #[must_use]
+    #[expect(clippy::disallowed_methods, reason = "this method is disallowed too")]
     pub fn text(self) -> String {
         self.tree.workspace.digest_text(self.extent())
     }

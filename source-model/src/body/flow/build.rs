@@ -557,7 +557,11 @@ impl<'a> Builder<'a> {
     /// the variable `name`. It holds what is only known of a variable that nothing has touched.
     pub(crate) fn slot_until_used(&mut self, name: Name, scope: usize) -> SlotId {
         let state = self.state_mut();
-        if let Some(&(_, slot)) = state.until_used.iter().find(|(own, _)| *own == name) {
+        if let Some(&(_, slot)) = state
+            .until_used
+            .iter()
+            .find(|(variable, _)| *variable == name)
+        {
             state.scopes[scope].slots.push(slot);
             return slot;
         }
@@ -570,7 +574,11 @@ impl<'a> Builder<'a> {
     /// that is created.
     pub(crate) fn note_use(&mut self, name: Name) {
         for state in &mut self.states {
-            if let Some(&(_, slot)) = state.until_used.iter().find(|(own, _)| *own == name) {
+            if let Some(&(_, slot)) = state
+                .until_used
+                .iter()
+                .find(|(variable, _)| *variable == name)
+            {
                 let op = (Op::Empty { slot }, state.loop_depth > 0);
                 state.blocks[state.current as usize].ops.push(op);
             }

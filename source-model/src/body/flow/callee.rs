@@ -119,7 +119,7 @@ impl Builder<'_> {
             !index.is_own_trait(of_trait)
                 || index
                     .trait_impl_of(FnId(self.function))
-                    .is_some_and(|own| own.of_trait == Some(of_trait))
+                    .is_some_and(|data| data.of_trait == Some(of_trait))
                 || index.names_trait(self.types.module, of_trait)
         };
         let is_callable = |function: FnId| match index.fn_data(function).owner {

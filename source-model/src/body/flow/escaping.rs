@@ -189,12 +189,12 @@ impl Index {
         let known = &self.well_known;
         let has = |ty: TypeId| {
             self.impls_of_type(ty)
-                .any(|data| data.fns.keys().any(|own| own == name))
+                .any(|data| data.fns.keys().any(|method| method == name))
         };
         self.trait_data(known.iterator)
             .fns
             .keys()
-            .any(|own| own == name)
+            .any(|method| method == name)
             || has(known.option)
             || has(known.result)
     }

@@ -51,7 +51,7 @@ impl Builder<'_> {
             ExprKind::Tuple(_)
             | ExprKind::Array(_)
             | ExprKind::Struct { .. }
-            | ExprKind::Range(_)
+            | ExprKind::Range(..)
             | ExprKind::Cast { .. } => self.aggregate(expr, extendable),
             ExprKind::Block { label, block } => {
                 self.extendable = extendable;
@@ -104,7 +104,7 @@ impl Builder<'_> {
                 }
             }
             ExprKind::Array(elems) => self.array(elems, extendable),
-            ExprKind::Range(bounds) => {
+            ExprKind::Range(bounds, _) => {
                 let mut item = None;
                 for bound in bounds {
                     self.extendable = extendable;

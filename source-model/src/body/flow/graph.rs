@@ -191,7 +191,7 @@ pub(crate) enum Op {
     },
     /// Removes the values with a `Drop` implementation from `slot`, which holds a call's result.
     /// That result can only hold guards, so the callee must have kept the other values.
-    Shed { slot: SlotId },
+    KeepOnlyGuards { slot: SlotId },
     /// A tracked `bool` variable is assigned. `None` means an unknown value.
     SetFlag { flag: u32, value: Option<bool> },
     /// The branch taken implies the value of a tracked `bool` variable.

@@ -36,7 +36,11 @@ impl Builder<'_> {
             part: 0,
         };
         let ty = index.result_type(data, &index.fn_scope(data, Some(&self_ty)), Some(callee));
-        let takes_self = data.def.self_param.as_ref().is_some_and(|own| !own.by_ref);
+        let takes_self = data
+            .def
+            .self_param
+            .as_ref()
+            .is_some_and(|param| !param.by_ref);
         operands
             .iter()
             .skip(usize::from(!takes_self))

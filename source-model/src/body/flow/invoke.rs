@@ -571,7 +571,7 @@ impl Builder<'_> {
             return (pending, within);
         }
         (
-            pending.map(|own| Box::new(bounded(*own))),
+            pending.map(|work| Box::new(bounded(*work))),
             within.into_iter().map(bounded).collect(),
         )
     }

@@ -147,7 +147,8 @@ impl Builder<'_> {
 
     /// Returns `true` for a branch such as `_ = ready(()) => ..`, which wins once it is polled.
     fn always_wins(&self, branch: &SelectBranch) -> bool {
-        let Some(ExprKind::Call { callee, .. }) = self.unconditional(branch).map(|own| &own.kind)
+        let Some(ExprKind::Call { callee, .. }) =
+            self.unconditional(branch).map(|future| &future.kind)
         else {
             return false;
         };
@@ -194,7 +195,9 @@ fn tests(code: &Expr, cond: &Expr) -> bool {
         | ExprKind::While { cond: tested, .. }
         | ExprKind::Match {
             scrutinee: tested, ..
-        } => mentions(tested, &|name| mentions(cond, &|own| own == name)),
+        } => mentions(tested, &|name| {
+            mentions(cond, &|mentioned| mentioned == name)
+        }),
         _ => false,
     };
     is_here || parts(code).into_iter().any(|part| tests(part, cond))

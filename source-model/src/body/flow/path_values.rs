@@ -82,7 +82,7 @@ impl Builder<'_> {
                 if path
                     .rsplit("::")
                     .next()
-                    .is_some_and(|own| own.starts_with(char::is_lowercase))
+                    .is_some_and(|last| last.starts_with(char::is_lowercase))
                 {
                     self.note_outside_value();
                 }

@@ -54,7 +54,7 @@ impl Builder<'_> {
             }
             ExprKind::Index { base, index } => {
                 let value = self.extended(base, self.extend_to);
-                let by_range = matches!(index.kind, ExprKind::Range(_));
+                let by_range = matches!(index.kind, ExprKind::Range(..));
                 let index = self.expr(index);
                 match self.run_implicit(INDEX, &[&value, &index], expr.range) {
                     Some(element) => Value {

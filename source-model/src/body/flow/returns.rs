@@ -129,7 +129,7 @@ impl Builder<'_> {
             });
         }
         if !data.is_model && self.is_only_guards(result) {
-            self.op(Op::Shed { slot });
+            self.op(Op::KeepOnlyGuards { slot });
         }
     }
 }

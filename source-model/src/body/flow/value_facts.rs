@@ -268,7 +268,11 @@ impl Builder<'_> {
             .chain(self.concrete_arg_types(data, values));
         let (chosen, types) = self.types_chosen(data, scope);
 
-        let keeps_self = data.def.self_param.as_ref().is_some_and(|own| !own.mutable);
+        let keeps_self = data
+            .def
+            .self_param
+            .as_ref()
+            .is_some_and(|param| !param.mutable);
         // For other reference parameters, the IR does not record whether they are mutable.
         let keeps = |(at, value): (usize, &Value)| match (at, &data.def.self_param) {
             (0, Some(_)) => keeps_self,

@@ -241,7 +241,7 @@ impl Builder<'_> {
             .captures
             .iter()
             .find(|(known, _)| *known == (body, slot));
-        known.map_or(slot, |(_, own)| *own)
+        known.map_or(slot, |(_, captured)| *captured)
     }
 
     /// Lowers a library function that takes, stores or drops the content behind a reference

@@ -84,7 +84,7 @@ impl Builder<'_> {
                         .all(|(_, pat)| !self.is_refutable(pat))
                 };
                 self.variant_of(pat, ty)
-                    .is_some_and(|(_, own)| own == variant)
+                    .is_some_and(|(_, matched)| matched == variant)
                     && is_whole()
             }
         }

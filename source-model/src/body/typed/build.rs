@@ -1,5 +1,7 @@
 //! Builds the arena of a typed body from the IR, and resolves its variables and jumps.
 
+mod patterns;
+
 use std::sync::Arc;
 
 use rustc_hash::FxHashMap;
@@ -14,6 +16,7 @@ use crate::syntax::ir::{
     Arm, BinaryOp, Block, Expr, ExprKind, FnDef, Literal, MacroArgs, MacroCall, Name, Pat, PathRef,
     SelectBranch, Stmt, StmtKind, TypeRef, UnaryOp,
 };
+use crate::syntax::lower::literals::hash;
 use crate::syntax::walk::{bindings_of, operands};
 
 /// The identity of a piece of decoded IR. A range is none, because a macro can repeat its argument.
@@ -61,9 +64,14 @@ pub(crate) fn parameters(def: &FnDef) -> Box<[Parameter]> {
             .map(|_| Parameter::Whole("self".into())),
     );
     for param in &def.params {
+        let pat = if let Pat::Ref(inner) = &param.pat {
+            inner
+        } else {
+            &param.pat
+        };
         if let Pat::Bind {
             name, sub: None, ..
-        } = param.pat
+        } = *pat
         {
             all.push(Parameter::Whole(name));
             continue;
@@ -169,6 +177,7 @@ impl<'a> BodyBuilder<'a> {
             range,
             detail: Detail::None,
             parent,
+            rest: 0,
             end: 0,
             link: 0,
             inferred_idx: 0,
@@ -198,6 +207,13 @@ impl<'a> BodyBuilder<'a> {
         self.node(kind, name, range, |tree| {
             parts.into_iter().for_each(|part| tree.expr(part));
         })
+    }
+
+    /// Runs `fill` with only the first `n_variables` in scope.
+    fn seeing_only(&mut self, n_variables: usize, fill: impl FnOnce(&mut Self)) {
+        let later = self.variables.split_off(n_variables);
+        fill(self);
+        self.variables.extend(later);
     }
 
     /// Runs `fill`, below a `Disabled` node if `cfg` is false.
@@ -244,12 +260,31 @@ impl<'a> BodyBuilder<'a> {
                 self.node(NodeKind::Let, Name::default(), stmt.range, |tree| {
                     binding.init.iter().for_each(|init| tree.expr(init));
                     let n_before = tree.variables.len();
-                    tree.pattern(&binding.pat, stmt.range);
-                    // The `else` block does not see the new variables.
+                    match (&binding.pat, &binding.otherwise) {
+                        // An irrefutable name is a variable, also with a capital letter.
+                        (
+                            Pat::Bind {
+                                name,
+                                by_ref,
+                                mutable,
+                                sub: None,
+                                range,
+                            },
+                            None,
+                        ) => {
+                            let id = tree.binding(*name, *range, None);
+                            tree.detailed(
+                                id,
+                                Detail::Binding {
+                                    is_ref: *by_ref,
+                                    is_mutable: *mutable,
+                                },
+                            )
+                        }
+                        (pat, _) => tree.pattern(pat, stmt.range),
+                    };
                     if let Some(otherwise) = &binding.otherwise {
-                        let bound = tree.variables.split_off(n_before);
-                        tree.block(otherwise);
-                        tree.variables.extend(bound);
+                        tree.seeing_only(n_before, |tree| tree.block(otherwise));
                     }
                 })
             }
@@ -305,7 +340,7 @@ impl<'a> BodyBuilder<'a> {
             }
             ExprKind::Tuple(_)
             | ExprKind::Array(_)
-            | ExprKind::Range(_)
+            | ExprKind::Range(..)
             | ExprKind::Repeat { .. } => {
                 self.of(NodeKind::Tuple, nameless, range, operands(&expr.kind))
             }
@@ -323,6 +358,13 @@ impl<'a> BodyBuilder<'a> {
             }
             ExprKind::Macro(call) => self.macro_call(call, range),
             _ => self.control(expr),
+        };
+        self.data(id).rest = match &expr.kind {
+            ExprKind::Path(path) => hash(path),
+            ExprKind::MethodCall { turbofish, .. } => hash(turbofish),
+            ExprKind::Cast { ty, .. } => hash(ty),
+            ExprKind::Range(_, form) => hash(form),
+            _ => 0,
         };
         if let Some(detail) = detail(&expr.kind) {
             self.detailed(id, detail);
@@ -369,8 +411,11 @@ impl<'a> BodyBuilder<'a> {
                 self.scope(NodeKind::Loop, range, |tree| tree.loop_body(*label, body))
             }
             ExprKind::While { label, cond, body } => self.scope(NodeKind::While, range, |tree| {
+                // A labelled jump in the condition can name this loop.
+                tree.loops.push((*label, tree.parent));
                 tree.expr(cond);
-                tree.loop_body(*label, body);
+                tree.block(body);
+                tree.loops.pop();
             }),
             ExprKind::For {
                 label,
@@ -410,8 +455,11 @@ impl<'a> BodyBuilder<'a> {
         self.scope(NodeKind::SelectArm, range, |tree| {
             if let Some(future) = &branch.future {
                 tree.expr(future);
+                let n_before = tree.variables.len();
                 tree.pattern(branch.pat.as_ref().unwrap_or(&Pat::Wild), range);
-                branch.cond.iter().for_each(|cond| tree.expr(cond));
+                if let Some(cond) = &branch.cond {
+                    tree.seeing_only(n_before, |tree| tree.expr(cond));
+                }
             }
             tree.expr(&branch.body);
         });
@@ -544,71 +592,6 @@ impl<'a> BodyBuilder<'a> {
             },
         )
     }
-
-    fn binding(&mut self, name: Name, range: TextRange, sub: Option<&Pat>) -> ExprId {
-        let id = self.patterns(NodeKind::Binding, name.as_written(), range, sub);
-        self.variables.push((name, id));
-        id
-    }
-
-    /// Adds a node whose children are patterns.
-    fn patterns<'p>(
-        &mut self,
-        kind: NodeKind,
-        name: Name,
-        range: TextRange,
-        parts: impl IntoIterator<Item = &'p Pat>,
-    ) -> ExprId {
-        self.node(kind, name, range, |tree| {
-            for part in parts {
-                tree.pattern(part, range);
-            }
-        })
-    }
-
-    /// Adds a pattern. Only bindings have a range of their own, so the others get `around`.
-    fn pattern(&mut self, pat: &Pat, around: TextRange) -> ExprId {
-        let (kind, nameless) = (NodeKind::Pattern, Name::default());
-        let id = match pat {
-            Pat::Ref(inner) | Pat::Typed(inner, _) => self.pattern(inner, around),
-            Pat::Bind { name, .. } if name.starts_with(char::is_uppercase) => {
-                let id = self.patterns(kind, *name, around, []);
-                return self.with_segments(id, [*name], false);
-            }
-            Pat::Bind {
-                name, sub, range, ..
-            } => self.binding(*name, *range, sub.as_deref()),
-            Pat::Wild | Pat::Rest => self.patterns(NodeKind::Wildcard, nameless, around, []),
-            Pat::Literal(_) => self.patterns(NodeKind::Literal, nameless, around, []),
-            Pat::Path(path) => self.patterns(kind, last_name(path), around, []),
-            Pat::Tuple(parts) | Pat::Slice(parts) => self.patterns(kind, nameless, around, parts),
-            Pat::Or(parts) => self.patterns(kind, "|".into(), around, parts),
-            Pat::TupleStruct { path, elems } => self.patterns(kind, last_name(path), around, elems),
-            Pat::Struct { path, fields } => self.patterns(
-                kind,
-                last_name(path),
-                around,
-                fields.iter().map(|(_, part)| part),
-            ),
-        };
-        match pat {
-            Pat::Bind {
-                by_ref, mutable, ..
-            } => self.detailed(
-                id,
-                Detail::Binding {
-                    is_ref: *by_ref,
-                    is_mutable: *mutable,
-                },
-            ),
-            Pat::Literal(hash) => self.detailed(id, Detail::Literal(Literal::Scalar(*hash))),
-            Pat::Slice(_) => self.detailed(id, Detail::Slice),
-            Pat::Path(path) | Pat::TupleStruct { path, .. } | Pat::Struct { path, .. } => {
-                self.with_path(id, path)
-            }
-            _ => id,
-        }
-    }
 }
 
 fn last_name(path: &PathRef) -> Name {
@@ -668,7 +651,7 @@ fn detail(kind: &ExprKind) -> Option<Detail> {
             has_type_args: !turbofish.is_empty(),
         },
         ExprKind::Repeat { .. } => Detail::Repeat,
-        ExprKind::Range(_) => Detail::Range,
+        ExprKind::Range(..) => Detail::Range,
         _ => return None,
     })
 }

@@ -171,15 +171,18 @@ impl<'b> ExprRef<'b> {
     pub(crate) fn syntax_hash(self) -> u64 {
         let mut hasher = FxHasher::default();
         for part in self.descendants() {
-            (part.kind(), part.ident().as_str(), part.end() - self.id).hash(&mut hasher);
+            (
+                part.kind(),
+                part.ident(),
+                part.data().rest,
+                part.end() - self.id,
+            )
+                .hash(&mut hasher);
             match part.detail() {
                 Detail::Literal(literal) => literal.hash(&mut hasher),
                 Detail::Unary(op) => op.hash(&mut hasher),
                 Detail::Binary(op) => op.hash(&mut hasher),
-                _ => part
-                    .segments()
-                    .iter()
-                    .for_each(|name| name.as_written().as_str().hash(&mut hasher)),
+                _ => part.segments().hash(&mut hasher),
             }
         }
         hasher.finish()

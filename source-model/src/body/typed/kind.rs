@@ -19,7 +19,8 @@ pub enum NodeKind {
     Block,
     /// An expression whose value is dropped: the expression.
     Statement,
-    /// A `let`: the initialiser if there is one, the pattern, then the `else` block if there is one.
+    /// A `let`: the initialiser if there is one, the pattern, then the `else` block if there is
+    /// one.
     Let,
     /// The `let` of a condition, or `matches!`: the scrutinee, the pattern, then any guard.
     Matches,
@@ -79,7 +80,8 @@ pub enum NodeKind {
     /// An operator, named `!`, `&&`, `||`, `==`, `!=` or `<` (any ordering), or else nameless: the
     /// operands.
     Operator,
-    /// A literal, in an expression or pattern. It is named `true`, `false` or `1`, or else nameless.
+    /// A literal, in an expression or pattern. It is named `true`, `false` or `1`, or else
+    /// nameless.
     Literal,
     /// A pattern that binds a variable, named after it: the pattern after `@` if there is one.
     Binding,

@@ -77,7 +77,7 @@ pub(super) fn rewrite(
             .args()
             .iter()
             .chain([ty])
-            .any(|own| site.index.is_guard(own))
+            .any(|part| site.index.is_guard(part))
         {
             continue;
         }
@@ -139,8 +139,10 @@ impl<'a> Operand<'a> {
 
     fn bound(&self, site: &Site<'_>, usage: Usage<'_>) -> Result<Rewrite, Refusal> {
         let bindings: Vec<_> = self.patterns().into_iter().flat_map(bindings_of).collect();
-        let is_ref = bindings.iter().any(|own| own.is_ref);
-        let is_ref_mut = bindings.iter().any(|own| own.is_ref && own.is_mutable);
+        let is_ref = bindings.iter().any(|binding| binding.is_ref);
+        let is_ref_mut = bindings
+            .iter()
+            .any(|binding| binding.is_ref && binding.is_mutable);
 
         // A `let` copies a place, while the construct may have borrowed it.
         let is_place = matches!(
@@ -286,7 +288,10 @@ impl<'a> Operand<'a> {
         {
             let scope = site.bytes(scope);
             let others = [0..scope.start, scope.end..site.text.len()];
-            if !others.into_iter().any(|own| site.mentions(own, &only.name)) {
+            if !others
+                .into_iter()
+                .any(|bytes| site.mentions(bytes, &only.name))
+            {
                 return only.name.to_string();
             }
         }
@@ -319,8 +324,8 @@ impl<'a> Operand<'a> {
                 ExprKind::AssignOp { .. } | ExprKind::Repeat { .. } => false,
                 other => {
                     let operands = walk::operands(other);
-                    let n_before = operands.iter().position(|own| child.is(own))?;
-                    let is_inert = |own: &&Expr| self.is_inert(site, own);
+                    let n_before = operands.iter().position(|operand| child.is(operand))?;
+                    let is_inert = |operand: &&Expr| self.is_inert(site, operand);
                     operands[..n_before].iter().all(is_inert)
                 }
             };
@@ -414,7 +419,7 @@ impl Operand<'_> {
         let head = site.tokens_in(site.bytes(whole.range).start..value.start);
         let keyword = head
             .iter()
-            .position(|own| &site.text[own.clone()] == "while");
+            .position(|token| &site.text[token.clone()] == "while");
         let Some([keyword, _, first, .., equals]) = keyword.map(|at| &head[at..]) else {
             return Err(Refusal::InMacro);
         };
@@ -460,7 +465,7 @@ impl Operand<'_> {
         statement: usize,
         name: &str,
     ) -> Result<Replacement, Refusal> {
-        let own = match site.inferred(call).and_then(|own| own.callee.as_ref()) {
+        let own = match site.inferred(call).and_then(|call| call.callee.as_ref()) {
             Some(Called::Function { function, .. }) => {
                 site.index.fn_data(*function).def.self_param.as_ref()
             }

@@ -93,15 +93,19 @@ pub(super) fn rewrite(
         .into_iter()
         .flat_map(Part::bindings)
         .collect();
-    let is_outer = |root: &Expr| bound.iter().all(|own| own.name != site.source(root.range));
-    let is_same = |own: &Removal<'_>| site.source(own.map.range) == map;
+    let is_outer = |root: &Expr| {
+        bound
+            .iter()
+            .all(|binding| binding.name != site.source(root.range))
+    };
+    let is_same = |removal: &Removal<'_>| site.source(removal.map.range) == map;
     let assigns_map = |part: Part<'_>| match part.kind() {
         Some(ExprKind::Assign { left, .. }) => {
             let assigned = site.words(site.bytes(left.range));
             let named = site.words(site.bytes(first.map.range));
             assigned
                 .iter()
-                .all(|own| *own == "*" || named.contains(own))
+                .all(|word| *word == "*" || named.contains(word))
         }
         _ => false,
     };
@@ -165,7 +169,7 @@ fn removals<'a>(
         };
 
         let path = site.plain_path_to(wanted.span.range)?;
-        let inside = path.iter().skip_while(|own| own.range() != body.range);
+        let inside = path.iter().skip_while(|part| part.range() != body.range);
         let inside: Vec<Part<'_>> = inside.copied().collect();
         let [.., Part::Stmt(stmt), Part::Expr(call)] = inside[..] else {
             return Err(OTHER_USE);
@@ -189,8 +193,8 @@ fn removals<'a>(
             _ => return Err(OTHER_USE),
         }
     }
-    removals.sort_by_key(|own| own.call.range);
-    removals.dedup_by_key(|own| own.call.range);
+    removals.sort_by_key(|removal| removal.call.range);
+    removals.dedup_by_key(|removal| removal.call.range);
     Ok(removals)
 }
 
@@ -213,7 +217,7 @@ fn check_following(site: &Site<'_>, path: &[Part<'_>]) -> Result<(), Refusal> {
         let mut calls = site
             .exprs_in(following)
             .filter(|expr| expr.is_call() || expr.kind() == NodeKind::Disabled);
-        if calls.any(|call| !macros.iter().any(|own| own.contains(call.span().range))) {
+        if calls.any(|call| !macros.iter().any(|range| range.contains(call.span().range))) {
             return Err(Refusal::Form(
                 "a call after the removal may expect the key to be gone",
             ));
@@ -229,7 +233,7 @@ fn check_exits(site: &Site<'_>, whole: Part<'_>, body: &Block) -> Result<(), Ref
     let is_expanded = site
         .expansions()
         .iter()
-        .any(|own| body.range.contains(*own));
+        .any(|range| body.range.contains(*range));
     let inner = site.words(site.bytes(body.range));
     for at in 0..inner.len() {
         let exit = match inner[at..] {
@@ -274,7 +278,9 @@ fn owned_key(site: &Site<'_>, key: &Expr) -> Result<String, Refusal> {
         // A borrowed temporary is moved.
         ExprKind::MethodCall { .. } | ExprKind::Call { .. } if deref.is_empty() => code.to_owned(),
         ExprKind::Binary { .. } | ExprKind::Cast { .. } if deref.is_empty() => {
-            let inner = code.strip_prefix('(').and_then(|own| own.strip_suffix(')'));
+            let inner = code
+                .strip_prefix('(')
+                .and_then(|rest| rest.strip_suffix(')'));
             inner.unwrap_or(code).to_owned()
         }
         _ if site.is_copy(ty) => format!("{deref}{code}"),

@@ -52,7 +52,10 @@ pub(super) fn rewrite(
     }
 
     // An async function moves its parameters into variables, whose lifetimes are inferred.
-    let parameters = site.parameters().into_iter().filter(|own| own.is_mutable);
+    let parameters = site
+        .parameters()
+        .into_iter()
+        .filter(|param| param.is_mutable);
     let mut borrowers = Borrowers {
         site,
         locals: parameters.chain(site.locals()).collect(),
@@ -72,7 +75,7 @@ pub(super) fn rewrite(
     // The call follows the previous statement, so that a comment stays with the next one.
     let previous = site.token_before(statement).end;
     let between = &site.text[previous..statement];
-    let is_outside_comments = |at: &usize| !tokens(between).any(|own| own.bytes().contains(at));
+    let is_outside_comments = |at: &usize| !tokens(between).any(|token| token.bytes().contains(at));
     let mut breaks = between.match_indices('\n').map(|(at, _)| at);
     let written = site.source(bound.range).rsplit(' ').next().unwrap_or(&name);
     let call = format!("{}({written});", site.drop_function());
@@ -92,11 +95,11 @@ const UNBOUND: Refusal = Refusal::Form(
 
 /// Checks that within `range` the variable holds only a guard of some data, and is not moved.
 fn check_uses(site: &Site<'_>, name: Name, range: TextRange) -> Result<(), Refusal> {
-    let is_use = |own: &ExprRef<'_>| own.kind() == NodeKind::Variable && own.ident() == name;
+    let is_use = |expr: &ExprRef<'_>| expr.kind() == NodeKind::Variable && expr.ident() == name;
     for expr in site.exprs_in(range).filter(is_use) {
         let ty = &expr.value.ty;
-        let guards_nothing = |own: &Ty| {
-            site.index.is_guard(own) && matches!(own.args(), [Ty::Tuple(data)] if data.is_empty())
+        let guards_nothing = |part: &Ty| {
+            site.index.is_guard(part) && matches!(part.args(), [Ty::Tuple(data)] if data.is_empty())
         };
         if parts_of(ty).into_iter().any(guards_nothing) {
             return Err(Refusal::OnlyExcludes(name.to_string()));
@@ -124,7 +127,7 @@ fn check_uses(site: &Site<'_>, name: Name, range: TextRange) -> Result<(), Refus
 /// Returns the position in `path` of the block in which `name` is the guard acquired at `origin`,
 /// and the binding.
 fn scope_of(path: &[Part<'_>], name: Name, origin: TextRange) -> Option<(usize, Binding)> {
-    let named = |bindings: Vec<Binding>| bindings.into_iter().find(|own| own.name == name);
+    let named = |bindings: Vec<Binding>| bindings.into_iter().find(|binding| binding.name == name);
     for at in (0..path.len().checked_sub(1)?).rev() {
         let (part, child) = (path[at], path[at + 1]);
         let found = match part.kind() {
@@ -149,11 +152,11 @@ fn scope_of(path: &[Part<'_>], name: Name, origin: TextRange) -> Option<(usize, 
             Some(_) => None,
             None => {
                 let mut earlier = part.children().into_iter().rev();
-                earlier.find_map(|own| {
-                    let is_let = matches!(own, Part::Stmt(_));
-                    let is_before = own.range().end <= child.range().start;
-                    let bound = named(own.bindings()).filter(|_| is_let && is_before)?;
-                    Some((at, own.range(), bound))
+                earlier.find_map(|sibling| {
+                    let is_let = matches!(sibling, Part::Stmt(_));
+                    let is_before = sibling.range().end <= child.range().start;
+                    let bound = named(sibling.bindings()).filter(|_| is_let && is_before)?;
+                    Some((at, sibling.range(), bound))
                 })
             }
         };
@@ -178,8 +181,8 @@ impl Borrowers<'_> {
             let (part, child) = (pair[0], pair[1]);
             match (part, part.kind()) {
                 (Part::Block(_), _) => {
-                    let is_between = |own: &Part<'_>| {
-                        start <= own.range().start && own.range().end <= child.range().start
+                    let is_between = |sibling: &Part<'_>| {
+                        start <= sibling.range().start && sibling.range().end <= child.range().start
                     };
                     for statement in part.children().into_iter().filter(is_between) {
                         self.read(statement)?;
@@ -239,12 +242,12 @@ impl Borrowers<'_> {
             return Err(Refusal::MayBorrow(site.quoted(part.range())));
         }
 
-        let mut older = self.locals.iter().filter(|own| {
-            own.range.end <= part.range().start
-                && !self.names.contains(&own.name)
-                && site.mentions(bytes.clone(), &own.name)
+        let mut older = self.locals.iter().filter(|local| {
+            local.range.end <= part.range().start
+                && !self.names.contains(&local.name)
+                && site.mentions(bytes.clone(), &local.name)
         });
-        if let Some(receiver) = older.find(|own| self.may_receive(own, part.range())) {
+        if let Some(receiver) = older.find(|local| self.may_receive(local, part.range())) {
             return Err(Refusal::MayBorrow(receiver.name.to_string()));
         }
 
@@ -266,18 +269,18 @@ impl Borrowers<'_> {
                 Ok(())
             };
         };
-        if site.is_detached(init) && bound.iter().all(|own| !own.is_ref) {
+        if site.is_detached(init) && bound.iter().all(|binding| !binding.is_ref) {
             return Ok(());
         }
 
         // A borrowed temporary lives as long as the variable, and may have a destructor.
         let words = site.words(site.bytes(init.range));
-        let may_extend = words.contains(&"&") || bound.iter().any(|own| own.is_ref);
+        let may_extend = words.contains(&"&") || bound.iter().any(|binding| binding.is_ref);
         let is_plain = site.is_plain(site.type_of(init)) && !site.words(bytes).contains(&"dyn");
         if !is_plain || (may_extend && words.contains(&"(")) {
             return Err(Refusal::MayBorrow(first.name.to_string()));
         }
-        self.names.extend(bound.iter().map(|own| own.name));
+        self.names.extend(bound.iter().map(|binding| binding.name));
         Ok(())
     }
 
@@ -285,13 +288,13 @@ impl Borrowers<'_> {
     fn may_receive(&self, variable: &Binding, range: TextRange) -> bool {
         let site = self.site;
         let is_use =
-            |own: &ExprRef<'_>| own.kind() == NodeKind::Variable && own.ident() == variable.name;
-        let is_harmless = |own: ExprRef<'_>| {
-            let writable = match &own.value.ty {
+            |expr: &ExprRef<'_>| expr.kind() == NodeKind::Variable && expr.ident() == variable.name;
+        let is_harmless = |expr: ExprRef<'_>| {
+            let writable = match &expr.value.ty {
                 Ty::Ref(target) if !variable.is_mutable => &**target,
                 other => other,
             };
-            own.user()
+            expr.user()
                 .is_some_and(|user| user.kind() == NodeKind::Formatted)
                 || site.is_owned(writable)
         };

@@ -39,7 +39,7 @@ const MAPPING: [&str; 6] = [
 impl Site<'_> {
     /// Returns `true` if the value of `expr` has no reference that its inferred type lacks.
     pub(super) fn is_typed_exactly(&self, expr: &Expr) -> bool {
-        let all = |exprs: &[Expr]| exprs.iter().all(|own| self.is_typed_exactly(own));
+        let all = |exprs: &[Expr]| exprs.iter().all(|part| self.is_typed_exactly(part));
         let ends_exactly = |block: &Block| {
             let tail = block.tail.as_deref();
             tail.is_none_or(|tail| self.is_typed_exactly(tail))
@@ -64,20 +64,20 @@ impl Site<'_> {
             }
             ExprKind::Tuple(parts) | ExprKind::Array(parts) => all(parts),
             ExprKind::Struct { fields, .. } => {
-                fields.iter().all(|(_, own)| self.is_typed_exactly(own))
+                fields.iter().all(|(_, part)| self.is_typed_exactly(part))
             }
             ExprKind::Await(inner) | ExprKind::Try(inner) => self.is_typed_exactly(inner),
             ExprKind::Closure(def) => self.is_typed_exactly(&def.body),
             ExprKind::Block { label, block } => label.is_none() && ends_exactly(block),
             ExprKind::If {
                 then, otherwise, ..
-            } => ends_exactly(then) && otherwise.iter().all(|own| self.is_typed_exactly(own)),
+            } => ends_exactly(then) && otherwise.iter().all(|part| self.is_typed_exactly(part)),
             ExprKind::Match { arms, .. } => arms.iter().all(|arm| self.is_typed_exactly(&arm.body)),
             // A constant such as `None` looks like a binding in a pattern.
             ExprKind::Path(_) => {
                 let name = self.source(expr.range);
                 name.starts_with(char::is_uppercase)
-                    || self.locals().iter().all(|own| own.name != name)
+                    || self.locals().iter().all(|local| local.name != name)
             }
             ExprKind::Ref(_) | ExprKind::Loop { .. } | ExprKind::Opaque => false,
             _ => true,

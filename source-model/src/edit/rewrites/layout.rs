@@ -75,7 +75,9 @@ impl<'a> Layout<'a> {
 
         let (mut moved, mut at) = (String::new(), 0);
         for line in code.split_inclusive('\n') {
-            let is_in_literal = literals.iter().any(|own| own.start < at && at < own.end);
+            let is_in_literal = literals
+                .iter()
+                .any(|literal| literal.start < at && at < literal.end);
             let is_blank = line.ends_with('\n') && line.trim().is_empty();
             match line.strip_prefix(&from.indent) {
                 Some(rest) if at > 0 && !is_in_literal && !is_blank => {

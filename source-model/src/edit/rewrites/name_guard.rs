@@ -99,7 +99,7 @@ fn check_borrows(
     }
 
     let is_literal = |operand: &&Expr| matches!(operand.kind, ExprKind::Literal(_));
-    for operand in operands.into_iter().filter(|own| !is_literal(own)) {
+    for operand in operands.into_iter().filter(|operand| !is_literal(operand)) {
         let root = root_of(operand).ok_or(Refusal::Form(
             "a named guard might outlive a temporary that it borrows",
         ))?;
@@ -111,7 +111,7 @@ fn check_borrows(
             true => vec![name],
             false => with_lenders(site, name, root.range),
         };
-        let is_needed = |own: &&str| site.mentions(site.bytes(rest), own);
+        let is_needed = |variable: &&str| site.mentions(site.bytes(rest), variable);
         if let Some(needed) = borrowed.into_iter().find(is_needed) {
             return Err(Refusal::WouldBorrow(needed.to_owned()));
         }
@@ -122,9 +122,11 @@ fn check_borrows(
 /// Returns `name` and the variables from which it may borrow at `at`, directly or through others.
 fn with_lenders<'a>(site: &Site<'_>, name: &'a str, at: TextRange) -> Vec<&'a str> {
     let variables = site.parameters().into_iter().chain(site.locals());
-    let variables = variables.map(|own| own.name.as_str()).chain(["self"]);
+    let variables = variables
+        .map(|variable| variable.name.as_str())
+        .chain(["self"]);
     let mut others: Vec<&str> = variables
-        .filter(|own| *own != name && !site.is_shared_parameter(own))
+        .filter(|variable| *variable != name && !site.is_shared_parameter(variable))
         .collect();
 
     let (parts, end) = (site.parts(), site.bytes(at).start);
@@ -132,14 +134,18 @@ fn with_lenders<'a>(site: &Site<'_>, name: &'a str, at: TextRange) -> Vec<&'a st
     while let Some(borrower) = open.pop() {
         found.push(borrower);
         for part in &parts {
-            for bound in part.bindings().iter().filter(|own| own.name == borrower) {
+            for bound in part
+                .bindings()
+                .iter()
+                .filter(|binding| binding.name == borrower)
+            {
                 // A mutable variable may receive a borrow after its declaration.
                 let declared = site.bytes(part.range());
                 let source = match bound.is_mutable {
                     true => declared.start..end,
                     false => declared.start..declared.end.min(end),
                 };
-                open.extend(others.extract_if(.., |own| site.mentions(source.clone(), own)));
+                open.extend(others.extract_if(.., |other| site.mentions(source.clone(), other)));
             }
         }
     }
@@ -210,7 +216,7 @@ fn check_rest(site: &Site<'_>, guard: &Held, rest: TextRange) -> Result<(), Refu
     }
 
     let calls = site.exprs_in(rest);
-    let mut reached: BTreeSet<BodyId> = calls.flat_map(|own| callbacks(site, own)).collect();
+    let mut reached: BTreeSet<BodyId> = calls.flat_map(|call| callbacks(site, call)).collect();
     let called_back = reached.iter().flat_map(|id| &workspace.body(*id).points);
     let mut open: Vec<&Point> = called_back.chain(site.points_in(rest)).collect();
     while let Some(point) = open.pop() {
@@ -258,7 +264,9 @@ fn check_rest(site: &Site<'_>, guard: &Held, rest: TextRange) -> Result<(), Refu
             let span = span_of(operation);
             span.file == site.file && rest.contains(span.range)
         };
-        !NEVER_WAIT.iter().any(|own| operation.name.starts_with(own))
+        !NEVER_WAIT
+            .iter()
+            .any(|prefix| operation.name.starts_with(prefix))
             && (reached.contains(&operation.body) || is_in_rest())
     });
     wait.map_or(Ok(()), |wait| {

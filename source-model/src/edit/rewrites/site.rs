@@ -141,7 +141,8 @@ impl<'a> Site<'a> {
     }
 
     pub(super) fn type_of(&self, expr: &Expr) -> &Ty {
-        self.inferred(expr).map_or(&UNTYPED, |own| &own.value.ty)
+        self.inferred(expr)
+            .map_or(&UNTYPED, |inferred| &inferred.value.ty)
     }
 
     /// Returns the variables that the function's patterns bind, without its parameters.
@@ -152,7 +153,9 @@ impl<'a> Site<'a> {
     /// Returns the variables of the function's parameters, without `self`.
     pub(super) fn parameters(&self) -> Vec<Binding> {
         let parameters = self.data.def.params.iter();
-        parameters.flat_map(|own| bindings_of(&own.pat)).collect()
+        parameters
+            .flat_map(|param| bindings_of(&param.pat))
+            .collect()
     }
 
     /// Returns the function's block and all parts within it.
@@ -170,11 +173,17 @@ impl<'a> Site<'a> {
     pub(super) fn is_shared_parameter(&self, name: &str) -> bool {
         if name == "self" {
             let own = self.data.def.self_param.as_ref();
-            return own.is_some_and(|own| own.by_ref && !own.mutable);
+            return own.is_some_and(|param| param.by_ref && !param.mutable);
         }
 
-        self.data.def.params.iter().any(|param| matches!((&param.pat, &param.ty), (Pat::Bind { name: bound, .. }, TypeRef::Ref(_, Pointer::Shared)) if bound == name))
-            && self.locals().iter().all(|own| own.name != name)
+        let mut shared = self
+            .data
+            .def
+            .params
+            .iter()
+            .filter(|param| matches!(param.ty, TypeRef::Ref(_, Pointer::Shared)));
+        shared.any(|param| matches!(param.pat, Pat::Bind { name: bound, .. } if bound == name))
+            && self.locals().iter().all(|local| local.name != name)
     }
 
     pub(super) fn rewrite(&self, bytes: Range<usize>, text: String, summary: String) -> Rewrite {
@@ -213,8 +222,10 @@ impl<'a> Site<'a> {
 
     /// Returns the byte ranges of the tokens within `bytes`.
     pub(super) fn tokens_in(&self, bytes: Range<usize>) -> &[Range<usize>] {
-        let first = self.tokens.partition_point(|own| own.start < bytes.start);
-        let end = self.tokens.partition_point(|own| own.end <= bytes.end);
+        let first = self
+            .tokens
+            .partition_point(|token| token.start < bytes.start);
+        let end = self.tokens.partition_point(|token| token.end <= bytes.end);
         &self.tokens[first..end.max(first)]
     }
 
@@ -252,7 +263,7 @@ impl<'a> Site<'a> {
         let is_taken = |name: &str| {
             let mut statics = self.index.statics.iter();
             self.mentions(0..self.text.len(), name)
-                || statics.any(|own| own.path.rsplit("::").next() == Some(name))
+                || statics.any(|data| data.path.rsplit("::").next() == Some(name))
         };
         let numbered = (2..).map(|n: u32| format!("{base}_{n}"));
         let mut names = std::iter::once(base.to_owned()).chain(numbered);
@@ -265,7 +276,7 @@ impl<'a> Site<'a> {
             data.name == "drop" && !data.is_model && matches!(data.owner, Owner::Module)
         };
         let mut variables = self.parameters().into_iter().chain(self.locals());
-        if self.index.fns.iter().any(is_own) || variables.any(|own| own.name == "drop") {
+        if self.index.fns.iter().any(is_own) || variables.any(|variable| variable.name == "drop") {
             "::core::mem::drop"
         } else {
             "drop"
@@ -294,7 +305,7 @@ impl<'a> Part<'a> {
     }
 
     pub(super) fn is(self, expr: &Expr) -> bool {
-        self.expr().is_some_and(|own| std::ptr::eq(own, expr))
+        self.expr().is_some_and(|this| std::ptr::eq(this, expr))
     }
 
     /// Returns `true` for a closure or async block, whose code runs later.

@@ -52,8 +52,8 @@ impl Site<'_> {
                 Ty::Future(future) => &future.output,
                 other => other,
             });
-            if !built.iter().any(|own| self.index.is_guard(own)) {
-                stored.retain(|own| !built.contains(own));
+            if !built.iter().any(|part| self.index.is_guard(part)) {
+                stored.retain(|part| !built.contains(part));
             }
         }
         self.is_typed_exactly(expr)
@@ -105,7 +105,7 @@ impl Site<'_> {
 
     /// Returns `true` if the type contains a pointer that an expected type can coerce to `dyn`.
     pub(super) fn may_coerce(&self, ty: &Ty) -> bool {
-        let is_pointer = |own: &Ty| self.is_std(own, &POINTERS) || self.is_std(own, &["Box"]);
+        let is_pointer = |part: &Ty| self.is_std(part, &POINTERS) || self.is_std(part, &["Box"]);
         parts_of(ty).into_iter().any(is_pointer)
     }
 
@@ -133,16 +133,16 @@ impl Site<'_> {
             Ty::Adt(_, args) if self.is_std(ty, &POINTERS) => {
                 all(args)
                     || (matches!(args[..], [Ty::Dyn(_)])
-                        && self.is_in_field("dyn", |own| own == ty))
+                        && self.is_in_field("dyn", |part| part == ty))
             }
             Ty::Adt(id, args) => {
-                let is_same = |own: &Ty| own.head() == Some(*id);
+                let is_same = |part: &Ty| part.head() == Some(*id);
                 let path = self.index.type_data(*id).path;
                 let is_error = path == "std::io::Error";
                 all(args) && (is_error || stored.contains(&ty) || self.is_in_field(&path, is_same))
             }
             Ty::Outside(path, args) => {
-                let is_same = |own: &Ty| matches!(own, Ty::Outside(other, _) if other == path);
+                let is_same = |part: &Ty| matches!(part, Ty::Outside(other, _) if other == path);
                 all(args) && (stored.contains(&ty) || self.is_in_field(path, is_same))
             }
             Ty::Unknown(_) | Ty::Ref(_) | Ty::Future(_) | Ty::Callable(_) => false,
@@ -190,7 +190,7 @@ impl Site<'_> {
         match ty {
             Ty::Scalar => true,
             Ty::Tuple(parts) => all(parts),
-            Ty::Param(_, bounds) => bounds.iter().any(|own| own.path.ends_with("::Clone")),
+            Ty::Param(_, bounds) => bounds.iter().any(|bound| bound.path.ends_with("::Clone")),
             Ty::Adt(id, args) if !self.index.is_model_type(*id) => {
                 self.implements(*id, "Clone") && all(args)
             }
@@ -213,7 +213,7 @@ impl Site<'_> {
         let derives = self.index.type_data(id).derives.iter().copied();
         let written = self.index.impls_of_type(id);
         let mut traits = derives.chain(written.filter_map(|data| data.trait_name()));
-        traits.any(|own| own == name)
+        traits.any(|implemented| implemented == name)
     }
 
     /// Returns `true` if the workspace uses a matching type in a field that names no lifetime. A

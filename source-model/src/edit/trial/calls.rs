@@ -87,21 +87,22 @@ impl Writer<'_> {
 
         let of_trait = match data.owner {
             Owner::Trait(id) => Some(id),
-            _ => host.impl_of(data).and_then(|own| own.of_trait),
+            _ => host.impl_of(data).and_then(|of_impl| of_impl.of_trait),
         };
         let import = of_trait.filter(|id| host.index.is_own_trait(*id));
         let import = import.and_then(|id| {
             let own = host.index.trait_data(id);
             host.path_of(&Def::Trait(id), own.module, last_segment(&own.path))
         });
-        let is_drop = host.impl_of(data).and_then(|own| own.trait_name()) == Some("Drop".into());
+        let is_drop =
+            host.impl_of(data).and_then(|of_impl| of_impl.trait_name()) == Some("Drop".into());
 
         // A method call would run the type's own method of the same name.
         if let (Some(receiver), Some(own @ Kind::Own(id, _)), Some(path)) =
             (&receiver, own, &import)
             && let Some(param) = &data.def.self_param
             && (host.index.impls_of_type(*id))
-                .any(|own| own.def.of_trait.is_none() && own.fns.contains_key(&name))
+                .any(|of_impl| of_impl.def.of_trait.is_none() && of_impl.fns.contains_key(&name))
         {
             let borrow = match (param.by_ref, param.mutable) {
                 (true, true) => "&mut ",

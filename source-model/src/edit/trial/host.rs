@@ -51,7 +51,8 @@ impl<'a> Host<'a> {
         plan: &'a TrialPlan,
     ) -> Host<'a> {
         let file = index.module(inner).file;
-        let around = ancestors(index, inner).take_while(|own| index.module(*own).file == file);
+        let around =
+            ancestors(index, inner).take_while(|module| index.module(*module).file == file);
         let mut host = Host {
             workspace,
             index,
@@ -88,7 +89,7 @@ impl<'a> Host<'a> {
         }
         // An item of a private module is usually exported again by a module above it.
         let mut exporters = ancestors(self.index, module).filter(is_in);
-        exporters.find_map(|own| Some(format!("{}::{name}", self.module_path(own)?)))
+        exporters.find_map(|module| Some(format!("{}::{name}", self.module_path(module)?)))
     }
 
     /// Returns a path by which the host names a type of the workspace.
@@ -212,5 +213,5 @@ pub(super) fn last_segment(path: &str) -> &str {
 
 /// Iterates over a module and the modules around it.
 fn ancestors(index: &Index, module: ModuleId) -> impl Iterator<Item = ModuleId> {
-    successors(Some(module), |own| index.module(*own).parent)
+    successors(Some(module), |module| index.module(*module).parent)
 }

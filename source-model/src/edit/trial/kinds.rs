@@ -83,8 +83,8 @@ impl Kind {
 
     /// Binds the parameters in `self` so that it becomes `wanted`. Returns `false` if none do.
     pub(super) fn unify(&self, wanted: &Kind, bindings: &mut Bindings) -> bool {
-        let mut all = |own: &[Kind], other: &[Kind]| {
-            (own.iter().zip(other)).all(|(own, other)| own.unify(other, bindings))
+        let mut all = |these: &[Kind], other: &[Kind]| {
+            (these.iter().zip(other)).all(|(one, other)| one.unify(other, bindings))
         };
         match (self, wanted) {
             (Kind::Own(id, own), Kind::Own(other_id, other)) => id == other_id && all(own, other),
@@ -111,7 +111,7 @@ impl Scope {
     }
 
     pub(super) fn get(&self, name: &str) -> Option<&Kind> {
-        let found = self.bindings.iter().rfind(|(own, _)| *own == name);
+        let found = self.bindings.iter().rfind(|(param, _)| *param == name);
         found.map(|(_, kind)| kind)
     }
 
@@ -145,14 +145,14 @@ impl Host<'_> {
     /// Returns the scope of a function's signature, in which each type parameter stands for itself.
     pub(super) fn open_scope(&self, data: &FnData) -> Scope {
         let of_impl = self.impl_of(data);
-        let generics = of_impl.map(|own| &own.def.generics).into_iter();
+        let generics = of_impl.map(|of_impl| &of_impl.def.generics).into_iter();
         let params = generics
             .chain([&data.def.generics])
-            .flat_map(|own| &own.params);
+            .flat_map(|generics| &generics.params);
         let bindings = params.map(|param| (param.name, Kind::Param(param.name)));
         let mut scope = Scope::new(data.module, bindings.collect());
-        let own = of_impl.map(|own| self.kind(&scope, &own.def.self_ty));
-        scope.bindings.extend(own.map(|own| ("Self".into(), own)));
+        let own = of_impl.map(|of_impl| self.kind(&scope, &of_impl.def.self_ty));
+        scope.bindings.extend(own.map(|kind| ("Self".into(), kind)));
         scope
     }
 
@@ -168,7 +168,7 @@ impl Host<'_> {
             (None, Owner::Trait(id)) => Some(self.implementor(&scope, id)),
             (None, _) => None,
         };
-        scope.bindings.extend(own.map(|own| ("Self".into(), own)));
+        scope.bindings.extend(own.map(|kind| ("Self".into(), kind)));
         self.choose_params(&mut scope, &data.def.generics);
         scope
     }
@@ -212,8 +212,12 @@ impl Host<'_> {
     /// Returns `true` if a type of the workspace derives or implements a trait of this name.
     pub(super) fn implements(&self, id: TypeId, name: &str) -> bool {
         let mut impls = self.index.impls_of_type(id);
-        (self.index.type_data(id).derives.iter()).any(|own| *own == name)
-            || impls.any(|own| own.trait_name().is_some_and(|own| own == name))
+        (self.index.type_data(id).derives.iter()).any(|derive| *derive == name)
+            || impls.any(|of_impl| {
+                of_impl
+                    .trait_name()
+                    .is_some_and(|implemented| implemented == name)
+            })
     }
 
     /// Returns the type as the host writes it, with `_` for the parts that it cannot name.
@@ -235,7 +239,7 @@ impl Host<'_> {
     }
 
     pub(super) fn spelled_list(&self, kinds: &[Kind]) -> String {
-        Vec::from_iter(kinds.iter().map(|own| self.spelled(own))).join(", ")
+        Vec::from_iter(kinds.iter().map(|kind| self.spelled(kind))).join(", ")
     }
 
     fn kinds(&self, scope: &Scope, types: &[TypeRef]) -> Vec<Kind> {
@@ -314,7 +318,7 @@ impl Host<'_> {
             let argument = last.args.iter().chain(bindings).next();
             Some(
                 match (&*last.name, argument.map(|ty| self.kind(scope, ty))) {
-                    (name, _) if BOUNDS_OF_NUMBERS.split(' ').any(|own| own == name) => {
+                    (name, _) if BOUNDS_OF_NUMBERS.split(' ').any(|known| known == name) => {
                         return None;
                     }
                     ("AsRef", Some(Kind::Str)) => library("std::string::String", Vec::new()),
@@ -337,14 +341,15 @@ impl Host<'_> {
 
     /// Chooses the type with the fewest parameters and fields among those that implement a trait.
     fn implementor(&self, scope: &Scope, id: TraitId) -> Kind {
-        let size = |own: &&ImplData| {
-            let n_fields = own
+        let size = |of_impl: &&ImplData| {
+            let n_fields = of_impl
                 .self_type
                 .map(|id| self.index.type_data(id).fields().count());
-            (own.def.generics.params.len(), n_fields)
+            (of_impl.def.generics.params.len(), n_fields)
         };
         let impls = self.index.impls_of_trait(id);
-        let named = impls.filter(|own| own.self_type.is_some() && scope.depth < DEPTH_MAX / 2);
+        let named =
+            impls.filter(|of_impl| of_impl.self_type.is_some() && scope.depth < DEPTH_MAX / 2);
         let Some(of_impl) = named.min_by_key(size) else {
             let name = last_segment(&self.index.trait_data(id).path);
             return Kind::Unknown(format!("a type that implements `{name}`"));

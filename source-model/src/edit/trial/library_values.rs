@@ -102,9 +102,9 @@ impl Writer<'_> {
     }
 
     fn is_labelled(&self, words: &[&str]) -> bool {
-        let is_among = |own: &str| words.contains(&own);
+        let is_among = |word: &str| words.contains(&word);
         let mut parts = self.label.split('_');
-        parts.any(|own| is_among(own) || own.strip_suffix('s').is_some_and(is_among))
+        parts.any(|word| is_among(word) || word.strip_suffix('s').is_some_and(is_among))
     }
 
     /// Returns the only item of a collection, or `None` for an empty one.

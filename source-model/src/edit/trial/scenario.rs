@@ -59,23 +59,25 @@ impl Writer<'_> {
             statements.extend(RUNTIME.map(str::to_owned));
         }
         let objects = self.objects.iter();
-        statements.extend(objects.map(|own| format!("let mut {} = {};", own.name, own.value)));
+        statements
+            .extend(objects.map(|object| format!("let mut {} = {};", object.name, object.value)));
         statements.extend(acts);
         Some(statements)
     }
 
     /// Returns a field of one of the trial's objects that has the given type.
     pub(super) fn field_of_object(&self, kind: &Kind) -> Option<String> {
-        let objects = self.objects.iter().filter(|own| own.kind != *kind);
-        let mut parts = objects.flat_map(|own| self.parts(&own.name, &own.kind, N_FIELDS_MAX));
-        parts.find_map(|(path, own)| (own == *kind).then_some(path))
+        let objects = self.objects.iter().filter(|object| object.kind != *kind);
+        let mut parts =
+            objects.flat_map(|object| self.parts(&object.name, &object.kind, N_FIELDS_MAX));
+        parts.find_map(|(path, part)| (part == *kind).then_some(path))
     }
 
     fn n_parts(&self, function: FnId) -> usize {
         let data = self.host.index.fn_data(function);
         let scope = self.host.closed_scope(data, Bindings::new());
         let own = scope.get("Self");
-        own.map_or(0, |own| self.parts("", own, N_FIELDS_MAX).len())
+        own.map_or(0, |kind| self.parts("", kind, N_FIELDS_MAX).len())
     }
 
     /// Lists a value and its visible fields, as far as they have types of the workspace.
@@ -132,7 +134,7 @@ impl Writer<'_> {
         let mut at = 0;
         while let Some(callee) = entries.get(at) {
             let own = workspace.bodies_of(callee.0).first();
-            for (caller, _) in own.into_iter().flat_map(|own| workspace.calls_of(own.id)) {
+            for (caller, _) in own.into_iter().flat_map(|body| workspace.calls_of(body.id)) {
                 let caller = FnId(caller.id.function);
                 let is_main = self.host.index.fn_data(caller).name == "main";
                 let is_new = !entries.contains(&caller) && entries.len() < N_ENTRIES_MAX;
@@ -148,12 +150,12 @@ impl Writer<'_> {
     /// Returns the chosen calls that prepare the objects: none, all, or a single one.
     fn preparations(&mut self, parties: &[FnId]) -> Vec<String> {
         let mut methods = self.changing_methods();
-        methods.retain(|own| !parties.contains(&own.function));
+        methods.retain(|method| !parties.contains(&method.function));
         // A default configuration may name a directory that is not temporary.
-        methods.retain(|own| !self.host.deletes_files(own.function));
-        methods.sort_by_key(|own| {
-            let data = self.host.index.fn_data(own.function);
-            (data.def.params.is_empty(), own.rank)
+        methods.retain(|method| !self.host.deletes_files(method.function));
+        methods.sort_by_key(|method| {
+            let data = self.host.index.fn_data(method.function);
+            (data.def.params.is_empty(), method.rank)
         });
         methods.truncate(N_PREPARATIONS_MAX);
         let chosen = match self.choose("preparation", methods.len() + 2) {
@@ -184,18 +186,20 @@ impl Writer<'_> {
         let (host, mut methods) = (self.host, Vec::new());
         let objects = self.objects.iter();
         for (receiver, kind) in
-            objects.flat_map(|own| self.parts(&own.name, &own.kind, N_FIELDS_MAX))
+            objects.flat_map(|object| self.parts(&object.name, &object.kind, N_FIELDS_MAX))
         {
             let Kind::Own(id, _) = &kind else { continue };
             let impls = host.index.impls_of_type(*id);
-            let inherent = impls.filter(|own| own.def.of_trait.is_none());
-            let mut functions = Vec::from_iter(inherent.flat_map(|own| own.fns.values().copied()));
+            let inherent = impls.filter(|of_impl| of_impl.def.of_trait.is_none());
+            let mut functions =
+                Vec::from_iter(inherent.flat_map(|of_impl| of_impl.fns.values().copied()));
             functions.sort_unstable();
 
             for function in functions {
                 let data = host.index.fn_data(function);
                 let (scope, mut bindings) = (host.open_scope(data), Bindings::new());
-                let fits = (scope.get("Self")).is_some_and(|own| own.unify(&kind, &mut bindings));
+                let fits = (scope.get("Self"))
+                    .is_some_and(|self_kind| self_kind.unify(&kind, &mut bindings));
                 if let Some(rank) = self.rank_of_change(function)
                     && fits
                     && host.sees_function(data)
@@ -214,17 +218,20 @@ impl Writer<'_> {
 
     fn rank_of_change(&self, function: FnId) -> Option<u8> {
         let (workspace, data) = (self.host.workspace, self.host.index.fn_data(function));
-        let param = data.def.self_param.as_ref().filter(|own| own.by_ref)?;
+        let param = data.def.self_param.as_ref().filter(|param| param.by_ref)?;
         let (body, nested) = workspace.bodies_of(function.0).split_first()?;
         let awaited = nested.iter().filter(|_| self.host.returns_future(data));
         let effects = awaited
             .chain([body])
-            .flat_map(|own| workspace.summaries.effects_of(own.id));
+            .flat_map(|body| workspace.summaries.effects_of(body.id));
         let written: Vec<String> = effects
-            .filter(|own| own.acquisition.mode == Mode::Exclusive)
-            .map(|own| own.acquisition.lock.class.to_string())
+            .filter(|effect| effect.acquisition.mode == Mode::Exclusive)
+            .map(|effect| effect.acquisition.lock.class.to_string())
             .collect();
-        if written.iter().any(|own| self.host.plan.locks.contains(own)) {
+        if written
+            .iter()
+            .any(|lock| self.host.plan.locks.contains(lock))
+        {
             return Some(0);
         }
         (param.mutable || !written.is_empty()).then_some(1)

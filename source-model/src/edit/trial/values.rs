@@ -92,7 +92,7 @@ impl<'a> Writer<'a> {
 
     /// Returns the index of the option that this trial takes.
     pub(super) fn choose(&mut self, question: &str, n_options: usize) -> usize {
-        if !self.asked.iter().any(|(own, _)| own == question) {
+        if !self.asked.iter().any(|(earlier, _)| earlier == question) {
             self.asked
                 .push((question.to_owned(), n_options.min(N_OPTIONS_MAX)));
         }
@@ -136,9 +136,13 @@ impl<'a> Writer<'a> {
     pub(super) fn object(&mut self, kind: &Kind) -> Written<usize> {
         let known = self.objects.iter().enumerate();
         let known: Vec<usize> = known
-            .filter_map(|(at, own)| (own.kind == *kind).then_some(at))
+            .filter_map(|(at, object)| (object.kind == *kind).then_some(at))
             .collect();
-        let mut ordinal = self.passed.iter().filter(|own| *own == kind).count();
+        let mut ordinal = self
+            .passed
+            .iter()
+            .filter(|earlier| *earlier == kind)
+            .count();
         self.passed.push(kind.clone());
         if self.open.is_empty() && (ordinal > 0 || known.len() > 1) {
             ordinal = match self.choose("objects", 2) {
@@ -194,7 +198,7 @@ impl<'a> Writer<'a> {
             name.extend(char.is_uppercase().then_some('_'));
             name.extend(char.to_lowercase());
         }
-        match self.objects.iter().any(|own| own.name == name) {
+        match self.objects.iter().any(|object| object.name == name) {
             true => format!("{name}_{}", self.objects.len() + 1),
             false => name,
         }
@@ -245,7 +249,7 @@ impl<'a> Writer<'a> {
     fn ways(&self, id: TypeId) -> Vec<Way<'a>> {
         let (host, data) = (self.host, self.host.index.type_data(id));
         let makers = host.makers.get(&id).into_iter().flatten();
-        let mut ways: Vec<Way<'a>> = makers.map(|own| Way::Function(*own)).collect();
+        let mut ways: Vec<Way<'a>> = makers.map(|maker| Way::Function(*maker)).collect();
         ways.extend(host.implements(id, "Default").then_some(Way::Default));
         match &data.shape {
             Shape::Enum(def) => ways.extend(def.variants.iter().map(Way::Variant)),
@@ -260,7 +264,7 @@ impl<'a> Writer<'a> {
             Way::Variant(variant) => (host.rank_of_variant(&variant.name), variant.fields.len()),
             Way::Function(function) => {
                 let data = host.index.fn_data(*function);
-                let is_own = host.impl_of(data).and_then(|own| own.self_type) == Some(id);
+                let is_own = host.impl_of(data).and_then(|of_impl| of_impl.self_type) == Some(id);
                 let rank = match is_own {
                     true if data.name == "new" => 3,
                     true => 5,
@@ -301,20 +305,21 @@ impl<'a> Writer<'a> {
         let host = self.host;
         let is_wrapper = |kind: &Kind| {
             kind.library_name()
-                .is_some_and(|own| WRAPPERS.contains(&own))
+                .is_some_and(|name| WRAPPERS.contains(&name))
         };
         let (mut open, mut seen) = (vec![Kind::Own(id, args.to_vec())], BTreeSet::new());
         while let Some(kind) = open.pop() {
             match kind {
                 Kind::Own(id, args) if seen.insert(id) => {
                     let mut impls = host.index.impls_of_type(id);
-                    let written = impls.find(|own| own.trait_name() == Some("Default".into()));
-                    for function in written.iter().flat_map(|own| own.fns.values()) {
+                    let written =
+                        impls.find(|of_impl| of_impl.trait_name() == Some("Default".into()));
+                    for function in written.iter().flat_map(|of_impl| of_impl.fns.values()) {
                         self.refuse_harmful(*function)?;
                     }
                     let fields = host.index.type_data(id).fields();
                     let derived = fields.filter(|_| written.is_none());
-                    open.extend(derived.map(|own| host.kind_of_field(id, &args, own)));
+                    open.extend(derived.map(|field| host.kind_of_field(id, &args, field)));
                 }
                 Kind::Library(_, ref inner) if is_wrapper(&kind) => open.extend(inner.clone()),
                 Kind::Tuple(parts) => open.extend(parts),
@@ -348,7 +353,7 @@ impl<'a> Writer<'a> {
         fields: impl Iterator<Item = &'f Field>,
     ) -> Written {
         let (host, module) = (self.host, self.host.index.type_data(id).module);
-        let fields = fields.filter(|own| host.index.predicate_holds(module, own.cfg.as_ref()));
+        let fields = fields.filter(|field| host.index.predicate_holds(module, field.cfg.as_ref()));
         let (mut parts, mut is_tuple) = (Vec::new(), false);
         for field in fields {
             self.label = field.name;
@@ -374,7 +379,7 @@ impl Host<'_> {
         let mut makers: BTreeMap<TypeId, Vec<FnId>> = BTreeMap::new();
         for (at, data) in self.index.fns.iter().enumerate() {
             let is_of_trait = matches!(data.owner, Owner::Trait(_))
-                || (self.impl_of(data)).is_some_and(|own| own.def.of_trait.is_some());
+                || (self.impl_of(data)).is_some_and(|of_impl| of_impl.def.of_trait.is_some());
             if data.is_model || data.is_test || is_of_trait {
                 continue;
             }

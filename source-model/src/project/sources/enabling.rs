@@ -65,7 +65,7 @@ impl Switches {
     /// Returns `true` if something that is on would be switched off.
     #[must_use]
     pub fn removes(&self) -> bool {
-        self.no_default_features || self.cfgs.iter().any(|own| own.starts_with("not("))
+        self.no_default_features || self.cfgs.iter().any(|cfg| cfg.starts_with("not("))
     }
 
     fn of_cfgs(cfgs: impl IntoIterator<Item = String>) -> Switches {
@@ -80,7 +80,8 @@ impl Switches {
 #[must_use]
 pub fn line_states(sources: &Sources, path: &Path, lines: &[u32]) -> Vec<LineState> {
     let id = sources.file_id(&relative(&sources.project.root, path));
-    let owner = id.and_then(|id| Some((id, sources.crates.iter().find(|own| own.has_file(id))?)));
+    let owner =
+        id.and_then(|id| Some((id, sources.crates.iter().find(|krate| krate.has_file(id))?)));
     let Some((id, source)) = owner else {
         let hidden = hidden_module(sources, path);
         let state = hidden.map(|(source, predicates)| state(sources, source, predicates));
@@ -91,7 +92,7 @@ pub fn line_states(sources: &Sources, path: &Path, lines: &[u32]) -> Vec<LineSta
     in_pool(|| add_items(&file.items(), lines, &mut gated));
     let of_line = |line: &u32| {
         let around = gated.iter().filter(|(range, _)| has_line(*range, *line));
-        let predicates = file.outline.cfg.iter().chain(around.map(|own| &own.1));
+        let predicates = file.outline.cfg.iter().chain(around.map(|gate| &gate.1));
         state(sources, source, predicates.cloned().collect())
     };
     lines.iter().map(of_line).collect()
@@ -108,9 +109,9 @@ pub fn compile_errors(sources: &Sources) -> BTreeSet<String> {
 pub fn tested_module(sources: &Sources, path: &Path) -> Option<TestedModule> {
     let mut id = sources.file_id(&relative(&sources.project.root, path))?;
     let is_tested =
-        |own: &&CrateSource| !matches!(own.kind, TargetKind::Bench | TargetKind::Example);
+        |krate: &&CrateSource| !matches!(krate.kind, TargetKind::Bench | TargetKind::Example);
     let mut crates = sources.crates.iter().filter(is_tested);
-    let source = crates.find(|own| own.has_file(id))?;
+    let source = crates.find(|krate| krate.has_file(id))?;
 
     let mut modules = Vec::new();
     // The bound ends the walk among files that declare each other.
@@ -126,7 +127,7 @@ pub fn tested_module(sources: &Sources, path: &Path) -> Option<TestedModule> {
 
     // A crate's name has underscores where its target's name has hyphens.
     let stems = sources.file(source.root).absolute.ancestors().take(2);
-    let mut stems = stems.filter_map(|own| own.file_stem()?.to_str());
+    let mut stems = stems.filter_map(|path| path.file_stem()?.to_str());
     let stem = stems.find(|stem| stem.replace('-', "_") == *source.name);
     Some(TestedModule {
         package: sources.project.packages[source.package].name.clone(),
@@ -151,12 +152,12 @@ fn names_to(items: &[Item], range: TextRange) -> Option<Vec<String>> {
 }
 
 fn state(sources: &Sources, source: &CrateSource, mut predicates: Vec<CfgExpr>) -> LineState {
-    predicates.retain(|own| !source.cfg.matches(own));
+    predicates.retain(|predicate| !source.cfg.matches(predicate));
     if predicates.is_empty() {
         return LineState::Read;
     }
     let predicate = CfgExpr::All(predicates);
-    let is_tool = |own: &CfgExpr| matches!(own, CfgExpr::Flag(flag) if is_tool_flag(flag) && !source.cfg.matches(own));
+    let is_tool = |predicate: &CfgExpr| matches!(predicate, CfgExpr::Flag(flag) if is_tool_flag(flag) && !source.cfg.matches(predicate));
     if predicate.value_given(&is_tool) == Some(false) {
         return LineState::Unshipped;
     }
@@ -179,11 +180,13 @@ fn switches(build: (&Package, &CfgSet), predicate: &CfgExpr, wanted: bool) -> Op
         (CfgExpr::Not(inner), _) => switches(build, inner, !wanted),
         (CfgExpr::All(parts), true) | (CfgExpr::Any(parts), false) => {
             let mut each = parts.iter().map(|part| switches(build, part, wanted));
-            each.try_fold(Switches::default(), |all, own| Some(all.and(own?)))
+            each.try_fold(Switches::default(), |all, next| Some(all.and(next?)))
         }
         (CfgExpr::All(parts) | CfgExpr::Any(parts), _) => {
-            let each = parts.iter().filter_map(|own| switches(build, own, wanted));
-            each.min_by_key(|own| (own.removes(), own.cfgs.len()))
+            let each = parts
+                .iter()
+                .filter_map(|part| switches(build, part, wanted));
+            each.min_by_key(|choice| (choice.removes(), choice.cfgs.len()))
         }
         (CfgExpr::KeyValue(key, name), true) if key == "feature" => {
             package.declared_features.contains(name).then(|| Switches {
@@ -229,8 +232,8 @@ fn system(cfg: &CfgSet, name: &str) -> Switches {
 
 /// Returns the switches that make `value` the only value of `key`.
 fn replaced(cfg: &CfgSet, key: &str, value: &str) -> Switches {
-    let others = cfg.values_of(key).filter(|own| *own != value);
-    let others = others.map(|own| format!("not({key} = {own:?})"));
+    let others = cfg.values_of(key).filter(|other| *other != value);
+    let others = others.map(|other| format!("not({key} = {other:?})"));
     Switches::of_cfgs(others.chain([format!("{key} = {value:?}")]))
 }
 
@@ -252,7 +255,7 @@ fn hidden_module<'s>(sources: &'s Sources, path: &Path) -> Option<(&'s CrateSour
             }
         }
     }
-    let nearest = found.into_iter().min_by_key(|own| own.0);
+    let nearest = found.into_iter().min_by_key(|candidate| candidate.0);
     nearest.map(|(_, source, predicates)| (source, predicates))
 }
 
@@ -266,7 +269,10 @@ fn disabled_modules(
     let mut found = Vec::new();
     for (item, mut predicates) in declarations(&outline.modules) {
         predicates.extend(outline.cfg.clone());
-        if predicates.iter().all(|own| source.cfg.matches(own)) {
+        if predicates
+            .iter()
+            .all(|predicate| source.cfg.matches(predicate))
+        {
             continue;
         }
         let mut alone = outline.clone();
@@ -320,7 +326,7 @@ fn add_items(items: &[Item], lines: &[u32], gated: &mut Gated) {
             add_statements(&block, gated);
             walk::in_block(&block)
                 .into_iter()
-                .for_each(|own| add_expr(own, gated));
+                .for_each(|expr| add_expr(expr, gated));
         }
     }
 }
@@ -330,7 +336,7 @@ fn add_statements(block: &Block, gated: &mut Gated) {
         gated.extend(stmt.cfg.clone().map(|cfg| (stmt.range, cfg)));
         if let StmtKind::Let(binding) = &stmt.kind {
             let blocks = binding.otherwise.iter();
-            blocks.for_each(|own| add_statements(own, gated));
+            blocks.for_each(|block| add_statements(block, gated));
         }
     }
 }

@@ -104,7 +104,11 @@ pub(super) fn target(file: &Path, written: Option<&str>) -> Result<PathBuf, Refu
 
 /// Collects the line and the written path of each enabled `include!`.
 fn add_calls<'a>(items: &'a [Item], cfg: &CfgSet, calls: &mut Vec<(u32, Option<&'a str>)>) {
-    let is_on = |item: &&Item| item.cfg.as_ref().is_none_or(|own| cfg.matches(own));
+    let is_on = |item: &&Item| {
+        item.cfg
+            .as_ref()
+            .is_none_or(|predicate| cfg.matches(predicate))
+    };
     for item in items.iter().filter(is_on) {
         match &item.kind {
             ItemKind::Module { path, .. } if item.is_include() => {

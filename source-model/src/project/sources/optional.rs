@@ -157,7 +157,8 @@ impl Sources {
             let with_all = off().fold(source.cfg.clone(), |cfg, name| cfg.with_feature(name));
             for id in source.files() {
                 let mentions = feature_mentions(self.file(id).text());
-                features.extend(off().filter(|name| mentions.iter().any(|own| own.1 == *name)));
+                features
+                    .extend(off().filter(|name| mentions.iter().any(|mention| mention.1 == *name)));
                 for module in self.modules_off(source, id, &with_all) {
                     let is_folder = module.ends_with("mod.rs");
                     let folder = module.parent().filter(|_| is_folder).map(Path::to_owned);
@@ -270,13 +271,17 @@ fn add_parts(
     items: &[Item],
     parts: &mut Vec<Part>,
 ) {
-    let is_on = |item: &&Item| item.cfg.as_ref().is_none_or(|own| cfg.matches(own));
+    let is_on = |item: &&Item| {
+        item.cfg
+            .as_ref()
+            .is_none_or(|predicate| cfg.matches(predicate))
+    };
     for item in items.iter().filter(is_on) {
         let (range, is_function) = (item.range.plain(), matches!(item.kind, ItemKind::Fn(_)));
         let features = mentions
             .iter()
             .filter(|(line, _)| is_function && (range.start.line..=range.end.line).contains(line))
-            .filter(|(_, name)| cfg.values_of("feature").any(|own| own == *name))
+            .filter(|(_, name)| cfg.values_of("feature").any(|feature| feature == *name))
             .map(|(_, name)| (*name).to_owned());
         parts.push((file.path.clone(), Some(item.range), features.collect()));
         add_parts((file, cfg, mentions), item.members(), parts);
@@ -285,7 +290,11 @@ fn add_parts(
 
 /// Collects the lines of the enabled `compile_error!` items.
 fn add_compile_errors(cfg: &CfgSet, items: &[Item], lines: &mut Vec<u32>) {
-    let is_on = |item: &&Item| item.cfg.as_ref().is_none_or(|own| cfg.matches(own));
+    let is_on = |item: &&Item| {
+        item.cfg
+            .as_ref()
+            .is_none_or(|predicate| cfg.matches(predicate))
+    };
     for item in items.iter().filter(is_on) {
         lines.extend((item.name == COMPILE_ERROR).then(|| item.range.plain().start.line));
         add_compile_errors(cfg, item.members(), lines);

@@ -8,6 +8,7 @@ use syn::{Attribute, Meta};
 
 use crate::base::cfg::CfgExpr;
 use crate::syntax::ir::{Attr, Name};
+use crate::syntax::lower::types::name_of;
 
 /// Attributes that are irrelevant to the analysis.
 const IGNORED: &[&str] = &[
@@ -86,20 +87,41 @@ pub(crate) fn conditional_metas(input: ParseStream<'_>) -> syn::Result<(CfgExpr,
 /// Returns the attributes that are not ignored, as names and arguments.
 pub(crate) fn kept(attrs: &[Attribute]) -> Vec<Attr> {
     let mut all = Vec::new();
-    for attr in attrs {
-        if !attr.path().is_ident("cfg_attr") {
-            all.extend(kept_attr(&attr.meta));
-        } else if let Ok((_, metas)) = attr.parse_args_with(conditional_metas) {
-            // These two only add code, so they are treated as unconditional.
-            all.extend(
-                metas
-                    .iter()
-                    .filter_map(kept_attr)
-                    .filter(|attr| attr.name == "derive" || attr.name == "instrument"),
-            );
-        }
-    }
+    attrs.iter().for_each(|attr| keep(&attr.meta, &mut all));
     all
+}
+
+fn keep(meta: &Meta, all: &mut Vec<Attr>) {
+    let Meta::List(list) = meta else {
+        return all.extend(kept_attr(meta));
+    };
+    if !list.path.is_ident("cfg_attr") {
+        all.extend(kept_attr(meta));
+    } else if let Ok((_, metas)) = list.parse_args_with(conditional_metas) {
+        let mut inner = Vec::new();
+        metas.iter().for_each(|meta| keep(meta, &mut inner));
+        // These two only add code, so they are treated as unconditional.
+        all.extend(
+            inner
+                .into_iter()
+                .filter(|attr| attr.name == "derive" || attr.name == "instrument"),
+        );
+    }
+}
+
+/// Returns the names that an argument list follows.
+fn called_names(tokens: TokenStream) -> Vec<Name> {
+    let (mut names, mut previous) = (Vec::new(), None);
+    for token in tokens {
+        if let TokenTree::Group(group) = &token {
+            if let Some(TokenTree::Ident(name)) = &previous {
+                names.push(name_of(name));
+            }
+            names.extend(called_names(group.stream()));
+        }
+        previous = Some(token);
+    }
+    names
 }
 
 /// Returns the arguments of each attribute that may name a function for a derive to call.
@@ -112,6 +134,9 @@ pub(crate) fn helper_args<'a>(attrs: impl Iterator<Item = &'a Attribute>) -> Thi
     });
     let args = helpers.filter_map(|attr| match &attr.meta {
         Meta::List(list) => Some(list.tokens.to_string()),
+        Meta::NameValue(pair) if let syn::Expr::Path(value) = &pair.value => {
+            Some(format!("=::{}", value.path.segments.last()?.ident))
+        }
         Meta::NameValue(pair) => Some(format!("={}", string_of(&pair.value)?)),
         Meta::Path(_) => None,
     });
@@ -138,6 +163,7 @@ fn kept_attr(meta: &Meta) -> Option<Attr> {
         return None;
     }
     let args = match meta {
+        Meta::List(list) if name == "instrument" => called_names(list.tokens.clone()),
         Meta::List(list) => arguments(&list.tokens),
         _ => Vec::new(),
     };

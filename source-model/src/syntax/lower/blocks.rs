@@ -130,7 +130,7 @@ impl Lowerer {
             syn::Stmt::Expr(syn::Expr::Verbatim(tokens), Some(_)) if tokens.is_empty() => {}
             syn::Stmt::Expr(expr, semi) => {
                 let written = leading_attrs(expr);
-                self.allowed_lints.extend(attrs::allowed_lints(written));
+
                 let expr = self.expr(expr);
                 let start = attributes_start(written).map_or(expr.range.start, start_of);
                 let end = semi.map_or(expr.range.end, |semi| end_of(semi.span));
@@ -314,7 +314,7 @@ fn pinned_locals(call: &syn::Macro) -> Option<Vec<syn::Stmt>> {
 
 /// Returns the attributes of an expression statement. The parser attaches them to the leftmost
 /// operand.
-fn leading_attrs(expr: &syn::Expr) -> &[syn::Attribute] {
+pub(super) fn leading_attrs(expr: &syn::Expr) -> &[syn::Attribute] {
     use syn::Expr as E;
     match expr {
         E::Assign(e) => leading_attrs(&e.left),

@@ -7,8 +7,9 @@ use syn::spanned::Spanned;
 
 use crate::base::span::{LineCol, TextRange};
 use crate::syntax::ir::{
-    Arm, BinaryOp, Block, ClosureDef, Expr, ExprKind, Name, Param, Pat, TypeRef, UnaryOp,
+    Arm, BinaryOp, Block, ClosureDef, Expr, ExprKind, Name, Param, Pat, RangeForm, TypeRef, UnaryOp,
 };
+use crate::syntax::lower::blocks::leading_attrs;
 use crate::syntax::lower::lists::exact;
 use crate::syntax::lower::literals::literal_kind;
 use crate::syntax::lower::patterns::member;
@@ -39,6 +40,8 @@ impl Lowerer {
     }
 
     pub(crate) fn expr(&mut self, expr: &syn::Expr) -> Expr {
+        self.allowed_lints
+            .extend(attrs::allowed_lints(leading_attrs(expr)));
         match expr {
             syn::Expr::Paren(inner) => {
                 let range = range_of(inner.paren_token.span.join());
@@ -218,7 +221,11 @@ impl Lowerer {
             .as_ref()
             .and(bounds.last())
             .map_or(limits.end, |bound| bound.range.end);
-        (from_to(start, end), ExprKind::Range(bounds))
+        let form = RangeForm {
+            has_start: range.start.is_some(),
+            is_inclusive: matches!(range.limits, syn::RangeLimits::Closed(_)),
+        };
+        (from_to(start, end), ExprKind::Range(bounds, form))
     }
 
     fn literal(&mut self, expr: &syn::Expr) -> Option<Ranged> {
@@ -457,6 +464,7 @@ impl Lowerer {
     }
 
     pub(crate) fn arm(&mut self, arm: &syn::Arm) -> Arm {
+        self.allowed_lints.extend(attrs::allowed_lints(&arm.attrs));
         let guard = match &arm.pat {
             syn::Pat::Guard(guarded) => Some(self.expr(&guarded.guard)),
             _ => None,

@@ -31,7 +31,8 @@ fn may_be_guard(generics: &Generics, method: Name, ty: &TypeRef) -> bool {
         return false;
     };
     let is_param = |arg: &TypeRef| {
-        last_segment(arg).is_some_and(|arg| generics.params.iter().any(|own| own.name == arg.name))
+        last_segment(arg)
+            .is_some_and(|arg| generics.params.iter().any(|param| param.name == arg.name))
     };
     let is_named =
         || last.name.contains("Guard") || ACQUIRING.iter().any(|word| method.contains(word));

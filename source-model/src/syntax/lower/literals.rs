@@ -28,20 +28,23 @@ pub(super) fn literal_kind(literal: &syn::Lit) -> Literal {
 pub(super) fn pattern_hash(pat: &syn::Pat) -> u32 {
     match pat {
         syn::Pat::Lit(literal) => hash(literal_kind(&literal.lit)),
-        syn::Pat::Range(range) => hash([&range.start, &range.end].map(
-            |bound| match bound.as_deref() {
-                Some(syn::Expr::Lit(literal)) => hash(literal_kind(&literal.lit)),
-                Some(syn::Expr::Path(constant)) => {
-                    hash(constant.path.segments.last().map(|last| &last.ident))
-                }
-                _ => 0,
-            },
-        )),
+        syn::Pat::Range(range) => {
+            u32::from(matches!(range.limits, syn::RangeLimits::Closed(_)))
+                ^ hash(
+                    [&range.start, &range.end].map(|bound| match bound.as_deref() {
+                        Some(syn::Expr::Lit(literal)) => hash(literal_kind(&literal.lit)),
+                        Some(syn::Expr::Path(constant)) => {
+                            hash(constant.path.segments.last().map(|last| &last.ident))
+                        }
+                        _ => 0,
+                    }),
+                )
+        }
         _ => 0,
     }
 }
 
-fn hash(value: impl Hash) -> u32 {
+pub(crate) fn hash(value: impl Hash) -> u32 {
     let [a, b, c, d, ..] = FxBuildHasher.hash_one(value).to_le_bytes();
     u32::from_le_bytes([a, b, c, d])
 }

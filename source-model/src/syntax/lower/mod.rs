@@ -15,7 +15,7 @@ mod includes;
 mod item_macros;
 mod items;
 mod lists;
-mod literals;
+pub(crate) mod literals;
 mod macros;
 pub(crate) mod nesting;
 mod patterns;
@@ -45,7 +45,7 @@ pub(crate) struct Lowerer {
     /// is later added next to its function.
     scopes: Vec<Item>,
     n_macros_unread: u32,
-    /// The lints that the statements of the functions being lowered allow.
+    /// The lints that are allowed within the functions being lowered.
     allowed_lints: Vec<Name>,
     gaps: Vec<Gap>,
     expander: Expander,
@@ -102,7 +102,11 @@ pub(crate) fn syntax_tree(text: &str) -> Result<syn::File, (usize, String)> {
 }
 
 fn lower_text(text: &str, macros: FileMacros) -> FileIr {
-    let text = &with_short_docs(&without_preamble(text));
+    let mut text = without_preamble(text);
+    if !macros.may_match_docs() {
+        text = with_short_docs(&text).into();
+    }
+    let text = &*text;
     let (shallow, removed) = nesting::without_deep_code(text).unzip();
     match lower_shallow(shallow.as_deref().unwrap_or(text), macros) {
         Ok(mut ir) => {

@@ -56,7 +56,8 @@ impl Index {
             return library.root;
         }
         let version = user.extern_versions.get(extern_name);
-        let other = version.and_then(|own| self.model_versions.get(&(library.root, own.clone())));
+        let other =
+            version.and_then(|version| self.model_versions.get(&(library.root, version.clone())));
         other.copied().unwrap_or(library.root)
     }
 }

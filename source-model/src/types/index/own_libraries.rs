@@ -87,10 +87,10 @@ impl Index {
                     .fns
                     .iter()
                     .filter_map(|(name, function)| Some((*data.fns.get(name)?, *function)));
-                fns.extend(described.map(|(own, function)| (own, self.fn_data(function).model)));
+                fns.extend(described.map(|(id, function)| (id, self.fn_data(function).model)));
             }
         }
-        fns.sort_unstable_by_key(|(own, _)| own.0);
+        fns.sort_unstable_by_key(|(id, _)| id.0);
     }
 
     /// Returns the path from the root of a library model to every item that it declares or

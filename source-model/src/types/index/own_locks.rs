@@ -123,8 +123,8 @@ impl Index {
 
         let own = self
             .impls_of_type(id)
-            .filter(|own| own.of_trait.is_none())
-            .flat_map(|own| &own.fns);
+            .filter(|of_impl| of_impl.of_trait.is_none())
+            .flat_map(|of_impl| &of_impl.fns);
         let methods = own.filter_map(|(name, method)| Some((*method, acquires(name)?)));
         let mut methods: Vec<(FnId, AcquireModel)> = methods
             .filter(|(method, _)| {

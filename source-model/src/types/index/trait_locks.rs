@@ -99,8 +99,8 @@ impl Index {
                 };
                 self.fns[function.0 as usize].model.acquire = Some(model);
             }
-            for keeper in guard_wrappers {
-                self.types[keeper.0 as usize]
+            for wrapper in guard_wrappers {
+                self.types[wrapper.0 as usize]
                     .model
                     .guard
                     .get_or_insert(lock.guard);
@@ -269,14 +269,14 @@ impl Index {
         let data = self.trait_data(of_trait);
         let is_self = |name: &Name| name == "Self";
         let gives = |def: &FnDef| {
-            let is_keeper = |path: &PathRef| {
+            let is_wrapper = |path: &PathRef| {
                 self.type_of_path(data.module, path, 0)
                     .is_some_and(|found| guard_wrappers.contains(&found))
             };
             def.self_param.is_some()
                 && def.params.is_empty()
                 && (names_projection(&def.ret, guards, &is_self)
-                    || names_type(&def.ret, &is_keeper))
+                    || names_type(&def.ret, &is_wrapper))
         };
         let methods = data.def.items.iter().filter_map(|item| {
             let function = *data.fns.get(&item.name)?;

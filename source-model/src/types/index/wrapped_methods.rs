@@ -42,8 +42,8 @@ impl Index {
     ) -> Vec<(FnId, AcquireModel)> {
         let own = self
             .impls_of_type(wrapper.id)
-            .filter(|own| own.of_trait.is_none())
-            .flat_map(|own| own.fns.values());
+            .filter(|of_impl| of_impl.of_trait.is_none())
+            .flat_map(|of_impl| of_impl.fns.values());
         let giving = own.filter(|method| {
             self.is_shared(**method) && self.returned_guard(**method, guards).is_some()
         });
@@ -143,8 +143,8 @@ impl Index {
                 _ if is_self(receiver) => {
                     let own = self
                         .impls_of_type(wrapper.id)
-                        .find_map(|own| own.fns.get(method).copied());
-                    if let Some(own) = own.filter(|own| self.is_shown(*own)) {
+                        .find_map(|of_impl| of_impl.fns.get(method).copied());
+                    if let Some(own) = own.filter(|function| self.is_shown(*function)) {
                         into.push((
                             self.operation_of(wrapper, own, depth + 1)?,
                             self.fn_data(own).is_async,

@@ -137,9 +137,15 @@ impl Index {
             matches!(&data.shape, Shape::Struct(def) if !def.generics.params.is_empty());
         let is_modelled = || {
             let krate = self.module(data.module).krate;
-            self.is_model_type(id) || self.own_libraries.iter().any(|(own, _)| *own == krate)
+            self.is_model_type(id)
+                || self
+                    .own_libraries
+                    .iter()
+                    .any(|(library, _)| *library == krate)
         };
-        let mut names = self.impls_of_type(id).flat_map(|own| own.fns.keys());
+        let mut names = self
+            .impls_of_type(id)
+            .flat_map(|of_impl| of_impl.fns.keys());
         is_generic && !is_modelled() && names.any(|name| acquires(name).is_some())
     }
 

@@ -155,13 +155,6 @@ impl Annotator<'_> {
         );
         self.expr(code);
 
-        let mut captures = BTreeMap::new();
-        for used in code.descendants() {
-            if let Some(binding) = used.binding().filter(|binding| !owner.contains(*binding)) {
-                *captures.entry((self.unit_idx, binding.id)).or_default() |=
-                    !matches!(self.source(used).1, Meaning::Inspected);
-            }
-        }
         let mut part = Part {
             params: Vec::new(),
             unit_idx: self.unit_idx,
@@ -169,21 +162,31 @@ impl Annotator<'_> {
             returns: None,
             is_future: owner.kind() == NodeKind::Async,
             sites: first_site..self.routine.sites.len(),
-            captures,
+            captures: self.captures(owner),
         };
         let params = owner.children().filter(|param| *param != code);
         let params = Vec::from_iter(params.map(|param| self.pattern(param)));
         if owner.is_async_closure() {
-            let mut future = Part {
+            let future = Part {
                 is_future: true,
+                captures: self.captures(code),
                 ..part.clone()
             };
-            future
-                .captures
-                .extend(params.iter().filter_map(|param| Some((param.whole?, true))));
             part.returns = Some(self.add_part(future));
         }
         Meaning::Part(self.add_part(Part { params, ..part }))
+    }
+
+    /// Returns the outer variables that `code` uses, with `true` for those that it may change.
+    fn captures(&self, code: ExprRef<'_>) -> BTreeMap<Var, bool> {
+        let mut captures = BTreeMap::new();
+        for used in code.descendants().filter(|used| !used.is_hidden()) {
+            if let Some(binding) = used.binding().filter(|binding| !code.contains(*binding)) {
+                let may_change = !matches!(self.source(used).1, Meaning::Inspected);
+                *captures.entry((self.unit_idx, binding.id)).or_default() |= may_change;
+            }
+        }
+        captures
     }
 
     fn add_part(&mut self, part: Part) -> usize {
@@ -334,10 +337,10 @@ impl Annotator<'_> {
         // By name, since `let f = Box::pin(f);` or `pin!(f)` may lie between.
         let mut later = pattern
             .ancestors()
-            .nth(1)
+            .last()
             .into_iter()
             .flat_map(ExprRef::descendants);
-        if value.ty().is_unknown()
+        if self.source(value).0.ty().is_unknown()
             && later.any(|wait| {
                 wait.kind() == NodeKind::Await
                     && wait

@@ -48,7 +48,7 @@ impl Workspace {
         let within = order
             .within
             .as_deref()
-            .filter(|own| self.find_functions(own).is_empty());
+            .filter(|pattern| self.find_functions(pattern).is_empty());
         order
             .events()
             .filter(|name| !is_known(name))
@@ -67,7 +67,9 @@ impl Machine<'_> {
             let routine = &program.functions[*id];
             **mask & needed == needed
                 && !routine.is_test
-                && within.as_ref().is_none_or(|own| own.matches(&routine.path))
+                && within
+                    .as_ref()
+                    .is_none_or(|pattern| pattern.matches(&routine.path))
         };
         let roots: Vec<u32> = self
             .events
@@ -79,7 +81,7 @@ impl Machine<'_> {
         let mut found = BTreeMap::new();
         for id in roots {
             let mut own = self.root(id);
-            own.retain(|own| own.breach.doubt.is_none());
+            own.retain(|found| found.breach.doubt.is_none());
             found.extend((!own.is_empty()).then_some((id, own)));
         }
 
@@ -104,9 +106,12 @@ impl Machine<'_> {
                 }
             }
         }
-        blamed.sort_by_key(|own| (own.breach.at.span, own.breach.steps.len()));
-        blamed.dedup_by_key(|own| own.breach.at.span);
-        blamed.into_iter().map(|own| own.breach.clone()).collect()
+        blamed.sort_by_key(|found| (found.breach.at.span, found.breach.steps.len()));
+        blamed.dedup_by_key(|found| found.breach.at.span);
+        blamed
+            .into_iter()
+            .map(|found| found.breach.clone())
+            .collect()
     }
 }
 
@@ -130,7 +135,7 @@ impl<'m> Debts<'m, '_> {
         self.found
             .get(&caller)?
             .iter()
-            .find(|own| own.open.via == Some(callee))
+            .find(|found| found.open.via == Some(callee))
     }
 
     /// Returns `true` if a caller without such a breach really fulfils the obligation. It may

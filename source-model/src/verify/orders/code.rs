@@ -276,7 +276,8 @@ pub(super) fn written_binding(place: ExprRef<'_>) -> Option<ExprRef<'_>> {
     std::iter::successors(Some(place), |outer| outer.child(0)).find_map(ExprRef::binding)
 }
 
-/// Returns `true` if a statement is its block's value, which only its `cfg` keeps from being the tail.
+/// Returns `true` if a statement is its block's value, which only its `cfg` keeps from being the
+/// tail.
 pub(super) fn is_conditional_tail(statement: ExprRef<'_>) -> bool {
     statement.cfg_of(NodeKind::Statement).is_some()
         && statement

@@ -15,8 +15,10 @@ fn is_irrefutable(pattern: ExprRef<'_>) -> bool {
     let is_tuple = pattern.kind() == NodeKind::Pattern
         && pattern.ident().is_empty()
         && *pattern.detail() == Detail::None;
-    (is_tuple || matches!(pattern.kind(), NodeKind::Wildcard | NodeKind::Binding))
-        && pattern.children().all(is_irrefutable)
+    match pattern.kind() {
+        NodeKind::Wildcard | NodeKind::Binding => pattern.child(0).is_none(),
+        _ => is_tuple && pattern.children().all(is_irrefutable),
+    }
 }
 
 /// Returns a hash that is equal for the arms of one variant, or of equal patterns and guards.

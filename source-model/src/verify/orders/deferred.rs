@@ -4,7 +4,7 @@ use std::rc::Rc;
 
 use super::code::{Kind, Yields};
 use super::paths::{Machine, split};
-use super::state::{Lazy, SiteId, State, Value, absorb, yielding};
+use super::state::{Lazy, SiteId, State, Value, absorb, mask_of, yielding};
 
 impl Machine<'_> {
     /// Applies what a function outside the workspace does with its operands.
@@ -14,7 +14,7 @@ impl Machine<'_> {
             values.first().unwrap_or(&unknown),
             values.last().unwrap_or(&unknown),
         );
-        let mask = values.iter().fold(0, |all, own| all | own.mask());
+        let mask = mask_of(values);
         if site.name == "join" {
             state.join(first);
         }
@@ -34,7 +34,10 @@ impl Machine<'_> {
             Kind::Wraps if first.is_constant() => vec![state],
             Kind::Wraps => return vec![state.yielding(first.clone())],
             Kind::Races => {
-                let future = values.iter().find(|own| own.mask() != 0).unwrap_or(last);
+                let future = values
+                    .iter()
+                    .find(|value| value.mask() != 0)
+                    .unwrap_or(last);
                 return vec![state.yielding(Value::lazy(id, Lazy::Raced(future.clone()), 0))];
             }
             _ if mask == 0 => vec![state],
@@ -66,7 +69,9 @@ impl Machine<'_> {
         let mut all = Vec::new();
         for (tag, mut states) in [(true, holds), (false, fails)] {
             if tag == runs_on {
-                states = self.each(states, |own, state| own.apply(id, closure, &[], state));
+                states = self.each(states, |machine, state| {
+                    machine.apply(id, closure, &[], state)
+                });
             }
             match yields[usize::from(tag)] {
                 Yields::Closure => all.extend(states),
@@ -85,9 +90,9 @@ impl Machine<'_> {
     }
 
     pub(super) fn escape_results(&mut self, id: SiteId, states: Vec<State>) -> Vec<State> {
-        self.each(states, |own, state| {
+        self.each(states, |machine, state| {
             let result = state.value.clone();
-            own.escape(id, &[result], state)
+            machine.escape(id, &[result], state)
         })
     }
 
@@ -98,7 +103,7 @@ impl Machine<'_> {
             let Some(state) = absorb(&mut known, state.yielding(Value::Unknown)).cloned() else {
                 continue;
             };
-            for value in values.iter().filter(|own| own.mask() != 0) {
+            for value in values.iter().filter(|value| value.mask() != 0) {
                 let states = self.apply(id, value, &[], state.clone());
                 open.extend(self.escape_results(id, states));
             }
@@ -108,7 +113,7 @@ impl Machine<'_> {
 
     /// Applies closures and futures that are handed to code that is not followed.
     pub(super) fn escape(&mut self, id: SiteId, values: &[Value], state: State) -> Vec<State> {
-        let mask = values.iter().fold(0, |all, own| all | own.mask());
+        let mask = mask_of(values);
         let why = "a closure or future that can reach an event is handed on here";
         self.guess(id, mask, why, state)
     }
@@ -131,7 +136,9 @@ impl Machine<'_> {
             Lazy::Item(site) => self.call(*site, arguments, state),
             Lazy::Chain(closures) => self.visit(id, closures, state),
             Lazy::Lost(site) => {
-                let mask = arguments.iter().fold(*mask, |all, own| all | own.mask());
+                let mask = arguments
+                    .iter()
+                    .fold(*mask, |all, value| all | value.mask());
                 let why = "this closure or future is stored, and may reach an event";
                 self.guess(*site, mask, why, state.yielding(value.clone()))
             }
@@ -168,9 +175,14 @@ impl Machine<'_> {
             Lazy::Pending(site, values) => self.run(*site, values, true, state),
             Lazy::Returned(site, inner) => {
                 let named = self.events.named(&self.site(*site).paths);
-                self.dispatch(*site, state, |own, target, state| {
-                    let named = named | own.events.named(&own.program.functions[&target].paths);
-                    own.around(*site, named, state, |own, state| own.poll(id, inner, state))
+                self.dispatch(*site, state, |machine, target, state| {
+                    let named = named
+                        | machine
+                            .events
+                            .named(&machine.program.functions[&target].paths);
+                    machine.around(*site, named, state, |machine, state| {
+                        machine.poll(id, inner, state)
+                    })
                 })
             }
             Lazy::Raced(inner) => {
@@ -195,8 +207,8 @@ impl Machine<'_> {
         values: &[Value],
         mut states: Vec<State>,
     ) -> Vec<State> {
-        for value in values.iter().filter(|own| own.mask() != 0) {
-            states = self.each(states, |own, state| own.detach(id, value, state));
+        for value in values.iter().filter(|value| value.mask() != 0) {
+            states = self.each(states, |machine, state| machine.detach(id, value, state));
         }
         states
     }
@@ -209,8 +221,8 @@ impl Machine<'_> {
             self.poll(id, value, state.clone())
         } else {
             let states = self.apply(id, value, &[], state.clone());
-            self.each(states, |own, state| {
-                own.poll(id, &state.value.clone(), state)
+            self.each(states, |machine, state| {
+                machine.poll(id, &state.value.clone(), state)
             })
         };
         for (id, task) in exits.iter().flat_map(|exit| &exit.tasks) {
@@ -244,7 +256,7 @@ impl Machine<'_> {
         for (at, future) in futures.iter().enumerate() {
             let others = [&futures[..at], &futures[at + 1..]].concat();
             let midway = self.detach_all(id, &others, vec![state.clone()]);
-            let done = self.each(midway, |own, state| own.poll(id, future, state));
+            let done = self.each(midway, |machine, state| machine.poll(id, future, state));
             if is_try {
                 let failed = self.detach_all(id, &others, split(None, done).1);
                 all.extend(yielding(failed, &Value::Tag(false)));
@@ -256,7 +268,7 @@ impl Machine<'_> {
         ] {
             let mut states = vec![state.clone()];
             for future in ordered {
-                states = self.each(states, |own, state| own.poll(id, future, state));
+                states = self.each(states, |machine, state| machine.poll(id, future, state));
                 if is_try {
                     states = split(None, states).0;
                 }

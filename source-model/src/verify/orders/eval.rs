@@ -414,7 +414,8 @@ impl<'a> Machine<'a> {
         states
     }
 
-    /// Runs the two sides of a test, and adds the branch to the steps if they differ in their events.
+    /// Runs the two sides of a test, and adds the branch to the steps if they differ in their
+    /// events.
     fn branch(
         &mut self,
         span: Span,

@@ -120,7 +120,8 @@ impl<'a> Events<'a> {
     pub(super) fn of_hidden(&self, ids: &[u32]) -> Mask {
         ids.iter().fold(0, |all, id| {
             let own = self.program.functions.get(id);
-            all | own.map_or(0, |own| self.named(&own.paths)) | self.direct.get(id).unwrap_or(&0)
+            all | own.map_or(0, |routine| self.named(&routine.paths))
+                | self.direct.get(id).unwrap_or(&0)
         })
     }
 
@@ -128,8 +129,8 @@ impl<'a> Events<'a> {
         let program = self.program;
         let named = |is_async: bool| {
             let functions = program.functions.values();
-            let such = functions.filter(|own| own.is_async == is_async);
-            such.fold(0, |all, own| all | self.named(&own.paths))
+            let such = functions.filter(|routine| routine.is_async == is_async);
+            such.fold(0, |all, routine| all | self.named(&routine.paths))
         };
         self.awaited = named(true) & !named(false) & !(AFTER | BEFORE);
 
@@ -178,7 +179,7 @@ impl<'a> Events<'a> {
     /// Returns the events that a call of the function is or may reach.
     pub(super) fn of_target(&self, id: u32) -> Mask {
         let own = self.program.functions.get(&id);
-        own.map_or(0, |own| self.named(&own.paths)) | self.reach.get(&id).unwrap_or(&0)
+        own.map_or(0, |routine| self.named(&routine.paths)) | self.reach.get(&id).unwrap_or(&0)
     }
 
     fn of_stored(&self, site: &Site) -> Mask {
@@ -194,7 +195,7 @@ impl<'a> Events<'a> {
         let words = self
             .names
             .iter()
-            .filter(|(_, own)| own.last().is_some_and(is_word));
+            .filter(|(_, segments)| segments.last().is_some_and(is_word));
         words.fold(0, |all, (bit, _)| all | bit) & !self.named(&site.paths)
     }
 
@@ -202,7 +203,7 @@ impl<'a> Events<'a> {
     pub(super) fn guessed(&self, site: &Site) -> Mask {
         let words = self.worded(site) | self.of_hidden(&site.hidden);
         let guesses = site.guesses.iter().map(|id| self.of_target(*id));
-        guesses.fold(words | self.of_stored(site), |all, own| all | own)
+        guesses.fold(words | self.of_stored(site), |all, mask| all | mask)
     }
 
     /// Returns all events that a site is or may reach.
@@ -210,7 +211,7 @@ impl<'a> Events<'a> {
         let targets = site.targets.iter().map(|id| self.of_target(*id));
         targets.fold(
             self.named(&site.paths) | self.guessed(site) | self.of_hidden(&site.polls),
-            |all, own| all | own,
+            |all, mask| all | mask,
         )
     }
 

@@ -36,15 +36,15 @@ pub(super) fn library_impls(index: &Index) -> Vec<&ImplData> {
     let is_wanted = |data: &&ImplData| {
         let mut functions = data.fns.values().map(|id| index.fn_data(*id));
         data.def.of_trait.is_some()
-            && data.of_trait.is_none_or(|own| !index.is_own_trait(own))
-            && functions.any(|own| !own.is_model && !own.is_test)
+            && data.of_trait.is_none_or(|id| !index.is_own_trait(id))
+            && functions.any(|function| !function.is_model && !function.is_test)
     };
     index.impls.iter().filter(is_wanted).collect()
 }
 
 fn functions<'i>(impls: impl Iterator<Item = &'i ImplData>) -> Vec<u32> {
     let all: BTreeSet<u32> = impls
-        .flat_map(|own| own.fns.values())
+        .flat_map(|data| data.fns.values())
         .map(|id| id.0)
         .collect();
     all.into_iter().collect()
@@ -52,7 +52,7 @@ fn functions<'i>(impls: impl Iterator<Item = &'i ImplData>) -> Vec<u32> {
 
 fn is_of(data: &ImplData, traits: &[&str]) -> bool {
     data.trait_name()
-        .is_some_and(|own| traits.contains(&own.as_str()))
+        .is_some_and(|name| traits.contains(&name.as_str()))
 }
 
 impl Annotator<'_> {
@@ -88,9 +88,9 @@ impl Annotator<'_> {
     /// Returns the methods of `traits` that are implemented for a type which may be within `ty`.
     pub(super) fn implemented(&self, traits: &[&str], ty: &Ty) -> Vec<u32> {
         let fits = |data: &&ImplData| {
-            let is_it = |own: &Ty| {
-                may_be_equal(own, &data.header)
-                    || (matches!(own, Ty::Future(_)) && is_of(data, &POLLING))
+            let is_it = |part: &Ty| {
+                may_be_equal(part, &data.header)
+                    || (matches!(part, Ty::Future(_)) && is_of(data, &POLLING))
             };
             is_of(data, traits) && self.has_part(ty, data, is_it)
         };
@@ -105,12 +105,12 @@ impl Annotator<'_> {
             all.any(|function| {
                 let taken = function.def.params.first().map_or_else(
                     || data.header.clone(),
-                    |own| index.lower(&own.ty, &index.fn_scope(function, None)),
+                    |param| index.lower(&param.ty, &index.fn_scope(function, None)),
                 );
                 // An alias can give one external type two paths.
                 let is_outside = |ty: &Ty| matches!(ty, Ty::Outside(..));
-                self.has_part(source, data, |own| {
-                    may_be_equal(own, taken.peeled()) || (is_outside(own) && is_outside(&taken))
+                self.has_part(source, data, |part| {
+                    may_be_equal(part, taken.peeled()) || (is_outside(part) && is_outside(&taken))
                 })
             })
         };
@@ -126,7 +126,7 @@ impl Annotator<'_> {
         let (traits, first) = (traits_by_result(&site.name), given.first().copied());
         let is_of_option = first.is_some_and(|ty| {
             let mut all = self.index.derefs(ty);
-            all.any(|own| own.head() == Some(self.index.well_known.option))
+            all.any(|part| part.head() == Some(self.index.well_known.option))
         });
         let mut found = match site.name.as_str() {
             "take" if is_of_option || given.len() > 1 => Vec::new(),
@@ -144,14 +144,14 @@ impl Annotator<'_> {
                         .path
                         .rsplit("::")
                         .next()
-                        .is_some_and(|own| is_of(data, &[own]))
+                        .is_some_and(|name| is_of(data, &[name]))
                 }),
                 _ => ty.head().is_some() && ty.head() == data.header.peeled().head(),
             };
             let is_named = || {
                 data.fns
                     .keys()
-                    .any(|own| site.name.starts_with(own.as_str()))
+                    .any(|name| site.name.starts_with(name.as_str()))
             };
             !is_of(data, &UNPROMPTED)
                 && (is_named()
@@ -206,7 +206,7 @@ impl Annotator<'_> {
         let (index, mut found) = (self.index, Vec::new());
         let pointers = self.impls.iter().copied();
         let pointers: Vec<&ImplData> = pointers
-            .filter(|own| is_of(own, &["Deref", "DerefMut"]))
+            .filter(|data| is_of(data, &["Deref", "DerefMut"]))
             .collect();
         for expr in body.evaluated() {
             let given = operand_types(expr);
@@ -258,7 +258,7 @@ impl Annotator<'_> {
         });
         let is_implicit = |target: &u32| {
             let of_trait = self.index.trait_impl_of(FnId(*target));
-            of_trait.is_some_and(|own| own.of_trait.is_none_or(|it| !self.index.is_own_trait(it)))
+            of_trait.is_some_and(|data| data.of_trait.is_none_or(|it| !self.index.is_own_trait(it)))
                 && !self
                     .routine
                     .sites

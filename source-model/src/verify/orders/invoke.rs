@@ -72,7 +72,13 @@ impl Machine<'_> {
     }
 
     fn record(&mut self, found: Found) {
-        let key = |own: &Found| (own.breach.at.span, own.breach.doubt.is_some(), own.open);
+        let key = |found: &Found| {
+            (
+                found.breach.at.span,
+                found.breach.doubt.is_some(),
+                found.open,
+            )
+        };
         if !self
             .frame
             .found
@@ -136,10 +142,10 @@ impl Machine<'_> {
     /// Applies the events in `mask` that one call or constructor is.
     fn fire(&mut self, id: SiteId, mask: Mask, state: &mut State) {
         let order = self.order;
-        let see = |own: &mut Self, name: &str| {
-            let step = own.step_at(id, format!("`{name}` happens here"));
-            own.seen.insert(step.clone());
-            own.n_effects += 1;
+        let see = |machine: &mut Self, name: &str| {
+            let step = machine.step_at(id, format!("`{name}` happens here"));
+            machine.seen.insert(step.clone());
+            machine.n_effects += 1;
             Rc::new(step)
         };
         self.reached |= mask;
@@ -228,7 +234,7 @@ impl Machine<'_> {
         }
         let id = (self.frame.function, self.routine().implicit);
         let why = "this function runs a `Drop`, operator or conversion that can reach an event";
-        self.each(states, |own, state| own.guess(id, mask, why, state))
+        self.each(states, |machine, state| machine.guess(id, mask, why, state))
     }
 
     pub(super) fn each(
@@ -309,7 +315,9 @@ impl Machine<'_> {
         state: State,
     ) -> Vec<State> {
         let given = arguments.iter().chain(captures.values());
-        let mask = given.fold(self.events.of_target(function), |all, own| all | own.mask());
+        let mask = given.fold(self.events.of_target(function), |all, value| {
+            all | value.mask()
+        });
         let entry = (function, part, captures, arguments.to_vec(), state.n_done());
         let Some(summary) = self.summary(entry) else {
             let why = "this call is recursive or too deeply nested";
@@ -370,10 +378,10 @@ impl Machine<'_> {
                 (open, _) => {
                     next.close();
                     let origin = Some(self.site(id).span).filter(|_| via.is_some());
-                    next.open = open.map(|own| Open {
-                        origin: origin.or(own.origin),
-                        via: via.or(own.via),
-                        ..own
+                    next.open = open.map(|inner| Open {
+                        origin: origin.or(inner.origin),
+                        via: via.or(inner.via),
+                        ..inner
                     });
                 }
             }
@@ -410,15 +418,15 @@ impl Machine<'_> {
             return self.run(id, values, false, state);
         }
 
-        let mut states = self.dispatch(id, state, |own, target, state| {
-            own.body(id, target, values, state)
+        let mut states = self.dispatch(id, state, |machine, target, state| {
+            machine.body(id, target, values, state)
         });
         let paths = site
             .targets
             .iter()
             .map(|target| &self.program.functions[target].paths);
-        let named = paths.fold(self.events.named(&site.paths), |all, own| {
-            all | self.events.named(own)
+        let named = paths.fold(self.events.named(&site.paths), |all, paths| {
+            all | self.events.named(paths)
         });
         let polls = self.events.of_hidden(&site.polls);
         for state in &mut states {
@@ -442,31 +450,31 @@ impl Machine<'_> {
         let site = self.site(id);
         let named = self.events.named(&site.paths);
         let states = if site.kind == Kind::Own {
-            self.dispatch(id, state, |own, target, state| {
-                let routine = &own.program.functions[&target];
-                own.around(
+            self.dispatch(id, state, |machine, target, state| {
+                let routine = &machine.program.functions[&target];
+                machine.around(
                     id,
-                    named | own.events.named(&routine.paths),
+                    named | machine.events.named(&routine.paths),
                     state,
-                    |own, state| {
-                        let states = own.body(id, target, values, state);
+                    |machine, state| {
+                        let states = machine.body(id, target, values, state);
                         if !is_polled || routine.is_async {
                             return states;
                         }
-                        own.each(states, |own, state| {
-                            own.poll(id, &state.value.clone(), state)
+                        machine.each(states, |machine, state| {
+                            machine.poll(id, &state.value.clone(), state)
                         })
                     },
                 )
             })
         } else {
-            self.around(id, named, state, |own, state| {
+            self.around(id, named, state, |machine, state| {
                 let why = match site.words.is_empty() {
                     true => "this call may run a trait implementation that can reach an event",
                     false => "this is not resolved, and may be or reach an event of the order",
                 };
-                let states = own.guess(id, own.events.guessed(site), why, state);
-                own.each(states, |own, state| own.library(id, values, state))
+                let states = machine.guess(id, machine.events.guessed(site), why, state);
+                machine.each(states, |machine, state| machine.library(id, values, state))
             })
         };
         if site.output == Output::Never {
@@ -493,7 +501,8 @@ impl Machine<'_> {
     }
 
     fn body(&mut self, id: SiteId, target: u32, values: &[Value], state: State) -> Vec<State> {
-        if !self.events.reach.contains_key(&target) && values.iter().all(|own| own.mask() == 0) {
+        if !self.events.reach.contains_key(&target) && values.iter().all(|value| value.mask() == 0)
+        {
             return vec![state.yielding(Value::Unknown)];
         }
         let routine = &self.program.functions[&target];
@@ -515,7 +524,7 @@ impl Machine<'_> {
             let new = self.frame.found.split_off(n_found).into_iter();
             self.frame
                 .found
-                .extend(new.filter(|own| own.breach.doubt.is_none()));
+                .extend(new.filter(|found| found.breach.doubt.is_none()));
             let origin = state.open.map(|open| open.origin);
             let is_new = |exit: &State| exit.open.map(|open| open.origin) != origin;
             for exit in states
@@ -550,12 +559,12 @@ impl Machine<'_> {
         let results: Vec<(Vec<State>, Vec<Found>)> = results.collect();
         self.frame.found = outer;
 
-        let is_definite = |own: &Found| own.breach.doubt.is_none();
+        let is_definite = |found: &Found| found.breach.doubt.is_none();
         let all_breach = results
             .iter()
             .all(|(_, found)| found.iter().any(is_definite));
         let is_common = |state: &State| {
-            let is_like = |own: &State| own.n_done() == state.n_done() && own.doubt.is_none();
+            let is_like = |other: &State| other.n_done() == state.n_done() && other.doubt.is_none();
             results.iter().all(|(states, _)| states.iter().any(is_like))
         };
         let doubt = self.doubt(id, "the implementations that this call may run differ");

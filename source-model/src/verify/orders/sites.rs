@@ -126,7 +126,7 @@ impl Annotator<'_> {
         let by_name = || {
             def.variants
                 .iter()
-                .position(|own| Some(&own.name) == names.last())
+                .position(|variant| Some(&variant.name) == names.last())
         };
         let variant = &def.variants[variant.or_else(by_name)?];
         Some(format!("{}::{}", data.path, variant.name).into())
@@ -449,7 +449,7 @@ impl Annotator<'_> {
         }
         if site.kind == Kind::Spawns {
             let is_named =
-                |ty: &Ty, end: &str| self.path_of(ty).is_some_and(|own| own.ends_with(end));
+                |ty: &Ty, end: &str| self.path_of(ty).is_some_and(|path| path.ends_with(end));
             let is_handle = |ty: &Ty| is_named(ty, "::JoinHandle");
             site.is_scoped = receivers.iter().any(|ty| is_named(ty, "::Scope"));
             site.needs_handle = !site.is_scoped
@@ -464,14 +464,14 @@ impl Annotator<'_> {
         let trait_of = |id: FnId| {
             self.index
                 .trait_impl_of(id)
-                .and_then(|own| own.trait_name())
+                .and_then(|of_impl| of_impl.trait_name())
         };
         let name = self.index.fn_data(function).name;
         let impls = ty
             .head()
             .into_iter()
             .flat_map(|ty| self.index.impls_of_type(ty));
-        let others = impls.filter_map(|own| own.fns.get(&name).copied());
+        let others = impls.filter_map(|of_impl| of_impl.fns.get(&name).copied());
         let others = others.filter(|id| *id != function && trait_of(*id) == trait_of(function));
         [function].into_iter().chain(others).collect()
     }
@@ -483,7 +483,7 @@ impl Annotator<'_> {
             Ty::Unknown(_) | Ty::Param(..) | Ty::Dyn(_) => true,
             Ty::Outside(_, args) => args
                 .iter()
-                .any(|own| is_own(own) || self.may_hide_type(own)),
+                .any(|arg| is_own(arg) || self.may_hide_type(arg)),
             _ => false,
         }
     }
@@ -509,7 +509,7 @@ impl Annotator<'_> {
         let is_handle = self
             .path_of(ty)
             .is_some_and(|path| Primitive::of(&path).is_some());
-        let is_future = |own: Ty| matches!(own, Ty::Future(_)) || self.index.is_future(&own);
+        let is_future = |ty: Ty| matches!(ty, Ty::Future(_)) || self.index.is_future(&ty);
         match ty {
             Ty::Never => Output::Never,
             Ty::Unknown(_) => Output::Unknown,
@@ -553,7 +553,7 @@ impl Annotator<'_> {
 
         let scope = index.fn_scope(data, None);
         let mut params = data.def.params.iter();
-        let calls = params.any(|own| matches!(index.lower(&own.ty, &scope), Ty::Callable(_)));
+        let calls = params.any(|param| matches!(index.lower(&param.ty, &scope), Ty::Callable(_)));
         let is_iterator = |ty: Option<&Ty>| matches!(ty.map(Ty::peeled), Some(Ty::Dyn(_)));
         let (model, is_future) = (data.model, site.output == Output::Future);
         match name {

@@ -262,3 +262,8 @@ pub(super) fn yielding(states: Vec<State>, value: &Value) -> Vec<State> {
             .map(|state| state.yielding(value.clone())),
     )
 }
+
+/// Returns the events that any of the values may reach.
+pub(super) fn mask_of(values: &[Value]) -> Mask {
+    values.iter().fold(0, |all, value| all | value.mask())
+}

@@ -2,12 +2,12 @@
 
 use super::events::{AFTER, BEFORE, Mask, required};
 use super::paths::Machine;
-use super::state::{SiteId, State, Task, Value, yielding};
+use super::state::{SiteId, State, Task, Value, mask_of, yielding};
 
 impl Machine<'_> {
     /// Starts a task, and yields its handle.
     pub(super) fn spawn(&mut self, id: SiteId, values: &[Value], mut state: State) -> Vec<State> {
-        let mask = values.iter().fold(0, |all, own| all | own.mask());
+        let mask = mask_of(values);
         let may_fulfil = state
             .n_done()
             .is_some_and(|n_done| mask & required(n_done) != 0);
@@ -23,7 +23,7 @@ impl Machine<'_> {
         let ends = self.ends_since(counts) & !guessed;
         // Without a `before`, a task that fulfils its own obligation leaves none to its spawner.
         let is_left =
-            |own: &State| own.open.is_some() && own.open != earlier && own.doubt.is_none();
+            |exit: &State| exit.open.is_some() && exit.open != earlier && exit.doubt.is_none();
         if ends == 0 || (self.order.before.is_none() && !states.iter().any(is_left)) {
             return yielding(states, &Value::Unknown);
         }

@@ -1,5 +1,5 @@
 //! Computes what a call may run: its targets in the workspace, or the code that a library may run
-//! on the call's arguments. Each possibility is a [`Lead`].
+//! on the call's arguments. Each possibility is a [`Effect`].
 
 use std::sync::Arc;
 
@@ -11,7 +11,7 @@ use crate::syntax::ir::Name;
 use crate::types::Ty;
 use crate::types::index::{FnData, Owner};
 use crate::verify::prover::candidates::traits_by_result;
-use crate::verify::prover::leads::{Gap, Lead, Node, Use, own_body};
+use crate::verify::prover::effects::{Effect, Gap, Node, Use, own_body};
 use crate::verify::prover::lowered::{Cursor, first_segment};
 use crate::verify::prover::nodes::has_foreign_derive;
 use crate::verify::prover::values::{Origin, Walk, contains, is_opaque};
@@ -59,7 +59,7 @@ impl Cursor<'_> {
                     .iter()
                     .filter_map(Ty::head)
                     .flat_map(|ty| index.impls_of_type(ty));
-                let others = impls.filter_map(|own| own.fns.get(&data.name).copied());
+                let others = impls.filter_map(|of_impl| of_impl.fns.get(&data.name).copied());
                 let others =
                     others.filter(|other| other != function && *other != self.lowered.function);
                 std::iter::once(*function)
@@ -69,32 +69,33 @@ impl Cursor<'_> {
         }
     }
 
-    pub(super) fn call_leads(self, leads: &mut Vec<Lead>) {
+    pub(super) fn call_effects(self, effects: &mut Vec<Effect>) {
         let Some(callee) = &self.callee else { return };
-        leads.push(Lead::Callee);
+        effects.push(Effect::Callee);
         match (callee, self.declaration()) {
-            (_, Some(data)) if data.is_model => self.modelled_call(data, leads),
-            (_, Some(data)) => self.own_call(data, leads),
+            (_, Some(data)) if data.is_model => self.modelled_call(data, effects),
+            (_, Some(data)) => self.own_call(data, effects),
             (Called::Value, _) => {
                 let mut operands = self.operands();
                 if let Some(value) = operands.next() {
-                    value.used(Use::Run, leads);
-                    leads.extend(
+                    value.used(Use::Run, effects);
+                    effects.extend(
                         (!contains(&value.value.ty, &|ty| matches!(ty, Ty::Callable(_))))
-                            .then_some(Lead::Stored(None)),
+                            .then_some(Effect::Stored(None)),
                     );
                 }
             }
             // A variant or tuple struct of another crate runs none of that crate's code.
             (Called::Outside(_), _) if self.is_foreign_constructor() => {
-                self.operands().for_each(|own| own.used(Use::Any, leads));
+                self.operands()
+                    .for_each(|operand| operand.used(Use::Any, effects));
             }
-            _ => self.foreign_call(leads),
+            _ => self.foreign_call(effects),
         }
         if let Some((acquisition, _)) = &self.acquires {
-            leads.push(Lead::Acquires(Arc::new(acquisition.clone())));
+            effects.push(Effect::Acquires(Arc::new(acquisition.clone())));
         }
-        leads.extend(self.wait());
+        effects.extend(self.wait());
     }
 
     fn is_foreign_constructor(self) -> bool {
@@ -103,7 +104,7 @@ impl Cursor<'_> {
             && !self.is_missing()
     }
 
-    fn own_call(self, data: &FnData, leads: &mut Vec<Lead>) {
+    fn own_call(self, data: &FnData, effects: &mut Vec<Effect>) {
         let (index, targets) = (self.index(), self.targets());
         if !targets
             .iter()
@@ -112,8 +113,8 @@ impl Cursor<'_> {
             // A trait that only a library's users implement is a standing limit.
             let is_of_users =
                 matches!(data.owner, Owner::Trait(_)) && !self.prover.is_declared_unread(data.name);
-            let unread = Lead::Unread("has no code in the workspace".into(), Gap::Unknown);
-            leads.extend((!is_of_users).then_some(unread));
+            let unread = Effect::Unread("has no code in the workspace".into(), Gap::Unknown);
+            effects.extend((!is_of_users).then_some(unread));
         }
         // The future passed to a spawn runs in the new task, not here.
         if data.is_async && self.is_detached() {
@@ -123,12 +124,12 @@ impl Cursor<'_> {
         let is_of_parameter = targets.len() > 1
             && matches!(&self.callee, Some(Called::Function { self_ty: Some(ty), .. })
                 if matches!(ty.peeled(), Ty::Param(..)));
-        let lead = if is_of_parameter {
-            Lead::Named
+        let effect = if is_of_parameter {
+            Effect::Named
         } else {
-            Lead::Calls
+            Effect::Calls
         };
-        leads.extend(targets.iter().map(|target| lead(own_body(*target))));
+        effects.extend(targets.iter().map(|target| effect(own_body(*target))));
         if !index.all_generics(data).params.is_empty() || matches!(data.owner, Owner::Trait(_)) {
             for operand in self.operands() {
                 let lock = index.derefs(&operand.value.ty).find(|ty| index.is_lock(ty));
@@ -136,7 +137,7 @@ impl Cursor<'_> {
                     .derefs(&operand.value.ty)
                     .any(|ty| index.is_guard(&ty));
                 let class = operand.value.place.class.clone().filter(|_| !is_guarded);
-                leads.push(Lead::Passes(class, lock.unwrap_or(Ty::Never)));
+                effects.push(Effect::Passes(class, lock.unwrap_or(Ty::Never)));
             }
         }
     }
@@ -156,12 +157,12 @@ impl Cursor<'_> {
             .is_some_and(|path| !is_scoped(&path))
     }
 
-    fn modelled_call(self, data: &FnData, leads: &mut Vec<Lead>) {
+    fn modelled_call(self, data: &FnData, effects: &mut Vec<Effect>) {
         let index = self.index();
         if index.is_of_user_model(data) && data.model.acquire.is_none() {
-            leads.extend(self.prover.named(data.name).map(Lead::guess));
+            effects.extend(self.prover.named(data.name).map(Effect::guess));
             self.operands()
-                .for_each(|operand| operand.used(Use::Any, leads));
+                .for_each(|operand| operand.used(Use::Any, effects));
         }
         if data.model.spawn && !is_scoped(&data.path) {
             return;
@@ -169,7 +170,7 @@ impl Cursor<'_> {
 
         let krate = first_segment(&data.path);
         if CALLING_BACK.contains(&krate) {
-            leads.push(Lead::May(Node::KeptBy(Name::new(krate))));
+            effects.push(Effect::May(Node::KeptBy(Name::new(krate))));
         }
 
         let scope = index.fn_scope(data, None);
@@ -180,8 +181,8 @@ impl Cursor<'_> {
             .filter(|(at, _)| *at == 0 || self.kind() != NodeKind::For)
         {
             match use_by_name(&data.name) {
-                Some(used) => operand.used(used, leads),
-                None => self.operates_on(data, (at, operand), leads),
+                Some(used) => operand.used(used, effects),
+                None => self.operates_on(data, (at, operand), effects),
             }
             let is_run = match at
                 .checked_sub(n_receivers)
@@ -194,13 +195,18 @@ impl Cursor<'_> {
                     Ty::Param(name, _) => {
                         !data.model.drops
                             && !data.path.starts_with("std::mem::")
-                            && data.def.generics.params.iter().any(|own| own.name == name)
+                            && data
+                                .def
+                                .generics
+                                .params
+                                .iter()
+                                .any(|param| param.name == name)
                     }
                     other => is_opaque(&other),
                 }),
             };
             if is_run {
-                operand.used(Use::Run, leads);
+                operand.used(Use::Run, effects);
             }
         }
 
@@ -208,16 +214,16 @@ impl Cursor<'_> {
             .def
             .self_param
             .as_ref()
-            .is_some_and(|own| own.mutable && !data.model.same && !data.model.element);
+            .is_some_and(|param| param.mutable && !data.model.same && !data.model.element);
         if (changes && !data.name.starts_with("push"))
             || data.model.clear
             || REPLACING.contains(&data.name.as_str())
         {
-            self.drop_content(leads);
+            self.drop_content(effects);
         }
-        self.by_result(leads);
-        self.shows_in_panic(data, leads);
-        leads.extend(self.relocked(data).map(Lead::Relocks));
+        self.by_result(effects);
+        self.shows_in_panic(data, effects);
+        effects.extend(self.relocked(data).map(Effect::Relocks));
     }
 
     /// Returns the type of the guard that this call may release and take again. Such a function, as
@@ -234,24 +240,24 @@ impl Cursor<'_> {
         (is_own && data.def.self_param.is_none()).then(|| Ty::clone(&guard))
     }
 
-    /// Adds to `leads` the `Debug` code with which a failing `unwrap` of a `Result` shows the other
-    /// variant.
-    fn shows_in_panic(self, data: &FnData, leads: &mut Vec<Lead>) {
+    /// Adds to `effects` the `Debug` code with which a failing `unwrap` of a `Result` shows the
+    /// other variant.
+    fn shows_in_panic(self, data: &FnData, effects: &mut Vec<Effect>) {
         let index = self.index();
         let result = self
             .operands()
             .next()
-            .map(|own| own.value.ty.peeled().clone());
+            .map(|operand| operand.value.ty.peeled().clone());
         let result = result.filter(|ty| ty.head() == Some(index.well_known.result));
         let shown = match (result, data.name.as_str()) {
             (Some(result), "unwrap" | "expect") => result.arg(1),
             (Some(result), "unwrap_err" | "expect_err") => result.arg(0),
             _ => return,
         };
-        leads.extend(
+        effects.extend(
             shown
                 .is_unknown()
-                .then_some(Lead::May(Node::AnyError(Use::Format))),
+                .then_some(Effect::May(Node::AnyError(Use::Format))),
         );
         // The errors of locks and channels do not show the value that they return.
         let hides = |id| index.is_model_type(id) && index.type_data(id).path.ends_with("Error");
@@ -264,29 +270,35 @@ impl Cursor<'_> {
                 function,
                 class: None,
             }
-            .through(&shown, leads);
+            .through(&shown, effects);
         }
     }
 
-    /// Adds to `leads` the `Hash`, `Ord` and similar code that the library function `data` may run on
-    /// its operand at position `at`.
-    fn operates_on(self, data: &FnData, (at, operand): (usize, Cursor<'_>), leads: &mut Vec<Lead>) {
+    /// Adds to `effects` the `Hash`, `Ord` and similar code that the library function `data` may
+    /// run on its operand at position `at`.
+    fn operates_on(
+        self,
+        data: &FnData,
+        (at, operand): (usize, Cursor<'_>),
+        effects: &mut Vec<Effect>,
+    ) {
         let index = self.index();
         let acquires = self.acquires.as_ref();
-        let is_whole_lock = acquires.is_some_and(|(own, _)| own.family != LockFamily::Map);
+        let is_whole_lock =
+            acquires.is_some_and(|(acquisition, _)| acquisition.family != LockFamily::Map);
         if is_whole_lock || data.model.passive {
             return;
         }
         let receiver = self.receiver();
-        let map = receiver.and_then(|own| index.derefs(&own.value.ty).last());
+        let map = receiver.and_then(|receiver| index.derefs(&receiver.value.ty).last());
 
         match map.filter(|map| data.model.by_key && map.args().len() >= 2) {
             Some(map) if at == 0 => {
                 let others = map.args().iter().enumerate().filter(|(at, _)| *at != 1);
-                others.for_each(|(_, ty)| operand.used_as(ty, Use::Operate, leads));
+                others.for_each(|(_, ty)| operand.used_as(ty, Use::Operate, effects));
             }
             Some(_) if at > 1 => {}
-            _ => operand.used(Use::Operate, leads),
+            _ => operand.used(Use::Operate, effects),
         }
     }
 
@@ -297,8 +309,8 @@ impl Cursor<'_> {
         self.declaration().is_some_and(unwraps)
     }
 
-    /// Adds to `leads` the code that may run in a call to a function without a known declaration.
-    fn foreign_call(self, leads: &mut Vec<Lead>) {
+    /// Adds to `effects` the code that may run in a call to a function without a known declaration.
+    fn foreign_call(self, effects: &mut Vec<Effect>) {
         // `serde_json::to_string` is a free function, not the trait method of that name.
         let is_free = |path: Name| {
             path.rsplit("::")
@@ -308,9 +320,9 @@ impl Cursor<'_> {
         let used = use_by_name(&self.name())
             .filter(|_| self.receiver().is_some() || !self.path().is_some_and(is_free));
         self.operands()
-            .for_each(|operand| operand.used(used.unwrap_or(Use::Any), leads));
+            .for_each(|operand| operand.used(used.unwrap_or(Use::Any), effects));
         if used.is_none() {
-            self.drop_content(leads);
+            self.drop_content(effects);
         }
 
         if self.is_missing() {
@@ -319,10 +331,10 @@ impl Cursor<'_> {
                 .statics
                 .iter()
                 .any(|data| data.path.ends_with(&format!("::{}", self.name())));
-            leads.push(if is_stored {
-                Lead::Stored(None)
+            effects.push(if is_stored {
+                Effect::Stored(None)
             } else {
-                Lead::Unread(
+                Effect::Unread(
                     "is declared nowhere in the code that was read".into(),
                     Gap::Undeclared(self.name()),
                 )
@@ -334,13 +346,13 @@ impl Cursor<'_> {
             .filter(|path| path.contains("::"))
             .map(|path| Name::new(first_segment(&path)));
         let may_call_back = |krate: &Name| self.index().may_call_back(krate);
-        leads.extend(
+        effects.extend(
             krate
                 .filter(may_call_back)
-                .map(|krate| Lead::May(Node::KeptBy(krate))),
+                .map(|krate| Effect::May(Node::KeptBy(krate))),
         );
-        self.by_result(leads);
-        self.by_name(leads);
+        self.by_result(effects);
+        self.by_name(effects);
     }
 
     /// Returns `true` if the callee must be defined in the workspace but was not found, and neither
@@ -393,15 +405,15 @@ impl Cursor<'_> {
                 };
                 let foreign = index
                     .impls_of_type(ty)
-                    .filter(|data| data.of_trait.is_none_or(|own| !index.is_own_trait(own)));
+                    .filter(|data| data.of_trait.is_none_or(|id| !index.is_own_trait(id)));
                 !has_foreign_derive(index.type_data(ty))
                     && !foreign.filter_map(|data| data.trait_name()).any(has_more)
             })
     }
 
-    /// Adds to `leads` the `Drop` code that may run when this call overwrites or removes the
+    /// Adds to `effects` the `Drop` code that may run when this call overwrites or removes the
     /// contents of a library container.
-    fn drop_content(self, leads: &mut Vec<Lead>) {
+    fn drop_content(self, effects: &mut Vec<Effect>) {
         let Some(first) = self.operands().next() else {
             return;
         };
@@ -413,16 +425,16 @@ impl Cursor<'_> {
         let innermost = index.derefs(&first.value.ty).last().filter(is_container);
         let Some(innermost) = innermost else { return };
 
-        first.used_as(&innermost, Use::Drop, leads);
+        first.used_as(&innermost, Use::Drop, effects);
         // The contents of a local lock have no declared type.
         let is_local = first
             .guards()
             .after
             .iter()
-            .any(|own| matches!(own.lock.class, LockClass::Local { .. }));
+            .any(|guard| matches!(guard.lock.class, LockClass::Local { .. }));
         let is_guarded = index.is_guard(first.value.ty.peeled());
         if is_local && is_guarded && contains(&first.value.ty, &Ty::is_unknown) {
-            leads.push(Lead::May(Node::AnyType(Use::Drop)));
+            effects.push(Effect::May(Node::AnyType(Use::Drop)));
         }
         // Any code may have filled a container that is reached through a guard or a reference.
         if index
@@ -437,14 +449,14 @@ impl Cursor<'_> {
                 function,
                 class: None,
             }
-            .through(&innermost, leads);
+            .through(&innermost, effects);
         }
     }
 
-    /// Adds to `leads` the code that may run when the callee applies the operation `used` to its
+    /// Adds to `effects` the code that may run when the callee applies the operation `used` to its
     /// arguments. Only parameters whose declared type hides the concrete type, such as generic
     /// ones, are considered.
-    pub(super) fn arguments_used(self, used: Use, leads: &mut Vec<Lead>) {
+    pub(super) fn arguments_used(self, used: Use, effects: &mut Vec<Effect>) {
         let (index, Some(data)) = (self.index(), self.declaration()) else {
             return;
         };
@@ -469,8 +481,8 @@ impl Cursor<'_> {
                 Some(generic) => generic
                     .args()
                     .iter()
-                    .for_each(|arg| operand.used_as(arg, used, leads)),
-                None => operand.used(used, leads),
+                    .for_each(|arg| operand.used_as(arg, used, effects)),
+                None => operand.used(used, effects),
             }
         }
 
@@ -483,7 +495,7 @@ impl Cursor<'_> {
                 function,
                 class: None,
             }
-            .through(&self.value.ty, leads);
+            .through(&self.value.ty, effects);
         }
     }
 }

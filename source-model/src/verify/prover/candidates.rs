@@ -6,8 +6,8 @@ use crate::base::locks::LockFamily;
 use crate::body::typed::{Called, Detail, NodeKind};
 use crate::types::Ty;
 use crate::types::index::Owner;
+use crate::verify::prover::effects::{Effect, Node, Use};
 use crate::verify::prover::identity::may_be_equal;
-use crate::verify::prover::leads::{Lead, Node, Use};
 use crate::verify::prover::lowered::Cursor;
 use crate::verify::prover::values::{contains, is_opaque};
 
@@ -47,14 +47,14 @@ pub(crate) fn traits_by_result(name: &str) -> &'static [&'static str] {
 }
 
 impl<'a> Cursor<'a> {
-    /// Adds to `leads` the trait impls that the call may select by its result type, as `into` and
+    /// Adds to `effects` the trait impls that the call may select by its result type, as `into` and
     /// `collect` do. Type inference often does not know that type.
-    pub(super) fn by_result(self, leads: &mut Vec<Lead>) {
+    pub(super) fn by_result(self, effects: &mut Vec<Effect>) {
         let (index, name) = (self.index(), self.name());
         let (first, traits) = (self.operands().next(), traits_by_result(&name));
-        let is_of_option = self.receiver().is_some_and(|own| {
+        let is_of_option = self.receiver().is_some_and(|receiver| {
             index
-                .derefs(&own.value.ty)
+                .derefs(&receiver.value.ty)
                 .any(|ty| ty.head() == Some(index.well_known.option))
         });
         if traits.is_empty() || (name == "take" && (is_of_option || self.operands().count() > 1)) {
@@ -64,18 +64,18 @@ impl<'a> Cursor<'a> {
         let is_conversion = traits.contains(&"From");
         let is_open = is_conversion || self.value.ty.is_unit() || self.is_item();
         if traits == ["Default"] && !is_open && !is_opaque(&self.value.ty) {
-            return self.used(Use::Default, leads);
+            return self.used(Use::Default, effects);
         }
         let source = first.filter(|_| is_conversion);
-        let source = source.as_ref().map(|own| &own.value.ty);
+        let source = source.as_ref().map(|operand| &operand.value.ty);
         let target =
             (!is_open && traits != ["Default"]).then(|| self.selecting(&self.result_type()));
-        self.implementations(traits, source, target.as_ref(), leads);
+        self.implementations(traits, source, target.as_ref(), effects);
     }
 
     /// Returns the type of this call. The signature gives that of a function's last expression.
     fn result_type(self) -> Ty {
-        let is_last = self.around().all(|own| own.is_plain_block());
+        let is_last = self.around().all(|outer| outer.is_plain_block());
         let declared = self
             .declared_result()
             .filter(|ty| is_last && matches!(ty, Ty::Adt(..)));
@@ -95,7 +95,7 @@ impl<'a> Cursor<'a> {
     /// Returns the part of a result type that selects an impl. The elements of a collection do not.
     fn selecting(self, ty: &Ty) -> Ty {
         let known = &self.index().well_known;
-        let parts = |parts: &[Ty]| parts.iter().map(|own| self.selecting(own)).collect();
+        let parts = |parts: &[Ty]| parts.iter().map(|part| self.selecting(part)).collect();
         match ty {
             Ty::Adt(id, args) if [known.option, known.result].contains(id) => {
                 Ty::Adt(*id, parts(args))
@@ -111,18 +111,18 @@ impl<'a> Cursor<'a> {
         let of_trait = self
             .index()
             .trait_impl_of(method)
-            .and_then(|own| own.trait_name());
+            .and_then(|of_impl| of_impl.trait_name());
         of_trait.is_some_and(|name| match self.kind() {
             NodeKind::Try => name == "From",
             _ => {
-                self.declaration().is_none_or(|own| own.is_model)
+                self.declaration().is_none_or(|data| data.is_model)
                     && traits_by_result(&self.name()).contains(&name.as_str())
             }
         })
     }
 
-    /// Adds to `leads` the `From` impls with which a `?` may convert the error of `result`.
-    pub(super) fn converts_error(self, result: &Ty, leads: &mut Vec<Lead>) {
+    /// Adds to `effects` the `From` impls with which a `?` may convert the error of `result`.
+    pub(super) fn converts_error(self, result: &Ty, effects: &mut Vec<Effect>) {
         let (index, returned) = (self.index(), self.declared_result());
         let returns = |id| returned.as_ref().filter(|ty| ty.head() == Some(id));
         if returns(index.well_known.option).is_some() {
@@ -130,27 +130,27 @@ impl<'a> Cursor<'a> {
         }
         let target = returns(index.well_known.result).map(|ty| ty.arg(1));
         let target = target.filter(|ty| matches!(ty, Ty::Adt(..)));
-        self.implementations(&["From"], Some(&result.arg(1)), target.as_ref(), leads);
+        self.implementations(&["From"], Some(&result.arg(1)), target.as_ref(), effects);
     }
 
-    /// Adds to `leads` the methods of the impls of `traits`. If `target` is given, the impl's self
-    /// type must possibly occur in it. If `source` is given, the method's first parameter must
+    /// Adds to `effects` the methods of the impls of `traits`. If `target` is given, the impl's
+    /// self type must possibly occur in it. If `source` is given, the method's first parameter must
     /// possibly accept it.
     pub(super) fn implementations(
         self,
         traits: &'static [&'static str],
         source: Option<&Ty>,
         target: Option<&Ty>,
-        leads: &mut Vec<Lead>,
+        effects: &mut Vec<Effect>,
     ) {
         let is_any = |ty: &Ty| matches!(ty, Ty::Unknown(_) | Ty::Param(..) | Ty::Dyn(_));
-        let sources = source.map(|own| Vec::from_iter(self.index().derefs(own)));
-        let sources = sources.filter(|own| !own.iter().any(is_any));
-        let target = target.filter(|own| !contains(own, &is_any));
+        let sources = source.map(|ty| Vec::from_iter(self.index().derefs(ty)));
+        let sources = sources.filter(|types| !types.iter().any(is_any));
+        let target = target.filter(|ty| !contains(ty, &is_any));
         // A waker's type is erased, so it may come from any crate.
         let krate = self.selecting_crate().filter(|_| !traits.contains(&"Wake"));
         if sources.is_none() && target.is_none() {
-            return leads.push(Lead::May(Node::Impls(traits, krate)));
+            return effects.push(Effect::May(Node::Impls(traits, krate)));
         }
 
         let is_foreign = |ty: &Ty| matches!(ty, Ty::Outside(..));
@@ -159,15 +159,18 @@ impl<'a> Cursor<'a> {
                 may_be_equal(ty, declared.peeled()) || (is_foreign(ty) && is_foreign(declared))
             })
         };
-        let fitting = self.prover.methods_of(traits, krate).filter(|own| {
-            target.is_none_or(|target| contains(target, &|ty| may_be_equal(ty, &own.self_ty)))
-                && sources.as_ref().zip(own.operand.as_ref()).is_none_or(takes)
+        let fitting = self.prover.methods_of(traits, krate).filter(|method| {
+            target.is_none_or(|target| contains(target, &|ty| may_be_equal(ty, &method.self_ty)))
+                && sources
+                    .as_ref()
+                    .zip(method.operand.as_ref())
+                    .is_none_or(takes)
         });
-        let lead = match target.is_some_and(|own| !is_opaque(own)) {
-            true => Lead::may_call,
-            false => Lead::conversion,
+        let effect = match target.is_some_and(|ty| !is_opaque(ty)) {
+            true => Effect::may_call,
+            false => Effect::conversion,
         };
-        leads.extend(fitting.map(|own| lead(own.function)));
+        effects.extend(fitting.map(|method| effect(method.function)));
     }
 
     /// Returns `true` for a call whose path starts with a type parameter.
@@ -230,18 +233,20 @@ impl<'a> Cursor<'a> {
 
     /// Returns `true` if this unresolved call may be one of `function`, which has its name.
     pub(super) fn may_call_by_name(self, function: FnId) -> bool {
-        let mut leads = Vec::new();
-        self.among([function].into_iter(), &mut leads);
-        leads.iter().any(|lead| matches!(lead, Lead::Named(_)))
+        let mut effects = Vec::new();
+        self.among([function].into_iter(), &mut effects);
+        effects
+            .iter()
+            .any(|effect| matches!(effect, Effect::Named(_)))
     }
 
     /// Adds the workspace functions and the lock operations that have the same name as this call.
-    pub(super) fn by_name(self, leads: &mut Vec<Lead>) {
-        self.among(self.prover.named(self.name()), leads);
+    pub(super) fn by_name(self, effects: &mut Vec<Effect>) {
+        self.among(self.prover.named(self.name()), effects);
     }
 
     /// Adds those of `functions` that this unresolved call may be.
-    fn among(self, functions: impl Iterator<Item = FnId>, leads: &mut Vec<Lead>) {
+    fn among(self, functions: impl Iterator<Item = FnId>, effects: &mut Vec<Effect>) {
         let (index, name) = (self.index(), self.name());
         let n_operands = self.operands().count();
         let types: Vec<Ty> = self
@@ -249,13 +254,15 @@ impl<'a> Cursor<'a> {
             .take(1)
             .flat_map(|first| index.derefs(&first.value.ty).collect::<Vec<_>>())
             .collect();
-        let is_unknown = self.receiver().is_some_and(|own| !own.is_foreign())
+        let is_unknown = self
+            .receiver()
+            .is_some_and(|receiver| !receiver.is_foreign())
             && matches!(
                 types.last(),
                 Some(Ty::Unknown(_) | Ty::Param(..) | Ty::Dyn(_))
             );
 
-        for function in functions.filter(|own| self.can_name(*own)) {
+        for function in functions.filter(|function| self.can_name(*function)) {
             let data = index.fn_data(function);
             if data.def.params.len() + usize::from(data.def.self_param.is_some()) != n_operands {
                 continue;
@@ -293,7 +300,7 @@ impl<'a> Cursor<'a> {
 
             match (data.is_model, data.model.acquire) {
                 _ if !is_meant => {}
-                (false, _) => leads.push(Lead::guess(function)),
+                (false, _) => effects.push(Effect::guess(function)),
                 // Ordinary collections use the same method names as a concurrent map.
                 (true, Some(_))
                     if owner.is_some_and(|ty| {
@@ -302,9 +309,9 @@ impl<'a> Cursor<'a> {
                 {
                     self.operands()
                         .take(1)
-                        .for_each(|first| first.used(Use::Reach, leads));
+                        .for_each(|first| first.used(Use::Reach, effects));
                 }
-                (true, Some(_)) => leads.push(Lead::Operation(name)),
+                (true, Some(_)) => effects.push(Effect::Operation(name)),
                 (true, None) => {}
             }
         }

@@ -30,14 +30,14 @@ use crate::body::typed::{Called, Detail, NodeKind};
 use crate::syntax::ir::Name;
 use crate::types::Ty;
 use crate::types::index::{FnData, Owner};
-use crate::verify::prover::leads::{Escaped, Lead};
+use crate::verify::prover::effects::{Effect, Escaped};
 use crate::verify::prover::lowered::{Cursor, Guards};
 use crate::verify::prover::values::{contains, is_opaque};
 
 impl Cursor<'_> {
-    /// Adds to `leads` each guard that this expression moves to where the flow analysis cannot
+    /// Adds to `effects` each guard that this expression moves to where the flow analysis cannot
     /// track its release.
-    pub(super) fn escapes(self, leads: &mut Vec<Lead>) {
+    pub(super) fn escapes(self, effects: &mut Vec<Effect>) {
         if self.around().next().is_none_or(|outer| outer.is_jump()) {
             // The flow analysis does not track a guard returned to a call made by the compiler or a
             // library.
@@ -48,11 +48,11 @@ impl Cursor<'_> {
             let is_implicit = self.body.part > 0
                 || of_trait.is_some_and(|id| id.is_none_or(|id| !self.index().is_own_trait(id)));
             let owned = self.guards().owned.iter().cloned();
-            leads.extend(owned.map(|guard| {
+            effects.extend(owned.map(|guard| {
                 if is_implicit {
-                    Lead::Escapes(Escaped::Of(guard))
+                    Effect::Escapes(Escaped::Of(guard))
                 } else {
-                    Lead::Returns(guard)
+                    Effect::Returns(guard)
                 }
             }));
         }
@@ -60,13 +60,13 @@ impl Cursor<'_> {
         match self.kind() {
             _ if self.is_call() => self
                 .operands()
-                .for_each(|operand| self.passes(operand, leads)),
+                .for_each(|operand| self.passes(operand, effects)),
             _ if let Some(name) = self.macro_name() => self
                 .operands()
-                .for_each(|operand| self.expands(&name, operand, leads)),
+                .for_each(|operand| self.expands(&name, operand, effects)),
             _ if self.is_aggregate() => self
                 .operands()
-                .for_each(|operand| self.moves(operand, leads)),
+                .for_each(|operand| self.moves(operand, effects)),
             NodeKind::Assign
             | NodeKind::Let
             | NodeKind::Return
@@ -74,12 +74,12 @@ impl Cursor<'_> {
             | NodeKind::Continue => {
                 self.operands()
                     .take(1)
-                    .for_each(|operand| self.moves(operand, leads));
+                    .for_each(|operand| self.moves(operand, effects));
             }
             // The flow analysis assumes that the error which `?` returns owns no guard.
             NodeKind::Try => {
                 let errors = self.operands().map(|result| result.value.ty.arg(1));
-                leads.extend(
+                effects.extend(
                     errors
                         .filter_map(|error| self.stored_guard(&error))
                         .map(typed),
@@ -89,9 +89,9 @@ impl Cursor<'_> {
         }
     }
 
-    /// Adds to `leads` the guards of `operand` that the flow analysis loses when this expression
+    /// Adds to `effects` the guards of `operand` that the flow analysis loses when this expression
     /// takes it, or never knew.
-    fn moves(self, operand: Cursor<'_>, leads: &mut Vec<Lead>) {
+    fn moves(self, operand: Cursor<'_>, effects: &mut Vec<Effect>) {
         let owned = &operand.guards().owned;
         // A library function that takes a container leaves no guard in it. The flow analysis does,
         // if the method is declared behind a `Deref`, as a vector's `into_iter` is.
@@ -105,7 +105,7 @@ impl Cursor<'_> {
             &self.guards().after
         };
         let is_lost = |guard: &&Arc<_>| !self.is_jump() && !followed.contains(guard);
-        leads.extend(owned.iter().filter(is_lost).map(escaped));
+        effects.extend(owned.iter().filter(is_lost).map(escaped));
 
         // `None` and `Vec::new()` have the type of a guard's owner, but no guard.
         let is_empty = (operand.is_item() || operand.kind() == NodeKind::Call)
@@ -125,27 +125,27 @@ impl Cursor<'_> {
             }
             _ => self.stored_guard(&operand.value.ty),
         };
-        leads.extend(untracked.map(typed));
+        effects.extend(untracked.map(typed));
     }
 
-    /// Adds to `leads` all guards that this value owns.
-    fn give_up(self, leads: &mut Vec<Lead>) {
+    /// Adds to `effects` all guards that this value owns.
+    fn give_up(self, effects: &mut Vec<Effect>) {
         let owned = &self.guards().owned;
-        leads.extend(owned.iter().map(escaped));
-        leads.extend(
+        effects.extend(owned.iter().map(escaped));
+        effects.extend(
             self.stored_guard(&self.value.ty)
                 .filter(|_| owned.is_empty())
                 .map(typed),
         );
     }
 
-    /// Adds to `leads` the guards of `operand` that may outlive this call of a macro.
-    fn expands(self, name: &str, operand: Cursor<'_>, leads: &mut Vec<Lead>) {
+    /// Adds to `effects` the guards of `operand` that may outlive this call of a macro.
+    fn expands(self, name: &str, operand: Cursor<'_>, effects: &mut Vec<Effect>) {
         // As a statement, `pin!(x)` is tokio's, which hides `x` behind a reference to it.
         let hides =
             name == "pin" && self.is_statement() && !matches!(operand.value.ty, Ty::Future(_));
         match operand.kind() {
-            _ if name == "vec" => self.moves(operand, leads),
+            _ if name == "vec" => self.moves(operand, effects),
             _ if has_rule(name) && !hides => {}
             _ if is_format_macro_name(name) => {}
             // The expansion may declare this variable in the enclosing block.
@@ -155,22 +155,24 @@ impl Cursor<'_> {
                     .operands()
                     .take(1)
                     .flat_map(|value| &value.guards().owned);
-                leads.extend(
+                effects.extend(
                     bound
-                        .filter(|own| after.contains(own) && !before.contains(own))
+                        .filter(|guard| after.contains(guard) && !before.contains(guard))
                         .map(escaped),
                 );
             }
-            _ => operand.give_up(leads),
+            _ => operand.give_up(effects),
         }
     }
 
-    /// Adds to `leads` the guards of `operand` that may outlive this call.
-    fn passes(self, operand: Cursor<'_>, leads: &mut Vec<Lead>) {
+    /// Adds to `effects` the guards of `operand` that may outlive this call.
+    fn passes(self, operand: Cursor<'_>, effects: &mut Vec<Effect>) {
         let (index, declaration) = (self.index(), self.declaration());
-        let is_receiver = self.receiver().is_some_and(|own| own.id == operand.id);
+        let is_receiver = self
+            .receiver()
+            .is_some_and(|receiver| receiver.id == operand.id);
         if !is_receiver {
-            leads.extend(self.taken_through(operand).map(typed));
+            effects.extend(self.taken_through(operand).map(typed));
         }
 
         // An unknown function that takes the future of an acquisition also gets its guard.
@@ -178,29 +180,29 @@ impl Cursor<'_> {
             && declaration.is_none()
             && self.callee.is_some()
         {
-            leads.push(escaped(&Arc::new(acquisition.clone())));
+            effects.push(escaped(&Arc::new(acquisition.clone())));
         }
 
         match declaration {
             Some(data) if !operand.is_moved() => {
                 if removes_some(data) && !index.is_guard(&operand.value.ty) {
-                    leads.extend(operand.guards().owned.iter().map(escaped));
+                    effects.extend(operand.guards().owned.iter().map(escaped));
                 }
             }
             Some(data) if data.model.forget || self.keeps_unseen(data, operand) => {
-                operand.give_up(leads);
+                operand.give_up(effects);
             }
             Some(data) if data.model.becomes.is_some() || self.ends_guards_of(data, operand) => {}
-            Some(_) => self.moves(operand, leads),
+            Some(_) => self.moves(operand, effects),
             // A constructor has no callee.
-            None if self.callee.is_none() => self.moves(operand, leads),
+            None if self.callee.is_none() => self.moves(operand, effects),
             // An unknown method may take an iterator by value, but reaches through a guard.
             None if is_receiver => {
                 let is_reached =
                     index.deref_step(&operand.value.ty).is_some() && !self.may_take_any_receiver();
                 let is_taken = !self.value.may_own() && !is_reached;
                 if is_taken && self.may_pass_on(operand) {
-                    operand.give_up(leads);
+                    operand.give_up(effects);
                 }
             }
             // A closure's own code shows what a call does with the guards that it has captured.
@@ -208,10 +210,10 @@ impl Cursor<'_> {
                 && self.is_first_operand(operand) =>
             {
                 if self.may_pass_on(operand) {
-                    self.moves(operand, leads);
+                    self.moves(operand, effects);
                 }
             }
-            None => operand.give_up(leads),
+            None => operand.give_up(effects),
         }
     }
 
@@ -224,10 +226,14 @@ impl Cursor<'_> {
                 || self
                     .index()
                     .trait_impl_of(function)
-                    .is_some_and(|own| own.self_type.is_none());
+                    .is_some_and(|of_impl| of_impl.self_type.is_none());
             !data.is_model
                 && is_of_trait
-                && data.def.self_param.as_ref().is_some_and(|own| !own.by_ref)
+                && data
+                    .def
+                    .self_param
+                    .as_ref()
+                    .is_some_and(|param| !param.by_ref)
         };
         matches!(self.name().as_str(), "into" | "try_into")
             || self.prover.named(self.name()).any(takes_self)
@@ -238,7 +244,7 @@ impl Cursor<'_> {
     fn taken_through(self, operand: Cursor<'_>) -> Option<Ty> {
         let (index, lent) = (self.index(), operand.value.ty.peeled());
         let model = self.declaration().map(|data| (data.is_model, data.model));
-        let is_guard = |own: Cursor<'_>| index.is_guard(own.value.ty.peeled());
+        let is_guard = |operand: Cursor<'_>| index.is_guard(operand.value.ty.peeled());
         let may_take = match model {
             _ if self.callee.is_none() || !matches!(operand.value.ty, Ty::Ref(_)) => false,
             Some((is_model, model)) if !is_model || model.take || model.clear => false,
@@ -255,7 +261,7 @@ impl Cursor<'_> {
     /// finds them in the result.
     fn keeps_unseen(self, data: &FnData, operand: Cursor<'_>) -> bool {
         if data.is_model {
-            let keeps = |own: Cursor<'_>| own.is_item() && own.may_keep_argument();
+            let keeps = |operand: Cursor<'_>| operand.is_item() && operand.may_keep_argument();
             return self.stores_in_receiver(data, operand)
                 || (data.model.yields && self.operands().any(keeps));
         }
@@ -280,7 +286,13 @@ impl Cursor<'_> {
     /// Returns `true` if a library method may store `operand` in its receiver, as `Sender::send`
     /// and `OnceCell::set` do, although their errors could return it.
     fn stores_in_receiver(self, data: &FnData, operand: Cursor<'_>) -> bool {
-        let is_own = |name: &Name| data.def.generics.params.iter().any(|own| own.name == *name);
+        let is_own = |name: &Name| {
+            data.def
+                .generics
+                .params
+                .iter()
+                .any(|param| param.name == *name)
+        };
         let is_content = |ty: &Ty| matches!(ty, Ty::Param(name, _) if !is_own(name));
         let Some(receiver) = &data.def.self_param else {
             return false;
@@ -312,7 +324,7 @@ impl Cursor<'_> {
     /// Returns the type that the callee declares for `operand`.
     fn declared(self, data: &FnData, operand: Cursor<'_>) -> Option<Ty> {
         let scope = self.index().fn_scope(data, None);
-        let at = self.operands().position(|own| own.id == operand.id)?;
+        let at = self.operands().position(|other| other.id == operand.id)?;
         match at.checked_sub(usize::from(data.def.self_param.is_some())) {
             Some(at) => Some(self.index().lower(&data.def.params.get(at)?.ty, &scope)),
             None => scope.self_ty,
@@ -390,7 +402,7 @@ impl Cursor<'_> {
 
     /// Returns `true` if this call moves each item of an iterator, with its guard, into a closure.
     fn spends_items(self) -> bool {
-        let is_iterator = |own: Cursor<'_>| self.index().is_iterator(&own.value.ty);
+        let is_iterator = |operand: Cursor<'_>| self.index().is_iterator(&operand.value.ty);
         self.receiver().is_some_and(is_iterator) && self.gives_guard_to_closure()
     }
 
@@ -403,7 +415,7 @@ impl Cursor<'_> {
                 && call
                     .operands()
                     .skip(1)
-                    .all(|own| own.guards().owned.is_empty())
+                    .all(|operand| operand.guards().owned.is_empty())
         };
         !self.shows_owner(&self.index().iterated(&self.value.ty))
             && std::iter::successors(Some(self), |call| call.receiver())
@@ -470,8 +482,10 @@ impl Cursor<'_> {
             // A function's result belongs to its caller, and a closure's result goes wherever the
             // closure goes. Polling an async block does not poll the value that it returns.
             let closure = self.user().map(|closure| self.to(closure));
-            return closure.is_none_or(|own| {
-                !matches!(own.value.ty, Ty::Future(_)) && !own.is_async_closure() && own.is_polled()
+            return closure.is_none_or(|closure| {
+                !matches!(closure.value.ty, Ty::Future(_))
+                    && !closure.is_async_closure()
+                    && closure.is_polled()
             });
         };
 
@@ -537,7 +551,7 @@ impl Cursor<'_> {
             !guards.before.contains(guard)
                 && !self
                     .operands()
-                    .any(|own| own.guards().after.contains(guard))
+                    .any(|operand| operand.guards().after.contains(guard))
         };
 
         guards.after.iter().filter(is_new).any(|guard| {
@@ -570,10 +584,10 @@ fn removes_some(data: &FnData) -> bool {
     (model.take || model.clear) && selects
 }
 
-fn escaped(guard: &Arc<Acquisition>) -> Lead {
-    Lead::Escapes(Escaped::Of(Arc::clone(guard)))
+fn escaped(guard: &Arc<Acquisition>) -> Effect {
+    Effect::Escapes(Escaped::Of(Arc::clone(guard)))
 }
 
-fn typed(guard: Ty) -> Lead {
-    Lead::Escapes(Escaped::Typed(guard))
+fn typed(guard: Ty) -> Effect {
+    Effect::Escapes(Escaped::Typed(guard))
 }

@@ -7,13 +7,12 @@ use std::sync::Arc;
 use crate::base::cfg::CfgExpr;
 use crate::base::ids::FnId;
 use crate::base::locks::{BodyId, LockFamily};
-use crate::base::tokens::is_word;
 use crate::body::facts::{Dispatch, Point, PointKind};
 use crate::body::flow::polling::is_format_macro_name;
 use crate::body::typed::{Detail, NodeKind};
 use crate::syntax::ir::Name;
 use crate::types::Ty;
-use crate::verify::prover::leads::{Escaped, Event, Lead, Node, Use};
+use crate::verify::prover::effects::{Effect, Escaped, Event, Node, Use};
 use crate::verify::prover::lowered::{Cursor, Lowered, first_segment, last_segment};
 use crate::verify::prover::values::{Origin, Walk};
 use crate::verify::prover::waits::is_initialiser;
@@ -76,7 +75,7 @@ impl Prover<'_> {
                 .iter()
                 .filter_map(|point| point_event(self, &lowered, point)),
         );
-        events.retain(|event| !event.leads.is_empty());
+        events.retain(|event| !event.effects.is_empty());
 
         if body.part == 0 {
             events.extend(self.unread_of_function(&lowered));
@@ -89,9 +88,9 @@ impl Prover<'_> {
     /// `#[instrument]`, the formatting of the arguments.
     fn entry_event(&self, function: FnId) -> Event {
         let (index, data) = (self.index, self.index.fn_data(function));
-        let mut leads = vec![Lead::Callee];
+        let mut effects = vec![Effect::Callee];
 
-        if let Some(args) = &data.instrument {
+        if let Some(called) = &data.instrument {
             let scope = index.fn_scope(data, None);
             let walk = Walk {
                 index,
@@ -106,16 +105,18 @@ impl Prover<'_> {
                 .iter()
                 .map(|param| index.lower(&param.ty, &scope))
                 .chain(scope.self_ty.clone());
-            types.for_each(|ty| walk.through(&ty, &mut leads));
-            let heads = args.iter().flat_map(|arg| arg.rsplit('(').skip(1));
-            let called =
-                heads.filter_map(|head| Name::find(head.rsplit(|char| !is_word(char)).next()?));
-            leads.extend(called.flat_map(|name| self.named(name)).map(Lead::guess));
+            types.for_each(|ty| walk.through(&ty, &mut effects));
+            effects.extend(
+                called
+                    .iter()
+                    .flat_map(|name| self.named(*name))
+                    .map(Effect::guess),
+            );
         }
 
         Event {
             step: Some(self.function_step(function)),
-            leads,
+            effects,
             ..Event::default()
         }
     }
@@ -137,7 +138,7 @@ impl Prover<'_> {
 /// analysis knows better than the syntax when a future is polled, a closure is called or a value is
 /// dropped.
 fn point_event(prover: &Prover<'_>, lowered: &Lowered, point: &Point) -> Option<Event> {
-    let (name, path, leads) = match &point.kind {
+    let (name, path, effects) = match &point.kind {
         PointKind::Call(call) => {
             // The call's expression knows whether all implementations are possible.
             let is_synchronous =
@@ -145,12 +146,16 @@ fn point_event(prover: &Prover<'_>, lowered: &Lowered, point: &Point) -> Option<
             let is_open = call.targets.len() > 1
                 && call.dispatch == Dispatch::Trait
                 && call.targets.iter().all(is_synchronous);
-            let lead = if is_open { Lead::Named } else { Lead::Calls };
-            let targets = call.targets.iter().map(|target| lead(*target));
+            let effect = if is_open {
+                Effect::Named
+            } else {
+                Effect::Calls
+            };
+            let targets = call.targets.iter().map(|target| effect(*target));
             (
                 call.name,
                 call.path,
-                targets.chain([Lead::Callee]).collect(),
+                targets.chain([Effect::Callee]).collect(),
             )
         }
         PointKind::Acquire(acquisition) => {
@@ -158,10 +163,10 @@ fn point_event(prover: &Prover<'_>, lowered: &Lowered, point: &Point) -> Option<
             (
                 acquisition.operation,
                 Some(path),
-                vec![Lead::Acquires(Arc::clone(acquisition))],
+                vec![Effect::Acquires(Arc::clone(acquisition))],
             )
         }
-        PointKind::Await { .. } => ("await".into(), None, vec![Lead::Suspends]),
+        PointKind::Await { .. } => ("await".into(), None, vec![Effect::Suspends]),
         _ => return None,
     };
 
@@ -179,13 +184,13 @@ fn point_event(prover: &Prover<'_>, lowered: &Lowered, point: &Point) -> Option<
         step,
         held,
         in_loop: None,
-        leads,
+        effects,
     })
 }
 
 impl Cursor<'_> {
     pub(super) fn event(self) -> Event {
-        let (mut step, mut leads) = (self.step(), Vec::new());
+        let (mut step, mut effects) = (self.step(), Vec::new());
         let krate = first_segment(&self.lowered.item).into();
 
         match (self.kind(), self.detail()) {
@@ -194,7 +199,7 @@ impl Cursor<'_> {
                     krate,
                     predicate: CfgExpr::clone(predicate),
                 };
-                leads.push(Lead::Unread(
+                effects.push(Effect::Unread(
                     "has code here that was not read".into(),
                     self.gap(),
                 ));
@@ -211,9 +216,10 @@ impl Cursor<'_> {
                     .before
                     .iter()
                     .filter(|guard| !self.guards().after.contains(guard));
-                leads.extend(dropped.map(|guard| Lead::Escapes(Escaped::Of(Arc::clone(guard)))));
+                effects
+                    .extend(dropped.map(|guard| Effect::Escapes(Escaped::Of(Arc::clone(guard)))));
             }
-            _ => self.leads(&mut leads),
+            _ => self.effects(&mut effects),
         }
 
         let mut held = self.guards().before.clone();
@@ -237,25 +243,26 @@ impl Cursor<'_> {
             step: Some(step),
             held,
             in_loop,
-            leads,
+            effects,
         }
     }
 
     /// Returns an [`Event`] for the work that a concurrent map does while it holds a shard lock:
     /// comparing keys, dropping values and calling closures.
     pub(super) fn event_within(self) -> Option<Event> {
-        let (acquisition, _) = self
-            .acquires
-            .as_ref()
-            .filter(|(own, _)| own.family == LockFamily::Map || own.momentary)?;
-        let mut leads = Vec::new();
-        self.call_leads(&mut leads);
-        leads.retain(|lead| !matches!(lead, Lead::Acquires(_) | Lead::Callee | Lead::Waits));
+        let (acquisition, _) = self.acquires.as_ref().filter(|(acquisition, _)| {
+            acquisition.family == LockFamily::Map || acquisition.momentary
+        })?;
+        let mut effects = Vec::new();
+        self.call_effects(&mut effects);
+        effects.retain(|effect| {
+            !matches!(effect, Effect::Acquires(_) | Effect::Callee | Effect::Waits)
+        });
         Some(Event {
             step: Some(self.step()),
             held: vec![Arc::new(acquisition.clone())],
             in_loop: None,
-            leads,
+            effects,
         })
     }
 
@@ -293,13 +300,13 @@ impl Cursor<'_> {
                 && is_in_scope
         };
         let dropped = |value: Cursor<'_>| {
-            let mut leads = Vec::new();
-            value.used(Use::Drop, &mut leads);
+            let mut effects = Vec::new();
+            value.used(Use::Drop, &mut effects);
             Event {
                 step: Some(value.step()),
                 held: held.clone(),
                 in_loop: None,
-                leads,
+                effects,
             }
         };
 
@@ -314,58 +321,58 @@ impl Cursor<'_> {
             .collect()
     }
 
-    fn leads(self, leads: &mut Vec<Lead>) {
-        let on_operands = |used: Use, leads: &mut Vec<Lead>| {
+    fn effects(self, effects: &mut Vec<Effect>) {
+        let on_operands = |used: Use, effects: &mut Vec<Effect>| {
             self.operands()
-                .for_each(|operand| operand.used(used, leads))
+                .for_each(|operand| operand.used(used, effects))
         };
-        self.call_leads(leads);
+        self.call_effects(effects);
         let name = self.ident();
         match self.kind() {
             _ if let Some(id) = self.static_id => {
-                leads.push(Lead::May(Node::Static(id, self.lowered.function)))
+                effects.push(Effect::May(Node::Static(id, self.lowered.function)))
             }
-            NodeKind::Path => self.item_leads(name, leads),
+            NodeKind::Path => self.item_effects(name, effects),
             NodeKind::Closure | NodeKind::Async if !self.is_detached() => {
-                leads.extend(self.code().map(|code| Lead::May(Node::Body(code))));
+                effects.extend(self.code().map(|code| Effect::May(Node::Body(code))));
             }
-            _ if let Some(name) = self.macro_name() => self.macro_leads(name, leads),
-            NodeKind::Await => self.operands().for_each(|future| future.polled(leads)),
+            _ if let Some(name) = self.macro_name() => self.macro_effects(name, effects),
+            NodeKind::Await => self.operands().for_each(|future| future.polled(effects)),
             NodeKind::MethodCall if name == "join" || name == "block_on" => self
                 .operands()
                 .last()
                 .into_iter()
-                .for_each(|future| future.polled(leads)),
+                .for_each(|future| future.polled(effects)),
             NodeKind::MethodCall if is_initialiser(&name) => {
-                leads.extend(
+                effects.extend(
                     self.receiver()
-                        .map(|cell| Lead::May(Node::Initialisers(cell.name()))),
+                        .map(|cell| Effect::May(Node::Initialisers(cell.name()))),
                 );
             }
             NodeKind::For if self.acquires.is_none() => self
                 .operands()
                 .take(1)
-                .for_each(|head| head.used(Use::Run, leads)),
+                .for_each(|head| head.used(Use::Run, effects)),
             NodeKind::Try => {
-                let results = self
-                    .operands()
-                    .filter(|own| own.value.ty.head() != Some(self.index().well_known.option));
-                results.for_each(|result| self.converts_error(&result.value.ty, leads));
+                let results = self.operands().filter(|operand| {
+                    operand.value.ty.head() != Some(self.index().well_known.option)
+                });
+                results.for_each(|result| self.converts_error(&result.value.ty, effects));
             }
             _ if self.is_operator() || self.is_not() => {
-                on_operands(Use::Operate, leads);
+                on_operands(Use::Operate, effects);
                 // A concurrent map's operators insert, get and remove entries.
                 let maps = self
                     .operands()
-                    .filter(|own| self.index().is_lock(own.value.ty.peeled()));
+                    .filter(|operand| self.index().is_lock(operand.value.ty.peeled()));
                 for map in maps {
                     // A comparison borrows a `RefCell`, as a clone does.
-                    map.used(Use::Clone, leads);
-                    map.used(Use::Reach, leads);
+                    map.used(Use::Clone, effects);
+                    map.used(Use::Reach, effects);
                 }
             }
-            NodeKind::Formatted => on_operands(Use::Format, leads),
-            NodeKind::Other => leads.push(Lead::Unread(
+            NodeKind::Formatted => on_operands(Use::Format, effects),
+            NodeKind::Other => effects.push(Effect::Unread(
                 "has syntax that was not read".into(),
                 self.gap(),
             )),
@@ -375,30 +382,34 @@ impl Cursor<'_> {
         if self.is_spawn() {
             let mut started = Vec::new();
             self.used(Use::Run, &mut started);
-            leads.extend(started.into_iter().map(|lead| Lead::InTask(lead.into())));
+            effects.extend(
+                started
+                    .into_iter()
+                    .map(|effect| Effect::InTask(effect.into())),
+            );
         }
-        self.dereferences(leads);
+        self.dereferences(effects);
         if self.may_be_dropped() {
-            self.used(Use::Drop, leads);
+            self.used(Use::Drop, effects);
         }
 
-        self.escapes(leads);
-        leads.extend(self.polling());
-        leads.extend(
+        self.escapes(effects);
+        effects.extend(self.polling());
+        effects.extend(
             (self.callee.is_some() && self.name().starts_with("block_on"))
-                .then_some(Lead::Suspends),
+                .then_some(Effect::Suspends),
         );
-        leads.extend(self.loses_future().then_some(Lead::LosesFuture));
-        leads.extend(self.loses_guard().then_some(Lead::LosesGuard));
+        effects.extend(self.loses_future().then_some(Effect::LosesFuture));
+        effects.extend(self.loses_guard().then_some(Effect::LosesGuard));
     }
 
-    /// Adds to `leads` the code that may run when this value is polled. A call of an `async fn` is
-    /// skipped, because it was handled as a call.
-    fn polled(self, leads: &mut Vec<Lead>) {
+    /// Adds to `effects` the code that may run when this value is polled. A call of an `async fn`
+    /// is skipped, because it was handled as a call.
+    fn polled(self, effects: &mut Vec<Effect>) {
         if self.declaration().is_some_and(|data| data.is_async) {
             return;
         }
-        self.used(Use::Run, leads);
+        self.used(Use::Run, effects);
         let is_taken_out = matches!(
             self.name().as_str(),
             "unwrap" | "expect" | "clone" | "as_mut"
@@ -409,46 +420,46 @@ impl Cursor<'_> {
             .around()
             .next()
             .is_some_and(|outer| outer.name() != "join");
-        leads.extend(
+        effects.extend(
             (is_unknown && is_awaited && (self.callee.is_none() || is_taken_out))
-                .then_some(Lead::Waits),
+                .then_some(Effect::Waits),
         );
     }
 
-    /// Adds to `leads` the code that may run because a function is used as a value here. Any code
+    /// Adds to `effects` the code that may run because a function is used as a value here. Any code
     /// that receives the value may call it.
-    fn item_leads(self, name: Name, leads: &mut Vec<Lead>) {
+    fn item_effects(self, name: Name, effects: &mut Vec<Effect>) {
         if self.is_detached() {
             return;
         }
 
         let index = self.index();
         if let Ty::Callable(callable) = &self.value.ty {
-            self.used(Use::Run, leads);
+            self.used(Use::Run, effects);
             // A library function may acquire a lock that it takes as a parameter.
             let locks = callable
                 .params
                 .iter()
                 .filter(|ty| callable.body.is_none() && index.is_lock(ty.peeled()));
-            leads.extend(locks.map(|lock| Lead::Exposes(None, lock.peeled().clone())));
+            effects.extend(locks.map(|lock| Effect::Exposes(None, lock.peeled().clone())));
         } else if name.starts_with(char::is_lowercase) {
-            leads.extend(self.prover.named(name).map(Lead::guess));
+            effects.extend(self.prover.named(name).map(Effect::guess));
         }
 
-        leads.extend(
+        effects.extend(
             self.prover
                 .is_function_constant(name)
-                .then_some(Lead::Elsewhere),
+                .then_some(Effect::Elsewhere),
         );
         if name == "to_string" {
-            self.implementations(&["Display"], None, None, leads);
+            self.implementations(&["Display"], None, None, effects);
         }
-        leads.extend(matches!(name.as_str(), "join" | "recv" | "wait").then_some(Lead::Waits));
-        leads.push(Lead::Callee);
-        self.by_result(leads);
+        effects.extend(matches!(name.as_str(), "join" | "recv" | "wait").then_some(Effect::Waits));
+        effects.push(Effect::Callee);
+        self.by_result(effects);
     }
 
-    fn macro_leads(self, name: Name, leads: &mut Vec<Lead>) {
+    fn macro_effects(self, name: Name, effects: &mut Vec<Effect>) {
         if INERT.contains(&name.as_str()) {
             return;
         }
@@ -457,9 +468,9 @@ impl Cursor<'_> {
             || self.prover.workspace.sources.macros.defines(name)
         {
             let reason = "stands for code that was not read".into();
-            leads.push(Lead::Unread(reason, self.gap()));
+            effects.push(Effect::Unread(reason, self.gap()));
         }
-        leads.push(Lead::Callee);
+        effects.push(Effect::Callee);
 
         let uses: &[Use] = match name.as_str() {
             "vec" | "smallvec" => &[Use::Clone],
@@ -468,26 +479,28 @@ impl Cursor<'_> {
                     .operands()
                     .filter(|operand| !operand.is_plain_block() && !operand.is_jump())
                     .collect();
-                return futures.into_iter().for_each(|future| future.polled(leads));
+                return futures
+                    .into_iter()
+                    .for_each(|future| future.polled(effects));
             }
             "write" | "writeln" | "panic" | "unreachable" | "todo" | "unimplemented" | "dbg"
             | "bail" | "anyhow" | "ensure" => &[Use::Format, Use::Operate],
             _ if name.contains("assert") => &[Use::Format, Use::Operate],
             _ if name.contains("print") || name.starts_with("format") => &[Use::Format],
             _ if is_format_macro_name(&name) || name.ends_with("span") => {
-                leads.extend(LOGGING.map(|krate| Lead::May(Node::KeptBy(krate.into()))));
+                effects.extend(LOGGING.map(|krate| Effect::May(Node::KeptBy(krate.into()))));
                 &[Use::Format]
             }
             _ => &[Use::Any],
         };
 
         self.operands()
-            .for_each(|operand| uses.iter().for_each(|used| operand.used(*used, leads)));
+            .for_each(|operand| uses.iter().for_each(|used| operand.used(*used, effects)));
     }
 
-    /// Adds to `leads` the code that implicit dereferences of this value may run: `Deref` impls,
+    /// Adds to `effects` the code that implicit dereferences of this value may run: `Deref` impls,
     /// and the initialiser of a lazy cell.
-    fn dereferences(self, leads: &mut Vec<Lead>) {
+    fn dereferences(self, effects: &mut Vec<Effect>) {
         let index = self.index();
         let has_field = |outer: Cursor<'_>| match (outer.kind(), self.value.ty.peeled().head()) {
             (NodeKind::Field, Some(ty)) => index
@@ -503,32 +516,32 @@ impl Cursor<'_> {
         for ty in index.derefs(&self.value.ty).filter_map(|ty| ty.head()) {
             if index.is_model_type(ty) {
                 let is_lazy = last_segment(&index.type_data(ty).path).starts_with("Lazy");
-                leads.extend(
+                effects.extend(
                     (is_lazy && matches!(self.kind(), NodeKind::Field | NodeKind::Variable))
-                        .then_some(Lead::Stored(None)),
+                        .then_some(Effect::Stored(None)),
                 );
                 continue;
             }
             let impls = index
                 .impls_of_type(ty)
-                .filter(|data| data.of_trait.is_some_and(|own| index.is_deref(own)));
-            leads.extend(
+                .filter(|data| data.of_trait.is_some_and(|id| index.is_deref(id)));
+            effects.extend(
                 impls
                     .flat_map(|data| data.fns.values().copied())
-                    .map(Lead::may_call),
+                    .map(Effect::may_call),
             );
         }
 
         if matches!(self.kind(), NodeKind::Deref | NodeKind::Field)
-            && self.operands().any(|own| {
+            && self.operands().any(|operand| {
                 matches!(
-                    own.value.ty.peeled(),
+                    operand.value.ty.peeled(),
                     Ty::Unknown(_) | Ty::Param(..) | Ty::Outside(..)
                 )
             })
         {
             self.operands()
-                .for_each(|operand| operand.used(Use::Operate, leads));
+                .for_each(|operand| operand.used(Use::Operate, effects));
         }
     }
 
@@ -555,7 +568,7 @@ impl Cursor<'_> {
             // The receiver, which held the value, has been counted.
             NodeKind::MethodCall if self.is_unwrapping() => self
                 .receiver()
-                .is_none_or(|own| !own.guards().owned.is_empty()),
+                .is_none_or(|receiver| !receiver.guards().owned.is_empty()),
             NodeKind::MethodCall | NodeKind::Call | NodeKind::ValueCall => {
                 !self.declaration().is_some_and(|data| data.is_async)
             }

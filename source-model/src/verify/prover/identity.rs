@@ -5,7 +5,7 @@ use crate::base::locks::{Acquisition, LockClass};
 use crate::syntax::ir::Name;
 use crate::types::Ty;
 use crate::verify::prover::Prover;
-use crate::verify::prover::leads::Escaped;
+use crate::verify::prover::effects::Escaped;
 use crate::verify::prover::lowered::first_segment;
 use crate::verify::prover::values::contains;
 
@@ -28,8 +28,8 @@ impl Prover<'_> {
                     .typed
                     .evaluated()
                     .filter_map(|expr| expr.inferred().acquires.as_ref());
-                let mut here = all.filter(|(own, _)| {
-                    (own.span, own.in_macro) == (acquisition.span, acquisition.in_macro)
+                let mut here = all.filter(|(other, _)| {
+                    (other.span, other.in_macro) == (acquisition.span, acquisition.in_macro)
                 });
                 here.next().map(|(_, ty)| ty.clone())
             });
@@ -104,10 +104,12 @@ impl<'a> Lock<'a> {
             return true;
         };
         let traits = bounds.iter().filter_map(|bound| bound.of_trait);
-        traits.filter(|own| index.is_own_trait(*own)).all(|own| {
-            let mut impls = index.impls_of_trait(own);
-            impls.any(|data| data.self_type.is_none_or(|ty| ty == *id))
-        })
+        traits
+            .filter(|of_trait| index.is_own_trait(*of_trait))
+            .all(|of_trait| {
+                let mut impls = index.impls_of_trait(of_trait);
+                impls.any(|data| data.self_type.is_none_or(|ty| ty == *id))
+            })
     }
 
     /// Returns `true` if the method `name` acquires locks of this lock's type.

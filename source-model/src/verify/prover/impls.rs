@@ -37,7 +37,7 @@ impl Impls {
                 continue;
             };
             let errors = ["Err", "Error"]
-                .map(|own| data.assoc.get(&Name::new(own)))
+                .map(|name| data.assoc.get(&Name::new(name)))
                 .into_iter()
                 .flatten();
             impls.errors.extend(
@@ -45,16 +45,16 @@ impl Impls {
             );
 
             let is_for_library = !index.crate_of(data.module).is_model
-                && data.self_type.is_none_or(|own| index.is_model_type(own));
+                && data.self_type.is_none_or(|ty| index.is_model_type(ty));
             let mut functions = Vec::from_iter(data.fns.values().copied());
             functions.sort_unstable();
 
             for function in functions {
                 let declared = index.fn_data(function);
                 let (scope, params) = (index.fn_scope(declared, None), &declared.def.params);
-                let operands = params.iter().map(|own| index.lower(&own.ty, &scope));
+                let operands = params.iter().map(|param| index.lower(&param.ty, &scope));
                 let operands: Vec<Ty> = operands.collect();
-                let taken = operands.iter().filter_map(|own| own.peeled().head());
+                let taken = operands.iter().filter_map(|ty| ty.peeled().head());
                 for ty in taken.filter(|_| is_for_library) {
                     impls.by_operand.entry(ty).or_default().push(idx);
                 }
@@ -86,8 +86,8 @@ impl Prover<'_> {
         let methods = names
             .filter_map(|name| self.impls().by_trait.get(&name))
             .flatten();
-        methods.filter(move |own| {
-            krate.is_none_or(|krate| self.sees(krate, self.index.fn_data(own.function).module))
+        methods.filter(move |method| {
+            krate.is_none_or(|krate| self.sees(krate, self.index.fn_data(method.function).module))
         })
     }
 }

@@ -12,8 +12,8 @@ use crate::body::typed::{Detail, ExprRef, NodeKind};
 use crate::syntax::ir::{BinaryOp, Name, Pat};
 use crate::types::Ty;
 use crate::verify::prover::Prover;
+use crate::verify::prover::effects::own_body;
 use crate::verify::prover::identity::may_be_equal;
-use crate::verify::prover::leads::own_body;
 use crate::verify::prover::lowered::Cursor;
 
 /// A call, acquisition or spawn that is reachable from the queried function.
@@ -261,10 +261,14 @@ impl Cursor<'_> {
             return false;
         };
         if let (Some(left), Some(right)) = (head.child(0), head.child(1)) {
-            if let (Detail::Range, Some(start), Some(end)) =
-                (head.detail(), left.integer(), right.integer())
+            // A loop over numbers runs unless its range is empty. Only a large one has no value
+            // here.
+            if self.kind() == NodeKind::For
+                && head.kind() == NodeKind::Tuple
+                && right.kind() == NodeKind::Literal
+                && let Some(start) = left.integer()
             {
-                return start >= end;
+                return right.integer().is_some_and(|end| start >= end);
             }
             let is_extreme = right
                 .descendants()
@@ -301,8 +305,9 @@ impl Cursor<'_> {
         }
 
         let is_of_library = self.declaration().is_some_and(|data| data.is_model);
-        let is_variant = |own: Cursor<'_>| {
-            own.value.ty.head() == Some(self.index().well_known.option) && !own.varies(fixed)
+        let is_variant = |receiver: Cursor<'_>| {
+            receiver.value.ty.head() == Some(self.index().well_known.option)
+                && !receiver.varies(fixed)
         };
         if is_of_library && self.receiver().is_some_and(is_variant) && !is_assumed("if") {
             return Some(
@@ -355,7 +360,7 @@ impl Cursor<'_> {
                 .filter(|other| other.id < self.id && other.body == self.body && !is_around(other))
         };
         let exits =
-            |branch: &Cursor<'_>| branch.is_branch() && branch.parts().any(|own| own.is_jump());
+            |branch: &Cursor<'_>| branch.is_branch() && branch.parts().any(|part| part.is_jump());
 
         if !is_assumed("if")
             && self

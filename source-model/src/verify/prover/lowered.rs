@@ -220,7 +220,7 @@ impl<'a> Cursor<'a> {
             NodeKind::MethodCall if outer.is_first_operand(self) => outer
                 .declaration()
                 .and_then(|data| data.def.self_param.as_ref())
-                .is_some_and(|own| !own.by_ref),
+                .is_some_and(|param| !param.by_ref),
             _ => true,
         }
     }

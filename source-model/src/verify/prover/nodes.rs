@@ -14,7 +14,7 @@ use crate::types::index::{Def, ImplData, Shape, TypeData};
 use crate::types::infer::TypeScope;
 use crate::types::resolve::Namespace;
 use crate::verify::prover::Prover;
-use crate::verify::prover::leads::{Event, Lead, Node, Use, own_body};
+use crate::verify::prover::effects::{Effect, Event, Node, Use, own_body};
 use crate::verify::prover::lowered::{Cursor, first_segment, last_segment};
 use crate::verify::prover::reaching::possible_callers;
 use crate::verify::prover::values::{Origin, Walk, contains, is_error_trait};
@@ -83,7 +83,7 @@ impl Prover<'_> {
 
     fn new_events(&self, node: Node) -> Vec<Event> {
         let index = self.index;
-        let leads = match node {
+        let effects = match node {
             Node::Body(body) => return self.body_events(body),
             Node::Static(id, function) => {
                 let lowered = self.lowered_static(id, function);
@@ -91,7 +91,7 @@ impl Prover<'_> {
                 return events.chain(self.unread_of_name(lowered.item)).collect();
             }
             Node::Type(ty, used) => {
-                let own = Event::of(self.type_leads(ty, used));
+                let own = Event::of(self.type_effects(ty, used));
                 return self
                     .unread_of_type(ty, used)
                     .into_iter()
@@ -108,7 +108,7 @@ impl Prover<'_> {
                 .collect(),
             Node::AnyError(used) => {
                 let errors = self.own_types().filter(|ty| self.may_be_error(*ty));
-                errors.map(|ty| Lead::May(Node::Type(ty, used))).collect()
+                errors.map(|ty| Effect::May(Node::Type(ty, used))).collect()
             }
             Node::Wrapped(function, ty) => self.wrapped_in(function, ty),
             Node::Object(own, used) => {
@@ -119,7 +119,9 @@ impl Prover<'_> {
             }
             Node::Impls(traits, krate) => {
                 let methods = self.methods_of(traits, krate);
-                methods.map(|own| Lead::conversion(own.function)).collect()
+                methods
+                    .map(|method| Effect::conversion(method.function))
+                    .collect()
             }
             Node::MapsNamed(name) => self.maps_named(name),
             Node::Initialisers(cell) => self.initialisers(cell),
@@ -130,7 +132,7 @@ impl Prover<'_> {
             Node::Arguments(..) | Node::Stored(_) => Vec::new(),
         };
 
-        vec![Event::of(leads)]
+        vec![Event::of(effects)]
     }
 
     fn own_types(&self) -> impl Iterator<Item = TypeId> {
@@ -138,19 +140,19 @@ impl Prover<'_> {
         types.filter(|ty| !self.index.is_model_type(*ty))
     }
 
-    /// Returns the leads that one type adds to an operation on all types. Most types only lead to
+    /// Returns the effects that one type adds to an operation on all types. Most types only lead to
     /// others, so the search need not visit them.
-    fn among_all_types(&self, ty: TypeId, used: Use) -> Vec<Lead> {
+    fn among_all_types(&self, ty: TypeId, used: Use) -> Vec<Effect> {
         let events = self.events(Node::Type(ty, used));
-        let leads = events.iter().flat_map(|event| &event.leads);
-        let leads =
-            leads.filter(|lead| !matches!(lead, Lead::May(Node::Type(_, own)) if *own == used));
-        match leads
+        let effects = events.iter().flat_map(|event| &event.effects);
+        let effects = effects
+            .filter(|effect| !matches!(effect, Effect::May(Node::Type(_, own)) if *own == used));
+        match effects
             .clone()
-            .all(|lead| matches!(lead, Lead::May(Node::Body(_))))
+            .all(|effect| matches!(effect, Effect::May(Node::Body(_))))
         {
-            true => leads.cloned().collect(),
-            false => vec![Lead::May(Node::Type(ty, used))],
+            true => effects.cloned().collect(),
+            false => vec![Effect::May(Node::Type(ty, used))],
         }
     }
 
@@ -165,7 +167,11 @@ impl Prover<'_> {
                 .chain(by_name.map(|site| site.caller.id));
             let callers = BTreeSet::from_iter(callers.map(|body| FnId(body.function))).into_iter();
             callers
-                .filter(|own| !self.events(Node::Passed(*own, function, used)).is_empty())
+                .filter(|caller| {
+                    !self
+                        .events(Node::Passed(*caller, function, used))
+                        .is_empty()
+                })
                 .collect()
         };
         self.workspace
@@ -178,12 +184,15 @@ impl Prover<'_> {
     /// Returns `true` if the type is the error of an impl or implements `Error`, or if a derive or
     /// disabled code may do that.
     fn may_be_error(&self, ty: TypeId) -> bool {
-        let mut traits = self.index.impls_of_type(ty).filter_map(|own| own.of_trait);
-        traits.any(|own| is_error_trait(&self.index.trait_data(own).path))
+        let mut traits = self
+            .index
+            .impls_of_type(ty)
+            .filter_map(|of_impl| of_impl.of_trait);
+        traits.any(|id| is_error_trait(&self.index.trait_data(id).path))
             || self.impls().errors.contains(&ty)
-            || self.index.type_data(ty).derives.iter().any(|own| {
-                !STANDARD_DERIVES.contains(&own.as_str())
-                    && !matches!(own.as_str(), "Serialize" | "Deserialize")
+            || self.index.type_data(ty).derives.iter().any(|derive| {
+                !STANDARD_DERIVES.contains(&derive.as_str())
+                    && !matches!(derive.as_str(), "Serialize" | "Deserialize")
             })
             || !self.unread_of_type(ty, Use::Format).is_empty()
     }
@@ -191,31 +200,36 @@ impl Prover<'_> {
     fn passed_events(&self, (caller, callee): (FnId, FnId), used: Use) -> Vec<Event> {
         let (lowered, name) = (self.lowered(caller), self.index.fn_data(callee).name);
         let event = |call: Cursor<'_>| {
-            let mut leads = Vec::new();
+            let mut effects = Vec::new();
             let declared = call.declaration().map(|data| data.name);
             if declared == Some(name) && call.targets().contains(&callee) {
-                call.arguments_used(used, &mut leads);
+                call.arguments_used(used, &mut effects);
             } else if call.named == Some(callee) {
-                call.receives(used, &mut leads);
+                call.receives(used, &mut effects);
             } else if call.may_select(callee)
                 || (call.callee.is_some()
                     && declared.is_none()
                     && call.name() == name
                     && call.may_call_by_name(callee))
             {
-                call.operands().for_each(|own| own.used(used, &mut leads));
+                call.operands()
+                    .for_each(|operand| operand.used(used, &mut effects));
                 let is_unknown = call
                     .operands()
-                    .any(|own| own.value.ty.peeled().is_unknown());
-                leads.extend(Lead::on_any_value(used).into_iter().filter(|_| is_unknown));
+                    .any(|operand| operand.value.ty.peeled().is_unknown());
+                effects.extend(
+                    Effect::on_any_value(used)
+                        .into_iter()
+                        .filter(|_| is_unknown),
+                );
             }
-            (!leads.is_empty()).then(|| Event {
+            (!effects.is_empty()).then(|| Event {
                 step: Some(call.step()),
-                ..Event::of(leads)
+                ..Event::of(effects)
             })
         };
-        let calls = self.exprs(&lowered).filter(|own| {
-            own.callee.is_some() || own.named.is_some() || own.kind() == NodeKind::Try
+        let calls = self.exprs(&lowered).filter(|expr| {
+            expr.callee.is_some() || expr.named.is_some() || expr.kind() == NodeKind::Try
         });
         calls.filter_map(event).collect()
     }
@@ -223,11 +237,11 @@ impl Prover<'_> {
     fn variable_events(&self, function: FnId, used: Use) -> Vec<Event> {
         let lowered = self.lowered(function);
         let event = |expr: Cursor<'_>| {
-            let mut leads = Vec::new();
-            expr.used(used, &mut leads);
+            let mut effects = Vec::new();
+            expr.used(used, &mut effects);
             Event {
                 step: Some(expr.step()),
-                leads,
+                effects,
                 ..Event::default()
             }
         };
@@ -237,9 +251,9 @@ impl Prover<'_> {
             .collect()
     }
 
-    fn initialisers(&self, cell: Name) -> Vec<Lead> {
+    fn initialisers(&self, cell: Name) -> Vec<Effect> {
         let fills = |point: &Point| matches!(&point.kind, PointKind::Call(call) if is_initialiser(&call.name));
-        let mut leads = Vec::new();
+        let mut effects = Vec::new();
         for body in self
             .workspace
             .bodies()
@@ -249,17 +263,19 @@ impl Prover<'_> {
             let lowered = self.lowered(FnId(body.id.function));
             let calls = self.exprs(&lowered).filter(|call| {
                 is_initialiser(&call.name())
-                    && call.receiver().is_some_and(|own| own.name() == cell)
+                    && call
+                        .receiver()
+                        .is_some_and(|receiver| receiver.name() == cell)
             });
             calls
                 .flat_map(|call| call.operands().skip(1))
-                .for_each(|code| code.used(Use::Run, &mut leads));
+                .for_each(|code| code.used(Use::Run, &mut effects));
         }
-        leads
+        effects
     }
 
-    fn maps_named(&self, name: Name) -> Vec<Lead> {
-        let (index, mut leads) = (self.index, Vec::new());
+    fn maps_named(&self, name: Name) -> Vec<Effect> {
+        let (index, mut effects) = (self.index, Vec::new());
         for data in &index.types {
             for field in data.fields().filter(|field| field.name == name) {
                 let class = LockClass::Field {
@@ -275,12 +291,12 @@ impl Prover<'_> {
                 };
                 walk.through(
                     &index.lower(&field.ty, &TypeScope::of_module(data.module)),
-                    &mut leads,
+                    &mut effects,
                 );
             }
         }
-        leads.retain(|lead| matches!(lead, Lead::Exposes(..)));
-        leads
+        effects.retain(|effect| matches!(effect, Effect::Exposes(..)));
+        effects
     }
 
     /// Returns `true` if the operation `used` (drop, clone, ..) may call the methods of the impl
@@ -297,14 +313,14 @@ impl Prover<'_> {
             Some(Def::Outside(path)) => path,
             _ => data
                 .of_trait
-                .map_or(written, |own| self.index.trait_data(own).path),
+                .map_or(written, |id| self.index.trait_data(id).path),
         };
         (used.calls(&written) || used.calls(last_segment(&declared)))
             && (used != Use::Operate || self.crate_of_trait(data).is_none())
     }
 
-    fn wrapped_in(&self, function: FnId, ty: Name) -> Vec<Lead> {
-        let (lowered, mut leads) = (self.lowered(function), Vec::new());
+    fn wrapped_in(&self, function: FnId, ty: Name) -> Vec<Effect> {
+        let (lowered, mut effects) = (self.lowered(function), Vec::new());
         let makes = |call: &Cursor<'_>| {
             call.callee.is_some()
                 && call.declaration().is_none()
@@ -313,25 +329,23 @@ impl Prover<'_> {
         self.exprs(&lowered)
             .filter(makes)
             .flat_map(Cursor::operands)
-            .for_each(|given| given.used(Use::Any, &mut leads));
-        leads
+            .for_each(|given| given.used(Use::Any, &mut effects));
+        effects
     }
 
     /// Returns a possible call for each method of `impls`. Impls of the workspace's own traits are
     /// skipped, because other crates cannot call them.
-    fn methods<'a>(&self, impls: impl Iterator<Item = &'a ImplData>) -> Vec<Lead> {
-        let foreign = impls.filter(|data| {
-            data.of_trait
-                .is_none_or(|own| !self.index.is_own_trait(own))
-        });
+    fn methods<'a>(&self, impls: impl Iterator<Item = &'a ImplData>) -> Vec<Effect> {
+        let foreign =
+            impls.filter(|data| data.of_trait.is_none_or(|id| !self.index.is_own_trait(id)));
         let mut functions: Vec<FnId> = foreign
             .flat_map(|data| data.fns.values().copied())
             .collect();
         functions.sort_unstable();
-        functions.into_iter().map(Lead::may_call).collect()
+        functions.into_iter().map(Effect::may_call).collect()
     }
 
-    fn type_leads(&self, ty: TypeId, used: Use) -> Vec<Lead> {
+    fn type_effects(&self, ty: TypeId, used: Use) -> Vec<Effect> {
         let (index, data) = (self.index, self.index.type_data(ty));
         let taking = self.impls().taking(ty).iter();
         let taking = taking
@@ -340,9 +354,9 @@ impl Prover<'_> {
         let impls: Vec<&ImplData> = index
             .impls_of_type(ty)
             .chain(taking)
-            .filter(|own| self.is_called(own, used))
+            .filter(|of_impl| self.is_called(of_impl, used))
             .collect();
-        let mut leads = self.methods(impls.iter().copied());
+        let mut effects = self.methods(impls.iter().copied());
 
         for own in impls {
             let made = ["IntoIter", "IntoFuture"]
@@ -350,13 +364,13 @@ impl Prover<'_> {
                 .filter_map(|name| own.assoc.get(&Name::new(name)));
             let made =
                 made.filter_map(|ty| index.lower(ty, &TypeScope::of_module(own.module)).head());
-            leads.extend(
+            effects.extend(
                 made.filter(|ty| !index.is_model_type(*ty))
-                    .map(|ty| Lead::May(Node::Type(ty, used))),
+                    .map(|ty| Effect::May(Node::Type(ty, used))),
             );
         }
         if matches!(used, Use::Any | Use::Default | Use::Format) {
-            leads.extend(self.named_in_attributes(data));
+            effects.extend(self.named_in_attributes(data));
         }
 
         // Fields are private to the workspace, so only compiler-generated glue and derives can
@@ -402,15 +416,15 @@ impl Prover<'_> {
                     function: None,
                     class: Some(&class),
                 }
-                .through(&ty, &mut leads);
+                .through(&ty, &mut effects);
             }
         }
-        leads
+        effects
     }
 
     /// Returns a possible call for each function that the type's attributes name, as in
     /// `#[serde(with = "module")]`. Code derived by another crate may call these functions.
-    fn named_in_attributes(&self, data: &TypeData) -> Vec<Lead> {
+    fn named_in_attributes(&self, data: &TypeData) -> Vec<Effect> {
         if !has_foreign_derive(data) || self.index.crate_of(data.module).is_model {
             return Vec::new();
         }
@@ -423,7 +437,7 @@ impl Prover<'_> {
             .iter()
             .flat_map(|args| args.split(['=', ',']).skip(1));
 
-        let mut leads = Vec::new();
+        let mut effects = Vec::new();
         for value in values {
             let path = value
                 .split(['(', ')'])
@@ -442,7 +456,7 @@ impl Prover<'_> {
                 .index
                 .resolve(data.module, &[Name::new(last)], Namespace::Values);
             if is_lone && let Some(Def::Fn(function)) = in_scope.map(|found| found.def) {
-                leads.push(Lead::guess(function));
+                effects.push(Effect::guess(function));
             }
             let wanted = [
                 (last, owner.unwrap_or_default()),
@@ -457,14 +471,14 @@ impl Prover<'_> {
                 let named = Name::find(name)
                     .into_iter()
                     .flat_map(|name| self.named(name));
-                leads.extend(
+                effects.extend(
                     named
-                        .filter(|own| self.index.fn_data(*own).path.contains(within))
-                        .map(Lead::guess),
+                        .filter(|function| self.index.fn_data(*function).path.contains(within))
+                        .map(Effect::guess),
                 );
             }
         }
-        leads
+        effects
     }
 
     /// Returns the crate that declares the impl's trait, if it is a dependency without a library
@@ -481,7 +495,7 @@ impl Prover<'_> {
                 .crate_of(data.module)
                 .externs
                 .values()
-                .any(|own| own == krate)
+                .any(|dependency| dependency == krate)
         };
         Some(first_segment(path.as_str()))
             .filter(is_dependency)
@@ -490,10 +504,10 @@ impl Prover<'_> {
 
     /// Returns the workspace code and locks that the external crate `krate` may have stored. These
     /// are the impls of its traits, and all closures and locks passed to its functions.
-    fn kept_by(&self, krate: Name) -> Vec<Lead> {
+    fn kept_by(&self, krate: Name) -> Vec<Effect> {
         // `serde_json` calls the traits of `serde`.
-        let is_related = |own: &str| own.split('_').next() == krate.split('_').next();
-        let mut leads = self.methods(
+        let is_related = |other: &str| other.split('_').next() == krate.split('_').next();
+        let mut effects = self.methods(
             self.index
                 .impls
                 .iter()
@@ -504,7 +518,7 @@ impl Prover<'_> {
         let is_made = |data: &&TypeData| {
             is_related("serde") && data.derives.iter().any(|name| name == "Deserialize")
         };
-        leads.extend(
+        effects.extend(
             self.index
                 .types
                 .iter()
@@ -543,15 +557,15 @@ impl Prover<'_> {
                         .index
                         .derefs(&given.value.ty)
                         .find(|ty| self.index.is_lock(ty));
-                    leads.extend(
-                        lock.map(|lock| Lead::Exposes(given.value.place.class.clone(), lock)),
+                    effects.extend(
+                        lock.map(|lock| Effect::Exposes(given.value.place.class.clone(), lock)),
                     );
                     if contains(&given.value.ty, &|ty| matches!(ty, Ty::Callable(_))) {
-                        given.used(Use::Run, &mut leads);
+                        given.used(Use::Run, &mut effects);
                     }
                 }
             }
         }
-        leads
+        effects
     }
 }

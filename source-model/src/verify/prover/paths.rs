@@ -155,7 +155,7 @@ impl Paths {
                 let mut own = self.causes_of(edge, &ways);
                 for cause in own
                     .iter_mut()
-                    .filter(|own| own.blind == Some(Blind::Values))
+                    .filter(|cause| cause.blind == Some(Blind::Values))
                 {
                     cause.through = self.functions_on(edge, &to_lock);
                 }
@@ -241,7 +241,7 @@ fn cause(path: &[&Edge], guessed: Option<DoubtStep>) -> Option<Cause> {
     else {
         return None;
     };
-    let mut steps: Vec<DoubtStep> = path.iter().filter_map(|own| own.step.clone()).collect();
+    let mut steps: Vec<DoubtStep> = path.iter().filter_map(|edge| edge.step.clone()).collect();
     steps.dedup_by_key(|step| step.span);
     let last = &steps.last()?.subject;
     let (message, to_vouch_for) = match last {

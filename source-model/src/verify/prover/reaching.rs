@@ -12,8 +12,8 @@ use crate::base::tokens::is_word;
 use crate::body::facts::{Body, Dispatch, Point, PointKind};
 use crate::syntax::ir::Name;
 use crate::verify::prover::calls::is_scoped;
+use crate::verify::prover::effects::{Effect, Node};
 use crate::verify::prover::identity::Lock;
-use crate::verify::prover::leads::{Lead, Node};
 use crate::verify::prover::lowered::last_segment;
 use crate::verify::prover::waits::may_wait;
 use crate::verify::prover::{Goal, Prover, Subject};
@@ -48,7 +48,8 @@ pub(super) fn possible_callers(
     sites.map(|site| site.caller.id).chain(parent.flatten())
 }
 
-/// Returns `true` if a field, variable or accessor in the function of `body` is named after the lock.
+/// Returns `true` if a field, variable or accessor in the function of `body` is named after the
+/// lock.
 fn names_lock(workspace: &Workspace, body: BodyId, acquisition: &Acquisition) -> bool {
     let class = acquisition.lock.class.to_string();
     let name = last_segment(&class)
@@ -80,15 +81,15 @@ impl Reaching {
         };
         // A callee's parameter is the lock only for the caller that passes it.
         let passes_lock = |body: &Body| {
-            let is_lock = |own: &Acquisition, _| {
+            let is_lock = |acquisition: &Acquisition, _| {
                 let mut classes = locks.iter().map(|lock| &lock.acquisition.lock.class);
-                classes.any(|class| *class == own.lock.class)
+                classes.any(|class| *class == acquisition.lock.class)
             };
             let mut points = body.points.iter();
-            points.any(|own| {
+            points.any(|point| {
                 !prover
                     .workspace
-                    .effects_where(body, own, is_lock)
+                    .effects_where(body, point, is_lock)
                     .is_empty()
             })
         };
@@ -132,24 +133,28 @@ impl Reaching {
         let unknown = bodies.iter().filter(may_acquire);
         let guessed = by_name
             .map(|site| site.caller.id)
-            .chain(unknown.map(|own| own.id));
+            .chain(unknown.map(|body| body.id));
         let mut possible = certain.clone();
         close_over(&mut possible, guessed, callers);
 
         let is_implicit = |function: &FnId| {
             let own = prover.index.trait_impl_of(*function);
-            own.is_some_and(|own| own.of_trait.is_none_or(|id| !prover.index.is_own_trait(id)))
+            own.is_some_and(|of_impl| {
+                of_impl
+                    .of_trait
+                    .is_none_or(|id| !prover.index.is_own_trait(id))
+            })
         };
         Reaching {
             names: functions.iter().map(name).collect(),
             files: goals.iter().map(|body| body.span.file).collect(),
             is_implicit: functions.iter().any(is_implicit),
-            is_stored: prover.values().iter().any(|own| possible.contains(own))
-                || prover.has_initialiser(|lead| match lead {
-                    Lead::Calls(body) | Lead::Named(body) | Lead::May(Node::Body(body)) => {
+            is_stored: prover.values().iter().any(|body| possible.contains(body))
+                || prover.has_initialiser(|effect| match effect {
+                    Effect::Calls(body) | Effect::Named(body) | Effect::May(Node::Body(body)) => {
                         possible.contains(body)
                     }
-                    Lead::Acquires(own) => locks.iter().any(|lock| lock.is_like(own)),
+                    Effect::Acquires(own) => locks.iter().any(|lock| lock.is_like(own)),
                     _ => false,
                 }),
             certain,

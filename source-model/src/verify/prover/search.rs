@@ -16,8 +16,8 @@ use crate::base::ids::FnId;
 use crate::base::locks::{Acquisition, BodyId, Mode};
 use crate::syntax::ir::Name;
 use crate::types::CallableTy;
+use crate::verify::prover::effects::{Effect, Event, Gap, Node};
 use crate::verify::prover::identity::Lock;
-use crate::verify::prover::leads::{Event, Gap, Lead, Node};
 use crate::verify::prover::paths::{Blind, Cause, End, Paths, Role};
 use crate::verify::prover::reaching::Reaching;
 use crate::verify::prover::unread::is_for_tests;
@@ -193,7 +193,7 @@ impl<'a> Search<'a> {
     }
 
     fn finish(&mut self) {
-        while let Some(idx) = self.open.iter().position(|own| !own.is_empty()) {
+        while let Some(idx) = self.open.iter().position(|queue| !queue.is_empty()) {
             while let Some(visit) = self.open[idx].pop_front() {
                 if !self.cuts(visit) {
                     self.visit(visit);
@@ -315,7 +315,7 @@ impl<'a> Search<'a> {
                 let signature = self.signatures[idx].as_deref();
                 let others = signature
                     .into_iter()
-                    .flat_map(|own| prover.stored_library_code(own));
+                    .flat_map(|ty| prover.stored_library_code(ty));
                 std::iter::once(prover.stored_code(signature, matters))
                     .chain(others)
                     .collect()
@@ -367,8 +367,8 @@ impl<'a> Search<'a> {
         }
         // An assumption does not apply to an acquisition in a callee. Declaring `Mutex::lock`
         // harmless would otherwise dismiss every path to the lock.
-        let acquires = |lead: &Lead| matches!(lead, Lead::Acquires(_));
-        let is_goal = !self.is_root(visit) && event.leads.iter().any(acquires);
+        let acquires = |effect: &Effect| matches!(effect, Effect::Acquires(_));
+        let is_goal = !self.is_root(visit) && event.effects.iter().any(acquires);
         let is_assumed = !is_goal && self.assumes(step);
         if is_assumed {
             self.assumed
@@ -387,7 +387,7 @@ impl<'a> Search<'a> {
         let is_named = |guard: &Arc<Acquisition>| {
             self.question
                 .under
-                .is_some_and(|own| own.lock.class == guard.lock.class)
+                .is_some_and(|under| under.lock.class == guard.lock.class)
         };
         let own = self.strongest(&event.held).filter(|_| {
             counts && (visit.context.basis < Basis::Any || event.held.iter().any(is_named))
@@ -413,21 +413,21 @@ impl<'a> Search<'a> {
             self.guards.extend(event.held.iter().cloned());
         }
 
-        for lead in &event.leads {
-            let lead = match (lead, self.question.goal) {
-                (Lead::InTask(inner), Goal::CallInAnyTask(_)) => inner,
-                _ => lead,
+        for effect in &event.effects {
+            let effect = match (effect, self.question.goal) {
+                (Effect::InTask(inner), Goal::CallInAnyTask(_)) => inner,
+                _ => effect,
             };
-            match lead {
-                Lead::Calls(body) => self.follow_call(here, *body),
-                Lead::May(node) => self.follow(here, *node, Basis::Typed),
-                Lead::Named(function) => self.follow(here, Node::Body(*function), Basis::Named),
-                Lead::Converts(method) => self.follow_conversion(here, *method),
-                Lead::OnArgument(used) if context.basis >= Basis::Stored => {
+            match effect {
+                Effect::Calls(body) => self.follow_call(here, *body),
+                Effect::May(node) => self.follow(here, *node, Basis::Typed),
+                Effect::Named(function) => self.follow(here, Node::Body(*function), Basis::Named),
+                Effect::Converts(method) => self.follow_conversion(here, *method),
+                Effect::OnArgument(used) if context.basis >= Basis::Stored => {
                     self.follow(here, Node::AnyType(*used), Basis::Any);
                 }
-                Lead::Stored(signature) if !self.is_stored_wanted => {
-                    let known = self.signatures.iter().position(|own| own == signature);
+                Effect::Stored(signature) if !self.is_stored_wanted => {
+                    let known = self.signatures.iter().position(|other| other == signature);
                     let idx = known.unwrap_or(self.signatures.len());
                     self.signatures
                         .extend(known.is_none().then(|| signature.clone()));
@@ -435,41 +435,41 @@ impl<'a> Search<'a> {
                     self.follow(here, Node::Stored(idx), basis);
                 }
                 // The caller has already reported which lock it passed.
-                Lead::Acquires(wanted)
+                Effect::Acquires(wanted)
                     if own.is_none()
                         && !self.is_root(visit)
                         && self.is_resolved(visit)
                         && self.prover.is_generic(wanted) => {}
-                _ => self.judge(here, lead),
+                _ => self.judge(here, effect),
             }
         }
     }
 
-    /// Adds the doubt that `lead` causes, if any.
-    fn judge(&mut self, here: Here<'_>, lead: &Lead) {
-        let Some(reason) = self.reason(here, lead) else {
+    /// Adds the doubt that `effect` causes, if any.
+    fn judge(&mut self, here: Here<'_>, effect: &Effect) {
+        let Some(reason) = self.reason(here, effect) else {
             return;
         };
         let step = here.event.step.as_ref();
         let disabled = step.filter(|step| matches!(step.subject, Subject::Cfg { .. }));
         self.result.answer.left_out.extend(disabled.cloned());
-        if !self.may_matter(here, lead) {
+        if !self.may_matter(here, effect) {
             return;
         }
         if let Some(step) = disabled.filter(|step| self.assumes(step)) {
             return self.result.relied_on.push(step.clone());
         }
-        self.result.answer.reaches_lock |= self.is_wanted(lead);
-        let blind = match lead {
-            Lead::Unread(_, Gap::Text(_) | Gap::Generated) => Some(Blind::Text),
-            Lead::Escapes(_) | Lead::Returns(_) => Some(Blind::Guard),
-            Lead::Operation(_) | Lead::Exposes(..) => here
+        self.result.answer.reaches_lock |= self.is_wanted(effect);
+        let blind = match effect {
+            Effect::Unread(_, Gap::Text(_) | Gap::Generated) => Some(Blind::Text),
+            Effect::Escapes(_) | Effect::Returns(_) => Some(Blind::Guard),
+            Effect::Operation(_) | Effect::Exposes(..) => here
                 .visit
                 .context
                 .guard
                 .is_none()
                 .then_some(Blind::Acquisition),
-            _ if self.is_wanted(lead) && here.visit.context.basis < Basis::Stored => {
+            _ if self.is_wanted(effect) && here.visit.context.basis < Basis::Stored => {
                 Some(Blind::Values)
             }
             _ => None,
@@ -481,13 +481,13 @@ impl<'a> Search<'a> {
                 reason,
                 blind,
                 is_guess: here.visit.context.basis >= Basis::Named,
-                is_wait: step.is_some() && matches!(lead, Lead::Waits | Lead::Polls(_)),
+                is_wait: step.is_some() && matches!(effect, Effect::Waits | Effect::Polls(_)),
             },
         );
     }
 
-    fn is_wanted(&self, lead: &Lead) -> bool {
-        matches!((lead, &self.wanted), (Lead::Acquires(own), Some(lock)) if own.lock.class == lock.acquisition.lock.class)
+    fn is_wanted(&self, effect: &Effect) -> bool {
+        matches!((effect, &self.wanted), (Effect::Acquires(own), Some(lock)) if own.lock.class == lock.acquisition.lock.class)
     }
 
     fn follow_call(&mut self, here: Here<'_>, body: BodyId) {

@@ -11,8 +11,8 @@ use crate::types::index::Owner;
 use crate::types::{CallableTy, Ty};
 use crate::verify::prover::calls::use_by_name;
 use crate::verify::prover::candidates::traits_by_result;
+use crate::verify::prover::effects::{Effect, Event, Node, Use};
 use crate::verify::prover::identity::may_be_equal;
-use crate::verify::prover::leads::{Event, Lead, Node, Use};
 use crate::verify::prover::lowered::{Cursor, Lowered};
 use crate::verify::prover::values::{Origin, Walk, contains, has_unknown};
 use crate::verify::prover::waits::may_wait;
@@ -49,26 +49,26 @@ impl Closure {
 }
 
 impl Prover<'_> {
-    /// Returns the event of calling a stored value, with a lead for each closure or function that
-    /// `matters`, fits the value's `signature`, and may have been stored.
+    /// Returns the event of calling a stored value, with an effect for each closure or function
+    /// that `matters`, fits the value's `signature`, and may have been stored.
     pub(super) fn stored_code(
         &self,
         signature: Option<&CallableTy>,
         matters: impl Fn(BodyId) -> bool,
     ) -> Event {
         let fits = |body: &BodyId| match body.part {
-            0 => signature.is_none_or(|own| self.has_signature(FnId(body.function), own)),
+            0 => signature.is_none_or(|ty| self.has_signature(FnId(body.function), ty)),
             _ => {
                 let mut closures = self.closures.borrow_mut();
                 let closure = closures.entry(*body).or_insert_with(|| self.closure(*body));
                 closure
                     .as_ref()
-                    .is_some_and(|own| own.may_be_stored_as(signature))
+                    .is_some_and(|closure| closure.may_be_stored_as(signature))
             }
         };
-        let values = self.values().iter().copied().filter(|own| matters(*own));
+        let values = self.values().iter().copied().filter(|body| matters(*body));
         let nodes = values.filter(fits).map(Node::Body);
-        Event::of(nodes.chain([Node::InStatics]).map(Lead::May).collect())
+        Event::of(nodes.chain([Node::InStatics]).map(Effect::May).collect())
     }
 
     /// Returns an event for each library function that a value of type `signature` may hold. Such a
@@ -77,15 +77,15 @@ impl Prover<'_> {
         &self,
         signature: &CallableTy,
     ) -> impl Iterator<Item = Event> {
-        let fits = |own: &&LibraryValue| {
-            own.ty.as_ref().is_none_or(|own| {
-                let mut params = own.params.iter().zip(&signature.params);
-                own.params.len() == signature.params.len()
+        let fits = |value: &&LibraryValue| {
+            value.ty.as_ref().is_none_or(|ty| {
+                let mut params = ty.params.iter().zip(&signature.params);
+                ty.params.len() == signature.params.len()
                     && params.all(|(one, other)| may_be_equal(one.peeled(), other.peeled()))
             })
         };
-        self.library_values().iter().filter(fits).map(|own| {
-            let used = use_by_name(&own.name).unwrap_or(Use::Any);
+        self.library_values().iter().filter(fits).map(|value| {
+            let used = use_by_name(&value.name).unwrap_or(Use::Any);
             let walk = Walk {
                 index: self.index,
                 used,
@@ -93,15 +93,18 @@ impl Prover<'_> {
                 function: None,
                 class: None,
             };
-            let mut leads = vec![Lead::May(Node::Impls(traits_by_result(&own.name), None))];
+            let mut effects = vec![Effect::May(Node::Impls(
+                traits_by_result(&value.name),
+                None,
+            ))];
             for ty in &signature.params {
-                walk.through(ty, &mut leads);
-                leads.extend(has_unknown(ty).then_some(Lead::OnArgument(used)));
+                walk.through(ty, &mut effects);
+                effects.extend(has_unknown(ty).then_some(Effect::OnArgument(used)));
             }
-            leads.extend(may_wait(&own.name).then_some(Lead::Waits));
+            effects.extend(may_wait(&value.name).then_some(Effect::Waits));
             Event {
-                step: Some(own.step.clone()),
-                ..Event::of(leads)
+                step: Some(value.step.clone()),
+                ..Event::of(effects)
             }
         })
     }
@@ -110,16 +113,18 @@ impl Prover<'_> {
         self.library_values.get_or_init(|| {
             let mut users = Vec::from_iter(self.workspace.usage.naming_outside.iter().copied());
             users.sort_unstable();
-            let functions = users.into_iter().map(|own| self.lowered(FnId(own)));
+            let functions = users
+                .into_iter()
+                .map(|function| self.lowered(FnId(function)));
             let mut values = Vec::new();
             for lowered in functions.chain(self.lowered_statics().map(Arc::new)) {
                 let stored = self
                     .exprs(&lowered)
-                    .filter(|own| own.is_outside_function && !own.is_run());
-                values.extend(stored.map(|own| LibraryValue {
-                    step: own.step(),
-                    name: own.name(),
-                    ty: match &own.value.ty {
+                    .filter(|path| path.is_outside_function && !path.is_run());
+                values.extend(stored.map(|path| LibraryValue {
+                    step: path.step(),
+                    name: path.name(),
+                    ty: match &path.value.ty {
                         Ty::Callable(ty) => Some(Arc::clone(ty)),
                         _ => None,
                     },
@@ -136,7 +141,7 @@ impl Prover<'_> {
             .workspace
             .bodies()
             .first()
-            .map(|own| FnId(own.id.function));
+            .map(|body| FnId(body.id.function));
         let statics = (0..).zip(&self.index.statics);
         let own = statics.filter(|(_, data)| !self.index.crate_of(data.module).is_model);
         own.filter_map(move |(id, _)| Some((id, user?)))
@@ -154,18 +159,18 @@ impl Prover<'_> {
                 .workspace
                 .bodies()
                 .iter()
-                .filter(|own| self.is_value(own));
-            values.map(|own| own.id).collect()
+                .filter(|body| self.is_value(body));
+            values.map(|body| body.id).collect()
         })
     }
 
     fn is_value(&self, body: &Body) -> bool {
         let (index, function) = (self.index, FnId(body.id.function));
-        let is_named = |own: FnId| self.workspace.usage.named.contains_key(&own.0);
+        let is_named = |id: FnId| self.workspace.usage.named.contains_key(&id.0);
         // The path `Trait::method` stands for each implementation.
         let is_declared_named = |of_trait| {
             let mut namesakes = self.named(index.fn_data(function).name);
-            namesakes.any(|own| is_named(own) && index.fn_data(own).owner == Owner::Trait(of_trait))
+            namesakes.any(|id| is_named(id) && index.fn_data(id).owner == Owner::Trait(of_trait))
         };
         let of_trait = || index.trait_impl_of(function)?.of_trait;
         !body.is_test
@@ -190,15 +195,15 @@ impl Prover<'_> {
             .iter()
             .zip(signature.params.iter().skip(n_receivers));
         data.def.params.len() + n_receivers == signature.params.len()
-            && params.all(|(own, given)| {
-                may_be_equal(self.index.lower(&own.ty, &scope).peeled(), given.peeled())
+            && params.all(|(param, given)| {
+                may_be_equal(self.index.lower(&param.ty, &scope).peeled(), given.peeled())
             })
     }
 
     fn closure(&self, body: BodyId) -> Option<Closure> {
         let lowered = self.lowered(FnId(body.function));
         let mut exprs = self.exprs(&lowered);
-        let expr = exprs.find(|own| own.is_closure() && own.code() == Some(body))?;
+        let expr = exprs.find(|expr| expr.is_closure() && expr.code() == Some(body))?;
         let Ty::Callable(ty) = &expr.value.ty else {
             return None;
         };
@@ -215,24 +220,24 @@ impl Prover<'_> {
     pub(super) fn stored_in_statics(&self) -> Vec<Event> {
         let mut events = Vec::new();
         for lowered in self.lowered_statics() {
-            let is_stored = |own: &Cursor<'_>| {
-                (own.is_closure() || own.is_item())
-                    && own.user().is_none_or(|call| !own.to(call).runs(*own))
+            let is_stored = |expr: &Cursor<'_>| {
+                (expr.is_closure() || expr.is_item())
+                    && expr.user().is_none_or(|call| !expr.to(call).runs(*expr))
             };
             let values = self.exprs(&lowered).filter(is_stored);
             events.extend(values.flat_map(Cursor::parts).map(Cursor::event));
         }
-        events.retain(|event| !event.leads.is_empty());
+        events.retain(|event| !event.effects.is_empty());
         events.extend(self.associated_functions());
         events
     }
 
-    /// Returns `true` if the initialiser of a static or constant has a lead that `matters`.
-    pub(super) fn has_initialiser(&self, matters: impl Fn(&Lead) -> bool) -> bool {
+    /// Returns `true` if the initialiser of a static or constant has an effect that `matters`.
+    pub(super) fn has_initialiser(&self, matters: impl Fn(&Effect) -> bool) -> bool {
         self.statics().any(|(id, user)| {
             self.events(Node::Static(id, user))
                 .iter()
-                .flat_map(|own| &own.leads)
+                .flat_map(|event| &event.effects)
                 .any(&matters)
         })
     }
@@ -280,18 +285,19 @@ impl Cursor<'_> {
         let root = self.value.place.path.as_ref().map(|path| &path.root);
         let mut outer = self.ancestors().map(|outer| self.to(outer));
         matches!(root, Some(Root::Param { body, .. })
-            if outer.any(|own| own.is_closure() && own.code() == Some(*body) && !own.is_run()))
+            if outer.any(|expr| expr.is_closure() && expr.code() == Some(*body) && !expr.is_run()))
     }
 
-    /// Adds to `leads` the code that may run when the function that this path names applies `used` to
-    /// its arguments. A library that only runs the function takes them from its other operands.
-    pub(super) fn receives(self, used: Use, leads: &mut Vec<Lead>) {
+    /// Adds to `effects` the code that may run when the function that this path names applies
+    /// `used` to its arguments. A library that only runs the function takes them from its other
+    /// operands.
+    pub(super) fn receives(self, used: Use, effects: &mut Vec<Effect>) {
         match self.around().next().filter(|_| self.is_run()) {
             Some(call) => call
                 .operands()
-                .filter(|own| own.id != self.id)
-                .for_each(|own| own.used(used, leads)),
-            None => leads.extend(Lead::on_any_value(used)),
+                .filter(|operand| operand.id != self.id)
+                .for_each(|operand| operand.used(used, effects)),
+            None => effects.extend(Effect::on_any_value(used)),
         }
     }
 
@@ -307,7 +313,7 @@ impl Cursor<'_> {
         let Some(data) = self.declaration() else {
             return self.callee.is_some() && index.runs_at_once(&self.name());
         };
-        let position = self.operands().position(|own| own.id == code.id);
+        let position = self.operands().position(|operand| operand.id == code.id);
         let param = position
             .and_then(|at| at.checked_sub(usize::from(data.def.self_param.is_some())))
             .and_then(|at| data.def.params.get(at));

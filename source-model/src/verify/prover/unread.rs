@@ -20,7 +20,7 @@ use crate::project::sources::CrateSource;
 use crate::syntax::ir::{Item, ItemKind, Name, TypeRef};
 use crate::syntax::lower::parse_file;
 use crate::types::index::Owner;
-use crate::verify::prover::leads::{Event, Gap, Lead, Use};
+use crate::verify::prover::effects::{Effect, Event, Gap, Use};
 use crate::verify::prover::lowered::{Cursor, Lowered, first_segment, last_segment};
 use crate::verify::prover::{DoubtStep, Prover, Subject};
 
@@ -92,7 +92,7 @@ impl Unread {
                     .outline
                     .cfg
                     .as_ref()
-                    .filter(|own| !source.cfg.matches(own))
+                    .filter(|predicate| !source.cfg.matches(predicate))
                 {
                     items
                         .iter_mut()
@@ -127,7 +127,9 @@ impl Unread {
             );
 
             match (
-                item.cfg.as_ref().filter(|own| !source.cfg.matches(own)),
+                item.cfg
+                    .as_ref()
+                    .filter(|predicate| !source.cfg.matches(predicate)),
                 &item.kind,
             ) {
                 (Some(predicate), _) if is_for_tests(predicate) => {}
@@ -167,7 +169,7 @@ impl Unread {
                 }
                 (None, ItemKind::Use(leaves)) => {
                     for leaf in leaves {
-                        let original = leaf.path.last().filter(|own| **own != leaf.alias);
+                        let original = leaf.path.last().filter(|last| **last != leaf.alias);
                         if let Some(original) = original.filter(|_| leaf.alias != "_" && !leaf.glob)
                         {
                             self.aliases.entry(leaf.alias).or_default().push(*original);
@@ -258,7 +260,7 @@ impl Unread {
             !workspace
                 .functions()
                 .iter()
-                .any(|own| own.span.file == id && own.span.range.contains(range))
+                .any(|function| function.span.file == id && function.span.range.contains(range))
         };
         for gap in file.outline.gaps.iter().filter(|gap| is_outside(gap.range)) {
             let span = Span {
@@ -366,7 +368,7 @@ impl Prover<'_> {
                     let named = unread.by_name.get(&word).into_iter().flatten();
                     open.extend(named.map(|idx| &*unread.declared[*idx].text));
                     let originals = unread.aliases.get(&word).into_iter().flatten();
-                    open.extend(originals.map(|own| own.as_str()));
+                    open.extend(originals.map(|name| name.as_str()));
                 }
             }
         }
@@ -466,7 +468,7 @@ impl Prover<'_> {
         self.unread().events(|other| {
             other.owner.ty == Some(name)
                 && other.step.item == first_segment(&path)
-                && other.owner.of_trait.is_some_and(|own| used.calls(&own))
+                && other.owner.of_trait.is_some_and(|name| used.calls(&name))
         })
     }
 
@@ -491,7 +493,7 @@ fn unread_functions(workspace: &Workspace) -> BTreeSet<Name> {
     for function in workspace
         .functions()
         .iter()
-        .filter(|own| seen.insert(own.span))
+        .filter(|function| seen.insert(function.span))
     {
         *counts
             .entry(last_segment(function.path.as_str()))
@@ -528,7 +530,7 @@ pub(super) fn is_for_tests(predicate: &CfgExpr) -> bool {
 fn unread(step: DoubtStep, reason: &str, gap: Gap) -> Event {
     Event {
         step: Some(step),
-        leads: vec![Lead::Unread(reason.into(), gap)],
+        effects: vec![Effect::Unread(reason.into(), gap)],
         ..Event::default()
     }
 }

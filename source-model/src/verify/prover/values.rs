@@ -10,7 +10,7 @@ use crate::body::flow::build::Pending;
 use crate::body::typed::{Called, NodeKind};
 use crate::types::index::{FnData, ImplData, Index};
 use crate::types::{Bound, Ty};
-use crate::verify::prover::leads::{Lead, Node, Use};
+use crate::verify::prover::effects::{Effect, Node, Use};
 use crate::verify::prover::lowered::{Cursor, last_segment};
 use crate::verify::prover::waits::is_receiver_or_handle;
 
@@ -39,9 +39,9 @@ pub(super) struct Walk<'a> {
 }
 
 impl Walk<'_> {
-    pub(super) fn through(self, ty: &Ty, leads: &mut Vec<Lead>) {
+    pub(super) fn through(self, ty: &Ty, effects: &mut Vec<Effect>) {
         if self.used == Use::Format && self.may_wrap_error(ty) {
-            leads.push(Lead::May(Node::AnyError(Use::Format)));
+            effects.push(Effect::May(Node::AnyError(Use::Format)));
         }
         match ty {
             Ty::Ref(_) if self.used == Use::Drop => {}
@@ -50,7 +50,7 @@ impl Walk<'_> {
                 if self.used.calls("Display")
                     && self.index.show(ty).ends_with("fmt::Arguments") =>
             {
-                leads.push(Lead::May(Node::AnyType(Use::Format)));
+                effects.push(Effect::May(Node::AnyType(Use::Format)));
             }
             // A library compares and hashes the keys that a key function returns.
             Ty::Callable(callable)
@@ -58,19 +58,21 @@ impl Walk<'_> {
                     && callable.body.is_some()
                     && !is_opaque(&callable.ret) =>
             {
-                self.through(&callable.ret, leads)
+                self.through(&callable.ret, effects)
             }
-            Ty::Ref(inner) | Ty::Slice(inner) => self.through(inner, leads),
-            Ty::Adt(id, _) if self.index.is_model_type(*id) => self.through_library(*id, ty, leads),
+            Ty::Ref(inner) | Ty::Slice(inner) => self.through(inner, effects),
+            Ty::Adt(id, _) if self.index.is_model_type(*id) => {
+                self.through_library(*id, ty, effects)
+            }
             Ty::Adt(id, args) => {
-                leads.push(Lead::May(Node::Type(*id, self.used)));
-                args.iter().for_each(|arg| self.through(arg, leads));
+                effects.push(Effect::May(Node::Type(*id, self.used)));
+                args.iter().for_each(|arg| self.through(arg, effects));
             }
-            Ty::Tuple(parts) => parts.iter().for_each(|part| self.through(part, leads)),
+            Ty::Tuple(parts) => parts.iter().for_each(|part| self.through(part, effects)),
             Ty::Outside(path, args) => {
-                leads.extend(
+                effects.extend(
                     self.function
-                        .map(|function| Lead::May(Node::Wrapped(function, *path))),
+                        .map(|function| Effect::May(Node::Wrapped(function, *path))),
                 );
                 // A writer flushes when it is dropped.
                 for used in [self.used]
@@ -78,23 +80,25 @@ impl Walk<'_> {
                     .chain((self.used == Use::Drop).then_some(Use::Any))
                 {
                     args.iter()
-                        .for_each(|arg| Walk { used, ..self }.through(arg, leads));
+                        .for_each(|arg| Walk { used, ..self }.through(arg, effects));
                 }
             }
-            Ty::Param(..) => self.to_callers(leads),
-            Ty::Dyn(bounds) => self.through_object(bounds, leads),
+            Ty::Param(..) => self.to_callers(effects),
+            Ty::Dyn(bounds) => self.through_object(bounds, effects),
             Ty::Callable(callable) => match (callable.body, &callable.ret) {
                 (None, Ty::Future(future)) if future.runs.is_some() => {
-                    self.through(&callable.ret, leads)
+                    self.through(&callable.ret, effects)
                 }
                 (None, _) => {
-                    self.through_unknown_code(Lead::Stored(Some(Arc::clone(callable))), leads)
+                    self.through_unknown_code(Effect::Stored(Some(Arc::clone(callable))), effects)
                 }
-                (Some(body), _) => leads.extend(self.runs().then_some(Lead::May(Node::Body(body)))),
+                (Some(body), _) => {
+                    effects.extend(self.runs().then_some(Effect::May(Node::Body(body))))
+                }
             },
             Ty::Future(future) => match future.runs {
-                None => self.through_unknown_code(Lead::Elsewhere, leads),
-                Some(body) => leads.extend(self.runs().then_some(Lead::May(Node::Body(body)))),
+                None => self.through_unknown_code(Effect::Elsewhere, effects),
+                Some(body) => effects.extend(self.runs().then_some(Effect::May(Node::Body(body)))),
             },
             Ty::Unknown(_) | Ty::Scalar | Ty::Str | Ty::Never => {}
         }
@@ -117,27 +121,27 @@ impl Walk<'_> {
         matches!(self.used, Use::Run | Use::Any)
     }
 
-    fn to_callers(self, leads: &mut Vec<Lead>) {
-        leads.extend(
+    fn to_callers(self, effects: &mut Vec<Effect>) {
+        effects.extend(
             self.function
-                .map(|function| Lead::May(Node::Arguments(function, self.used))),
+                .map(|function| Effect::May(Node::Arguments(function, self.used))),
         );
     }
 
-    /// Adds to `leads` what may run for a closure, future or iterator whose code and captures are
+    /// Adds to `effects` what may run for a closure, future or iterator whose code and captures are
     /// unknown. `stored` stands for running one that was stored.
-    fn through_unknown_code(self, stored: Lead, leads: &mut Vec<Lead>) {
+    fn through_unknown_code(self, stored: Effect, effects: &mut Vec<Effect>) {
         match self.origin {
-            Origin::Stored if self.runs() => leads.push(stored),
+            Origin::Stored if self.runs() => effects.push(stored),
             Origin::Stored if self.used == Use::Drop => {
-                leads.push(Lead::May(Node::AnyType(Use::Drop)))
+                effects.push(Effect::May(Node::AnyType(Use::Drop)))
             }
-            Origin::Given => self.to_callers(leads),
+            Origin::Given => self.to_callers(effects),
             Origin::Stored | Origin::Operands => {}
         }
     }
 
-    fn through_library(self, id: TypeId, ty: &Ty, leads: &mut Vec<Lead>) {
+    fn through_library(self, id: TypeId, ty: &Ty, effects: &mut Vec<Effect>) {
         let (data, known) = (self.index.type_data(id), &self.index.well_known);
         let is_pointer = known.shares(id) || known.lends(id);
 
@@ -151,8 +155,8 @@ impl Walk<'_> {
             }
             Use::Default | Use::Drop | Use::Operate => false,
         };
-        leads.extend(is_locked.then(|| Lead::Exposes(self.class.cloned(), ty.clone())));
-        leads.extend((self.runs() && is_receiver_or_handle(data)).then_some(Lead::Waits));
+        effects.extend(is_locked.then(|| Effect::Exposes(self.class.cloned(), ty.clone())));
+        effects.extend((self.runs() && is_receiver_or_handle(data)).then_some(Effect::Waits));
 
         let ends = match self.used {
             Use::Drop => data.model.guard.is_some() || data.model.hollow || known.lends(id),
@@ -167,11 +171,11 @@ impl Walk<'_> {
         ty.args()
             .iter()
             .filter(|_| !ends)
-            .for_each(|arg| inner.through(arg, leads));
+            .for_each(|arg| inner.through(arg, effects));
     }
 
-    /// Adds to `leads` the code that the operation may run on a trait object or an `impl Trait`.
-    fn through_object(self, bounds: &[Bound], leads: &mut Vec<Lead>) {
+    /// Adds to `effects` the code that the operation may run on a trait object or an `impl Trait`.
+    fn through_object(self, bounds: &[Bound], effects: &mut Vec<Effect>) {
         let index = self.index;
         let named = bounds.iter().flat_map(|bound| {
             bound
@@ -182,65 +186,70 @@ impl Walk<'_> {
         // Driving an iterator does not run its items.
         named
             .filter(|_| self.used != Use::Run)
-            .for_each(|ty| self.through(ty, leads));
+            .for_each(|ty| self.through(ty, effects));
 
         let own = bounds
             .iter()
             .filter_map(|bound| bound.of_trait)
-            .find(|own| index.is_own_trait(*own));
-        leads.extend(own.map(|own| Lead::May(Node::Object(own, self.used))));
+            .find(|id| index.is_own_trait(*id));
+        effects.extend(own.map(|id| Effect::May(Node::Object(id, self.used))));
         // A trait that is implemented for functions makes an object of any closure.
         let is_for_functions = |data: &ImplData| {
             data.self_type.is_none() || contains(&data.header, &|ty| matches!(ty, Ty::Callable(_)))
         };
         let may_be_closure = self.used == Use::Run
-            && own.is_some_and(|own| index.impls_of_trait(own).any(is_for_functions));
-        leads.extend(may_be_closure.then_some(Lead::Stored(None)));
+            && own.is_some_and(|id| index.impls_of_trait(id).any(is_for_functions));
+        effects.extend(may_be_closure.then_some(Effect::Stored(None)));
         let is_lazy = |bound: &Bound| {
             bound.path.ends_with("Iterator") || last_segment(&bound.path) == "Stream"
         };
         match own {
-            Some(own) => leads.extend(index.impls_of_trait(own).map(|data| match data.self_type {
-                Some(ty) if !index.is_model_type(ty) && data.header.args().is_empty() => {
-                    Lead::May(Node::Type(ty, self.used))
-                }
-                _ => Lead::May(Node::AnyType(self.used)),
-            })),
+            Some(own) => {
+                effects.extend(index.impls_of_trait(own).map(|data| match data.self_type {
+                    Some(ty) if !index.is_model_type(ty) && data.header.args().is_empty() => {
+                        Effect::May(Node::Type(ty, self.used))
+                    }
+                    _ => Effect::May(Node::AnyType(self.used)),
+                }))
+            }
             None if self.origin == Origin::Stored && !bounds.iter().any(is_lazy) => {
-                let is_error = bounds.iter().any(|own| is_error_trait(&own.path));
+                let is_error = bounds.iter().any(|bound| is_error_trait(&bound.path));
                 let types = if is_error {
                     Node::AnyError
                 } else {
                     Node::AnyType
                 };
-                leads.push(Lead::May(types(self.used)));
+                effects.push(Effect::May(types(self.used)));
             }
-            None if bounds.iter().any(|own| own.path.ends_with("Iterator")) => {
-                self.through_unknown_code(Lead::Stored(None), leads);
-                self.through_unknown_code(Lead::May(Node::AnyType(Use::Run)), leads);
+            None if bounds.iter().any(|bound| bound.path.ends_with("Iterator")) => {
+                self.through_unknown_code(Effect::Stored(None), effects);
+                self.through_unknown_code(Effect::May(Node::AnyType(Use::Run)), effects);
             }
-            None => self.through_unknown_code(Lead::Elsewhere, leads),
+            None => self.through_unknown_code(Effect::Elsewhere, effects),
         }
     }
 }
 
 impl<'a> Cursor<'a> {
-    /// Adds to `leads` the code that may run when the operation `used` (drop, clone, ..) is applied
-    /// to this expression's value.
-    pub(super) fn used(self, used: Use, leads: &mut Vec<Lead>) {
-        self.used_as(&self.value.ty, used, leads);
+    /// Adds to `effects` the code that may run when the operation `used` (drop, clone, ..) is
+    /// applied to this expression's value.
+    pub(super) fn used(self, used: Use, effects: &mut Vec<Effect>) {
+        self.used_as(&self.value.ty, used, effects);
     }
 
-    /// Adds to `leads` the code that may run when the operation `used` (drop, clone, ..) is applied
-    /// to a value of type `ty`. That value is a part of this expression's value, or its pointee.
-    pub(super) fn used_as(self, ty: &Ty, used: Use, leads: &mut Vec<Lead>) {
+    /// Adds to `effects` the code that may run when the operation `used` (drop, clone, ..) is
+    /// applied to a value of type `ty`. That value is a part of this expression's value, or its
+    /// pointee.
+    pub(super) fn used_as(self, ty: &Ty, used: Use, effects: &mut Vec<Effect>) {
         if self.is_spawn() {
             // Waiting on this handle waits for this particular task.
             let task = self
                 .operands()
                 .last()
                 .filter(|_| matches!(used, Use::Run | Use::Any));
-            return task.into_iter().for_each(|task| task.used(Use::Run, leads));
+            return task
+                .into_iter()
+                .for_each(|task| task.used(Use::Run, effects));
         }
 
         let (function, class) = (self.lowered.function, self.value.place.class.as_ref());
@@ -251,9 +260,9 @@ impl<'a> Cursor<'a> {
             function: Some(function),
             class,
         };
-        walk.through(ty, leads);
+        walk.through(ty, effects);
         if walk.runs() {
-            self.deferred(leads);
+            self.deferred(effects);
         }
 
         let is_borrowed = || {
@@ -268,30 +277,31 @@ impl<'a> Cursor<'a> {
         match self.kind() {
             NodeKind::Variable if self.origin() == Origin::Given => {}
             NodeKind::Variable => {
-                leads.push(Lead::May(Node::Variables(function, used)));
+                effects.push(Effect::May(Node::Variables(function, used)));
                 // The caller of a stored closure counts the drops of its arguments.
                 let is_any =
                     used != Use::Drop && ty.peeled().is_unknown() && self.is_of_stored_closure();
-                leads.extend(is_any.then_some(Lead::OnArgument(used)));
+                effects.extend(is_any.then_some(Effect::OnArgument(used)));
             }
             NodeKind::Await => self
                 .operands()
-                .for_each(|future| future.sources(used, leads)),
-            _ => self.sources(used, leads),
+                .for_each(|future| future.sources(used, effects)),
+            _ => self.sources(used, effects),
         }
     }
 
     /// Applies the operation `used` (drop, clone, ..) to every value that this value may have been
-    /// built from, and adds the code that may run to `leads`.
-    fn sources(self, used: Use, leads: &mut Vec<Lead>) {
+    /// built from, and adds the code that may run to `effects`.
+    fn sources(self, used: Use, effects: &mut Vec<Effect>) {
         let function = self.lowered.function;
         if self.kind() == NodeKind::Field && self.value.ty.is_unknown() {
-            leads.extend((used == Use::Reach).then_some(Lead::May(Node::MapsNamed(self.ident()))));
+            effects
+                .extend((used == Use::Reach).then_some(Effect::May(Node::MapsNamed(self.ident()))));
         }
 
         match self.kind() {
             _ if self.acquires.is_some() => {}
-            NodeKind::Variable => leads.push(Lead::May(Node::Variables(function, used))),
+            NodeKind::Variable => effects.push(Effect::May(Node::Variables(function, used))),
             NodeKind::Field if !self.value.ty.is_unknown() => {}
             // The closure's result, and the values that it captures.
             NodeKind::Closure | NodeKind::Async => {
@@ -302,13 +312,13 @@ impl<'a> Cursor<'a> {
                 };
                 self.parts()
                     .filter(is_part)
-                    .for_each(|part| part.used(used, leads));
+                    .for_each(|part| part.used(used, effects));
             }
             _ => {
-                leads.extend(
+                effects.extend(
                     self.targets()
                         .into_iter()
-                        .map(|callee| Lead::May(Node::Variables(callee, used))),
+                        .map(|callee| Effect::May(Node::Variables(callee, used))),
                 );
                 let is_foreign = matches!(self.callee, Some(Called::Outside(_) | Called::Unknown));
                 let is_own = self.declaration().is_some_and(|data| !data.is_model);
@@ -324,16 +334,16 @@ impl<'a> Cursor<'a> {
                         } else {
                             used
                         },
-                        leads,
+                        effects,
                     );
                 }
             }
         }
     }
 
-    /// Adds to `leads` the deferred calls and acquisitions that are known to happen when this
+    /// Adds to `effects` the deferred calls and acquisitions that are known to happen when this
     /// future is polled or this iterator is consumed.
-    fn deferred(self, leads: &mut Vec<Lead>) {
+    fn deferred(self, effects: &mut Vec<Effect>) {
         let mut calls: Vec<_> = self.value.chain.iter().collect();
         for pending in self
             .value
@@ -345,15 +355,15 @@ impl<'a> Cursor<'a> {
             match pending {
                 Pending::Call(call) => calls.push(call),
                 Pending::Acquire { acquisition, .. } => {
-                    leads.push(Lead::Acquires(Arc::new(acquisition.clone())))
+                    effects.push(Effect::Acquires(Arc::new(acquisition.clone())))
                 }
             }
         }
 
         let targets = calls.into_iter().flat_map(|call| &call.targets);
         let bodies = targets.filter_map(|target| self.prover.workspace.summaries.run_by(*target));
-        leads.extend(bodies.map(|body| Lead::May(Node::Body(body))));
-        leads.extend(
+        effects.extend(bodies.map(|body| Effect::May(Node::Body(body))));
+        effects.extend(
             (self.value.pending.is_some() || self.value.ty.is_unknown())
                 .then(|| self.wait())
                 .flatten(),

@@ -17,7 +17,7 @@ impl Dependencies {
         let below = |krate: &CrateData| {
             let (mut found, mut open) = (HashSet::default(), vec![krate]);
             while let Some(krate) = open.pop() {
-                let new = krate.externs.values().filter(|own| found.insert(**own));
+                let new = krate.externs.values().filter(|name| found.insert(**name));
                 open.extend(new.flat_map(|name| index.crates_named(name)));
             }
             found
@@ -50,7 +50,7 @@ impl Cursor<'_> {
         let (scope, mut params) = (index.fn_scope(data, None), data.def.params.iter());
         let is_generic = matches!(data.owner, Owner::Trait(_))
             || !index.all_generics(data).params.is_empty()
-            || params.any(|own| is_opaque(&index.lower(&own.ty, &scope)));
+            || params.any(|param| is_opaque(&index.lower(&param.ty, &scope)));
         self.krate().filter(|_| !is_generic)
     }
 

@@ -4,7 +4,7 @@ use crate::base::locks::{LockFamily, Wait};
 use crate::body::typed::NodeKind;
 use crate::types::Ty;
 use crate::types::index::TypeData;
-use crate::verify::prover::leads::Lead;
+use crate::verify::prover::effects::Effect;
 use crate::verify::prover::lowered::{Cursor, first_segment, last_segment};
 
 /// The name prefixes of library functions that wait for another task or thread.
@@ -75,8 +75,8 @@ pub(super) fn is_initialiser(method: &str) -> bool {
 }
 
 impl Cursor<'_> {
-    /// Returns [`Lead::Waits`] if this is a library call that waits for another task or thread.
-    pub(super) fn wait(self) -> Option<Lead> {
+    /// Returns [`Effect::Waits`] if this is a library call that waits for another task or thread.
+    pub(super) fn wait(self) -> Option<Effect> {
         if self.callee.is_none() || self.declaration().is_some_and(|data| !data.is_model) {
             return None;
         }
@@ -88,15 +88,15 @@ impl Cursor<'_> {
             .is_some_and(|outer| outer.kind() == NodeKind::Await);
         let receiver = self
             .receiver()
-            .and_then(|own| self.index().derefs(&own.value.ty).last());
+            .and_then(|receiver| self.index().derefs(&receiver.value.ty).last());
         let is_of_party = receiver
             .as_ref()
             .and_then(Ty::head)
             .is_some_and(|id| is_receiver_or_handle(self.index().type_data(id)));
 
         let waits = match name.as_str() {
-            _ if self.acquires.as_ref().is_some_and(|(own, _)| {
-                own.family == LockFamily::Semaphore && own.wait != Wait::Never
+            _ if self.acquires.as_ref().is_some_and(|(acquisition, _)| {
+                acquisition.family == LockFamily::Semaphore && acquisition.wait != Wait::Never
             }) =>
             {
                 true
@@ -119,12 +119,12 @@ impl Cursor<'_> {
                     || (first_segment(&path) == "rayon" && !self.is_spawn())
             }
         };
-        waits.then_some(Lead::Waits)
+        waits.then_some(Effect::Waits)
     }
 
-    /// Returns [`Lead::Polls`] if this is a loop that only ends once another task or thread has
+    /// Returns [`Effect::Polls`] if this is a loop that only ends once another task or thread has
     /// acted.
-    pub(super) fn polling(self) -> Option<Lead> {
+    pub(super) fn polling(self) -> Option<Effect> {
         let calls =
             |names: &[&str]| self.calls_within(0, &|call| names.contains(&call.name().as_str()));
         let pauses = || {
@@ -138,7 +138,7 @@ impl Cursor<'_> {
             })
         };
         let exits =
-            |branch: &Cursor<'_>| branch.is_branch() && branch.parts().any(|own| own.is_jump());
+            |branch: &Cursor<'_>| branch.is_branch() && branch.parts().any(|part| part.is_jump());
         let ends_by_others = || {
             self.parts()
                 .filter(exits)
@@ -178,7 +178,7 @@ impl Cursor<'_> {
                 .filter(|other| other.id < self.id && other.callee.is_some());
             earlier.any(|other| other.calls_within(N_CALLS_DEEP, &|call| call.is_spawn()))
         };
-        polls.then(|| Lead::Polls(self.innermost_loop().is_none() && !has_spawn()))
+        polls.then(|| Effect::Polls(self.innermost_loop().is_none() && !has_spawn()))
     }
 
     /// Returns `true` for a call whose result another thread can change. A compare-exchange against
@@ -201,8 +201,8 @@ impl Cursor<'_> {
             let lowered = self.prover.lowered(callee);
             self.prover
                 .exprs(&lowered)
-                .filter(|own| own.user().is_none())
-                .any(|own| own.calls_within(depth - 1, predicate))
+                .filter(|statement| statement.user().is_none())
+                .any(|statement| statement.calls_within(depth - 1, predicate))
         };
         let mut calls = self.parts().filter(|part| part.is_call());
         calls

@@ -85,7 +85,7 @@ impl Expander {
             self.macros
                 .own
                 .iter()
-                .any(|own| last.ident == own.name.as_str())
+                .any(|definition| last.ident == definition.name.as_str())
         };
         self.has_macros() && (is_own() || self.macros.others.contains_key(&name_of(&last.ident)))
     }
@@ -116,12 +116,15 @@ impl Expander {
             .macros
             .own
             .iter()
-            .filter(|own| {
-                own.name == name && own.scope.start <= site.start && site.start <= own.scope.end
+            .filter(|definition| {
+                definition.name == name
+                    && definition.scope.start <= site.start
+                    && site.start <= definition.scope.end
             })
             .collect();
         if let Some(last) = in_scope.last() {
-            let is_sure = in_scope.len() == 1 || !in_scope.iter().any(|own| own.is_conditional);
+            let is_sure =
+                in_scope.len() == 1 || !in_scope.iter().any(|definition| definition.is_conditional);
             return is_sure.then(|| Found {
                 definition: Arc::clone(last),
                 krate: None,
@@ -167,8 +170,10 @@ impl Expander {
             .macros
             .own
             .iter()
-            .filter(|own| krate.is_none() && own.name == name);
-        let own = own.filter(|own| own.is_exported || own.is_reexported || own.is_file_scoped);
+            .filter(|definition| krate.is_none() && definition.name == name);
+        let own = own.filter(|definition| {
+            definition.is_exported || definition.is_reexported || definition.is_file_scoped
+        });
         let own = own.map(|definition| Found {
             definition: Arc::clone(definition),
             krate: None,

@@ -70,7 +70,7 @@ impl Cursor<'_> {
                 Shape::Struct(def) => vec![(None, &def.fields)],
                 Shape::Enum(def) => (0..)
                     .map(Some)
-                    .zip(def.variants.iter().map(|own| &own.fields))
+                    .zip(def.variants.iter().map(|variant| &variant.fields))
                     .collect(),
             };
             variants.into_iter().find_map(|(variant, fields)| {

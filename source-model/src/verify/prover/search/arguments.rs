@@ -4,7 +4,7 @@ use super::{Basis, Context, Search, Visit};
 use crate::base::ids::FnId;
 use crate::base::locks::BodyId;
 use crate::types::index::Owner;
-use crate::verify::prover::leads::{Event, Lead, Node, Use, own_body};
+use crate::verify::prover::effects::{Effect, Event, Node, Use, own_body};
 
 /// A visit of `Node::Arguments`, which goes on whenever the search finds a further caller.
 pub(super) struct Arguments {
@@ -31,7 +31,7 @@ impl Search<'_> {
         if !known
             .iter()
             .rev()
-            .any(|own| own.1 == caller && own.0 <= basis)
+            .any(|entry| entry.1 == caller && entry.0 <= basis)
         {
             known.push((basis, caller));
         }
@@ -59,7 +59,7 @@ impl Search<'_> {
             while let Some(&(basis, caller)) = self
                 .callers
                 .get(&function)
-                .and_then(|own| own.get(self.arguments[at].n_callers))
+                .and_then(|callers| callers.get(self.arguments[at].n_callers))
             {
                 self.arguments[at].n_callers += 1;
                 if basis <= weakest {
@@ -92,7 +92,7 @@ impl Search<'_> {
             || prover.index.trait_impl_of(function).is_some()
             || prover.workspace.usage.named.contains_key(&function.0);
         if is_hidden {
-            return self.event(visit, &Event::of(Lead::on_any_value(used)));
+            return self.event(visit, &Event::of(Effect::on_any_value(used)));
         }
         for &caller in prover.passing(function, used).iter() {
             if self.is_in_program(Node::Body(own_body(caller))) {

@@ -3,7 +3,7 @@
 use super::{Here, Search};
 use crate::base::ids::FnId;
 use crate::base::locks::{BodyId, Mode};
-use crate::verify::prover::leads::Node;
+use crate::verify::prover::effects::Node;
 
 /// The weakest reason why a step of a call path may be taken.
 #[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -161,7 +161,7 @@ impl Search<'_> {
             Node::Type(ty, _) => (index.type_data(ty).module, false),
             _ => return true,
         };
-        if is_test && !self.roots.iter().any(|own| index.fn_data(*own).is_test) {
+        if is_test && !self.roots.iter().any(|root| index.fn_data(*root).is_test) {
             return false;
         }
         let krate = index.crate_of(module).name;

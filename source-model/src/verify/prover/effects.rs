@@ -1,6 +1,6 @@
-//! The graph that the prover searches. A [`Node`] is a piece of code, and consists of [`Event`]s,
-//! the operations in that code. Each event has [`Lead`]s, its possible consequences: running
-//! another node, acquiring a lock, and so on.
+//! The graph that the prover searches. A [`Node`] is a piece of code. Its [`Event`]s are computed
+//! from its typed body or its type, each with the [`Effect`]s that it may have: running another
+//! node, acquiring a lock, and so on.
 
 use std::sync::Arc;
 
@@ -46,7 +46,8 @@ pub(super) enum Node {
     /// `dyn Trait`. Covers only impls written for the trait object, such as
     /// `impl Debug for dyn Trait`.
     Object(TraitId, Use),
-    /// The methods of every impl of the traits with these names that a crate sees, or that any does.
+    /// The methods of every impl of the traits with these names that a crate sees, or that any
+    /// does.
     Impls(&'static [&'static str], Option<u32>),
     /// The code that may run when the operation is applied to any error type of the workspace.
     AnyError(Use),
@@ -87,12 +88,12 @@ pub(super) struct Event {
     pub(super) held: Vec<Arc<Acquisition>>,
     /// The guards held at the start of the innermost enclosing loop.
     pub(super) in_loop: Option<Vec<Arc<Acquisition>>>,
-    pub(super) leads: Vec<Lead>,
+    pub(super) effects: Vec<Effect>,
 }
 
 /// A possible consequence of evaluating an expression, which the prover must follow or report.
 #[derive(Clone, Debug)]
-pub(super) enum Lead {
+pub(super) enum Effect {
     /// A resolved call of a body.
     Calls(BodyId),
     /// Code that may run, judging by types.
@@ -120,7 +121,7 @@ pub(super) enum Lead {
     /// A guard is returned. The caller tracks it only if the call is resolved.
     Returns(Arc<Acquisition>),
     /// A consequence that happens in a task spawned here, not in the current task.
-    InTask(Box<Lead>),
+    InTask(Box<Effect>),
     /// The task may be parked.
     Suspends,
     /// A wait for another task or thread.
@@ -162,43 +163,43 @@ pub(super) enum Escaped {
 }
 
 impl Event {
-    /// Removes the repeated leads to a node. A walk through a large type finds many.
+    /// Removes the repeated effects that run one node. A walk through a large type finds many.
     pub(super) fn dedup(&mut self) {
         let mut seen = HashSet::default();
-        self.leads
-            .retain(|lead| !matches!(lead, Lead::May(node) if !seen.insert(*node)));
+        self.effects
+            .retain(|effect| !matches!(effect, Effect::May(node) if !seen.insert(*node)));
     }
 
     /// Creates an event without a place or guards.
-    pub(super) fn of(leads: Vec<Lead>) -> Event {
+    pub(super) fn of(effects: Vec<Effect>) -> Event {
         Event {
-            leads,
+            effects,
             ..Event::default()
         }
     }
 }
 
-impl Lead {
-    /// Returns the leads of applying the operation `used` to a value of unknown type.
-    pub(super) fn on_any_value(used: Use) -> Vec<Lead> {
-        let stored = matches!(used, Use::Run | Use::Any).then_some(Lead::Stored(None));
-        let types = Lead::May(Node::AnyType(used));
+impl Effect {
+    /// Returns the effects of applying the operation `used` to a value of unknown type.
+    pub(super) fn on_any_value(used: Use) -> Vec<Effect> {
+        let stored = matches!(used, Use::Run | Use::Any).then_some(Effect::Stored(None));
+        let types = Effect::May(Node::AnyType(used));
         stored.into_iter().chain([types]).collect()
     }
 
-    /// Returns a lead for a possible call of `function`.
-    pub(super) fn may_call(function: FnId) -> Lead {
-        Lead::May(Node::Body(own_body(function)))
+    /// Returns an effect for a possible call of `function`.
+    pub(super) fn may_call(function: FnId) -> Effect {
+        Effect::May(Node::Body(own_body(function)))
     }
 
-    /// Returns a lead for a conversion by `function` that is only guessed.
-    pub(super) fn conversion(function: FnId) -> Lead {
-        Lead::Converts(own_body(function))
+    /// Returns an effect for a conversion by `function` that is only guessed.
+    pub(super) fn conversion(function: FnId) -> Effect {
+        Effect::Converts(own_body(function))
     }
 
-    /// Returns a lead for a call of `function` that is only guessed.
-    pub(super) fn guess(function: FnId) -> Lead {
-        Lead::Named(own_body(function))
+    /// Returns an effect for a call of `function` that is only guessed.
+    pub(super) fn guess(function: FnId) -> Effect {
+        Effect::Named(own_body(function))
     }
 }
 

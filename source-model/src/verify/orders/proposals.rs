@@ -16,7 +16,7 @@ use crate::syntax::ir::Name;
 use crate::types::primitives::Primitive;
 
 /// The number of functions that must keep an order.
-const KEEPERS_MIN: usize = 3;
+const SUPPORT_MIN: usize = 3;
 
 /// An order that most functions with a certain call keep on all their paths.
 #[derive(Clone, Debug)]
@@ -77,11 +77,11 @@ impl Workspace {
                 let taken = || {
                     habits
                         .iter()
-                        .map(|own| &own.order)
+                        .map(|earlier| &earlier.order)
                         .chain(self.declared_orders())
                 };
                 for number in 2.. {
-                    if taken().all(|own| own.id != habit.order.id) {
+                    if taken().all(|order| order.id != habit.order.id) {
                         break;
                     }
                     habit.order.id = format!("{stem}-{number}");
@@ -89,10 +89,10 @@ impl Workspace {
                 habits.push(habit);
             }
         }
-        let is_declared = |own: &DeclaredOrder| {
+        let is_declared = |order: &DeclaredOrder| {
             self.declared_orders()
                 .iter()
-                .any(|it| it.events().eq(own.events()))
+                .any(|it| it.events().eq(order.events()))
         };
         habits.retain(|habit| !is_declared(&habit.order));
         habits
@@ -102,11 +102,15 @@ impl Workspace {
 impl Habit {
     /// Returns `true` if `other` adds no event and no deviating function.
     fn covers(&self, other: &Habit) -> bool {
-        let is_listed = |own: &Breach| self.deviations.iter().any(|it| it.at.item == own.at.item);
+        let is_listed = |breach: &Breach| {
+            self.deviations
+                .iter()
+                .any(|it| it.at.item == breach.at.item)
+        };
         other
             .order
             .events()
-            .all(|name| self.order.events().any(|own| own == name))
+            .all(|name| self.order.events().any(|event| event == name))
             && other.deviations.iter().all(is_listed)
     }
 }
@@ -120,7 +124,7 @@ fn is_primitive(site: &Site) -> bool {
 }
 
 fn is_common(n_kept: usize, n_places: usize) -> bool {
-    n_kept >= KEEPERS_MIN && n_kept * 5 >= n_places * 3
+    n_kept >= SUPPORT_MIN && n_kept * 5 >= n_places * 3
 }
 
 impl<'a> Commands<'a> {
@@ -187,7 +191,7 @@ impl<'a> Commands<'a> {
         for (call, callers) in self
             .callers
             .iter()
-            .filter(|(_, own)| own.len() >= KEEPERS_MIN)
+            .filter(|(_, callers)| callers.len() >= SUPPORT_MIN)
         {
             for side in [Side::Later, Side::Earlier] {
                 let mut counts: Vec<(Name, BTreeSet<u32>)> = Vec::new();
@@ -199,16 +203,17 @@ impl<'a> Commands<'a> {
                     for path in others
                         .iter()
                         .map(|site| site.paths[0])
-                        .filter(|own| own != call)
+                        .filter(|path| path != call)
                     {
-                        match counts.iter_mut().find(|(own, _)| *own == path) {
+                        match counts.iter_mut().find(|(counted, _)| *counted == path) {
                             Some((_, known)) => _ = known.insert(*caller),
                             None => counts.push((path, BTreeSet::from([*caller]))),
                         }
                     }
                 }
                 // The other callers may make the call through a helper.
-                counts.retain(|(_, own)| own.len() >= 2 && own.len() * 5 >= callers.len() * 2);
+                counts
+                    .retain(|(_, users)| users.len() >= 2 && users.len() * 5 >= callers.len() * 2);
                 candidates.insert(
                     (*call, side),
                     counts.into_iter().map(|(path, _)| path).collect(),
@@ -226,12 +231,14 @@ impl<'a> Commands<'a> {
             let Some(alone) = self.habit(call, side, &[*other]) else {
                 continue;
             };
-            let mut same = habits.iter_mut().filter(|(_, own)| own.kept == alone.kept);
+            let mut same = habits
+                .iter_mut()
+                .filter(|(_, earlier)| earlier.kept == alone.kept);
             let is_joined = same.any(|(chain, known)| {
                 let longer = [chain.as_slice(), &[*other]].concat();
                 let joined = self
                     .habit(call, side, &longer)
-                    .filter(|own| own.kept == known.kept);
+                    .filter(|joined| joined.kept == known.kept);
                 joined
                     .map(|joined| (*chain, *known) = (longer, joined))
                     .is_some()
@@ -244,7 +251,7 @@ impl<'a> Commands<'a> {
             chain
                 .iter()
                 .chain([&call])
-                .any(|own| self.is_concurrent(*own))
+                .any(|path| self.is_concurrent(*path))
         };
         habits
             .into_iter()
@@ -256,7 +263,7 @@ impl<'a> Commands<'a> {
         let last = |path: &Name| {
             segments(path)
                 .last()
-                .map(|own| own.replace('_', "-"))
+                .map(|name| name.replace('_', "-"))
                 .unwrap_or_default()
         };
         let word = if side == Side::Later {
