@@ -32,7 +32,9 @@ pub use analysis::line_coverage::LineGap;
 pub use analysis::objects::Aliasing;
 pub use analysis::tasks::UnnoticedProblem;
 pub use analysis::threads::{Exclusive, Overlap};
-pub use analysis::typed::{Node, NodeId, NodeKind, Operation, Origin, Trees};
+pub use analysis::typed::{Node, NodeId, NodeKind, Trees};
+pub use analysis::value_flow::operations::Operation;
+pub use analysis::value_flow::origins::Origin;
 pub use analysis::workspace::{Function, Reach, Workspace};
 pub use base::cfg::{CfgExpr, CfgSet};
 pub use base::coverage::{Cause, Coverage, Receiver, ReceiverKind, Unparsed};
@@ -76,6 +78,10 @@ pub mod internal {
     pub use crate::analysis::threads::activity;
     pub use crate::analysis::typed::facts::{NodeFacts, Type};
     pub use crate::analysis::typed::node_around;
+    pub use crate::analysis::value_flow::library::{is_store, is_unwrap, is_view, polls_arguments};
+    pub use crate::analysis::value_flow::origins::{creation, creations};
+    pub use crate::analysis::value_flow::uses::{dependent_uses, stores};
+    pub use crate::analysis::value_flow::{Object, argument, derivation, inputs, original};
     pub use crate::base::pool::limit_threads;
     pub use crate::edit::test_code::{
         TestFunction, test_functions, test_modules, with_tests_of, without_other_tests,

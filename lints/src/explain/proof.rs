@@ -19,7 +19,8 @@ mod record;
 
 use std::ops::RangeInclusive;
 
-use interlock_source::{FileId, PointKind, Span, TrialPlan, TrialSchedule, Workspace};
+use interlock_source::internal::node_around;
+use interlock_source::{FileId, NodeKind, PointKind, Span, TrialPlan, TrialSchedule, Workspace};
 
 pub use self::record::ProofRecord;
 use crate::rules::{
@@ -253,10 +254,14 @@ fn is_acquisition(workspace: &Workspace, at: &TaskAt) -> bool {
 
 /// Returns the lines of an acquisition, up to that of its `.await`.
 fn lines(workspace: &Workspace, span: Span) -> RangeInclusive<u32> {
-    let file = workspace.file(span.file);
-    let after = file.text().get(file.bytes(span.range).end..);
-    let gap = after.and_then(|after| Some(after.split_once(".await")?.0));
-    let gap = gap.filter(|gap| gap.trim().is_empty()).unwrap_or_default();
-    let n_more = u32::try_from(gap.matches('\n').count()).unwrap_or(0);
-    span.range.start.line..=span.range.end.line + n_more
+    let body = workspace
+        .bodies()
+        .iter()
+        .rfind(|body| body.span.file == span.file && body.span.range.contains(span.range));
+    let end = body.and_then(|body| {
+        let trees = workspace.trees();
+        let user = node_around(&trees, body.id, span)?.parent()?;
+        (user.kind() == NodeKind::Await).then(|| user.extent().range.end)
+    });
+    span.range.start.line..=end.unwrap_or(span.range.end).line
 }

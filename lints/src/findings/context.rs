@@ -6,7 +6,7 @@ use interlock_lockgraph::LockGraph;
 use interlock_source::internal::node_around;
 use interlock_source::{
     Acquisition, Aliasing, Assumption, Body, BodyId, ChainStep, Effect, Held, KeyComparisons,
-    LockClass, Mode, Node, NodeKind, Point, Projection, Span, TextRange, Trees, Workspace,
+    LockClass, Mode, Node, NodeKind, Point, Projection, Span, TextRange, Trees, Wait, Workspace,
 };
 
 use crate::{Certainty, Config, Level};
@@ -336,4 +336,9 @@ impl Reentry<'_> {
             }
         }
     }
+}
+
+/// Returns `true` if `wanted` cannot succeed on the thread that holds `held`, for one lock.
+pub(crate) fn blocks(held: &Acquisition, wanted: &Acquisition) -> bool {
+    exclusive_on_either_side(held, wanted) && wanted.wait != Wait::Never && !wanted.reentrant
 }

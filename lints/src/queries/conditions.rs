@@ -1,24 +1,30 @@
 //! Finds the shared state that a waiter tests before it sleeps, and that a notifier changes before
 //! it wakes the waiter.
 
-use interlock_source::internal::{CallBudget, CallGraph, Follow, NodeFacts};
+use interlock_source::internal::{CallGraph, Follow, NodeFacts, Object};
 use interlock_source::{
-    Body, BodyId, BodyKind, LockFamily, Mode, Node, NodeKind, Origin, Point, Primitive, Trees,
+    Body, BodyId, BodyKind, LockFamily, Mode, Node, NodeKind, Point, Primitive, Trees,
 };
 
+use crate::queries::calls::{callers, with_callers};
 use crate::queries::polled::{Reached, reach};
 
 /// An operation on an atomic, or the acquisition of a lock.
 pub(crate) struct Access<'t> {
     pub(crate) at: Reached<'t>,
     pub(crate) name: &'static str,
-    origins: Vec<Origin>,
+    pub(crate) object: Object<'t>,
 }
 
 impl Access<'_> {
     /// Returns `true` if both accesses seem to act on one atomic or lock.
-    pub(crate) fn meets(&self, other: &Access<'_>) -> bool {
-        self.name == other.name || self.origins.iter().any(|own| other.origins.contains(own))
+    pub(crate) fn meets(&self, trees: &Trees<'_>, other: &Access<'_>) -> bool {
+        self.name == other.name || self.object.may_alias(trees, &other.object)
+    }
+
+    /// Returns the name of the object, if nothing else shows that both accesses act on it.
+    pub(crate) fn namesake(&self, trees: &Trees<'_>, other: &Access<'_>) -> Option<&'static str> {
+        (!self.object.may_alias(trees, &other.object)).then_some(self.name)
     }
 }
 
@@ -32,9 +38,10 @@ pub(crate) fn accesses<'t>(trees: &'t Trees<'_>, code: Node<'t>) -> Vec<Access<'
         is_lock || (is_atomic && node.name() != "clone")
     };
     let access = |at: Reached<'t>| {
+        let object = at.object()?;
         Some(Access {
-            name: at.object()?.name(),
-            origins: trees.origins(at.node.receiver()?),
+            name: object.name(),
+            object,
             at,
         })
     };
@@ -57,12 +64,6 @@ pub(crate) fn changes_before<'t>(trees: &'t Trees<'_>, notify: Node<'t>) -> Vec<
         return callers(trees, notify).flat_map(before).collect();
     }
     own
-}
-
-/// Returns the calls of the body that evaluates `node`.
-pub(crate) fn callers<'t>(trees: &'t Trees<'_>, node: Node<'t>) -> impl Iterator<Item = Node<'t>> {
-    let calls = trees.workspace().calls_of(node.body().id);
-    calls.filter_map(|(body, point)| trees.at(body.id, point))
 }
 
 /// Returns the conditions and scrutinees in `code`.
@@ -89,13 +90,7 @@ pub(crate) fn tested_by<'t>(trees: &'t Trees<'_>, condition: Node<'t>) -> Vec<Ac
 /// Returns the spawns of the threads and tasks that run the given bodies, each with its own body.
 pub(crate) fn spawns_of<'w>(trees: &Trees<'w>, bodies: &[BodyId]) -> Vec<(&'w Body, &'w Point)> {
     let workspace = trees.workspace();
-    let Some(first) = bodies.first() else {
-        return Vec::new();
-    };
-    let budget = CallBudget::new(workspace, "callers", workspace.body(*first).span);
-    let mut all = budget.explore(bodies, |body| {
-        workspace.calls_of(body).map(|(caller, _)| caller.id)
-    });
+    let mut all = with_callers(workspace, bodies);
     all.sort_unstable();
 
     let spawns = all.into_iter().filter_map(|body| {

@@ -1,34 +1,34 @@
 //! Recognises calls that do file or network I/O. The I/O libraries have no model, so a call is
 //! judged by its name, and by the type of its receiver or the calls that produced it.
 
-use interlock_source::internal::{CallGraph, NodeFacts};
-use interlock_source::{Call, Node, NodeKind, Point, PointKind, Trees, Workspace};
+use interlock_source::internal::{CallGraph, NodeFacts, derivation};
+use interlock_source::{Call, Node, Point, PointKind, Trees, Workspace};
 
 use crate::queries::polled::is_timeout;
 
-/// Parts of the paths of library items, and the medium that each stands for.
-const PATHS: [(&str, Medium); 16] = [
-    ("::io::DuplexStream", Medium::Peer),
-    ("ReadHalf", Medium::Peer),
-    ("WriteHalf", Medium::Peer),
-    ("::fs::", Medium::File),
-    ("tempfile::", Medium::File),
-    ("::net::Tcp", Medium::Peer),
-    ("::net::tcp", Medium::Peer),
-    ("::net::Udp", Medium::Peer),
-    ("::net::Unix", Medium::Peer),
-    ("::process::Child", Medium::Peer),
-    ("::codec::Framed", Medium::Peer),
-    ("reqwest::", Medium::Peer),
-    ("tungstenite::", Medium::Peer),
-    ("::io::Cursor", Medium::Other),
-    ("::io::std", Medium::Other),
-    ("::io::Std", Medium::Other),
+/// Parts of the paths of library items, and the target that each stands for.
+const PATHS: [(&str, IoTarget); 16] = [
+    ("::io::DuplexStream", IoTarget::Peer),
+    ("ReadHalf", IoTarget::Peer),
+    ("WriteHalf", IoTarget::Peer),
+    ("::fs::", IoTarget::File),
+    ("tempfile::", IoTarget::File),
+    ("::net::Tcp", IoTarget::Peer),
+    ("::net::tcp", IoTarget::Peer),
+    ("::net::Udp", IoTarget::Peer),
+    ("::net::Unix", IoTarget::Peer),
+    ("::process::Child", IoTarget::Peer),
+    ("::codec::Framed", IoTarget::Peer),
+    ("reqwest::", IoTarget::Peer),
+    ("tungstenite::", IoTarget::Peer),
+    ("::io::Cursor", IoTarget::Other),
+    ("::io::std", IoTarget::Other),
+    ("::io::Std", IoTarget::Other),
 ];
 
 /// The thing that an I/O call reads or writes.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Medium {
+pub(crate) enum IoTarget {
     File,
     /// A socket or pipe, whose other end decides how long a call takes.
     Peer,
@@ -45,32 +45,18 @@ pub(crate) fn library_call(point: &Point) -> Option<&Call> {
     }
 }
 
-/// Returns an expression and those that its value is derived from, nearest first.
-pub(crate) fn lineage(value: Node<'_>) -> impl Iterator<Item = Node<'_>> {
-    std::iter::successors(Some(value), |node| match node.kind() {
-        NodeKind::Variable => node.definition(),
-        NodeKind::Call if node.name() == "with_capacity" => node.last_child(),
-        NodeKind::Await
-        | NodeKind::Call
-        | NodeKind::Field
-        | NodeKind::Index
-        | NodeKind::Match
-        | NodeKind::MethodCall
-        | NodeKind::Try => node.child(0),
-        _ => None,
-    })
+/// Returns the target that the paths of a call and of its receiver's sources show.
+pub(crate) fn known_io_target(call: Node<'_>) -> Option<IoTarget> {
+    let mut paths = derivation(call).filter_map(Node::path);
+    paths.find_map(io_target_of_path)
 }
 
-/// Returns the medium that the paths of a call and of its receiver's sources show.
-pub(crate) fn known_medium(call: Node<'_>) -> Option<Medium> {
-    let mut paths = lineage(call).filter_map(Node::path);
-    paths.find_map(medium_of_path)
-}
-
-/// Returns the medium of a call. If no path shows it, the types of its receiver's sources decide. A
+/// Returns the target of a call. If no path shows it, the types of its receiver's sources decide. A
 /// generic reader or writer counts as a socket in a file that uses sockets.
-pub(crate) fn medium(workspace: &Workspace, call: Node<'_>) -> Medium {
-    let types = lineage(call).skip(1).flat_map(|source| source.ty().walk());
+pub(crate) fn io_target(workspace: &Workspace, call: Node<'_>) -> IoTarget {
+    let types = derivation(call)
+        .skip(1)
+        .flat_map(|source| source.ty().walk());
     let near = workspace
         .bodies()
         .iter()
@@ -78,21 +64,21 @@ pub(crate) fn medium(workspace: &Workspace, call: Node<'_>) -> Medium {
     let paths_nearby = near
         .flat_map(|body| &body.points)
         .filter_map(|point| library_call(point)?.path);
-    known_medium(call)
-        .or_else(|| types.filter_map(|ty| ty.path()).find_map(medium_of_path))
+    known_io_target(call)
+        .or_else(|| types.filter_map(|ty| ty.path()).find_map(io_target_of_path))
         .or_else(|| {
             paths_nearby
-                .filter_map(|path| medium_of_path(&path))
-                .find(|medium| *medium == Medium::Peer)
+                .filter_map(|path| io_target_of_path(&path))
+                .find(|target| *target == IoTarget::Peer)
         })
-        .unwrap_or(Medium::Unknown)
+        .unwrap_or(IoTarget::Unknown)
 }
 
-fn medium_of_path(path: &str) -> Option<Medium> {
+fn io_target_of_path(path: &str) -> Option<IoTarget> {
     PATHS
         .iter()
         .find(|(part, _)| path.contains(part))
-        .map(|(_, medium)| *medium)
+        .map(|(_, target)| *target)
 }
 
 /// Returns `true` if the file of `node` calls one of these library functions outside tests.
@@ -110,9 +96,4 @@ pub(crate) fn is_set_nearby(trees: &Trees<'_>, node: Node<'_>, setters: &[&str])
                 .args()
                 .all(|value| !matches!(value.name(), "false" | "None"))
     })
-}
-
-/// Returns `true` if a name starts with one of the verbs as a whole word.
-pub(crate) fn has_verb(name: &str, verbs: &[&str]) -> bool {
-    verbs.contains(&name.split('_').next().unwrap_or(name))
 }

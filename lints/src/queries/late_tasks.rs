@@ -3,19 +3,25 @@
 use interlock_source::internal::NodeFacts;
 use interlock_source::{Node, NodeKind, Trees};
 
-use crate::queries::conditions::{accesses, callers, changes_before, spawns_of};
+use crate::queries::calls::{callers, owner_and_name};
+use crate::queries::conditions::{accesses, changes_before, spawns_of};
 use crate::queries::polled::awaits;
-use crate::queries::words::{is_stop_name, mentions, mentions_stop};
+use crate::queries::words::{is_stop_name, mentions};
 
-/// Returns the spawn of a task that may reach `listen` only after `notifier` has run.
+/// Returns the spawn of a task that may reach `listen` only after `notifier` has run, and the
+/// name, if one is needed, which suggests that the notification is a stop.
 pub(crate) fn late_spawn<'t>(
     trees: &'t Trees<'_>,
     listen: Node<'t>,
     notifier: Node<'t>,
-) -> Option<Node<'t>> {
-    let function = notifier.ancestors().last()?.body().item.as_str();
-    let is_stop = is_stop_name(function.rsplit("::").next()?)
-        || [listen, notifier].into_iter().any(mentions_stop);
+) -> Option<(Node<'t>, Option<&'static str>)> {
+    let names = [listen, notifier]
+        .into_iter()
+        .flat_map(Node::descendants)
+        .map(Node::name);
+    let stop = names
+        .chain([owner_and_name(notifier.body()).1])
+        .find(|name| is_stop_name(name));
     let starts_slowly = awaits(listen.scope()).any(|own| is_setup(own, listen));
 
     let spawns = spawns_of(trees, &[listen.body().id]).into_iter();
@@ -23,7 +29,7 @@ pub(crate) fn late_spawn<'t>(
     let spawn = spawns.find(|spawn| {
         let turn = spawn.enclosing().find(|own| own.is_loop());
         let is_accepted = turn.is_some_and(|own| own.kind() != NodeKind::For);
-        is_stop && (is_accepted || starts_slowly) || follows_at_once(trees, *spawn, notifier)
+        stop.is_some() && (is_accepted || starts_slowly) || follows_at_once(trees, *spawn, notifier)
     })?;
 
     // The task may learn of the event from state, or be ended in another way.
@@ -31,9 +37,14 @@ pub(crate) fn late_spawn<'t>(
     let changes = changes_before(trees, notifier);
     let is_recorded = changes
         .iter()
-        .any(|change| reads.iter().any(|read| read.meets(change)));
+        .any(|change| reads.iter().any(|read| read.meets(trees, change)));
     let is_forced = mentions(notifier.scope(), &["abort", "cancel"]);
-    (!is_recorded && !is_forced).then_some(spawn)
+    (!is_recorded && !is_forced).then(|| {
+        (
+            spawn,
+            stop.filter(|_| !follows_at_once(trees, spawn, notifier)),
+        )
+    })
 }
 
 /// Returns `true` if the task completes `pause` before it first reaches `listen`, and does not

@@ -1,17 +1,13 @@
 //! Lists the tasks and threads that loop, each with the operations that stop and join it.
 
-use interlock_source::internal::{CallBudget, may_go_on};
 use interlock_source::{
-    Body, BodyId, LockClass, Node, NodeKind, Operation, Origin, Point, PointKind, Primitive, Spawn,
-    Trees, Workspace,
+    BodyId, LockClass, Node, NodeKind, Operation, Origin, PointKind, Primitive, Spawn, Trees,
 };
 
 use crate::LintContext;
+use crate::queries::calls::{calls_of, operations_of, run_by, with_callees};
 use crate::queries::stop_signals::{is_join, is_read, is_request};
-use crate::queries::words::has_word;
-
-/// The maximum number of callers of one function that are followed.
-const MAX_CALLERS: usize = 6;
+use crate::queries::words::{RACE_WORDS, has_word};
 
 /// A task or thread that loops.
 pub(crate) struct LoopingTask<'t> {
@@ -158,8 +154,8 @@ fn is_main_loop(node: &Node<'_>) -> bool {
 
 /// Returns `true` for a call that may end the future passed to it.
 pub(crate) fn is_race(node: Node<'_>) -> bool {
-    let words = ["select", "timeout", "race", "abortable", "cancel", "until"];
-    matches!(node.kind(), NodeKind::Call | NodeKind::MethodCall) && has_word(node.name(), &words)
+    matches!(node.kind(), NodeKind::Call | NodeKind::MethodCall)
+        && has_word(node.name(), RACE_WORDS)
 }
 
 /// Returns the jumps that leave a loop.
@@ -171,142 +167,4 @@ pub(crate) fn exits(repeat: Node<'_>) -> impl Iterator<Item = Node<'_>> {
             NodeKind::Return | NodeKind::Try => true,
             _ => matches!(node.name(), "bail" | "ensure"),
         })
-}
-
-/// Returns `body` and the bodies that it certainly runs, nearest first.
-pub(crate) fn run_by(workspace: &Workspace, body: BodyId) -> Vec<BodyId> {
-    let budget = CallBudget::new(workspace, "callees", workspace.body(body).span);
-    budget.explore(&[body], |caller| with_callees(workspace, caller))
-}
-
-/// Returns `body` and the certain targets of its own calls.
-pub(crate) fn with_callees(workspace: &Workspace, body: BodyId) -> impl Iterator<Item = BodyId> {
-    let points = workspace.body(body).points.iter();
-    [body]
-        .into_iter()
-        .chain(points.filter_map(Point::certain_target))
-}
-
-/// Returns the operations that these bodies perform.
-pub(crate) fn operations_of<'t>(trees: &'t Trees<'_>, bodies: &[BodyId]) -> Vec<&'t Operation> {
-    let of = |body: &BodyId| {
-        let body = *body;
-        trees
-            .operations_in(body)
-            .iter()
-            .filter(move |own| own.body == body)
-    };
-    bodies.iter().flat_map(of).collect()
-}
-
-/// Returns the first production calls of a body.
-pub(crate) fn calls_of<'t>(trees: &'t Trees<'_>, body: BodyId) -> Vec<Node<'t>> {
-    let workspace = trees.workspace();
-    let calls = workspace
-        .calls_of(body)
-        .filter(|(caller, _)| !workspace.is_non_production(caller));
-    let nodes = calls.filter_map(|(caller, point)| trees.at(caller.id, point));
-    let has_room = |(n_callers, _): &(usize, Node<'_>)| {
-        may_go_on(
-            workspace,
-            (*n_callers, MAX_CALLERS),
-            "callers",
-            workspace.body(body).span,
-        )
-    };
-    nodes
-        .enumerate()
-        .take_while(has_room)
-        .map(|(_, call)| call)
-        .collect()
-}
-
-/// Returns the chains of at most `n_calls` calls that lead to a node, shortest first. Each starts
-/// with the node. A closure counts as a part of its function.
-pub(crate) fn call_chains<'t>(
-    trees: &'t Trees<'_>,
-    node: Node<'t>,
-    n_calls: usize,
-) -> Vec<Vec<Node<'t>>> {
-    let mut chains = vec![vec![node]];
-    let mut n_done = 0;
-    for _ in 0..n_calls {
-        let level = chains[n_done..].to_vec();
-        n_done = chains.len();
-        for chain in level {
-            let calls = chain
-                .last()
-                .into_iter()
-                .flat_map(|last| calls_of(trees, function_of(last.body().id)));
-            chains.extend(calls.map(|call| [&chain[..], &[call]].concat()));
-        }
-    }
-    chains
-}
-
-/// Returns the body of the function that contains a closure or async block.
-pub(crate) fn function_of(body: BodyId) -> BodyId {
-    BodyId { part: 0, ..body }
-}
-
-/// Returns the path of the type or module that contains a body's function, and the function's name.
-pub(crate) fn owner_and_name(body: &Body) -> (&'static str, &'static str) {
-    body.item.as_str().rsplit_once("::").unwrap_or_default()
-}
-
-/// Returns the nodes that evaluating `node` runs in the functions that it calls, in order.
-pub(crate) fn inlined<'t>(trees: &'t Trees<'_>, node: Node<'t>, n_calls: usize) -> Vec<Node<'t>> {
-    let mut nodes = vec![node];
-    let callee = node
-        .point()
-        .and_then(Point::certain_target)
-        .filter(|_| n_calls > 0);
-    if let Some(callee) = callee.and_then(|callee| trees.of(callee)) {
-        let parts = evaluated(callee).into_iter();
-        nodes.extend(parts.flat_map(|part| inlined(trees, part, n_calls - 1)));
-    }
-    nodes
-}
-
-/// Returns the nodes of a body in the order in which their evaluation ends.
-fn evaluated(body: Node<'_>) -> Vec<Node<'_>> {
-    let mut nodes: Vec<Node<'_>> = body.own_descendants().collect();
-    nodes.sort_by_key(|node| (node.extent().range.end, std::cmp::Reverse(node.id())));
-    nodes
-}
-
-/// Returns the code that runs after `anchor` in its body, with that of the functions called.
-pub(crate) fn after<'t>(trees: &'t Trees<'_>, anchor: Node<'t>) -> impl Iterator<Item = Node<'t>> {
-    let body = trees.of(anchor.body().id).into_iter().flat_map(evaluated);
-    let later = body.filter(move |node| anchor.precedes(*node));
-    later.flat_map(|node| inlined(trees, node, 2))
-}
-
-/// Returns the code that follows a stop until something waits for another task. There is one
-/// sequence for each chain of callers.
-pub(crate) fn unjoined_after<'t>(trees: &'t Trees<'_>, stop: Node<'t>) -> Vec<Vec<Node<'t>>> {
-    let is_wait = |node: &Node<'t>| {
-        let is_reply = |own: &Operation| {
-            has_word(&own.name, &["recv", "await", "wait"]) && own.name != "notify_waiters"
-        };
-        trees
-            .operations_at(*node)
-            .iter()
-            .any(|own| is_join(own) || is_reply(own))
-    };
-
-    let mut sequences = Vec::new();
-    let mut open = vec![(stop, Vec::new(), 0)];
-    while let Some((anchor, mut sequence, n_calls)) = open.pop() {
-        sequence.extend(after(trees, anchor).filter(|node| !node.contains(anchor)));
-
-        if let Some(end) = sequence.iter().position(is_wait) {
-            sequence.truncate(end);
-        } else if n_calls < 2 {
-            let calls = calls_of(trees, anchor.body().id).into_iter();
-            open.extend(calls.map(|call| (call, sequence.clone(), n_calls + 1)));
-        }
-        sequences.push(sequence);
-    }
-    sequences
 }

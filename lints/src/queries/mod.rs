@@ -1,10 +1,9 @@
 //! Questions about the analysed code that the rules share.
 
-pub(crate) mod callbacks;
+pub(crate) mod branches;
+pub(crate) mod calls;
 pub(crate) mod conditions;
-pub(crate) mod data_flow;
 pub(crate) mod deadlock_cycles;
-pub(crate) mod frames;
 pub(crate) mod gates;
 pub(crate) mod holders;
 pub(crate) mod io_calls;
@@ -24,5 +23,4 @@ pub(crate) mod taken_values;
 pub(crate) mod task_owners;
 pub(crate) mod wait_graph;
 pub(crate) mod waits;
-pub(crate) mod wakers;
 pub(crate) mod words;

@@ -462,12 +462,11 @@ impl<'a> Waiters<'a> {
             }
         }
 
-        for _ in 0..3 {
-            let found = waiters.add_callers(workspace, &by_param);
-            if found.is_empty() {
-                break;
-            }
-            by_param = found;
+        // Each function is followed once, so this needs no budget.
+        let mut seen = by_param.clone();
+        while !by_param.is_empty() {
+            by_param = waiters.add_callers(workspace, &by_param);
+            by_param.retain(|body| seen.insert(*body));
         }
 
         // The first waiter is the one reported, so prefer code that is known to run over uncalled

@@ -1,53 +1,18 @@
-//! Lists the code that an expression runs on its own task, through calls, and names the objects that
-//! this code acts on as the outermost function sees them.
+//! Lists the code that an expression runs on its own task, through calls.
 
 use std::collections::{BTreeSet, VecDeque};
 
-use interlock_source::internal::CallBudget;
+use interlock_source::internal::{CallBudget, Object};
 use interlock_source::{Body, BodyId, BodyKind, Node, NodeKind, PointKind, Trees};
 
 use crate::Finding;
 use crate::findings::finding::place_of;
-
-/// Methods whose result stands for their receiver.
-const VIEWS: [&str; 14] = [
-    "acquire",
-    "acquire_many",
-    "acquire_owned",
-    "as_mut",
-    "as_ref",
-    "borrow_mut",
-    "by_ref",
-    "clone",
-    "expect",
-    "lock",
-    "map_err",
-    "read",
-    "unwrap",
-    "write",
-];
 
 /// A node and the calls that lead to it, outermost first.
 #[derive(Clone)]
 pub(crate) struct Reached<'t> {
     pub(crate) node: Node<'t>,
     pub(crate) calls: Vec<Node<'t>>,
-}
-
-/// A variable or static, followed by fields.
-#[derive(PartialEq, Eq)]
-pub(crate) struct Object<'t> {
-    /// The variable's `Binding`, or `None` for a static.
-    pub(crate) root: Option<Node<'t>>,
-    /// The names of the variable or static and of the fields.
-    pub(crate) names: Vec<&'static str>,
-}
-
-impl Object<'_> {
-    /// Returns the name of the last field, or else of the variable or static.
-    pub(crate) fn name(&self) -> &'static str {
-        self.names.last().copied().unwrap_or_default()
-    }
 }
 
 impl<'t> Reached<'t> {
@@ -64,7 +29,7 @@ impl<'t> Reached<'t> {
     /// Returns the receiver of a method call, or the target of an assignment.
     pub(crate) fn object(&self) -> Option<Object<'t>> {
         let subject = self.node.receiver().or(self.node.child(1))?;
-        object_of(subject, &self.calls)
+        Object::of(subject, &self.calls)
     }
 }
 
@@ -80,15 +45,18 @@ impl Finding {
 }
 
 /// Returns the production functions that contain a polling macro such as `select!`, or an async body
-/// with a call of one of these names.
-pub(crate) fn polling_functions<'t>(trees: &'t Trees<'_>, names: &[&str]) -> Vec<Node<'t>> {
+/// with a call whose name `is_poller` accepts.
+pub(crate) fn polling_functions<'t>(
+    trees: &'t Trees<'_>,
+    is_poller: impl Fn(&str) -> bool,
+) -> Vec<Node<'t>> {
     let workspace = trees.workspace();
     let polls = |body: &&Body| {
         let is_async = matches!(body.kind, BodyKind::AsyncFunction | BodyKind::AsyncBlock);
         is_async
             && body.points.iter().any(|point| match &point.kind {
                 PointKind::Await { at } => at.range.start == point.span.range.start,
-                PointKind::Call(call) => names.contains(&call.name.as_str()),
+                PointKind::Call(call) => is_poller(&call.name),
                 _ => false,
             })
     };
@@ -131,42 +99,6 @@ pub(crate) fn reach<'t>(
         }
     }
     found
-}
-
-/// Returns the object that `value` names, with the arguments of `calls` in place of parameters.
-pub(crate) fn object_of<'t>(value: Node<'t>, calls: &[Node<'t>]) -> Option<Object<'t>> {
-    let own = |root| Object {
-        root,
-        names: vec![value.name()],
-    };
-    match value.kind() {
-        NodeKind::Path => Some(own(None)),
-        NodeKind::Field => {
-            let mut object = object_of(value.child(0)?, calls)?;
-            object.names.push(value.name());
-            Some(object)
-        }
-        NodeKind::Await | NodeKind::Try => object_of(value.child(0)?, calls),
-        NodeKind::MethodCall | NodeKind::Call if VIEWS.contains(&value.name()) => {
-            object_of(value.child(0)?, calls)
-        }
-        NodeKind::Variable => {
-            let binding = value.binding()?;
-            let owner = binding.parent()?;
-            let source = match (owner.kind(), owner.name(), calls.split_last()) {
-                (NodeKind::Function, _, Some((call, outer))) => {
-                    let mut pairs = owner.children().zip(call.children());
-                    object_of(pairs.find(|(own, _)| *own == binding)?.1, outer)
-                }
-                (NodeKind::Let, ..) | (_, "Some" | "Ok", _) => {
-                    value.definition().and_then(|value| object_of(value, calls))
-                }
-                _ => None,
-            };
-            source.or_else(|| Some(own(Some(binding))))
-        }
-        _ => None,
-    }
 }
 
 /// Returns `true` for a call such as `timeout(limit, future)`.

@@ -1,6 +1,6 @@
 //! Finds the jobs that run on a pool with few threads, and the calls that wait for such a pool.
 
-use interlock_source::{Body, Node, NodeKind, Point, PointKind, Trees};
+use interlock_source::{Body, Node, NodeKind, Point, PointKind, Trees, Workspace};
 
 use crate::LintContext;
 
@@ -58,8 +58,21 @@ pub(crate) fn jobs<'t>(
         .collect()
 }
 
+/// Returns the threads that the closure of a `thread::scope` starts, if `point` runs one.
+pub(crate) fn scoped_threads<'w>(workspace: &'w Workspace, point: &Point) -> Vec<&'w Body> {
+    let closure = point.certain_target().filter(|target| target.part > 0);
+    let points = closure
+        .into_iter()
+        .flat_map(|closure| &workspace.body(closure).points);
+    let threads = points.filter_map(|point| match &point.kind {
+        PointKind::Spawn(spawn) if spawn.function.ends_with("thread::<Scope>::spawn") => spawn.body,
+        _ => None,
+    });
+    threads.map(|thread| workspace.body(thread)).collect()
+}
+
 /// Returns the pool that a spawning function uses.
-pub(crate) fn pool_of(function: &str) -> Option<Pool> {
+fn pool_of(function: &str) -> Option<Pool> {
     let blocking = function
         .ends_with("spawn_blocking")
         .then_some(Pool::Blocking);

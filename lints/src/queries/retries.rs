@@ -1,14 +1,12 @@
 //! Follows the result of an expired `timeout` out of its function, to a caller's loop that tries again
 //! on the same object.
 
-use interlock_source::internal::CallBudget;
+use interlock_source::internal::{CallBudget, Object};
 use interlock_source::{Node, NodeKind, Trees};
 
-use crate::queries::conditions::callers;
-use crate::queries::polled::{bound_to, leaves, object_of};
-
-/// Parts of the names of errors that ask for another attempt.
-const EXPIRIES: [&str; 4] = ["Elapsed", "TimedOut", "Timeout", "WouldBlock"];
+use crate::queries::calls::callers;
+use crate::queries::polled::{bound_to, leaves};
+use crate::queries::words::EXPIRIES;
 
 /// The known constructors of a value, outermost first, such as `Ok` and `None`.
 type Shape = Vec<&'static str>;
@@ -44,7 +42,7 @@ fn follow<'t>(
         (NodeKind::Try, _, Some("Ok" | "Some")) => shape = shape.split_off(1),
         (NodeKind::Try | NodeKind::Return | NodeKind::Function, ..) => {
             return callers(trees, value).find_map(|call| {
-                let root = object_of(call.child(0)?, &[])?.root?;
+                let root = Object::of(call.child(0)?, &[])?.variable?;
                 let turn = follow(trees, call, shape.clone(), &budget.enter(call.body().id)?)?;
                 let is_parameter = root.parent()?.kind() == NodeKind::Function;
                 (is_parameter || turn.contains(call) && !turn.contains(root)).then_some(turn)

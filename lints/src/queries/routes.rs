@@ -4,7 +4,9 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use interlock_source::internal::{MAX_CALL_DEPTH, may_go_on};
-use interlock_source::{Body, BodyId, ChainStep, Point, Workspace};
+use interlock_source::{Body, BodyId, ChainStep, Held, Node, Point, Workspace};
+
+use crate::LintContext;
 
 /// The maximum number of events that are recorded for one body. The nearest ones are kept.
 const MAX_EVENTS: usize = 12;
@@ -19,8 +21,20 @@ pub(crate) struct Routes<'w> {
 /// The first step from a body towards an event.
 struct Hop<'w> {
     event: usize,
-    /// The call and its target, or `None` if the body performs the event itself.
-    call: Option<(&'w Point, BodyId)>,
+    /// The call, or `None` if the body performs the event itself.
+    call: Option<&'w Point>,
+}
+
+/// An event that happens under a guard.
+pub(crate) struct GuardedEvent<'w> {
+    pub(crate) event: usize,
+    /// The holder of the guard, and its point that is the event or leads to it.
+    pub(crate) body: &'w Body,
+    pub(crate) point: &'w Point,
+    pub(crate) held: &'w Held,
+    /// The calls that lead to the event, outermost first, and those of them that a report shows.
+    pub(crate) calls: Vec<(&'w Body, &'w Point)>,
+    pub(crate) chain: Vec<ChainStep>,
 }
 
 impl<'w> Routes<'w> {
@@ -29,7 +43,7 @@ impl<'w> Routes<'w> {
     pub(crate) fn to(
         workspace: &'w Workspace,
         events: impl IntoIterator<Item = BodyId>,
-        follows: impl Fn(&Body, &Point) -> bool,
+        follows: impl Fn(&Point) -> bool,
     ) -> Routes<'w> {
         let mut reached: BTreeMap<BodyId, Vec<Hop<'w>>> = BTreeMap::new();
         let mut open = VecDeque::new();
@@ -44,14 +58,14 @@ impl<'w> Routes<'w> {
         while let Some((event, callee, n_calls)) = open.pop_front() {
             let calls = workspace.calls_of(callee);
             for (caller, point) in calls.filter(|(caller, point)| {
-                follows(caller, point)
+                follows(point)
                     && may_go_on(workspace, (n_calls, MAX_CALL_DEPTH), "waits", caller.span)
             }) {
                 let hops = reached.entry(caller.id).or_default();
                 if hops.iter().all(|hop| hop.event != event)
                     && may_go_on(workspace, (hops.len(), MAX_EVENTS), "waits", caller.span)
                 {
-                    let call = Some((point, callee));
+                    let call = Some(point);
                     hops.push(Hop { event, call });
                     open.push_back((event, caller.id, n_calls + 1));
                 }
@@ -78,20 +92,92 @@ impl<'w> Routes<'w> {
     }
 
     /// Returns the calls that lead from the call at `point` in `body` to an event, outermost first.
-    pub(crate) fn chain(&self, body: &Body, point: &Point, event: usize) -> Vec<ChainStep> {
-        let mut chain = Vec::new();
-        let mut item = body.item;
-        let mut next = point.certain_target().map(|target| (point.span, target));
-        while let Some((span, target)) = next {
-            let callee = self.workspace.body(target).item;
-            if target.part == 0 {
-                chain.push(ChainStep { span, item, callee });
-            }
-            let mut hops = self.reached.get(&target).into_iter().flatten();
-            let call = hops.find(|hop| hop.event == event).and_then(|hop| hop.call);
-            next = call.map(|(point, target)| (point.span, target));
-            item = callee;
-        }
-        chain
+    pub(crate) fn chain(&self, body: &'w Body, point: &'w Point, event: usize) -> Vec<ChainStep> {
+        let steps = self
+            .calls(body, point, event)
+            .filter_map(|(caller, point)| {
+                let target = point.certain_target().filter(|target| target.part == 0)?;
+                Some(ChainStep {
+                    span: point.span,
+                    item: caller.item,
+                    callee: self.workspace.body(target).item,
+                })
+            });
+        steps.collect()
     }
+
+    fn calls(
+        &self,
+        body: &'w Body,
+        point: &'w Point,
+        event: usize,
+    ) -> impl Iterator<Item = (&'w Body, &'w Point)> {
+        std::iter::successors(Some((body, point)), move |(_, point)| {
+            let callee = point.certain_target()?;
+            let hop = self
+                .reached
+                .get(&callee)?
+                .iter()
+                .find(|hop| hop.event == event)?;
+            Some((self.workspace.body(callee), hop.call?))
+        })
+    }
+}
+
+/// Returns each guard under which one of `events` happens, through the calls that `follows` accepts.
+pub(crate) fn under_guards<'w>(
+    context: &'w LintContext<'_>,
+    events: &[(&Body, Option<&Point>)],
+    follows: impl Fn(&Point) -> bool,
+) -> Vec<GuardedEvent<'w>> {
+    let routes = Routes::to(
+        context.workspace,
+        events.iter().map(|(body, _)| body.id),
+        &follows,
+    );
+    let mut found = Vec::new();
+    for (body, point, held) in guarded_points(context) {
+        let site = |event, calls, chain| GuardedEvent {
+            event,
+            body,
+            point,
+            held,
+            calls,
+            chain,
+        };
+        let direct = routes
+            .of(body.id)
+            .filter(|event| events[*event].1.is_some_and(|at| std::ptr::eq(at, point)));
+        found.extend(direct.map(|event| site(event, Vec::new(), Vec::new())));
+        for event in routes.through(point).filter(|_| follows(point)) {
+            found.push(site(
+                event,
+                routes.calls(body, point, event).collect(),
+                routes.chain(body, point, event),
+            ));
+        }
+    }
+    found
+}
+
+/// Returns each guard at a production point, except one that the callee is given and may drop.
+pub(crate) fn guarded_points<'w>(
+    context: &'w LintContext<'_>,
+) -> impl Iterator<Item = (&'w Body, &'w Point, &'w Held)> {
+    context.production_points().flat_map(|(body, point)| {
+        point
+            .held
+            .iter()
+            .filter(|held| held.argument.is_none())
+            .map(move |held| (body, point, held))
+    })
+}
+
+/// Returns `true` for the expression that yields the guard in its holder.
+pub(crate) fn is_guard(node: Node<'_>, held: &Held) -> bool {
+    node.span()
+        == held
+            .chain
+            .first()
+            .map_or(held.acquisition.span, |call| call.span)
 }

@@ -3,16 +3,17 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use interlock_source::internal::CallBudget;
+use interlock_source::internal::{CallBudget, NodeFacts, argument, is_store, is_view, original};
 use interlock_source::{
-    Acquisition, Body, BodyId, BodyKind, Held, LockClass, LockFamily, LockRef, Node, NodeKind,
-    Overlap, Point, PointKind, Trees, Workspace,
+    Acquisition, Body, BodyId, BodyKind, Effect, Held, LockClass, LockFamily, LockRef, Node,
+    NodeKind, Overlap, Point, PointKind, Trees, Workspace,
 };
 
-use crate::queries::data_flow::{bindings, controls, parameter_position, plain};
-
-/// Methods that turn the result of a lock call into the guard, or the guard into its data.
-const UNWRAPPERS: &str = "as_mut as_ref deref deref_mut expect map_err ok unwrap unwrap_or_else";
+use crate::Finding;
+use crate::findings::finding::place_of;
+use crate::queries::branches::{bindings, controls};
+use crate::queries::calls::with_callers;
+use crate::queries::words::IS_ONE_OBJECT;
 
 /// Methods that add an element to a collection.
 pub(crate) const ADDERS: &str = "entry extend insert push push_back";
@@ -134,9 +135,31 @@ impl<'t> Sections<'t> {
             .flatten()
     }
 
+    /// Returns the bodies that certainly take a lock, themselves or through calls.
+    pub(crate) fn takers(&self, lock: &LockRef) -> Vec<(&'t Body, Effect)> {
+        let workspace = self.trees.workspace();
+        let direct = Vec::from_iter(self.on(lock).map(|section| section.body.id));
+        let mut found = Vec::new();
+        for body in with_callers(workspace, &direct)
+            .into_iter()
+            .map(|id| workspace.body(id))
+            .filter(|body| !workspace.is_non_production(body))
+        {
+            let effects = body.points.iter().flat_map(|point| {
+                workspace.effects_where(body, point, |wanted, _| wanted.lock.class == lock.class)
+            });
+            found.extend(
+                effects
+                    .filter(|effect| effect.assumed.is_none())
+                    .map(|effect| (body, effect)),
+            );
+        }
+        found
+    }
+
     /// Returns an access that `is_wanted` accepts, and that may run between the section of `own`
     /// and an earlier one.
-    pub(crate) fn rival(
+    pub(crate) fn conflict(
         &self,
         own: &Access<'t>,
         is_wanted: impl Fn(&Access<'t>) -> bool,
@@ -270,13 +293,25 @@ impl<'t> Access<'t> {
             && !second.point.held.iter().any(is_kept)
     }
 
+    /// Returns `true` if the access stores a value.
+    pub(crate) fn is_write(&self) -> bool {
+        self.is("= +=") || is_store(self.verb)
+    }
+
+    /// Returns `true` if both accesses use the same key.
+    pub(crate) fn has_key_of(&self, other: &Access<'t>) -> bool {
+        self.key()
+            .zip(other.key())
+            .is_some_and(|(key, other)| key.is_same_expression(other))
+    }
+
     /// Returns the key of a map operation, as an expression of the section's function.
     pub(crate) fn key(&self) -> Option<Node<'t>> {
         let key = match self.node.kind() {
             NodeKind::Index => self.node.child(1),
             _ => self.node.args().next(),
         };
-        self.in_caller(plain(key?)).map(plain)
+        self.in_caller(original(key?)).map(original)
     }
 
     /// Returns the stored value: as the access names it, and as the section's function does.
@@ -295,9 +330,25 @@ impl<'t> Access<'t> {
             if inner == call {
                 return Some(node);
             }
-            call.child(parameter_position(plain(node))?)
+            argument(original(node), call)
         };
         lift(lift(node, self.node, self.outer)?, self.outer, self.site)
+    }
+}
+
+impl Finding {
+    /// Appends the step of an access that [`Sections::conflict`] has found for `act`.
+    pub(crate) fn racing(self, act: &Access<'_>, other: &Access<'_>, message: &str) -> Finding {
+        let name = match &other.section.lock().class {
+            local @ LockClass::Local { name, .. }
+                if is_namesake(local, &act.section.lock().class) =>
+            {
+                Some(name.as_str())
+            }
+            _ => None,
+        };
+        self.because(place_of(other.site), message)
+            .by_name(name, IS_ONE_OBJECT)
     }
 }
 
@@ -370,7 +421,7 @@ fn follow<'t>(value: Node<'t>, mut fields: Vec<&'static str>, into: &mut Vec<Tou
         }
         NodeKind::Await | NodeKind::Try => return follow(parent, fields, into),
         NodeKind::Block if is_guard => return follow(parent, fields, into),
-        NodeKind::MethodCall if is_first && is_among(parent.name(), UNWRAPPERS) => {
+        NodeKind::MethodCall if is_first && is_view(parent.name()) => {
             return follow(parent, fields, into);
         }
         NodeKind::Let | NodeKind::Matches | NodeKind::Match if is_guard => {

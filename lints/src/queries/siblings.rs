@@ -1,24 +1,10 @@
 //! Finds a future that blocks its task for an async lock, while another future of that task holds the
 //! lock or is queued for it.
 
+use interlock_source::internal::polls_arguments;
 use interlock_source::{LockFamily, Mode, Node, NodeKind, PointKind, Trees, Wait};
 
 use crate::queries::polled::{Reached, polling_functions, reach};
-
-/// Functions and macros that poll all their arguments on one task.
-const PAIRS: [&str; 6] = ["join", "join3", "race", "select", "try_join", "try_join3"];
-
-/// Calls that poll any number of futures on one task.
-const GROUPS: [&str; 8] = [
-    "buffer_unordered",
-    "buffered",
-    "for_each_concurrent",
-    "join_all",
-    "select_all",
-    "select_ok",
-    "try_for_each_concurrent",
-    "try_join_all",
-];
 
 /// Two futures of one task that need the same lock.
 pub(crate) struct Blocked<'t> {
@@ -35,7 +21,7 @@ pub(crate) fn blocked_siblings<'t>(trees: &'t Trees<'_>) -> Vec<Blocked<'t>> {
     if !blocks_for_a_lock(trees) {
         return Vec::new();
     }
-    let functions = polling_functions(trees, &[&PAIRS[..], &GROUPS].concat());
+    let functions = polling_functions(trees, |name| polls_arguments(name) || polls_group(name));
     let nodes = functions.into_iter().flat_map(Node::descendants);
     nodes.filter_map(|node| blocked(trees, node)).collect()
 }
@@ -80,12 +66,12 @@ fn members(poll: Node<'_>) -> Vec<Node<'_>> {
             .filter_map(|arm| arm.child(0))
             .map(value)
             .collect(),
-        NodeKind::Call | NodeKind::Macro if PAIRS.contains(&poll.name()) => {
+        NodeKind::Call | NodeKind::Macro
+            if polls_arguments(poll.name()) && !polls_group(poll.name()) =>
+        {
             poll.children().map(value).collect()
         }
-        _ if GROUPS.contains(&poll.name()) => {
-            poll.children().flat_map(|own| [value(own); 2]).collect()
-        }
+        _ if polls_group(poll.name()) => poll.children().flat_map(|own| [value(own); 2]).collect(),
         _ => Vec::new(),
     }
 }
@@ -99,7 +85,7 @@ fn blocked<'t>(trees: &'t Trees<'_>, poll: Node<'t>) -> Option<Blocked<'t>> {
             let others = members[..position].iter().chain(&members[position + 1..]);
             let holder = others.flat_map(|own| locks(trees, *own)).find(|holder| {
                 // The futures of a group may each have a lock of their own.
-                let root = holder.object().and_then(|own| own.root);
+                let root = holder.object().and_then(|own| own.variable);
                 let is_private = root.is_some_and(|own| member.contains(own));
                 let is_awaited = !holder.frames().flat_map(Node::ancestors).any(is_block);
                 is_awaited
@@ -121,4 +107,21 @@ fn conflicts(first: Node<'_>, second: Node<'_>) -> bool {
     pair.is_some_and(|(first, second)| {
         first.lock.class == second.lock.class && [first.mode, second.mode] != [Mode::Shared; 2]
     })
+}
+
+/// Returns `true` for an adapter that runs several futures of a stream at once.
+pub(crate) fn is_buffer(name: &str) -> bool {
+    matches!(
+        name.trim_start_matches("try_"),
+        "buffer_unordered" | "buffered"
+    )
+}
+
+/// Returns `true` for a call that polls any number of futures on one task.
+fn polls_group(name: &str) -> bool {
+    is_buffer(name)
+        || matches!(
+            name.trim_start_matches("try_"),
+            "for_each_concurrent" | "join_all" | "select_all" | "select_ok"
+        )
 }

@@ -1,8 +1,10 @@
 //! Finds the stop signals that an object keeps in a field after setting them, and hands out again.
 
+use interlock_source::internal::Object;
 use interlock_source::{LockClass, Node, NodeKind, Operation, Origin, Trees};
 
-use crate::queries::looping_tasks::{LoopingTask, call_chains, exits, owner_and_name};
+use crate::queries::calls::{call_chains, direct_chains, owner_and_name};
+use crate::queries::looping_tasks::{LoopingTask, exits};
 
 /// Returns a call that starts `task` after `request`, on the same object and with the same signal.
 pub(crate) fn start_after<'t>(
@@ -14,13 +16,13 @@ pub(crate) fn start_after<'t>(
         return None;
     };
     let is_field = |node: &Node<'_>| node.kind() == NodeKind::Field && field == node.name();
-    let stops = call_chains(trees, trees.node(request.node), 2);
+    let stops = direct_chains(trees, trees.node(request.node));
     let is_fresh = |node: Node<'_>| {
         let made = Origin::Made(node.id(), request.primitive);
         request.origins.contains(&made) || node.name() == "child_token"
     };
 
-    let start = call_chains(trees, task.spawn, 3)
+    let start = call_chains(trees, task.spawn)
         .into_iter()
         .find_map(|chain| {
             let (start, inner) = chain.split_last()?;
@@ -63,18 +65,19 @@ fn follows(stop: Node<'_>, start: Node<'_>) -> bool {
     let (Some(stopped), Some(started)) = (stop.receiver(), start.receiver()) else {
         return false;
     };
-    let object = stopped.descendants().find_map(Node::binding);
+    let Some(object) = Object::of(stopped, &[]) else {
+        return false;
+    };
     let goes_on = |up: Node<'_>| {
         let is_polling =
             up.kind() == NodeKind::While && up.child(0).map(Node::kind) != Some(NodeKind::Matches);
         up.is_loop()
             && !is_polling
             && up.contains(start)
-            && object.is_some_and(|own| !up.contains(own))
+            && object.variable.is_some_and(|own| !up.contains(own))
             && exits(up).all(|exit| exit.kind() == NodeKind::Try)
     };
     stop != start
-        && object == started.descendants().find_map(Node::binding)
-        && stopped.name() == started.name()
+        && Object::of(started, &[]).as_ref() == Some(&object)
         && (stop.precedes(start) || stop.enclosing().any(goes_on))
 }

@@ -1,9 +1,7 @@
 //! Follows a value that a future has taken from a channel or queue, to an await at which dropping the
 //! future would lose it.
 
-use std::collections::BTreeSet;
-
-use interlock_source::internal::NodeFacts;
+use interlock_source::internal::{NodeFacts, dependent_uses, is_store};
 use interlock_source::{Node, NodeKind};
 
 use crate::queries::polled::{Reached, awaits};
@@ -18,7 +16,7 @@ pub(crate) fn pause_with_value<'t>(start: &Reached<'t>, future: Node<'t>) -> Opt
             return sends.then_some(future);
         }
 
-        let carriers = carriers(take, body);
+        let carriers = dependent_uses(take);
         let is_kept_before = |pause: Node<'t>| {
             let mut saves = carriers.iter().filter(|own| is_saved(**own, body));
             saves.any(|own| own.precedes(pause))
@@ -34,7 +32,7 @@ pub(crate) fn pause_with_value<'t>(start: &Reached<'t>, future: Node<'t>) -> Opt
             let turn = pause.enclosing().find(|own| own.is_loop());
             turn.is_some_and(|turn| {
                 let is_outer = |own: &Node<'t>| {
-                    own.parent().is_some_and(is_store)
+                    own.parent().is_some_and(|user| is_store(user.name()))
                         && own.binding().is_some_and(|own| !turn.contains(own))
                 };
                 turn.contains(take) && carriers.iter().any(is_outer)
@@ -69,29 +67,6 @@ pub(crate) fn pause_with_value<'t>(start: &Reached<'t>, future: Node<'t>) -> Opt
     None
 }
 
-/// Returns `take`, then the uses of the local variables that its value flows into.
-fn carriers<'t>(take: Node<'t>, body: Node<'t>) -> Vec<Node<'t>> {
-    let mut found = vec![take];
-    let mut bindings = BTreeSet::new();
-    for node in body.descendants() {
-        let (binding, value) = match node.kind() {
-            NodeKind::Binding => (Some(node), node.definition()),
-            NodeKind::MethodCall if is_store(node) => {
-                (node.receiver().and_then(Node::binding), node.last_child())
-            }
-            _ => continue,
-        };
-        let is_local = |own: &Node<'t>| body.last_child().is_some_and(|code| code.contains(*own));
-        if let (Some(binding), Some(value)) = (binding.filter(is_local), value)
-            && found.iter().any(|own| value.contains(*own))
-            && bindings.insert(binding.id())
-        {
-            found.extend(binding.uses());
-        }
-    }
-    found
-}
-
 /// Returns `true` if `value` is part of a `return` or of its body's tail expression.
 fn is_returned(value: Node<'_>) -> bool {
     let mut kinds = value.enclosing().map(Node::kind);
@@ -100,20 +75,12 @@ fn is_returned(value: Node<'_>) -> bool {
     matches!(end, None | Some(NodeKind::Return))
 }
 
-/// Returns `true` for a method that puts its last argument into its receiver.
-fn is_store(call: Node<'_>) -> bool {
-    matches!(
-        call.name(),
-        "extend" | "extend_from_slice" | "insert" | "push" | "push_back" | "replace"
-    )
-}
-
 /// Returns `true` if `value` is stored in a field, or in a variable from outside `body`.
 fn is_saved(value: Node<'_>, body: Node<'_>) -> bool {
     value.enclosing().any(|node| {
         let target = match node.kind() {
             NodeKind::Assign => node.child(1),
-            _ => node.receiver().filter(|_| is_store(node)),
+            _ => node.receiver().filter(|_| is_store(node.name())),
         };
         let code = body.last_child().unwrap_or(body);
         target.is_some_and(|target| target.binding().is_none_or(|own| !code.contains(own)))

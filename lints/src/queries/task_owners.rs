@@ -1,49 +1,23 @@
 //! Finds the ways in which a task loses the owner that would end it, or keeps that owner alive.
 
-use interlock_source::{LockClass, Node, NodeKind, Operation, Origin, PointKind, Trees};
+use interlock_source::internal::{Object, creation, derivation, is_store};
+use interlock_source::{LockClass, Node, NodeKind, Operation, Origin, Point, PointKind, Trees};
 
-use crate::queries::looping_tasks::{
-    LoopingTask, call_chains, calls_of, exits, inlined, is_race, owner_and_name,
-};
+use crate::queries::calls::{call_chains, calls_of, owner_and_name, with_callers};
+use crate::queries::looping_tasks::{LoopingTask, is_race};
+use crate::queries::waits::drain_loop;
 
 /// Returns the read of the channel whose closing alone ends the task.
 pub(crate) fn closing_read<'t>(
     trees: &'t Trees<'_>,
     task: &LoopingTask<'t>,
 ) -> Option<&'t Operation> {
-    let repeat = task.main_loop;
-    let condition = match (repeat.kind(), &exits(repeat).collect::<Vec<_>>()[..]) {
-        (NodeKind::While | NodeKind::For, []) => repeat.child(0)?,
-        (NodeKind::Loop, [exit]) => {
-            let mut around = exit.enclosing();
-            let branch =
-                around.find(|up| !matches!(up.kind(), NodeKind::Block | NodeKind::Statement))?;
-            match (branch.kind(), branch.child(0)?.name()) {
-                (NodeKind::Arm, "Err" | "None") => branch.parent()?.child(0)?,
-                (NodeKind::Let, _) => branch.child(0)?,
-                _ => return None,
-            }
-        }
-        _ => return None,
-    };
-
-    let mut reads = task.reads.iter().copied();
-    let read = reads.find(|own| {
-        condition.contains(trees.node(own.subject))
-            && matches!(
-                own.name.as_str(),
-                "recv" | "blocking_recv" | "for" | "iter" | "next" | "changed"
-            )
-    });
-    read.filter(|_| task.stops().next().is_none() && !condition.descendants().any(is_race))
-}
-
-/// Returns the values that a value is a part or a clone of, starting with itself.
-fn sources(value: Node<'_>) -> impl Iterator<Item = Node<'_>> {
-    std::iter::successors(Some(value), |node| match (node.kind(), node.name()) {
-        (NodeKind::Field, _) | (_, "clone") => node.child(0),
-        _ => node.definition(),
-    })
+    let read = task
+        .reads
+        .iter()
+        .find(|read| drain_loop(trees, read) == Some(task.main_loop));
+    read.copied()
+        .filter(|_| task.stops().next().is_none() && !task.is_endless)
 }
 
 /// Returns the task's use of the publisher that it has subscribed to, and the code that expects
@@ -55,21 +29,21 @@ pub(crate) fn held_publisher<'t>(
 ) -> Option<(Node<'t>, Node<'t>)> {
     let mut given = task.spawn.descendants().filter_map(Node::definition);
     let subscription = given.find(|value| trees.origins(*value) == read.origins)?;
-    let publishers: Vec<Node<'_>> = sources(subscription.receiver()?)
+    let publishers: Vec<Node<'_>> = derivation(subscription.receiver()?)
         .filter_map(Node::binding)
         .collect();
     let is_publisher = |node: &Node<'_>| {
-        let mut whole = sources(*node).take_while(|own| own.kind() != NodeKind::Field);
-        whole.any(|own| own.binding().is_some_and(|own| publishers.contains(&own)))
+        let object = Object::of(*node, &[]);
+        node.binding().is_some()
+            && derivation(subscription)
+                .any(|source| source.binding().is_some() && Object::of(source, &[]) == object)
     };
     let held = task.spawn.spawned()?.descendants().find(is_publisher)?;
 
     let owner = owner_and_name(trees.workspace().body(*subscription.targets().first()?)).0;
-    let [Origin::Made(made, _)] = read.origins[..] else {
-        return None;
-    };
+    let made = creation(trees, read)?;
     let field = trees
-        .destinations(trees.node(made))
+        .destinations(made)
         .into_iter()
         .find_map(|place| match place {
             Origin::Stored(LockClass::Field { owner: own, field }) => {
@@ -116,24 +90,27 @@ pub(crate) fn abandonment<'t>(
     task: &LoopingTask<'t>,
 ) -> Option<(Node<'t>, Node<'t>)> {
     let request = task.requests.first()?;
-    let [Origin::Made(made, _)] = request.origins[..] else {
-        return None;
-    };
+    let made = creation(trees, request)?;
     let related = trees.related(request);
     if related.iter().any(|own| own.name == "drop_guard") {
         return None;
     }
 
     let stops: Vec<Node<'_>> = task.stops().map(|own| trees.node(own.node)).collect();
+    let stoppers = with_callers(
+        trees.workspace(),
+        &Vec::from_iter(task.stops().map(|stop| stop.body)),
+    );
     let is_settled = |node: Node<'t>| {
-        let is_kept =
-            node.kind() == NodeKind::Assign || matches!(node.name(), "insert" | "push" | "replace");
+        let is_kept = node.kind() == NodeKind::Assign || is_store(node.name());
         is_kept
-            || inlined(trees, node, 2)
-                .iter()
-                .any(|own| stops.contains(own))
+            || stops.contains(&node)
+            || node
+                .point()
+                .and_then(Point::certain_target)
+                .is_some_and(|callee| stoppers.contains(&callee))
     };
-    call_chains(trees, task.spawn, 3)
+    call_chains(trees, task.spawn)
         .into_iter()
         .find_map(|chain| {
             let [inner @ .., start, call] = &chain[..] else {
@@ -153,7 +130,7 @@ pub(crate) fn abandonment<'t>(
             let is_own = inner
                 .iter()
                 .chain([start])
-                .any(|own| own.body().id == trees.node(made).body().id);
+                .any(|own| own.body().id == made.body().id);
             if !is_own
                 || !(is_cancelled || is_handled)
                 || inner.iter().flat_map(code).any(is_settled)

@@ -1,10 +1,11 @@
 //! The graph of waits for channels and tasks. An edge leads from a wait to a second wait that can
 //! hold up the party that would end the first.
 
-use interlock_source::internal::NodeFacts;
-use interlock_source::{LockClass, Node, NodeKind, Operation, Origin, Primitive};
+use interlock_source::internal::{NodeFacts, creations};
+use interlock_source::{LockClass, Node, NodeKind, Operation, Origin, Primitive, Trees};
 
-use crate::queries::waits::{Awaited, Reached, Wait, Waits, is_send, maker, serving_loop};
+use crate::queries::calls::calls_in_task;
+use crate::queries::waits::{Awaited, Reached, Wait, Waits, is_send, serving_loop};
 
 /// The maximum number of waits in a reported cycle.
 const MAX_LENGTH: usize = 4;
@@ -103,7 +104,7 @@ fn waits_for_child(waits: &Waits<'_>, join: &Wait<'_>, edge: &Edge<'_>) -> bool 
 /// Returns the send that passes on the sender of the reply that `wait` receives.
 fn request_of<'t>(waits: &Waits<'t>, wait: &Wait<'t>) -> Option<&'t Operation> {
     let trees = waits.trees;
-    let made = maker(trees, wait.operation.origins.first()?)?;
+    let made = creations(trees, &wait.operation.origins).next()?;
     let carries = |node: Node<'t>| {
         let parts = std::iter::once(node).chain(node.definition());
         let mut parts = parts
@@ -180,7 +181,7 @@ fn to_receiver<'t>(
 /// Returns the call of the helper that contains `receive`, if the helper has no loop and one caller.
 /// Otherwise returns `receive`.
 fn in_its_loop<'t>(waits: &Waits<'t>, receive: Node<'t>) -> Node<'t> {
-    match waits.calls_of(receive.body().id)[..] {
+    match calls_in_task(waits.trees, receive.body().id)[..] {
         [call] if serving_loop(receive).is_none() => call,
         _ => receive,
     }
@@ -238,7 +239,9 @@ fn can_fill<'t>(waits: &Waits<'t>, wait: &Wait<'t>) -> bool {
     let workspace = waits.trees.workspace();
     let is_repeated = |body| workspace.calls_of(body).any(|(_, call)| call.in_loop);
     let is_constant = |origin: &Origin| {
-        let size = maker(waits.trees, origin).and_then(|made| made.child(0));
+        let size = creations(waits.trees, std::slice::from_ref(origin))
+            .next()
+            .and_then(|made| made.child(0));
         size.is_some_and(|size| {
             matches!(size.kind(), NodeKind::Literal | NodeKind::Path) && !fits(wait.node, size)
         })
@@ -300,7 +303,7 @@ fn keeps_receiver<'t>(waits: &Waits<'t>, channel: &Wait<'t>, join: &Reached<'t>)
     };
     let is_kept = |receive: &Node<'t>| match receive.child(0).and_then(Node::stored_in) {
         Some(LockClass::Field { owner: own, field }) => {
-            own == owner && !touches_before(waits, join.node, &field)
+            own == owner && !touches_before(waits.trees, join.node, &field)
         }
         _ => false,
     };
@@ -308,13 +311,13 @@ fn keeps_receiver<'t>(waits: &Waits<'t>, channel: &Wait<'t>, join: &Reached<'t>)
 }
 
 /// Returns `true` if the function of `later` uses the field before it, itself or in a callee.
-pub(crate) fn touches_before<'t>(waits: &Waits<'t>, later: Node<'t>, field: &str) -> bool {
+pub(crate) fn touches_before<'t>(trees: &'t Trees<'_>, later: Node<'t>, field: &str) -> bool {
     let is_use = |node: Node<'_>| node.name() == field;
     let in_callee = |call: Node<'t>| {
         let callees = call
             .targets()
             .into_iter()
-            .filter_map(|target| waits.trees.of(target));
+            .filter_map(|target| trees.of(target));
         callees.flat_map(Node::descendants).any(is_use)
     };
     let mut nodes = later

@@ -9,15 +9,20 @@
 //! | receive, notification, barrier | the other side signals | a lock on the way to every signal |
 //! | reply to a request | the receiver answers | a wait in the receiver's loop |
 //! | join | the task ends | any lock or wait of the task |
-//! | permit, pooled connection | a holder releases one | a lock or second permit that the holder needs |
+//! | permit, pooled connection | a holder releases one | a second permit that the holder needs |
 //! | job of a thread pool | a thread is free | jobs that wait for the pool or a lock |
 //! | initialiser of a cell | it returns | a use of the same cell |
 
+use interlock_source::internal::creations;
 use interlock_source::{
-    Body, BodyId, ChainStep, Node, NodeKind, Operation, Origin, Point, PointKind, Primitive, Spawn,
-    Trees,
+    Acquisition, Body, ChainStep, Effect, Node, NodeKind, Operation, Origin, Point, PointKind,
+    Primitive, Spawn, Trees, Workspace,
 };
 
+use crate::queries::branches::neighbours;
+use crate::queries::calls::calls_in_task;
+use crate::queries::holders::owner;
+use crate::queries::looping_tasks::exits;
 use crate::queries::routes::Routes;
 
 /// Methods that take a message out of a channel, and wait until there is one.
@@ -126,7 +131,7 @@ impl<'t> Waits<'t> {
         };
         let all: Vec<Wait<'t>> = trees.operations().iter().filter_map(wait).collect();
         let bodies = all.iter().map(|wait| wait.operation.body);
-        let routes = Routes::to(workspace, bodies, |_, point| is_waited_out(point));
+        let routes = Routes::to(workspace, bodies, is_waited_out);
         Waits { trees, all, routes }
     }
 
@@ -171,18 +176,6 @@ impl<'t> Waits<'t> {
         }
     }
 
-    /// Returns the calls of a body. A call whose future is spawned runs in another task, and is left
-    /// out.
-    pub(crate) fn calls_of(&self, callee: BodyId) -> Vec<Node<'t>> {
-        let calls = self.trees.workspace().calls_of(callee);
-        let node = |(caller, call): (&Body, &Point)| {
-            self.trees
-                .at(caller.id, call)
-                .filter(|node| node.body().id == caller.id)
-        };
-        calls.filter_map(node).collect()
-    }
-
     /// Returns the calls that lead to a wait.
     pub(crate) fn chain(&self, reached: Reached<'t>) -> Vec<ChainStep> {
         let chain = |call| self.routes.chain(reached.body, call, reached.wait);
@@ -201,11 +194,7 @@ impl<'t> Waits<'t> {
         {
             return Vec::new();
         }
-        let made = wait
-            .operation
-            .origins
-            .iter()
-            .filter_map(|origin| maker(self.trees, origin));
+        let made = creations(self.trees, &wait.operation.origins);
         let tasks: Vec<Task<'t>> = made.filter_map(|node| task_at(self.trees, node)).collect();
 
         // A helper that joins what its callers give it waits for a different task in each call.
@@ -223,6 +212,58 @@ impl<'t> Waits<'t> {
         } else {
             Vec::new()
         }
+    }
+
+    /// Returns an acquisition that `is_blocked` accepts, if each way to end a wait of `waiter` has one.
+    pub(crate) fn blocked_by(
+        &self,
+        wait: &Wait<'t>,
+        waiter: &Body,
+        is_blocked: impl Fn(&Acquisition) -> bool,
+    ) -> Option<Effect> {
+        let workspace = self.trees.workspace();
+        let in_body = |body: &Body| first_effect(workspace, body, &body.points, &is_blocked);
+        let before = |later: Node<'t>| {
+            let earlier = neighbours(later).filter(|node| node.precedes(later));
+            first_effect(
+                workspace,
+                later.body(),
+                earlier.filter_map(Node::point),
+                &is_blocked,
+            )
+        };
+        if wait.awaited == Awaited::End {
+            return self
+                .joined_by(wait)
+                .iter()
+                .find_map(|task| in_body(task.body));
+        }
+
+        let blocked = self
+            .providers(wait)
+            .into_iter()
+            .map(|provider| match wait.awaited {
+                _ if provider.body().id == waiter.id => None,
+                Awaited::Room => {
+                    let turn = serving_loop(provider);
+                    let points = provider.body().points.iter().filter(|point| {
+                        turn.is_some_and(|turn| turn.extent().range.contains(point.span.range))
+                    });
+                    first_effect(workspace, provider.body(), points, &is_blocked).or_else(|| {
+                        // The channel only closes after the `Drop` of the receiver's owner has returned.
+                        let field = provider.child(0)?.stored_in()?;
+                        let drops = workspace.find_functions(&format!("{}::drop", owner(&field)?));
+                        in_body(workspace.body(*drops.first()?.bodies.first()?))
+                    })
+                }
+                _ => before(provider).or_else(|| {
+                    match calls_in_task(self.trees, provider.body().id)[..] {
+                        [call] if call.body().id != waiter.id => before(call),
+                        _ => None,
+                    }
+                }),
+            });
+        blocked.collect::<Option<Vec<_>>>()?.into_iter().next()
     }
 
     /// Returns the operations of which one must happen for a wait to end. Each is in another body
@@ -258,16 +299,8 @@ pub(crate) fn is_send(operation: &Operation) -> bool {
         && (operation.name.contains("send") || operation.name.contains("reserve"))
 }
 
-/// Returns the call that an origin stands for.
-pub(crate) fn maker<'t>(trees: &'t Trees<'t>, origin: &Origin) -> Option<Node<'t>> {
-    match origin {
-        Origin::Made(id, _) => Some(trees.node(*id)),
-        _ => None,
-    }
-}
-
 /// Returns the task that a call spawns, if its code is known.
-pub(crate) fn task_at<'t>(trees: &'t Trees<'t>, node: Node<'t>) -> Option<Task<'t>> {
+pub(crate) fn task_at<'t>(trees: &'t Trees<'_>, node: Node<'t>) -> Option<Task<'t>> {
     let PointKind::Spawn(spawn) = &node.point()?.kind else {
         return None;
     };
@@ -282,31 +315,74 @@ pub(crate) fn serving_loop(node: Node<'_>) -> Option<Node<'_>> {
     around.filter(|node| node.is_loop()).last()
 }
 
-/// Returns the points of the node's body that lie inside the node.
-pub(crate) fn points_in(node: Node<'_>) -> impl Iterator<Item = &Point> {
-    let points = node.body().points.iter();
-    points.filter(move |point| node.extent().range.contains(point.span.range))
+/// Returns the loop or iterator chain that `receive` drives, if it only ends when the channel closes.
+pub(crate) fn drain_loop<'t>(trees: &'t Trees<'_>, receive: &Operation) -> Option<Node<'t>> {
+    let node = trees.node(receive.node);
+    if receive.primitive != Primitive::Receiver || !RECEIVES.contains(&receive.name.as_str()) {
+        return None;
+    }
+    let mut users = node.enclosing().skip_while(|user| {
+        user.kind() == NodeKind::Await
+            || matches!(user.name(), "block_on" | "enumerate" | "filter" | "map")
+    });
+    let user = if node.is_loop() { node } else { users.next()? };
+    // A pattern such as `Ok(Some(job))` also fails for some messages.
+    let mut inner = user
+        .child(1)
+        .into_iter()
+        .flat_map(|pattern| pattern.descendants().skip(1));
+    let takes_all = inner.all(|part| match part.kind() {
+        NodeKind::Pattern => part.name().is_empty(),
+        kind => kind != NodeKind::Literal,
+    });
+    let mut turn = |kind| {
+        users
+            .find(|outer| outer.is_loop())
+            .filter(|turn| turn.kind() == kind)
+    };
+
+    let (drain, on_close) = match (user.kind(), user.name()) {
+        (_, "collect" | "count" | "fold" | "for_each" | "sum") => return Some(user),
+        (NodeKind::For, _) => (user, None),
+        (NodeKind::Matches, _) | (_, "is_ok" | "is_some")
+            if takes_all && user.parent()?.is_loop() =>
+        {
+            (turn(NodeKind::While)?, None)
+        }
+        (NodeKind::Let, _) if takes_all => (turn(NodeKind::Loop)?, Some(user.child(2)?)),
+        (NodeKind::Match, _) => {
+            let closed = user
+                .children()
+                .skip(1)
+                .find(|arm| matches!(arm.child(0).map(Node::name), Some("Err" | "None")))?;
+            (turn(NodeKind::Loop)?, Some(closed))
+        }
+        _ => return None,
+    };
+    exits(drain)
+        .all(|exit| on_close.is_some_and(|branch| branch.contains(exit)))
+        .then_some(drain)
 }
 
-/// Returns the body and the bodies that it certainly calls, up to two calls deep.
-pub(crate) fn with_callees<'t>(trees: &Trees<'t>, body: &'t Body) -> Vec<&'t Body> {
-    let callees = |id: &BodyId| {
-        trees
-            .workspace()
-            .body(*id)
-            .points
-            .iter()
-            .filter_map(Point::certain_target)
-    };
-    let mut ids = vec![body.id];
-    for _ in 0..2 {
-        ids.extend(ids.iter().flat_map(callees).collect::<Vec<_>>());
-        ids.sort_unstable();
-        ids.dedup();
-    }
-    ids.into_iter()
-        .map(|id| trees.workspace().body(id))
-        .collect()
+/// Returns the first acquisition at `points` that is certain, has no timeout, and is wanted.
+pub(crate) fn first_effect<'p>(
+    workspace: &Workspace,
+    body: &Body,
+    points: impl IntoIterator<Item = &'p Point>,
+    is_wanted: impl Fn(&Acquisition) -> bool,
+) -> Option<Effect> {
+    points
+        .into_iter()
+        .filter(|point| !has_timeout(point))
+        .flat_map(|point| {
+            workspace.effects_where(body, point, |acquisition, _| is_wanted(acquisition))
+        })
+        .find(|effect| effect.assumed.is_none())
+}
+
+/// Returns `true` for a call under a timeout.
+pub(crate) fn has_timeout(point: &Point) -> bool {
+    matches!(&point.kind, PointKind::Call(call) if call.is_bounded)
 }
 
 /// Returns the quoted name of the field or variable that an expression starts from.
@@ -366,6 +442,6 @@ fn is_unlimited(node: Node<'_>) -> bool {
 }
 
 /// Returns `true` if the caller waits for as long as the call at `point` takes.
-fn is_waited_out(point: &Point) -> bool {
+pub(crate) fn is_waited_out(point: &Point) -> bool {
     matches!(&point.kind, PointKind::Call(call) if !call.is_bounded && call.branch.is_none())
 }

@@ -26,13 +26,102 @@ pub(crate) const RUN_WORDS: &[&str] = &["active", "alive", "running"];
 /// The words of the time between two turns of a loop.
 pub(crate) const PERIODS: &[&str] = &["backoff", "interval", "period"];
 
-/// The endings with which a word keeps its meaning.
-const ENDINGS: [&str; 13] = [
-    "", "able", "ation", "e", "ed", "er", "ers", "es", "ible", "ing", "ion", "or", "s",
+/// The words of a short time.
+pub(crate) const BRIEF_WORDS: &[&str] = &["millis", "min", "poll"];
+
+/// The words of a helper that waits between two attempts.
+pub(crate) const PAUSE_WORDS: &[&str] = &[
+    "back", "backoff", "delay", "pause", "sleep", "snooze", "wait",
+];
+
+/// The words of a bound on attempts.
+pub(crate) const LIMIT_WORDS: &[&str] = &[
+    "attempt",
+    "attempts",
+    "deadline",
+    "elapsed",
+    "remaining",
+    "retries",
+    "timeout",
+    "timeouts",
+    "tries",
+];
+
+/// The words of a function that may end the future passed to it.
+pub(crate) const RACE_WORDS: &[&str] =
+    &["abortable", "cancel", "race", "select", "timeout", "until"];
+
+/// The words of a function that may end another task's wait.
+pub(crate) const WAKE_WORDS: &[&str] = &[
+    "close", "connect", "drop", "kill", "notify", "send", "unpark", "wake",
+];
+
+/// The words of a function that runs more than once for one object.
+pub(crate) const REPEAT_WORDS: &[&str] = &[
+    "changed",
+    "reconfigure",
+    "reconnect",
+    "reload",
+    "restart",
+    "update",
+];
+
+/// The words of a flag for unsaved data.
+pub(crate) const DIRTY_WORDS: &[&str] = &["dirty"];
+
+/// The verbs of a function that may undo a shutdown.
+pub(crate) const OPENING_VERBS: &[&str] = &[
+    "connect",
+    "init",
+    "open",
+    "reconnect",
+    "reopen",
+    "reset",
+    "restart",
+    "resume",
+    "spawn",
+    "start",
+];
+
+/// The verbs of a helper whose purpose is to store data.
+pub(crate) const STORING_VERBS: &[&str] = &[
+    "append",
+    "checkpoint",
+    "close",
+    "commit",
+    "finish",
+    "flush",
+    "persist",
+    "save",
+    "store",
+    "sync",
+];
+
+/// The verbs of a function that sends a request.
+pub(crate) const SENDING_VERBS: &[&str] = &["send", "write"];
+
+/// The verbs of a method that reports success.
+pub(crate) const ACK_VERBS: &[&str] = &["ack", "acknowledge"];
+
+/// Parts of the names of errors that ask for another attempt.
+pub(crate) const EXPIRIES: &[&str] = &["Elapsed", "TimedOut", "Timeout", "WouldBlock"];
+
+/// Parts of the names of errors that say nothing about a failed write.
+pub(crate) const UNRELATED_ERRORS: &[&str] =
+    &["Cancel", "NotFound", "TimedOut", "TimeOut", "Timeout"];
+
+/// The meanings that several rules give to [`Finding::by_name`].
+pub(crate) const SHUTS_DOWN: &str = "shuts something down";
+pub(crate) const IS_ONE_OBJECT: &str = "is the same object in both places";
+
+/// The endings with which a word keeps its meaning. A plural has none of them: `interrupts` and
+/// `exits` are streams of events, after which the work goes on.
+const ENDINGS: [&str; 11] = [
+    "", "able", "ation", "e", "ed", "er", "ers", "ible", "ing", "ion", "or",
 ];
 
 /// The nouns that only say how a signal travels.
-pub(crate) const CARRIERS: &[&str] = &[
+const CARRIERS: &[&str] = &[
     "chan", "channel", "flag", "handler", "listener", "receiver", "rx", "stream", "switch",
     "token", "tx",
 ];
@@ -48,6 +137,14 @@ impl Finding {
             });
         }
         self
+    }
+
+    /// Makes the finding `assumed` if only the name of `success` shows that it reports success.
+    pub(crate) fn acknowledged_by(self, success: Node<'_>) -> Finding {
+        self.by_name(
+            Some(success.name()).filter(|name| has_verb(name, ACK_VERBS)),
+            "reports success",
+        )
     }
 }
 
@@ -97,6 +194,32 @@ pub(crate) fn mentions(node: Node<'_>, words: &[&str]) -> bool {
 /// Returns `true` if the node or one below it is named like a stop signal.
 pub(crate) fn mentions_stop(node: Node<'_>) -> bool {
     node.descendants().any(|part| is_stop_name(part.name()))
+}
+
+/// Returns `true` if a name starts with one of the verbs as a whole word.
+pub(crate) fn has_verb(name: &str, verbs: &[&str]) -> bool {
+    verbs.contains(&name.split('_').next().unwrap_or(name))
+}
+
+/// Returns `true` for the name of a function that closes or stops something.
+pub(crate) fn is_closing_name(name: &str) -> bool {
+    // A lost connection is no request to stop, so this verb is not among the stop words.
+    has_verb(name, STOP_WORDS) || has_verb(name, &["disconnect"])
+}
+
+/// Returns `true` for the name of a stop signal, or of a signal to the process.
+pub(crate) fn is_signal_name(name: &str) -> bool {
+    // `signal_strength` is no signal, but `term_signal` is.
+    let noun = name
+        .rsplit('_')
+        .find(|word| !CARRIERS.contains(word))
+        .unwrap_or_default();
+    has_word(name, STOP_WORDS) || has_word(noun, &["signal", "signals"]) || name.contains("ctrl_c")
+}
+
+/// Returns the name of a called function, if the workspace has chosen it.
+pub(crate) fn users_name(call: Node<'_>) -> Option<&'static str> {
+    (!call.targets().is_empty()).then(|| call.name())
 }
 
 #[cfg(test)]

@@ -16,27 +16,6 @@ pub(super) fn in_characters(file: &SourceFile, at: LineCol) -> u32 {
     found.map_or(at.column, |(_, column)| column)
 }
 
-/// Returns the start of the `for` loop whose iterated value begins at `value`. That is the caller of
-/// the value's `into_iter`.
-pub(super) fn loop_start(file: &SourceFile, value: LineCol) -> Option<LineCol> {
-    let head = &file.text()[..file
-        .bytes(TextRange {
-            start: value,
-            end: value,
-        })
-        .start];
-    let (before, _) = head.trim_end().strip_suffix(" in")?.rsplit_once("for ")?;
-    let label = before
-        .trim_end()
-        .strip_suffix(':')
-        .and_then(|own| own.rsplit_once('\''));
-    let before = label.map_or(before, |(before, _)| before);
-    Some(LineCol {
-        line: value.line - head[before.len()..].matches('\n').count() as u32,
-        column: before.rsplit('\n').next()?.chars().count() as u32 + 1,
-    })
-}
-
 /// Returns the first cell of each character of a line.
 fn cells(file: &SourceFile, line: u32) -> impl Iterator<Item = u32> {
     let start = LineCol { line, column: 1 };

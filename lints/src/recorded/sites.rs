@@ -3,9 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use interlock_source::internal::node_around;
 use interlock_source::{
-    Acquisition, Body, ChainStep, Extent, LineCol, LockClass, LockFamily, LockRef, Mode, PointKind,
-    Root, Span, TextRange, Wait, Workspace,
+    Acquisition, Body, ChainStep, Extent, LineCol, LockClass, LockFamily, LockRef, Mode, NodeKind,
+    PointKind, Root, Span, TextRange, Trees, Wait, Workspace,
 };
 
 use super::columns;
@@ -35,10 +36,15 @@ pub(super) struct Located<'a> {
 #[must_use]
 pub fn lock_names(workspace: &Workspace) -> String {
     let mut names = BTreeMap::new();
-    for point in workspace.bodies().iter().flat_map(|body| &body.points) {
+    let trees = workspace.trees();
+    let points = workspace
+        .bodies()
+        .iter()
+        .flat_map(|body| body.points.iter().map(move |point| (body, point)));
+    for (body, point) in points {
         if let PointKind::Acquire(own) = &point.kind {
             names.insert(own.span, &own.lock);
-            names.extend(loop_span(workspace, own.span).map(|span| (span, &own.lock)));
+            names.extend(loop_span(&trees, body, own.span).map(|span| (span, &own.lock)));
         }
         // A wrapper with `#[track_caller]` reports its caller's line.
         let returned = point
@@ -62,9 +68,18 @@ pub fn lock_names(workspace: &Workspace) -> String {
     names.into_iter().map(line).collect()
 }
 
-/// Extends the span of an iterated value back to its loop's `for`.
-fn loop_span(workspace: &Workspace, mut value: Span) -> Option<Span> {
-    value.range.start = columns::loop_start(workspace.file(value.file), value.range.start)?;
+/// Extends the span of an iterated value back to its loop's `for`, which calls its `into_iter`.
+fn loop_span(trees: &Trees<'_>, body: &Body, mut value: Span) -> Option<Span> {
+    let iterated = node_around(trees, body.id, value)?;
+    let turn = [iterated]
+        .into_iter()
+        .chain(iterated.parent())
+        .find(|node| node.kind() == NodeKind::For)?;
+    // The span of a method call starts at its name, and that call has its own location.
+    if value.range.start > turn.child(0)?.extent().range.start {
+        return None;
+    }
+    value.range.start = turn.extent().range.start;
     Some(value)
 }
 
@@ -190,8 +205,9 @@ impl<'a> Sites<'a> {
 
     fn locate(&self, site: &'a Site) -> Option<Located<'a>> {
         let (body, span) = self.caller_at(&site.position)?;
+        let trees = self.workspace.trees();
         let is_iterated = |value: &Span| {
-            loop_span(self.workspace, *value).is_some_and(|own| own.range.start == span.range.start)
+            loop_span(&trees, body, *value).is_some_and(|own| own.range.start == span.range.start)
         };
         let acquisitions = body
             .points

@@ -3,14 +3,14 @@
 
 use std::collections::{BTreeSet, VecDeque};
 
-use interlock_source::internal::{CallBudget, attribute_args};
+use interlock_source::internal::{CallBudget, attribute_args, creations, derivation};
 use interlock_source::{
     Body, BodyId, BodyKind, Call, ChainStep, Node, NodeKind, Operation, Origin, Point, PointKind,
     Primitive, Span, Trees, Workspace,
 };
 
 use crate::findings::finding::{place, place_of};
-use crate::queries::io_calls::{is_set_nearby, library_call, lineage};
+use crate::queries::io_calls::{is_set_nearby, library_call};
 use crate::{Certainty, Finding, Level, LintContext, Subject, declare_lint};
 
 declare_lint! {
@@ -223,7 +223,7 @@ fn can_wait(trees: &Trees<'_>, wait: &Operation, route: &Route<'_>) -> bool {
         Origin::Made(made, _) => matches!(trees.node(*made).name(), "bounded" | "sync_channel"),
         _ => wait.ty.ends_with("SyncSender"),
     };
-    let is_kept = lineage(trees.node(wait.subject)).any(|node| node.name() == "self");
+    let is_kept = derivation(trees.node(wait.subject)).any(|node| node.name() == "self");
     wait.origins.iter().any(is_bounded)
         && (is_repeated(trees, wait) || is_kept && route.is_repeated)
 }
@@ -231,7 +231,9 @@ fn can_wait(trees: &Trees<'_>, wait: &Operation, route: &Route<'_>) -> bool {
 /// Returns `true` if an operation is repeated on one channel.
 fn is_repeated(trees: &Trees<'_>, wait: &Operation) -> bool {
     let subject = trees.node(wait.subject);
-    let variable = lineage(subject).find_map(Node::binding).unwrap_or(subject);
+    let variable = derivation(subject)
+        .find_map(Node::binding)
+        .unwrap_or(subject);
     let mut around = subject.enclosing();
     around.any(|outer| outer.is_loop() && !outer.contains(variable))
 }
@@ -252,10 +254,7 @@ fn waking_task<'t>(trees: &'t Trees<'_>, wait: &Operation, wakers: &[&str]) -> O
 
 /// Returns an operation in async code that a joined thread waits for.
 fn task_awaited_by_thread<'t>(trees: &'t Trees<'_>, join: &Operation) -> Option<Node<'t>> {
-    let threads = join.origins.iter().filter_map(|origin| match origin {
-        Origin::Made(spawn, _) => trees.node(*spawn).spawned(),
-        _ => None,
-    });
+    let threads = creations(trees, &join.origins).filter_map(Node::spawned);
     let own = threads.flat_map(Node::descendants).flat_map(|node| {
         let callees = node.targets().into_iter();
         let called = callees.flat_map(|callee| trees.operations_in(callee));

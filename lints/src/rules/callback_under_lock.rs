@@ -1,28 +1,27 @@
 //! `callback-under-lock`: a stored closure, listener, waker or destructor runs under a guard.
 
-use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
 
-use interlock_source::internal::{CallBudget, NodeFacts};
+use interlock_source::internal::{NodeFacts, Object, derivation, is_store, is_unwrap, stores};
 use interlock_source::{
-    Acquisition, Body, Call, Dispatch, Effect, Held, LockClass, LockFamily, Node, NodeKind,
-    Overlap, Point, PointKind, Trees, Wait, Workspace,
+    Body, BodyKind, Dispatch, Effect, Held, LockFamily, Node, NodeKind, Point, PointKind, Trees,
+    Wait,
 };
 
-use crate::findings::context::exclusive_on_either_side;
+use crate::findings::context::blocks;
 use crate::findings::finding::{place, place_of};
-use crate::queries::callbacks::{feeds, stored_in, takers, trail};
-use crate::queries::data_flow::bindings;
-use crate::queries::sections::{Section, Sections, is_among};
-use crate::queries::wakers::Wakers;
+use crate::queries::branches::bindings;
+use crate::queries::calls::{owner_and_name, run_by};
+use crate::queries::routes::{guarded_points, is_guard};
+use crate::queries::sections::{Sections, is_among};
+use crate::queries::words::IS_ONE_OBJECT;
 use crate::{Certainty, Finding, Level, LintContext, Place, Subject, declare_lint};
 
 declare_lint! {
     /// ## What it finds
-    /// A stored closure or listener runs under a lock that it takes too, or that its public setter
-    /// takes. Also: a worker runs jobs under its queue's lock, a woken `poll` only tries the held
-    /// lock, a task is woken, polled or dropped under its waker's lock, or an upgraded `Weak` is
-    /// dropped under its `Drop`'s lock.
+    /// A stored closure, a listener, a waker or the `Drop` of an upgraded `Weak` runs under a lock
+    /// that it takes too, or that its public setter takes. Also a worker that runs jobs under the
+    /// lock of their channel, and a woken `poll` that only tries the held lock.
     ///
     /// ## Why it matters
     /// The callback waits for its own caller, the pool runs one job at a time, or the wake-up is
@@ -51,8 +50,8 @@ declare_lint! {
     /// ```
     ///
     /// ## Limits
-    /// A callback is matched with its calls by the name of the field that stores it. Public
-    /// setters are reported once per file.
+    /// A callback is matched with its calls by the name of the field that stores it. Public setters
+    /// are reported once per file. A future that is polled under its waker's lock is missed.
     pub(crate) static LINT = {
         id: "callback-under-lock",
         level: Level::Allow,
@@ -61,375 +60,232 @@ declare_lint! {
     }
 }
 
-/// The step for a public setter. A file usually repeats that design, so it is reported once.
+const CALLBACK: &str = "a callback runs";
 const SETTER: &str = "a callback that calls this setter waits for its own caller";
 
-/// The step for an implementation of `wake`.
-const WAKER: &str = "the waker takes the lock here, and waits for its own caller";
-
-/// The help of every finding.
-const HELP: &str = "take the value out under the lock, and use it after the guard is dropped";
-
-/// Calls that are judged by their name.
-const SPECIAL: &str = "and_then filter_map poll poll_unpin upgrade wake wake_by_ref";
-
-/// The code that needs the held lock, and the step that says what happens to it.
-type Opponent = (Place, &'static str);
-
-/// A call under a guard.
-struct Site<'t> {
-    /// The body that holds the guard, and its point that leads to the call.
-    holder: (&'t Body, &'t Point),
-    held: &'t Held,
-    body: &'t Body,
-    point: &'t Point,
-    call: &'t Call,
-}
-
-/// The code that a site's opponent is searched in.
-struct Search<'t> {
-    workspace: &'t Workspace,
-    trees: &'t Trees<'t>,
-    sections: Sections<'t>,
-    /// The acquisitions that closures and destructors make, by lock class.
-    takers: BTreeMap<&'t LockClass, OnceCell<Vec<(&'t Body, Effect)>>>,
-    wakers: Wakers<'t>,
-}
-
 pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
-    let workspace = context.workspace;
-    let mut sites = Vec::new();
-    for holder in context.production_points() {
-        for held in &holder.1.held {
-            let budget = CallBudget::new(workspace, "callbacks", held.acquisition.span);
-            collect(workspace, (holder, held), holder, &budget, &mut sites);
-        }
-    }
+    let trees = context.workspace.trees();
+    let sections = Sections::of(&trees);
+    let reentries = context.reentries(blocks).into_iter();
+    let reentries = BTreeSet::from_iter(
+        reentries.map(|again| (again.held.acquisition.span, again.effect.acquisition.span)),
+    );
+    let (mut takers, mut seen) = (BTreeMap::new(), BTreeSet::new());
 
-    let trees = workspace.trees();
-    let wakers = Wakers::of(workspace);
-    sites.retain(|site| site.is_candidate(&trees));
-    let classes = sites.iter().map(Site::class);
-    let takers: BTreeMap<_, _> = classes.map(|class| (class, OnceCell::new())).collect();
-    let search = Search {
-        workspace,
-        trees: &trees,
-        sections: Sections::of_locks(&trees, |own| takers.contains_key(&own.lock.class)),
-        takers,
-        wakers,
-    };
-    let mut seen = BTreeSet::new();
-    for site in &sites {
-        if let Some((what, opponent)) = search.judge(site)
-            && seen.insert((site.point.span.file, Some(site.point.span)))
-            && (opponent.1 != SETTER || seen.insert((site.point.span.file, None)))
-        {
-            findings.push(finding(site, what, opponent));
-        }
-    }
-
-    for (dropped, waker) in search.wakers.dropped_tasks(&trees, &search.sections) {
-        let (primary, section) = (place_of(dropped.site), &dropped.section);
-        let class = &section.lock().class;
-        let message = format!("queued tasks are dropped while `{class}` is held");
-        let found = Finding::new(&LINT, Certainty::Derived, primary.clone(), message)
-            .because(
-                place(section.point.span, &section.body.item),
-                "guard acquired here",
-            )
-            .because(primary, "a dropped future may wake another task here")
-            .because(place(waker.acquisition.span, &waker.item), WAKER);
-        findings.push(found.about([class]).with_help(HELP));
-    }
-}
-
-/// Collects the calls at or below a point that may run foreign code.
-fn collect<'t>(
-    workspace: &'t Workspace,
-    (holder, held): ((&'t Body, &'t Point), &'t Held),
-    (body, point): (&'t Body, &'t Point),
-    budget: &CallBudget<'_>,
-    into: &mut Vec<Site<'t>>,
-) {
-    let PointKind::Call(call) = &point.kind else {
-        return;
-    };
-    if held.argument.is_some() || held.acquisition.family == LockFamily::Semaphore {
-        return;
-    }
-
-    let is_special = is_among(&call.name, SPECIAL);
-    if is_special || call.dispatch == Dispatch::Unknown || is_listener(workspace, body, call) {
-        into.push(Site {
-            holder,
-            held,
-            body,
-            point,
-            call,
-        });
-    } else if let Some(target) = point.certain_target()
-        && let Some(budget) = budget.enter(target)
+    for (holder, point, held) in guarded_points(context)
+        .filter(|(.., held)| held.acquisition.family != LockFamily::Semaphore)
     {
-        let callee = workspace.body(target);
-        for inner in &callee.points {
-            collect(workspace, (holder, held), (callee, inner), &budget, into);
-        }
-    }
-}
-
-/// Returns `true` for a call through a trait of the caller's crate.
-fn is_listener(workspace: &Workspace, body: &Body, call: &Call) -> bool {
-    call.path.is_some_and(|path| {
-        path.split("::").next() == body.item.split("::").next()
-            && (call.targets.iter()).all(|target| workspace.body(*target).item != path)
-    })
-}
-
-impl<'t> Site<'t> {
-    fn class(&self) -> &'t LockClass {
-        &self.held.acquisition.lock.class
-    }
-
-    /// Returns `false` for an ordinary call whose target is merely unknown.
-    fn is_candidate(&self, trees: &Trees<'_>) -> bool {
-        let workspace = trees.workspace();
-        if is_among(&self.call.name, SPECIAL) || is_listener(workspace, self.body, self.call) {
-            return true;
-        }
-        let node = trees.at(self.body.id, self.point);
-        node.is_some_and(|node| node.kind() == NodeKind::ValueCall)
-    }
-
-    /// Returns `true` if `wanted` cannot succeed on the thread that holds the guard.
-    fn blocks(&self, wanted: &Acquisition) -> bool {
-        exclusive_on_either_side(&self.held.acquisition, wanted)
-            && wanted.wait != Wait::Never
-            && !wanted.reentrant
-    }
-
-    /// Returns `true` if the value is reached through the held guard.
-    fn guards(&self, value: Node<'_>) -> bool {
-        let calls = self.held.chain.first().map(|step| step.span);
-        let start = calls.unwrap_or(self.held.acquisition.span);
-        trail(value).any(|node| node.span() == start)
-    }
-}
-
-impl<'t> Search<'t> {
-    /// Returns the description of the code that runs at a site, and its opponent.
-    fn judge(&self, site: &Site<'t>) -> Option<(&'static str, Opponent)> {
-        let waker = || {
-            let effect = self.wakers.blocked_by(&site.held.acquisition)?;
-            Some((place(effect.acquisition.span, &effect.item), WAKER))
-        };
-        if is_among(&site.call.name, "wake wake_by_ref") {
-            return Some(("a task is woken", self.poller(site).or_else(waker)?));
-        }
-        if is_among(&site.call.name, "poll poll_unpin") {
-            // A task's own lock guards its future, and a waker takes it only on rare paths.
-            let is_own = self.wakers.owns(site.class());
-            let opponent = waker().filter(|_| !is_own)?;
-            return Some(("a future that may wake its task is polled", opponent));
-        }
-        if is_among(&site.call.name, "and_then filter_map upgrade") {
-            return Some(("an upgraded `Weak` is dropped", self.destructor(site)?));
-        }
-
-        let node = self.trees.at(site.body.id, site.point)?;
-        let is_listener = site.call.path.is_some()
-            && node
-                .child(0)
-                .is_some_and(|object| object.ty().walk().any(|ty| ty.is_trait_object()));
-        let is_callback = is_listener || node.kind() == NodeKind::ValueCall;
-        let callee = node.child(0).filter(|_| is_callback)?;
-        let opponent = self
-            .registered(site, callee)
-            .filter(|_| !is_listener)
-            .or_else(|| self.implementation(site, callee))
-            .or_else(|| self.other_worker(site, callee))
-            .or_else(|| self.public_setter(site, callee));
-        Some(("a callback runs", opponent?))
-    }
-
-    /// Returns `true` if `value` is stored where `callee` is taken from.
-    fn reaches(&self, value: Node<'t>, callee: Node<'t>) -> bool {
-        let mut stores = stored_in(self.trees, value).into_iter();
-        stores.any(|store| feeds(self.workspace, store, callee))
-    }
-
-    fn takers(&self, site: &Site<'t>) -> impl Iterator<Item = &(&'t Body, Effect)> {
-        let find = || takers(self.workspace, &self.sections, &site.held.acquisition.lock);
-        let all = self.takers[site.class()].get_or_init(find).iter();
-        all.filter(|(_, effect)| effect.assumed.is_none() && site.blocks(&effect.acquisition))
-    }
-
-    /// Finds a `poll` that only tries the held lock.
-    fn poller(&self, site: &Site<'t>) -> Option<Opponent> {
-        let poll = self
-            .sections
-            .on(&site.held.acquisition.lock)
-            .find(|other| {
-                other.acquisition.wait == Wait::Never && other.body.item.contains("::poll")
-            })?;
-        let step = "the woken task only tries the lock here, fails, and is not woken again";
-        Some((place(poll.point.span, &poll.body.item), step))
-    }
-
-    /// Finds a closure that is stored as `callee` and takes the held lock.
-    fn registered(&self, site: &Site<'t>, callee: Node<'t>) -> Option<Opponent> {
-        let (_, effect) = self.takers(site).find(|(body, _)| {
-            let closure = self.trees.of(body.id);
-            body.id != site.holder.0.id && closure.is_some_and(|own| self.reaches(own, callee))
-        })?;
-        let step = "a registered closure takes the lock here, and waits for its own caller";
-        Some((place(effect.acquisition.span, &effect.item), step))
-    }
-
-    /// Finds a listener that takes the held lock by a way that `reentrant-lock` does not follow.
-    fn implementation(&self, site: &Site<'t>, callee: Node<'t>) -> Option<Opponent> {
-        let held = &site.held.acquisition.lock;
-        let effects = self
-            .workspace
-            .effects_where(site.holder.0, site.holder.1, |own, _| {
-                own.lock.class == held.class && site.blocks(own) && held.class.is_declaration()
+        let guard = &held.acquisition;
+        let class = &guard.lock.class;
+        for (call, what) in foreign_calls(&trees, holder, point) {
+            let takers = takers
+                .entry(class)
+                .or_insert_with(|| sections.takers(&guard.lock));
+            let opponent = takers.iter().find_map(|(taker, effect)| {
+                let wanted = &effect.acquisition;
+                let is_new =
+                    taker.id != holder.id && !reentries.contains(&(guard.span, wanted.span));
+                let step = is_new.then(|| harm(&trees, (call, what, held), taker, effect))??;
+                Some((place(wanted.span, &effect.item), step))
             });
-        let is_known = |effect: &Effect| {
-            let lock = &effect.acquisition.lock;
-            lock.path == held.path || self.workspace.meeting(held, lock).is_some()
-        };
-        let effect = effects.iter().find(|effect| {
-            let mut calls = effect.chain.iter();
-            calls.any(|step| step.span == site.point.span) && effect.item != site.holder.0.item
-        });
-        let effect = effect.filter(|_| !effects.iter().any(is_known))?;
-        self.rivals(site)
-            .find(|own| self.stores(own.body, callee))?;
-        let step = "a listener takes the lock here, and waits for its own caller";
-        Some((place(effect.acquisition.span, &effect.item), step))
-    }
+            let Some((opponent, step)) = opponent.or_else(|| job_queue(call, held)) else {
+                continue;
+            };
+            // A file usually repeats the design of its setters.
+            if !seen.insert((call.span().file, (step != SETTER).then_some(call.id()))) {
+                continue;
+            }
 
-    /// Finds the other workers of a pool, if the callback is a job from the guarded queue.
-    fn other_worker(&self, site: &Site<'t>, job: Node<'t>) -> Option<Opponent> {
-        let id = site.body.id;
-        let is_pool = |node: &Node<'_>| match node.name() {
-            "recv" | "recv_timeout" => true,
-            "pop" | "pop_front" => self.workspace.runs_concurrently(id, id) == Overlap::Surely,
-            _ => false,
-        };
-        let taken = trail(job).find(is_pool).filter(|_| site.guards(job))?;
-        let step = "the other workers wait for the queue here, so one job runs at a time";
-        Some((place_of(taken), step))
-    }
-
-    /// Finds a public setter through which only code outside the workspace registers callbacks.
-    fn public_setter(&self, site: &Site<'t>, callee: Node<'t>) -> Option<Opponent> {
-        let is_open = |body: &Body| {
-            site.call.targets.is_empty() && self.workspace.calls_of(body.id).next().is_none()
-        };
-        let is_public = |body: &Body| {
-            self.trees
-                .of(body.id)
-                .is_some_and(Node::is_in_public_function)
-        };
-        let setter = self.rivals(site).find(|own| {
-            is_open(own.body) && self.stores(own.body, callee) && is_public(own.body)
-        })?;
-        Some((place(setter.point.span, &setter.body.item), SETTER))
-    }
-
-    /// Returns the sections that the site's guard blocks.
-    fn rivals(&self, site: &Site<'t>) -> impl Iterator<Item = &Section<'t>> {
-        let sections = self.sections.on(&site.held.acquisition.lock);
-        sections.filter(|own| site.blocks(&own.acquisition))
-    }
-
-    /// Returns `true` if a function stores one of its parameters as `callee`.
-    fn stores(&self, body: &Body, callee: Node<'t>) -> bool {
-        let parameters = self.trees.of(body.id).into_iter().flat_map(Node::children);
-        let mut uses = parameters
-            .filter(|own| own.name() != "self")
-            .flat_map(Node::uses);
-        uses.any(|variable| self.reaches(variable, callee))
-    }
-
-    /// Finds the `Drop` of an upgraded value, if it takes the held lock.
-    fn destructor(&self, site: &Site<'t>) -> Option<Opponent> {
-        let node = self.trees.at(site.body.id, site.point)?;
-        let (_, effect) = self.takers(site).find(|(body, _)| {
-            let mut types = node
-                .receiver()
-                .into_iter()
-                .flat_map(|weak| weak.ty().walk());
-            body.item
-                .strip_suffix("::drop")
-                .is_some_and(|owner| types.any(|ty| ty.path() == Some(owner)))
-        })?;
-        let (holder, _) = site.holder;
-        let is_reported = holder.points.iter().any(|point| {
-            let effects = self.workspace.effects(holder, point);
-            point.held.contains(site.held)
-                && effects
-                    .iter()
-                    .any(|own| own.acquisition.span == effect.acquisition.span)
-        });
-
-        let upgrades = node.name() == "upgrade" || node.args().any(|own| own.name() == "upgrade");
-        let step = "if that was the last reference, `Drop` waits for the lock here for ever";
-        (upgrades && !is_reported && is_dropped(site, node))
-            .then(|| (place(effect.acquisition.span, &effect.item), step))
+            let slot = call
+                .child(0)
+                .filter(|_| what == CALLBACK)
+                .and_then(Object::containing);
+            let finding = Finding::new(
+                &LINT,
+                Certainty::Derived,
+                place_of(call),
+                format!("{what} while `{class}` is held"),
+            )
+            .because(place(guard.span, &holder.item), "guard acquired here")
+            .through_held(held)
+            .because(place_of(call), format!("{what} here"))
+            .because(opponent, step)
+            .by_name(slot.map(|slot| slot.name()), IS_ONE_OBJECT)
+            .with_help("take the value out under the lock, and use it after the guard is dropped");
+            findings.push(finding.about([class]));
+        }
     }
 }
 
-/// Returns `true` if the value may be dropped before the site's guard is.
-fn is_dropped(site: &Site<'_>, value: Node<'_>) -> bool {
-    let Some(parent) = value.parent() else {
+/// Returns the calls at or below a point that may run code which they do not name.
+fn foreign_calls<'t>(
+    trees: &'t Trees<'_>,
+    holder: &Body,
+    point: &Point,
+) -> Vec<(Node<'t>, &'static str)> {
+    let workspace = trees.workspace();
+    let callees = point
+        .certain_target()
+        .into_iter()
+        .flat_map(|callee| run_by(workspace, callee));
+    let below = callees.flat_map(|id| {
+        workspace
+            .body(id)
+            .points
+            .iter()
+            .map(move |point| (id, point))
+    });
+    let foreign = [(holder.id, point)]
+        .into_iter()
+        .chain(below)
+        .filter_map(|(body, point)| {
+            let PointKind::Call(call) = &point.kind else {
+                return None;
+            };
+            // The path is that of a trait of this crate, and not that of an implementation.
+            let is_listener = call.path.is_some_and(|path| {
+                path.split("::").next() == workspace.body(body).item.split("::").next()
+                    && call
+                        .targets
+                        .iter()
+                        .all(|target| workspace.body(*target).item != path)
+            });
+            let node = || trees.at(body, point);
+            let what = match call.name.as_str() {
+                "wake" | "wake_by_ref" => "a task is woken",
+                "clear" | "drain" | "pop" | "pop_front" | "retain" if body == holder.id => {
+                    "queued tasks are dropped"
+                }
+                "and_then" | "filter_map" | "upgrade" if upgrades(node()?) => {
+                    "an upgraded `Weak` is dropped"
+                }
+                _ if is_listener
+                    && node()?.child(0)?.ty().walk().any(|ty| ty.is_trait_object()) =>
+                {
+                    CALLBACK
+                }
+                _ if call.dispatch == Dispatch::Unknown
+                    && node()?.kind() == NodeKind::ValueCall =>
+                {
+                    CALLBACK
+                }
+                _ => return None,
+            };
+            Some((node()?, what))
+        });
+    foreign.collect()
+}
+
+/// Describes the harm if `call` may run `taker`, which takes the held lock with `effect`.
+fn harm<'t>(
+    trees: &'t Trees<'_>,
+    (call, what, held): (Node<'t>, &str, &Held),
+    taker: &Body,
+    effect: &Effect,
+) -> Option<&'static str> {
+    let ((owner, name), value) = (owner_and_name(taker), call.child(0)?);
+    let wakes = call.name().starts_with("wake");
+    let drops_owner =
+        || value.ty().walk().any(|ty| ty.path() == Some(owner)) && is_dropped_under(call, held);
+    let code = || trees.of(taker.id);
+    let is_stored = |given| {
+        stores(trees, given)
+            .into_iter()
+            .any(|slot| is_same_slot(trees, slot, value))
+    };
+
+    match name {
+        _ if wakes && effect.acquisition.wait == Wait::Never => name
+            .starts_with("poll")
+            .then_some("the woken task only tries the lock here, fails, and is not woken again"),
+        _ if !blocks(&held.acquisition, &effect.acquisition) => None,
+        _ if taker.kind == BodyKind::Closure => (call.kind() == NodeKind::ValueCall
+            && is_stored(code()?))
+        .then_some("a registered closure takes the lock here, and waits for its own caller"),
+        // A dropped future may wake another task.
+        "wake" | "wake_by_ref" => (code()?.child(0)?.ty().name() == "Arc"
+            && (wakes || drops_owner()))
+        .then_some("the waker takes the lock here, and waits for its own caller"),
+        "drop" => (upgrades(call) && drops_owner())
+            .then_some("if that was the last reference, `Drop` waits for the lock here for ever"),
+        _ if what != CALLBACK => None,
+        _ if call.targets().contains(&taker.id) => derivation(value)
+            .any(|source| is_guard(source, held))
+            .then_some("a listener takes the lock here, and waits for its own caller"),
+        _ if !call.targets().is_empty() || trees.workspace().is_called(taker.id) => None,
+        _ => {
+            let mut parameters = code()?
+                .children()
+                .filter(|child| child.kind() == NodeKind::Binding && child.name() != "self");
+            (effect.chain.len() <= 1
+                && code()?.is_in_public_function()
+                && parameters.any(is_stored))
+            .then_some(SETTER)
+        }
+    }
+}
+
+/// Finds the other workers of a pool, if the callback is a job from the guarded channel.
+fn job_queue(call: Node<'_>, held: &Held) -> Option<(Place, &'static str)> {
+    let mut sources = derivation(
+        call.child(0)
+            .filter(|_| call.kind() == NodeKind::ValueCall)?,
+    );
+    let receive = sources.find(|source| source.name().starts_with("recv"))?;
+    sources.find(|source| is_guard(*source, held))?;
+    Some((
+        place_of(receive),
+        "the other workers wait for the queue here, so one job runs at a time",
+    ))
+}
+
+fn is_same_slot(trees: &Trees<'_>, stored: Node<'_>, called: Node<'_>) -> bool {
+    Object::containing(stored)
+        .zip(Object::containing(called))
+        .is_some_and(|(stored, called)| {
+            let are_locks = stored.lock.and(called.lock).is_some();
+            stored.may_alias(trees, &called) || !are_locks && stored.name() == called.name()
+        })
+}
+
+fn upgrades(call: Node<'_>) -> bool {
+    call.args()
+        .chain([call])
+        .any(|node| node.name() == "upgrade")
+}
+
+/// Returns `true` if the value may be dropped before the guard is.
+fn is_dropped_under(value: Node<'_>, held: &Held) -> bool {
+    let Some(user) = value.parent() else {
         return false;
     };
-    match parent.kind() {
-        NodeKind::Closure => parent.parent().is_some_and(|call| is_dropped(site, call)),
-        NodeKind::MethodCall if is_among(parent.name(), "expect unwrap") => {
-            is_dropped(site, parent)
-        }
-        NodeKind::MethodCall => is_among(
-            parent.name(),
-            "any count filter find for_each is_none is_some is_some_and map map_or",
-        ),
-        NodeKind::Let if site.held.variable.is_none() => false,
-        NodeKind::Let | NodeKind::Matches | NodeKind::Match | NodeKind::For => {
-            let mut variables = bindings(parent);
-            variables.any(|binding| !binding.uses().any(|own| is_kept(site, binding, own)))
-        }
-        _ => false,
+    match (user.kind(), user.name()) {
+        (NodeKind::Statement, _)
+        | (_, "any" | "count" | "filter" | "find" | "for_each" | "is_some" | "map") => true,
+        (NodeKind::Closure, _) => user
+            .parent()
+            .is_some_and(|call| is_dropped_under(call, held)),
+        (NodeKind::Let, _) if held.variable.is_none() => false,
+        (NodeKind::Let | NodeKind::Matches | NodeKind::Match | NodeKind::For, _) => bindings(user)
+            .any(|variable| {
+                !variable.uses().any(|used| {
+                    let mut around = used
+                        .enclosing()
+                        .take_while(|outer| !outer.contains(variable));
+                    let is_moved = used.parent().is_some_and(|to| {
+                        matches!(
+                            to.kind(),
+                            NodeKind::Arm | NodeKind::Block | NodeKind::Return
+                        ) || is_among(to.name(), "Ok Some")
+                            || is_store(to.name())
+                    });
+                    let is_late = used
+                        .enclosing()
+                        .find_map(Node::point)
+                        .is_some_and(|point| point.held.is_empty());
+                    is_late || is_moved && around.all(|outer| outer.kind() != NodeKind::If)
+                })
+            }),
+        (_, name) => is_unwrap(name) && is_dropped_under(user, held),
     }
-}
-
-/// Returns `true` if this use moves the variable on every path, or comes after the guard's end.
-fn is_kept(site: &Site<'_>, binding: Node<'_>, variable: Node<'_>) -> bool {
-    let mut between = variable
-        .enclosing()
-        .take_while(|node| !node.contains(binding));
-    let is_moved = variable.parent().is_some_and(|parent| match parent.kind() {
-        NodeKind::Call | NodeKind::MethodCall => is_among(parent.name(), "Ok Some insert push"),
-        kind => matches!(kind, NodeKind::Return | NodeKind::Block | NodeKind::Arm),
-    });
-    let point = variable.enclosing().find_map(Node::point);
-    let is_late =
-        site.body.id == site.holder.0.id && point.is_some_and(|point| point.held.is_empty());
-    is_late || is_moved && between.all(|node| node.kind() != NodeKind::If)
-}
-
-fn finding(site: &Site<'_>, what: &str, (opponent, step): Opponent) -> Finding {
-    let (holder, class) = (site.holder.0, site.class());
-    let primary = place(site.point.span, &site.body.item);
-    let message = format!("{what} while `{class}` is held");
-    Finding::new(&LINT, Certainty::Derived, primary.clone(), message)
-        .because(
-            place(site.held.acquisition.span, &holder.item),
-            "guard acquired here",
-        )
-        .through_held(site.held)
-        .because(primary, format!("{what} here"))
-        .because(opponent, step)
-        .about([class])
-        .with_help(HELP)
 }

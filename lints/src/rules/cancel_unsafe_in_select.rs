@@ -2,18 +2,18 @@
 
 use std::collections::BTreeSet;
 
-use interlock_source::internal::NodeFacts;
-use interlock_source::{Node, NodeKind, Origin, Primitive, Trees};
+use interlock_source::internal::{NodeFacts, Object, creation};
+use interlock_source::{Node, NodeKind, Primitive, Trees};
 
 use crate::findings::finding::place_of;
-use crate::queries::conditions::callers;
+use crate::queries::calls::callers;
 use crate::queries::polled::{
-    Reached, awaits, bound_to, is_timeout, leaves, object_of, polling_functions, reach, rivals,
+    Reached, awaits, bound_to, is_timeout, leaves, polling_functions, reach, rivals,
     timeout_handler,
 };
 use crate::queries::retries::is_retried;
 use crate::queries::taken_values::pause_with_value;
-use crate::queries::words::{CARRIERS, STOP_WORDS, has_word};
+use crate::queries::words::is_signal_name;
 use crate::{Certainty, Finding, Level, LintContext, Subject, declare_lint};
 
 declare_lint! {
@@ -105,7 +105,7 @@ struct Loss<'t> {
 
 pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
     let trees = context.workspace.trees();
-    let functions = polling_functions(&trees, &["timeout", "timeout_at"]);
+    let functions = polling_functions(&trees, |name| name.starts_with("timeout"));
     let nodes = functions.into_iter().flat_map(Node::descendants);
     let raced = nodes.filter_map(|node| raced(&trees, node));
 
@@ -168,7 +168,7 @@ fn raced<'t>(trees: &'t Trees<'_>, node: Node<'t>) -> Option<Cancellation<'t>> {
 /// Returns `true` if a loop repeats `call` with the same receiver or first argument.
 fn repeats_on_one_object(call: Node<'_>) -> bool {
     let turn = call.enclosing().find(|own| own.is_loop());
-    let root = call.child(0).and_then(|own| object_of(own, &[])?.root);
+    let root = call.child(0).and_then(|own| Object::of(own, &[])?.variable);
     turn.zip(root)
         .is_some_and(|(turn, root)| !turn.contains(root))
 }
@@ -178,15 +178,7 @@ fn repeats_on_one_object(call: Node<'_>) -> bool {
 fn is_stop(arm: Node<'_>) -> bool {
     let mut nodes = arm.child(0).into_iter().flat_map(Node::descendants);
     nodes.any(|node| {
-        // `signal_strength` is no signal, but `term_signal` is.
-        let noun = node
-            .name()
-            .rsplit('_')
-            .find(|word| !CARRIERS.contains(word))
-            .unwrap_or_default();
-        has_word(node.name(), STOP_WORDS)
-            || has_word(noun, &["signal"])
-            || node.name().contains("ctrl_c")
+        is_signal_name(node.name())
             || node
                 .path()
                 .is_some_and(|path| path.starts_with("tokio::signal::"))
@@ -197,10 +189,7 @@ fn is_stop(arm: Node<'_>) -> bool {
 fn aborted<'t>(trees: &'t Trees<'_>) -> impl Iterator<Item = Cancellation<'t>> {
     let aborts = trees.operations().iter().filter(|own| own.name == "abort");
     aborts.filter_map(|abort| {
-        let [Origin::Made(spawn, _)] = abort.origins[..] else {
-            return None;
-        };
-        let (spawn, cause) = (trees.node(spawn), trees.node(abort.node));
+        let (spawn, cause) = (creation(trees, abort)?, trees.node(abort.node));
         let is_own = spawn.precedes(cause) && !trees.workspace().is_non_production(cause.body());
         is_own.then_some(Cancellation {
             future: spawn.spawned()?,
@@ -214,7 +203,7 @@ fn aborted<'t>(trees: &'t Trees<'_>) -> impl Iterator<Item = Cancellation<'t>> {
 fn outlives(reached: &Reached<'_>, code: Node<'_>) -> bool {
     let function = code.ancestors().last().unwrap_or(code);
     reached.object().is_some_and(|object| {
-        let mut root = object.root.into_iter();
+        let mut root = object.variable.into_iter();
         root.all(|root| function.contains(root) && !code.contains(root))
     })
 }

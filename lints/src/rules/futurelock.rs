@@ -1,15 +1,15 @@
 //! `futurelock`: a task waits for a resource that one of its own futures has, and does not poll
 //! that future meanwhile.
 
-use interlock_source::internal::NodeFacts;
-use interlock_source::{LockFamily, Mode, Node, NodeKind, Origin, Primitive, Trees, Wait};
+use interlock_source::internal::{NodeFacts, creations};
+use interlock_source::{LockFamily, Mode, Node, NodeKind, Primitive, Trees, Wait};
 
 use crate::findings::finding::place_of;
 use crate::queries::polled::{
     Reached, awaits, bound_to, branch_polling, is_timeout, leaves, polling_functions, reach,
     rivals, timeout_handler,
 };
-use crate::queries::siblings::{Blocked, blocked_siblings};
+use crate::queries::siblings::{Blocked, blocked_siblings, is_buffer};
 use crate::{Certainty, Finding, Level, LintContext, Subject, declare_lint};
 
 declare_lint! {
@@ -60,14 +60,6 @@ declare_lint! {
 /// The step of a future that blocks the task of its siblings.
 pub(crate) const BLOCKS: &str = "another blocks the task here, for ever";
 
-/// Adapters that run several futures of a stream at once.
-const BUFFERS: [&str; 4] = [
-    "buffer_unordered",
-    "buffered",
-    "try_buffer_unordered",
-    "try_buffered",
-];
-
 /// Adapters that do not poll their stream while they await the future of their closure.
 const CONSUMERS: [&str; 7] = [
     "and_then",
@@ -103,8 +95,8 @@ struct Pause<'t> {
 
 pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
     let trees = context.workspace.trees();
-    let names = [&BUFFERS[..], &POLLS].concat();
-    let functions = polling_functions(&trees, &names);
+
+    let functions = polling_functions(&trees, |name| is_buffer(name) || POLLS.contains(&name));
 
     for node in functions.into_iter().flat_map(Node::descendants) {
         let pause = paused_stream(&trees, node).or_else(|| paused_future(node));
@@ -221,7 +213,7 @@ fn members<'t>(trees: &'t Trees<'_>, stream: Node<'t>) -> Option<Vec<Node<'t>>> 
                     .any(|ty| matches!(ty.name(), "FuturesOrdered" | "FuturesUnordered"));
             is_set.then_some(futures).or_else(|| members(trees, value))
         }
-        NodeKind::MethodCall if BUFFERS.contains(&stream.name()) => {
+        NodeKind::MethodCall if is_buffer(stream.name()) => {
             let is_single = stream.last_child()?.name() == "1";
             let futures = creation(stream.receiver()?).filter(|_| !is_single)?;
             Some(vec![futures])
@@ -234,7 +226,7 @@ fn members<'t>(trees: &'t Trees<'_>, stream: Node<'t>) -> Option<Vec<Node<'t>>> 
                     .last_child()?
                     .own_descendants();
                 result
-                    .any(|own| BUFFERS.contains(&own.name()))
+                    .any(|own| is_buffer(own.name()))
                     .then(|| vec![stream])
             }
             _ => members(trees, stream.child(0)?),
@@ -310,13 +302,14 @@ fn is_held_over_await(node: Node<'_>) -> bool {
 
 /// Returns `true` if the resource of `node` is created with a literal capacity other than 1.
 fn has_spare_capacity(trees: &Trees<'_>, node: Node<'_>) -> bool {
-    let origins = node.receiver().map(|own| trees.origins(own));
-    origins.into_iter().flatten().any(|origin| {
-        let Origin::Made(call, _) = origin else {
-            return false;
-        };
-        let capacity = trees.node(call).child(0);
-        capacity.is_some_and(|own| (own.kind(), own.name()) == (NodeKind::Literal, ""))
+    let origins = node
+        .receiver()
+        .map(|resource| trees.origins(resource))
+        .unwrap_or_default();
+    creations(trees, &origins).any(|call| {
+        call.child(0)
+            .and_then(Node::integer)
+            .is_some_and(|capacity| capacity != 1)
     })
 }
 
@@ -335,7 +328,7 @@ fn finding<'t>(trees: &'t Trees<'_>, pause: &Pause<'t>) -> Option<Finding> {
                 .iter()
                 .filter(|own| own.object().as_ref() == Some(&object));
             let holder = same.find(|own| !(is_read(own) && is_read(&wait)))?;
-            Some((holder, wait, object.names.join(".")))
+            Some((holder, wait, object.to_string()))
         })?;
 
     // One future takes only one of several permits. A lock that is never held over an await is

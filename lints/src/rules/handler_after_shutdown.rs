@@ -2,15 +2,16 @@
 
 use std::collections::BTreeSet;
 
-use interlock_source::internal::NodeFacts;
+use interlock_source::internal::{CallBudget, NodeFacts, Object, creations};
 use interlock_source::{
-    Body, BodyId, Node, NodeId, NodeKind, Operation, Origin, Point, PointKind, Primitive, Trees,
+    Body, Node, NodeId, NodeKind, Operation, Point, PointKind, Primitive, Trees,
 };
 
 use crate::findings::finding::place_of;
-use crate::queries::frames::{Frame, Object};
-use crate::queries::io_calls::has_verb;
-use crate::queries::words::mentions;
+use crate::queries::waits::task_at;
+use crate::queries::words::{
+    OPENING_VERBS, SHUTS_DOWN, STOP_WORDS, has_verb, is_closing_name, mentions, users_name,
+};
 use crate::{Certainty, Finding, Level, LintContext, Subject, declare_lint};
 
 declare_lint! {
@@ -44,7 +45,8 @@ declare_lint! {
     /// ```
     ///
     /// ## Limits
-    /// The shutdown is recognised by a verb such as `close`, `stop` or `abort`.
+    /// The shutdown is recognised by a verb such as `close`, `stop` or `abort`. If that names a
+    /// function of the workspace, the finding is `assumed`.
     pub(crate) static LINT = {
         id: "handler-after-shutdown",
         level: Level::Warn,
@@ -53,41 +55,42 @@ declare_lint! {
     }
 }
 
-const CLOSING_VERBS: [&str; 8] = [
-    "abort",
-    "cancel",
-    "close",
-    "disconnect",
-    "kill",
-    "shutdown",
-    "stop",
-    "terminate",
-];
-
-const OPENING_VERBS: [&str; 10] = [
-    "connect",
-    "init",
-    "open",
-    "reconnect",
-    "reopen",
-    "reset",
-    "restart",
-    "resume",
-    "spawn",
-    "start",
-];
-
 /// A state that a shutdown leaves behind, and in which a later step is useless.
 #[derive(PartialEq)]
-enum State {
+enum State<'t> {
     /// A library object is closed.
-    Closed(Object),
+    Closed(Object<'t>),
     /// A flag has this value. An `Option` counts as `true` while it is `Some`.
-    Flag(Object, bool),
+    Flag(Object<'t>, bool),
     /// The task that this operation aborts, cancels or joins has been told to end.
     Ended(NodeId),
     /// The channel of this operation is read no further.
     Deaf(NodeId),
+}
+
+/// The calls that a search has entered, outermost first.
+struct CallStack<'t> {
+    calls: Vec<Node<'t>>,
+    budget: CallBudget<'t>,
+}
+
+impl<'t> CallStack<'t> {
+    fn at(trees: &'t Trees<'_>, start: Node<'_>) -> CallStack<'t> {
+        CallStack {
+            calls: Vec::new(),
+            budget: CallBudget::new(trees.workspace(), "arguments", start.span()),
+        }
+    }
+
+    /// Returns the function that a call runs, and the stack there.
+    fn enter(&self, trees: &'t Trees<'_>, call: Node<'t>) -> Option<(Node<'t>, CallStack<'t>)> {
+        let target = call.point()?.certain_target()?;
+        let (calls, budget) = (
+            [&self.calls[..], &[call]].concat(),
+            self.budget.enter(target)?,
+        );
+        Some((trees.of(target)?, CallStack { calls, budget }))
+    }
 }
 
 pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
@@ -99,10 +102,10 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
             continue;
         };
 
-        let states = states_after(&trees, closer, &Frame::outermost(&trees, closer));
+        let states = states_after(&trees, closer, &CallStack::at(&trees, closer));
         let found = states.iter().find_map(|(state, cause)| {
             later_calls(closer).find_map(|later| {
-                let need = need_of(&trees, later, state, &Frame::outermost(&trees, later))?;
+                let need = need_of(&trees, later, state, &CallStack::at(&trees, later))?;
                 Some((*cause, later, need))
             })
         });
@@ -112,6 +115,7 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
             let finding = Finding::new(&LINT, Certainty::Derived, place_of(later), message)
                 .because(place_of(cause), "the shutdown takes effect here")
                 .because(place_of(need), "this then finds the object shut down")
+                .by_name(users_name(closer), SHUTS_DOWN)
                 .with_help(format!("call `{step}` before `{shutdown}`"));
             findings.push(finding);
         }
@@ -121,7 +125,7 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
 /// Returns `true` for a call with a closing verb, or `None` if the point is no call.
 fn is_closing(point: &Point) -> Option<bool> {
     match &point.kind {
-        PointKind::Call(call) => Some(has_verb(&call.name, &CLOSING_VERBS)),
+        PointKind::Call(call) => Some(is_closing_name(&call.name)),
         _ => None,
     }
 }
@@ -145,7 +149,7 @@ fn later_calls(closer: Node<'_>) -> impl Iterator<Item = Node<'_>> {
     nodes
         .filter(move |node| closer.precedes(*node) && !node.contains(closer))
         .take_while(|node| node.kind() != NodeKind::Assign && !is_opener(*node))
-        .filter(|node| is_call(*node) && !has_verb(node.name(), &CLOSING_VERBS))
+        .filter(|node| is_call(*node) && !is_closing_name(node.name()))
 }
 
 fn is_call(node: Node<'_>) -> bool {
@@ -153,7 +157,7 @@ fn is_call(node: Node<'_>) -> bool {
 }
 
 fn is_opener(node: Node<'_>) -> bool {
-    is_call(node) && has_verb(node.name(), &OPENING_VERBS)
+    is_call(node) && has_verb(node.name(), OPENING_VERBS)
 }
 
 /// Returns `true` if a node may skip its children. Taking a handle out of an `Option` is no choice.
@@ -180,23 +184,23 @@ fn unconditional(function: Node<'_>) -> impl Iterator<Item = Node<'_>> {
 fn states_after<'t>(
     trees: &'t Trees<'_>,
     node: Node<'t>,
-    frame: &Frame<'t>,
-) -> Vec<(State, Node<'t>)> {
-    if let Some((callee, inner)) = frame.enter(trees, node) {
+    stack: &CallStack<'t>,
+) -> Vec<(State<'t>, Node<'t>)> {
+    if let Some((callee, inner)) = stack.enter(trees, node) {
         let nodes = unconditional(callee);
         let states = nodes.flat_map(|node| states_after(trees, node, &inner));
         return states.collect();
     }
 
-    let flag = |target: Option<Node<'_>>, value: Option<Node<'_>>| {
+    let flag = |target: Option<Node<'t>>, value: Option<Node<'_>>| {
         let value = match value?.name() {
             "true" => true,
             "false" | "None" => false,
             _ => return None,
         };
-        Some(State::Flag(frame.object(target?)?, value))
+        Some(State::Flag(Object::of(target?, &stack.calls)?, value))
     };
-    let own = || frame.object(node.receiver()?);
+    let own = || Object::of(node.receiver()?, &stack.calls);
     let primitive = node.receiver().and_then(Node::primitive);
     let is_half = node.args().any(|arg| arg.name() == "Read");
     let states = match (node.kind(), node.name()) {
@@ -223,13 +227,13 @@ fn states_after<'t>(
 fn need_of<'t>(
     trees: &'t Trees<'_>,
     call: Node<'t>,
-    state: &State,
-    frame: &Frame<'t>,
+    state: &State<'t>,
+    stack: &CallStack<'t>,
 ) -> Option<Node<'t>> {
-    if let Some((callee, inner)) = frame.enter(trees, call) {
+    if let Some((callee, inner)) = stack.enter(trees, call) {
         let refusal = refusal(callee, &inner).filter(|(refused, _)| refused == state);
         let mut calls = unconditional(callee).take_while(|node| !is_opener(*node));
-        return match (state, frame.budget.depth()) {
+        return match (state, stack.budget.depth()) {
             (State::Flag(..), 0) => refusal.map(|(_, test)| test),
             _ => calls.find_map(|node| need_of(trees, node, state, &inner)),
         };
@@ -240,7 +244,7 @@ fn need_of<'t>(
     let is_useless = match state {
         State::Closed(object) => {
             has_verb(call.name(), &["acquire", "send", "write"])
-                && frame.object(call.receiver()?).as_ref() == Some(object)
+                && Object::of(call.receiver()?, &stack.calls).as_ref() == Some(object)
         }
         State::Deaf(close) => operation(*close)?.shares_object_with(send()?),
         State::Ended(end) => is_unheard(trees, send()?, operation(*end)?),
@@ -250,7 +254,7 @@ fn need_of<'t>(
 }
 
 /// Returns the state in which the first test of a function makes it do nothing, and that test.
-fn refusal<'t>(function: Node<'t>, frame: &Frame<'t>) -> Option<(State, Node<'t>)> {
+fn refusal<'t>(function: Node<'t>, stack: &CallStack<'t>) -> Option<(State<'t>, Node<'t>)> {
     let is_test = |node: &Node<'_>| match node.kind() {
         NodeKind::Let => node.child(2).is_some(),
         NodeKind::Match => node
@@ -277,7 +281,10 @@ fn refusal<'t>(function: Node<'t>, frame: &Frame<'t>) -> Option<(State, Node<'t>
         }
         _ => false,
     };
-    Some((State::Flag(frame.object(flag)?, refused), condition))
+    Some((
+        State::Flag(Object::of(flag, &stack.calls)?, refused),
+        condition,
+    ))
 }
 
 /// Returns the flag that a condition reads, and the value for which the condition holds.
@@ -285,6 +292,14 @@ fn tested_flag(condition: Node<'_>) -> Option<(Node<'_>, bool)> {
     match (condition.kind(), condition.name()) {
         (_, "!" | "is_none") => tested_flag(condition.child(0)?).map(|(flag, on)| (flag, !on)),
         (NodeKind::Matches, _) => Some((condition.child(0)?, condition.child(1)?.name() == "Some")),
+        (_, "get" | "is_cancelled" | "is_some" | "load") => tested_flag(condition.child(0)?),
+        (NodeKind::Variable, _)
+            if let Some(value) = condition
+                .definition()
+                .filter(|value| value.receiver().is_some()) =>
+        {
+            tested_flag(value)
+        }
         _ => Some((condition, true)),
     }
 }
@@ -298,7 +313,8 @@ fn is_unheard(trees: &Trees<'_>, send: &Operation, end: &Operation) -> bool {
     };
     let is_stopped = |receive: &Operation| {
         let task = trees.workspace().started_in(receive.body);
-        let mut aborted = end.origins.iter().filter_map(|own| task_of(trees, own));
+        let mut aborted =
+            creations(trees, &end.origins).filter_map(|spawn| Some(task_at(trees, spawn)?.body.id));
         let mut around = trees.node(receive.node).enclosing();
         let select = around.find(|outer| outer.kind() == NodeKind::Select);
         aborted.any(|aborted| Some(aborted) == task)
@@ -334,22 +350,15 @@ fn all_receivers(trees: &Trees<'_>, send: &Operation, test: impl Fn(&Operation) 
     !receives.is_empty() && receives.into_iter().all(test)
 }
 
-fn task_of(trees: &Trees<'_>, origin: &Origin) -> Option<BodyId> {
-    let Origin::Made(spawn, _) = origin else {
-        return None;
-    };
-    match &trees.node(*spawn).point()?.kind {
-        PointKind::Spawn(spawn) => spawn.body,
-        _ => None,
-    }
-}
-
 /// Returns `true` if a send only repeats the request to stop.
 fn is_stop_signal(send: Node<'_>) -> bool {
     send.args().any(|message| {
         let is_unit = message.kind() == NodeKind::Tuple
             && message.child(0).is_none()
             && !message.is_borrowed();
-        is_unit || message.name() == "true" || mentions(message, &CLOSING_VERBS)
+        is_unit
+            || message.name() == "true"
+            || mentions(message, STOP_WORDS)
+            || is_closing_name(&message.name().to_lowercase())
     })
 }

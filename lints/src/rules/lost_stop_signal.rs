@@ -1,18 +1,18 @@
 //! `lost-stop-signal`: a request to stop does not reach the task that it is meant for.
 
-use interlock_source::internal::NodeFacts;
-use interlock_source::{Node, NodeKind, Operation, Origin, Primitive, Trees};
+use interlock_source::internal::{NodeFacts, creation, creations};
+use interlock_source::{Node, NodeKind, Operation, Primitive, Trees};
 
 use crate::findings::finding::place_of;
+use crate::queries::calls::{Gap, calls_of, gaps};
 use crate::queries::io_calls::is_set_nearby;
-use crate::queries::looping_tasks::{
-    LoopingTask, after, calls_of, exits, inlined, is_race, looping_tasks, unjoined_after,
-};
+use crate::queries::looping_tasks::{LoopingTask, exits, is_race, looping_tasks};
+use crate::queries::polled::{Reached, reach};
 use crate::queries::spent_signals::start_after;
 use crate::queries::stop_signals::{
     flag_written, is_on_signal, is_read, is_request, operations_below,
 };
-use crate::queries::words::has_word;
+use crate::queries::words::{WAKE_WORDS, has_word};
 use crate::{Certainty, Finding, Level, LintContext, Subject, declare_lint};
 
 declare_lint! {
@@ -100,18 +100,15 @@ fn resets<'t>(trees: &'t Trees<'_>, request: &Operation) -> Vec<Node<'t>> {
     resets.map(|own| trees.node(own.node)).collect()
 }
 
-/// Returns the code that follows a request without a join, up to the creation of another signal.
-fn until_renewed<'t>(trees: &'t Trees<'_>, request: &Operation) -> Vec<Vec<Node<'t>>> {
-    let mut sequences = unjoined_after(trees, trees.node(request.node));
-    for sequence in &mut sequences {
-        let is_new = |node: &Node<'_>| {
-            request
-                .origins
-                .contains(&Origin::Made(node.id(), request.primitive))
-        };
-        sequence.truncate(sequence.iter().position(is_new).unwrap_or(usize::MAX));
-    }
-    sequences
+/// Returns the gaps between a request and `later` in which no other signal is created.
+fn gaps_with_signal<'t>(
+    trees: &'t Trees<'_>,
+    request: &Operation,
+    later: Node<'t>,
+) -> Vec<Gap<'t>> {
+    let mut found = gaps(trees, trees.node(request.node), later);
+    found.retain(|gap| !creations(trees, &request.origins).any(|made| gap.runs(made)));
+    found
 }
 
 /// Reports a flag that is set back to running before the task has read it.
@@ -129,9 +126,11 @@ fn undone(trees: &Trees<'_>, task: &LoopingTask<'_>, request: &Operation) -> Opt
             && own.body().id == task.main_loop.body().id
     });
     let reset = in_task.or_else(|| {
-        resets.first()?;
-        let mut later = until_renewed(trees, request).into_iter().flatten();
-        later.find(|node| resets.contains(node))
+        resets.iter().copied().find(|reset| {
+            gaps_with_signal(trees, request, *reset)
+                .iter()
+                .any(|gap| !gap.has_wait(trees))
+        })
     })?;
     let message = "this resets the stop flag, perhaps before the task has seen it";
     let help = "reset the flag after the join and before the spawn, or give each task its own";
@@ -156,15 +155,12 @@ fn not_renewed<'t>(
 
     let stop = trees.node(request.node);
     let directly = || {
-        let [Origin::Made(made, _)] = request.origins[..] else {
+        let made = creation(trees, request)?;
+        let is_fresh = made.body().id == task.spawn.body().id;
+        if is_fresh {
             return None;
-        };
-        let is_fresh = trees.node(made).body().id == task.spawn.body().id;
-        let mut anchors = [stop].into_iter().chain(calls_of(trees, request.body));
-        anchors.find(|anchor| {
-            let mut later = after(trees, *anchor).take_while(|node| node.id() != made);
-            !is_fresh && later.any(|node| node == task.spawn)
-        })
+        }
+        Some(gaps_with_signal(trees, request, task.spawn).first()?.start)
     };
     let restart = directly().or_else(|| start_after(trees, task, request))?;
     let message = "this task is restarted with a stop signal that is still set, so it ends at once";
@@ -212,24 +208,17 @@ fn blocked(trees: &Trees<'_>, task: &LoopingTask<'_>, request: &Operation) -> Op
         return None;
     }
 
-    let mut turn = task
-        .main_loop
-        .own_descendants()
-        .filter(|node| is_unconditional(task.main_loop, *node));
-    let wait = turn.find_map(|node| {
-        inlined(trees, node, 1)
-            .into_iter()
-            .find(|own| is_open_wait(trees, *own))
-    })?;
+    let waits = reach(trees, task.main_loop, |node| is_open_wait(trees, node));
+    let wait = waits
+        .iter()
+        .find(|wait| is_in_each_turn(task.main_loop, wait))?
+        .node;
 
     // The stopper may wake the task before or after it sets the signal.
     let callers = calls_of(trees, request.body)
         .into_iter()
         .map(|call| call.body().id);
-    let own = trees
-        .of(request.body)?
-        .own_descendants()
-        .flat_map(|node| inlined(trees, node, 2));
+
     let mut joins = task.joins();
     let callers: Vec<_> = callers.chain([request.body]).collect();
     let join = joins.find(|own| callers.contains(&own.body));
@@ -238,22 +227,23 @@ fn blocked(trees: &Trees<'_>, task: &LoopingTask<'_>, request: &Operation) -> Op
         .into_iter()
         .flat_map(Node::own_descendants);
     let stop = trees.node(request.node);
-    let around =
+    let mut around =
         around.filter(|node| node.id() > task.spawn.id() || node.body().id != task.spawn.body().id);
     let wakes = |node: Node<'_>| {
-        let verbs = [
-            "send", "notify", "connect", "unpark", "wake", "close", "drop", "kill",
-        ];
         let is_call = matches!(node.kind(), NodeKind::Call | NodeKind::MethodCall);
         let is_socket = node.name() == "shutdown" && node.targets().is_empty();
         let is_release =
             node.kind() == NodeKind::Field && node.content() == Some(Primitive::Sender);
         !stop.contains(node)
             && !task.spawn.contains(node)
-            && ((is_call && has_word(node.name(), &verbs)) || is_socket || is_release)
+            && ((is_call && has_word(node.name(), WAKE_WORDS)) || is_socket || is_release)
     };
     let is_listener = matches!(wait.name(), "accept" | "incoming" | "recv_from");
-    if own.chain(around).any(wakes) || (join.is_none() && !is_listener) || has_ticker(trees, wait) {
+    if around.any(wakes)
+        || !reach(trees, stop.scope(), wakes).is_empty()
+        || (join.is_none() && !is_listener)
+        || has_ticker(trees, wait)
+    {
         return None;
     }
 
@@ -269,10 +259,18 @@ fn blocked(trees: &Trees<'_>, task: &LoopingTask<'_>, request: &Operation) -> Op
     ))
 }
 
-/// Returns `true` if no branch of a `select!` or `match` lies between a loop and a node in it.
-fn is_unconditional(repeat: Node<'_>, node: Node<'_>) -> bool {
-    let mut between = node.enclosing().take_while(|up| *up != repeat);
-    !between.any(|up| up.kind() == NodeKind::Arm)
+/// Returns `true` if no `match`, race or closure lies between a loop and a wait that it reaches.
+fn is_in_each_turn(repeat: Node<'_>, wait: &Reached<'_>) -> bool {
+    let mut between = wait
+        .frames()
+        .filter(|frame| *frame != repeat)
+        .flat_map(|frame| frame.ancestors().take_while(|outer| *outer != repeat));
+    !between.any(|outer| {
+        matches!(
+            outer.kind(),
+            NodeKind::Arm | NodeKind::Async | NodeKind::Closure | NodeKind::Select
+        ) || is_race(outer)
+    })
 }
 
 /// Returns `true` for a wait that only another party ends.
@@ -314,10 +312,8 @@ fn taken_by_one(trees: &Trees<'_>, task: &LoopingTask<'_>, request: &Operation) 
     let is_shared_queue = ["crossbeam", "flume", "async_channel"]
         .iter()
         .any(|own| request.ty.starts_with(own));
-    let [Origin::Made(made, _)] = request.origins[..] else {
-        return None;
-    };
-    let (stop, made) = (trees.node(request.node), trees.node(made));
+    let made = creation(trees, request)?;
+    let stop = trees.node(request.node);
     let repeat = task
         .spawn
         .enclosing()

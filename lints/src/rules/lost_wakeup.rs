@@ -1,18 +1,16 @@
 //! `lost-wakeup`: a notification can arrive when its waiter does not listen, and is not repeated.
 
-use interlock_source::internal::NodeFacts;
-use interlock_source::{
-    Body, BodyKind, Node, NodeKind, Operation, Origin, PointKind, Primitive, Trees,
-};
+use interlock_source::internal::{NodeFacts, Object, creation, is_unwrap};
+use interlock_source::{Body, BodyKind, Node, NodeKind, Operation, PointKind, Primitive, Trees};
 
 use crate::findings::finding::place_of;
+use crate::queries::calls::callers;
 use crate::queries::conditions::{
-    Access, accesses, callers, changes_before, conditions, run_on_several_threads, tested_by,
+    Access, accesses, changes_before, conditions, run_on_several_threads, tested_by,
 };
 use crate::queries::late_tasks::late_spawn;
-use crate::queries::polled::{
-    awaits, bound_to, branch_polling, is_timeout, leaves, object_of, reach, rivals,
-};
+use crate::queries::polled::{awaits, bound_to, branch_polling, is_timeout, leaves, reach, rivals};
+use crate::queries::words::IS_ONE_OBJECT;
 use crate::{Certainty, Finding, Level, LintContext, Subject, declare_lint};
 
 declare_lint! {
@@ -133,9 +131,10 @@ fn missed_broadcast(trees: &Trees<'_>, operation: &Operation) -> Option<Finding>
 
 /// Finds a task that is spawned before `notifier` runs, and that listens only afterwards.
 fn unstarted_listener(trees: &Trees<'_>, listen: Node<'_>, notifier: Node<'_>) -> Option<Finding> {
-    let spawn = late_spawn(trees, listen, notifier)?;
+    let (spawn, stop) = late_spawn(trees, listen, notifier)?;
     let message = "a task that does not listen yet misses the notification";
     let finding = finding_at(notifier, message)
+        .by_name(stop, "tells a task to stop")
         .because(place_of(spawn), SPAWNED)
         .because(place_of(notifier), ONLY_LISTENERS)
         .because(place_of(listen), "the task only listens from here on");
@@ -176,7 +175,7 @@ fn late_listener(trees: &Trees<'_>, listen: Node<'_>, notifier: Node<'_>) -> Opt
                 .iter()
                 .any(|arm| arm.contains(check.at.outermost()))
         })
-        .filter(|check| changes.iter().any(|change| change.meets(check)))
+        .filter(|check| changes.iter().any(|change| change.meets(trees, check)))
         .collect();
 
     let is_covered = |check: &Access<'_>| {
@@ -192,7 +191,11 @@ fn late_listener(trees: &Trees<'_>, listen: Node<'_>, notifier: Node<'_>) -> Opt
     }
     let check = checks.iter().find(is_earlier)?;
     let message = format!("a notification after the check of `{}` is lost", check.name);
+    let is_traced = changes
+        .iter()
+        .any(|change| check.namesake(trees, change).is_none());
     let finding = finding_at(listen, message)
+        .by_name((!is_traced).then_some(check.name), IS_ONE_OBJECT)
         .reaching(&check.at, format!("`{}` is checked here", check.name))
         .because(place_of(notifier), ONLY_LISTENERS)
         .because(place_of(listen), "the waiter only listens from here on");
@@ -201,8 +204,7 @@ fn late_listener(trees: &Trees<'_>, listen: Node<'_>, notifier: Node<'_>) -> Opt
 
 /// Returns `true` if `lock` is an acquisition whose guard is still in a variable at `later`.
 fn is_held_at(lock: Node<'_>, later: Node<'_>) -> bool {
-    let unwraps =
-        |own: &Node<'_>| own.kind() == NodeKind::Await || matches!(own.name(), "unwrap" | "expect");
+    let unwraps = |own: &Node<'_>| own.kind() == NodeKind::Await || is_unwrap(own.name());
     let mut values = [lock]
         .into_iter()
         .chain(lock.enclosing().take_while(unwraps));
@@ -334,7 +336,7 @@ fn predicates(wait: Node<'_>) -> Vec<Node<'_>> {
 /// Finds state that `wait` tests, and that changes before `notify` without the waiter's mutex.
 fn unlocked_change(trees: &Trees<'_>, notify: Node<'_>, wait: Node<'_>) -> Option<Finding> {
     let lock = lock_of(wait)?;
-    let mutex = object_of(lock, &[])?.name();
+    let mutex = Object::of(lock, &[])?.name();
     let predicates = predicates(wait)
         .into_iter()
         .filter(|own| lock.precedes(*own));
@@ -343,16 +345,17 @@ fn unlocked_change(trees: &Trees<'_>, notify: Node<'_>, wait: Node<'_>) -> Optio
     let changes = changes_before(trees, notify);
     let (change, check) = changes.iter().find_map(|change| {
         let mut others = checks.iter().filter(|check| check.name != mutex);
-        Some((change, others.find(|check| check.meets(change))?))
+        Some((change, others.find(|check| check.meets(trees, change))?))
     })?;
 
     // Any other lock may be the waiter's mutex under another name.
     let is_other_lock =
-        |own: &Access<'_>| own.at.node.acquisition().is_some() && !own.meets(change);
+        |own: &Access<'_>| own.at.node.acquisition().is_some() && !own.meets(trees, change);
     let is_locked = changes.iter().any(is_other_lock)
         || callers(trees, notify).any(|call| !call.held().is_empty());
     let message = format!("`{}` changes without the mutex of its waiter", change.name);
     let finding = finding_at(notify, message)
+        .by_name(check.namesake(trees, change), IS_ONE_OBJECT)
         .reaching(&check.at, format!("the waiter tests `{}`", check.name))
         .reaching(&change.at, format!("it changes here, without `{mutex}`"))
         .because(place_of(notify), ONLY_LISTENERS)
@@ -371,7 +374,7 @@ fn flag_set(node: Node<'_>, value: &str) -> Option<&'static str> {
         _ => return None,
     };
     Some(
-        object_of(target, &[])
+        Object::of(target, &[])
             .filter(|_| own.name() == value)?
             .name(),
     )
@@ -389,7 +392,7 @@ fn single_wakeup(trees: &Trees<'_>, operation: &Operation) -> Option<Finding> {
         .filter(|own| own.precedes(notify));
     let flag = before.filter_map(|own| flag_set(own, "true")).last()?;
 
-    let names_flag = |node: Node<'_>| object_of(node, &[]).is_some_and(|own| own.name() == flag);
+    let names_flag = |node: Node<'_>| Object::of(node, &[]).is_some_and(|own| own.name() == flag);
     let tests_flag = |code: Node<'_>| !reach(trees, code, names_flag).is_empty();
     let mut waits = others(trees, operation, &["wait", "wait_while", "notified"]);
     waits.retain(|wait| predicates(*wait).into_iter().any(tests_flag));
@@ -422,7 +425,11 @@ fn single_wakeup(trees: &Trees<'_>, operation: &Operation) -> Option<Finding> {
         place_of(notify),
         "this wakes one, and the others sleep for ever",
     );
-    Some(finding.with_help("wake all waiters"))
+    Some(
+        finding
+            .by_name(Some(flag), IS_ONE_OBJECT)
+            .with_help("wake all waiters"),
+    )
 }
 
 /// Finds an ignored `send` on a `watch` channel that may have no receiver yet.
@@ -434,10 +441,7 @@ fn unheard_send(trees: &Trees<'_>, operation: &Operation) -> Option<Finding> {
         .unwrap_or(send);
     let user = result.parent()?;
     let is_ignored = user.kind() == NodeKind::Statement || user.child(1).is_some_and(is_unused);
-    let [Origin::Made(made, _)] = operation.origins[..] else {
-        return None;
-    };
-    let made = trees.node(made);
+    let made = creation(trees, operation)?;
     // Nothing subscribes to an object that is being dropped.
     if !is_ignored || !drops_receiver(made) || send.body().item.ends_with("::drop") {
         return None;

@@ -1,13 +1,14 @@
 //! `pool-starvation`: the holder of a permit, connection or pooled thread waits for another one of
 //! the same pool.
 
-use interlock_source::{Acquisition, Body, BodyId, LockFamily, Point, PointKind, Wait as LockWait};
+use interlock_source::internal::CallGraph;
+use interlock_source::{Acquisition, Body, Effect, Held, LockFamily, Wait as LockWait};
 
 use crate::findings::context::Reentry;
 use crate::findings::finding::{from_guard, place, place_of};
-use crate::queries::pools::{Pool, jobs, pool_of};
-use crate::queries::waits::{Awaited, Reached, Wait, Waits};
-use crate::{Certainty, Finding, Level, LintContext, Subject, declare_lint};
+use crate::queries::pools::{Pool, jobs};
+use crate::queries::waits::{Awaited, Reached, Waits};
+use crate::{Certainty, Finding, Level, LintContext, Place, Subject, declare_lint};
 
 declare_lint! {
     /// ## What it finds
@@ -54,132 +55,85 @@ declare_lint! {
     }
 }
 
-const HELP: &str = "pass on the one that is held, or release it first";
-
 pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
-    nested_permits(context, findings);
-
-    let trees = context.workspace.trees();
-    let waits = Waits::of(&trees);
-    for wait in &waits.all {
-        findings.extend(joins_under_permit(context, &waits, wait));
+    let (workspace, trees) = (context.workspace, context.workspace.trees());
+    for again in context.reentries(wants_another) {
+        // A loop that collects permits throttles or drains the pool on purpose.
+        if again.effect.acquisition.span != again.held.acquisition.span {
+            let primary = place(again.effect.begins_at(), &again.body.item);
+            let finding =
+                second_permit(again.certainty.clone(), primary, again.held, &again.effect);
+            findings.push(finding.capped(again.level(), Reentry::DOUBT));
+        }
     }
 
-    let is_limit = |point: &Point| matches!(&point.kind, PointKind::Call(call) if call.name == "max_blocking_threads");
-    let is_limited = context
-        .production_points()
-        .any(|(_, point)| is_limit(point));
+    let waits = Waits::of(&trees);
+    for join in waits.all.iter().filter(|wait| wait.awaited == Awaited::End) {
+        findings.extend(join.node.held().iter().find_map(|held| {
+            let first = &held.acquisition;
+            let second = waits.blocked_by(join, join.node.body(), |wanted| {
+                wants_another(first, wanted) && workspace.may_be_one_lock(&first.lock, &wanted.lock)
+            })?;
+            let certainty = Certainty::Assumed("the joined task uses the same pool".to_owned());
+            Some(second_permit(certainty, place_of(join.node), held, &second))
+        }));
+    }
+
+    let mut limits = CallGraph::of(workspace).external_calls("max_blocking_threads");
+    let is_limited = limits.any(|site| !workspace.is_non_production(site.caller));
     for pool in [Pool::Rayon]
         .into_iter()
         .chain(is_limited.then_some(Pool::Blocking))
     {
         let jobs = jobs(context, &trees, pool);
         let reached = jobs.iter().flat_map(|job| waits.in_body(job));
-        findings.extend(reached.filter_map(|reached| waits_for_job(&waits, reached, pool, &jobs)));
+        findings.extend(reached.filter_map(|reached| waits_for_job(&waits, reached, &jobs)));
     }
 }
 
-/// Returns `true` if `wanted` waits for a permit of the kind that `held` has.
 fn wants_another(held: &Acquisition, wanted: &Acquisition) -> bool {
-    held.family == LockFamily::Semaphore
-        && wanted.family == held.family
+    [held.family, wanted.family] == [LockFamily::Semaphore; 2]
         && wanted.wait != LockWait::Never
         && !wanted.operation.contains("timeout")
 }
 
-fn message(wanted: &Acquisition) -> String {
-    let class = &wanted.lock.class;
-    format!(
+fn second_permit(certainty: Certainty, primary: Place, held: &Held, second: &Effect) -> Finding {
+    let class = &second.acquisition.lock.class;
+    let message = format!(
         "a place in `{class}` is held while waiting for another: when the pool runs out, all holders wait"
-    )
-}
-
-fn nested_permits(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
-    for reentry in context.reentries(wants_another) {
-        let wanted = &reentry.effect.acquisition;
-        // A loop that collects permits throttles or drains the pool on purpose.
-        if wanted.span == reentry.held.acquisition.span {
-            continue;
-        }
-        let (first, calls) = from_guard(reentry.held, &reentry.body.item, &reentry.effect.chain);
-        let primary = place(reentry.effect.begins_at(), &reentry.body.item);
-        let finding = Finding::new(&LINT, reentry.certainty.clone(), primary, message(wanted))
-            .because(first, "the first is taken here")
-            .through_held(reentry.held)
-            .through(calls)
-            .because(
-                place(wanted.span, &reentry.effect.item),
-                "waits for a second",
-            );
-        findings.push(
-            finding
-                .about([&wanted.lock.class])
-                .with_help(HELP)
-                .capped(reentry.level(), Reentry::DOUBT),
-        );
-    }
-}
-
-/// Reports a join under a permit, if the joined task needs a permit too.
-fn joins_under_permit<'t>(
-    context: &LintContext<'_>,
-    waits: &Waits<'t>,
-    wait: &Wait<'t>,
-) -> Option<Finding> {
-    let workspace = context.workspace;
-    let (held, effect) = wait.node.held().iter().find_map(|held| {
-        let first = &held.acquisition;
-        let is_wanted = |wanted: &Acquisition, _| {
-            wants_another(first, wanted) && workspace.may_be_one_lock(&first.lock, &wanted.lock)
-        };
-        let tasks = waits.joined_by(wait).into_iter();
-        let mut points =
-            tasks.flat_map(|task| task.body.points.iter().map(move |point| (task.body, point)));
-        let effect = points
-            .find_map(|(body, point)| workspace.effects_where(body, point, is_wanted).pop())?;
-        Some((first, effect))
-    })?;
-
-    let certainty = Certainty::Assumed("both sides use the same pool".to_owned());
-    let finding = Finding::new(&LINT, certainty, place_of(wait.node), message(held))
+    );
+    let (first, calls) = from_guard(held, &primary.item, &second.chain);
+    Finding::new(&LINT, certainty, primary, message)
+        .because(first, "the first is taken here")
+        .through_held(held)
+        .through(calls)
         .because(
-            place(held.span, &wait.node.body().item),
-            "the first is taken here",
+            place(second.acquisition.span, &second.item),
+            "waits for a second",
         )
-        .because(place_of(wait.node), "waits for the end of a task")
-        .through(&effect.chain)
-        .because(
-            place(effect.acquisition.span, &effect.item),
-            "the task waits for a second",
-        );
-    Some(finding.about([&held.lock.class]).with_help(HELP))
+        .about([class])
+        .with_help("pass on the one that is held, or release it first")
 }
 
-/// Reports a job that waits for something that only jobs of the same pool provide.
-fn waits_for_job<'t>(
-    waits: &Waits<'t>,
-    reached: Reached<'t>,
-    pool: Pool,
-    jobs: &[&Body],
-) -> Option<Finding> {
-    let wait = &waits.all[reached.wait];
-    let workspace = waits.trees.workspace();
-    let is_job = |id: BodyId| id != reached.body.id && jobs.iter().any(|job| job.id == id);
-    let is_in_job =
-        |id: BodyId| is_job(id) || workspace.calls_of(id).any(|(caller, _)| is_job(caller.id));
-
-    let other = if wait.awaited == Awaited::End {
-        let mut tasks = waits.joined_by(wait).into_iter();
-        tasks
-            .find(|task| pool_of(&task.spawn.function) == Some(pool))?
-            .node
-    } else {
-        let providers = waits.providers(wait);
-        let are_jobs = providers
-            .iter()
-            .all(|provider| is_in_job(provider.body().id));
-        *providers.first().filter(|_| are_jobs)?
-    };
+/// Reports a job that waits for something that only other jobs of its pool provide.
+fn waits_for_job<'t>(waits: &Waits<'t>, reached: Reached<'t>, jobs: &[&Body]) -> Option<Finding> {
+    let (wait, workspace) = (&waits.all[reached.wait], waits.trees.workspace());
+    let is_job =
+        |body: &Body| body.id != reached.body.id && jobs.iter().any(|job| job.id == body.id);
+    let providers = waits.providers(wait);
+    let are_jobs = providers.iter().all(|node| {
+        is_job(node.body())
+            || workspace
+                .calls_of(node.body().id)
+                .any(|(caller, _)| is_job(caller))
+    });
+    let joined = waits
+        .joined_by(wait)
+        .into_iter()
+        .find(|task| is_job(task.body));
+    let other = joined
+        .map(|task| task.node)
+        .or(providers.first().copied().filter(|_| are_jobs))?;
 
     let object = wait.object(waits.trees);
     let message = format!(

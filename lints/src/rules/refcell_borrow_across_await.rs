@@ -3,9 +3,9 @@
 use std::cell::LazyCell;
 use std::collections::BTreeSet;
 
-use interlock_source::{Body, Held, LockClass, LockFamily, Overlap, PointKind, Wait, Workspace};
+use interlock_source::{Body, Held, LockClass, LockFamily, Overlap, PointKind, Workspace};
 
-use crate::findings::context::exclusive_on_either_side;
+use crate::findings::context::blocks;
 use crate::findings::finding::place;
 use crate::queries::sections::{Section, Sections};
 use crate::{Certainty, Finding, Level, LintContext, Subject, declare_lint};
@@ -64,13 +64,13 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
                 continue;
             }
 
-            let rivals = sections.on(&borrow.lock);
-            let rival = rivals
+            let conflict = sections
+                .on(&borrow.lock)
                 .filter(|other| conflicts(workspace, body, held, other))
                 .min_by_key(|other| other.body.id == body.id);
             let is_lent = matches!(borrow.lock.class, LockClass::Param { .. })
                 && !workspace.is_called(body.id);
-            let (other, step) = match rival {
+            let (other, step) = match conflict {
                 Some(other) => (
                     place(other.point.span, &other.body.item),
                     "another task may borrow it here meanwhile, and panics",
@@ -100,8 +100,7 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
 
 /// Returns `true` if `other` may run while `body` is suspended, and then panics.
 fn conflicts(workspace: &Workspace, body: &Body, held: &Held, other: &Section<'_>) -> bool {
-    exclusive_on_either_side(&held.acquisition, &other.acquisition)
-        && other.acquisition.wait != Wait::Never
+    blocks(&held.acquisition, &other.acquisition)
         && workspace
             .exclusive(body.id, &held.acquisition.lock)
             .is_none_or(|own| !own.is_part)

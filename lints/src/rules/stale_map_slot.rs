@@ -2,15 +2,13 @@
 
 use std::collections::BTreeSet;
 
-use interlock_source::internal::NodeFacts;
+use interlock_source::internal::{NodeFacts, derivation, inputs};
 use interlock_source::{LockFamily, Mode, Node, NodeKind, PointKind, Primitive, Workspace};
 
 use crate::findings::finding::place_of;
-use crate::queries::callbacks::trail;
-use crate::queries::data_flow::{
-    are_same, controls, is_claimed, is_discarded, neighbours, parameter_position, sources, spawns,
-};
+use crate::queries::branches::{controls, is_claimed, is_discarded, neighbours, spawns};
 use crate::queries::sections::{ADDERS, Access, Section, Sections, is_among};
+use crate::queries::words::{SENDING_VERBS, SHUTS_DOWN, has_verb, is_closing_name, users_name};
 use crate::{Certainty, Finding, Level, LintContext, Subject, declare_lint};
 
 declare_lint! {
@@ -53,9 +51,6 @@ declare_lint! {
 /// Functions that tell whether an entry is still in use.
 const LIVENESS: &str = "is_closed is_empty is_finished ptr_eq receiver_count same_channel \
                         strong_count upgrade";
-
-/// Methods that end the work behind an entry.
-const STOPS: &str = "abort cancel close notify_one send shutdown stop store try_send";
 
 /// Types whose value changes behind a shared reference.
 const CELLS: &str = "AtomicBool AtomicI64 AtomicU32 AtomicU64 AtomicUsize DashMap DashSet Mutex \
@@ -106,7 +101,7 @@ fn overwritten<'t>(
     act: &Access<'t>,
 ) -> Option<Finding> {
     let look = looks(all, act).find(|look| {
-        are_same(look.key(), act.key())
+        look.has_key_of(act)
             && (look.is("remove") && !is_on_early_exit(look.site, act.site)
                 || look.is("contains contains_key get get_mut") && controls(look.site, act.site))
     })?;
@@ -137,7 +132,7 @@ fn overwritten<'t>(
 /// Returns `true` if the inserted value is new, and is changed later: through a lock of its own, or
 /// in the map. A second copy of any other value is as good as the first.
 fn stores_new_state<'t>(sections: &Sections<'t>, look: &Access<'t>, insert: &Access<'t>) -> bool {
-    let parts: Vec<Node<'t>> = insert.values().flat_map(sources).collect();
+    let parts: Vec<Node<'t>> = insert.values().flat_map(inputs).collect();
     if parts.contains(&look.site) {
         return false;
     }
@@ -146,13 +141,13 @@ fn stores_new_state<'t>(sections: &Sections<'t>, look: &Access<'t>, insert: &Acc
     let has_state = |word: &str| is_among(word, CELLS) || sections.is_lock_owner(word);
     let is_filled = || {
         let fills = |other: &Access<'t>| other.is("entry get_mut") && other.fields == insert.fields;
-        sections.rival(insert, fills).is_some()
+        sections.conflict(insert, fills).is_some()
     };
     let is_made = |part: &&Node<'t>| {
         part.kind() == NodeKind::Struct || is_among(part.name(), "default new vec with_capacity")
     };
     let is_changed = parts.iter().filter(is_made).any(|part| {
-        let is_whole = insert.values().flat_map(trail).any(|own| own == *part);
+        let is_whole = insert.values().flat_map(derivation).any(|own| own == *part);
         let name = part.ty().name();
         has_state(name)
             || name == "Arc" && part.ty().walk().take(2).any(|ty| has_state(ty.name()))
@@ -200,19 +195,20 @@ fn asked_early<'t>(sections: &Sections<'t>, act: &Access<'t>) -> Option<Finding>
     act.values()
         .find(|value| value.primitive() == Some(Primitive::Sender))?;
     let request = neighbours(act.site).find(|node| {
-        (node.name().starts_with("send") || node.name().starts_with("write"))
+        has_verb(node.name(), SENDING_VERBS)
             && node.precedes(act.site)
             && node.point().is_some_and(|point| point.held.is_empty())
-            && (node.args().flat_map(sources)).any(|part| part.binding() == Some(key))
+            && (node.args().flat_map(inputs)).any(|part| part.binding() == Some(key))
     })?;
-    let rival = sections.rival(act, |other| {
+    let conflict = sections.conflict(act, |other| {
         other.is("remove")
             && other.fields == act.fields
             && other.section.body.id != act.section.body.id
     })?;
     let found = finding(act, "the waiter is registered after its request is sent")
+        .by_name(users_name(request), "sends a request")
         .because(place_of(request), "the request is sent here")
-        .because(place_of(rival.site), "a quick answer finds no waiter here")
+        .racing(act, &conflict, "a quick answer finds no waiter here")
         .because(place_of(act.site), "the waiter is then never answered");
     Some(found.with_help("insert the waiter before the request is sent"))
 }
@@ -220,23 +216,21 @@ fn asked_early<'t>(sections: &Sections<'t>, act: &Access<'t>) -> Option<Finding>
 /// Finds a `remove` that relies on an earlier look which found the entry dead.
 fn swept<'t>(sections: &Sections<'t>, all: &[Access<'t>], act: &Access<'t>) -> Option<Finding> {
     let look = looks(all, act).find(|look| {
-        let is_same_key = look.is("get get_mut") && are_same(look.key(), act.key());
+        let is_same_key = look.is("get get_mut") && look.has_key_of(act);
         let is_listed = look.is("iter")
             && act
                 .key()
-                .is_some_and(|key| sources(key).contains(&look.site));
+                .is_some_and(|key| inputs(key).contains(&look.site));
         (is_same_key && controls(look.site, act.site) || is_listed) && tests_liveness(look, act)
     })?;
-    let rival = sections.rival(act, |other| other.is(ADDERS) && other.fields == act.fields)?;
+    let conflict =
+        sections.conflict(act, |other| other.is(ADDERS) && other.fields == act.fields)?;
     let found = finding(act, "this `remove` may take an entry that is in use again")
         .because(
             place_of(look.site),
             "the entry is found unused here, and the map is released",
         )
-        .because(
-            place_of(rival.site),
-            "another task may renew the entry here",
-        )
+        .racing(act, &conflict, "another task may renew the entry here")
         .because(place_of(act.site), "the renewed entry is removed");
     Some(found.with_help("test the entry again under the lock, as `remove_if` and `retain` do"))
 }
@@ -247,7 +241,7 @@ fn tests_liveness<'t>(look: &Access<'t>, act: &Access<'t>) -> bool {
     let statement = own.take_while(|node| node.kind() != NodeKind::Block).last();
     let mut parts = statement.into_iter().flat_map(Node::descendants);
     let is_test = |node: Node<'_>| is_among(node.name(), LIVENESS);
-    let decides = |node: Node<'t>| controls(node, act.site) && sources(node).contains(&look.node);
+    let decides = |node: Node<'t>| controls(node, act.site) && inputs(node).contains(&look.node);
     parts.any(is_test) || neighbours(look.node).any(|node| is_test(node) && decides(node))
 }
 
@@ -266,18 +260,25 @@ fn cleaned<'t>(sections: &Sections<'t>, all: &[Access<'t>], act: &Access<'t>) ->
     }
 
     let replaces = |other: &Access<'t>| {
-        other.is("insert") && other.fields == act.fields && stops_predecessor(other)
+        other.is("insert") && other.fields == act.fields && stop_of_predecessor(other).is_some()
     };
     let is_reused = |own: &&Access<'t>| {
-        let is_given = own.key().and_then(parameter_position).is_some();
+        let is_given = own
+            .key()
+            .and_then(|key| key.binding()?.parent())
+            .is_some_and(|owner| owner.kind() == NodeKind::Function);
         let is_vacant = all.iter().any(|look| controls(look.site, own.site));
         is_given && !is_vacant && is_discarded(own.node) && stores_live_value(own) && !is_reply(own)
     };
-    let rival = sections
-        .rival(act, replaces)
+    let conflict = sections
+        .conflict(act, replaces)
         .or(own.filter(is_reused).cloned())?;
     let found = finding(act, "this clean-up may remove the entry of a successor")
-        .because(place_of(rival.site), "a successor takes over the key here")
+        .by_name(
+            stop_of_predecessor(&conflict).and_then(users_name),
+            SHUTS_DOWN,
+        )
+        .racing(act, &conflict, "a successor takes over the key here")
         .because(
             place_of(act.site),
             "the predecessor ends later, and removes the key",
@@ -291,13 +292,13 @@ fn serves_between<'t>(first: &Access<'t>, last: &Access<'t>) -> bool {
         .any(|node| node.is_loop() && first.site.precedes(node) && node.precedes(last.site))
 }
 
-/// Returns `true` if the value that an `insert` displaces is told to stop.
-fn stops_predecessor(insert: &Access<'_>) -> bool {
-    neighbours(insert.site).any(|node| {
-        is_among(node.name(), STOPS)
+/// Returns the call that tells the value which an `insert` displaces to stop.
+fn stop_of_predecessor<'t>(insert: &Access<'t>) -> Option<Node<'t>> {
+    neighbours(insert.site).find(|node| {
+        (is_closing_name(node.name()) || is_among(node.name(), "notify_one send store try_send"))
             && node
                 .receiver()
-                .is_some_and(|old| sources(old).contains(&insert.site))
+                .is_some_and(|old| inputs(old).contains(&insert.site))
     })
 }
 
@@ -314,7 +315,7 @@ fn is_removal_of<'t>(removal: &Access<'t>, insert: &Access<'t>) -> bool {
     removal.is("remove")
         && removal.section.lock().class == insert.section.lock().class
         && removal.fields == insert.fields
-        && are_same(removal.key(), insert.key())
+        && removal.has_key_of(insert)
 }
 
 /// Returns the spawn of the task that evaluates `node`.
@@ -330,7 +331,7 @@ fn stores_live_value(insert: &Access<'_>) -> bool {
         node.content().is_some_and(|kind| kind != Primitive::Atomic) && !is_used_up
     };
     let is_made = |node: Node<'_>| node.kind() != NodeKind::Field && is_live(node);
-    insert.values().flat_map(sources).any(is_made)
+    insert.values().flat_map(inputs).any(is_made)
 }
 
 /// Returns `true` if the inserted value waits for one reply, so that its key is a request's id.

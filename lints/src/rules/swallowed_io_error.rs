@@ -2,12 +2,16 @@
 
 use std::collections::BTreeSet;
 
-use interlock_source::internal::{CallBudget, NodeFacts};
+use interlock_source::internal::{CallBudget, NodeFacts, Object};
 use interlock_source::{Body, Node, NodeId, NodeKind, Point, PointKind, Trees};
 
 use crate::findings::finding::place_of;
-use crate::queries::frames::object_read_by;
-use crate::queries::io_calls::{Medium, has_verb, medium};
+use crate::queries::calls::owner_and_name;
+use crate::queries::io_calls::{IoTarget, io_target};
+use crate::queries::words::{
+    ACK_VERBS, DIRTY_WORDS, SHUTS_DOWN, STORING_VERBS, UNRELATED_ERRORS, has_verb, has_word,
+    is_closing_name, named, users_name,
+};
 use crate::{Certainty, Finding, Level, LintContext, Subject, declare_lint};
 
 declare_lint! {
@@ -48,25 +52,7 @@ declare_lint! {
     }
 }
 
-/// Parts of the names of outcomes that say nothing about a failed write.
-const UNRELATED: [&str; 5] = ["Cancel", "NotFound", "TimedOut", "TimeOut", "Timeout"];
-
-/// The verbs of helpers whose purpose is to store data.
-const STORING_VERBS: [&str; 10] = [
-    "append",
-    "checkpoint",
-    "close",
-    "commit",
-    "finish",
-    "flush",
-    "persist",
-    "save",
-    "store",
-    "sync",
-];
-
-/// The verbs of functions after which nothing writes an object's data again.
-const LAST_VERBS: [&str; 4] = ["close", "drop", "shutdown", "stop"];
+const LAST_CHANCE: &str = "this is the last chance to store the data";
 
 /// The end of an error.
 enum Fate<'t> {
@@ -98,13 +84,13 @@ fn file_write<'t>(trees: &'t Trees<'_>, body: &Body, point: &Point) -> Option<No
         return None;
     };
     let path = call.path.map_or("", |path| path.as_str());
-    let is_file_write = |node: &Node<'_>| match medium(trees.workspace(), *node) {
-        Medium::File => true,
-        Medium::Unknown => {
+    let is_file_write = |node: &Node<'_>| match io_target(trees.workspace(), *node) {
+        IoTarget::File => true,
+        IoTarget::Unknown => {
             let awaited = node.parent().is_some_and(Node::is_io_result);
             node.is_io_result() || awaited || path.contains("BufWriter")
         }
-        Medium::Peer | Medium::Other => false,
+        IoTarget::Peer | IoTarget::Other => false,
     };
     let node = || trees.at(body.id, point);
     match call.name.as_str() {
@@ -192,13 +178,29 @@ fn follow<'t>(
     // A helper that writes in passing is often meant to be best effort.
     let writes_stream = has_verb(name, &["write"])
         && write.name() != "write"
-        && medium(trees.workspace(), write) == Medium::File;
-    let is_storing = call == write || has_verb(name, &STORING_VERBS) || writes_stream;
+        && io_target(trees.workspace(), write) == IoTarget::File;
+    let is_storing = call == write || has_verb(name, STORING_VERBS) || writes_stream;
     let end = end.filter(|_| is_storing);
     findings.extend(end.map(|(end, remark)| {
         Finding::new(&LINT, Certainty::Derived, place_of(call), message)
             .because(place_of(write), format!("`{}` can fail here", write.name()))
             .because(place_of(end), remark)
+            .by_name(users_name(call), "is meant to store data")
+            .by_name(
+                Some(owner_and_name(call.body()).1)
+                    .filter(|name| remark == LAST_CHANCE && *name != "drop"),
+                SHUTS_DOWN,
+            )
+            .by_name(
+                named(end, DIRTY_WORDS).filter(|_| forgets(end, call)),
+                "marks unsaved data",
+            )
+            .by_name(
+                Some(end.name())
+                    .filter(|name| UNRELATED_ERRORS.iter().any(|word| name.contains(word))),
+                "has another cause",
+            )
+            .acknowledged_by(end)
             .with_help("return the error, or log it")
     }));
 }
@@ -210,7 +212,7 @@ fn silent_loss<'t>(
     by: Node<'t>,
 ) -> Option<(Node<'t>, &'static str)> {
     let is_sync = write.name().starts_with("sync_");
-    if !is_sync && medium(trees.workspace(), write) != Medium::File {
+    if !is_sync && io_target(trees.workspace(), write) != IoTarget::File {
         return None;
     }
 
@@ -227,8 +229,8 @@ fn silent_loss<'t>(
         return None;
     }
     let body = call.body();
-    if has_verb(body.item.rsplit("::").next()?, &LAST_VERBS) {
-        return Some((by, "this is the last chance to store the data"));
+    if owner_and_name(body).1 == "drop" || is_closing_name(owner_and_name(body).1) {
+        return Some((by, LAST_CHANCE));
     }
     trees.workspace().started_in(body.id)?;
     let repeated = call
@@ -243,16 +245,16 @@ fn silent_loss<'t>(
 /// Returns `true` if a node resets a dirty flag, or empties what `call` was given to store.
 fn forgets(node: Node<'_>, call: Node<'_>) -> bool {
     let resets = |flag: Option<Node<'_>>, value: Option<Node<'_>>| {
-        flag.is_some_and(|flag| flag.name().contains("dirty"))
+        flag.is_some_and(|flag| has_word(flag.name(), DIRTY_WORDS))
             && value.map(Node::name) == Some("false")
     };
     match (node.kind(), node.name()) {
         (NodeKind::Assign, _) => resets(node.child(1), node.child(0)),
         (_, "store") => resets(node.child(0), node.child(1)),
         (_, "clear") => {
-            let emptied = node.receiver().and_then(object_read_by);
+            let emptied = node.receiver().and_then(|value| Object::of(value, &[]));
             call.args()
-                .filter_map(object_read_by)
+                .filter_map(|value| Object::of(value, &[]))
                 .any(|data| Some(data) == emptied)
         }
         _ => false,
@@ -393,7 +395,11 @@ fn replacement(closure: Node<'_>) -> Option<Node<'_>> {
 
 fn unrelated_outcome(code: Node<'_>) -> Option<Node<'_>> {
     let mut nodes = code.last_child()?.descendants();
-    nodes.find(|node| UNRELATED.iter().any(|word| node.name().contains(word)))
+    nodes.find(|node| {
+        UNRELATED_ERRORS
+            .iter()
+            .any(|word| node.name().contains(word))
+    })
 }
 
 /// Returns a wait with a timeout in the function that returns `test`.
@@ -411,7 +417,7 @@ pub(super) fn success_after(by: Node<'_>) -> Option<Node<'_>> {
             is_sent || matches!(fate(*node), Fate::Returned)
         }
         (NodeKind::Call, "rename" | "remove_file") => !by.contains(*node),
-        (NodeKind::MethodCall, name) => has_verb(name, &["ack", "acknowledge"]),
+        (NodeKind::MethodCall, name) => has_verb(name, ACK_VERBS),
         _ => false,
     };
     // An `if let Ok` drops the error by skipping its block.

@@ -2,19 +2,20 @@
 
 use std::collections::BTreeMap;
 
+use interlock_source::internal::{CallGraph, is_unwrap};
 use interlock_source::{
     BodyId, Dispatch, LockClass, Node, NodeKind, Operation, Origin, PointKind, Primitive, Trees,
     Workspace,
 };
 
 use crate::findings::finding::place_of;
-use crate::queries::looping_tasks::{
-    LoopingTask, calls_of, exits, function_of, looping_tasks, operations_of, owner_and_name,
-    run_by, with_callees, wrapped_tasks,
+use crate::queries::calls::{
+    calls_of, function_of, operations_of, owner_and_name, run_by, with_callees,
 };
+use crate::queries::looping_tasks::{LoopingTask, exits, looping_tasks, wrapped_tasks};
 use crate::queries::stop_signals::is_request;
 use crate::queries::task_owners::{abandonment, closing_read, held_publisher};
-use crate::queries::words::is_stop_name;
+use crate::queries::words::{SHUTS_DOWN, is_closing_name, is_stop_name};
 use crate::{Certainty, Finding, Level, LintContext, Subject, declare_lint};
 
 declare_lint! {
@@ -70,10 +71,7 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
         .filter(|body| body.id.part == 0)
     {
         let (owner, name) = owner_and_name(body);
-        if matches!(
-            name,
-            "drop" | "stop" | "shutdown" | "shut_down" | "close" | "disconnect"
-        ) {
+        if name == "drop" || name == "shut_down" || is_closing_name(name) && !name.contains('_') {
             enders.entry(owner).or_default().push(body.id);
         }
     }
@@ -86,7 +84,10 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
             .or_else(|| keeps_publisher(&trees, &task))
             .or_else(|| abandoned(&trees, &enders, &task))
             .or_else(|| task.is_endless.then(endless)?);
-        findings.extend(finding);
+        findings.extend(finding.map(|finding| match task.requests.first() {
+            Some(request) if !task.is_endless => finding.of_signal(&trees, request),
+            _ => finding,
+        }));
     }
 }
 
@@ -181,7 +182,7 @@ fn strong_reference<'t>(
     node: Node<'t>,
 ) -> Option<(Node<'t>, &'static str)> {
     let value = node.definition().unwrap_or(node);
-    let is_unwrapped = value.kind() == NodeKind::Try || matches!(value.name(), "unwrap" | "expect");
+    let is_unwrapped = value.kind() == NodeKind::Try || is_unwrap(value.name());
     let value = if is_unwrapped { value.child(0)? } else { value };
     if !matches!(value.name(), "clone" | "upgrade") || task.main_loop.contains(value) {
         return None;
@@ -260,10 +261,9 @@ fn detached(trees: &Trees<'_>, enders: &Enders, task: &LoopingTask<'_>) -> Optio
 
 /// Returns `true` if a method of this name is called on a value whose type is unknown.
 fn is_called_on_unknown(workspace: &Workspace, name: &str) -> bool {
-    let mut points = workspace.bodies().iter().flat_map(|body| &body.points);
-    points.any(|point| match &point.kind {
-        PointKind::Call(call) => call.dispatch == Dispatch::Unknown && call.name == name,
-        _ => false,
+    CallGraph::of(workspace).external_calls(name).any(|site| {
+        site.call()
+            .is_some_and(|call| call.dispatch == Dispatch::Unknown)
     })
 }
 
@@ -388,10 +388,23 @@ fn left_out(trees: &Trees<'_>, enders: &Enders, task: &LoopingTask<'_>) -> Optio
         "keep the handle and abort it, or let the loop see the stop",
     );
     let finding = finding.because(place_of(task.main_loop), "this loop has no exit");
-    Some(finding.because(
-        place_of(trees.node(stop.node)),
-        "the other work is stopped here",
-    ))
+    let mut methods = enders
+        .get(owner)
+        .filter(|_| by_method.is_some())
+        .into_iter()
+        .flatten();
+    let method =
+        methods.find(|method| with_callees(workspace, **method).any(|body| body == stop.body));
+    let name = method.map(|method| owner_and_name(workspace.body(*method)).1);
+    Some(
+        finding
+            .by_name(name.filter(|name| *name != "drop"), SHUTS_DOWN)
+            .of_signal(trees, stop)
+            .because(
+                place_of(trees.node(stop.node)),
+                "the other work is stopped here",
+            ),
+    )
 }
 
 /// Reports an endless task that its spawner aborts, but not before every return.

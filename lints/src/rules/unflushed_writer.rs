@@ -1,11 +1,12 @@
 //! `unflushed-writer`: a buffered writer or async file is dropped without a flush.
 
-use interlock_source::internal::CallBudget;
+use interlock_source::internal::{CallBudget, derivation, is_unwrap};
 use interlock_source::{Body, Node, NodeKind, Point, Trees};
 
 use super::swallowed_io_error::success_after;
 use crate::findings::finding::place_of;
-use crate::queries::io_calls::{Medium, has_verb, known_medium, library_call, lineage};
+use crate::queries::io_calls::{IoTarget, known_io_target, library_call};
+use crate::queries::words::has_verb;
 use crate::{Certainty, Finding, Level, LintContext, Subject, declare_lint};
 
 declare_lint! {
@@ -79,11 +80,7 @@ fn unflushed(trees: &Trees<'_>, body: &Body, point: &Point) -> Option<Finding> {
 
     let made = trees.at(body.id, point)?;
     let is_wrapper = |outer: &Node<'_>| {
-        matches!(outer.kind(), NodeKind::Await | NodeKind::Try)
-            || matches!(
-                outer.name(),
-                "unwrap" | "expect" | "map_err" | "context" | "with_context"
-            )
+        matches!(outer.kind(), NodeKind::Await | NodeKind::Try) || is_unwrap(outer.name())
     };
     let value = made
         .ancestors()
@@ -92,11 +89,11 @@ fn unflushed(trees: &Trees<'_>, body: &Body, point: &Point) -> Option<Finding> {
         .unwrap_or(made);
     let budget = CallBudget::new(trees.workspace(), "flushes", value.span());
     let write = *writes_of(trees, value, &budget)?.last()?;
-    let is_in_memory = lineage(made.last_child().unwrap_or(made))
+    let is_in_memory = derivation(made.last_child().unwrap_or(made))
         .any(|node| node.path() == Some("std::vec::<Vec>::new"));
-    let is_discarded = is_in_memory || known_medium(made) == Some(Medium::Other);
+    let is_discarded = is_in_memory || known_io_target(made) == Some(IoTarget::Other);
     let end = success_after(made).or(path.contains("tokio::io").then_some(made));
-    end.filter(|_| !is_discarded)?;
+    let end = end.filter(|_| !is_discarded)?;
 
     let message = format!("this writer is dropped without a flush: {harm}");
     let finding = Finding::new(&LINT, Certainty::Derived, place_of(made), message)
@@ -105,7 +102,7 @@ fn unflushed(trees: &Trees<'_>, body: &Body, point: &Point) -> Option<Finding> {
             "this write can return before the data is out",
         )
         .with_help("call `flush` and check its result before the writer is dropped");
-    Some(finding)
+    Some(finding.acknowledged_by(end))
 }
 
 fn is_async_file_call(point: &Point) -> bool {
@@ -118,7 +115,7 @@ fn opens_async_file(open: Node<'_>) -> bool {
     if (open.kind(), open.name()) == (NodeKind::MethodCall, "create") {
         return false;
     }
-    let maker = lineage(open).find(|node| node.kind() == NodeKind::Call);
+    let maker = derivation(open).find(|node| node.kind() == NodeKind::Call);
     maker
         .and_then(Node::path)
         .is_some_and(|path| path.starts_with("tokio::fs::"))

@@ -4,11 +4,13 @@ use interlock_source::internal::{CallBudget, NodeFacts};
 use interlock_source::{Node, NodeKind, Operation, Point, PointKind, Trees, Workspace};
 
 use crate::findings::finding::place_of;
-use crate::queries::looping_tasks::{
-    LoopingTask, calls_of, exits, inlined, is_race, looping_tasks, owner_and_name,
-};
+use crate::queries::calls::{calls_of, operations_of, owner_and_name};
+use crate::queries::looping_tasks::{LoopingTask, exits, is_race, looping_tasks};
 use crate::queries::stop_signals::{is_on_signal, is_read, is_request, operations_below};
-use crate::queries::words::{PERIODS, has_word, is_stop_name, mentions, named};
+use crate::queries::words::{
+    BRIEF_WORDS, LIMIT_WORDS, PAUSE_WORDS, PERIODS, has_word, is_stop_name, mentions, named,
+    users_name,
+};
 use crate::{Certainty, Finding, Level, LintContext, Subject, declare_lint};
 
 /// The functions that wait for a time.
@@ -96,50 +98,43 @@ fn is_sleep(point: &Point) -> bool {
 fn is_pause(workspace: &Workspace, point: &Point) -> bool {
     point.certain_target().is_some_and(|callee| {
         let callee = workspace.body(callee);
-        has_word(
-            owner_and_name(callee).1,
-            &[
-                "back", "backoff", "delay", "pause", "sleep", "snooze", "wait",
-            ],
-        ) && callee
-            .points
-            .iter()
-            .any(|own| is_sleep(own) && !own.in_loop)
+        has_word(owner_and_name(callee).1, PAUSE_WORDS)
+            && callee
+                .points
+                .iter()
+                .any(|own| is_sleep(own) && !own.in_loop)
     })
 }
 
 /// Returns `true` if the future of the node is polled beside others that may end it.
 fn is_raced(node: Node<'_>) -> bool {
     node.ancestors().any(|up| match up.kind() {
-        NodeKind::SelectArm => up.child(0).is_some_and(|future| future.contains(node)),
+        NodeKind::SelectArm => up
+            .last_child()
+            .is_some_and(|handler| !handler.contains(node)),
         _ => is_race(up),
     })
 }
 
 /// Returns `true` if a loop, or a function that it calls, reads a stop signal or one named like it.
 fn sees_stop(trees: &Trees<'_>, repeat: Node<'_>) -> bool {
-    let is_signal = |node: Node<'_>| {
-        let mut operations = trees.operations_at(node).iter();
-        operations.any(|own| is_read(own) && is_on_signal(trees, own))
-    };
-    let mut code = repeat.own_descendants();
-    code.any(|node| is_stop_name(node.name()) || inlined(trees, node, 1).into_iter().any(is_signal))
+    let callees = repeat
+        .own_descendants()
+        .filter_map(|node| node.point()?.certain_target());
+    // A read further down mostly ends the attempt, and not the loop.
+    let mut operations =
+        operations_below(trees, repeat).chain(operations_of(trees, &Vec::from_iter(callees)));
+    repeat
+        .own_descendants()
+        .any(|node| is_stop_name(node.name()))
+        || operations.any(|operation| is_read(operation) && is_on_signal(trees, operation))
 }
 
 /// Returns `true` if the loop ends after a number of turns or at a deadline.
 fn is_bounded(repeat: Node<'_>) -> bool {
-    let words = [
-        "attempt",
-        "retries",
-        "tries",
-        "deadline",
-        "elapsed",
-        "timeout",
-        "remaining",
-    ];
     let is_limit = |condition: Node<'_>| {
         mentions(condition, &["next", "pop", "recv"])
-            || (mentions(condition, &words) && !is_outcome(condition))
+            || (mentions(condition, LIMIT_WORDS) && !is_outcome(condition))
             || condition.descendants().any(|node| {
                 let is_counter = |side: Node<'_>| {
                     side.binding().is_some_and(|own| {
@@ -241,6 +236,7 @@ fn blind_retry<'t>(
     Some(
         finding
             .of_signal(trees, signal)
+            .by_name(users_name(sleep), "only pauses")
             .with_help("check the signal in each turn, or wait for it beside the sleep"),
     )
 }
@@ -273,7 +269,7 @@ fn long_sleep(
         || {
             mentions(duration, PERIODS)
                 && duration.kind() != NodeKind::Path
-                && !mentions(duration, &["min", "poll", "millis"])
+                && !mentions(duration, BRIEF_WORDS)
         },
         |own| own >= LONG_SLEEP_SECS,
     );

@@ -255,3 +255,18 @@ fn a_future_that_waits_only_while_it_has_nothing_loses_nothing() {
     crate::marked::check("cancel-unsafe-in-select", &source("is_some", "//~ warn"));
     crate::marked::check("cancel-unsafe-in-select", &source("is_none", ""));
 }
+
+#[test]
+fn a_plural_names_events_and_not_a_stop() {
+    for (branch, mark) in [("interrupts", "//~ warn"), ("interrupted", "")] {
+        let text = format!(
+            "async fn serve(mut peer: tokio::net::TcpStream, mut {branch}: Line, frame: &mut [u8]) {{
+                loop {{ tokio::select! {{
+                    _ = peer.read_exact(frame) => {{}} {mark}
+                    _ = {branch}.recv() => {{}}
+                }} }}
+            }}"
+        );
+        crate::marked::check("cancel-unsafe-in-select", &text);
+    }
+}

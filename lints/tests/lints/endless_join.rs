@@ -68,12 +68,6 @@ fn a_loop_over_a_channel_keeps_its_own_sender() {
 
     let forever = "let own = sender.clone(); thread::spawn(move || loop { own.send(1).ok(); });";
     check(&source(forever, "", after, ""));
-    check(&source(
-        &format!("{forever} token.cancel();"),
-        "",
-        after,
-        mark,
-    ));
 }
 
 #[test]

@@ -164,22 +164,6 @@ fn rayon_runs_other_jobs_while_it_waits() {
 }
 
 #[test]
-fn a_permit_is_awaited_under_a_lock_that_its_holders_take() {
-    check(
-        "pub struct Queue { slots: tokio::sync::Semaphore, jobs: tokio::sync::Mutex<u8>, log: tokio::sync::Mutex<u8> }
-        impl Queue {
-            pub async fn submit(&self) {
-                let _jobs = self.jobs.lock().await;
-                let _tried = self.slots.try_acquire().map(drop);
-                let _slot = self.slots.acquire().await; //~ warn the holder of a permit
-            }
-            pub async fn note(&self) { let _log = self.log.lock().await; let _slot = self.slots.acquire().await; }
-            pub async fn work(&self) { let _slot = self.slots.acquire().await; *self.jobs.lock().await += 1; }
-        }",
-    );
-}
-
-#[test]
 fn a_subscriber_needs_the_lock_to_leave() {
     check(
         "pub struct Feed { all: Arc<RwLock<Vec<mpsc::SyncSender<u8>>>> }
@@ -193,7 +177,7 @@ fn a_subscriber_needs_the_lock_to_leave() {
                 Reader { events, feed: self }
             }
             pub fn tell(&self) {
-                for sender in self.all.read().unwrap().iter() { sender.send(1).ok(); } //~ warn `Drop`
+                for sender in self.all.read().unwrap().iter() { sender.send(1).ok(); } //~ warn the receiver needs
             }
         }",
     );

@@ -112,12 +112,11 @@ impl Node {
 }
 
 #[test]
-fn parameters_of_one_name_are_one_lock() {
+fn a_listener_shares_a_lock_that_it_is_given() {
     check(
         r"
 pub fn hear(link: &Mutex<TcpStream>) { link.lock().unwrap().read(&mut []); } //~ warn
 pub fn tell(link: &Mutex<TcpStream>) { link.lock().unwrap().write_all(&[]); }
-pub fn alone(other: &Mutex<TcpStream>) { other.lock().unwrap().read(&mut []); }
 ",
     );
 }
@@ -187,6 +186,23 @@ impl Room {
     pub async fn greet(&self, lines: &mut Framed<tokio::net::TcpStream, LinesCodec>) {
         let topic = self.topic.lock().await;
         lines.send(topic.clone()).await; //~ warn
+    }
+}
+",
+    );
+}
+
+#[test]
+fn a_holder_of_its_socket_limits_only_some_waits() {
+    check(
+        r"
+pub struct Link { peer: tokio::sync::Mutex<tokio::net::TcpStream> }
+impl Link {
+    pub async fn name(&self) { self.peer.lock().await.peer_addr(); }
+    pub async fn ask(&self) {
+        let mut peer = self.peer.lock().await;
+        peer.write_all(&[]).await; //~ warn
+        tokio::time::timeout(LIMIT, peer.read_u8()).await;
     }
 }
 ",

@@ -32,7 +32,7 @@ fn a_task_is_joined_under_a_permit_that_it_needs() {
         pub async fn run(limits: Arc<Limits>) {
             let (first, second) = (limits.clone(), limits.clone());
             let _slot = limits.slots.acquire().await;
-            tokio::spawn(async move { let _own = first.slots.acquire().await; }).await.ok(); //~ warn the task waits
+            tokio::spawn(async move { let _own = first.slots.acquire().await; }).await.ok(); //~ warn waits for a second
             tokio::spawn(async move { let _own = second.other.acquire().await; }).await.ok();
         }",
     );

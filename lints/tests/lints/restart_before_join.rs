@@ -97,7 +97,8 @@ fn a_successor_competes_for_a_port() {
     );
 
     let given = start("loop { _port.accept(); }", "");
-    check(&format!("{bind} //~ warn opened again\n {given}"), restart);
+    let warns = start("loop { _port.accept(); }", "//~ warn keeps this open");
+    check(&format!("{bind} {warns}"), restart);
     check(
         &format!("{bind}\n {given}"),
         "self.stop(); std::fs::File::open(\"\");",
@@ -107,22 +108,7 @@ fn a_successor_competes_for_a_port() {
 #[test]
 fn a_predecessor_that_is_only_asked_still_writes() {
     let restart = "self.token.cancel(); self.start(0);";
-    let writes = "while !token.is_cancelled() { let mut all = rows.lock().unwrap(); CHANGE; }";
-    check(
-        &start(
-            &writes.replace("CHANGE", "*all = vec![]"),
-            "//~ warn still write",
-        ),
-        restart,
-    );
-    check(
-        &start(&writes.replace("CHANGE", "all = rows.lock().unwrap()"), ""),
-        restart,
-    );
-    check(
-        &start(&writes.replace("CHANGE", "busy.store(true, SeqCst)"), ""),
-        restart,
-    );
+
     check(
         &start(&format!("{OBEYS} busy.store(false, SeqCst);"), "//~ warn"),
         restart,

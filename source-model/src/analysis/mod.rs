@@ -29,4 +29,5 @@ pub(crate) mod threads;
 pub(crate) mod typed;
 pub(crate) mod unread_code;
 pub(crate) mod usage;
+pub(crate) mod value_flow;
 pub(crate) mod workspace;

@@ -7,8 +7,6 @@
 pub(crate) mod facts;
 mod join;
 mod node;
-mod operations;
-mod origins;
 
 use std::cell::OnceCell;
 use std::collections::BTreeMap;
@@ -28,11 +26,9 @@ use crate::types::index::Index;
 
 pub use crate::body::typed::NodeKind;
 pub use node::{Node, NodeId};
-pub use operations::Operation;
-pub use origins::Origin;
 
+use crate::analysis::value_flow::origins::Flows;
 use crate::body::notes::{Note, Noted};
-use origins::Flows;
 
 /// The typed trees of a workspace's functions, each built on first use. Test code has none.
 pub struct Trees<'w> {
@@ -215,7 +211,7 @@ impl<'w> Trees<'w> {
     }
 
     /// Returns the value flows of the workspace, which all sets of trees share.
-    fn flows(&self) -> &'w Flows {
+    pub(super) fn flows(&self) -> &'w Flows {
         let workspace = self.workspace;
         workspace.trees.flows.get_or_init(|| {
             let mut flows = Flows::default();

@@ -1,4 +1,24 @@
-//! Compares a frame with the text of its line. These checks need no analysis of the function.
+//! Compares a frame with the characters of its line. Columns, comments, attributes and the
+//! definitions of macros are in no tree.
+
+use interlock_source::SourceFile;
+
+#[expect(
+    clippy::disallowed_methods,
+    reason = "a dump's positions are in the text"
+)]
+pub(super) fn lines_of(file: &SourceFile) -> std::str::Lines<'_> {
+    file.text().trim_start_matches('\u{feff}').lines()
+}
+
+/// Returns `true` if the line is an attribute or a macro call, either of which may define functions.
+pub(super) fn generates_code(text: &str) -> bool {
+    text.trim_start().starts_with("#[") || !is_without_code(text) && text.contains("!(")
+}
+
+pub(super) fn defines_macro(text: &str) -> bool {
+    !is_without_code(text) && text.contains("macro_rules!")
+}
 
 /// Returns `true` if the line is blank or a comment.
 pub(super) fn is_without_code(text: &str) -> bool {
@@ -36,15 +56,6 @@ pub(super) fn may_call_at(text: &str, column: u32, callee: &str) -> bool {
         // A method that ends in a tail call leaves no frame, so its name may differ.
         rest[word.len()..].starts_with(['(', ':']) && !text.contains(&format!(".{callee}("))
     })
-}
-
-/// Returns `true` if the line has an `await`, at the column if one is given.
-pub(super) fn awaits_at(text: &str, column: Option<u32>) -> bool {
-    let is_await = |(_, rest): (&str, &str)| rest.trim_start_matches('.').starts_with("await");
-    match column {
-        Some(column) => splits(text, column).any(is_await),
-        None => text.contains("await"),
-    }
 }
 
 /// Returns the columns in characters that a frame's column may stand for.

@@ -2,9 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use interlock_source::{Body, BodyKind, FileId, Point, PointKind, Span, Trees, Wait, Workspace};
+use interlock_source::internal::node_around;
+use interlock_source::{
+    Body, BodyKind, FileId, Node, NodeKind, Point, PointKind, Span, Trees, Wait, Workspace,
+};
 
 use super::blocking::is_known;
+use super::columns::{defines_macro, generates_code, lines_of};
 use super::dump::Frame;
 use super::lines::Location;
 use super::symbol::Symbol;
@@ -94,15 +98,49 @@ impl<'w> Code<'w> {
             .find(|(_, point)| point.span == span)
     }
 
-    /// Returns the text of a line, without its indentation.
-    pub(super) fn text(&self, file: FileId, number: u32) -> &'w str {
-        self.indented_text(file, number).trim()
+    /// Returns the text of a line, for the checks in `columns`.
+    pub(super) fn text(&self, line: Line) -> &'w str {
+        let mut lines = lines_of(self.workspace.file(line.file));
+        lines
+            .nth((line.number as usize).wrapping_sub(1))
+            .unwrap_or_default()
     }
 
-    pub(super) fn indented_text(&self, file: FileId, number: u32) -> &'w str {
-        let mut lines = self.workspace.file(file).text().lines();
-        let line = lines.nth((number as usize).wrapping_sub(1));
-        line.unwrap_or_default().trim_start_matches('\u{feff}')
+    /// Returns the nodes that extend over a line.
+    pub(super) fn nodes_on(&self, line: Line) -> impl Iterator<Item = Node<'_>> {
+        let functions = self
+            .by_file
+            .get(&line.file)
+            .into_iter()
+            .flatten()
+            .filter(move |body| body.id.part == 0 && covers(body.span, line));
+        let roots = functions.filter_map(|function| {
+            // The span of a function starts before its block, and both end together.
+            let mut end = function.span;
+            end.range.start = end.range.end;
+            node_around(&self.trees, function.id, end)?
+                .ancestors()
+                .last()
+        });
+        roots
+            .flat_map(Node::descendants)
+            .filter(move |node| covers(node.extent(), line))
+    }
+
+    /// Returns the columns of the `await` keywords on a line, or `None` if its code has no tree.
+    pub(super) fn awaits_on(&self, line: Line) -> Option<Vec<usize>> {
+        self.nodes_on(line)
+            .last()
+            .filter(|node| node.kind() != NodeKind::Other)?;
+        let ends = self
+            .nodes_on(line)
+            .filter(|node| node.kind() == NodeKind::Await)
+            .map(|node| node.extent().range.end);
+        Some(
+            ends.filter(|end| end.line == line.number)
+                .map(|end| (end.column as usize).saturating_sub("await".len()))
+                .collect(),
+        )
     }
 
     pub(super) fn place(&self, frame: &Frame) -> Placed<'w> {
@@ -298,15 +336,12 @@ impl<'w> Code<'w> {
 
     /// Returns `true` if the line is an attribute, a macro call or in a macro's definition.
     fn is_generated(&self, in_file: &[&Body], line: Line) -> bool {
-        let text = self.text(line.file, line.number);
         let ends = in_file.iter().map(|body| body.span.range.end.line);
         let after = ends.filter(|end| *end < line.number).max().unwrap_or(0);
-        let lines = self.workspace.file(line.file).text().lines();
+        let lines = lines_of(self.workspace.file(line.file));
         let mut between = lines.take(line.number as usize).skip(after as usize);
         let is_outside = !in_file.iter().any(|body| covers(body.span, line));
-        text.starts_with("#[")
-            || text.contains("!(")
-            || (is_outside && between.any(|text| text.contains("macro_rules!")))
+        generates_code(self.text(line)) || is_outside && between.any(defines_macro)
     }
 }
 

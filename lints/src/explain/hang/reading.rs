@@ -3,9 +3,10 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use interlock_source::internal::node_around;
 use interlock_source::{
-    Acquisition, Body, BodyId, Dispatch, Effect, Held, LockClass, LockFamily, Point, PointKind,
-    Span, Wait,
+    Acquisition, Body, BodyId, Dispatch, Effect, Held, LockClass, LockFamily, Node, Point,
+    PointKind, Wait,
 };
 
 use super::blocking::HangState;
@@ -249,7 +250,7 @@ fn narrow_by_column(
     found: &mut Vec<Found<'_>>,
     line: Line,
 ) -> Option<&'static str> {
-    let text = code.indented_text(line.file, line.number);
+    let text = code.text(line);
     let is_at_column = |((body, point), effect): &Found<'_>| {
         let shown = shown_at(body, point).range.start;
         // A call of a path is shown at its start, and an `await` at the word or the dot.
@@ -475,19 +476,18 @@ fn guards_at(code: &Code<'_>, levels: &[Level<'_>], level_idx: usize) -> Vec<Gua
 
 /// Returns `true` if the guard is an argument of the condition variable's wait.
 fn is_released_by_wait(code: &Code<'_>, level: &Level<'_>, guard: &Guard) -> bool {
-    let is_named_in = |span: Span, variable: &str| {
-        let file = code.workspace.file(span.file);
-        let text = file.text().get(file.bytes(span.range)).unwrap_or_default();
-        let mut words = text.split(|char: char| !char.is_alphanumeric() && char != '_');
-        words.any(|word| word == variable)
-    };
-    level.points.iter().any(|(_, point)| {
+    level.points.iter().any(|(body, point)| {
+        let is_named = |variable: &str| {
+            let arguments = node_around(&code.trees, body.id, point.span)
+                .into_iter()
+                .flat_map(Node::args);
+            arguments
+                .flat_map(Node::descendants)
+                .any(|node| node.name() == variable)
+        };
         let is_wait = matches!(&point.kind, PointKind::Call(call) if call.name.contains("wait"));
         let is_passed = |held: &Held| {
-            held.argument.is_some()
-                || held
-                    .variable
-                    .is_none_or(|name| is_named_in(point.span, &name))
+            held.argument.is_some() || held.variable.is_none_or(|name| is_named(&name))
         };
         let mut held = point.held.iter();
         is_wait && held.any(|held| held.acquisition == guard.acquisition && is_passed(held))

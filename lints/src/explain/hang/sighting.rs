@@ -3,11 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use interlock_source::{
-    Acquisition, BodyKind, Dispatch, FileId, LockFamily, Point, PointKind, Wait,
+    Acquisition, BodyKind, Dispatch, FileId, LockFamily, NodeKind, Point, PointKind, Wait,
 };
 
 use super::blocking::{Blocking, HangState};
-use super::columns::{awaits_at, has_macro, is_without_code, may_call_at};
+use super::columns::{has_macro, in_chars, is_without_code, may_call_at};
 use super::dump::{DumpError, Frame, Stack};
 use super::placing::{Code, Line, OwnFrame, Placed, Position, is_call_of};
 
@@ -172,7 +172,7 @@ impl Sighting<'_, '_> {
             let (line, is_moved) = match frame.own.position {
                 Position::Moved(line) => (line, true),
                 Position::At(line) if self.is_beside_code(code, frame_idx, line) => (line, true),
-                Position::At(line) if has_macro(code.text(line.file, line.number)) => continue,
+                Position::At(line) if has_macro(code.text(line)) => continue,
                 Position::At(line) if self.lacks_await(code, frame_idx, line) => (line, true),
                 Position::At(line) if frame_idx == 0 => (
                     line,
@@ -192,10 +192,7 @@ impl Sighting<'_, '_> {
 
     /// Returns `true` if no call can be at the frame's line and column.
     fn is_beside_code(&self, code: &Code<'_>, frame_idx: usize, line: Line) -> bool {
-        let (text, callee) = (
-            code.indented_text(line.file, line.number),
-            self.frames[frame_idx].callee,
-        );
+        let (text, callee) = (code.text(line), self.frames[frame_idx].callee);
         // A frame that calls nothing may be at any instruction, such as the return after a brace.
         let column = line.column.filter(|_| !callee.is_empty());
         is_without_code(text) || column.is_some_and(|column| !may_call_at(text, column, callee))
@@ -211,7 +208,14 @@ impl Sighting<'_, '_> {
         self.is_task()
             && !is_wrapper
             && kinds.all(|kind| matches!(kind, BodyKind::AsyncFunction | BodyKind::AsyncBlock))
-            && !awaits_at(code.indented_text(line.file, line.number), line.column)
+            && code
+                .awaits_on(line)
+                .is_some_and(|keywords| match line.column {
+                    // A frame shows the keyword or the dot before it.
+                    Some(column) => !in_chars(code.text(line), column)
+                        .any(|shown| keywords.contains(&shown) || keywords.contains(&(shown + 1))),
+                    None => keywords.is_empty(),
+                })
     }
 
     /// Returns `true` if the innermost function calls the library's wait, but only on other lines.
@@ -219,11 +223,14 @@ impl Sighting<'_, '_> {
         use HangState::{Channel, Join, Signal, Sleep};
         let frame = &self.frames[0];
         let is_wait = |point: &Point| is_call_of(point, frame.callee);
-        let text = code.text(line.file, line.number);
-        let is_implicit = self.is_task() || text.starts_with("for ") || begins_chain(code, line);
+        let mut starting = code
+            .nodes_on(line)
+            .filter(|node| node.span().range.start.line == line.number);
+        let is_implicit = self.is_task() || begins_chain(code, line);
         matches!(self.blocking.state, Channel | Join | Signal | Sleep)
             && !is_implicit
-            && !text.contains(frame.callee)
+            && !starting
+                .any(|node| node.kind() == NodeKind::For || node.name().contains(frame.callee))
             && frame.own.points().any(|(_, point)| is_wait(point))
     }
 
@@ -244,7 +251,7 @@ impl Sighting<'_, '_> {
         // An iterator or a future may wait far from the line that creates it.
         let is_lazy = match blocking.family {
             Some(LockFamily::Map) => !all.any(|own| own.operation == frame.callee),
-            _ => code.text(line.file, line.number).matches("await").count() > n_awaited,
+            _ => code.awaits_on(line).unwrap_or_default().len() > n_awaited,
         };
         if blocking.state != HangState::Lock || blocking.inside.is_some() || is_lazy {
             return false;
@@ -278,8 +285,14 @@ fn acquisition(point: &Point) -> Option<&Acquisition> {
 /// Returns `true` if the next line continues a chain of methods. Older compilers give every call
 /// of a chain the line on which the chain begins.
 fn begins_chain(code: &Code<'_>, line: Line) -> bool {
-    let is_continued = |number| code.text(line.file, number).starts_with('.');
-    !is_continued(line.number) && is_continued(line.number.saturating_add(1))
+    code.nodes_on(line).any(|link| {
+        let name_line = match link.kind() {
+            NodeKind::MethodCall => link.span().range.start.line,
+            NodeKind::Await | NodeKind::Field => link.extent().range.end.line,
+            _ => return false,
+        };
+        link.extent().range.start.line == line.number && name_line == line.number.saturating_add(1)
+    })
 }
 
 /// Returns `true` if a function calls the inner frame's function, but only on other lines.

@@ -1,13 +1,13 @@
 //! The programs of findings about channels, joins, notifications and futures that are not polled.
 
-use interlock_source::internal::NodeFacts;
+use interlock_source::internal::{NodeFacts, creation};
 
 use interlock_lockgraph::program::{Access, Channel, Op, Policy, Wait};
 
 use super::parties::Facts;
 use super::scene::{Caption, Scene};
 use super::{NO_FACTS, Staged, acts};
-use crate::queries::waits::{self, Awaited, Waits, maker};
+use crate::queries::waits::{self, Awaited, Waits};
 use crate::rules::futurelock::BLOCKS;
 use crate::rules::lost_wakeup::{ONLY_LISTENERS, SPAWNED};
 use crate::{Finding, Place, Step};
@@ -179,10 +179,7 @@ fn add_wait(
 
 /// Adds the channel of a send, filled to the capacity that its constructor is given.
 fn add_full_channel<'t>(scene: &mut Scene, waits: &Waits<'t>, send: &waits::Wait<'t>) -> usize {
-    let literal = match &send.operation.origins[..] {
-        [only] => maker(waits.trees, only).and_then(|made| made.child(0)),
-        _ => None,
-    };
+    let literal = creation(waits.trees, send.operation).and_then(|made| made.child(0));
     let capacity = literal.and_then(|size| size.integer()?.try_into().ok());
     let name = waits::name_of(waits.trees.node(send.operation.subject));
     match capacity {

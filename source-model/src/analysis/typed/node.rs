@@ -19,8 +19,8 @@ const MAX_DEFINITIONS: usize = 32;
 /// The id of a node, which is the same in every set of trees of a workspace.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct NodeId {
-    pub(super) function: u32,
-    pub(super) at: u32,
+    pub(crate) function: u32,
+    pub(crate) at: u32,
 }
 
 /// An expression, statement or pattern of a function.
@@ -448,7 +448,7 @@ impl<'t> Node<'t> {
         self.future().is_some()
     }
 
-    pub(super) fn value(self) -> Option<&'t ValueNote> {
+    pub(crate) fn value(self) -> Option<&'t ValueNote> {
         self.notes().find_map(|note| match note {
             Note::Value(value) => Some(value),
             _ => None,
@@ -456,7 +456,7 @@ impl<'t> Node<'t> {
     }
 
     /// Returns the path of the struct or variant that the node builds from a primitive.
-    pub(super) fn builds(self) -> Option<Name> {
+    pub(crate) fn builds(self) -> Option<Name> {
         self.notes().find_map(|note| match note {
             Note::Builds(owner) => Some(*owner),
             _ => None,
@@ -495,6 +495,6 @@ impl<'t> Node<'t> {
     #[must_use]
     pub fn stored_in(self) -> Option<LockClass> {
         let (owner, field) = self.value()?.stored?;
-        Some(super::origins::class_of(owner, field))
+        Some(crate::analysis::value_flow::origins::class_of(owner, field))
     }
 }

@@ -16,7 +16,7 @@ use std::collections::BTreeSet;
 use super::site::{Part, Site, root_of};
 use super::value_types::parts_of;
 use super::{Refusal, Rewrite};
-use crate::analysis::typed::Operation;
+use crate::analysis::value_flow::operations::Operation;
 use crate::base::locks::BodyId;
 use crate::base::span::{Span, TextRange};
 use crate::body::facts::{Dispatch, Held, Point, PointKind};

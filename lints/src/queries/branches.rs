@@ -1,16 +1,11 @@
-//! Follows a value through the variables of one function: back to its sources, and on to the
-//! branches that it decides.
+//! Finds the branches that a value decides, within one function.
 
-use interlock_source::internal::NodeFacts;
 use interlock_source::{Node, NodeKind, PointKind, Workspace};
 
 use crate::queries::sections::is_among;
 
 /// The maximum number of variables through which a value is followed.
 const MAX_VARIABLES: usize = 3;
-
-/// Methods whose result stands for the same key as their receiver.
-const COPIES: &str = "as_ref as_str clone into to_owned to_string";
 
 /// Returns the variables that the patterns of a `let`, `if let`, `match` or `for` bind.
 pub(crate) fn bindings(owner: Node<'_>) -> impl Iterator<Item = Node<'_>> {
@@ -20,72 +15,21 @@ pub(crate) fn bindings(owner: Node<'_>) -> impl Iterator<Item = Node<'_>> {
         .filter(is_own)
 }
 
-/// Returns the position of the parameter that a variable names, starting with `self`.
-pub(crate) fn parameter_position(variable: Node<'_>) -> Option<usize> {
-    let binding = variable.binding()?;
-    let function = binding.parent()?;
-    let position = function.children().position(|own| own == binding);
-    position.filter(|_| function.kind() == NodeKind::Function)
-}
-
-/// Returns the expression of which `value` is a copy.
-pub(crate) fn plain(value: Node<'_>) -> Node<'_> {
-    let original = match value.kind() {
-        NodeKind::MethodCall if is_among(value.name(), COPIES) => value.receiver(),
-        NodeKind::Variable => {
-            let owner = value.binding().and_then(Node::parent);
-            let owner = owner.filter(|owner| owner.kind() == NodeKind::Let);
-            let source = owner.and_then(|_| value.definition()).map(plain);
-            source.filter(|own| matches!(own.kind(), NodeKind::Variable | NodeKind::Field))
-        }
-        _ => None,
-    };
-    original.map_or(value, plain)
-}
-
-/// Returns `true` if two expressions are spelled alike, and use the same variables.
-pub(crate) fn are_same(first: Option<Node<'_>>, second: Option<Node<'_>>) -> bool {
-    first
-        .zip(second)
-        .is_some_and(|(first, second)| first.is_same_expression(second))
-}
-
-/// Returns the nodes of an expression, and those of the definitions of its variables.
-pub(crate) fn sources(value: Node<'_>) -> Vec<Node<'_>> {
-    let mut found: Vec<Node<'_>> = value.own_descendants().collect();
-    let mut start = 0;
-    for _ in 0..MAX_VARIABLES {
-        let used = found[start..].iter().filter_map(|node| node.binding());
-        let mut defined: Vec<Node<'_>> = used.filter_map(Node::definition).collect();
-        defined.sort_by_key(|node| node.id());
-        defined.dedup();
-        start = found.len();
-        found.extend(defined.into_iter().flat_map(Node::own_descendants));
-    }
-    found
-}
-
 /// Returns `true` if the value of `look` decides whether `act` runs.
 pub(crate) fn controls<'t>(look: Node<'t>, act: Node<'t>) -> bool {
-    decision(look, act).is_some()
-}
-
-/// Returns the branch or loop in which the value of `look` decides whether `act` runs.
-pub(crate) fn decision<'t>(look: Node<'t>, act: Node<'t>) -> Option<Node<'t>> {
     let is_jump = |node: Node<'_>| {
         matches!(
             node.kind(),
             NodeKind::Return | NodeKind::Break | NodeKind::Continue
         ) || node.name() == "bail"
     };
-    let decides = |branch: &Node<'t>| {
+    branches(look, MAX_VARIABLES).into_iter().any(|branch| {
         if branch.contains(act) {
             branch.child(0).is_some_and(|test| !test.contains(act))
         } else {
             branch.precedes(act) && branch.own_descendants().any(is_jump)
         }
-    };
-    branches(look, MAX_VARIABLES).into_iter().find(decides)
+    })
 }
 
 /// Returns the branches and loops that test a value.

@@ -1,25 +1,12 @@
 //! Lists the operations on primitives in a workspace, so that a lint finds the other end of a
 //! channel or the task behind a handle without building every tree.
 
+use super::library::polls_arguments;
 use super::origins::Origin;
-use super::{Node, NodeId, NodeKind, Trees};
+use crate::analysis::typed::{Node, NodeId, NodeKind, Trees};
 use crate::base::locks::BodyId;
 use crate::syntax::ir::Name;
 use crate::types::primitives::Primitive;
-
-/// Functions and macros that poll the futures passed to them.
-const POLLERS: [&str; 10] = [
-    "block_on",
-    "join",
-    "join3",
-    "join_all",
-    "select",
-    "select_all",
-    "timeout",
-    "timeout_at",
-    "try_join",
-    "try_join_all",
-];
 
 /// An operation on a primitive.
 #[derive(Clone, Debug)]
@@ -52,7 +39,7 @@ impl Operation {
             .parent()
             .is_some_and(|arm| arm.kind() == NodeKind::SelectArm);
         let name = match parent.kind() {
-            NodeKind::Call | NodeKind::Macro if POLLERS.contains(&parent.name()) => {
+            NodeKind::Call | NodeKind::Macro if polls_arguments(parent.name()) => {
                 let is_future = matches!(value.primitive, Primitive::Task | Primitive::Receiver);
                 (is_future && (value.is_direct || parent.name().ends_with("_all")))
                     .then_some("await")?
@@ -118,16 +105,17 @@ impl<'w> Trees<'w> {
     #[must_use]
     pub fn operations_at(&self, node: Node<'_>) -> &'w [Operation] {
         let all = self.operations();
-        let rest = &all[all.partition_point(|own| own.node < node.id())..];
-        &rest[..rest.partition_point(|own| own.node == node.id())]
+        let rest = &all[all.partition_point(|operation| operation.node < node.id())..];
+        &rest[..rest.partition_point(|operation| operation.node == node.id())]
     }
 
     /// Returns the operations in a function, including those in its closures and async blocks.
     #[must_use]
     pub fn operations_in(&self, function: BodyId) -> &'w [Operation] {
         let all = self.operations();
-        let rest = &all[all.partition_point(|own| own.body.function < function.function)..];
-        &rest[..rest.partition_point(|own| own.body.function == function.function)]
+        let rest =
+            &all[all.partition_point(|operation| operation.body.function < function.function)..];
+        &rest[..rest.partition_point(|operation| operation.body.function == function.function)]
     }
 
     /// Returns the operations that may act on the same object as `operation`, itself included.

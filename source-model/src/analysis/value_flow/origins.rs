@@ -4,10 +4,6 @@
 //! ignores the order of statements, and treats a container as its elements and a field as one slot
 //! for all values of its type.
 //!
-//! The analysis follows each channel end, task handle, `Notify`, condition variable, token and
-//! atomic from the call that creates it, its *origin*. Operations with a common origin act on one
-//! object.
-//!
 //! - A field is one slot for all values of its type, so two actors of one type look like one.
 //! - A wrapper function that creates channels gives them one origin. Their message types still tell
 //!   them apart.
@@ -15,7 +11,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{Node, NodeId, NodeKind, Operation, Trees};
+use super::library::is_store;
+use super::matched_value;
+use super::operations::Operation;
+use crate::analysis::typed::{Node, NodeId, NodeKind, Trees};
 use crate::base::locks::LockClass;
 use crate::syntax::ir::Name;
 use crate::types::primitives::Primitive;
@@ -23,22 +22,6 @@ use crate::types::primitives::Primitive;
 /// The maximum number of slots that one search visits. A primitive that comes from more places has
 /// no known origin.
 const MAX_SLOTS: usize = 512;
-
-/// Methods that store an argument in their receiver.
-const STORES: [&str; 12] = [
-    "append",
-    "extend",
-    "get_or_insert",
-    "insert",
-    "or_insert",
-    "push",
-    "push_back",
-    "push_front",
-    "replace",
-    "set",
-    "store",
-    "swap",
-];
 
 /// A place that a primitive comes from or is kept in.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -58,7 +41,7 @@ pub enum Origin {
 
 /// The flows of primitives in a workspace, and the operations on them.
 #[derive(Debug, Default)]
-pub(super) struct Flows {
+pub(crate) struct Flows {
     /// Pairs of a slot and a slot that flows into it.
     into: Vec<(Origin, Origin)>,
     /// Pairs of a slot and a slot that it flows into.
@@ -86,9 +69,25 @@ impl Trees<'_> {
     }
 }
 
+/// Returns the call that creates the primitive of an operation, if only one can.
+#[must_use]
+pub fn creation<'t>(trees: &'t Trees<'_>, operation: &Operation) -> Option<Node<'t>> {
+    creations(trees, &operation.origins)
+        .next()
+        .filter(|_| operation.origins.len() == 1)
+}
+
+/// Returns the calls among the origins of a primitive.
+pub fn creations<'t>(trees: &'t Trees<'_>, origins: &[Origin]) -> impl Iterator<Item = Node<'t>> {
+    origins.iter().filter_map(|origin| match origin {
+        Origin::Made(call, _) => Some(trees.node(*call)),
+        _ => None,
+    })
+}
+
 impl Flows {
     /// Adds the flows and operations of one function.
-    pub(super) fn add(&mut self, function: Node<'_>) {
+    pub(crate) fn add(&mut self, function: Node<'_>) {
         self.returns(function, function.last_child());
         for node in function.descendants() {
             if let Some(operation) = Operation::on(node) {
@@ -116,7 +115,7 @@ impl Flows {
     }
 
     /// Indexes the flows, and replaces the slots of each operation with its origins.
-    pub(super) fn finish(mut self) -> Flows {
+    pub(crate) fn finish(mut self) -> Flows {
         self.into.sort_unstable();
         self.into.dedup();
         self.into.shrink_to_fit();
@@ -172,21 +171,7 @@ impl Flows {
         let tuple = outermost.filter(|node| node.name().is_empty()).last();
         let position =
             tuple.and_then(|tuple| tuple.children().position(|part| part.contains(binding)));
-        let closure = binding
-            .ancestors()
-            .find(|node| node.kind() != NodeKind::Pattern);
-        // The parameter of a closure that a library method calls comes from the method's receiver.
-        let receiver = || {
-            let call = closure
-                .filter(|node| node.kind() == NodeKind::Closure)?
-                .parent()?;
-            call.receiver().filter(|_| call.targets().is_empty())
-        };
-        if let Some(value) = binding
-            .definition()
-            .or_else(receiver)
-            .filter(|value| !is_message(*value))
-        {
+        if let Some(value) = matched_value(binding).filter(|value| !is_message(*value)) {
             let position = position.and_then(|at| u32::try_from(at).ok());
             self.flow(&Origin::Variable(binding.id()), &slots(value, position));
         }
@@ -239,7 +224,7 @@ impl Flows {
         }
         let given: Vec<Origin> = call.args().flat_map(|arg| slots(arg, None)).collect();
         match call.receiver() {
-            Some(container) if STORES.contains(&call.name()) => self.store(container, &given),
+            Some(container) if is_store(call.name()) => self.store(container, &given),
             _ if call.value().is_some() || call.name() == "drop" => {}
             _ => self.flow(&Origin::Outside, &given),
         }
@@ -268,7 +253,7 @@ impl Flows {
 }
 
 /// Returns the class of a field, or of a static if `owner` is empty.
-pub(super) fn class_of(owner: Name, field: Name) -> LockClass {
+pub(crate) fn class_of(owner: Name, field: Name) -> LockClass {
     if owner.is_empty() {
         LockClass::Static(field)
     } else {
@@ -277,11 +262,11 @@ pub(super) fn class_of(owner: Name, field: Name) -> LockClass {
 }
 
 fn next<'a>(edges: &'a [(Origin, Origin)], slot: &'a Origin) -> impl Iterator<Item = &'a Origin> {
-    let first = edges.partition_point(|(own, _)| own < slot);
-    let own = edges[first..]
+    let first = edges.partition_point(|(start, _)| start < slot);
+    edges[first..]
         .iter()
-        .take_while(move |(own, _)| own == slot);
-    own.map(|(_, other)| other)
+        .take_while(move |(start, _)| start == slot)
+        .map(|(_, end)| end)
 }
 
 /// Returns the slots that the sorted `edges` lead to, or `None` if there are too many.
