@@ -81,7 +81,7 @@ impl Baseline {
         let by_path: BTreeMap<&str, &Function> = workspace
             .functions()
             .iter()
-            .map(|own| (own.path.as_str(), own))
+            .map(|function| (function.path.as_str(), function))
             .collect();
         let digest = |item: &str| {
             let function = by_path.get(item)?;
@@ -205,21 +205,22 @@ impl Baseline {
             },
             &|old, new| !old.functions.is_empty() && has_names(old, new),
             &|old, new| {
-                old.functions.iter().any(|own| is_removed(own))
+                old.functions.iter().any(|function| is_removed(function))
                     && !old.bodies.is_empty()
                     && old.covers(&old.bodies, &new.bodies, &str::eq)
             },
         ];
 
         // Entries that pass a test have equal keys, so that no entry is compared with all others.
-        let by_name: EntryKey = |own| own.least(&own.functions);
+        let by_name: EntryKey = |entry| entry.least(&entry.functions);
         let keys: [EntryKey; 4] = [
             by_name,
-            |own| Some(&own.fingerprint),
+            |entry| Some(&entry.fingerprint),
             by_name,
-            |own| own.least(&own.bodies),
+            |entry| entry.least(&entry.bodies),
         ];
-        // A note, which a new baseline lacks, must not take the entry of a graver finding beside it.
+        // A note, which a new baseline lacks, must not take the entry of a graver finding beside
+        // it.
         let mut open = Vec::from_iter(0..later.entries.len());
         open.sort_by_key(|at| later.entries[*at].level == Level::Note);
 
@@ -261,7 +262,8 @@ impl Baseline {
             .all(|function| self.declared.contains(function))
     }
 
-    /// Returns `true` if the workspace that this baseline was created from has the function or lock.
+    /// Returns `true` if the workspace that this baseline was created from has the function or
+    /// lock.
     pub(crate) fn declares(&self, path: &str) -> bool {
         self.declared.contains(path)
     }
@@ -270,27 +272,26 @@ impl Baseline {
     #[must_use]
     pub fn has_cycle(&self, ring: &BaselineEntry) -> bool {
         ring.is_cycle()
-            && self
-                .entries
-                .iter()
-                .any(|own| own.is_cycle() && own.covers(&own.subjects, &ring.subjects, &str::eq))
+            && self.entries.iter().any(|entry| {
+                entry.is_cycle() && entry.covers(&entry.subjects, &ring.subjects, &str::eq)
+            })
     }
 
     /// If `finding` is a known lock cycle that has grown, moves its primary location to the first
     /// new function and lists the new functions in its message.
     pub fn point_to_new_places(&self, finding: &mut Finding) {
-        let is_part = |own: &&BaselineEntry| {
-            own.is_cycle()
+        let is_part = |entry: &&BaselineEntry| {
+            entry.is_cycle()
                 && finding
                     .locks
                     .iter()
-                    .any(|lock| own.subjects.contains(&escape_name(lock)))
+                    .any(|lock| entry.subjects.contains(&escape_name(lock)))
         };
         let known: Vec<&String> = self
             .entries
             .iter()
             .filter(is_part)
-            .flat_map(|own| &own.functions)
+            .flat_map(|entry| &entry.functions)
             .collect();
         let new: Vec<&Step> = holders(finding)
             .filter(|step| !known.contains(&&escape_name(step.item())))
@@ -355,8 +356,8 @@ impl BaselineEntry {
         let take = |name: &String| {
             let at = left
                 .iter()
-                .position(|own| *own == name)
-                .or_else(|| left.iter().position(|own| is_same(own, name)));
+                .position(|other| *other == name)
+                .or_else(|| left.iter().position(|other| is_same(other, name)));
             at.map(|at| left.swap_remove(at)).is_some()
         };
         (self.is_cycle() || old.len() == new.len()) && new.iter().all(take)

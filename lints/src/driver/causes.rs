@@ -88,7 +88,7 @@ pub fn join_callers(findings: Vec<Finding>) -> Vec<Finding> {
         with_places_of(members.remove(0), members)
     };
     let mut findings: Vec<Finding> = members.into_values().map(whole).collect();
-    findings.sort_by_key(|own| (own.primary.span, own.lint.id));
+    findings.sort_by_key(|finding| (finding.primary.span, finding.lint.id));
     findings
 }
 
@@ -267,7 +267,7 @@ fn joined(mut members: Vec<Finding>) -> Finding {
     let representative = (0..members.len())
         .min_by(|a, b| order(&members[*a], &members[*b]))
         .unwrap_or_default();
-    let mut identities = Vec::from_iter(members.iter().map(|own| own.fingerprint.as_str()));
+    let mut identities = Vec::from_iter(members.iter().map(|member| member.fingerprint.as_str()));
     identities.sort_unstable();
     Finding {
         fingerprint: identities.join("\n"),

@@ -23,7 +23,7 @@ struct Holders {
 pub(crate) fn cut(mut findings: Vec<Finding>) -> (Vec<Finding>, Vec<String>) {
     let of_lints: BTreeSet<String> = findings
         .iter_mut()
-        .filter_map(|own| own.take_carried(NOTE))
+        .filter_map(|finding| finding.take_carried(NOTE))
         .collect();
 
     let mut holders: BTreeMap<(&str, Vec<String>), Holders> = BTreeMap::new();

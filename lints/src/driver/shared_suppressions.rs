@@ -13,8 +13,8 @@ use crate::{Baseline, BaselineEntry, Level, Report};
 /// The maximum number of holders that a remark names.
 const MAX_NAMED: usize = 8;
 
-/// The findings that comments in callees covered at some time. A baseline file has them at the level
-/// `allow`.
+/// The findings that comments in callees covered at some time. A baseline file has them at the
+/// level `allow`.
 #[derive(Debug)]
 pub struct AcceptedHolders(Baseline);
 
@@ -22,16 +22,16 @@ impl AcceptedHolders {
     /// Collects the holders from a report of [`crate::run_by_place`].
     #[must_use]
     pub fn of(workspace: &Workspace, report: &Report) -> AcceptedHolders {
-        let findings =
-            in_callees(workspace, report).map(|own| own.finding.clone().at_most(Level::Allow));
+        let findings = in_callees(workspace, report)
+            .map(|accepted| accepted.finding.clone().at_most(Level::Allow));
         AcceptedHolders(Baseline::of(workspace, &Vec::from_iter(findings)))
     }
 
     /// Moves the holders out of a parsed baseline.
     pub fn take_from(baseline: &mut Baseline) -> AcceptedHolders {
         let mut holders = baseline.clone();
-        holders.entries.retain(|own| own.level == Level::Allow);
-        baseline.entries.retain(|own| own.level > Level::Allow);
+        holders.entries.retain(|entry| entry.level == Level::Allow);
+        baseline.entries.retain(|entry| entry.level > Level::Allow);
         AcceptedHolders(holders)
     }
 
@@ -57,11 +57,11 @@ impl AcceptedHolders {
         let shared = || {
             (0_usize..)
                 .zip(&all)
-                .filter(|(_, own)| own.is_in_callee)
+                .filter(|(_, accepted)| accepted.is_in_callee)
                 .zip(&positions)
         };
         let with_old_holder: BTreeSet<Span> = shared()
-            .filter_map(|((_, own), position)| position.map(|_| own.comment))
+            .filter_map(|((_, accepted), position)| position.map(|_| accepted.comment))
             .collect();
 
         let (mut later, mut evidence) = (BTreeSet::new(), BTreeSet::new());
@@ -76,7 +76,7 @@ impl AcceptedHolders {
 
         let mut ats = 0..;
         let is_later = |_: &mut _| ats.next().is_some_and(|at| later.contains(&at));
-        let help = "the suppression in the callee is older than this holder; mend the holder, or \
+        let help = "the suppression in the callee is older than this holder; fix the holder, or \
                     accept it with a comment at its own line";
         let later = report.suppressed.extract_if(.., is_later);
         report
@@ -104,7 +104,8 @@ impl AcceptedHolders {
         (positions, gone.into_iter().map(|at| &old[at]).collect())
     }
 
-    /// Returns a remark for each comment that covers several holders, unless all of them are `known`.
+    /// Returns a remark for each comment that covers several holders, unless all of them are
+    /// `known`.
     #[must_use]
     pub fn remarks(
         known: &[AcceptedHolders],
@@ -115,7 +116,7 @@ impl AcceptedHolders {
             return Vec::new();
         }
         let today = AcceptedHolders::of(workspace, report).0;
-        let positions = Vec::from_iter(known.iter().map(|own| own.matched(&today).0));
+        let positions = Vec::from_iter(known.iter().map(|baseline| baseline.matched(&today).0));
         let mut holders: BTreeMap<Span, BTreeSet<&str>> = BTreeMap::new();
         let mut with_unknown = BTreeSet::new();
         for (at, own) in in_callees(workspace, report).enumerate() {
@@ -147,11 +148,11 @@ impl AcceptedHolders {
 fn in_callees<'a>(workspace: &Workspace, report: &'a Report) -> impl Iterator<Item = Accepted<'a>> {
     accepted(workspace, report)
         .into_iter()
-        .filter(|own| own.is_in_callee)
+        .filter(|accepted| accepted.is_in_callee)
 }
 
-/// Returns `true` if one comment may cover both entries. A name that is gone `today` may have become
-/// any other. A cycle's entry has no callee, so its locks stand in.
+/// Returns `true` if one comment may cover both entries. A name that is gone `today` may have
+/// become any other. A cycle's entry has no callee, so its locks stand in.
 fn has_same_callee(today: &Baseline, old: &BaselineEntry, new: &BaselineEntry) -> bool {
     let has_lock = |lock: &String| new.subjects.contains(lock) || !today.declares(lock);
     let has_callee =

@@ -73,14 +73,14 @@ pub(crate) fn accepted<'a>(workspace: &Workspace, report: &'a Report) -> Vec<Acc
         &suppressions,
         &Vec::from_iter(suppressed.chain(&report.findings)),
     );
-    let accepted = |((finding, reason), own): (&'a (Finding, String), Comments)| Accepted {
+    let accepted = |((finding, reason), suppression): (&'a (Finding, String), Comments)| Accepted {
         finding,
         reason,
         // A finding of another feature's build may have its comment in code that this build lacks.
-        comment: own
+        comment: suppression
             .accepting()
             .map_or(finding.primary.span, |at| suppressions[at].span()),
-        is_in_callee: own.at_holder.is_empty()
+        is_in_callee: suppression.at_holder.is_empty()
             && holder_spans(finding).next().is_some()
             && finding.steps[0].item() != finding.primary.item,
     };
@@ -99,8 +99,8 @@ impl Comments {
 }
 
 fn comments_of(suppressions: &[Suppression<'_>], findings: &[&Finding]) -> Vec<Comments> {
-    // The bugs that each comment could mean. A bug is its locks, and the holder's call that leads to
-    // it or else its primary location.
+    // The bugs that each comment could mean. A bug is its locks, and the holder's call that leads
+    // to it or else its primary location.
     let mut bugs: BTreeMap<_, BTreeSet<_>> = BTreeMap::new();
     let mut all = Vec::new();
     for finding in findings {
@@ -137,11 +137,11 @@ fn comments_of(suppressions: &[Suppression<'_>], findings: &[&Finding]) -> Vec<C
 
 /// Returns the position of the first comment for `lint` that covers the span `at`.
 fn position(suppressions: &[Suppression<'_>], lint: &Lint, at: Span) -> Option<usize> {
-    let first = suppressions.partition_point(|own| own.file < at.file);
+    let first = suppressions.partition_point(|suppression| suppression.file < at.file);
     let mut of_file = suppressions[first..]
         .iter()
-        .take_while(|own| own.file == at.file);
-    Some(first + of_file.position(|own| covers(own, lint, at))?)
+        .take_while(|suppression| suppression.file == at.file);
+    Some(first + of_file.position(|suppression| covers(suppression, lint, at))?)
 }
 
 fn all(workspace: &Workspace) -> Vec<Suppression<'_>> {

@@ -1,12 +1,13 @@
 //! Explains the dump of a hung process.
 //!
 //! `dump` reads the stacks. `placing` finds the workspace's function for each frame, and `blocking`
-//! the wait in the library frames below them. `reading` lists the acquisitions that fit both, and
-//! the guards of each frame. `blockers` pairs the waits with the guards.
+//! the wait in the library frames below them. `candidates` lists the acquisitions that fit both,
+//! and the guards of each frame. `blockers` pairs the waits with the guards.
 
 mod blockers;
 mod blocking;
 mod call_trees;
+mod candidates;
 mod columns;
 mod deloxide;
 mod diagnosis;
@@ -15,8 +16,7 @@ mod gaps;
 mod lines;
 mod naming;
 mod placing;
-mod reading;
-mod sighting;
+mod stack_groups;
 mod symbol;
 #[cfg(test)]
 mod tests;
@@ -28,6 +28,7 @@ use interlock_source::{LineCol, LockFamily, Span, TextRange, Workspace};
 
 use self::blockers::{Chosen, described, names};
 pub use self::blocking::HangState;
+use self::candidates::{Candidate, Evidence};
 pub use self::deloxide::DetectedCycle;
 pub use self::diagnosis::{
     BlockerKind, DumpGap, Hang, HangBlocker, HangConfidence, HangCycle, HangEdge, HangFrame,
@@ -36,8 +37,7 @@ pub use self::diagnosis::{
 use self::dump::Stack;
 pub use self::dump::{Dump, DumpError, DumpFormat};
 use self::placing::Code;
-use self::reading::{Evidence, Reading};
-use self::sighting::{Called, Sighting};
+use self::stack_groups::{Called, StackGroup};
 use crate::{Config, Finding, Level};
 
 /// Explains a dump of a program that was built from `workspace`.
@@ -46,50 +46,50 @@ use crate::{Config, Finding, Level};
 /// Fails if the dump has too many different stacks.
 pub fn explain_hang(workspace: &Workspace, dump: &Dump) -> Result<Hang, DumpError> {
     let code = Code::of(workspace);
-    let (sightings, mismatches) = sighting::sightings(&code, &dump.stacks)?;
+    let (groups, mismatches) = stack_groups::group_stacks(&code, &dump.stacks)?;
     let graph = LockGraph::build(workspace);
     let findings = all_findings(workspace, &graph);
 
-    let mut evidence: Vec<Evidence<'_>> = sightings
+    let mut evidence: Vec<Evidence<'_>> = groups
         .iter()
-        .map(|own| Evidence::of(&code, own))
+        .map(|group| Evidence::of(&code, group))
         .collect();
     let earlier: BTreeMap<_, _> = dump
         .earlier
         .iter()
-        .map(|own| (identity(own), own))
+        .map(|stack| (identity(stack), stack))
         .collect();
-    for (sighting, evidence) in sightings.iter().zip(&mut evidence) {
+    for (group, evidence) in groups.iter().zip(&mut evidence) {
         let has_moved = |stack: &&Stack| {
             let before = earlier.get(&identity(stack));
             before.is_some_and(|before| !before.is_cut && before.frames != stack.frames)
         };
-        for reading in &mut evidence.readings {
-            if !mismatches.moved.is_empty() && reading.doubts.is_empty() {
-                reading
+        for candidate in &mut evidence.candidates {
+            if !mismatches.moved.is_empty() && candidate.doubts.is_empty() {
+                candidate
                     .doubts
                     .push("other frames of the dump do not fit the source");
             }
-            if sighting.stacks.iter().all(has_moved) {
-                reading
+            if group.stacks.iter().all(has_moved) {
+                candidate
                     .doubts
                     .push("it was elsewhere in the dump before, so it may not be stuck");
             }
         }
     }
-    let n_stacks: Vec<usize> = sightings.iter().map(|own| own.stacks.len()).collect();
+    let n_stacks: Vec<usize> = groups.iter().map(|group| group.stacks.len()).collect();
     let mut chosen = blockers::choose(workspace, &evidence, &n_stacks, &findings);
-    let is_cut = gaps::is_cut(dump, &sightings);
+    let is_cut = gaps::is_cut(dump, &groups);
     if !is_cut && dump.stacks.len() > 1 {
         blockers::doubt_free_locks(workspace, dump, &mut chosen);
     }
     if !mismatches.moved.is_empty() {
-        let guards = chosen.iter_mut().flat_map(|own| &mut own.guards);
+        let guards = chosen.iter_mut().flat_map(|party| &mut party.guards);
         guards.for_each(|guard| guard.is_sure = false);
     }
 
-    let mut parties: Vec<HangParty> = (0..sightings.len())
-        .map(|party_idx| party(workspace, &sightings[party_idx], &chosen, party_idx))
+    let mut parties: Vec<HangParty> = (0..groups.len())
+        .map(|party_idx| party(workspace, &groups[party_idx], &chosen, party_idx))
         .collect();
     if is_cut || !mismatches.moved.is_empty() {
         let waits = parties.iter_mut().filter_map(|party| party.wait.as_mut());
@@ -116,18 +116,18 @@ pub fn explain_hang(workspace: &Workspace, dump: &Dump) -> Result<Hang, DumpErro
     };
     hang.verdict = verdict(&hang);
     if hang.findings.is_empty() && hang.parties.iter().all(|party| party.wait.is_none()) {
-        hang.suspects = suspects(findings, &graph, &sightings);
+        hang.suspects = suspects(findings, &graph, &groups);
     } else if hang.findings.is_empty() && hang.cycles.is_empty() {
         let waits = hang.parties.iter().filter_map(|party| party.wait.as_ref());
         hang.suspects = about(
             findings,
-            &waits.map(|own| own.lock.class.to_string()).collect(),
+            &waits.map(|wait| wait.lock.class.to_string()).collect(),
         );
     }
     hang.gaps = [
-        gaps::of_build(&sightings, dump),
+        gaps::of_build(&groups, dump),
         gaps::of_source(workspace, &mismatches),
-        gaps::of_text(&sightings, dump, &hang),
+        gaps::of_text(&groups, dump, &hang),
         gaps::of_waits(&hang, dump),
     ]
     .concat();
@@ -151,23 +151,26 @@ fn identity(stack: &Stack) -> (DumpFormat, &str) {
 
 fn party(
     workspace: &Workspace,
-    sighting: &Sighting<'_, '_>,
+    group: &StackGroup<'_, '_>,
     all: &[Chosen],
     party_idx: usize,
 ) -> HangParty {
     let chosen = &all[party_idx];
 
-    let mut ids: Vec<String> = sighting
-        .stacks
-        .iter()
-        .map(|stack| stack.id.clone())
-        .collect();
+    let mut ids: Vec<String> = group.stacks.iter().map(|stack| stack.id.clone()).collect();
     ids.sort_by(|a, b| (a.len(), a).cmp(&(b.len(), b)));
     ids.dedup();
-    let name = &sighting.stacks[0].name;
-    let is_common = sighting.stacks.iter().all(|stack| stack.name == *name);
+    let name = &group.stacks[0].name;
+    let is_common = group.stacks.iter().all(|stack| stack.name == *name);
 
-    let lock = |own: &Reading| described(workspace, &own.acquisition, &own.named, &own.place);
+    let lock = |candidate: &Candidate| {
+        described(
+            workspace,
+            &candidate.acquisition,
+            &candidate.named,
+            &candidate.place,
+        )
+    };
     let wait = chosen.best.first().map(|best| {
         let blockers = blockers::blockers(workspace, all, party_idx);
         let mut seen = BTreeSet::from([&best.named.lock().class]);
@@ -176,17 +179,17 @@ fn party(
         let doubts: BTreeSet<&str> = chosen
             .best
             .iter()
-            .flat_map(|own| &own.doubts)
+            .flat_map(|candidate| &candidate.doubts)
             .copied()
             .collect();
         let is_held = blockers
             .iter()
-            .any(|own| own.kind != BlockerKind::QueuedWriter);
+            .any(|blocker| blocker.kind != BlockerKind::QueuedWriter);
         HangWait {
             lock: lock(best),
             confidence: chosen.confidence,
             doubts: doubts.into_iter().map(str::to_owned).collect(),
-            can_end: sighting.blocking.is_timed || best.acquisition.family == LockFamily::Semaphore,
+            can_end: group.blocking.is_timed || best.acquisition.family == LockFamily::Semaphore,
             alternatives: others.map(lock).collect(),
             suspended: match is_held {
                 true => Vec::new(),
@@ -199,7 +202,7 @@ fn party(
         lock: described(workspace, &guard.acquisition, &guard.named, &guard.since),
         is_certain: guard.is_sure,
     });
-    let mut frames: Vec<HangFrame> = sighting.frames.iter().map(frame).collect();
+    let mut frames: Vec<HangFrame> = group.frames.iter().map(frame).collect();
     // A macro such as `join!` adds closures that the user did not write.
     frames.dedup_by(|outer, inner| {
         let is_same_line = outer.span.range.start.line == inner.span.range.start.line;
@@ -210,13 +213,13 @@ fn party(
         is_same
     });
     HangParty {
-        is_task: sighting.is_task(),
+        is_task: group.is_task(),
         ids,
         name: name.clone().filter(|_| is_common),
         state: wait
             .as_ref()
-            .map_or(sighting.blocking.state, |_| HangState::Lock),
-        inside: sighting.blocking.inside.clone().filter(|_| wait.is_none()),
+            .map_or(group.blocking.state, |_| HangState::Lock),
+        inside: group.blocking.inside.clone().filter(|_| wait.is_none()),
         frames,
         wait,
         holds: guards.collect(),
@@ -253,7 +256,8 @@ fn is_shown(
     let is_at = |span: Span| {
         let steps = finding.steps.iter().map(|step| step.place.span);
         let mut spans = steps.chain([finding.primary.span]);
-        spans.any(|own| own.file == span.file && own.range.start.line == span.range.start.line)
+        spans
+            .any(|shown| shown.file == span.file && shown.range.start.line == span.range.start.line)
     };
     parties
         .iter()
@@ -292,7 +296,7 @@ fn is_shown(
                 || wait
                     .suspended
                     .iter()
-                    .any(|own| names(finding, &own.since) && is_at(own.awaits))
+                    .any(|suspension| names(finding, &suspension.since) && is_at(suspension.awaits))
         })
 }
 
@@ -300,17 +304,17 @@ fn is_shown(
 fn suspects(
     findings: Vec<Finding>,
     graph: &LockGraph,
-    sightings: &[Sighting<'_, '_>],
+    groups: &[StackGroup<'_, '_>],
 ) -> Vec<Finding> {
-    let may_wait_for = |sighting: &Sighting<'_, '_>, krate: &str| match sighting.blocking.state {
+    let may_wait_for = |group: &StackGroup<'_, '_>, krate: &str| match group.blocking.state {
         HangState::Unknown | HangState::Parked => true,
-        HangState::Lock => sighting.blocking.library == Some(krate),
+        HangState::Lock => group.blocking.library == Some(krate),
         HangState::Idle | HangState::Future => ["tokio", "async_lock", "futures"].contains(&krate),
         _ => false,
     };
     let nodes = graph.nodes.iter().filter(|node| {
         let krate = node.lock_type.split("::").next().unwrap_or_default();
-        sightings.is_empty() || sightings.iter().any(|own| may_wait_for(own, krate))
+        groups.is_empty() || groups.iter().any(|group| may_wait_for(group, krate))
     });
     about(
         findings,
@@ -378,18 +382,18 @@ fn sort_parties(hang: &mut Hang) {
     let in_cycles: Vec<usize> = hang
         .cycles
         .iter()
-        .flat_map(|own| &own.parties)
+        .flat_map(|cycle| &cycle.parties)
         .copied()
         .collect();
     let waits = hang.parties.iter().filter_map(|party| party.wait.as_ref());
     let blocking: BTreeSet<usize> = waits
         .flat_map(|wait| &wait.blockers)
-        .map(|own| own.party)
+        .map(|blocker| blocker.party)
         .collect();
 
     let mut sorted: Vec<(usize, HangParty)> = hang.parties.drain(..).enumerate().collect();
     sorted.sort_by_cached_key(|(party_idx, party)| {
-        let in_cycle = in_cycles.iter().position(|own| own == party_idx);
+        let in_cycle = in_cycles.iter().position(|member| member == party_idx);
         let is_involved = party.state == HangState::Lock || blocking.contains(party_idx);
         let id = party.ids[0].clone();
         let rank = (!is_involved, party.frames.is_empty(), party.state);

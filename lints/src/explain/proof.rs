@@ -150,11 +150,11 @@ impl ProofGoal {
 
     /// Decides whether the stuck threads and tasks of a run are the finding's.
     ///
-    /// Each wait of the finding needs a thread of its own, which waits for one of the finding's guards.
-    /// That guard is the thread's own in a double lock, and another thread's in an inversion.
-    /// No thread may be stuck at another acquisition, because the finding's threads could then be the
-    /// victims of another deadlock. If the run does not show a lock's holders, its `steps` must show
-    /// that the parties took their guards.
+    /// Each wait of the finding needs a thread of its own, which waits for one of the finding's
+    /// guards. That guard is the thread's own in a double lock, and another thread's in an
+    /// inversion. No thread may be stuck at another acquisition, because the finding's threads
+    /// could then be the victims of another deadlock. If the run does not show a lock's holders,
+    /// its `steps` must show that the parties took their guards.
     ///
     /// # Errors
     /// Fails with a description of the run if it proves nothing.
@@ -164,10 +164,14 @@ impl ProofGoal {
         stuck: &[StuckTask],
         steps: &[TaskAt],
     ) -> Result<(), String> {
-        let is_among = |sites: &[Site], at| sites.iter().any(|own| own.has(workspace, at));
-        let (parties, others): (Vec<&StuckTask>, Vec<&StuckTask>) =
-            stuck.iter().partition(|own| is_among(&self.waits, &own.at));
-        if let Some(other) = others.iter().find(|own| is_acquisition(workspace, &own.at)) {
+        let is_among = |sites: &[Site], at| sites.iter().any(|site| site.has(workspace, at));
+        let (parties, others): (Vec<&StuckTask>, Vec<&StuckTask>) = stuck
+            .iter()
+            .partition(|task| is_among(&self.waits, &task.at));
+        if let Some(other) = others
+            .iter()
+            .find(|task| is_acquisition(workspace, &task.at))
+        {
             let TaskAt { file, line, .. } = &other.at;
             return Err(format!("got stuck elsewhere, at {file}:{line}"));
         }
@@ -175,13 +179,13 @@ impl ProofGoal {
         // On one thread the holder is suspended. Otherwise it waits at the finding, too.
         let is_party = |holder: &TaskAt| {
             self.plan.schedule == TrialSchedule::OneThread
-                || parties.iter().any(|own| own.at.task == holder.task)
+                || parties.iter().any(|party| party.at.task == holder.task)
         };
         let mut unmatched = parties.clone();
         for wait in &self.waits {
             let Some(at) = unmatched
                 .iter()
-                .position(|own| wait.has(workspace, &own.at))
+                .position(|party| wait.has(workspace, &party.at))
             else {
                 let place = wait.shown(workspace);
                 return Err(format!("never ended, but nothing waits at {place}"));
@@ -192,7 +196,9 @@ impl ProofGoal {
                 Holder::Another => holder.task != at.task && is_party(holder),
                 Holder::Any => is_party(holder),
             };
-            let mut at_steps = holders.iter().filter(|own| is_among(&self.steps, own));
+            let mut at_steps = holders
+                .iter()
+                .filter(|holder| is_among(&self.steps, holder));
             if !at_steps.any(fits)
                 && let Some(TaskAt { task, file, line }) = holders.first()
             {
@@ -208,7 +214,7 @@ impl ProofGoal {
                 .any(|at| guard.has(workspace, at) && is_party(at))
         };
         match self.guards.iter().find(|guard| !is_taken(guard)) {
-            Some(guard) if parties.iter().any(|own| own.holders.is_empty()) => Err(format!(
+            Some(guard) if parties.iter().any(|party| party.holders.is_empty()) => Err(format!(
                 "got stuck without taking the guard at {}",
                 guard.shown(workspace)
             )),
@@ -219,9 +225,15 @@ impl ProofGoal {
 
 impl Site {
     fn of(workspace: &Workspace, span: Span) -> Site {
-        let in_macros = acquisitions(workspace).filter(|(own, _)| *own == span);
-        let spans = [span].into_iter().chain(in_macros.filter_map(|own| own.1));
-        Site(spans.map(|own| (own.file, lines(workspace, own))).collect())
+        let in_macros = acquisitions(workspace).filter(|(acquired, _)| *acquired == span);
+        let spans = [span]
+            .into_iter()
+            .chain(in_macros.filter_map(|spans| spans.1));
+        Site(
+            spans
+                .map(|span| (span.file, lines(workspace, span)))
+                .collect(),
+        )
     }
 
     fn shown(&self, workspace: &Workspace) -> String {
@@ -248,7 +260,7 @@ fn is_acquisition(workspace: &Workspace, at: &TaskAt) -> bool {
     let spans = acquisitions(workspace).flat_map(|(span, in_macro)| [Some(span), in_macro]);
     let mut in_file = spans
         .flatten()
-        .filter(|own| workspace.file(own.file).path == at.file);
+        .filter(|span| workspace.file(span.file).path == at.file);
     in_file.any(|span| lines(workspace, span).contains(&at.line))
 }
 

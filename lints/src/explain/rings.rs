@@ -32,8 +32,12 @@ pub fn inverted_rings(
             let mut names = classes.iter().map(ToString::to_string);
             names.all(|name| finding.locks.contains(&name))
         };
-        let level = findings.iter().filter(is_about).map(|own| own.level).max();
-        let node = |class: &LockClass| graph.nodes.binary_search_by(|own| own.class.cmp(class));
+        let level = findings
+            .iter()
+            .filter(is_about)
+            .map(|finding| finding.level)
+            .max();
+        let node = |class: &LockClass| graph.nodes.binary_search_by(|node| node.class.cmp(class));
         let nodes = classes.iter().filter_map(|class| node(class).ok());
         (nodes.collect(), level.unwrap_or(Level::Allow))
     };

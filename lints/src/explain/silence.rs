@@ -113,16 +113,18 @@ pub fn why<'w>(
 ) -> LineAnswer<'w> {
     let gaps = workspace.gaps_at(question.file, question.line);
     let found = run.findings();
-    let other_lints = found.findings.iter().filter(|own| {
-        question.has(own.primary.span) && question.lint.is_some_and(|lint| lint != own.lint)
+    let other_lints = found.findings.iter().filter(|finding| {
+        question.has(finding.primary.span) && question.lint.is_some_and(|lint| lint != finding.lint)
     });
-    let other_lints = other_lints.map(|own| own.lint.id).collect();
+    let other_lints = other_lints.map(|finding| finding.lint.id).collect();
     let mut findings = question.fates(workspace, found, run);
 
     let all = run.findings_of_all_lints();
-    let is_off = |own: &&Finding| run.config(own.primary.span.file).level(own.lint) == Level::Allow;
+    let is_off = |finding: &&Finding| {
+        run.config(finding.primary.span.file).level(finding.lint) == Level::Allow
+    };
     let off = question.involved(&all).filter(is_off);
-    findings.extend(off.map(|own| (own.clone(), Fate::Off)));
+    findings.extend(off.map(|finding| (finding.clone(), Fate::Off)));
 
     let is_skipped = |gap: &LineGap| {
         matches!(
@@ -166,7 +168,7 @@ impl LineQuestion {
     fn involved(self, report: &Report) -> impl Iterator<Item = &Finding> {
         let suppressed = report.suppressed.iter().map(|(finding, _)| finding);
         let all = report.findings.iter().chain(suppressed);
-        all.filter(move |own| self.involves(own))
+        all.filter(move |finding| self.involves(finding))
     }
 
     /// Follows the findings that involve the line through the stages of the run.
@@ -184,12 +186,15 @@ impl LineQuestion {
             }
         }
 
-        let involved = report.findings.iter().filter(|own| self.involves(own));
+        let involved = report
+            .findings
+            .iter()
+            .filter(|finding| self.involves(finding));
         let mut open: Vec<Finding> = involved.cloned().collect();
         let mut note_removed = |report: &Report, fate: Fate| {
             let left: BTreeSet<Identity> = report.findings.iter().map(identity).collect();
-            let removed = open.extract_if(.., |own| !left.contains(&identity(own)));
-            fates.extend(removed.map(|own| (own, fate.clone())));
+            let removed = open.extract_if(.., |finding| !left.contains(&identity(finding)));
+            fates.extend(removed.map(|finding| (finding, fate.clone())));
         };
         run.remove_external(&mut report);
         note_removed(&report, Fate::External);
@@ -204,7 +209,7 @@ impl LineQuestion {
         for finding in crate::driver::causes::join_callers(join_places(workspace, report).findings)
         {
             let spans = identity(&finding).2;
-            let is_member = |own: &Finding| spans.contains(&own.primary.span);
+            let is_member = |member: &Finding| spans.contains(&member.primary.span);
             let (story, _) = finding.story();
             let step = story.iter().find(|step| self.has(step.place.span));
             let is_asked = self.lint.is_none_or(|lint| lint == finding.lint);
@@ -216,7 +221,7 @@ impl LineQuestion {
                 }
                 Some(step) if is_asked => Fate::Step(step.message.clone()),
                 // A finding can be merged into one of another lint, but only if they share a lock.
-                _ if is_asked || open.iter().any(|own| is_merged_into(own, &finding)) => {
+                _ if is_asked || open.iter().any(|other| is_merged_into(other, &finding)) => {
                     Fate::Merged
                 }
                 _ => continue,
@@ -230,7 +235,7 @@ impl LineQuestion {
     /// reported finding. `all` holds the findings with every condition.
     fn add_conditions(self, findings: &mut Vec<(Finding, Fate)>, all: &Report, run: &dyn WhyRun) {
         // A condition may only change the steps of a finding, such as its other party.
-        let key = |own: &Finding| (own.lint.id, own.locks.clone());
+        let key = |finding: &Finding| (finding.lint.id, finding.locks.clone());
         let known: BTreeSet<_> = self.involved(all).map(key).collect();
 
         // The last four each cost an analysis. The two rare ones are tried only for a change that
@@ -253,7 +258,7 @@ impl LineQuestion {
                 Fate::RuledOut(by) => by.is_empty(),
                 _ => is_raised && *fate == Fate::Reported(Some(Lowering::ByLint)),
             };
-            if single.is_some_and(|own| rare.contains(&own)) && !findings.iter().any(is_open) {
+            if single.is_some_and(|level| rare.contains(&level)) && !findings.iter().any(is_open) {
                 break;
             }
             let conditions = if single.is_some() {
@@ -265,7 +270,7 @@ impl LineQuestion {
                 let is_new = !known.contains(&key(found));
                 let mut same = findings
                     .iter_mut()
-                    .filter(|(own, _)| key(own) == key(found));
+                    .filter(|(other, _)| key(other) == key(found));
                 match (same.next(), single) {
                     (Some((_, Fate::RuledOut(by))), Some(single)) if !by.contains(&single) => {
                         by.push(single);

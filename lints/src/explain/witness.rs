@@ -52,9 +52,9 @@
 //! must agree. `cargo bench -p interlock-lockgraph` times the search against 100 schedules of
 //! shuttle.
 
+mod builder;
 mod locks;
 mod parties;
-mod scene;
 mod waits;
 
 use std::cell::OnceCell;
@@ -62,8 +62,8 @@ use std::collections::BTreeMap;
 
 use interlock_source::Workspace;
 
+use self::builder::ProgramBuilder;
 use self::parties::Facts;
-use self::scene::Scene;
 use crate::queries::waits::Waits;
 use crate::rules::{
     dashmap_guard_reentry, dashmap_mutation_in_iteration, futurelock, guard_across_await,
@@ -83,7 +83,7 @@ const MAX_TASKS: usize = 12;
 const NO_FACTS: &str = "its steps are not found in the analysed build";
 
 /// The program of a finding, or the reason that it has none.
-type Staged = Result<Scene, String>;
+type Staged = Result<ProgramBuilder, String>;
 
 /// The witnesses of a report's findings, by fingerprint. Only the lints that describe a wait have
 /// any.
@@ -204,11 +204,11 @@ pub fn run_witnesses(workspace: &Workspace, report: &mut Report) -> FindingWitne
                 .iter()
                 .any(|step| facts.is_in_select(&step.place))
         };
-        if let Ok(scene) = &mut staged
+        if let Ok(builder) = &mut staged
             && !is_about_select
             && is_raced()
         {
-            scene.assume("no other branch of the `select!` ends the wait");
+            builder.assume("no other branch of the `select!` ends the wait");
         }
 
         let witness = witness(finding, staged);
@@ -235,7 +235,7 @@ fn witness(finding: &Finding, staged: Staged) -> FindingWitness {
         n_states: 0,
         assumptions: Vec::new(),
     };
-    let witness = staged.map_or_else(not_searched, Scene::run);
+    let witness = staged.map_or_else(not_searched, ProgramBuilder::run);
     match witness.verdict {
         WitnessVerdict::CannotGetStuck(reason) if finding.steps.iter().any(Step::is_further) => {
             not_searched(format!(
@@ -255,15 +255,18 @@ fn acts(finding: &Finding) -> Vec<&Step> {
 
 fn counts(witnesses: &FindingWitnesses, n_findings: usize) -> String {
     let count = |is_it: fn(&WitnessVerdict) -> bool| {
-        witnesses.values().filter(|own| is_it(&own.verdict)).count()
+        witnesses
+            .values()
+            .filter(|witness| is_it(&witness.verdict))
+            .count()
     };
     format!(
         "witnesses: {} stuck, {} cannot get stuck, {} cut off at {MAX_STATES} states, {} not \
          searched, {} of lints without witnesses",
-        count(|own| *own == WitnessVerdict::Stuck),
-        count(|own| matches!(own, WitnessVerdict::CannotGetStuck(_))),
-        count(|own| *own == WitnessVerdict::CutOff),
-        count(|own| matches!(own, WitnessVerdict::NotSearched(_))),
+        count(|verdict| *verdict == WitnessVerdict::Stuck),
+        count(|verdict| matches!(verdict, WitnessVerdict::CannotGetStuck(_))),
+        count(|verdict| *verdict == WitnessVerdict::CutOff),
+        count(|verdict| matches!(verdict, WitnessVerdict::NotSearched(_))),
         n_findings - witnesses.len(),
     )
 }

@@ -7,8 +7,8 @@ use crate::{Certainty, Config, Finding, Level};
 /// The message prefix of a step that carries the reason for a cap to [`set_level`].
 const CAPPED: &str = "also capped: ";
 
-/// Lints by the harm of their bug. The first group hangs on one thread whenever the code runs, and the
-/// second if two threads meet. All other lints follow.
+/// Lints by the harm of their bug. The first group hangs on one thread whenever the code runs, and
+/// the second if two threads meet. All other lints follow.
 const BY_HARM: [&[&str]; 2] = [
     &[
         "reentrant-lock",
@@ -37,8 +37,8 @@ impl Finding {
     }
 }
 
-/// Sets a finding's level. It starts from the lint's level, and the finding may raise that by one or
-/// cap it. A level set by the user is not raised, and an `assumed` finding is never `deny`.
+/// Sets a finding's level. It starts from the lint's level, and the finding may raise that by one
+/// or cap it. A level set by the user is not raised, and an `assumed` finding is never `deny`.
 pub(crate) fn set_level(mut finding: Finding, config: &Config) -> Finding {
     let configured = config.level(finding.lint);
     let is_raised = finding.raised_by.is_some() && !config.levels.contains_key(finding.lint.id);
@@ -83,7 +83,7 @@ pub fn sort_by_harm<F: std::borrow::Borrow<Finding>>(findings: &mut [F]) {
         let finding: &Finding = finding.borrow();
         let kind = BY_HARM
             .iter()
-            .position(|own| own.contains(&finding.lint.id));
+            .position(|lints| lints.contains(&finding.lint.id));
         (
             Reverse(finding.level),
             finding.certainty != Certainty::Proven,

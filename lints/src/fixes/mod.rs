@@ -11,7 +11,7 @@
 //!
 //! Most findings stay because the code needs the guard at the await, or a value may borrow from it.
 
-mod census;
+mod counts;
 mod targets;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -19,7 +19,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use interlock_source::{FileId, Rewrite, Span, Workspace};
 
 use crate::{Finding, Lint, Report};
-use census::{Census, Identity};
+use counts::{FindingCounts, Identity};
 
 pub use targets::{automatic_fix, may_have_fix};
 
@@ -111,14 +111,14 @@ pub fn fix(original: &Workspace, run: &dyn FixRun) -> Fixes {
         let mut reported = run.reported(workspace, all.clone());
         let wanted = wanted.get_or_insert_with(|| reported.iter().map(Identity::of).collect());
         let n_reported = reported.len();
-        reported.retain(|own| automatic_fix(own.lint).is_some());
+        reported.retain(|finding| automatic_fix(finding.lint).is_some());
         fixes.n_without_fix = n_reported - reported.len();
-        reported.retain(|own| wanted.contains(&Identity::of(own)));
+        reported.retain(|finding| wanted.contains(&Identity::of(finding)));
 
         let (plans, refused) = session.plan(workspace, &reported);
         if plans.is_empty() {
             fixes.refused = refused;
-            fixes.applied.sort_by_key(|own| (own.file, own.offset));
+            fixes.applied.sort_by_key(|fix| (fix.file, fix.offset));
             return fixes;
         }
         if let Some((edited, kept)) = session.verify(workspace, &all, &plans) {
@@ -151,7 +151,7 @@ impl Session<'_> {
                 }),
             }
         }
-        refused.sort_by_key(|own| own.span);
+        refused.sort_by_key(|fix| fix.span);
         (plans, refused)
     }
 
@@ -197,7 +197,7 @@ impl Session<'_> {
         findings: &Report,
         plans: &'p [Plan],
     ) -> Option<(Workspace, Vec<&'p Plan>)> {
-        let before = Census::of(workspace, findings);
+        let before = FindingCounts::of(workspace, findings);
         let mut best: Option<(Workspace, Vec<&Plan>)> = None;
         let mut groups = vec![plans];
         while let Some(group) = groups.pop().filter(|_| self.n_analyses < MAX_ANALYSES) {
@@ -221,7 +221,7 @@ impl Session<'_> {
     fn edited(
         &self,
         workspace: &Workspace,
-        before: &Census,
+        before: &FindingCounts,
         plans: &[&Plan],
     ) -> Result<Workspace, String> {
         let mut texts: BTreeMap<FileId, String> = BTreeMap::new();
@@ -234,7 +234,7 @@ impl Session<'_> {
             .with_file_texts(texts.into_iter().collect())
             .map_err(|error| format!("the edited file would not parse: {error}"))?;
 
-        let after = Census::of(&edited, &self.run.findings(&edited));
+        let after = FindingCounts::of(&edited, &self.run.findings(&edited));
         if let Some(lint) = after.lint_added_to(before) {
             return Err(format!("the edit would cause a finding of `{lint}`"));
         }

@@ -36,7 +36,7 @@ pub fn automatic_fix(lint: &Lint) -> Option<&'static str> {
     } else if lint.id == guard_across_await::LINT.id {
         Some("drops a guard after its last use, or binds the value that a temporary guard yields")
     } else {
-        let is_under_guard = UNDER_GUARD.iter().any(|own| own.id == lint.id);
+        let is_under_guard = UNDER_GUARD.iter().any(|other| other.id == lint.id);
         is_under_guard
             .then_some("binds the value that a temporary guard yields, if it borrows nothing")
     }
@@ -61,7 +61,7 @@ pub(super) fn of<'w>(workspace: &'w Workspace, finding: &Finding) -> Vec<Target<
     let steps = finding.story().0.into_iter().map(|step| &step.place);
     let spans: Vec<Span> = steps
         .chain([&finding.primary])
-        .map(|own| own.span)
+        .map(|place| place.span)
         .collect();
     let has_step = |body: &&Body| {
         let contains =

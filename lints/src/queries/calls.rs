@@ -87,8 +87,8 @@ pub(crate) fn gaps<'t>(trees: &'t Trees<'_>, first: Node<'t>, last: Node<'t>) ->
     found.collect()
 }
 
-/// Returns a shortest chain from a node up to each call that leads to it. Each starts with the node.
-/// A closure counts as a part of its function.
+/// Returns a shortest chain from a node up to each call that leads to it. Each starts with the
+/// node. A closure counts as a part of its function.
 pub(crate) fn call_chains<'t>(trees: &'t Trees<'_>, node: Node<'t>) -> Vec<Vec<Node<'t>>> {
     let budget = CallBudget::new(trees.workspace(), "callers", node.span());
     let (mut chains, mut seen) = (Vec::new(), BTreeSet::new());
@@ -192,7 +192,7 @@ pub(crate) fn operations_of<'t>(trees: &'t Trees<'_>, bodies: &[BodyId]) -> Vec<
         trees
             .operations_in(body)
             .iter()
-            .filter(move |own| own.body == body)
+            .filter(move |operation| operation.body == body)
     };
     bodies.iter().flat_map(of).collect()
 }

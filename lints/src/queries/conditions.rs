@@ -34,7 +34,7 @@ pub(crate) fn accesses<'t>(trees: &'t Trees<'_>, code: Node<'t>) -> Vec<Access<'
         let is_atomic = node.receiver().and_then(Node::primitive) == Some(Primitive::Atomic);
         let is_lock = node
             .acquisition()
-            .is_some_and(|own| own.family != LockFamily::Map);
+            .is_some_and(|acquisition| acquisition.family != LockFamily::Map);
         is_lock || (is_atomic && node.name() != "clone")
     };
     let access = |at: Reached<'t>| {
@@ -53,9 +53,9 @@ pub(crate) fn accesses<'t>(trees: &'t Trees<'_>, code: Node<'t>) -> Vec<Access<'
 pub(crate) fn changes_before<'t>(trees: &'t Trees<'_>, notify: Node<'t>) -> Vec<Access<'t>> {
     let before = |node: Node<'t>| {
         let mut found = accesses(trees, node.scope());
-        found.retain(|own| {
-            let is_read = own.at.node.acquisition().map(|lock| lock.mode) == Some(Mode::Shared);
-            own.at.outermost().precedes(node) && !is_read && own.at.node.name() != "load"
+        found.retain(|access| {
+            let is_read = access.at.node.acquisition().map(|lock| lock.mode) == Some(Mode::Shared);
+            access.at.outermost().precedes(node) && !is_read && access.at.node.name() != "load"
         });
         found
     };
@@ -79,7 +79,7 @@ pub(crate) fn conditions(code: Node<'_>) -> impl Iterator<Item = Node<'_>> {
 pub(crate) fn tested_by<'t>(trees: &'t Trees<'_>, condition: Node<'t>) -> Vec<Access<'t>> {
     let variables = condition
         .descendants()
-        .filter(|own| own.binding().is_some());
+        .filter(|node| node.binding().is_some());
     let values = variables
         .filter_map(Node::definition)
         .filter(|value| value.body().id == condition.body().id);

@@ -137,7 +137,9 @@ pub(crate) fn cycles(context: &LintContext<'_>, without: &Excluded) -> Vec<Deadl
 
     let mut witnesses = graph.witnesses(workspace, &pairs);
     for Witnesses { kept, n_more, .. } in witnesses.values_mut() {
-        let first = kept.first().map(|own| own.acquired.acquisition.span);
+        let first = kept
+            .first()
+            .map(|witness| witness.acquired.acquisition.span);
         kept.retain(|witness| !without.has(witness) && !has_exclusive_access(workspace, witness));
         if let Some(at) = first.filter(|_| kept.is_empty() && *n_more > 0) {
             count_cut(workspace, "the threads of a lock cycle", at);
@@ -295,7 +297,7 @@ impl Search<'_> {
         let [first, second] = &cycle.links[..] else {
             return Vec::new();
         };
-        let rank = |own: &Witness| activity(self.workspace, own.body);
+        let rank = |witness: &Witness| activity(self.workspace, witness.body);
         let mut likelier = Vec::from_iter((0..second.others.len()).filter(|at| {
             let other = &second.others[*at];
             rank(other) > rank(&second.witness)

@@ -22,13 +22,13 @@ pub(crate) fn late_spawn<'t>(
     let stop = names
         .chain([owner_and_name(notifier.body()).1])
         .find(|name| is_stop_name(name));
-    let starts_slowly = awaits(listen.scope()).any(|own| is_setup(own, listen));
+    let starts_slowly = awaits(listen.scope()).any(|pause| is_setup(pause, listen));
 
     let spawns = spawns_of(trees, &[listen.body().id]).into_iter();
     let mut spawns = spawns.filter_map(|(body, point)| trees.at(body.id, point));
     let spawn = spawns.find(|spawn| {
-        let turn = spawn.enclosing().find(|own| own.is_loop());
-        let is_accepted = turn.is_some_and(|own| own.kind() != NodeKind::For);
+        let turn = spawn.enclosing().find(|outer| outer.is_loop());
+        let is_accepted = turn.is_some_and(|turn| turn.kind() != NodeKind::For);
         stop.is_some() && (is_accepted || starts_slowly) || follows_at_once(trees, *spawn, notifier)
     })?;
 
@@ -60,10 +60,10 @@ fn follows_at_once<'t>(trees: &'t Trees<'_>, spawn: Node<'t>, notifier: Node<'t>
     places(spawn).any(|start| {
         let mut ends = places(notifier).filter(|end| end.body().id == start.body().id);
         ends.any(|end| {
-            let mut pauses = awaits(start.scope()).filter(|own| !own.contains(start));
+            let mut pauses = awaits(start.scope()).filter(|pause| !pause.contains(start));
             start.precedes(end)
                 && !end.enclosing().any(Node::is_loop)
-                && !pauses.any(|own| start.precedes(own) && own.precedes(end))
+                && !pauses.any(|pause| start.precedes(pause) && pause.precedes(end))
         })
     })
 }

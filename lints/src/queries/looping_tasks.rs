@@ -53,7 +53,7 @@ pub(crate) fn wrapped_tasks<'t>(
             return None;
         };
         let own = operations_of(trees, &[facts.body.filter(|_| !facts.loops)?]);
-        own.into_iter().find(|own| is_read(own))?;
+        own.into_iter().find(|operation| is_read(operation))?;
 
         let spawn = trees.at(body.id, point)?;
         let futures = calls_of(trees, body.id).into_iter().flat_map(Node::args);
@@ -78,14 +78,15 @@ impl<'t> LoopingTask<'t> {
         let main_loop = near.find_map(|body| body.own_descendants().filter(is_main_loop).last())?;
 
         let mut bodies = run_by(workspace, work);
-        bodies.extend(facts.body.filter(|own| *own != work));
+        bodies.extend(facts.body.filter(|body| *body != work));
         let mut reads = operations_of(trees, &bodies);
-        reads.retain(|own| is_read(own));
+        reads.retain(|operation| is_read(operation));
         let mut requests: Vec<&Operation> =
-            reads.iter().flat_map(|own| trees.related(own)).collect();
-        requests.sort_by_key(|own| own.node);
-        requests.dedup_by_key(|own| own.node);
-        requests.retain(|own| !bodies.contains(&own.body) && is_request(trees, own));
+            reads.iter().flat_map(|read| trees.related(read)).collect();
+        requests.sort_by_key(|request| request.node);
+        requests.dedup_by_key(|request| request.node);
+        requests
+            .retain(|operation| !bodies.contains(&operation.body) && is_request(trees, operation));
 
         let entry = trees.of(facts.body?).unwrap_or(spawn).descendants();
         let mut around = entry.filter(|node| !main_loop.contains(*node));
@@ -110,12 +111,15 @@ impl<'t> LoopingTask<'t> {
         self.on_handle
             .iter()
             .copied()
-            .filter(|own| own.name.starts_with("abort"))
+            .filter(|operation| operation.name.starts_with("abort"))
     }
 
     /// Returns the joins of the task.
     pub(crate) fn joins(&self) -> impl Iterator<Item = &'t Operation> {
-        self.on_handle.iter().copied().filter(|own| is_join(own))
+        self.on_handle
+            .iter()
+            .copied()
+            .filter(|operation| is_join(operation))
     }
 
     /// Returns the aborts of the task, and the requests that it stop.

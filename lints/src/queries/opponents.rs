@@ -130,7 +130,7 @@ impl<'a> Opponents<'a> {
             return Opponent::Surely(None);
         }
         let own = self.workspace.exclusive(body.id, &held.lock);
-        if own.as_ref().is_some_and(|own| own.is_part)
+        if own.as_ref().is_some_and(|borrow| borrow.is_part)
             || self.has_exclusive_access(body, &held.lock, at)
         {
             return Opponent::Nobody;
@@ -289,7 +289,7 @@ impl<'a> Opponents<'a> {
         (body, lock): (BodyId, &LockRef),
         (other, wanted): (BodyId, &LockRef),
     ) -> bool {
-        let receiver = |body, lock| self.workspace.exclusive(body, lock).map(|own| own.of);
+        let receiver = |body, lock| self.workspace.exclusive(body, lock).map(|borrow| borrow.of);
         let Some((own, other)) = receiver(body, lock).zip(receiver(other, wanted)) else {
             return false;
         };

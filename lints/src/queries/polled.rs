@@ -44,8 +44,8 @@ impl Finding {
     }
 }
 
-/// Returns the production functions that contain a polling macro such as `select!`, or an async body
-/// with a call whose name `is_poller` accepts.
+/// Returns the production functions that contain a polling macro such as `select!`, or an async
+/// body with a call whose name `is_poller` accepts.
 pub(crate) fn polling_functions<'t>(
     trees: &'t Trees<'_>,
     is_poller: impl Fn(&str) -> bool,
@@ -120,14 +120,15 @@ pub(crate) fn timeout_handler(call: Node<'_>) -> Option<Node<'_>> {
     let test = result.parent()?;
     let outcome = match test.kind() {
         NodeKind::Match => {
-            let is_error = |arm: &Node<'_>| arm.child(0).is_some_and(|own| own.name() != "Ok");
+            let is_error =
+                |arm: &Node<'_>| arm.child(0).is_some_and(|pattern| pattern.name() != "Ok");
             return test.children().skip(1).find(is_error)?.last_child();
         }
         NodeKind::Let => return test.child(2),
         NodeKind::Matches => test.child(1)?,
         _ => test,
     };
-    let choice = test.parent().filter(|own| own.kind() == NodeKind::If)?;
+    let choice = test.parent().filter(|user| user.kind() == NodeKind::If)?;
     match outcome.name() {
         "Err" | "is_err" => choice.child(1),
         "Ok" | "is_ok" => choice.child(2).or(Some(outcome)),
@@ -137,20 +138,25 @@ pub(crate) fn timeout_handler(call: Node<'_>) -> Option<Node<'_>> {
 
 /// Returns the `Binding` of a plain `let` whose initialiser is `value`.
 pub(crate) fn bound_to(value: Node<'_>) -> Option<Node<'_>> {
-    let owner = value.parent().filter(|own| own.kind() == NodeKind::Let)?;
-    owner.child(1).filter(|own| own.kind() == NodeKind::Binding)
+    let owner = value.parent().filter(|user| user.kind() == NodeKind::Let)?;
+    owner
+        .child(1)
+        .filter(|pattern| pattern.kind() == NodeKind::Binding)
 }
 
 /// Returns the `select!` branch whose future contains `node`.
 pub(crate) fn branch_polling(node: Node<'_>) -> Option<Node<'_>> {
     let mut arms = node
         .enclosing()
-        .filter(|own| own.kind() == NodeKind::SelectArm);
-    arms.find(|arm| arm.last_child().is_some_and(|own| !own.contains(node)))
+        .filter(|outer| outer.kind() == NodeKind::SelectArm);
+    arms.find(|arm| {
+        arm.last_child()
+            .is_some_and(|handler| !handler.contains(node))
+    })
 }
 
 /// Returns the other branches of the `select!` that `arm` belongs to, except `else`.
-pub(crate) fn rivals(arm: Node<'_>) -> impl Iterator<Item = Node<'_>> {
+pub(crate) fn other_branches(arm: Node<'_>) -> impl Iterator<Item = Node<'_>> {
     let arms = arm.parent().into_iter().flat_map(Node::children);
     arms.filter(move |other| *other != arm && other.child(1).is_some())
 }

@@ -1,5 +1,5 @@
-//! Follows the result of an expired `timeout` out of its function, to a caller's loop that tries again
-//! on the same object.
+//! Follows the result of an expired `timeout` out of its function, to a caller's loop that tries
+//! again on the same object.
 
 use interlock_source::internal::{CallBudget, Object};
 use interlock_source::{Node, NodeKind, Trees};
@@ -54,12 +54,13 @@ fn follow<'t>(
         (NodeKind::Arm, ..) => return follow(trees, user.parent()?, shape, budget),
         (NodeKind::Match, ..) => {
             let mut arms = user.children().skip(1);
-            let arm = arms.find(|arm| arm.child(0).is_some_and(|own| fits(own, &shape)));
+            let arm = arms.find(|arm| arm.child(0).is_some_and(|pattern| fits(pattern, &shape)));
             return run(arm.filter(is_expected)?.last_child()?);
         }
         (NodeKind::Let, ..) => {
             let other = user.child(2).filter(is_expected)?;
-            return run(other).filter(|_| !user.child(1).is_some_and(|own| fits(own, &shape)));
+            return run(other)
+                .filter(|_| !user.child(1).is_some_and(|pattern| fits(pattern, &shape)));
         }
         (NodeKind::Matches, ..) => {
             let (choice, fits) = (
@@ -79,14 +80,14 @@ fn follow<'t>(
 
 /// Returns the loop that goes on after `handler` has run.
 fn after<'t>(trees: &'t Trees<'_>, handler: Node<'t>, budget: &CallBudget<'_>) -> Option<Node<'t>> {
-    let inner = |own: &Node<'t>| match own.kind() {
-        NodeKind::Block | NodeKind::Statement | NodeKind::Return => own.last_child(),
+    let inner = |node: &Node<'t>| match node.kind() {
+        NodeKind::Block | NodeKind::Statement | NodeKind::Return => node.last_child(),
         _ => None,
     };
     let last = std::iter::successors(Some(handler), inner).last()?;
     let turn = turn_of(handler, budget).filter(|turn| !leaves(handler, *turn));
     turn.or_else(|| {
-        let values = std::iter::successors(Some(last), |own| own.child(0));
+        let values = std::iter::successors(Some(last), |value| value.child(0));
         let shape: Shape = values.map(Node::name).take_while(is_constructor).collect();
         shape.first()?;
         follow(trees, last, shape, budget)
@@ -96,7 +97,7 @@ fn after<'t>(trees: &'t Trees<'_>, handler: Node<'t>, budget: &CallBudget<'_>) -
 /// Returns the loop around `node`, if that is in a caller.
 fn turn_of<'t>(node: Node<'t>, budget: &CallBudget<'_>) -> Option<Node<'t>> {
     node.enclosing()
-        .find(|own| own.is_loop() && budget.depth() > 0)
+        .find(|outer| outer.is_loop() && budget.depth() > 0)
 }
 
 /// Returns `true` for the name of a variant, and for `true` and `false`.
@@ -107,9 +108,11 @@ fn is_constructor(name: &&str) -> bool {
 /// Returns `true` if `pattern` may match a value of this shape.
 fn fits(pattern: Node<'_>, shape: &[&str]) -> bool {
     match (pattern.kind(), pattern.name(), shape.split_first()) {
-        (_, "|", _) => pattern.children().any(|own| fits(own, shape)),
+        (_, "|", _) => pattern
+            .children()
+            .any(|alternative| fits(alternative, shape)),
         (NodeKind::Pattern | NodeKind::Literal, name, Some((head, rest))) => {
-            name == *head && pattern.child(0).is_none_or(|own| fits(own, rest))
+            name == *head && pattern.child(0).is_none_or(|inner| fits(inner, rest))
         }
         _ => true,
     }

@@ -124,7 +124,8 @@ impl<'w> Routes<'w> {
     }
 }
 
-/// Returns each guard under which one of `events` happens, through the calls that `follows` accepts.
+/// Returns each guard under which one of `events` happens, through the calls that `follows`
+/// accepts.
 pub(crate) fn under_guards<'w>(
     context: &'w LintContext<'_>,
     events: &[(&Body, Option<&Point>)],

@@ -57,7 +57,7 @@ type Touch<'t> = (Node<'t>, Vec<&'static str>, &'static str);
 
 /// Returns `true` if `word` is in a list of words that are separated by spaces.
 pub(crate) fn is_among(word: &str, words: &str) -> bool {
-    words.split(' ').any(|own| own == word)
+    words.split(' ').any(|listed| listed == word)
 }
 
 impl<'t> Sections<'t> {
@@ -71,8 +71,9 @@ impl<'t> Sections<'t> {
         is_wanted: impl Fn(&Acquisition) -> bool,
     ) -> Sections<'t> {
         let workspace = trees.workspace();
-        let is_followed =
-            |own: &Acquisition| is_wanted(own) || matches!(own.lock.class, LockClass::Param { .. });
+        let is_followed = |acquisition: &Acquisition| {
+            is_wanted(acquisition) || matches!(acquisition.lock.class, LockClass::Param { .. })
+        };
         let lockers = workspace.bodies().iter();
         let lockers = lockers.filter(|body| acquisitions(body).next().is_some());
 
@@ -83,7 +84,7 @@ impl<'t> Sections<'t> {
                 point,
                 acquisition: Arc::clone(acquisition),
             }));
-            if !acquisitions(locker).any(|(_, own)| is_followed(own)) {
+            if !acquisitions(locker).any(|(_, acquisition)| is_followed(acquisition)) {
                 continue;
             }
 
@@ -178,8 +179,11 @@ impl<'t> Sections<'t> {
     /// Returns `true` unless threads, `&mut self` or an outer lock keep two sections apart.
     pub(crate) fn may_race(&self, first: &Section<'t>, second: &Section<'t>) -> bool {
         let workspace = self.trees.workspace();
-        let is_exclusive =
-            |own: &Section<'_>| workspace.exclusive(own.body.id, own.lock()).is_some();
+        let is_exclusive = |section: &Section<'_>| {
+            workspace
+                .exclusive(section.body.id, section.lock())
+                .is_some()
+        };
         let gates = outer_locks(workspace, first);
         let is_own =
             [Some(first.body.id), first.point.certain_target()].contains(&Some(second.body.id));
@@ -237,7 +241,7 @@ impl<'t> Sections<'t> {
         let method = target.and_then(|point| self.trees.of(point.certain_target()?));
         let mut touches = Vec::new();
         for variable in method
-            .and_then(|own| own.child(0))
+            .and_then(|function| function.child(0))
             .into_iter()
             .flat_map(Node::uses)
         {
@@ -255,7 +259,8 @@ impl<'t> Sections<'t> {
 
     fn acquisition_in(&self, callee: BodyId, section: &Section<'t>) -> Option<Node<'t>> {
         let mut own = acquisitions(self.trees.workspace().body(callee));
-        let (point, _) = own.find(|(_, own)| own.span == section.acquisition.span)?;
+        let (point, _) =
+            own.find(|(_, acquisition)| acquisition.span == section.acquisition.span)?;
         self.trees.at(callee, point)
     }
 }
@@ -352,7 +357,8 @@ impl Finding {
     }
 }
 
-/// Returns `true` for a local lock that is named like a field. The field is taken to hold its clone.
+/// Returns `true` for a local lock that is named like a field. The field is taken to hold its
+/// clone.
 fn is_namesake(local: &LockClass, other: &LockClass) -> bool {
     matches!(
         (local, other),

@@ -1,5 +1,5 @@
-//! Finds a future that blocks its task for an async lock, while another future of that task holds the
-//! lock or is queued for it.
+//! Finds a future that blocks its task for an async lock, while another future of that task holds
+//! the lock or is queued for it.
 
 use interlock_source::internal::polls_arguments;
 use interlock_source::{LockFamily, Mode, Node, NodeKind, PointKind, Trees, Wait};
@@ -51,15 +51,17 @@ fn locks<'t>(trees: &'t Trees<'_>, code: Node<'t>) -> Vec<Reached<'t>> {
     reach(trees, code, |node| {
         let lock = node
             .acquisition()
-            .filter(|own| own.family != LockFamily::Semaphore);
-        lock.is_some_and(|own| own.wait == Wait::Task || node.name().starts_with("blocking_"))
+            .filter(|acquisition| acquisition.family != LockFamily::Semaphore);
+        lock.is_some_and(|acquisition| {
+            acquisition.wait == Wait::Task || node.name().starts_with("blocking_")
+        })
     })
 }
 
 /// Returns the expressions that create the futures which `poll` runs at once. An expression that
 /// creates several is listed twice.
 fn members(poll: Node<'_>) -> Vec<Node<'_>> {
-    let value = |own| Node::definition(own).unwrap_or(own);
+    let value = |future| Node::definition(future).unwrap_or(future);
     match poll.kind() {
         NodeKind::Select => poll
             .children()
@@ -71,7 +73,10 @@ fn members(poll: Node<'_>) -> Vec<Node<'_>> {
         {
             poll.children().map(value).collect()
         }
-        _ if polls_group(poll.name()) => poll.children().flat_map(|own| [value(own); 2]).collect(),
+        _ if polls_group(poll.name()) => poll
+            .children()
+            .flat_map(|futures| [value(futures); 2])
+            .collect(),
         _ => Vec::new(),
     }
 }
@@ -83,15 +88,19 @@ fn blocked<'t>(trees: &'t Trees<'_>, poll: Node<'t>) -> Option<Blocked<'t>> {
         blocks.find_map(|block| {
             let needed = locks(trees, block.node);
             let others = members[..position].iter().chain(&members[position + 1..]);
-            let holder = others.flat_map(|own| locks(trees, *own)).find(|holder| {
-                // The futures of a group may each have a lock of their own.
-                let root = holder.object().and_then(|own| own.variable);
-                let is_private = root.is_some_and(|own| member.contains(own));
-                let is_awaited = !holder.frames().flat_map(Node::ancestors).any(is_block);
-                is_awaited
-                    && !is_private
-                    && needed.iter().any(|own| conflicts(own.node, holder.node))
-            })?;
+            let holder = others
+                .flat_map(|future| locks(trees, *future))
+                .find(|holder| {
+                    // The futures of a group may each have a lock of their own.
+                    let root = holder.object().and_then(|object| object.variable);
+                    let is_private = root.is_some_and(|variable| member.contains(variable));
+                    let is_awaited = !holder.frames().flat_map(Node::ancestors).any(is_block);
+                    is_awaited
+                        && !is_private
+                        && needed
+                            .iter()
+                            .any(|wanted| conflicts(wanted.node, holder.node))
+                })?;
             Some(Blocked {
                 poll,
                 holder,

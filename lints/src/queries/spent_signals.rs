@@ -26,7 +26,7 @@ pub(crate) fn start_after<'t>(
         .into_iter()
         .find_map(|chain| {
             let (start, inner) = chain.split_last()?;
-            let mut ends = stops.iter().filter_map(|own| own.last());
+            let mut ends = stops.iter().filter_map(|chain| chain.last());
             ends.find(|stop| follows(**stop, *start))?;
 
             let functions = inner.iter().filter_map(|call| call.ancestors().last());
@@ -43,7 +43,7 @@ pub(crate) fn start_after<'t>(
     let object = start.receiver()?.name();
     let is_renewed = code.any(|node| {
         replaced(node).is_some_and(|place| {
-            place.name() == object || place.descendants().any(|own| is_field(&own))
+            place.name() == object || place.descendants().any(|part| is_field(&part))
         })
     });
     (!is_renewed).then_some(start)
@@ -60,7 +60,8 @@ fn replaced(node: Node<'_>) -> Option<Node<'_>> {
     Some(guard.unwrap_or(place))
 }
 
-/// Returns `true` if `start` is called on the object of `stop`, later or in the next turn of a loop.
+/// Returns `true` if `start` is called on the object of `stop`, later or in the next turn of a
+/// loop.
 fn follows(stop: Node<'_>, start: Node<'_>) -> bool {
     let (Some(stopped), Some(started)) = (stop.receiver(), start.receiver()) else {
         return false;
@@ -74,7 +75,9 @@ fn follows(stop: Node<'_>, start: Node<'_>) -> bool {
         up.is_loop()
             && !is_polling
             && up.contains(start)
-            && object.variable.is_some_and(|own| !up.contains(own))
+            && object
+                .variable
+                .is_some_and(|variable| !up.contains(variable))
             && exits(up).all(|exit| exit.kind() == NodeKind::Try)
     };
     stop != start

@@ -1,5 +1,5 @@
-//! Follows a value that a future has taken from a channel or queue, to an await at which dropping the
-//! future would lose it.
+//! Follows a value that a future has taken from a channel or queue, to an await at which dropping
+//! the future would lose it.
 
 use interlock_source::internal::{NodeFacts, dependent_uses, is_store};
 use interlock_source::{Node, NodeKind};
@@ -18,34 +18,36 @@ pub(crate) fn pause_with_value<'t>(start: &Reached<'t>, future: Node<'t>) -> Opt
 
         let carriers = dependent_uses(take);
         let is_kept_before = |pause: Node<'t>| {
-            let mut saves = carriers.iter().filter(|own| is_saved(**own, body));
-            saves.any(|own| own.precedes(pause))
+            let mut saves = carriers.iter().filter(|used| is_saved(**used, body));
+            saves.any(|save| save.precedes(pause))
         };
         let is_needed = |pause: Node<'t>| {
             let is_bound =
-                |own: &&Node<'t>| own.definition().is_none_or(|own| !own.contains(pause));
+                |used: &&Node<'t>| used.definition().is_none_or(|value| !value.contains(pause));
             let mut uses = carriers.iter().skip(1).filter(is_bound);
-            uses.any(|own| pause.contains(*own) || pause.precedes(*own))
+            uses.any(|used| pause.contains(*used) || pause.precedes(*used))
         };
         let is_later = |pause: Node<'t>| take.precedes(pause) && !pause.contains(take);
         let is_collected = |pause: Node<'t>| {
-            let turn = pause.enclosing().find(|own| own.is_loop());
+            let turn = pause.enclosing().find(|outer| outer.is_loop());
             turn.is_some_and(|turn| {
-                let is_outer = |own: &Node<'t>| {
-                    own.parent().is_some_and(|user| is_store(user.name()))
-                        && own.binding().is_some_and(|own| !turn.contains(own))
+                let is_outer = |used: &Node<'t>| {
+                    used.parent().is_some_and(|user| is_store(user.name()))
+                        && used
+                            .binding()
+                            .is_some_and(|variable| !turn.contains(variable))
                 };
                 turn.contains(take) && carriers.iter().any(is_outer)
             })
         };
         let is_overwritten = |pause: Node<'t>| {
-            let target = pause.parent().and_then(|own| own.child(1));
+            let target = pause.parent().and_then(|user| user.child(1));
             target.is_some_and(|target| carriers.contains(&target))
         };
         let is_empty_at = |pause: Node<'t>| {
             let tests = pause
                 .enclosing()
-                .filter(|own| own.kind() == NodeKind::Block)
+                .filter(|outer| outer.kind() == NodeKind::Block)
                 .filter_map(|block| {
                     block
                         .parent()
@@ -55,12 +57,14 @@ pub(crate) fn pause_with_value<'t>(start: &Reached<'t>, future: Node<'t>) -> Opt
             let mut tested = tests
                 .filter(|test| matches!(test.name(), "is_empty" | "is_none"))
                 .filter_map(Node::receiver);
-            tested.any(|own| carriers.contains(&own))
+            tested.any(|value| carriers.contains(&value))
         };
-        let mut pauses = awaits(body)
-            .filter(|own| !is_kept_before(*own) && !is_overwritten(*own) && !is_empty_at(*own));
-        let pause = pauses.find(|own| is_later(*own) && is_needed(*own) || is_collected(*own));
-        if pause.is_some() || !carriers.iter().any(|own| is_returned(*own)) {
+        let mut pauses = awaits(body).filter(|pause| {
+            !is_kept_before(*pause) && !is_overwritten(*pause) && !is_empty_at(*pause)
+        });
+        let pause =
+            pauses.find(|pause| is_later(*pause) && is_needed(*pause) || is_collected(*pause));
+        if pause.is_some() || !carriers.iter().any(|used| is_returned(*used)) {
             return pause;
         }
     }
@@ -83,6 +87,10 @@ fn is_saved(value: Node<'_>, body: Node<'_>) -> bool {
             _ => node.receiver().filter(|_| is_store(node.name())),
         };
         let code = body.last_child().unwrap_or(body);
-        target.is_some_and(|target| target.binding().is_none_or(|own| !code.contains(own)))
+        target.is_some_and(|target| {
+            target
+                .binding()
+                .is_none_or(|variable| !code.contains(variable))
+        })
     })
 }

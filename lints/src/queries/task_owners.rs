@@ -62,9 +62,9 @@ pub(crate) fn held_publisher<'t>(
         .chain(publishers)
         .flat_map(Node::uses)
         .filter_map(Node::parent);
-    let joins = task.joins().map(|own| trees.node(own.node));
+    let joins = task.joins().map(|join| trees.node(join.node));
     let end = joins
-        .chain(users.filter(|own| own.name() == "drop"))
+        .chain(users.filter(|user| user.name() == "drop"))
         .next()?;
     (!is_emptied(trees, &field)).then_some((held, end))
 }
@@ -92,11 +92,14 @@ pub(crate) fn abandonment<'t>(
     let request = task.requests.first()?;
     let made = creation(trees, request)?;
     let related = trees.related(request);
-    if related.iter().any(|own| own.name == "drop_guard") {
+    if related
+        .iter()
+        .any(|operation| operation.name == "drop_guard")
+    {
         return None;
     }
 
-    let stops: Vec<Node<'_>> = task.stops().map(|own| trees.node(own.node)).collect();
+    let stops: Vec<Node<'_>> = task.stops().map(|stop| trees.node(stop.node)).collect();
     let stoppers = with_callers(
         trees.workspace(),
         &Vec::from_iter(task.stops().map(|stop| stop.body)),
@@ -130,7 +133,7 @@ pub(crate) fn abandonment<'t>(
             let is_own = inner
                 .iter()
                 .chain([start])
-                .any(|own| own.body().id == made.body().id);
+                .any(|link| link.body().id == made.body().id);
             if !is_own
                 || !(is_cancelled || is_handled)
                 || inner.iter().flat_map(code).any(is_settled)

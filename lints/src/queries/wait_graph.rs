@@ -127,7 +127,9 @@ fn request_of<'t>(waits: &Waits<'t>, wait: &Wait<'t>) -> Option<&'t Operation> {
             .operations_at(call)
             .iter()
             .chain(in_callee)
-            .find(|own| is_send(own) && !own.shares_object_with(wait.operation))?;
+            .find(|operation| {
+                is_send(operation) && !operation.shares_object_with(wait.operation)
+            })?;
         call.args().any(carries).then_some(send)
     })
 }
@@ -147,7 +149,7 @@ fn to_receiver<'t>(
     let receives: Vec<Node<'t>> = waits
         .providers(&channel)
         .into_iter()
-        .map(|own| in_its_loop(waits, own))
+        .map(|receive| in_its_loop(waits, receive))
         .collect();
     let Some(&party) = receives.first() else {
         return Vec::new();
@@ -178,8 +180,8 @@ fn to_receiver<'t>(
         .collect()
 }
 
-/// Returns the call of the helper that contains `receive`, if the helper has no loop and one caller.
-/// Otherwise returns `receive`.
+/// Returns the call of the helper that contains `receive`, if the helper has no loop and one
+/// caller. Otherwise returns `receive`.
 fn in_its_loop<'t>(waits: &Waits<'t>, receive: Node<'t>) -> Node<'t> {
     match calls_in_task(waits.trees, receive.body().id)[..] {
         [call] if serving_loop(receive).is_none() => call,
@@ -194,30 +196,33 @@ fn is_in_step<'t>(waits: &Waits<'t>, start: Node<'t>, receive: Node<'t>) -> bool
         .trees
         .operations_at(start)
         .first()
-        .filter(|own| is_send(own))
+        .filter(|operation| is_send(operation))
     else {
         return false;
     };
     let innermost = |node: Node<'t>| {
         std::iter::once(node)
             .chain(node.enclosing())
-            .find(|own| own.is_loop())
+            .find(|outer| outer.is_loop())
     };
     let others = waits
         .trees
         .related(send)
         .into_iter()
-        .filter(|own| is_send(own));
-    let is_only = others.map(|own| waits.trees.node(own.node)).all(|own| {
-        own == start
-            || innermost(start).is_some_and(|turn| own.precedes(turn) && !turn.contains(own))
-    });
+        .filter(|operation| is_send(operation));
+    let is_only = others
+        .map(|other| waits.trees.node(other.node))
+        .all(|other| {
+            other == start
+                || innermost(start)
+                    .is_some_and(|turn| other.precedes(turn) && !turn.contains(other))
+        });
     let is_paced = (start.precedes(receive) && !receive.contains(start))
         || waits
             .trees
             .operations_at(receive)
             .iter()
-            .any(|own| own.shares_object_with(send));
+            .any(|operation| operation.shares_object_with(send));
     is_only
         && is_paced
         && innermost(start) == innermost(receive)
@@ -293,8 +298,8 @@ fn joins_of_sender<'t>(waits: &Waits<'t>, wait: &Wait<'t>) -> Vec<Reached<'t>> {
         .collect()
 }
 
-/// Returns `true` if the object whose task a method joins also stores the channel's receiver, and the
-/// method leaves that receiver alone.
+/// Returns `true` if the object whose task a method joins also stores the channel's receiver, and
+/// the method leaves that receiver alone.
 fn keeps_receiver<'t>(waits: &Waits<'t>, channel: &Wait<'t>, join: &Reached<'t>) -> bool {
     let join = &waits.all[join.wait];
     let Some(LockClass::Field { owner, .. }) = waits.trees.node(join.operation.subject).stored_in()

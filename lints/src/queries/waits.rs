@@ -214,7 +214,8 @@ impl<'t> Waits<'t> {
         }
     }
 
-    /// Returns an acquisition that `is_blocked` accepts, if each way to end a wait of `waiter` has one.
+    /// Returns an acquisition that `is_blocked` accepts, if each way to end a wait of `waiter` has
+    /// one.
     pub(crate) fn blocked_by(
         &self,
         wait: &Wait<'t>,
@@ -250,7 +251,8 @@ impl<'t> Waits<'t> {
                         turn.is_some_and(|turn| turn.extent().range.contains(point.span.range))
                     });
                     first_effect(workspace, provider.body(), points, &is_blocked).or_else(|| {
-                        // The channel only closes after the `Drop` of the receiver's owner has returned.
+                        // The channel only closes after the `Drop` of the receiver's owner has
+                        // returned.
                         let field = provider.child(0)?.stored_in()?;
                         let drops = workspace.find_functions(&format!("{}::drop", owner(&field)?));
                         in_body(workspace.body(*drops.first()?.bodies.first()?))
@@ -315,7 +317,8 @@ pub(crate) fn serving_loop(node: Node<'_>) -> Option<Node<'_>> {
     around.filter(|node| node.is_loop()).last()
 }
 
-/// Returns the loop or iterator chain that `receive` drives, if it only ends when the channel closes.
+/// Returns the loop or iterator chain that `receive` drives, if it only ends when the channel
+/// closes.
 pub(crate) fn drain_loop<'t>(trees: &'t Trees<'_>, receive: &Operation) -> Option<Node<'t>> {
     let node = trees.node(receive.node);
     if receive.primitive != Primitive::Receiver || !RECEIVES.contains(&receive.name.as_str()) {

@@ -21,12 +21,12 @@ fn cells(file: &SourceFile, line: u32) -> impl Iterator<Item = u32> {
     let start = LineCol { line, column: 1 };
     let rest = &file.text()[file.bytes(TextRange { start, end: start }).start..];
     rest.chars()
-        .take_while(|own| *own != '\n')
-        .scan(1, |next, own| {
-            let width = if own == '\t' {
+        .take_while(|character| *character != '\n')
+        .scan(1, |next, character| {
+            let width = if character == '\t' {
                 4
             } else {
-                own.width().unwrap_or(1) as u32
+                character.width().unwrap_or(1) as u32
             };
             Some(std::mem::replace(next, *next + width))
         })

@@ -53,16 +53,14 @@ pub(super) fn findings(joined: &Joined<'_>) -> Vec<Observed> {
             });
         }
         let Some(run) = &edge.run else { continue };
-        for sample in run
-            .samples
-            .iter()
-            .filter(|own| !own.locks[1..].contains(&own.locks[0]) || edge.wanted == Access::Upgrade)
-        {
+        for sample in run.samples.iter().filter(|sample| {
+            !sample.locks[1..].contains(&sample.locks[0]) || edge.wanted == Access::Upgrade
+        }) {
             let objects = [run.held_idx, 0].map(|at| (sample.process, sample.locks[at]));
             let parties = by_object.entry(objects).or_default();
             if parties
                 .iter()
-                .filter(|own| std::ptr::eq(own.edge, edge))
+                .filter(|party| std::ptr::eq(party.edge, edge))
                 .count()
                 < N_SAMPLES_MAX
             {
@@ -79,7 +77,7 @@ pub(super) fn findings(joined: &Joined<'_>) -> Vec<Observed> {
     let mut found = BTreeMap::new();
     for ring in rings_of(&by_object) {
         let spans = |at: usize| {
-            BTreeSet::from_iter(ring[at % ring.len()].iter().map(|own| own.edge.spans()))
+            BTreeSet::from_iter(ring[at % ring.len()].iter().map(|party| party.edge.spans()))
         };
         for at in 0..ring.len() {
             let next = spans(at + 1);
@@ -113,10 +111,11 @@ pub(super) fn findings(joined: &Joined<'_>) -> Vec<Observed> {
 /// Returns the shortest cycle through each edge, as the values of its edges.
 fn rings_of<Lock: Ord, T>(graph: &BTreeMap<[Lock; 2], Vec<T>>) -> Vec<Vec<&[T]>> {
     let locks = Vec::from_iter(BTreeSet::from_iter(graph.keys().flatten()));
-    let node = |lock: &Lock| locks.partition_point(|own| *own < lock);
+    let node = |lock: &Lock| locks.partition_point(|other| *other < lock);
     let edges = graph.iter().filter(|([from, to], _)| from != to);
-    let edges =
-        BTreeMap::from_iter(edges.map(|([from, to], own)| ((node(from), node(to)), &own[..])));
+    let edges = BTreeMap::from_iter(
+        edges.map(|([from, to], parties)| ((node(from), node(to)), &parties[..])),
+    );
     let rings = rings(locks.len(), &Vec::from_iter(edges.keys().copied()));
     rings
         .iter()
@@ -134,7 +133,7 @@ fn neighbours<T>(ring: &[T]) -> impl Iterator<Item = (&T, &T)> {
 
 /// Returns `false` for a cycle that the source alone has judged, and that the run does not confirm.
 fn needs_run(cycle: &[Party<'_>]) -> bool {
-    cycle.iter().all(|own| own.sample.is_some())
+    cycle.iter().all(|party| party.sample.is_some())
         || neighbours(cycle).any(|(one, next)| {
             !one.edge.is_in_source || one.edge.classes()[1] != next.edge.classes()[0]
         })
@@ -150,9 +149,9 @@ impl<'j> Search<'j> {
         let are_named = edge
             .classes()
             .iter()
-            .all(|own| is_named(self.joined.workspace, own));
+            .all(|class| is_named(self.joined.workspace, class));
         (are_named && !edge.is_in_test)
-            .then(|| edge.classes().map(|own| self.joined.sites.merged(own)))
+            .then(|| edge.classes().map(|class| self.joined.sites.merged(class)))
     }
 
     /// Returns the source's edges that lie on a cycle of merged classes, and that never ran.
@@ -167,7 +166,7 @@ impl<'j> Search<'j> {
         let mut pairs = BTreeMap::from_iter(
             edges
                 .iter()
-                .filter_map(|own| Some((self.merged(own)?, Vec::new()))),
+                .filter_map(|edge| Some((self.merged(edge)?, Vec::new()))),
         );
         for edge in &graph.edges {
             let classes = [edge.from, edge.to].map(|node| sites.merged(&graph.nodes[node].class));
@@ -183,13 +182,14 @@ impl<'j> Search<'j> {
         let witnesses = graph
             .witnesses(workspace, &on_cycles)
             .into_values()
-            .flat_map(|own| own.kept);
-        let certain = witnesses.filter(|own| {
-            own.acquired.assumed.is_none() && !workspace.is_non_production(workspace.body(own.body))
+            .flat_map(|witnesses| witnesses.kept);
+        let certain = witnesses.filter(|witness| {
+            witness.acquired.assumed.is_none()
+                && !workspace.is_non_production(workspace.body(witness.body))
         });
         certain
             .map(Edge::of_source)
-            .filter(|own| !ran.contains(&own.spans()))
+            .filter(|edge| !ran.contains(&edge.spans()))
             .collect()
     }
 
@@ -268,7 +268,7 @@ impl<'j> Search<'j> {
                         .edge
                         .classes()
                         .iter()
-                        .all(|own| !other.edge.classes().contains(own))
+                        .all(|class| !other.edge.classes().contains(class))
             }
             Meeting::Never => false,
         }
@@ -300,15 +300,15 @@ impl<'j> Search<'j> {
                 .gates
                 .iter()
                 .chain([&witness.held])
-                .map(|own| &own.acquisition);
+                .map(|held| &held.acquisition);
             return guards
-                .map(|own| (access(own), Some(sites.merged(&own.lock.class)), None))
+                .map(|guard| (access(guard), Some(sites.merged(&guard.lock.class)), None))
                 .collect();
         };
         let guard = |at: usize| {
             let class = sites
                 .get(run.shape.sites[at])
-                .map(|own| sites.merged(&own.acquisition.lock.class));
+                .map(|located| sites.merged(&located.acquisition.lock.class));
             (run.sites[at].access, class, Some(sample.locks[at]))
         };
         (1..run.sites.len()).map(guard).collect()
@@ -333,15 +333,16 @@ impl<'j> Search<'j> {
     fn key(&self, cycle: &[Party<'_>]) -> BTreeSet<LockClass> {
         cycle
             .iter()
-            .map(|own| self.joined.sites.merged(own.edge.classes()[0]).clone())
+            .map(|party| self.joined.sites.merged(party.edge.classes()[0]).clone())
             .collect()
     }
 
     fn certainty(&self, cycle: &[Party<'_>]) -> Certainty {
-        let mut witnesses = cycle.iter().map(|own| &own.edge.witness);
-        let is_held = |own: &Party<'_>| {
-            own.sample.is_some()
-                || (own.edge.witness.held.must && self.joined.sites.has_run(own.edge.spans()[0]))
+        let mut witnesses = cycle.iter().map(|party| &party.edge.witness);
+        let is_held = |party: &Party<'_>| {
+            party.sample.is_some()
+                || (party.edge.witness.held.must
+                    && self.joined.sites.has_run(party.edge.spans()[0]))
         };
         if has_same_objects(cycle) {
             Certainty::Derived
@@ -360,9 +361,9 @@ impl<'j> Search<'j> {
         let first =
             (0..cycle.len()).min_by_key(|at| (cycle[*at].edge.classes(), cycle[*at].edge.spans()));
         cycle.rotate_left(first.unwrap_or_default());
-        let mut links = Vec::from_iter(neighbours(&cycle).map(|(before, own)| Link {
-            witness: own.edge.witness.clone(),
-            writer: self.writer(before, own),
+        let mut links = Vec::from_iter(neighbours(&cycle).map(|(before, party)| Link {
+            witness: party.edge.witness.clone(),
+            writer: self.writer(before, party),
             others: Vec::new(),
             n_more: 0,
         }));
@@ -386,7 +387,7 @@ impl<'j> Search<'j> {
         }
         let parties = cycle
             .iter()
-            .map(|own| (own.edge, own.sample.map(|own| own.test.as_str())));
+            .map(|party| (party.edge, party.sample.map(|sample| sample.test.as_str())));
         Observed::of(finding, &Vec::from_iter(parties))
     }
 }

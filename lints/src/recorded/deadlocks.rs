@@ -93,7 +93,7 @@ fn observed(joined: &Joined<'_>, parties: &[Stuck], test: &str) -> Option<Observ
 fn lint(joined: &Joined<'_>, parties: &[Stuck]) -> &'static Lint {
     match parties {
         _ if parties.contains(&Stuck::Thread) => &guard_across_await::LINT,
-        _ if parties.iter().any(|own| matches!(own, Stuck::Join(_))) => &wait_cycle::LINT,
+        _ if parties.iter().any(|party| matches!(party, Stuck::Join(_))) => &wait_cycle::LINT,
         [Stuck::Queue(_), _] | [_, Stuck::Queue(_)] => &recursive_read::LINT,
         [Stuck::Guard { held, .. }] => match joined.sites.get(*held) {
             Some(held) if held.acquisition.extent == Extent::Iteration => {

@@ -18,7 +18,7 @@ pub(super) fn findings(joined: &Joined<'_>, config: &Config) -> Vec<Observed> {
         let edge = joined
             .edges
             .iter()
-            .find(|own| has_all(&finding, &own.spans()))?;
+            .find(|edge| has_all(&finding, &edge.spans()))?;
         let test = &edge.run.as_ref()?.samples.first()?.test;
         Some(Observed::of(finding, &[(edge, Some(test))]))
     });

@@ -41,7 +41,12 @@ pub(super) fn of<'a>(sites: &Sites<'a>, record: &'a Record) -> Vec<Edge<'a>> {
             continue;
         };
         let mut frames = vec![(wanted.body, wanted.acquisition.span)];
-        frames.extend(shape.stack.iter().filter_map(|own| sites.body_at(own)));
+        frames.extend(
+            shape
+                .stack
+                .iter()
+                .filter_map(|position| sites.body_at(position)),
+        );
         // The stack has the site again, after the frames of any wrapper with `#[track_caller]`.
         if let Some(site_idx) = frames[1..]
             .iter()
@@ -55,7 +60,7 @@ pub(super) fn of<'a>(sites: &Sites<'a>, record: &'a Record) -> Vec<Edge<'a>> {
         for (held_idx, site_idx) in shape.sites.iter().enumerate().skip(1) {
             let Some(held) = sites
                 .get(*site_idx)
-                .filter(|own| own.site.access != Access::Permit)
+                .filter(|located| located.site.access != Access::Permit)
             else {
                 continue;
             };
@@ -71,7 +76,11 @@ pub(super) fn of<'a>(sites: &Sites<'a>, record: &'a Record) -> Vec<Edge<'a>> {
                 holder.unwrap_or_else(|| (unknown_holder(sites, &frames, held, wanted), false));
             sites.name(&mut witness.held.acquisition, held);
             sites.name(&mut witness.acquired.acquisition, wanted);
-            let all_sites = shape.sites.iter().map(|own| &record.sites[*own]).collect();
+            let all_sites = shape
+                .sites
+                .iter()
+                .map(|site_idx| &record.sites[*site_idx])
+                .collect();
             edges.push(Edge {
                 is_in_test: sites
                     .workspace
@@ -89,11 +98,11 @@ pub(super) fn of<'a>(sites: &Sites<'a>, record: &'a Record) -> Vec<Edge<'a>> {
             });
         }
     }
-    edges.sort_by_key(|own| {
+    edges.sort_by_key(|edge| {
         (
-            own.is_in_test,
-            own.witness.acquired.chain.len(),
-            own.spans(),
+            edge.is_in_test,
+            edge.witness.acquired.chain.len(),
+            edge.spans(),
         )
     });
     edges
@@ -113,21 +122,21 @@ fn holder(
             let Some(guard) = point
                 .held
                 .iter()
-                .find(|own| held.is(&own.acquisition, &own.chain))
+                .find(|guard| held.is(&guard.acquisition, &guard.chain))
             else {
                 continue;
             };
             let effects = sites.workspace.effects(body, point);
             // A summary keeps one acquisition of a lock for all that a callee makes.
-            let has_lock = effects.iter().any(|own| {
-                let (known, ran) = (&own.acquisition, &wanted.acquisition);
-                own.assumed.is_none()
+            let has_lock = effects.iter().any(|effect| {
+                let (known, ran) = (&effect.acquisition, &wanted.acquisition);
+                effect.assumed.is_none()
                     && known.lock.class == ran.lock.class
                     && known.mode == ran.mode
             });
             let effect = effects
                 .into_iter()
-                .find(|own| wanted.is(&own.acquisition, &own.chain));
+                .find(|effect| wanted.is(&effect.acquisition, &effect.chain));
             let is_in_source = has_lock || effect.is_some();
             let acquired = effect.unwrap_or_else(|| effect_through(&frames[..=frame_idx], wanted));
             let witness = Witness {
@@ -144,7 +153,7 @@ fn holder(
                 gates: point
                     .held
                     .iter()
-                    .filter(|own| own.must && *own != guard)
+                    .filter(|gate| gate.must && *gate != guard)
                     .cloned()
                     .collect(),
             };
@@ -164,17 +173,18 @@ fn holder(
     found
 }
 
-/// Returns the points on a frame's line. For a frame at an `.await`, those of its operand count too.
+/// Returns the points on a frame's line. For a frame at an `.await`, those of its operand count
+/// too.
 fn points_at(body: &Body, at: Span) -> impl Iterator<Item = &Point> {
     let line = at.range.start.line;
     let awaited = body
         .points
         .iter()
-        .find(|own| matches!(own.kind, PointKind::Await { at } if at.range.end.line == line));
-    let first = awaited.map_or(line, |own| own.span.range.start.line);
-    body.points
-        .iter()
-        .filter(move |own| own.span.range.start.line <= line && first <= own.span.range.end.line)
+        .find(|point| matches!(point.kind, PointKind::Await { at } if at.range.end.line == line));
+    let first = awaited.map_or(line, |point| point.span.range.start.line);
+    body.points.iter().filter(move |point| {
+        point.span.range.start.line <= line && first <= point.span.range.end.line
+    })
 }
 
 /// Returns the witness for a guard that the source does not follow, such as one in a collection.
@@ -193,12 +203,12 @@ fn unknown_holder(
             .points
             .iter()
             .rev()
-            .filter(|own| own.span.range.end <= at.range.start);
+            .filter(|point| point.span.range.end <= at.range.start);
         let mut effects = earlier.flat_map(|point| sites.workspace.effects(body, point));
         Some((
             frame_idx,
             effects
-                .find(|own| held.is(&own.acquisition, &own.chain))?
+                .find(|effect| held.is(&effect.acquisition, &effect.chain))?
                 .chain,
         ))
     };

@@ -49,9 +49,10 @@ fn reentry(joined: &Joined<'_>, opponents: &Opponents<'_>, edge: &Edge<'_>) -> O
     let same = run
         .samples
         .iter()
-        .find(|own| own.locks[0] == own.locks[run.held_idx]);
-    let [held, wanted] = edge.classes().map(|own| joined.sites.merged(own));
-    // With another key or seed, two shards are one. An iterator takes the next shard under the last.
+        .find(|sample| sample.locks[0] == sample.locks[run.held_idx]);
+    let [held, wanted] = edge.classes().map(|class| joined.sites.merged(class));
+    // With another key or seed, two shards are one. An iterator takes the next shard under the
+    // last.
     let may_be_one_shard = run.sites[0].kind == Kind::Map
         && held == wanted
         && is_named(joined.workspace, held)

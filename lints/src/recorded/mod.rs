@@ -1,6 +1,6 @@
-//! The join of a recorded run with the source. The run knows which acquisitions took one object, and
-//! where stored callbacks lead. The source knows the locks' names, the branches that never ran, and
-//! which code can run at the same time.
+//! The join of a recorded run with the source. The run knows which acquisitions took one object,
+//! and where stored callbacks lead. The source knows the locks' names, the branches that never ran,
+//! and which code can run at the same time.
 
 #[expect(clippy::disallowed_methods, reason = "columns count characters")]
 mod columns;
@@ -78,8 +78,8 @@ impl<'a> Joined<'a> {
             .workspace
             .bodies()
             .iter()
-            .filter(|own| !self.workspace.is_non_production(own));
-        let all = BTreeSet::from_iter(bodies.flat_map(|own| &own.points).filter_map(|point| {
+            .filter(|body| !self.workspace.is_non_production(body));
+        let all = BTreeSet::from_iter(bodies.flat_map(|body| &body.points).filter_map(|point| {
             match &point.kind {
                 PointKind::Acquire(own) if own.family != LockFamily::Cell => Some(own.span),
                 _ => None,
@@ -98,15 +98,17 @@ impl<'a> Joined<'a> {
         )
     }
 
-    /// Returns a remark on the lines that nested locks or suspended a guard outside the analysed code.
+    /// Returns a remark on the lines that nested locks or suspended a guard outside the analysed
+    /// code.
     #[must_use]
     pub fn unread(&self) -> Option<String> {
-        let nested = self.record.nestings.keys().flat_map(|own| &own.sites);
+        let nested = self.record.nestings.keys().flat_map(|shape| &shape.sites);
         let unread = nested
             .chain(self.record.suspended.keys())
-            .filter(|own| self.sites.get(**own).is_none());
-        let positions = unread.map(|own| &self.record.sites[*own].position);
-        let lines = BTreeSet::from_iter(positions.map(|own| (&own.file, own.at.line)));
+            .filter(|site_idx| self.sites.get(**site_idx).is_none());
+        let positions = unread.map(|site_idx| &self.record.sites[*site_idx].position);
+        let lines =
+            BTreeSet::from_iter(positions.map(|position| (&position.file, position.at.line)));
         let (file, line) = lines.last()?;
         Some(format!(
             "recorded lines that are not judged, because the analysis lacks their code: {}, such as {file}:{line}",
@@ -118,7 +120,7 @@ impl<'a> Joined<'a> {
     #[must_use]
     pub fn doubt(&self) -> Option<String> {
         let mut sites = self.record.sites.iter();
-        if sites.all(|own| own.kind == Kind::Once || own.access == Access::Permit) {
+        if sites.all(|site| site.kind == Kind::Once || site.access == Access::Permit) {
             return Some("the recorded run acquired no lock".to_owned());
         }
         let cut = "the record was cut, because too many objects or threads nested locks";
@@ -131,11 +133,11 @@ impl<'a> Joined<'a> {
     pub fn missing_nestings(&self) -> Vec<String> {
         let line = |witness: &Witness| {
             let [held, acquired] =
-                [&witness.held.acquisition, &witness.acquired.acquisition].map(|own| {
-                    let file = &self.workspace.file(own.span.file).path;
+                [&witness.held.acquisition, &witness.acquired.acquisition].map(|acquisition| {
+                    let file = &self.workspace.file(acquisition.span.file).path;
                     format!(
                         "`{}` ({file}:{})",
-                        own.lock.class, own.span.range.start.line
+                        acquisition.lock.class, acquisition.span.range.start.line
                     )
                 });
             format!("only the run has {held} -> {acquired}")
@@ -169,7 +171,7 @@ impl<'a> Joined<'a> {
                 let ran = known
                     .steps
                     .iter()
-                    .filter(|own| observed.ran.contains_key(&own.place.span));
+                    .filter(|step| observed.ran.contains_key(&step.place.span));
                 Reverse((ran.count(), is_recorded(known)))
             });
             if let Some(known) = known {
@@ -196,13 +198,13 @@ impl<'a> Joined<'a> {
             self.graph
                 .edges
                 .iter()
-                .map(|own| (class(own.from), class(own.to))),
+                .map(|edge| (class(edge.from), class(edge.to))),
         );
         let mut all: BTreeMap<[Span; 2], Option<&Witness>> = BTreeMap::new();
         for edge in self
             .edges
             .iter()
-            .filter(|own| !own.is_in_test && !own.has_once_cell())
+            .filter(|edge| !edge.is_in_test && !edge.has_once_cell())
         {
             let [from, to] = edge.classes();
             // The graph leaves out tests, and so the locks that their callbacks take.
@@ -210,7 +212,7 @@ impl<'a> Joined<'a> {
                 .run
                 .as_ref()
                 .and_then(|run| self.sites.get(run.shape.sites[0]));
-            if from != to && wanted.is_some_and(|own| !own.body.is_test) {
+            if from != to && wanted.is_some_and(|located| !located.body.is_test) {
                 let missing = all.entry(edge.spans()).or_insert(Some(&edge.witness));
                 missing.take_if(|_| edge.is_in_source || known.contains(&(from, to)));
             }
@@ -233,15 +235,15 @@ pub fn is_recorded(finding: &Finding) -> bool {
 /// Returns `true` if the finding is about these acquisitions. Those of its opponent do not count.
 fn has_all(finding: &Finding, acquisitions: &[Span]) -> bool {
     let mut steps = finding.story().0;
-    steps.retain(|own| finding.raised_by.as_ref() != Some(*own));
+    steps.retain(|step| finding.raised_by.as_ref() != Some(*step));
     acquisitions
         .iter()
-        .all(|span| steps.iter().any(|own| own.place.span == *span))
+        .all(|span| steps.iter().any(|step| step.place.span == *span))
 }
 
 fn mark_steps(finding: &mut Finding, sites: &Sites<'_>, ran: &BTreeMap<Span, String>) {
     let steps = finding.steps.iter_mut().chain(&mut finding.raised_by);
-    for step in steps.filter(|own| !own.message.contains(RAN) && !own.only_marks_primary()) {
+    for step in steps.filter(|step| !step.message.contains(RAN) && !step.only_marks_primary()) {
         let text = step
             .message
             .trim_end_matches(NOT_RUN)

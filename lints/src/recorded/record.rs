@@ -1,7 +1,8 @@
 //! Reads and merges the files that recorded processes write.
 //!
-//! Version 1 has the heading `cargo interlock record 1`, and then one fact a line, with tabs between
-//! its fields. Numbers hold within one file. A last line without a line end was cut off, and is ignored.
+//! Version 1 has the heading `cargo interlock record 1`, and then one fact a line, with tabs
+//! between its fields. Numbers hold within one file. A last line without a line end was cut off,
+//! and is ignored.
 //!
 //! | fact | fields |
 //! | --- | --- |
@@ -158,7 +159,7 @@ impl Record {
         for (shape, samples) in process
             .shapes
             .into_values()
-            .filter(|(_, own)| !own.is_empty())
+            .filter(|(_, samples)| !samples.is_empty())
         {
             self.nestings.entry(shape).or_default().extend(samples);
         }
@@ -189,11 +190,11 @@ impl Record {
                 let (sites, locks): (Vec<u32>, _) = pairs(locks)?.into_iter().unzip();
                 let sites: Vec<usize> = sites
                     .iter()
-                    .map(|own| process.sites.get(own).copied())
+                    .map(|site| process.sites.get(site).copied())
                     .collect::<Option<_>>()?;
                 let (shape, samples) = process.shapes.entry(shape).or_default();
                 shape.sites =
-                    Some(sites).filter(|own| samples.is_empty() || *own == shape.sites)?;
+                    Some(sites).filter(|sites| samples.is_empty() || *sites == shape.sites)?;
                 samples.push(Sample {
                     test: test.to_owned(),
                     process: self.n_processes,
@@ -204,7 +205,7 @@ impl Record {
             ["stack", shape, ref frames @ ..] => {
                 let stack = frames
                     .iter()
-                    .filter_map(|own| Position::parse(own))
+                    .filter_map(|frame| Position::parse(frame))
                     .collect();
                 process.shapes.entry(shape).or_default().0.stack = stack;
             }
@@ -217,7 +218,7 @@ impl Record {
             ["stuck", test, ref parties @ ..] => {
                 let parties = parties
                     .iter()
-                    .map(|own| process.stuck(own))
+                    .map(|party| process.stuck(party))
                     .collect::<Option<_>>()?;
                 self.deadlocks.insert(parties, test.to_owned());
                 self.has_hung = true;
@@ -259,8 +260,8 @@ impl Process<'_> {
 
 /// Parses `1:2 3:4`. The list is never empty.
 fn pairs(text: &str) -> Option<Vec<(u32, u32)>> {
-    let pair = |own: &str| {
-        let (first, second) = own.split_once(':')?;
+    let pair = |text: &str| {
+        let (first, second) = text.split_once(':')?;
         first.parse().ok().zip(second.parse().ok())
     };
     text.split(' ').map(pair).collect()
@@ -275,11 +276,11 @@ impl Position {
         }
         let (rest, last) = last_number(text)?;
         let ((file, line), column) =
-            last_number(rest).map_or(((rest, last), u32::MAX), |own| (own, last));
+            last_number(rest).map_or(((rest, last), u32::MAX), |line| (line, last));
 
         let mut parts = Vec::new();
-        for part in file.split(['/', '\\']).filter(|own| *own != ".") {
-            if part != ".." || parts.pop_if(|own| *own != "..").is_none() {
+        for part in file.split(['/', '\\']).filter(|part| *part != ".") {
+            if part != ".." || parts.pop_if(|parent| *parent != "..").is_none() {
                 parts.push(part);
             }
         }
@@ -302,7 +303,7 @@ impl Access {
             Reentrant,
             Permit,
         ];
-        all.into_iter().find(|own| format!("{own:?}") == text)
+        all.into_iter().find(|access| format!("{access:?}") == text)
     }
 
     /// Returns `true` if this access may wait for another thread's guard.
@@ -333,14 +334,14 @@ impl Sample {
         (self.process, self.clock[0].0) == (other.process, other.clock[0].0)
     }
 
-    /// Returns `true` if spawns and joins keep the two from running at the same time. One thread's own
-    /// order does not count, because a test's calls stand for those of many callers.
+    /// Returns `true` if spawns and joins keep the two from running at the same time. One thread's
+    /// own order does not count, because a test's calls stand for those of many callers.
     pub(super) fn is_ordered_with(&self, other: &Sample) -> bool {
         let follows = |later: &Sample, (actor, epoch): (u32, u32)| {
             later
                 .clock
                 .iter()
-                .any(|own| own.0 == actor && own.1 >= epoch)
+                .any(|entry| entry.0 == actor && entry.1 >= epoch)
         };
         self.process == other.process
             && !self.has_actor_of(other)

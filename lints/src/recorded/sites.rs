@@ -1,4 +1,5 @@
-//! Finds the source's acquisition for each recorded site, and the lock classes that were one object.
+//! Finds the source's acquisition for each recorded site, and the lock classes that were one
+//! object.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -59,7 +60,7 @@ pub fn lock_names(workspace: &Workspace) -> String {
     let line = |(span, LockRef { class, path }): (Span, &LockRef)| {
         let is_static = path
             .as_ref()
-            .is_some_and(|own| matches!(own.root, Root::Static(_)));
+            .is_some_and(|path| matches!(path.root, Root::Static(_)));
         let mark = if is_static { "\tstatic" } else { "" };
         let (file, at) = (workspace.file(span.file), span.range.start);
         let (line, column) = (at.line, columns::in_cells(file, at));
@@ -115,7 +116,7 @@ impl<'a> Sites<'a> {
             .located
             .iter()
             .flatten()
-            .map(|own| own.acquisition.span)
+            .map(|located| located.acquisition.span)
             .collect();
         sites.merge_classes(record);
         sites
@@ -164,7 +165,7 @@ impl<'a> Sites<'a> {
                         .is_during_construction(body.id, at, &lock.class)
             },
         );
-        writers.min_by_key(|own| own.acquisition.span)
+        writers.min_by_key(|writer| writer.acquisition.span)
     }
 
     /// Returns the innermost body at a position, and the span of the character there.
@@ -175,8 +176,8 @@ impl<'a> Sites<'a> {
         };
         let bodies = self.bodies.get(position.file.as_str())?.iter().rev();
         let body = bodies
-            .filter(|own| own.span.range.contains(point))
-            .max_by_key(|own| own.span.range.start)?;
+            .filter(|body| body.span.range.contains(point))
+            .max_by_key(|body| body.span.range.start)?;
         let column = if position.at.column == u32::MAX {
             1
         } else {
@@ -207,24 +208,25 @@ impl<'a> Sites<'a> {
         let (body, span) = self.caller_at(&site.position)?;
         let trees = self.workspace.trees();
         let is_iterated = |value: &Span| {
-            loop_span(&trees, body, *value).is_some_and(|own| own.range.start == span.range.start)
+            loop_span(&trees, body, *value).is_some_and(|turn| turn.range.start == span.range.start)
         };
         let acquisitions = body
             .points
             .iter()
-            .filter(|own| matches!(own.kind, PointKind::Acquire(_)));
+            .filter(|point| matches!(point.kind, PointKind::Acquire(_)));
         let span = acquisitions
-            .map(|own| own.span)
+            .map(|point| point.span)
             .find(is_iterated)
             .unwrap_or(span);
 
         let near = body
             .points
             .iter()
-            .filter(|own| own.span.range.contains(span.range));
+            .filter(|point| point.span.range.contains(span.range));
         let known = near.filter(|_| site.kind != Kind::Once).find_map(|point| {
             let mut effects = self.workspace.effects(body, point).into_iter();
-            let effect = effects.find(|own| is_site(site, span, &own.acquisition, &own.chain))?;
+            let effect =
+                effects.find(|effect| is_site(site, span, &effect.acquisition, &effect.chain))?;
             Some(Acquisition {
                 span: effect.begins_at(),
                 ..Acquisition::clone(&effect.acquisition)
@@ -238,8 +240,8 @@ impl<'a> Sites<'a> {
         })
     }
 
-    /// Merges the named classes that took one object. A site without a name gets that of the sites with
-    /// which it shares objects, if they agree.
+    /// Merges the named classes that took one object. A site without a name gets that of the sites
+    /// with which it shares objects, if they agree.
     fn merge_classes(&mut self, record: &Record) {
         let named = |site_idx: usize| {
             let class = &self.located[site_idx].as_ref()?.acquisition.lock.class;
@@ -249,7 +251,7 @@ impl<'a> Sites<'a> {
             record
                 .same
                 .iter()
-                .map(|(one, other)| [*one, *other].map(|own| (own, named(own)))),
+                .map(|(one, other)| [*one, *other].map(|site_idx| (site_idx, named(site_idx)))),
         );
         let mut neighbours: BTreeMap<usize, BTreeSet<LockClass>> = BTreeMap::new();
         for pair in pairs {
@@ -269,7 +271,8 @@ impl<'a> Sites<'a> {
         }
 
         for (site_idx, mut classes) in neighbours {
-            let agree = BTreeSet::from_iter(classes.iter().map(|own| self.merged(own))).len() == 1;
+            let agree =
+                BTreeSet::from_iter(classes.iter().map(|class| self.merged(class))).len() == 1;
             if let (true, Some(class), Some(located)) =
                 (agree, classes.pop_first(), &mut self.located[site_idx])
             {
@@ -294,7 +297,7 @@ fn is_site(site: &Site, at: Span, acquisition: &Acquisition, chain: &[ChainStep]
     let mut spans = chain.iter().map(|call| call.span).chain([acquisition.span]);
     // A wrapper or a macro has one line for several locks, which their types tell apart.
     let guarded = acquisition.guarded.filter(|_| site.kind != Kind::Map);
-    let name = guarded.and_then(|own| own.as_str().rsplit("::").next());
+    let name = guarded.and_then(|path| path.as_str().rsplit("::").next());
     acquisition.family != LockFamily::Cell
         && spans.any(|span| (span.file, span.range.start) == (at.file, at.range.start))
         && name.is_none_or(|name| site.guarded.contains(name))

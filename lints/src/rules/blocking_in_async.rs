@@ -324,7 +324,7 @@ fn has_own_thread(trees: &Trees<'_>, body: &Body) -> bool {
 
 fn runs_alone(trees: &Trees<'_>, body: &Body, budget: &CallBudget<'_>) -> bool {
     let workspace = trees.workspace();
-    let is_root = trees.of(body.id).is_some_and(|own| match own.parent() {
+    let is_root = trees.of(body.id).is_some_and(|code| match code.parent() {
         Some(call) => call.name() == "block_on",
         None => body.item.ends_with("::main"),
     });

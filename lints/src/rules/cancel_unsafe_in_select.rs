@@ -8,7 +8,7 @@ use interlock_source::{Node, NodeKind, Primitive, Trees};
 use crate::findings::finding::place_of;
 use crate::queries::calls::callers;
 use crate::queries::polled::{
-    Reached, awaits, bound_to, is_timeout, leaves, polling_functions, reach, rivals,
+    Reached, awaits, bound_to, is_timeout, leaves, other_branches, polling_functions, reach,
     timeout_handler,
 };
 use crate::queries::retries::is_retried;
@@ -18,9 +18,10 @@ use crate::{Certainty, Finding, Level, LintContext, Subject, declare_lint};
 
 declare_lint! {
     /// ## What it finds
-    /// A `select!` or `timeout` that a loop repeats drops a future that has made progress: inside `read_exact`,
-    /// `read_line` or `write_all`, or at an await after it received or popped a value. Also any
-    /// cancelled future that restores a permit, counter, flag or entry only after an await.
+    /// A `select!` or `timeout` that a loop repeats drops a future that has made progress: inside
+    /// `read_exact`, `read_line` or `write_all`, or at an await after it received or popped a
+    /// value. Also any cancelled future that restores a permit, counter, flag or entry only after
+    /// an await.
     ///
     /// ## Why it matters
     /// Messages vanish, streams lose their framing, and limits fill up for good, all without an
@@ -122,13 +123,13 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
 /// Returns the cancellation at a `select!` branch or a `timeout` call.
 fn raced<'t>(trees: &'t Trees<'_>, node: Node<'t>) -> Option<Cancellation<'t>> {
     let turn = || {
-        let repeated = node.enclosing().find(|own| own.is_loop());
+        let repeated = node.enclosing().find(|outer| outer.is_loop());
         let is_repeated = |_: &Node<'_>| callers(trees, node).any(repeats_on_one_object);
         repeated.or_else(|| node.scope().last_child().filter(is_repeated))
     };
     let (future, cause, turn) = if is_timeout(node) {
         let goes_on = |turn: &Node<'_>| {
-            turn.is_loop() && timeout_handler(node).is_some_and(|own| !leaves(own, *turn))
+            turn.is_loop() && timeout_handler(node).is_some_and(|handler| !leaves(handler, *turn))
         };
         let retried = || {
             let code = node.scope().last_child();
@@ -141,8 +142,8 @@ fn raced<'t>(trees: &'t Trees<'_>, node: Node<'t>) -> Option<Cancellation<'t>> {
         )
     } else if node.kind() == NodeKind::SelectArm {
         let turn = turn();
-        let causes = || rivals(node).filter(|rival| !is_stop(*rival));
-        let resumed = turn.and_then(|turn| causes().find(|rival| !leaves(*rival, turn)));
+        let causes = || other_branches(node).filter(|other| !is_stop(*other));
+        let resumed = turn.and_then(|turn| causes().find(|other| !leaves(*other, turn)));
         node.child(1)?;
         (
             node.child(0)?,
@@ -167,8 +168,10 @@ fn raced<'t>(trees: &'t Trees<'_>, node: Node<'t>) -> Option<Cancellation<'t>> {
 
 /// Returns `true` if a loop repeats `call` with the same receiver or first argument.
 fn repeats_on_one_object(call: Node<'_>) -> bool {
-    let turn = call.enclosing().find(|own| own.is_loop());
-    let root = call.child(0).and_then(|own| Object::of(own, &[])?.variable);
+    let turn = call.enclosing().find(|outer| outer.is_loop());
+    let root = call
+        .child(0)
+        .and_then(|operand| Object::of(operand, &[])?.variable);
     turn.zip(root)
         .is_some_and(|(turn, root)| !turn.contains(root))
 }
@@ -187,7 +190,10 @@ fn is_stop(arm: Node<'_>) -> bool {
 
 /// Returns the cancellations of tasks that are aborted by the function that spawns them.
 fn aborted<'t>(trees: &'t Trees<'_>) -> impl Iterator<Item = Cancellation<'t>> {
-    let aborts = trees.operations().iter().filter(|own| own.name == "abort");
+    let aborts = trees
+        .operations()
+        .iter()
+        .filter(|operation| operation.name == "abort");
     aborts.filter_map(|abort| {
         let (spawn, cause) = (creation(trees, abort)?, trees.node(abort.node));
         let is_own = spawn.precedes(cause) && !trees.workspace().is_non_production(cause.body());
@@ -208,7 +214,8 @@ fn outlives(reached: &Reached<'_>, code: Node<'_>) -> bool {
     })
 }
 
-/// Returns the bytes or the value that the future has taken from an object which the next turn uses.
+/// Returns the bytes or the value that the future has taken from an object which the next turn
+/// uses.
 fn lost_progress<'t>(trees: &'t Trees<'_>, cancellation: &Cancellation<'t>) -> Option<Loss<'t>> {
     let turn = cancellation.turn?;
     let code = [cancellation.future]
@@ -216,7 +223,7 @@ fn lost_progress<'t>(trees: &'t Trees<'_>, cancellation: &Cancellation<'t>) -> O
         .chain(sent_value(cancellation));
     let is_progress = |node| transfers(node) || fills_own_buffer(node) || takes(node);
     let found = code.flat_map(|code| reach(trees, code, is_progress));
-    let mut found = found.filter(|own| outlives(own, turn));
+    let mut found = found.filter(|progress| outlives(progress, turn));
     found.find_map(|start| {
         let name = start.node.name();
         let (pause, message) = if !takes(start.node) {
@@ -244,7 +251,7 @@ fn lost_progress<'t>(trees: &'t Trees<'_>, cancellation: &Cancellation<'t>) -> O
 /// Returns the definition of the variable that a branch sends, if nothing else uses the value. A
 /// send that is raced against a timer is given up on purpose.
 fn sent_value<'t>(cancellation: &Cancellation<'t>) -> Option<Node<'t>> {
-    let send = Some(cancellation.future).filter(|own| own.name() == "send")?;
+    let send = Some(cancellation.future).filter(|future| future.name() == "send")?;
     let value = send.child(1)?;
     let is_timed = is_timeout(cancellation.cause) || cancellation.cause.child(0)?.name() == "sleep";
     let is_only_use = value.binding()?.uses().count() == 1;
@@ -254,9 +261,9 @@ fn sent_value<'t>(cancellation: &Cancellation<'t>) -> Option<Node<'t>> {
 /// Returns `true` for a read that appends to a buffer in a local variable.
 fn fills_own_buffer(node: Node<'_>) -> bool {
     let local = |buffer: Node<'_>| {
-        buffer.definition().is_some_and(|own| {
+        buffer.definition().is_some_and(|value| {
             matches!(
-                own.kind(),
+                value.kind(),
                 NodeKind::Call | NodeKind::Macro | NodeKind::Tuple
             )
         })
@@ -266,8 +273,8 @@ fn fills_own_buffer(node: Node<'_>) -> bool {
         "read_buf" if node.enclosing().any(Node::is_loop) => node.last_child(),
         "read" => node
             .child(1)
-            .filter(|own| own.kind() == NodeKind::Index)
-            .and_then(|own| own.child(0)),
+            .filter(|buffer| buffer.kind() == NodeKind::Index)
+            .and_then(|slice| slice.child(0)),
         _ => None,
     };
     buffer.is_some_and(local) && is_polled(node)
@@ -280,9 +287,9 @@ fn transfers(node: Node<'_>) -> bool {
 
 /// Returns `true` if the result of `call` is polled as a future.
 fn is_polled(call: Node<'_>) -> bool {
-    let future = bound_to(call).and_then(|own| own.uses().last());
-    future.unwrap_or(call).parent().is_some_and(|own| {
-        matches!(own.kind(), NodeKind::Await | NodeKind::SelectArm) || is_timeout(own)
+    let future = bound_to(call).and_then(|variable| variable.uses().last());
+    future.unwrap_or(call).parent().is_some_and(|user| {
+        matches!(user.kind(), NodeKind::Await | NodeKind::SelectArm) || is_timeout(user)
     })
 }
 
@@ -339,7 +346,7 @@ fn lost_undo<'t>(trees: &'t Trees<'_>, cancellation: &Cancellation<'t>) -> Optio
     let changes = reach(trees, cancellation.future, |node| change(node).is_some());
     let mut shared = changes
         .iter()
-        .filter(|own| outlives(own, cancellation.future));
+        .filter(|change| outlives(change, cancellation.future));
     shared.find_map(|start| {
         let (object, (_, opposite)) = (start.object()?, change(start.node)?);
         let undoes = |undo: &&Reached<'t>| {
@@ -348,8 +355,8 @@ fn lost_undo<'t>(trees: &'t Trees<'_>, cancellation: &Cancellation<'t>) -> Optio
         };
         let pause = changes.iter().filter(undoes).find_map(|undo| {
             let (first, last) = start.frames().zip(undo.frames()).find(|(a, b)| a != b)?;
-            let mut pauses = awaits(first.scope()).filter(|own| !own.contains(first));
-            pauses.find(|own| first.precedes(*own) && own.precedes(last))
+            let mut pauses = awaits(first.scope()).filter(|pause| !pause.contains(first));
+            pauses.find(|pause| first.precedes(*pause) && pause.precedes(last))
         })?;
         Some(Loss {
             start: start.clone(),

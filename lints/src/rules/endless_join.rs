@@ -81,7 +81,8 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
     }
 }
 
-/// Reports the join of a task without an exit, after a signal or in a function that stops something.
+/// Reports the join of a task without an exit, after a signal or in a function that stops
+/// something.
 fn endless_task(trees: &Trees<'_>, task: Task<'_>, join: Node<'_>) -> Option<Finding> {
     if !task.spawn.runs_forever {
         return None;
@@ -117,7 +118,8 @@ fn endless_task(trees: &Trees<'_>, task: Task<'_>, join: Node<'_>) -> Option<Fin
     Some(finding.with_help("abort the task before the join, or let its loop see a stop signal"))
 }
 
-/// Reports `waiter`, which needs the loop of `receive` to end, if it keeps a sender of that channel.
+/// Reports `waiter`, which needs the loop of `receive` to end, if it keeps a sender of that
+/// channel.
 fn open_channel<'t>(
     trees: &'t Trees<'_>,
     receive: &Operation,
@@ -166,7 +168,8 @@ fn open_channel<'t>(
     })
 }
 
-/// Returns `sender`, or a variable with its clone or a struct around it, if that is alive at `waiter`.
+/// Returns `sender`, or a variable with its clone or a struct around it, if that is alive at
+/// `waiter`.
 fn kept_variable<'t>(sender: Node<'t>, waiter: Node<'t>) -> Option<Node<'t>> {
     let holders = sender
         .uses()

@@ -6,8 +6,8 @@ use interlock_source::{LockFamily, Mode, Node, NodeKind, Primitive, Trees, Wait}
 
 use crate::findings::finding::place_of;
 use crate::queries::polled::{
-    Reached, awaits, bound_to, branch_polling, is_timeout, leaves, polling_functions, reach,
-    rivals, timeout_handler,
+    Reached, awaits, bound_to, branch_polling, is_timeout, leaves, other_branches,
+    polling_functions, reach, timeout_handler,
 };
 use crate::queries::siblings::{Blocked, blocked_siblings, is_buffer};
 use crate::{Certainty, Finding, Level, LintContext, Subject, declare_lint};
@@ -106,7 +106,10 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
 }
 
 fn blocked_finding(blocked: &Blocked<'_>) -> Finding {
-    let lock = blocked.holder.object().map_or("lock", |own| own.name());
+    let lock = blocked
+        .holder
+        .object()
+        .map_or("lock", |object| object.name());
     let assumption = Certainty::Assumed(format!("`{lock}` is contended when the task blocks"));
     let message = format!("the task blocks for `{lock}` behind a future that it no longer polls");
     Finding::new(&LINT, assumption, place_of(blocked.block.node), message)
@@ -122,11 +125,13 @@ fn blocked_finding(blocked: &Blocked<'_>) -> Finding {
 /// Returns the pause of the future that the variable `poll` lends to a `select!` or `timeout`.
 fn paused_future(poll: Node<'_>) -> Option<Pause<'_>> {
     let binding = poll.binding()?;
-    let lent = poll.parent().filter(|own| own.name() == "as_mut");
+    let lent = poll.parent().filter(|user| user.name() == "as_mut");
     let poller = lent.unwrap_or(poll).parent()?;
     let is_polled_once = matches!(poller.name(), "poll" | "now_or_never" | "poll_immediate");
     let mut meanwhile: Vec<Node<'_>> = match poller.kind() {
-        NodeKind::SelectArm => rivals(poller).filter_map(Node::last_child).collect(),
+        NodeKind::SelectArm => other_branches(poller)
+            .filter_map(Node::last_child)
+            .collect(),
         _ if is_timeout(poller) => vec![timeout_handler(poller)?],
         _ if is_polled_once => Vec::new(),
         _ => return None,
@@ -136,20 +141,24 @@ fn paused_future(poll: Node<'_>) -> Option<Pause<'_>> {
     let future = creation(poll)?;
     let scope = binding
         .enclosing()
-        .find(|own| own.kind() == NodeKind::Block)?;
-    let inside = || poll.enclosing().take_while(|own| *own != scope);
-    let repeats = inside().find(|own| own.is_loop());
+        .find(|outer| outer.kind() == NodeKind::Block)?;
+    let inside = || poll.enclosing().take_while(|outer| *outer != scope);
+    let repeats = inside().find(|outer| outer.is_loop());
     let is_borrowed =
         lent.or(repeats).is_some() || binding.uses().nth(1).is_some() || poll.is_borrowed();
 
     let goes_on = |handler: &Node<'_>| match repeats {
         Some(_) => handler
             .descendants()
-            .any(|own| own.kind() == NodeKind::Break),
+            .any(|node| node.kind() == NodeKind::Break),
         None => !leaves(*handler, scope),
     };
     if is_polled_once || poller.kind() == NodeKind::SelectArm && meanwhile.iter().any(goes_on) {
-        meanwhile.extend(scope.children().filter(|own| own.id() > poll.id()));
+        meanwhile.extend(
+            scope
+                .children()
+                .filter(|statement| statement.id() > poll.id()),
+        );
     }
     is_borrowed.then_some(Pause {
         poll,
@@ -177,7 +186,11 @@ fn paused_stream<'t>(trees: &'t Trees<'_>, poll: Node<'t>) -> Option<Pause<'t>> 
             arms.filter_map(Node::last_child).collect()
         }
         ("next" | "try_next", NodeKind::Await) => {
-            vec![poll.enclosing().find(|own| own.is_loop())?.last_child()?]
+            vec![
+                poll.enclosing()
+                    .find(|outer| outer.is_loop())?
+                    .last_child()?,
+            ]
         }
         (name, _) if CONSUMERS.contains(&name) => vec![poll.last_child()?],
         _ => return None,
@@ -226,7 +239,7 @@ fn members<'t>(trees: &'t Trees<'_>, stream: Node<'t>) -> Option<Vec<Node<'t>>> 
                     .last_child()?
                     .own_descendants();
                 result
-                    .any(|own| is_buffer(own.name()))
+                    .any(|node| is_buffer(node.name()))
                     .then(|| vec![stream])
             }
             _ => members(trees, stream.child(0)?),
@@ -265,13 +278,13 @@ fn is_stuck(pause: &Pause<'_>, wait: &Reached<'_>) -> bool {
     let is_raced = |frame: Node<'_>| {
         let mut around = frame
             .ancestors()
-            .take_while(|own| !own.contains(pause.poll));
+            .take_while(|outer| !outer.contains(pause.poll));
         branch_polling(frame).is_some() || around.any(is_timeout)
     };
     let is_bounded = wait.frames().any(is_raced);
     // `reentrant-lock` decides on locks in the handlers of a borrowed future, path by path.
-    let is_statement = |own: &Node<'_>| {
-        own.parent()
+    let is_statement = |node: &Node<'_>| {
+        node.parent()
             .is_some_and(|block| block.kind() == NodeKind::Block)
     };
     let is_in_handler = pause.poll.binding().is_some()
@@ -279,16 +292,17 @@ fn is_stuck(pause: &Pause<'_>, wait: &Reached<'_>) -> bool {
             .poll
             .ancestors()
             .find(is_statement)
-            .is_some_and(|own| own.contains(at));
+            .is_some_and(|statement| statement.contains(at));
     let is_reported = lock_mode(wait.node).is_some() && is_in_handler;
 
     // Any use of the future's variable may poll or drop it.
-    let is_polling = |own: &Node<'_>| own.kind() == NodeKind::Await || own.name().ends_with("join");
+    let is_polling =
+        |node: &Node<'_>| node.kind() == NodeKind::Await || node.name().ends_with("join");
     let statement = at.ancestors().find(is_polling);
     let mut uses = pause.poll.binding().into_iter().flat_map(Node::uses);
-    let is_resumed = uses.any(|own| {
-        let is_later = own.id() > pause.poll.id();
-        is_later && (own.precedes(at) || statement.is_some_and(|wait| wait.contains(own)))
+    let is_resumed = uses.any(|used| {
+        let is_later = used.id() > pause.poll.id();
+        is_later && (used.precedes(at) || statement.is_some_and(|wait| wait.contains(used)))
     });
     let is_unpolled = bound_to(at).is_some();
     !(is_member || is_bounded || is_reported || is_resumed || is_unpolled)
@@ -323,11 +337,11 @@ fn finding<'t>(trees: &'t Trees<'_>, pause: &Pause<'t>) -> Option<Finding> {
         .filter(|wait| is_stuck(pause, wait))
         .find_map(|wait| {
             let object = wait.object()?;
-            let is_read = |own: &Reached<'_>| lock_mode(own.node) == Some(Mode::Shared);
+            let is_read = |queued: &Reached<'_>| lock_mode(queued.node) == Some(Mode::Shared);
             let mut same = holders
                 .iter()
-                .filter(|own| own.object().as_ref() == Some(&object));
-            let holder = same.find(|own| !(is_read(own) && is_read(&wait)))?;
+                .filter(|holder| holder.object().as_ref() == Some(&object));
+            let holder = same.find(|holder| !(is_read(holder) && is_read(&wait)))?;
             Some((holder, wait, object.to_string()))
         })?;
 

@@ -240,7 +240,7 @@ fn need_of<'t>(
     }
 
     let operation = |id: NodeId| trees.operations_at(trees.node(id)).first();
-    let send = || operation(call.id()).filter(|own| own.name.contains("send"));
+    let send = || operation(call.id()).filter(|operation| operation.name.contains("send"));
     let is_useless = match state {
         State::Closed(object) => {
             has_verb(call.name(), &["acquire", "send", "write"])

@@ -113,17 +113,18 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
             });
         let (mut found, n_before) = (Vec::from_iter(found), suppressed.len());
         let is_allowed = |at: &Span| is_allowed(context.workspace, &LINT, *at);
-        let primaries = found.iter().map(|(_, own)| own.primary.span);
+        let primaries = found.iter().map(|(_, finding)| finding.primary.span);
         suppressed.acquired.extend(primaries.filter(is_allowed));
 
         // A comment at an acquisition covers every cycle through it, so comments at holders are
         // applied only to the cycles that are left.
         let are_holders_next = suppressed.len() == n_before;
-        let covered = found.extract_if(.., |(locks, own)| {
+        let covered = found.extract_if(.., |(locks, finding)| {
             if !are_holders_next {
-                return is_allowed(&own.primary.span) || point_to_any(own, &suppressed.acquired);
+                return is_allowed(&finding.primary.span)
+                    || point_to_any(finding, &suppressed.acquired);
             }
-            let held = Vec::from_iter(holder_spans(own).flatten().filter(is_allowed));
+            let held = Vec::from_iter(holder_spans(finding).flatten().filter(is_allowed));
             for lock in locks {
                 suppressed
                     .held
@@ -131,9 +132,9 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
             }
             !held.is_empty()
         });
-        findings.extend(covered.map(|(_, own)| own));
+        findings.extend(covered.map(|(_, finding)| finding));
         if suppressed.len() == n_before {
-            findings.extend(found.into_iter().map(|(_, own)| own));
+            findings.extend(found.into_iter().map(|(_, finding)| finding));
             break;
         }
     }
@@ -144,8 +145,8 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
 /// Moves the primary location to one of `acquisitions`. Returns `false` if no thread waits at any.
 fn point_to_any(finding: &mut Finding, acquisitions: &BTreeSet<Span>) -> bool {
     let mut steps = finding.steps.iter();
-    let step = steps.find(|own| own.ends_thread() && acquisitions.contains(&own.place.span));
-    step.inspect(|own| finding.primary = own.place.clone())
+    let step = steps.find(|step| step.ends_thread() && acquisitions.contains(&step.place.span));
+    step.inspect(|step| finding.primary = step.place.clone())
         .is_some()
 }
 

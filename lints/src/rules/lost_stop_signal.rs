@@ -48,8 +48,8 @@ declare_lint! {
     /// ```
     ///
     /// ## Limits
-    /// Flags and channels count as stop signals by their names, such as `shutdown` or `running`. Such
-    /// a finding is `assumed`.
+    /// Flags and channels count as stop signals by their names, such as `shutdown` or `running`.
+    /// Such a finding is `assumed`.
     pub(crate) static LINT = {
         id: "lost-stop-signal",
         level: Level::Warn,
@@ -96,8 +96,8 @@ fn report(at: Node<'_>, message: &str, help: &str) -> Finding {
 /// Returns the operations that set the flag of `request` back to running.
 fn resets<'t>(trees: &'t Trees<'_>, request: &Operation) -> Vec<Node<'t>> {
     let related = trees.related(request).into_iter();
-    let resets = related.filter(|own| flag_written(trees, own) == Some(false));
-    resets.map(|own| trees.node(own.node)).collect()
+    let resets = related.filter(|operation| flag_written(trees, operation) == Some(false));
+    resets.map(|reset| trees.node(reset.node)).collect()
 }
 
 /// Returns the gaps between a request and `later` in which no other signal is created.
@@ -115,15 +115,15 @@ fn gaps_with_signal<'t>(
 fn undone(trees: &Trees<'_>, task: &LoopingTask<'_>, request: &Operation) -> Option<Finding> {
     let resets = resets(trees, request);
     let stop = trees.node(request.node);
-    let is_aborted = task.aborts().any(|own| own.body == request.body);
+    let is_aborted = task.aborts().any(|abort| abort.body == request.body);
     if is_aborted {
         return None;
     }
 
-    let in_task = resets.iter().copied().find(|own| {
-        own.name() == "store"
-            && own.precedes(task.main_loop)
-            && own.body().id == task.main_loop.body().id
+    let in_task = resets.iter().copied().find(|reset| {
+        reset.name() == "store"
+            && reset.precedes(task.main_loop)
+            && reset.body().id == task.main_loop.body().id
     });
     let reset = in_task.or_else(|| {
         resets.iter().copied().find(|reset| {
@@ -175,13 +175,13 @@ fn has_ticker(trees: &Trees<'_>, wait: Node<'_>) -> bool {
     let related = trees
         .operations_at(wait)
         .iter()
-        .flat_map(|own| trees.related(own));
-    let sends = related.filter(|own| own.primitive == Primitive::Sender);
+        .flat_map(|operation| trees.related(operation));
+    let sends = related.filter(|operation| operation.primitive == Primitive::Sender);
     let loops = sends.filter_map(|send| {
         trees
             .node(send.node)
             .enclosing()
-            .find(|own| own.kind() == NodeKind::Loop)
+            .find(|outer| outer.kind() == NodeKind::Loop)
     });
     loops
         .flat_map(Node::descendants)
@@ -193,14 +193,14 @@ fn blocked(trees: &Trees<'_>, task: &LoopingTask<'_>, request: &Operation) -> Op
     let reads = task
         .reads
         .iter()
-        .filter(|own| own.shares_object_with(request));
-    let is_poll = |own: &&Operation| {
+        .filter(|read| read.shares_object_with(request));
+    let is_poll = |read: &&Operation| {
         matches!(
-            own.name.as_str(),
+            read.name.as_str(),
             "load" | "is_cancelled" | "try_recv" | "borrow"
         )
     };
-    let is_checked = |own: &&Operation| task.main_loop.contains(trees.node(own.node));
+    let is_checked = |read: &&Operation| task.main_loop.contains(trees.node(read.node));
     if !reads.clone().all(is_poll)
         || !reads.clone().any(is_checked)
         || task.aborts().next().is_some()
@@ -221,9 +221,9 @@ fn blocked(trees: &Trees<'_>, task: &LoopingTask<'_>, request: &Operation) -> Op
 
     let mut joins = task.joins();
     let callers: Vec<_> = callers.chain([request.body]).collect();
-    let join = joins.find(|own| callers.contains(&own.body));
+    let join = joins.find(|join| callers.contains(&join.body));
     let around = join
-        .and_then(|own| trees.of(own.body))
+        .and_then(|join| trees.of(join.body))
         .into_iter()
         .flat_map(Node::own_descendants);
     let stop = trees.node(request.node);
@@ -285,9 +285,9 @@ fn is_open_wait(trees: &Trees<'_>, node: Node<'_>) -> bool {
                 && !has_socket_timeout(trees, node)
         }
         "park" => true,
-        _ => trees.operations_at(node).iter().any(|own| {
+        _ => trees.operations_at(node).iter().any(|operation| {
             matches!(
-                own.name.as_str(),
+                operation.name.as_str(),
                 "recv" | "blocking_recv" | "for" | "wait" | "notified"
             )
         }),
@@ -311,7 +311,7 @@ fn has_socket_timeout(trees: &Trees<'_>, wait: Node<'_>) -> bool {
 fn taken_by_one(trees: &Trees<'_>, task: &LoopingTask<'_>, request: &Operation) -> Option<Finding> {
     let is_shared_queue = ["crossbeam", "flume", "async_channel"]
         .iter()
-        .any(|own| request.ty.starts_with(own));
+        .any(|library| request.ty.starts_with(library));
     let made = creation(trees, request)?;
     let stop = trees.node(request.node);
     let repeat = task
@@ -353,8 +353,8 @@ fn subscribed_late(
         NodeKind::Let => holder.child(1)?.uses().filter_map(Node::parent).collect(),
         _ => vec![holder],
     };
-    let is_wait = |own: &Node<'_>| {
-        matches!(own.name(), "recv" | "changed") && own.body().id == subscription.body
+    let is_wait = |user: &Node<'_>| {
+        matches!(user.name(), "recv" | "changed") && user.body().id == subscription.body
     };
     if !is_on_signal(trees, subscription) || !uses.iter().all(is_wait) {
         return None;
@@ -370,7 +370,7 @@ fn subscribed_late(
         up.is_loop()
             && up
                 .own_descendants()
-                .any(|own| own.kind() == NodeKind::Await && !own.contains(wait))
+                .any(|pause| pause.kind() == NodeKind::Await && !pause.contains(wait))
     };
     let is_late = if node.enclosing().any(Node::is_loop) {
         node.enclosing().any(has_gap)
@@ -380,8 +380,8 @@ fn subscribed_late(
     if !is_late {
         return None;
     }
-    let is_flag = |own: &Operation| {
-        matches!(own.name.as_str(), "load" | "borrow") && is_on_signal(trees, own)
+    let is_flag = |operation: &Operation| {
+        matches!(operation.name.as_str(), "load" | "borrow") && is_on_signal(trees, operation)
     };
     if operations_below(trees, trees.of(subscription.body)?).any(is_flag) {
         return None;
@@ -392,7 +392,7 @@ fn subscribed_late(
     if let Some(request) = trees
         .related(subscription)
         .into_iter()
-        .find(|own| is_request(trees, own))
+        .find(|operation| is_request(trees, operation))
     {
         finding = finding.because(place_of(trees.node(request.node)), "the stop is sent here");
     }
@@ -402,7 +402,7 @@ fn subscribed_late(
 /// Reports a stop message that ends only an inner loop or a helper, while an outer loop expects it.
 fn used_up(trees: &Trees<'_>, read: &Operation) -> Option<Finding> {
     let mut others = trees.related(read);
-    others.retain(|own| is_read(own));
+    others.retain(|operation| is_read(operation));
     if others.len() < 2 || !is_on_signal(trees, read) {
         return None;
     }
@@ -414,15 +414,16 @@ fn used_up(trees: &Trees<'_>, read: &Operation) -> Option<Finding> {
             NodeKind::SelectArm | NodeKind::If | NodeKind::Match
         )
     })?;
-    let is_effect = |own: Node<'_>| {
-        matches!(own.kind(), NodeKind::Assign) || matches!(own.name(), "store" | "cancel" | "send")
+    let is_effect = |part: Node<'_>| {
+        matches!(part.kind(), NodeKind::Assign)
+            || matches!(part.name(), "store" | "cancel" | "send")
     };
     if !branch.child(0)?.contains(node) || branch.descendants().any(is_effect) {
         return None;
     }
     let jump = branch
         .own_descendants()
-        .find(|own| matches!(own.kind(), NodeKind::Break | NodeKind::Return))?;
+        .find(|part| matches!(part.kind(), NodeKind::Break | NodeKind::Return))?;
     let is_tail = |inner: &Node<'_>| !inner.enclosing().any(Node::is_loop);
     let left = match jump.jump_target() {
         Some(inner) if !is_tail(&inner) => vec![inner],
@@ -438,16 +439,16 @@ fn used_up(trees: &Trees<'_>, read: &Operation) -> Option<Finding> {
                 .parent()
                 .is_some_and(|block| exit.parent().and_then(Node::parent) == Some(block))
         });
-        let expected = others.iter().map(|own| trees.node(own.node));
-        let is_same = |own: &Node<'_>| {
-            own.body().id != read.body
-                || own.child(0).map(Node::name) == node.child(0).map(Node::name)
+        let expected = others.iter().map(|other| trees.node(other.node));
+        let is_same = |other: &Node<'_>| {
+            other.body().id != read.body
+                || other.child(0).map(Node::name) == node.child(0).map(Node::name)
         };
-        let mut expected =
-            expected.filter(|own| outer.contains(*own) && !inner.contains(*own) && is_same(own));
+        let mut expected = expected
+            .filter(|other| outer.contains(*other) && !inner.contains(*other) && is_same(other));
         let is_copy = inner
             .args()
-            .any(|own| matches!(own.name(), "clone" | "resubscribe" | "subscribe"));
+            .any(|argument| matches!(argument.name(), "clone" | "resubscribe" | "subscribe"));
         let expected = expected
             .next()
             .filter(|_| is_ignored && !is_left && !is_copy)?;

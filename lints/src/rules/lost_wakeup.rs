@@ -9,7 +9,9 @@ use crate::queries::conditions::{
     Access, accesses, changes_before, conditions, run_on_several_threads, tested_by,
 };
 use crate::queries::late_tasks::late_spawn;
-use crate::queries::polled::{awaits, bound_to, branch_polling, is_timeout, leaves, reach, rivals};
+use crate::queries::polled::{
+    awaits, bound_to, branch_polling, is_timeout, leaves, other_branches, reach,
+};
 use crate::queries::words::IS_ONE_OBJECT;
 use crate::{Certainty, Finding, Level, LintContext, Subject, declare_lint};
 
@@ -109,7 +111,11 @@ fn missed_broadcast(trees: &Trees<'_>, operation: &Operation) -> Option<Finding>
     // A `notify_one` next to the broadcast leaves a permit for a late waiter.
     let permits = others(trees, operation, &["notify_one"]);
     let mut notifiers = others(trees, operation, &["notify_waiters"]);
-    notifiers.retain(|own| permits.iter().all(|one| one.body().id != own.body().id));
+    notifiers.retain(|notifier| {
+        permits
+            .iter()
+            .all(|one| one.body().id != notifier.body().id)
+    });
     let first = *notifiers.first()?;
 
     let listen = trees.node(operation.node);
@@ -143,22 +149,22 @@ fn unstarted_listener(trees: &Trees<'_>, listen: Node<'_>, notifier: Node<'_>) -
 
 /// Returns the last use of the variable that holds `future`.
 fn poll_of(future: Node<'_>) -> Option<Node<'_>> {
-    let pinned = future.parent().filter(|own| own.name() == "pin");
+    let pinned = future.parent().filter(|user| user.name() == "pin");
     bound_to(pinned.unwrap_or(future))?.uses().last()
 }
 
 /// Finds a check of the notifier's state after which `listen` starts to listen.
 fn late_listener(trees: &Trees<'_>, listen: Node<'_>, notifier: Node<'_>) -> Option<Finding> {
     let poll = poll_of(listen).unwrap_or(listen);
-    let turn = listen.enclosing().find(|own| own.is_loop());
+    let turn = listen.enclosing().find(|outer| outer.is_loop());
     let is_timer = |arm: Node<'_>| {
         let future = arm.child(0).map(Node::name);
         matches!(future, Some("sleep" | "sleep_until" | "tick"))
     };
     let is_timed = poll.enclosing().any(is_timeout)
-        || branch_polling(poll).is_some_and(|arm| rivals(arm).any(is_timer));
+        || branch_polling(poll).is_some_and(|arm| other_branches(arm).any(is_timer));
     // A future that replaces a finished one is made before the check of the next turn.
-    let is_renewed = listen.parent().is_some_and(|own| own.name() == "set");
+    let is_renewed = listen.parent().is_some_and(|user| user.name() == "set");
     if is_renewed || is_timed && turn.is_some() {
         return None;
     }
@@ -167,7 +173,10 @@ fn late_listener(trees: &Trees<'_>, listen: Node<'_>, notifier: Node<'_>) -> Opt
     let body = listen.scope();
     let tested = conditions(body).flat_map(|condition| tested_by(trees, condition));
     let drained = turn.into_iter().flat_map(|turn| accesses(trees, turn));
-    let handlers: Vec<Node<'_>> = branch_polling(poll).into_iter().flat_map(rivals).collect();
+    let handlers: Vec<Node<'_>> = branch_polling(poll)
+        .into_iter()
+        .flat_map(other_branches)
+        .collect();
     let checks: Vec<Access<'_>> = tested
         .chain(drained)
         .filter(|check| {
@@ -204,32 +213,32 @@ fn late_listener(trees: &Trees<'_>, listen: Node<'_>, notifier: Node<'_>) -> Opt
 
 /// Returns `true` if `lock` is an acquisition whose guard is still in a variable at `later`.
 fn is_held_at(lock: Node<'_>, later: Node<'_>) -> bool {
-    let unwraps = |own: &Node<'_>| own.kind() == NodeKind::Await || is_unwrap(own.name());
+    let unwraps = |user: &Node<'_>| user.kind() == NodeKind::Await || is_unwrap(user.name());
     let mut values = [lock]
         .into_iter()
         .chain(lock.enclosing().take_while(unwraps));
     let guard = lock.acquisition().and(values.find_map(bound_to));
     guard.is_some_and(|guard| {
         let mut users = guard.uses().filter_map(Node::parent);
-        let is_dropped = users.any(|own| own.name() == "drop" && own.precedes(later));
+        let is_dropped = users.any(|user| user.name() == "drop" && user.precedes(later));
         let scope = guard.ancestors().nth(1);
-        !is_dropped && guard.precedes(later) && scope.is_some_and(|own| own.contains(later))
+        !is_dropped && guard.precedes(later) && scope.is_some_and(|block| block.contains(later))
     })
 }
 
 /// Finds a `select!` in a loop that does not listen while the handler of another branch awaits.
 fn renewed_listener(listen: Node<'_>, notifier: Node<'_>) -> Option<Finding> {
     let arm = branch_polling(listen).filter(|arm| arm.child(0) == Some(listen))?;
-    let turn = arm.enclosing().find(|own| own.is_loop())?;
+    let turn = arm.enclosing().find(|outer| outer.is_loop())?;
     let select = arm.parent().filter(|_| listen.binding().is_none())?;
 
     // A loop that tests anything else may notice the event in another way.
-    let is_tested = conditions(turn).any(|own| !select.contains(own));
-    let handlers = rivals(arm).filter(|own| !leaves(*own, turn));
+    let is_tested = conditions(turn).any(|condition| !select.contains(condition));
+    let handlers = other_branches(arm).filter(|other| !leaves(*other, turn));
     let mut pauses = handlers
         .filter_map(Node::last_child)
         .flat_map(awaits)
-        .chain(awaits(turn).filter(|own| !select.contains(*own)));
+        .chain(awaits(turn).filter(|pause| !select.contains(*pause)));
     let pause = pauses.next().filter(|_| !is_tested)?;
     let finding = finding_at(
         listen,
@@ -245,7 +254,9 @@ fn renewed_listener(listen: Node<'_>, notifier: Node<'_>) -> Option<Finding> {
 fn lock_of(wait: Node<'_>) -> Option<Node<'_>> {
     let guard = wait.child(1)?;
     let value = guard.definition().unwrap_or(guard);
-    value.descendants().find(|own| own.acquisition().is_some())
+    value
+        .descendants()
+        .find(|node| node.acquisition().is_some())
 }
 
 /// Finds a condvar's `wait` that no test under its mutex precedes, or that no loop repeats.
@@ -254,7 +265,7 @@ fn unguarded_wait(trees: &Trees<'_>, operation: &Operation) -> Option<Finding> {
     let lock = lock_of(wait)?;
     let notifier = *others(trees, operation, &["notify_one", "notify_all"]).first()?;
 
-    let is_between = |own: Node<'_>| lock.precedes(own) && own.precedes(wait);
+    let is_between = |condition: Node<'_>| lock.precedes(condition) && condition.precedes(wait);
     let is_tested = conditions(wait.scope()).any(is_between);
     let is_repeated = wait.enclosing().any(Node::is_loop)
         || callers(trees, wait).any(|call| call.enclosing().any(Node::is_loop));
@@ -293,16 +304,16 @@ fn no_change(trees: &Trees<'_>, notify: Node<'_>, wait: Node<'_>) -> Option<Find
     let guard = wait.child(1)?.binding()?;
     let test = wait
         .enclosing()
-        .find(|own| own.kind() == NodeKind::While)?
+        .find(|outer| outer.kind() == NodeKind::While)?
         .child(0)?;
     test.descendants()
-        .all(|own| own.kind() == NodeKind::Operator || own.binding() == Some(guard))
+        .all(|part| part.kind() == NodeKind::Operator || part.binding() == Some(guard))
         .then_some(())?;
 
     // A lock near the notification may be the waiter's mutex under another name.
     let notifiers: Vec<_> = callers(trees, notify)
         .chain([notify])
-        .map(|own| own.body().id)
+        .map(|call| call.body().id)
         .collect();
     let may_change = |body: &Body| {
         body.points.iter().any(|point| match &point.kind {
@@ -328,7 +339,7 @@ fn no_change(trees: &Trees<'_>, notify: Node<'_>, wait: Node<'_>) -> Option<Find
 
 /// Returns the predicate of a `wait_while`, or the conditions in the loop around another wait.
 fn predicates(wait: Node<'_>) -> Vec<Node<'_>> {
-    let turn = wait.enclosing().filter(|own| own.is_loop()).last();
+    let turn = wait.enclosing().filter(|outer| outer.is_loop()).last();
     let code = conditions(turn.unwrap_or(wait.scope()));
     code.chain(wait.child(2)).collect()
 }
@@ -339,8 +350,10 @@ fn unlocked_change(trees: &Trees<'_>, notify: Node<'_>, wait: Node<'_>) -> Optio
     let mutex = Object::of(lock, &[])?.name();
     let predicates = predicates(wait)
         .into_iter()
-        .filter(|own| lock.precedes(*own));
-    let checks: Vec<Access<'_>> = predicates.flat_map(|own| tested_by(trees, own)).collect();
+        .filter(|predicate| lock.precedes(*predicate));
+    let checks: Vec<Access<'_>> = predicates
+        .flat_map(|predicate| tested_by(trees, predicate))
+        .collect();
 
     let changes = changes_before(trees, notify);
     let (change, check) = changes.iter().find_map(|change| {
@@ -349,8 +362,9 @@ fn unlocked_change(trees: &Trees<'_>, notify: Node<'_>, wait: Node<'_>) -> Optio
     })?;
 
     // Any other lock may be the waiter's mutex under another name.
-    let is_other_lock =
-        |own: &Access<'_>| own.at.node.acquisition().is_some() && !own.meets(trees, change);
+    let is_other_lock = |access: &Access<'_>| {
+        access.at.node.acquisition().is_some() && !access.meets(trees, change)
+    };
     let is_locked = changes.iter().any(is_other_lock)
         || callers(trees, notify).any(|call| !call.held().is_empty());
     let message = format!("`{}` changes without the mutex of its waiter", change.name);
@@ -389,10 +403,11 @@ fn single_wakeup(trees: &Trees<'_>, operation: &Operation) -> Option<Finding> {
     let before = notify
         .scope()
         .own_descendants()
-        .filter(|own| own.precedes(notify));
-    let flag = before.filter_map(|own| flag_set(own, "true")).last()?;
+        .filter(|node| node.precedes(notify));
+    let flag = before.filter_map(|node| flag_set(node, "true")).last()?;
 
-    let names_flag = |node: Node<'_>| Object::of(node, &[]).is_some_and(|own| own.name() == flag);
+    let names_flag =
+        |node: Node<'_>| Object::of(node, &[]).is_some_and(|object| object.name() == flag);
     let tests_flag = |code: Node<'_>| !reach(trees, code, names_flag).is_empty();
     let mut waits = others(trees, operation, &["wait", "wait_while", "notified"]);
     waits.retain(|wait| predicates(*wait).into_iter().any(tests_flag));
@@ -405,8 +420,8 @@ fn single_wakeup(trees: &Trees<'_>, operation: &Operation) -> Option<Finding> {
     );
     let is_passed_on = waits.iter().chain([&notify]).any(|node| {
         let mut code = node.scope().descendants();
-        code.any(|own| {
-            own != notify && wakes.contains(&own) || flag_set(own, "false") == Some(flag)
+        code.any(|part| {
+            part != notify && wakes.contains(&part) || flag_set(part, "false") == Some(flag)
         })
     });
     let bodies: Vec<_> = waits.iter().map(|wait| wait.body().id).collect();
@@ -437,7 +452,7 @@ fn unheard_send(trees: &Trees<'_>, operation: &Operation) -> Option<Finding> {
     let send = trees.node(operation.node);
     let result = send
         .parent()
-        .filter(|own| own.name() == "ok")
+        .filter(|user| user.name() == "ok")
         .unwrap_or(send);
     let user = result.parent()?;
     let is_ignored = user.kind() == NodeKind::Statement || user.child(1).is_some_and(is_unused);
@@ -485,8 +500,8 @@ fn drops_receiver(made: Node<'_>) -> bool {
         // A named receiver lives as long as its function, which may be the program's main loop.
         (_, NodeKind::Let, Some(receiver)) if receiver.kind() == NodeKind::Binding => {
             let mut uses = receiver.uses().filter_map(Node::parent);
-            let is_brief = awaits(made.scope()).all(|own| !made.precedes(own));
-            uses.next().map_or(is_brief, |own| own.name() == "drop")
+            let is_brief = awaits(made.scope()).all(|pause| !made.precedes(pause));
+            uses.next().map_or(is_brief, |user| user.name() == "drop")
         }
         (_, NodeKind::Let, Some(receiver)) => is_unused(receiver),
         _ => false,

@@ -54,7 +54,10 @@ type Hop<'t> = (&'t Body, &'t Point);
 
 pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
     let trees = context.workspace.trees();
-    let cells = trees.operations().iter().filter(|own| initialises(own));
+    let cells = trees
+        .operations()
+        .iter()
+        .filter(|operation| initialises(operation));
     findings.extend(cells.filter_map(|first| of_cell(&trees, first)));
     let statics = context.workspace.lazy_statics().iter();
     findings.extend(statics.filter_map(|lazy| of_static(&trees, lazy)));
@@ -72,8 +75,8 @@ fn of_cell<'t>(trees: &'t Trees<'t>, first: &Operation) -> Option<Finding> {
         let own = trees
             .operations_in(body)
             .iter()
-            .filter(|own| own.body == body && initialises(own));
-        let mut cells = own.map(|own| trees.node(own.subject));
+            .filter(|operation| operation.body == body && initialises(operation));
+        let mut cells = own.map(|operation| trees.node(operation.subject));
         let cell = cells.find(|cell| {
             cell.stored_in().as_ref() == Some(&class) && (is_static || is_on_self(*cell))
         });

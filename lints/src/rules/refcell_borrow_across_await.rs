@@ -50,8 +50,9 @@ declare_lint! {
 pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
     let workspace = context.workspace;
     let trees = workspace.trees();
-    let sections =
-        LazyCell::new(|| Sections::of_locks(&trees, |own| own.family == LockFamily::Cell));
+    let sections = LazyCell::new(|| {
+        Sections::of_locks(&trees, |acquisition| acquisition.family == LockFamily::Cell)
+    });
     let mut seen = BTreeSet::new();
 
     for (body, point) in context.production_points() {
@@ -103,6 +104,6 @@ fn conflicts(workspace: &Workspace, body: &Body, held: &Held, other: &Section<'_
     blocks(&held.acquisition, &other.acquisition)
         && workspace
             .exclusive(body.id, &held.acquisition.lock)
-            .is_none_or(|own| !own.is_part)
+            .is_none_or(|borrow| !borrow.is_part)
         && workspace.runs_concurrently(body.id, other.body.id) != Overlap::Never
 }

@@ -147,7 +147,10 @@ fn stores_new_state<'t>(sections: &Sections<'t>, look: &Access<'t>, insert: &Acc
         part.kind() == NodeKind::Struct || is_among(part.name(), "default new vec with_capacity")
     };
     let is_changed = parts.iter().filter(is_made).any(|part| {
-        let is_whole = insert.values().flat_map(derivation).any(|own| own == *part);
+        let is_whole = insert
+            .values()
+            .flat_map(derivation)
+            .any(|source| source == *part);
         let name = part.ty().name();
         has_state(name)
             || name == "Arc" && part.ty().walk().take(2).any(|ty| has_state(ty.name()))
@@ -165,9 +168,9 @@ fn stores_new_state<'t>(sections: &Sections<'t>, look: &Access<'t>, insert: &Acc
 
 /// Returns `true` if `node` is in a statement before `later` that may return.
 fn is_on_early_exit<'t>(node: Node<'t>, later: Node<'t>) -> bool {
-    let outer = node.enclosing().take_while(|own| !own.contains(later));
+    let outer = node.enclosing().take_while(|outer| !outer.contains(later));
     let mut inner = outer.last().into_iter().flat_map(Node::own_descendants);
-    inner.any(|own| own.kind() == NodeKind::Return)
+    inner.any(|part| part.kind() == NodeKind::Return)
 }
 
 /// Finds an `insert` that follows the spawn of the task which removes the key.
@@ -248,12 +251,12 @@ fn tests_liveness<'t>(look: &Access<'t>, act: &Access<'t>) -> bool {
 /// Finds a clean-up that removes a key without asking whose entry it is.
 fn cleaned<'t>(sections: &Sections<'t>, all: &[Access<'t>], act: &Access<'t>) -> Option<Finding> {
     let is_drop = act.section.body.item.ends_with("::drop");
-    let is_owner = |own: &Access<'t>| {
-        own.is("insert")
-            && is_removal_of(act, own)
-            && (spawn_around(act.site).is_some() || serves_between(own, act))
+    let is_owner = |insert: &Access<'t>| {
+        insert.is("insert")
+            && is_removal_of(act, insert)
+            && (spawn_around(act.site).is_some() || serves_between(insert, act))
     };
-    let own = all.iter().find(|own| is_owner(own));
+    let own = all.iter().find(|access| is_owner(access));
     let is_tested = looks(all, act).any(|look| look.is("get") && controls(look.site, act.site));
     if !(is_drop || own.is_some()) || is_tested {
         return None;
@@ -262,13 +265,17 @@ fn cleaned<'t>(sections: &Sections<'t>, all: &[Access<'t>], act: &Access<'t>) ->
     let replaces = |other: &Access<'t>| {
         other.is("insert") && other.fields == act.fields && stop_of_predecessor(other).is_some()
     };
-    let is_reused = |own: &&Access<'t>| {
-        let is_given = own
+    let is_reused = |insert: &&Access<'t>| {
+        let is_given = insert
             .key()
             .and_then(|key| key.binding()?.parent())
             .is_some_and(|owner| owner.kind() == NodeKind::Function);
-        let is_vacant = all.iter().any(|look| controls(look.site, own.site));
-        is_given && !is_vacant && is_discarded(own.node) && stores_live_value(own) && !is_reply(own)
+        let is_vacant = all.iter().any(|look| controls(look.site, insert.site));
+        is_given
+            && !is_vacant
+            && is_discarded(insert.node)
+            && stores_live_value(insert)
+            && !is_reply(insert)
     };
     let conflict = sections
         .conflict(act, replaces)

@@ -125,7 +125,7 @@ fn kept_alive(
     owner: &str,
 ) -> Option<Finding> {
     let dropped = run_by_drop(trees, enders, owner);
-    let stop = task.stops().find(|own| dropped.contains(&own.body));
+    let stop = task.stops().find(|stop| dropped.contains(&stop.body));
     let is_kept = |sender: &&Operation| {
         let subject = trees.node(sender.subject);
         let field = subject.stored_in();
@@ -142,14 +142,14 @@ fn kept_alive(
         let set = task
             .spawn
             .receiver()
-            .filter(|own| own.content_type().is_some_and(|ty| ty.ends_with("JoinSet")));
+            .filter(|set| set.content_type().is_some_and(|ty| ty.ends_with("JoinSet")));
         set.is_some()
             && task.is_endless
             && task
                 .on_handle
                 .iter()
-                .all(|own| own.name.starts_with("spawn"))
-            && task.fields(trees).iter().any(|own| own.0 == owner)
+                .all(|operation| operation.name.starts_with("spawn"))
+            && task.fields(trees).iter().any(|field| field.0 == owner)
     };
     let (ender, how) = match stop {
         Some(stop) => (trees.node(stop.node), "only the drop stops the task here"),
@@ -211,12 +211,12 @@ fn detached(trees: &Trees<'_>, enders: &Enders, task: &LoopingTask<'_>) -> Optio
     let (owner, field) = *fields.first()?;
     let owners = fields
         .iter()
-        .map(|own| own.0)
+        .map(|field| field.0)
         .chain([owner_and_name(task.spawn.body()).0]);
     let owners: Vec<&str> = owners.collect();
     let dropped: Vec<BodyId> = owners
         .iter()
-        .flat_map(|own| run_by_drop(trees, enders, own))
+        .flat_map(|owner| run_by_drop(trees, enders, owner))
         .collect();
 
     // A `stop` method is trusted, unless the workspace starts the task and never calls the method.
@@ -232,7 +232,10 @@ fn detached(trees: &Trees<'_>, enders: &Enders, task: &LoopingTask<'_>) -> Optio
             || is_called(body)
             || (!is_started && is_stop_name(name))
     };
-    let methods = owners.iter().filter_map(|own| enders.get(own)).flatten();
+    let methods = owners
+        .iter()
+        .filter_map(|owner| enders.get(owner))
+        .flatten();
     let mut methods = methods.filter_map(|body| trees.of(*body));
     let has_unknown_abort = methods.any(|method| {
         method
@@ -242,7 +245,7 @@ fn detached(trees: &Trees<'_>, enders: &Enders, task: &LoopingTask<'_>) -> Optio
     let is_handle = task.spawn.content_type()?.ends_with("::JoinHandle");
     let escapes = trees.destinations(task.spawn).contains(&Origin::Outside);
     let mut ends = task.stops().chain(task.joins());
-    if !is_handle || escapes || has_unknown_abort || ends.any(|own| is_trusted(own.body)) {
+    if !is_handle || escapes || has_unknown_abort || ends.any(|end| is_trusted(end.body)) {
         return None;
     }
 
@@ -291,9 +294,9 @@ fn abandoned<'t>(trees: &'t Trees<'_>, enders: &Enders, task: &LoopingTask<'t>) 
     }
     let stoppers = task
         .stops()
-        .map(|own| owner_and_name(trees.workspace().body(own.body)).0);
-    let mut owners = stoppers.chain(task.fields(trees).into_iter().map(|own| own.0));
-    if owners.any(|own| !run_by_drop(trees, enders, own).is_empty()) {
+        .map(|stop| owner_and_name(trees.workspace().body(stop.body)).0);
+    let mut owners = stoppers.chain(task.fields(trees).into_iter().map(|field| field.0));
+    if owners.any(|owner| !run_by_drop(trees, enders, owner).is_empty()) {
         return None;
     }
 
@@ -327,12 +330,12 @@ fn per_object(trees: &Trees<'_>, task: &LoopingTask<'_>) -> Option<Finding> {
             .uses()
             .filter_map(Node::parent)
             .collect();
-        let is_local = uses.iter().all(|own| {
-            own.receiver().and_then(Node::binding) == holder.child(1) && own.name() != "clone"
+        let is_local = uses.iter().all(|user| {
+            user.receiver().and_then(Node::binding) == holder.child(1) && user.name() != "clone"
         });
         let is_repeated = is_local && call.ancestors().any(Node::is_loop);
         uses.into_iter()
-            .find(|own| own.name() == "drop")
+            .find(|user| user.name() == "drop")
             .or(is_repeated.then_some(call))
     })?;
     let message = format!(
@@ -368,15 +371,16 @@ fn left_out(trees: &Trees<'_>, enders: &Enders, task: &LoopingTask<'_>) -> Optio
     let bodies: Vec<BodyId> = methods
         .flat_map(|body| with_callees(workspace, *body))
         .collect();
-    let is_abort = |own: &&Operation| own.name.starts_with("abort");
+    let is_abort = |operation: &&Operation| operation.name.starts_with("abort");
     let by_method = operations_of(trees, &bodies)
         .into_iter()
-        .find(|own| is_abort(own) || is_request(trees, own));
+        .find(|operation| is_abort(operation) || is_request(trees, operation));
     // A task that reads the signal without ending only pauses.
     let by_method = by_method.filter(|_| task.requests.is_empty());
     let mut own = operations_of(trees, &[spawner.id]).into_iter();
-    let stop = by_method
-        .or_else(|| own.find(|own| is_abort(own) && task.spawn.precedes(trees.node(own.node))));
+    let stop = by_method.or_else(|| {
+        own.find(|operation| is_abort(operation) && task.spawn.precedes(trees.node(operation.node)))
+    });
     let Some(stop) = stop else {
         return per_object(trees, task);
     };
@@ -410,8 +414,8 @@ fn left_out(trees: &Trees<'_>, enders: &Enders, task: &LoopingTask<'_>) -> Optio
 /// Reports an endless task that its spawner aborts, but not before every return.
 fn skipped(trees: &Trees<'_>, task: &LoopingTask<'_>) -> Option<Finding> {
     let spawner = task.spawn.body();
-    let aborts = task.aborts().filter(|own| own.body == spawner.id);
-    let aborts: Vec<Node<'_>> = aborts.map(|own| trees.node(own.node)).collect();
+    let aborts = task.aborts().filter(|abort| abort.body == spawner.id);
+    let aborts: Vec<Node<'_>> = aborts.map(|abort| trees.node(abort.node)).collect();
     let last = *aborts.last()?;
     if owner_and_name(spawner).1 == "main" || !task.fields(trees).is_empty() {
         return None;

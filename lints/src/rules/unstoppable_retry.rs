@@ -70,7 +70,7 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
             continue;
         };
         let repeat = sleep.enclosing().find(|node| node.is_loop());
-        let Some(repeat) = repeat.filter(|own| !reported.contains(own)) else {
+        let Some(repeat) = repeat.filter(|turn| !reported.contains(turn)) else {
             continue;
         };
 
@@ -102,7 +102,7 @@ fn is_pause(workspace: &Workspace, point: &Point) -> bool {
             && callee
                 .points
                 .iter()
-                .any(|own| is_sleep(own) && !own.in_loop)
+                .any(|inner| is_sleep(inner) && !inner.in_loop)
     })
 }
 
@@ -137,8 +137,9 @@ fn is_bounded(repeat: Node<'_>) -> bool {
             || (mentions(condition, LIMIT_WORDS) && !is_outcome(condition))
             || condition.descendants().any(|node| {
                 let is_counter = |side: Node<'_>| {
-                    side.binding().is_some_and(|own| {
-                        own.uses()
+                    side.binding().is_some_and(|variable| {
+                        variable
+                            .uses()
                             .filter_map(Node::parent)
                             .any(|up| up.kind() == NodeKind::Update)
                     }) || side.name() == "now"
@@ -168,14 +169,17 @@ fn is_bounded(repeat: Node<'_>) -> bool {
 /// Returns `true` for a condition that tests the result of an attempt, whatever that is named.
 fn is_outcome(condition: Node<'_>) -> bool {
     match condition.kind() {
-        NodeKind::Matches => condition.child(1).is_some_and(|own| own.name() == "Ok"),
+        NodeKind::Matches => condition
+            .child(1)
+            .is_some_and(|pattern| pattern.name() == "Ok"),
         _ => condition.name() == "is_ok",
     }
 }
 
 /// Returns `true` for the arm that an attempt takes when it succeeds.
 fn is_success(arm: Node<'_>, value: Node<'_>) -> bool {
-    arm.child(0).is_some_and(|own| own.name() == "Ok") && !mentions(value, &["next", "recv"])
+    arm.child(0).is_some_and(|pattern| pattern.name() == "Ok")
+        && !mentions(value, &["next", "recv"])
 }
 
 /// Returns the read of a stop signal that a loop around `inner`, here or in a caller, obeys.
@@ -192,7 +196,7 @@ fn signal_around<'t>(
         .into_iter()
         .flat_map(|outer| operations_below(trees, outer));
     reads
-        .find(|own| is_read(own) && is_on_signal(trees, own))
+        .find(|operation| is_read(operation) && is_on_signal(trees, operation))
         .or_else(|| {
             let mut calls = calls_of(trees, inner.body().id).into_iter();
             calls.find_map(|call| signal_around(trees, call, &budget.enter(call.body().id)?))
@@ -220,10 +224,9 @@ fn blind_retry<'t>(
                 && !is_raced(repeat)
                 && !calls.iter().any(|call| is_raced(*call))
         })?;
-        let read = task
-            .reads
-            .iter()
-            .find(|own| task.main_loop.contains(trees.node(own.node)) && is_on_signal(trees, own));
+        let read = task.reads.iter().find(|read| {
+            task.main_loop.contains(trees.node(read.node)) && is_on_signal(trees, read)
+        });
         read.copied().or_else(|| requested_before_join(trees, task))
     };
     let budget = CallBudget::new(trees.workspace(), "stop signals", repeat.span());
@@ -248,7 +251,11 @@ fn requested_before_join<'t>(
 ) -> Option<&'t Operation> {
     task.joins().find_map(|join| {
         let mut own = trees.operations_in(join.body).iter();
-        own.find(|own| own.node < join.node && own.body == join.body && is_request(trees, own))
+        own.find(|operation| {
+            operation.node < join.node
+                && operation.body == join.body
+                && is_request(trees, operation)
+        })
     })
 }
 
@@ -271,7 +278,7 @@ fn long_sleep(
                 && duration.kind() != NodeKind::Path
                 && !mentions(duration, BRIEF_WORDS)
         },
-        |own| own >= LONG_SLEEP_SECS,
+        |seconds| seconds >= LONG_SLEEP_SECS,
     );
     if !is_long || repeat.kind() == NodeKind::For {
         return None;

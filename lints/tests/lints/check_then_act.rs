@@ -155,7 +155,7 @@ impl Service {
 }
 
 #[test]
-fn a_start_that_waits_for_the_flag_is_no_rival() {
+fn a_start_that_waits_for_the_flag_does_not_race() {
     check(
         "check-then-act",
         r"
@@ -394,7 +394,7 @@ impl Jobs {
 }
 
 #[test]
-fn only_a_common_outer_lock_keeps_a_rival_out() {
+fn only_a_common_outer_lock_keeps_a_writer_out() {
     check(
         "check-then-act",
         r"

@@ -248,7 +248,7 @@ impl Drop for Ticket {
 }
 
 #[test]
-fn one_loop_is_not_its_own_rival() {
+fn one_loop_does_not_race_with_itself() {
     check(
         "stale-map-slot",
         r"

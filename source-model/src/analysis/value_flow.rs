@@ -45,8 +45,8 @@ enum Step {
 }
 
 impl<'t> Object<'t> {
-    /// Returns the object that `value` names, or `None` for a temporary. `calls` lead to the function
-    /// of `value`, outermost first, and their arguments replace its parameters.
+    /// Returns the object that `value` names, or `None` for a temporary. `calls` lead to the
+    /// function of `value`, outermost first, and their arguments replace its parameters.
     #[must_use]
     pub fn of(value: Node<'t>, calls: &[Node<'t>]) -> Option<Object<'t>> {
         let through_source = match source(value) {

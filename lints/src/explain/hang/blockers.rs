@@ -6,22 +6,22 @@ use interlock_source::{
     Acquisition, LockClass, LockFamily, LockRef, Mode, PointKind, Projection, Workspace,
 };
 
+use super::candidates::{Candidate, Evidence, Guard};
 use super::diagnosis::{
     BlockerKind, HangBlocker, HangConfidence, HangCycle, HangLock, HangParty, HangSuspension,
 };
 use super::dump::{Dump, Stack};
 use super::naming::{Named, Sameness};
-use super::reading::{Evidence, Guard, Reading};
 use crate::{Finding, Place};
 
 /// The most locks that may fit a stack equally well. With more, none is named.
 const MAX_TIES: usize = 4;
 
-/// A stack with its readings in order of plausibility.
+/// A stack with its candidates in order of plausibility.
 pub(super) struct Chosen {
-    /// The readings that fit best.
-    pub(super) best: Vec<Reading>,
-    pub(super) others: Vec<Reading>,
+    /// The candidates that fit best.
+    pub(super) best: Vec<Candidate>,
+    pub(super) others: Vec<Candidate>,
     pub(super) guards: Vec<Guard>,
     pub(super) confidence: HangConfidence,
     /// `true` if several locks fit equally well, and no finding names them all.
@@ -29,8 +29,9 @@ pub(super) struct Chosen {
     pub(super) n_stacks: usize,
 }
 
-/// Ranks the readings of each stack. A lock that some stack may hold fits better than one that none
-/// does. After that, a place that a finding names counts, and then a lock held across an await.
+/// Ranks the candidates of each stack. A lock that some stack may hold fits better than one that
+/// none does. After that, a place that a finding names counts, and then a lock held across an
+/// await.
 pub(super) fn choose(
     workspace: &Workspace,
     evidence: &[Evidence<'_>],
@@ -39,7 +40,10 @@ pub(super) fn choose(
 ) -> Vec<Chosen> {
     let mut holders: BTreeMap<&LockClass, BTreeSet<usize>> = BTreeMap::new();
     for (party_idx, own) in evidence.iter().enumerate() {
-        let inner = own.readings.iter().flat_map(|reading| &reading.guards);
+        let inner = own
+            .candidates
+            .iter()
+            .flat_map(|candidate| &candidate.guards);
         for guard in own.guards.iter().chain(inner) {
             let class = &guard.named.lock().class;
             holders.entry(class).or_default().insert(party_idx);
@@ -51,34 +55,38 @@ pub(super) fn choose(
     let held = awaits.flat_map(|point| &point.held);
     let suspended: BTreeSet<&LockClass> = held.map(|held| &held.acquisition.lock.class).collect();
 
-    let chosen = evidence.iter().enumerate().map(|(party_idx, own)| {
-        let score = |reading: &Reading| {
-            let class = &reading.named.lock().class;
-            let guards = || reading.guards.iter().chain(&own.guards);
+    let chosen = evidence.iter().enumerate().map(|(party_idx, stack)| {
+        let score = |candidate: &Candidate| {
+            let class = &candidate.named.lock().class;
+            let guards = || candidate.guards.iter().chain(&stack.guards);
             let is_other = |other: &usize| *other != party_idx || n_stacks[party_idx] > 1;
             let is_held = holders
                 .get(class)
                 .is_some_and(|all| all.iter().any(is_other))
                 || guards().any(|guard| guard.named.lock().class == *class);
             let is_found = findings.iter().any(|finding| {
-                names(finding, &reading.place) && guards().any(|guard| names(finding, &guard.since))
+                names(finding, &candidate.place)
+                    && guards().any(|guard| names(finding, &guard.since))
             });
             (is_held, is_found, suspended.contains(class))
         };
-        let scores: Vec<(bool, bool, bool)> = own.readings.iter().map(score).collect();
+        let scores: Vec<(bool, bool, bool)> = stack.candidates.iter().map(score).collect();
         let (mut best, mut others) = (Vec::new(), Vec::new());
-        for (reading, score) in own.readings.iter().zip(&scores) {
+        for (candidate, score) in stack.candidates.iter().zip(&scores) {
             match Some(score) == scores.iter().max() {
-                true => best.push(reading.clone()),
-                false => others.push(reading.clone()),
+                true => best.push(candidate.clone()),
+                false => others.push(candidate.clone()),
             }
         }
-        let explains_all = |finding| best.iter().all(|own: &Reading| names(finding, &own.place));
+        let explains_all = |finding| {
+            best.iter()
+                .all(|candidate: &Candidate| names(finding, &candidate.place))
+        };
         let is_one_bug = findings.iter().any(explains_all);
-        let mut chosen = Chosen::new(best, others, own.guards.clone(), n_stacks[party_idx]);
+        let mut chosen = Chosen::new(best, others, stack.guards.clone(), n_stacks[party_idx]);
         chosen.is_guess = chosen.confidence == HangConfidence::Possible && !is_one_bug;
         // Without a frame, such a guess is among all the locks of the workspace.
-        if chosen.is_guess && own.levels.is_empty() {
+        if chosen.is_guess && stack.levels.is_empty() {
             chosen = Chosen::new(Vec::new(), Vec::new(), Vec::new(), chosen.n_stacks);
         }
         chosen
@@ -86,11 +94,11 @@ pub(super) fn choose(
     chosen.collect()
 }
 
-/// Takes the certainty from each wait for a lock that nothing holds. In a whole dump, that is a sign
-/// that the frame's line meant another lock when the program was built.
+/// Takes the certainty from each wait for a lock that nothing holds. In a whole dump, that is a
+/// sign that the frame's line meant another lock when the program was built.
 pub(super) fn doubt_free_locks(workspace: &Workspace, dump: &Dump, all: &mut [Chosen]) {
     let lacks_tasks = !dump.stacks.iter().any(Stack::is_task);
-    let guards = all.iter().flat_map(|own| &own.guards);
+    let guards = all.iter().flat_map(|party| &party.guards);
     let held: BTreeSet<LockRef> = guards.map(|guard| guard.named.lock().clone()).collect();
     for own in all {
         let is_certain = own.confidence == HangConfidence::Certain;
@@ -111,20 +119,22 @@ pub(super) fn doubt_free_locks(workspace: &Workspace, dump: &Dump, all: &mut [Ch
 /// Returns `true` if a step of the finding begins at the place.
 pub(super) fn names(finding: &Finding, place: &Place) -> bool {
     let steps = finding.steps.iter().map(|step| &step.place);
-    let mut spans = steps.chain([&finding.primary]).map(|own| own.span);
+    let mut spans = steps.chain([&finding.primary]).map(|shown| shown.span);
     spans.any(|span| span.file == place.span.file && span.range.start == place.span.range.start)
 }
 
 impl Chosen {
     fn new(
-        mut best: Vec<Reading>,
-        mut others: Vec<Reading>,
+        mut best: Vec<Candidate>,
+        mut others: Vec<Candidate>,
         mut guards: Vec<Guard>,
         n_stacks: usize,
     ) -> Chosen {
-        let classes: BTreeSet<&LockClass> =
-            best.iter().map(|own| &own.named.lock().class).collect();
-        let is_doubted = best.iter().any(|reading| !reading.doubts.is_empty());
+        let classes: BTreeSet<&LockClass> = best
+            .iter()
+            .map(|candidate| &candidate.named.lock().class)
+            .collect();
+        let is_doubted = best.iter().any(|candidate| !candidate.doubts.is_empty());
         let n_classes = classes.len();
         let confidence = match n_classes {
             1 if !is_doubted && others.is_empty() => HangConfidence::Certain,
@@ -137,9 +147,10 @@ impl Chosen {
         }
 
         let is_same = |a: &Guard, b: &Guard| a.since == b.since && a.named.lock() == b.named.lock();
-        let inner = best.iter().flat_map(|reading| &reading.guards);
+        let inner = best.iter().flat_map(|candidate| &candidate.guards);
         let inner = inner.map(|guard| {
-            let has_it = |reading: &Reading| reading.guards.iter().any(|own| is_same(own, guard));
+            let has_it =
+                |candidate: &Candidate| candidate.guards.iter().any(|other| is_same(other, guard));
             Guard {
                 is_sure: guard.is_sure && best.iter().chain(&others).all(has_it),
                 ..guard.clone()
@@ -216,7 +227,12 @@ pub(super) fn blockers(
             .iter()
             .any(|(_, guard)| guard.named.container() == Some(container))
     {
-        held.retain(|(_, guard)| guard.named.container().is_none_or(|own| own == container));
+        held.retain(|(_, guard)| {
+            guard
+                .named
+                .container()
+                .is_none_or(|field| field == container)
+        });
     }
     if held.is_empty() {
         return queued_writers(workspace, all, party_idx);
@@ -297,7 +313,7 @@ fn queued_writers(workspace: &Workspace, all: &[Chosen], party_idx: usize) -> Ve
 }
 
 /// Returns the awaits at which a guard that excludes the acquisition is held.
-pub(super) fn suspensions(workspace: &Workspace, wanted: &Reading) -> Vec<HangSuspension> {
+pub(super) fn suspensions(workspace: &Workspace, wanted: &Candidate) -> Vec<HangSuspension> {
     let mut found: BTreeMap<Place, HangSuspension> = BTreeMap::new();
     for body in workspace.bodies() {
         for point in &body.points {

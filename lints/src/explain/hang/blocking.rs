@@ -271,7 +271,7 @@ fn is_timed(name: &str) -> bool {
 }
 
 fn mode(name: &str) -> Option<Mode> {
-    let has = |word: &str| name.split('_').any(|own| own == word);
+    let has = |word: &str| name.split('_').any(|part| part == word);
     if has("write") || has("exclusive") || has("upgrade") || has("readers") {
         Some(Mode::Exclusive)
     } else {

@@ -1,5 +1,5 @@
-//! Reads the call trees of macOS's `sample` and `spindump`. A thread's stack is the path of its tree
-//! on which it spent nearly all samples, so a thread that moves ends where its tree forks.
+//! Reads the call trees of macOS's `sample` and `spindump`. A thread's stack is the path of its
+//! tree on which it spent nearly all samples, so a thread that moves ends where its tree forks.
 
 use super::lines::{Location, digits};
 
@@ -14,12 +14,13 @@ struct Thread<'t> {
     frames: Vec<String>,
 }
 
-/// Returns the stacks of the call trees as lldb would print them, or `None` if the text has no tree.
+/// Returns the stacks of the call trees as lldb would print them, or `None` if the text has no
+/// tree.
 pub(super) fn as_lldb(text: &str) -> Option<String> {
     let (mut threads, mut is_in_tree) = (Vec::new(), false);
     for line in text
         .lines()
-        .map(|own| own.trim_start_matches([' ', '\t', '+', '!', ':', '|']))
+        .map(|line| line.trim_start_matches([' ', '\t', '+', '!', ':', '|']))
     {
         if let Some(thread) = sample_heading(line).or_else(|| spindump_heading(line)) {
             threads.push(thread);
@@ -37,10 +38,10 @@ pub(super) fn as_lldb(text: &str) -> Option<String> {
     let mut stacks = String::new();
     for Thread {
         id, name, frames, ..
-    } in threads.iter().filter(|own| !own.frames.is_empty())
+    } in threads.iter().filter(|thread| !thread.frames.is_empty())
     {
         let name = name
-            .map(|own| format!(", name = '{own}'"))
+            .map(|name| format!(", name = '{name}'"))
             .unwrap_or_default();
         stacks += &format!("thread #{id}{name}\n");
         stacks.extend(
@@ -48,10 +49,10 @@ pub(super) fn as_lldb(text: &str) -> Option<String> {
                 .iter()
                 .rev()
                 .enumerate()
-                .map(|(at, own)| format!("frame #{at}: {own}\n")),
+                .map(|(at, frame)| format!("frame #{at}: {frame}\n")),
         );
     }
-    Some(stacks).filter(|own| !own.is_empty())
+    Some(stacks).filter(|text| !text.is_empty())
 }
 
 /// Parses `2570 Thread_41: worker`.
@@ -60,7 +61,7 @@ fn sample_heading(line: &str) -> Option<Thread<'_>> {
     let (id, rest) = digits(rest.strip_prefix("Thread_")?)?;
     let name = rest
         .strip_prefix(": ")
-        .and_then(|own| own.split("  ").next());
+        .and_then(|text| text.split("  ").next());
     Some(Thread {
         id: id.parse().ok()?,
         name,
@@ -75,7 +76,7 @@ fn spindump_heading(line: &str) -> Option<Thread<'_>> {
     let (n_samples, _) = count(rest.rsplit_once(" sample")?.0.rsplit(' ').next()?)?;
     let name = rest
         .split_once("Thread name \"")
-        .and_then(|(_, own)| own.split('"').next());
+        .and_then(|(_, text)| text.split('"').next());
     Some(Thread {
         id: u64::from_str_radix(id, 16).ok()?,
         name,
@@ -84,7 +85,8 @@ fn spindump_heading(line: &str) -> Option<Thread<'_>> {
     })
 }
 
-/// Converts `NAME  (in IMAGE) + 8  [0x1f]  FILE:LINE` or `NAME + 8 (FILE:LINE,COLUMN in IMAGE + 9) [0x1f]`.
+/// Converts `NAME  (in IMAGE) + 8  [0x1f]  FILE:LINE` or `NAME + 8 (FILE:LINE,COLUMN in IMAGE + 9)
+/// [0x1f]`.
 fn frame(text: &str) -> Option<String> {
     let (call, after) = text.rsplit_once(" [0x")?;
     let (name, image) = call
@@ -92,14 +94,16 @@ fn frame(text: &str) -> Option<String> {
         .or_else(|| call.rsplit_once(" ("))?;
     let location = image
         .split_once(" in ")
-        .map(|own| own.0)
+        .map(|parts| parts.0)
         .or_else(|| Some(after.split_once(']')?.1));
     let location = location
-        .map(|own| own.trim().replace(',', ":"))
-        .filter(|own| Location::parse(own).is_some());
+        .map(|text| text.trim().replace(',', ":"))
+        .filter(|text| Location::parse(text).is_some());
     Some(format!(
         "image`{name}{}",
-        location.map(|own| format!(" at {own}")).unwrap_or_default()
+        location
+            .map(|text| format!(" at {text}"))
+            .unwrap_or_default()
     ))
 }
 

@@ -11,7 +11,8 @@ pub(super) fn lines_of(file: &SourceFile) -> std::str::Lines<'_> {
     file.text().trim_start_matches('\u{feff}').lines()
 }
 
-/// Returns `true` if the line is an attribute or a macro call, either of which may define functions.
+/// Returns `true` if the line is an attribute or a macro call, either of which may define
+/// functions.
 pub(super) fn generates_code(text: &str) -> bool {
     text.trim_start().starts_with("#[") || !is_without_code(text) && text.contains("!(")
 }

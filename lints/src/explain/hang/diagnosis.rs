@@ -37,7 +37,8 @@ pub enum HangVerdict {
     Deadlock,
     /// A cycle of waits rests on an uncertain step.
     ProbableDeadlock,
-    /// A wait for a lock is named, or a finding is at the place of another wait, but there is no cycle.
+    /// A wait for a lock is named, or a finding is at the place of another wait, but there is no
+    /// cycle.
     Blocked,
     /// The dump does not show why the process hangs.
     Unexplained,

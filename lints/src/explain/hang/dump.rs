@@ -137,9 +137,9 @@ impl Dump {
         // A log may have lines such as `starting task 7:`.
         if !stacks
             .iter()
-            .any(|own| own.is_task() && !own.frames.is_empty())
+            .any(|stack| stack.is_task() && !stack.frames.is_empty())
         {
-            stacks.retain(|own| !own.is_task());
+            stacks.retain(|stack| !stack.is_task());
         }
         if let Some(stack) = stacks.last_mut() {
             stack.end_with(text.rsplit('\n').next().unwrap_or_default());
@@ -165,7 +165,8 @@ impl Dump {
         Ok(dump)
     }
 
-    /// Adds the last of the dumps that `stacks` belong to, or the one before if the last is cut off.
+    /// Adds the last of the dumps that `stacks` belong to, or the one before if the last is cut
+    /// off.
     fn add_latest(&mut self, stacks: Vec<Stack>) {
         let mut dumps = split_into_dumps(stacks);
         // A debugger shows the innermost frames when it attaches.

@@ -21,7 +21,7 @@ use super::blocking::HangState;
 use super::diagnosis::{DumpGap, Hang, HangParty};
 use super::dump::{Dump, DumpFormat, Stack};
 use super::placing::Position;
-use super::sighting::{Mismatches, Sighting};
+use super::stack_groups::{Mismatches, StackGroup};
 
 /// The most examples that a message names.
 const N_EXAMPLES: usize = 3;
@@ -50,18 +50,18 @@ fn lacks_threads(dump: &Dump) -> bool {
 }
 
 /// Returns `true` if stacks or frames are missing.
-pub(super) fn is_cut(dump: &Dump, sightings: &[Sighting<'_, '_>]) -> bool {
-    let mut frames = sightings.iter().flat_map(|sighting| &sighting.frames);
+pub(super) fn is_cut(dump: &Dump, groups: &[StackGroup<'_, '_>]) -> bool {
+    let mut frames = groups.iter().flat_map(|group| &group.frames);
     lacks_threads(dump)
         || dump.stacks.iter().any(|stack| stack.is_cut)
         || frames.any(|frame| frame.own.position == Position::Cut)
 }
 
 /// Returns the gaps in the text of the dump.
-pub(super) fn of_text(sightings: &[Sighting<'_, '_>], dump: &Dump, hang: &Hang) -> Vec<DumpGap> {
+pub(super) fn of_text(groups: &[StackGroup<'_, '_>], dump: &Dump, hang: &Hang) -> Vec<DumpGap> {
     let mut gaps = Vec::new();
     let cut: Vec<&Stack> = dump.stacks.iter().filter(|stack| stack.is_cut).collect();
-    if is_cut(dump, sightings) {
+    if is_cut(dump, groups) {
         let message = match cut.len() {
             0 if lacks_threads(dump) => "the dump is cut off: it ends before thread 1".to_owned(),
             0 => "the dump is cut off: it ends in the number of a line".to_owned(),
@@ -95,9 +95,9 @@ pub(super) fn of_text(sightings: &[Sighting<'_, '_>], dump: &Dump, hang: &Hang) 
 }
 
 /// Returns the gaps that come from the settings of the build.
-pub(super) fn of_build(sightings: &[Sighting<'_, '_>], dump: &Dump) -> Vec<DumpGap> {
+pub(super) fn of_build(groups: &[StackGroup<'_, '_>], dump: &Dump) -> Vec<DumpGap> {
     let mut gaps = Vec::new();
-    let own = || sightings.iter().flat_map(|sighting| &sighting.frames);
+    let own = || groups.iter().flat_map(|group| &group.frames);
     let frames = || dump.stacks.iter().flat_map(|stack| &stack.frames);
     let is_rust = frames().any(|frame| frame.krate().is_some() || frame.symbol.is_closure);
     let is_nameless = frames().any(|frame| frame.symbol.is_missing()) || frames().next().is_none();
@@ -107,7 +107,7 @@ pub(super) fn of_build(sightings: &[Sighting<'_, '_>], dump: &Dump) -> Vec<DumpG
     });
 
     // The frames that a cut has left say nothing about those that it has taken.
-    let is_cut = is_cut(dump, sightings);
+    let is_cut = is_cut(dump, groups);
     if dump.stacks.is_empty() || (is_cut && frames().next().is_none()) {
         return gaps;
     }
@@ -121,14 +121,14 @@ pub(super) fn of_build(sightings: &[Sighting<'_, '_>], dump: &Dump) -> Vec<DumpG
         let message = "the frames have no lines, and inlined functions have no frames: locks are inferred from the names of functions";
         gaps.push(gap("no-lines", message, KEEP_LINES));
     }
-    let is_rootless = |sighting: &&Sighting<'_, '_>| {
-        sighting.blocking.state == HangState::Lock
-            && sighting.blocking.inside.is_none()
-            && sighting.frames.is_empty()
-            && !sighting.stacks[0].is_cut
+    let is_rootless = |group: &&StackGroup<'_, '_>| {
+        group.blocking.state == HangState::Lock
+            && group.blocking.inside.is_none()
+            && group.frames.is_empty()
+            && !group.stacks[0].is_cut
     };
-    let rootless = sightings.iter().find(is_rootless);
-    if rootless.is_some_and(Sighting::is_task) {
+    let rootless = groups.iter().find(is_rootless);
+    if rootless.is_some_and(StackGroup::is_task) {
         gaps.push(gap(
             "inlined",
             "a task's trace has no frame of the workspace: tokio omits the functions that are inlined into a task's root",

@@ -100,8 +100,13 @@ impl Named {
                     named.names.push((outer_idx, only.lock.clone()));
                     acquisition = only.clone();
                 }
-                _ if seen.iter().all(|own| own.lock.class == named.lock().class) => break,
-                _ => return named.guesses(outer_idx, seen.into_iter().map(|own| own.lock)),
+                _ if seen
+                    .iter()
+                    .all(|passed| passed.lock.class == named.lock().class) =>
+                {
+                    break;
+                }
+                _ => return named.guesses(outer_idx, seen.into_iter().map(|passed| passed.lock)),
             }
             inner = level.points.first().map(|(body, _)| *body);
         }
@@ -153,7 +158,10 @@ impl Named {
     pub(super) fn sameness(&self, other: &Named) -> Sameness {
         let mut sameness = Sameness::Unknown;
         for (level_idx, lock) in &self.names {
-            let theirs = other.names.iter().find(|(own, _)| own == level_idx);
+            let theirs = other
+                .names
+                .iter()
+                .find(|(other_idx, _)| other_idx == level_idx);
             match (&lock.path, theirs.and_then(|(_, lock)| lock.path.as_ref())) {
                 (Some(a), Some(b)) if a == b && a.is_exact() => return Sameness::Same,
                 (Some(a), Some(b)) if a != b => sameness = Sameness::Apart,
@@ -213,7 +221,7 @@ fn is_selected(value: Node<'_>, class: &LockClass, n_steps: usize) -> bool {
         NodeKind::Variable
             if value
                 .binding()
-                .is_some_and(|own| own.uses().any(is_changed)) =>
+                .is_some_and(|variable| variable.uses().any(is_changed)) =>
         {
             return true;
         }
@@ -237,7 +245,7 @@ fn is_one_of_list(variable: Node<'_>) -> bool {
     let parent = variable.binding().and_then(Node::parent);
     let list = parent
         .filter(|parent| parent.kind() == NodeKind::For)
-        .and_then(|own| own.child(0));
+        .and_then(|turn| turn.child(0));
     list.is_some_and(|list| list.kind() == NodeKind::Tuple)
 }
 

@@ -183,7 +183,7 @@ impl<'w> Code<'w> {
             .clone()
             .filter_map(|line| self.place_at(symbol, &named, line))
             .collect();
-        placed.sort_by_key(|own| !matches!(own.position, Position::At(_)));
+        placed.sort_by_key(|candidate| !matches!(candidate.position, Position::At(_)));
 
         // Libraries have files and functions of the same names as the workspace.
         let is_common = ["mod.rs", "lib.rs"].contains(&location.file.as_str());
@@ -191,11 +191,15 @@ impl<'w> Code<'w> {
             && (is_common
                 || is_known(frame)
                 || (symbol.is_closure && !location.file.contains('/')));
-        let is_at = |own: &OwnFrame<'_>| matches!(own.position, Position::At(_));
+        let is_at = |candidate: &OwnFrame<'_>| matches!(candidate.position, Position::At(_));
         match &placed[..] {
             [first, ..] if may_be_library && first.points_on_line().is_empty() => Placed::Library,
             [_, second, ..] if is_at(second) => Placed::Own(OwnFrame {
-                bodies: placed.iter().flat_map(|own| &own.bodies).copied().collect(),
+                bodies: placed
+                    .iter()
+                    .flat_map(|candidate| &candidate.bodies)
+                    .copied()
+                    .collect(),
                 position: Position::Unusable,
             }),
             [first, ..] => Placed::Own(first.clone()),
@@ -232,10 +236,11 @@ impl<'w> Code<'w> {
                 },
             )
         });
-        let is_called = |own: &OwnFrame<'w>| {
+        let is_called = |candidate: &OwnFrame<'w>| {
             let mut points = caller.points_on_line().into_iter();
-            points
-                .any(|(_, point)| is_call_of(point, frame.symbol.name()) && own.is_called_at(point))
+            points.any(|(_, point)| {
+                is_call_of(point, frame.symbol.name()) && candidate.is_called_at(point)
+            })
         };
         placed.find(is_called).map(Placed::Own)
     }
@@ -257,7 +262,7 @@ impl<'w> Code<'w> {
         let has_longer = |body: &&Body| {
             let lines = body.span.range.start.line..=body.span.range.end.line;
             let mut shortened = lines.flat_map(|line| [line / 10, line / 100, line / 1_000]);
-            files.contains(&body.span.file) && shortened.any(|own| own == number)
+            files.contains(&body.span.file) && shortened.any(|prefix| prefix == number)
         };
         let all = files
             .iter()

@@ -23,8 +23,8 @@ const ESCAPES: [(&str, &str); 16] = [
 /// A function's path without type arguments and hashes.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Symbol {
-    /// The named segments. `<a::Type as b::Trait>::run` has `a`, `Type` and `run`. A build with only
-    /// line tables gives just the last one, and none for a closure.
+    /// The named segments. `<a::Type as b::Trait>::run` has `a`, `Type` and `run`. A build with
+    /// only line tables gives just the last one, and none for a closure.
     pub(super) segments: Vec<String>,
     /// The crate of the implemented trait, if the name has one.
     pub(super) trait_crate: Option<String>,

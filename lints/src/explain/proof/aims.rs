@@ -54,8 +54,8 @@ pub fn waiting_lines(workspace: &Workspace, goal: &ProofGoal) -> Vec<SourceLines
     .collect()
 }
 
-/// Returns the lines that take a lock, with its name. Those of a wrapper, which returns the guard to
-/// its caller, have no name.
+/// Returns the lines that take a lock, with its name. Those of a wrapper, which returns the guard
+/// to its caller, have no name.
 #[must_use]
 pub fn locking_lines(workspace: &Workspace) -> Vec<(SourceLines, Option<String>)> {
     // The locks of a generic type have one class, but the expression tells them apart.

@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use interlock_lockgraph::program::Op;
 use interlock_source::{AccessPath, LockClass, LockFamily, Mode, Projection};
 
+use super::builder::{Caption, ProgramBuilder};
 use super::parties::{Facts, Party, Taken};
-use super::scene::{Caption, Scene};
 use super::{MAX_TASKS, NO_FACTS, Staged, acts, waits};
 use crate::rules::guard_across_await::ONLY_DELAYS;
 use crate::{Finding, Step};
@@ -38,18 +38,18 @@ pub(super) fn cycle(facts: &Facts<'_>, finding: &Finding) -> Staged {
         return Ok(two_objects(finding, [only.held(), &only.wanted]));
     }
 
-    let mut scene = ring(&parties);
+    let mut builder = ring(&parties);
     for (at, steps) in threads.iter().enumerate() {
         for writer in steps.iter().filter(|step| step.queues_readers()) {
             add_waiter(
-                &mut scene,
+                &mut builder,
                 facts,
                 (finding, writer),
                 (at + 1) % threads.len(),
             )?;
         }
     }
-    Ok(scene)
+    Ok(builder)
 }
 
 /// Returns the program of a lock that its holder acquires again.
@@ -65,31 +65,31 @@ pub(super) fn reentry(facts: &Facts<'_>, finding: &Finding) -> Staged {
     }
 
     let name = wanted.acquisition.lock.class.to_string();
-    let mut scene = Scene::default();
-    let (lock, task) = (scene.lock_like(&name, &held.acquisition), scene.task());
+    let mut builder = ProgramBuilder::default();
+    let (lock, task) = (builder.lock_like(&name, &held.acquisition), builder.task());
     if let Some(parked_at) = &party.parked_at {
-        let future = waits::add_paused_future(&mut scene, task, parked_at);
-        scene.acquire(future, lock, &held.acquisition, &held.place);
-        scene.push(future, Op::Await, Caption::hidden(&held.place));
+        let future = waits::add_paused_future(&mut builder, task, parked_at);
+        builder.acquire(future, lock, &held.acquisition, &held.place);
+        builder.push(future, Op::Await, Caption::hidden(&held.place));
     } else {
-        scene.acquire(task, lock, &held.acquisition, &held.place);
+        builder.acquire(task, lock, &held.acquisition, &held.place);
     }
-    scene.acquire(task, lock, &wanted.acquisition, &wanted.place);
+    builder.acquire(task, lock, &wanted.acquisition, &wanted.place);
     if party.has_time_limit {
-        scene.limit_time(task);
+        builder.limit_time(task);
     }
 
     let only_reads = [held, wanted]
         .iter()
-        .all(|own| own.acquisition.mode == Mode::Shared);
+        .all(|taken| taken.acquisition.mode == Mode::Shared);
     match &finding.raised_by {
-        Some(writer) => add_waiter(&mut scene, facts, (finding, writer), lock)?,
+        Some(writer) => add_waiter(&mut builder, facts, (finding, writer), lock)?,
         None if only_reads && !held.acquisition.upgradable => {
             return Err("the finding names no writer".to_owned());
         }
         None => {}
     }
-    Ok(scene)
+    Ok(builder)
 }
 
 /// Returns the program of a blocking guard that is held across an await.
@@ -103,108 +103,109 @@ pub(super) fn across_await(facts: &Facts<'_>, finding: &Finding) -> Staged {
         return Err("a re-entrant lock admits the other tasks of its thread".to_owned());
     }
     let mut waiter = finding.raised_by.iter();
-    if facts.is_on_own_thread(&held.place) || waiter.any(|own| own.message.ends_with(ONLY_DELAYS)) {
+    if facts.is_on_own_thread(&held.place) || waiter.any(|step| step.message.ends_with(ONLY_DELAYS))
+    {
         return Err("the holder or its waiter has a thread of its own".to_owned());
     }
 
-    let mut scene = Scene::default();
+    let mut builder = ProgramBuilder::default();
     let (lock, task) = (
-        scene.lock_like(&guard.lock.class.to_string(), guard),
-        scene.task(),
+        builder.lock_like(&guard.lock.class.to_string(), guard),
+        builder.task(),
     );
-    scene.acquire(task, lock, guard, &held.place);
-    scene.push(
+    builder.acquire(task, lock, guard, &held.place);
+    builder.push(
         task,
         Op::Await,
         Caption::new(&parked.place, "is suspended with the guard"),
     );
     match &finding.raised_by {
-        Some(waiter) => add_waiter(&mut scene, facts, (finding, waiter), lock)?,
+        Some(waiter) => add_waiter(&mut builder, facts, (finding, waiter), lock)?,
         None if guard.mode == Mode::Shared => {
             return Err("the finding names no code that waits for the guard".to_owned());
         }
         None => {
-            scene.assume("a second task runs the same code");
-            let second = scene.task();
-            scene.acquire(second, lock, guard, &held.place);
+            builder.assume("a second task runs the same code");
+            let second = builder.task();
+            builder.acquire(second, lock, guard, &held.place);
         }
     }
 
-    scene.assume("both tasks need the same worker thread");
-    scene.share_worker();
-    Ok(scene)
+    builder.assume("both tasks need the same worker thread");
+    builder.share_worker();
+    Ok(builder)
 }
 
 /// Adds a task that only acquires the lock at `lock_idx`, as `step` shows it.
 fn add_waiter(
-    scene: &mut Scene,
+    builder: &mut ProgramBuilder,
     facts: &Facts<'_>,
     (finding, step): (&Finding, &Step),
     lock_idx: usize,
 ) -> Result<(), String> {
     let waiter = facts.acquired_at(&step.place, finding).ok_or(NO_FACTS)?;
-    let task = scene.task();
-    scene.acquire(task, lock_idx, &waiter.acquisition, &waiter.place);
+    let task = builder.task();
+    builder.acquire(task, lock_idx, &waiter.acquisition, &waiter.place);
     Ok(())
 }
 
 /// Returns two runs of code that locks two objects of one class, in opposite orders.
-fn two_objects(finding: &Finding, acquisitions: [&Taken; 2]) -> Scene {
+fn two_objects(finding: &Finding, acquisitions: [&Taken; 2]) -> ProgramBuilder {
     let class = finding.locks.first().map_or("", String::as_str);
-    let mut scene = Scene::default();
+    let mut builder = ProgramBuilder::default();
     let like = &acquisitions[0].acquisition;
-    let [x, y] = ["x", "y"].map(|object| scene.lock_like(&format!("{class} of {object}"), like));
+    let [x, y] = ["x", "y"].map(|object| builder.lock_like(&format!("{class} of {object}"), like));
     for order in [[x, y], [y, x]] {
-        let task = scene.task();
+        let task = builder.task();
         for (lock, taken) in order.into_iter().zip(acquisitions) {
-            scene.acquire(task, lock, &taken.acquisition, &taken.place);
+            builder.acquire(task, lock, &taken.acquisition, &taken.place);
         }
     }
-    scene.assume("two callers name the objects x and y in opposite orders");
-    scene
+    builder.assume("two callers name the objects x and y in opposite orders");
+    builder
 }
 
 /// Returns one task for each party. Party `i` holds lock `i`, and waits for the next. Of its other
 /// guards, only those that a second party takes too are kept.
-fn ring(parties: &[Party]) -> Scene {
-    let mut scene = Scene::default();
+fn ring(parties: &[Party]) -> ProgramBuilder {
+    let mut builder = ProgramBuilder::default();
     for party in parties {
         let held = &party.held().acquisition;
-        scene.lock_like(&held.lock.class.to_string(), held);
+        builder.lock_like(&held.lock.class.to_string(), held);
     }
 
     let keys: Vec<Vec<Option<GateKey<'_>>>> = parties.iter().map(gate_keys).collect();
     let is_common = |key: &GateKey<'_>| {
-        let takers = keys.iter().filter(|own| own.contains(&Some(*key)));
+        let takers = keys.iter().filter(|party| party.contains(&Some(*key)));
         takers.count() > 1
     };
     let mut gates = BTreeMap::new();
     for (party, keys) in parties.iter().zip(&keys) {
-        let task = scene.task();
+        let task = builder.task();
         for (at, (guard, key)) in party.guards.iter().zip(keys).enumerate() {
             let lock = match key.filter(is_common) {
                 _ if at == party.held_idx => task,
                 Some(key) => *gates
                     .entry(key)
-                    .or_insert_with(|| scene.lock_like(&key.0.to_string(), &guard.acquisition)),
+                    .or_insert_with(|| builder.lock_like(&key.0.to_string(), &guard.acquisition)),
                 None => continue,
             };
-            scene.acquire(task, lock, &guard.acquisition, &guard.place);
+            builder.acquire(task, lock, &guard.acquisition, &guard.place);
         }
 
         let (wanted, next) = (&party.wanted, (task + 1) % parties.len());
-        scene.acquire(task, next, &wanted.acquisition, &wanted.place);
+        builder.acquire(task, next, &wanted.acquisition, &wanted.place);
         if party.has_time_limit {
-            scene.limit_time(task);
+            builder.limit_time(task);
         }
     }
-    scene
+    builder
 }
 
-/// Returns the identity of each guard's lock, or `None` if another party's lock of that class may be
-/// another object. A map or a semaphore admits several holders, and is no gate.
+/// Returns the identity of each guard's lock, or `None` if another party's lock of that class may
+/// be another object. A map or a semaphore admits several holders, and is no gate.
 fn gate_keys(party: &Party) -> Vec<Option<GateKey<'_>>> {
-    let mut cycle = [party.held(), &party.wanted].map(|own| &own.acquisition.lock);
+    let mut cycle = [party.held(), &party.wanted].map(|taken| &taken.acquisition.lock);
     cycle.sort();
 
     let mut classes: Vec<&LockClass> = cycle.iter().map(|lock| &lock.class).collect();

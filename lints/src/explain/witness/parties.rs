@@ -9,7 +9,7 @@ use interlock_source::{
 };
 
 use crate::findings::finding::place;
-use crate::queries::polled::{branch_polling, rivals};
+use crate::queries::polled::{branch_polling, other_branches};
 use crate::{Finding, Place, Step};
 
 /// The facts of a workspace, by the function that a step names.
@@ -28,13 +28,14 @@ pub(super) struct Taken {
 
 /// Code that holds one lock and acquires another.
 pub(super) struct Party {
-    /// The guards that are held at the last acquisition, in order. They include those of the callees
-    /// on the way.
+    /// The guards that are held at the last acquisition, in order. They include those of the
+    /// callees on the way.
     pub(super) guards: Vec<Taken>,
     /// The index in `guards` of the guard that the finding is about.
     pub(super) held_idx: usize,
     pub(super) wanted: Taken,
-    /// The place by which the holder has stopped polling the future that owns the guard, if any does.
+    /// The place by which the holder has stopped polling the future that owns the guard, if any
+    /// does.
     pub(super) parked_at: Option<Place>,
     /// `true` if the last acquisition is given up after some time, and not tried again.
     pub(super) has_time_limit: bool,
@@ -80,8 +81,9 @@ impl<'t> Facts<'t> {
     /// passes one of the finding's locks.
     pub(super) fn acquired_at(&self, at: &Place, finding: &Finding) -> Option<Taken> {
         let (body, acquisition) = self.acquisition_at(&at.item, at.span)?;
-        let is_passed = |own: &Acquisition, _| {
-            own.span == at.span && finding.locks.contains(&own.lock.class.to_string())
+        let is_passed = |acquisition: &Acquisition, _| {
+            acquisition.span == at.span
+                && finding.locks.contains(&acquisition.lock.class.to_string())
         };
         let mut calls = self.workspace.calls_of(body.id).filter(|(caller, call)| {
             is_parameter(acquisition)
@@ -99,7 +101,8 @@ impl<'t> Facts<'t> {
         })
     }
 
-    /// Returns the guard that is acquired at a place, by its function or by a callee that returns it.
+    /// Returns the guard that is acquired at a place, by its function or by a callee that returns
+    /// it.
     pub(super) fn guard_at(&self, at: &Place, finding: &Finding) -> Option<Taken> {
         let is_it = |guard: &&Held| {
             let is_shown = |span| finding.steps.iter().any(|step| step.place.span == span);
@@ -130,7 +133,7 @@ impl<'t> Facts<'t> {
             guard.acquisition.span == held.place.span
                 && guard.chain.iter().all(|call| is_shown(call.span))
         };
-        let is_wanted = |own: &Acquisition, _| own.span == wanted.place.span;
+        let is_wanted = |acquisition: &Acquisition, _| acquisition.span == wanted.place.span;
 
         let mut items: Vec<&str> = steps.iter().map(|step| step.item()).collect();
         items.dedup();
@@ -141,7 +144,8 @@ impl<'t> Facts<'t> {
                 .workspace
                 .effects_where(body, point, is_wanted)
                 .into_iter();
-            let effect = effects.find(|own| own.chain.iter().all(|call| is_shown(call.span)))?;
+            let effect =
+                effects.find(|effect| effect.chain.iter().all(|call| is_shown(call.span)))?;
             Some(self.party_at((body, point), guard, &effect))
         })
     }
@@ -179,12 +183,13 @@ impl<'t> Facts<'t> {
         let frames = self.callee_frames(effect);
         for (depth, (callee, at)) in frames.iter().enumerate() {
             for guard in at.held.iter().filter(|guard| is_kept(guard)) {
-                let is_it = |own: &Acquisition, _| own.span == guard.acquisition.span;
+                let is_it =
+                    |acquisition: &Acquisition, _| acquisition.span == guard.acquisition.span;
                 let calls = effect.chain[..=depth].iter().chain(&guard.chain);
                 let mut effects = self.workspace.effects_where(body, point, is_it).into_iter();
-                let seen = effects.find(|own| own.chain.iter().eq(calls.clone()));
-                guards.extend(seen.map(|own| Taken {
-                    acquisition: own.acquisition,
+                let seen = effects.find(|effect| effect.chain.iter().eq(calls.clone()));
+                guards.extend(seen.map(|effect| Taken {
+                    acquisition: effect.acquisition,
                     ..Taken::of(guard, callee)
                 }));
             }
@@ -220,7 +225,7 @@ impl<'t> Facts<'t> {
         let passes_lock = effect
             .chain
             .last()
-            .filter(|_| own.is_some_and(|(_, own)| is_parameter(own)));
+            .filter(|_| own.is_some_and(|(_, acquisition)| is_parameter(acquisition)));
         match effect.chain.iter().find(returns_guard).or(passes_lock) {
             Some(call) => place(call.span, &call.item),
             None => place(effect.acquisition.span, &effect.item),
@@ -248,18 +253,18 @@ impl<'t> Facts<'t> {
         frames.collect()
     }
 
-    /// Returns `true` if the holder itself races the call or acquisition at `start` against a timer,
-    /// once, and each callee awaits the next. Deeper timers do not count, because the facts keep only
-    /// one of a callee's paths to an acquisition.
+    /// Returns `true` if the holder itself races the call or acquisition at `start` against a
+    /// timer, once, and each callee awaits the next. Deeper timers do not count, because the facts
+    /// keep only one of a callee's paths to an acquisition.
     fn has_time_limit(&self, start: (&Body, &Point), frames: &[(&Body, &Point)]) -> bool {
         let node = |(body, point): (&Body, &Point)| self.trees.at(body.id, point);
         let is_awaited = |frame: &(&Body, &Point)| {
             let parent = node(*frame).and_then(Node::parent);
-            parent.is_some_and(|own| own.kind() == NodeKind::Await)
+            parent.is_some_and(|user| user.kind() == NodeKind::Await)
         };
         let is_raced = |future: Node<'_>| {
             let arm = branch_polling(future).filter(|arm| arm.child(0) == Some(future));
-            arm.is_some_and(|arm| rivals(arm).any(is_certain_timer))
+            arm.is_some_and(|arm| other_branches(arm).any(is_certain_timer))
         };
         !start.1.in_loop && node(start).is_some_and(is_raced) && frames.iter().all(is_awaited)
     }
@@ -275,7 +280,7 @@ fn is_certain_timer(arm: Node<'_>) -> bool {
             Some("tokio::time::sleep" | "tokio::time::sleep_until")
         ) && !future
             .args()
-            .any(|own| is_endless(own.definition().unwrap_or(own)))
+            .any(|argument| is_endless(argument.definition().unwrap_or(argument)))
     };
     arm.children().count() == 3 && arm.child(0).is_some_and(is_finite_sleep)
 }

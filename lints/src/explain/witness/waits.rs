@@ -4,8 +4,8 @@ use interlock_source::internal::{NodeFacts, creation};
 
 use interlock_lockgraph::program::{Access, Channel, Op, Policy, Wait};
 
+use super::builder::{Caption, ProgramBuilder};
 use super::parties::Facts;
-use super::scene::{Caption, Scene};
 use super::{NO_FACTS, Staged, acts};
 use crate::queries::waits::{self, Awaited, Waits};
 use crate::rules::futurelock::BLOCKS;
@@ -20,16 +20,16 @@ pub(super) fn under_guard(facts: &Facts<'_>, waits: &Waits<'_>, finding: &Findin
     let held = facts.guard_at(&held.place, finding).ok_or(NO_FACTS)?;
     let need = facts.acquired_at(&need.place, finding).ok_or(NO_FACTS)?;
 
-    let mut scene = Scene::default();
-    let lock = scene.lock_like(&held.acquisition.lock.class.to_string(), &held.acquisition);
-    let (holder, other) = (scene.task(), scene.task());
-    scene.acquire(holder, lock, &held.acquisition, &held.place);
-    scene.acquire(other, lock, &need.acquisition, &need.place);
-    scene.push(other, Op::Release(lock), Caption::hidden(&need.place));
-    if let Some(provide) = add_wait(&mut scene, waits, wait, (holder, other)) {
-        scene.push(other, provide, Caption::hidden(&need.place));
+    let mut builder = ProgramBuilder::default();
+    let lock = builder.lock_like(&held.acquisition.lock.class.to_string(), &held.acquisition);
+    let (holder, other) = (builder.task(), builder.task());
+    builder.acquire(holder, lock, &held.acquisition, &held.place);
+    builder.acquire(other, lock, &need.acquisition, &need.place);
+    builder.push(other, Op::Release(lock), Caption::hidden(&need.place));
+    if let Some(provide) = add_wait(&mut builder, waits, wait, (holder, other)) {
+        builder.push(other, provide, Caption::hidden(&need.place));
     }
-    Ok(scene)
+    Ok(builder)
 }
 
 /// Returns the program of a `wait-cycle`. Each task waits before it would end the wait of the task
@@ -40,17 +40,17 @@ pub(super) fn cycle(waits: &Waits<'_>, finding: &Finding) -> Staged {
         return Err(NO_FACTS.to_owned());
     };
 
-    let mut scene = Scene::default();
+    let mut builder = ProgramBuilder::default();
     let mut provided = Vec::new();
     for [_, wait] in links {
-        let task = scene.task();
+        let task = builder.task();
         let next = (task + 1) % links.len();
-        provided.extend(add_wait(&mut scene, waits, wait, (task, next)).map(|op| (next, op)));
+        provided.extend(add_wait(&mut builder, waits, wait, (task, next)).map(|op| (next, op)));
     }
     for (task, op) in provided {
-        scene.push(task, op, Caption::hidden(&links[task][0].place));
+        builder.push(task, op, Caption::hidden(&links[task][0].place));
     }
-    Ok(scene)
+    Ok(builder)
 }
 
 /// Returns the program of a `futurelock`.
@@ -61,24 +61,24 @@ pub(super) fn futurelock(finding: &Finding) -> Staged {
     let name = finding.message.split('`').nth(1).ok_or(NO_FACTS)?;
     let take = |step: &Step| Caption::of_verb(&step.place, "take", &format!("`{name}`"));
 
-    let mut scene = Scene::default();
-    let (lock, task) = (scene.lock(name, Policy::Fifo), scene.task());
+    let mut builder = ProgramBuilder::default();
+    let (lock, task) = (builder.lock(name, Policy::Fifo), builder.task());
     let (future, holder, how) = if wait.message == BLOCKS {
-        let sibling = scene.task();
-        scene.share_worker();
+        let sibling = builder.task();
+        builder.share_worker();
         (sibling, second, Wait::Thread)
     } else {
-        let future = add_paused_future(&mut scene, task, &second.place);
+        let future = add_paused_future(&mut builder, task, &second.place);
         (future, first, Wait::Task)
     };
-    scene.push(
+    builder.push(
         future,
         Op::Acquire(lock, Access::Exclusive, Wait::Task),
         take(holder),
     );
-    scene.push(future, Op::Await, Caption::hidden(&holder.place));
-    scene.push(task, Op::Acquire(lock, Access::Exclusive, how), take(wait));
-    Ok(scene)
+    builder.push(future, Op::Await, Caption::hidden(&holder.place));
+    builder.push(task, Op::Acquire(lock, Access::Exclusive, how), take(wait));
+    Ok(builder)
 }
 
 /// Returns the program of a `lost-wakeup` whose notification precedes the wait.
@@ -88,47 +88,51 @@ pub(super) fn lost_wakeup(finding: &Finding) -> Staged {
     let at = at.ok_or("no program describes this kind of lost wake-up")?;
     let notify = &acts[at].place;
 
-    let mut scene = Scene::default();
-    let (waiter, notifier) = (scene.task(), scene.task());
+    let mut builder = ProgramBuilder::default();
+    let (waiter, notifier) = (builder.task(), builder.task());
     let listen = match (&acts[..at], &acts[at + 1..]) {
         ([wait], []) => wait,
         ([listen, pause], []) => {
             let caption = Caption::new(&pause.place, "awaits something else");
-            scene.push(waiter, Op::Await, caption);
+            builder.push(waiter, Op::Await, caption);
             listen
         }
         ([spawn], [listen]) if spawn.message == SPAWNED => {
             let caption = Caption::new(&spawn.place, "spawns the waiter");
-            scene.push(notifier, Op::Spawn(waiter), caption);
+            builder.push(notifier, Op::Spawn(waiter), caption);
             listen
         }
         ([check, change @ ..], [listen]) => {
             let caption = Caption::new(&check.place, "finds that it has to wait");
-            scene.push(waiter, Op::EndIfSet(0), caption);
+            builder.push(waiter, Op::EndIfSet(0), caption);
             let change = change.first().map_or(notify, |step| &step.place);
             let caption = Caption::new(change, "has changed what the waiter tests");
-            scene.push(notifier, Op::Set(0), caption);
+            builder.push(notifier, Op::Set(0), caption);
             listen
         }
         _ => return Err(NO_FACTS.to_owned()),
     };
     let caption = Caption::new(&listen.place, "waits for a notification");
-    scene.push(waiter, Op::Listen(0, Wait::Task), caption);
-    scene.push(
+    builder.push(waiter, Op::Listen(0, Wait::Task), caption);
+    builder.push(
         notifier,
         Op::NotifyAll(0),
         Caption::new(notify, "notifies, but nobody listens"),
     );
-    Ok(scene)
+    Ok(builder)
 }
 
 /// Makes `task` poll a new future and then stop polling it. Returns the future's index.
-pub(super) fn add_paused_future(scene: &mut Scene, task: usize, paused: &Place) -> usize {
-    let future = scene.task();
-    scene.share_worker();
-    scene.push(task, Op::Spawn(future), Caption::hidden(paused));
-    scene.push(task, Op::Await, Caption::hidden(paused));
-    scene.push(
+pub(super) fn add_paused_future(
+    builder: &mut ProgramBuilder,
+    task: usize,
+    paused: &Place,
+) -> usize {
+    let future = builder.task();
+    builder.share_worker();
+    builder.push(task, Op::Spawn(future), Caption::hidden(paused));
+    builder.push(task, Op::Await, Caption::hidden(paused));
+    builder.push(
         task,
         Op::Pause(future),
         Caption::new(paused, "no longer polls its future"),
@@ -139,7 +143,7 @@ pub(super) fn add_paused_future(scene: &mut Scene, task: usize, paused: &Place) 
 /// Appends the wait that `step` shows to `waiter`. Returns the operation by which `provider` ends
 /// the wait, or `None` if the end of `provider` does.
 fn add_wait(
-    scene: &mut Scene,
+    builder: &mut ProgramBuilder,
     waits: &Waits<'_>,
     step: &Step,
     (waiter, provider): (usize, usize),
@@ -147,17 +151,17 @@ fn add_wait(
     let wait = waits
         .all
         .iter()
-        .find(|own| own.node.span() == step.place.span);
+        .find(|wait| wait.node.span() == step.place.span);
     let (op, provide) = match wait.map(|wait| (wait, wait.awaited)) {
         Some((wait, Awaited::Room)) => {
-            let channel = add_full_channel(scene, waits, wait);
+            let channel = add_full_channel(builder, waits, wait);
             (
                 Op::Send(channel, Wait::Thread),
                 Some(Op::Recv(channel, Wait::Thread)),
             )
         }
         Some((_, Awaited::Message)) => {
-            let channel = scene.channel(Channel {
+            let channel = builder.channel(Channel {
                 capacity: usize::MAX,
                 n_messages: 0,
             });
@@ -173,22 +177,26 @@ fn add_wait(
         // A scope, a pool's job and the holder of a permit also release their waiter by ending.
         Some((_, Awaited::End)) | None => (Op::Join(provider, Wait::Thread), None),
     };
-    scene.push(waiter, op, Caption::new(&step.place, &step.message));
+    builder.push(waiter, op, Caption::new(&step.place, &step.message));
     provide
 }
 
 /// Adds the channel of a send, filled to the capacity that its constructor is given.
-fn add_full_channel<'t>(scene: &mut Scene, waits: &Waits<'t>, send: &waits::Wait<'t>) -> usize {
+fn add_full_channel<'t>(
+    builder: &mut ProgramBuilder,
+    waits: &Waits<'t>,
+    send: &waits::Wait<'t>,
+) -> usize {
     let literal = creation(waits.trees, send.operation).and_then(|made| made.child(0));
     let capacity = literal.and_then(|size| size.integer()?.try_into().ok());
     let name = waits::name_of(waits.trees.node(send.operation.subject));
     match capacity {
         Some(0) => {}
-        Some(capacity) => scene.assume(format!("{name} is full (capacity {capacity})")),
-        None => scene.assume(format!("{name} is full")),
+        Some(capacity) => builder.assume(format!("{name} is full (capacity {capacity})")),
+        None => builder.assume(format!("{name} is full")),
     }
     let capacity = capacity.unwrap_or(1);
-    scene.channel(Channel {
+    builder.channel(Channel {
         capacity,
         n_messages: capacity,
     })

@@ -59,7 +59,7 @@ impl<'a> Conditions<'a> {
     }
 
     pub(crate) fn meeting(&self, first: &Witness, second: &Witness) -> Meeting {
-        let is_exclusive = |own| has_exclusive_access(self.0.workspace, own);
+        let is_exclusive = |witness| has_exclusive_access(self.0.workspace, witness);
         match self.0.concurrency(first, second) {
             Fit::Never => Meeting::Never,
             Fit::Perhaps(TWO_OWNERS) => Meeting::OnlyWithSecondOwner,

@@ -112,8 +112,12 @@ fn is_unordered(
         Root::Param { name, .. } => Some(*name),
         _ => None,
     };
-    let is_exclusive =
-        |own: &Acquisition| context.workspace.exclusive(body.id, &own.lock).is_some();
+    let is_exclusive = |acquisition: &Acquisition| {
+        context
+            .workspace
+            .exclusive(body.id, &acquisition.lock)
+            .is_some()
+    };
     context.workspace.runs_concurrently(body.id, body.id) != Overlap::Never
         && !is_exclusive(held)
         && !is_exclusive(wanted)

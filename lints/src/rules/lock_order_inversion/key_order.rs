@@ -41,7 +41,7 @@ pub(crate) fn findings(context: &LintContext<'_>) -> Vec<Finding> {
                 || context
                     .workspace
                     .exclusive(body.id, &held.acquisition.lock)
-                    .is_some_and(|own| own.is_part)
+                    .is_some_and(|borrow| borrow.is_part)
             {
                 continue;
             }

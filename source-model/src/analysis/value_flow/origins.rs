@@ -1,4 +1,5 @@
-//! Follows primitives from where they are created, through variables, fields, arguments and results.
+//! Follows primitives from where they are created, through variables, fields, arguments and
+//! results.
 //!
 //! Both ends of a channel have one origin, as have a task's handle and its spawn. The analysis
 //! ignores the order of statements, and treats a container as its elements and a field as one slot

@@ -21,7 +21,7 @@ pub(super) struct Identity {
 type Counts = BTreeMap<Identity, Vec<Level>>;
 
 /// The findings of a workspace, including suppressed ones.
-pub(super) struct Census {
+pub(super) struct FindingCounts {
     /// The findings at the run's levels.
     configured: Counts,
     /// The findings with every lint on. A lint that is off still shows that an edit does harm.
@@ -33,7 +33,7 @@ impl Identity {
         let first = finding
             .steps
             .first()
-            .map_or(&finding.primary, |own| &own.place);
+            .map_or(&finding.primary, |step| &step.place);
         Identity {
             lint: finding.lint.id,
             locks: finding.locks.clone(),
@@ -43,26 +43,26 @@ impl Identity {
     }
 }
 
-impl Census {
-    pub(super) fn of(workspace: &Workspace, configured: &Report) -> Census {
+impl FindingCounts {
+    pub(super) fn of(workspace: &Workspace, configured: &Report) -> FindingCounts {
         let levels = lints().map(|lint| (lint.id.to_owned(), lint.level.max(Level::Note)));
         let config = Config {
             levels: levels.collect(),
         };
         let all = run_by_place(workspace, &LockGraph::build(workspace), &config);
-        Census {
+        FindingCounts {
             configured: counts(configured),
             all: counts(&all),
         }
     }
 
     /// Returns a lint that has a finding which `before` lacks, or has at a lower level.
-    pub(super) fn lint_added_to(&self, before: &Census) -> Option<&'static str> {
+    pub(super) fn lint_added_to(&self, before: &FindingCounts) -> Option<&'static str> {
         added(&self.configured, &before.configured).or_else(|| added(&self.all, &before.all))
     }
 
-    pub(super) fn has_fewer(&self, identity: &Identity, before: &Census) -> bool {
-        let count = |census: &Census| census.configured.get(identity).map_or(0, Vec::len);
+    pub(super) fn has_fewer(&self, identity: &Identity, before: &FindingCounts) -> bool {
+        let count = |counts: &FindingCounts| counts.configured.get(identity).map_or(0, Vec::len);
         count(self) < count(before)
     }
 }
@@ -83,5 +83,8 @@ fn added(after: &Counts, before: &Counts) -> Option<&'static str> {
         let known = before.get(*identity).map_or(&[][..], Vec::as_slice);
         levels.len() > known.len() || levels.iter().zip(known).any(|(now, then)| now > then)
     };
-    after.iter().find(has_grown).map(|(own, _)| own.lint)
+    after
+        .iter()
+        .find(has_grown)
+        .map(|(identity, _)| identity.lint)
 }

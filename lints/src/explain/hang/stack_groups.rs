@@ -15,7 +15,7 @@ use super::placing::{Code, Line, OwnFrame, Placed, Position, is_call_of};
 const MAX_KINDS: usize = 2_000;
 
 /// Threads or tasks that wait in the same way at the same place.
-pub(super) struct Sighting<'d, 'w> {
+pub(super) struct StackGroup<'d, 'w> {
     pub(super) stacks: Vec<&'d Stack>,
     pub(super) blocking: Blocking,
     /// The frames in the workspace, innermost first.
@@ -41,13 +41,13 @@ pub(super) struct Mismatches {
 }
 
 /// Returns the different stacks in the order of the dump.
-pub(super) fn sightings<'d, 'w>(
+pub(super) fn group_stacks<'d, 'w>(
     code: &Code<'w>,
     stacks: &'d [Stack],
-) -> Result<(Vec<Sighting<'d, 'w>>, Mismatches), DumpError> {
+) -> Result<(Vec<StackGroup<'d, 'w>>, Mismatches), DumpError> {
     let mut places: BTreeMap<&Frame, Placed<'w>> = BTreeMap::new();
     let mut mismatches = Mismatches::default();
-    let mut sightings: Vec<Sighting<'d, 'w>> = Vec::new();
+    let mut groups: Vec<StackGroup<'d, 'w>> = Vec::new();
     let mut known = BTreeMap::new();
     for stack in stacks {
         let (mut frames, mut written) = (Vec::new(), Vec::new());
@@ -88,11 +88,11 @@ pub(super) fn sightings<'d, 'w>(
             _ => {}
         }
         let key = (stack.is_task(), blocking.clone(), written);
-        let sighting_idx = *known.entry(key).or_insert(sightings.len());
-        match sightings.get_mut(sighting_idx) {
-            Some(sighting) => sighting.stacks.push(stack),
-            None if sighting_idx == MAX_KINDS => return Err(DumpError::TooManyKinds(MAX_KINDS)),
-            None => sightings.push(Sighting {
+        let group_idx = *known.entry(key).or_insert(groups.len());
+        match groups.get_mut(group_idx) {
+            Some(group) => group.stacks.push(stack),
+            None if group_idx == MAX_KINDS => return Err(DumpError::TooManyKinds(MAX_KINDS)),
+            None => groups.push(StackGroup {
                 stacks: vec![stack],
                 blocking,
                 frames,
@@ -100,15 +100,15 @@ pub(super) fn sightings<'d, 'w>(
         }
     }
 
-    for sighting in &sightings {
-        sighting.check_lines(code, &mut mismatches);
+    for group in &groups {
+        group.check_lines(code, &mut mismatches);
     }
-    for frame in sightings.iter_mut().flat_map(|own| &mut own.frames) {
+    for frame in groups.iter_mut().flat_map(|group| &mut group.frames) {
         if let Some(line) = frame.own.line().filter(|line| mismatches.has(line.file)) {
             frame.own.position = Position::Moved(line);
         }
     }
-    Ok((sightings, mismatches))
+    Ok((groups, mismatches))
 }
 
 /// Places the frames of a stack, innermost first. `places` has the results for single frames.
@@ -161,7 +161,7 @@ impl Mismatches {
     }
 }
 
-impl Sighting<'_, '_> {
+impl StackGroup<'_, '_> {
     pub(super) fn is_task(&self) -> bool {
         self.stacks[0].is_task()
     }
@@ -202,7 +202,8 @@ impl Sighting<'_, '_> {
     fn lacks_await(&self, code: &Code<'_>, frame_idx: usize, line: Line) -> bool {
         let bodies = &self.frames[frame_idx].own.bodies;
         let mut kinds = bodies.iter().map(|body| body.kind);
-        // An attribute may wrap the function in an async block, and await that at any of its tokens.
+        // An attribute may wrap the function in an async block, and await that at any of its
+        // tokens.
         let inner = frame_idx.checked_sub(1).map(|idx| &self.frames[idx].own);
         let is_wrapper = inner.is_some_and(|inner| inner.bodies[0].item == bodies[0].item);
         self.is_task()
@@ -234,8 +235,8 @@ impl Sighting<'_, '_> {
             && frame.own.points().any(|(_, point)| is_wait(point))
     }
 
-    /// Returns `true` if the innermost line takes no such lock, although another line of the function
-    /// does, or although it takes another kind of lock of the same library.
+    /// Returns `true` if the innermost line takes no such lock, although another line of the
+    /// function does, or although it takes another kind of lock of the same library.
     fn locks_elsewhere(&self, code: &Code<'_>, line: Line) -> bool {
         let (frame, blocking) = (&self.frames[0], &self.blocking);
         let on_line = frame.own.points_on_line();
@@ -243,14 +244,17 @@ impl Sighting<'_, '_> {
             .iter()
             .filter_map(|(_, point)| acquisition(point))
             .collect();
-        let n_awaited = taken.iter().filter(|own| own.wait == Wait::Task).count();
+        let n_awaited = taken
+            .iter()
+            .filter(|acquisition| acquisition.wait == Wait::Task)
+            .count();
         let mut all = frame
             .own
             .points()
             .filter_map(|(_, point)| acquisition(point));
         // An iterator or a future may wait far from the line that creates it.
         let is_lazy = match blocking.family {
-            Some(LockFamily::Map) => !all.any(|own| own.operation == frame.callee),
+            Some(LockFamily::Map) => !all.any(|acquisition| acquisition.operation == frame.callee),
             _ => code.awaits_on(line).unwrap_or_default().len() > n_awaited,
         };
         if blocking.state != HangState::Lock || blocking.inside.is_some() || is_lazy {
@@ -266,8 +270,9 @@ impl Sighting<'_, '_> {
             }
             _ => locks(point),
         };
-        let is_other_kind = |own: &&Acquisition| {
-            own.lock_type.split("::").next() == blocking.library && own.operation != frame.callee
+        let is_other_kind = |acquisition: &&Acquisition| {
+            acquisition.lock_type.split("::").next() == blocking.library
+                && acquisition.operation != frame.callee
         };
         (frame.own.points().any(|(_, point)| locks(point)) || taken.iter().any(is_other_kind))
             && !on_line.iter().any(|(_, point)| may_lock(point))

@@ -1,4 +1,4 @@
-//! The ways to read one stack: the acquisition that it waits in, and the guards that it holds.
+//! The acquisitions that one stack may wait in, and the guards that it holds.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -13,14 +13,14 @@ use super::blocking::HangState;
 use super::columns::in_chars;
 use super::naming::{Level, Named, is_parameter};
 use super::placing::{At, Code, Line, OwnFrame, Position, is_call_of, shown_at};
-use super::sighting::{Called, Sighting};
+use super::stack_groups::{Called, StackGroup};
 use crate::Place;
 
 /// The most calls that a frame without a line is assumed to have inlined, one within the other.
 const MAX_INLINED: usize = 4;
 
 /// The most acquisitions that are considered for one stack.
-const MAX_READINGS: usize = 500;
+const MAX_CANDIDATES: usize = 500;
 
 /// A guard that a stack may hold.
 #[derive(Clone)]
@@ -34,7 +34,7 @@ pub(super) struct Guard {
 
 /// One acquisition that a stack may wait in.
 #[derive(Clone)]
-pub(super) struct Reading {
+pub(super) struct Candidate {
     pub(super) acquisition: Arc<Acquisition>,
     pub(super) named: Named,
     pub(super) place: Place,
@@ -47,8 +47,8 @@ pub(super) struct Reading {
 /// The facts of the source about one stack.
 pub(super) struct Evidence<'w> {
     pub(super) levels: Vec<Level<'w>>,
-    pub(super) readings: Vec<Reading>,
-    /// The guards of the frames that no reading covers.
+    pub(super) candidates: Vec<Candidate>,
+    /// The guards of the frames that no candidate covers.
     pub(super) guards: Vec<Guard>,
 }
 
@@ -56,28 +56,28 @@ pub(super) struct Evidence<'w> {
 type Found<'w> = (At<'w>, Effect);
 
 impl<'w> Evidence<'w> {
-    pub(super) fn of(code: &Code<'w>, sighting: &Sighting<'_, 'w>) -> Evidence<'w> {
-        let frames = sighting.frames.iter().enumerate();
-        let inner = |frame_idx: usize| Some(&sighting.frames[frame_idx.checked_sub(1)?].own);
+    pub(super) fn of(code: &Code<'w>, group: &StackGroup<'_, 'w>) -> Evidence<'w> {
+        let frames = group.frames.iter().enumerate();
+        let inner = |frame_idx: usize| Some(&group.frames[frame_idx.checked_sub(1)?].own);
         let levels: Vec<Level<'w>> = frames
             .map(|(frame_idx, frame)| level(code, frame, inner(frame_idx)))
             .collect();
 
-        let (level_idx, found, doubts) = match sighting.blocking.state {
+        let (level_idx, found, doubts) = match group.blocking.state {
             HangState::Lock => {
-                let (found, doubts) = acquisitions(code, sighting, &levels);
+                let (found, doubts) = acquisitions(code, group, &levels);
                 (0, found, doubts)
             }
-            _ => in_own_lock(code, sighting, &levels),
+            _ => in_own_lock(code, group, &levels),
         };
-        let mut readings = Vec::new();
-        if found.len() <= MAX_READINGS {
+        let mut candidates = Vec::new();
+        if found.len() <= MAX_CANDIDATES {
             for found in found {
-                readings.extend(read(code, &levels, level_idx, found, &doubts));
+                candidates.extend(read(code, &levels, level_idx, found, &doubts));
             }
         }
 
-        let first = if readings.is_empty() {
+        let first = if candidates.is_empty() {
             0
         } else {
             level_idx + 1
@@ -85,12 +85,12 @@ impl<'w> Evidence<'w> {
         let mut guards: Vec<Guard> = (first..levels.len())
             .flat_map(|level_idx| guards_at(code, &levels, level_idx))
             .collect();
-        if let (HangState::Signal, Some(level)) = (sighting.blocking.state, levels.first()) {
+        if let (HangState::Signal, Some(level)) = (group.blocking.state, levels.first()) {
             guards.retain(|guard| !is_released_by_wait(code, level, guard));
         }
         Evidence {
             levels,
-            readings,
+            candidates,
             guards,
         }
     }
@@ -156,15 +156,15 @@ fn inlined_routes<'w>(
 /// Returns the acquisitions that a stack in a lock's code may wait in, and the doubts about them.
 fn acquisitions<'w>(
     code: &Code<'w>,
-    sighting: &Sighting<'_, 'w>,
+    group: &StackGroup<'_, 'w>,
     levels: &[Level<'w>],
 ) -> (Vec<Found<'w>>, Vec<&'static str>) {
-    let blocking = &sighting.blocking;
+    let blocking = &group.blocking;
     let below = |points: Vec<At<'w>>, depth: usize| -> Vec<Found<'w>> {
         let is_wanted = |acquisition: &Acquisition, n_calls| {
             let is_same_way = match acquisition.wait {
-                Wait::Task => sighting.is_task(),
-                Wait::Thread => !sighting.is_task(),
+                Wait::Task => group.is_task(),
+                Wait::Thread => !group.is_task(),
                 Wait::Never => true,
             };
             n_calls <= depth && is_same_way && blocking.fits(acquisition)
@@ -185,11 +185,11 @@ fn acquisitions<'w>(
     if blocking.inside.is_some() {
         doubts.push("the frames show a lock inside the library of this one");
     }
-    let Some(frame) = sighting.frames.first() else {
-        let is_whole = sighting.is_task() || !sighting.stacks[0].is_cut;
+    let Some(frame) = group.frames.first() else {
+        let is_whole = group.is_task() || !group.stacks[0].is_cut;
         doubts.push("the stack has no frame of the workspace");
         let points = if is_whole {
-            entries(code, sighting)
+            entries(code, group)
         } else {
             Vec::new()
         };
@@ -204,7 +204,7 @@ fn acquisitions<'w>(
             let on_line = frame.own.points_on_line();
             let mut found = below(on_line.clone(), 0);
             let is_unresolved = |(_, point): &At<'_>| {
-                let is_found = found.iter().any(|((_, own), _)| own.span == point.span);
+                let is_found = found.iter().any(|((_, other), _)| other.span == point.span);
                 !is_found
                     && matches!(&point.kind, PointKind::Call(call)
                     if call.targets.is_empty() && is_call_of(point, frame.callee))
@@ -216,13 +216,13 @@ fn acquisitions<'w>(
                     let target = point.certain_target();
                     target.is_some_and(|target| target.function != body.id.function)
                 });
-                let mut rivals = below(calls.collect(), 1);
-                rivals.retain(|(_, effect)| !effect.acquisition.momentary);
-                if has_unresolved || has_other_lock(&found, &rivals) {
+                let mut tail_calls = below(calls.collect(), 1);
+                tail_calls.retain(|(_, effect)| !effect.acquisition.momentary);
+                if has_unresolved || has_other_lock(&found, &tail_calls) {
                     doubts.push("another call on the line may lock, too");
                 }
                 doubts.extend(narrow_by_column(code, &mut found, line));
-                doubts.extend(is_merged(code, sighting, levels).then_some(
+                doubts.extend(is_merged(code, group, levels).then_some(
                     "the caller's line calls another function, which may have the same code",
                 ));
                 return (found, doubts);
@@ -255,7 +255,7 @@ fn narrow_by_column(
         let shown = shown_at(body, point).range.start;
         // A call of a path is shown at its start, and an `await` at the word or the dot.
         let is_near = |column: u32| {
-            in_chars(text, column).any(|own| own.abs_diff(shown.column as usize) <= 1)
+            in_chars(text, column).any(|in_line| in_line.abs_diff(shown.column as usize) <= 1)
         };
         let is_unwritten =
             effect.acquisition.in_macro.is_some() || effect.acquisition.family == LockFamily::Map;
@@ -275,8 +275,8 @@ fn narrow_by_column(
 
 /// Returns `true` if the caller's line calls a function that locks, but not the frame's. The
 /// optimiser keeps only one of several functions with the same machine code.
-fn is_merged(code: &Code<'_>, sighting: &Sighting<'_, '_>, levels: &[Level<'_>]) -> bool {
-    let ([inner, outer, ..], [_, level, ..]) = (&sighting.frames[..], levels) else {
+fn is_merged(code: &Code<'_>, group: &StackGroup<'_, '_>, levels: &[Level<'_>]) -> bool {
+    let ([inner, outer, ..], [_, level, ..]) = (&group.frames[..], levels) else {
         return false;
     };
     let mut points = level.points.iter();
@@ -284,7 +284,8 @@ fn is_merged(code: &Code<'_>, sighting: &Sighting<'_, '_>, levels: &[Level<'_>])
         .clone()
         .any(|(_, point)| inner.own.is_called_at(point));
     let locks = |(body, point): &At<'_>| {
-        let is_wanted = |own: &Acquisition, n_calls| n_calls == 1 && sighting.blocking.fits(own);
+        let is_wanted =
+            |acquisition: &Acquisition, n_calls| n_calls == 1 && group.blocking.fits(acquisition);
         matches!(&point.kind, PointKind::Call(call) if call.dispatch == Dispatch::Direct)
             && !code
                 .workspace
@@ -295,7 +296,7 @@ fn is_merged(code: &Code<'_>, sighting: &Sighting<'_, '_>, levels: &[Level<'_>])
 }
 
 /// Returns the points of the bodies that the thread or task may have begun with.
-fn entries<'w>(code: &Code<'w>, sighting: &Sighting<'_, 'w>) -> Vec<At<'w>> {
+fn entries<'w>(code: &Code<'w>, group: &StackGroup<'_, 'w>) -> Vec<At<'w>> {
     let bodies = code.workspace.bodies().iter();
     let points = bodies.clone().flat_map(|body| &body.points);
     let spawned: BTreeSet<_> = points
@@ -304,7 +305,7 @@ fn entries<'w>(code: &Code<'w>, sighting: &Sighting<'_, 'w>) -> Vec<At<'w>> {
             _ => None,
         })
         .collect();
-    let mut frames = sighting.stacks[0].frames.iter();
+    let mut frames = group.stacks[0].frames.iter();
     let is_main = frames.any(|frame| frame.symbol.name().starts_with("lang_start"));
     let is_entry = |body: &&Body| match is_main {
         true => body.item.ends_with("::main"),
@@ -319,11 +320,11 @@ fn entries<'w>(code: &Code<'w>, sighting: &Sighting<'_, 'w>) -> Vec<At<'w>> {
 /// Finds the acquisition of a stack that is inside a lock which the workspace implements itself.
 fn in_own_lock<'w>(
     code: &Code<'w>,
-    sighting: &Sighting<'_, 'w>,
+    group: &StackGroup<'_, 'w>,
     levels: &[Level<'w>],
 ) -> (usize, Vec<Found<'w>>, Vec<&'static str>) {
     for (level_idx, level) in levels.iter().enumerate().skip(1) {
-        let method = &sighting.frames[level_idx - 1].own.bodies[0].item;
+        let method = &group.frames[level_idx - 1].own.bodies[0].item;
         let is_its_call = |acquisition: &Acquisition, n_calls| {
             let owner = method.strip_suffix(acquisition.operation.as_str());
             n_calls == 0
@@ -345,14 +346,14 @@ fn in_own_lock<'w>(
     (0, Vec::new(), Vec::new())
 }
 
-/// Returns a reading for each lock that the acquisition may be of.
+/// Returns a candidate for each lock that the acquisition may be of.
 fn read<'w>(
     code: &Code<'w>,
     levels: &[Level<'w>],
     level_idx: usize,
     (at, effect): Found<'w>,
     doubts: &[&'static str],
-) -> Vec<Reading> {
+) -> Vec<Candidate> {
     let own = Level {
         points: vec![at],
         is_exact: levels.get(level_idx).is_some_and(|level| level.is_exact),
@@ -390,7 +391,7 @@ fn read<'w>(
 
     let acquisition = &effect.acquisition;
     let all = Named::all(code, &levels, level_idx, acquisition, &effect.chain);
-    let reading = |named: Named| {
+    let candidate = |named: Named| {
         let mut doubts = doubts.to_vec();
         let class = &named.lock().class;
         if named.is_guessed || is_parameter(class) {
@@ -405,7 +406,7 @@ fn read<'w>(
                 .assumption()
                 .map(|_| "a trait's method is taken for a lock"),
         );
-        Reading {
+        Candidate {
             acquisition: acquisition.clone(),
             named,
             place: Place {
@@ -416,7 +417,7 @@ fn read<'w>(
             doubts,
         }
     };
-    all.into_iter().map(reading).collect()
+    all.into_iter().map(candidate).collect()
 }
 
 impl Guard {
@@ -455,11 +456,11 @@ fn guards_at(code: &Code<'_>, levels: &[Level<'_>], level_idx: usize) -> Vec<Gua
                 continue;
             }
             // A guard that is passed to the callee may have been dropped there.
-            let is_kept = |own: &Held| {
-                own.acquisition == *acquisition
-                    && own.must
-                    && own.argument.is_none()
-                    && !own.is_parked
+            let is_kept = |other: &Held| {
+                other.acquisition == *acquisition
+                    && other.must
+                    && other.argument.is_none()
+                    && !other.is_parked
             };
             let mut points = level.points.iter();
             let is_sure = level.is_exact && points.all(|(_, point)| point.held.iter().any(is_kept));

@@ -10,7 +10,7 @@ use crate::Place;
 
 /// The program of a finding.
 #[derive(Default)]
-pub(super) struct Scene {
+pub(super) struct ProgramBuilder {
     program: Program,
     /// The captions of each task's operations.
     captions: Vec<Vec<Caption>>,
@@ -48,7 +48,8 @@ impl Caption {
         }
     }
 
-    /// Returns the caption of an operation that may wait, such as "locks `a`" or "waits to lock `a`".
+    /// Returns the caption of an operation that may wait, such as "locks `a`" or "waits to lock
+    /// `a`".
     pub(super) fn of_verb(place: &Place, verb: &str, object: &str) -> Caption {
         Caption {
             place: place.clone(),
@@ -58,7 +59,7 @@ impl Caption {
     }
 }
 
-impl Scene {
+impl ProgramBuilder {
     /// Adds a task with a thread of its own, and returns its index.
     pub(super) fn task(&mut self) -> usize {
         self.program.tasks.push(Task::default());
@@ -171,7 +172,7 @@ impl Scene {
         let functions: Vec<String> = self.captions.iter().map(function).collect();
         let name = |(at, function): (usize, &String)| match functions[..at]
             .iter()
-            .filter(|own| *own == function)
+            .filter(|earlier| *earlier == function)
             .count()
         {
             0 => function.clone(),
@@ -184,7 +185,7 @@ impl Scene {
         let shown: Vec<(usize, (&Place, String))> = (0..moves.len())
             .filter_map(|at| Some((at, self.describe(&moves[at])?)))
             .collect();
-        let step_idx = |at: &usize| shown.iter().position(|(own, _)| own == at);
+        let step_idx = |at: &usize| shown.iter().position(|(shown_idx, _)| shown_idx == at);
 
         let step = |(at, (place, what)): &(usize, (&Place, String))| {
             let own = &moves[*at];
