@@ -151,6 +151,7 @@ fn is_bounded(repeat: Node<'_>) -> bool {
         let around = exit.enclosing().take_while(|up| *up != repeat);
         let mut conditions = around.filter_map(|up| match up.kind() {
             NodeKind::If | NodeKind::Let => up.child(0),
+NodeKind::SelectArm => up.child(0).filter(|timer| mentions(*timer, LIMIT_WORDS)),
             NodeKind::Arm => up.child(1).filter(|guard| !guard.contains(exit)).or(up
                 .parent()?
                 .child(0)
