@@ -73,8 +73,11 @@ pub fn run_joined(
         graph,
         config,
     };
+    // Most rules need the value flows. All threads build them here, or each rule would.
+    _ = workspace.trees().operations();
     let rules = RULES
         .par_iter()
+        .with_max_len(1)
         .filter(|(lint, _)| config.level(lint) > Level::Allow);
     let found = rules.flat_map_iter(|(_, check)| {
         let mut findings = Vec::new();

@@ -41,7 +41,7 @@ impl Workspace {
     }
 
     fn item_of(&self, body: BodyId) -> Option<Item> {
-        let function = self.body(BodyId { part: 0, ..body }).span;
+        let function = self.body(BodyId::of(body.function)).span;
         function_at(&self.sources.file(function.file).items(), function.range).cloned()
     }
 }

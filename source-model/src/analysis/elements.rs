@@ -22,15 +22,7 @@ pub struct KeyComparisons {
 }
 
 impl Workspace {
-    /// Returns `true` if `body` compares the keys of two collection elements: the receivers of the
-    /// method calls at `first` and `second`. Comparing values from which the keys are derived
-    /// counts too.
-    #[must_use]
-    pub fn compares_keys(&self, body: BodyId, first: Span, second: Span) -> bool {
-        self.key_comparisons(body).compares(first, second)
-    }
-
-    /// Reads `body` once for repeated queries like [`Workspace::compares_keys`].
+    /// Reads the comparisons of `body` once, for repeated queries.
     #[must_use]
     pub fn key_comparisons(&self, body: BodyId) -> KeyComparisons {
         let tree = self.tree(body);

@@ -23,7 +23,7 @@ use crate::body::built::BuiltBody;
 use crate::body::constructions::Construction;
 use crate::body::facts::{Held, PointKind};
 use crate::body::flow::graph::Place;
-use crate::syntax::ir::{Name, TypeRef};
+use crate::syntax::ir::Name;
 use crate::types::Ty;
 use crate::types::index::Index;
 use crate::types::infer::TypeScope;
@@ -67,14 +67,11 @@ pub(crate) struct Gates {
 impl Gates {
     pub(crate) fn of(index: &Index, bodies: &[BuiltBody]) -> Gates {
         let statics = index.statics.iter().filter(|data| {
-            let TypeRef::Path(path) = &data.def.ty else {
-                return false;
-            };
-            let key = path
-                .segments
-                .last()
-                .filter(|last| last.name == "LocalKey")
-                .and_then(|last| last.args.first());
+            let written = &data.def.ty;
+            let key = written
+                .args()
+                .first()
+                .filter(|_| written.name() == "LocalKey");
             key.is_some_and(|ty| {
                 let ty = index.lower(ty, &TypeScope::of_module(data.module));
                 matches!(ty, Ty::Adt(id, _) if index.type_data(id).model.family.is_some())

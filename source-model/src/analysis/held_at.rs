@@ -1,7 +1,7 @@
 //! Finds the guards that are held at any position in a function, by the function and by its
 //! callers.
 //!
-//! The function is lowered again with a trace, which marks the start and end of every expression,
+//! The function is lowered again, with marks at the start and end of every expression,
 //! statement and block. The position is then mapped to one of these marks.
 
 mod callers;

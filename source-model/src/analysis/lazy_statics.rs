@@ -7,7 +7,7 @@ use crate::base::ids::FnId;
 use crate::base::locks::BodyId;
 use crate::base::span::Span;
 use crate::syntax::ir::{Code, Expr, ExprKind, Name, TypeRef};
-use crate::syntax::walk::parts;
+use crate::syntax::walk::{descendants, parts};
 use crate::types::index::{Def, Index, StaticData};
 use crate::types::infer::TypeScope;
 use crate::types::resolve::Namespace;
@@ -48,7 +48,7 @@ pub(crate) fn lazy_statics(index: &Index) -> Vec<LazyStatic> {
                 calls.extend(given.chain([&**callee]).filter_map(|named| {
                     let FnId(function) = function_at(index, &scope, named)
                         .filter(|id| !index.fn_data(*id).is_async)?;
-                    Some((index.span(file, named.range), BodyId { function, part: 0 }))
+                    Some((index.span(file, named.range), BodyId::of(function)))
                 }));
             }
             // A nested closure or async block may be stored, and run later.
@@ -67,14 +67,8 @@ pub(crate) fn lazy_statics(index: &Index) -> Vec<LazyStatic> {
 }
 
 fn is_lazy(index: &Index, data: &StaticData) -> bool {
-    let TypeRef::Path(path) = &data.def.ty else {
-        return false;
-    };
-    let name = path
-        .segments
-        .last()
-        .map(|last| index.original_name(data.module, last.name));
-    matches!(name, Some("Lazy" | "LazyLock" | "LazyStatic"))
+    let name = index.original_name(data.module, data.def.ty.name());
+    matches!(name, "Lazy" | "LazyLock" | "LazyStatic")
 }
 
 fn is_deferred(expr: &Expr) -> bool {
@@ -90,24 +84,17 @@ pub(crate) fn named_in_statics(index: &Index) -> FxHashSet<FnId> {
         .iter()
         .filter(|data| !is_plain_data(&data.def.ty))
     {
-        let (scope, init) = (
-            TypeScope::of_module(data.module),
-            data.def.init.as_ref().map(Code::decode),
-        );
-        let mut open = Vec::from_iter(&init);
-        while let Some(expr) = open.pop() {
-            named.extend(function_at(index, &scope, expr));
-            open.extend(parts(expr));
-        }
+        let scope = TypeScope::of_module(data.module);
+        let init = data.def.init.as_ref().map(Code::decode);
+        let code = descendants(Vec::from_iter(&init));
+        named.extend(code.filter_map(|expr| function_at(index, &scope, expr)));
     }
     named
 }
 
 /// Returns the function of the workspace that a path names.
 fn function_at(index: &Index, scope: &TypeScope, named: &Expr) -> Option<FnId> {
-    let ExprKind::Path(path) = &named.kind else {
-        return None;
-    };
+    let path = named.path()?;
     let resolved = index.resolve_path(scope.module, path, Namespace::Values)?;
     let function = match resolved.def {
         Def::Fn(function) => function,
@@ -129,9 +116,6 @@ fn is_plain_data(ty: &TypeRef) -> bool {
     match ty {
         TypeRef::Ref(inner, _) | TypeRef::Slice(inner) => is_plain_data(inner),
         TypeRef::Tuple(parts) => parts.iter().all(is_plain_data),
-        TypeRef::Path(path) => {
-            matches!(&path.segments[..], [only] if only.name.starts_with(char::is_lowercase))
-        }
-        _ => false,
+        _ => ty.is_primitive(),
     }
 }

@@ -15,7 +15,7 @@ pub(crate) fn as_called(from: BodyId, target: BodyId) -> BodyId {
     if from.function == target.function {
         target
     } else {
-        BodyId { part: 0, ..target }
+        BodyId::of(target.function)
     }
 }
 

@@ -85,6 +85,8 @@ struct CallArgs {
 #[derive(Debug, Default)]
 pub(crate) struct Summaries {
     summaries: HashMap<BodyId, Box<Summary>>,
+    /// The summary of each body that has none stored.
+    empty: Summary,
     pub(crate) positions: Positions,
     /// The path of the function around each body, by position.
     items: Vec<Name>,
@@ -163,6 +165,10 @@ impl Summaries {
         summaries
     }
 
+    fn summary(&self, body: BodyId) -> &Summary {
+        self.summaries.get(&body).map_or(&self.empty, Box::as_ref)
+    }
+
     /// Analyses a body whose callees already have summaries.
     fn found(&self, body: &RawBody) -> SolvedBody {
         let solved = solve(body, self);
@@ -179,11 +185,7 @@ impl Summaries {
         is_cut_off: bool,
         mut solved: Solved,
     ) -> SolvedBody {
-        let acquires = |target| {
-            self.summaries
-                .get(target)
-                .is_some_and(|summary| !summary.entries.is_empty())
-        };
+        let acquires = |target: &BodyId| !self.summary(*target).entries.is_empty();
 
         let mut args = Vec::new();
         for (at, point) in solved.points.iter().enumerate() {
@@ -356,11 +358,7 @@ impl Summaries {
         span: Span,
         feasible: Option<&'a Feasible>,
     ) -> impl Iterator<Item = (AcquisitionView<'a>, CallPath, Preconditions)> + 'a {
-        let entries = self
-            .summaries
-            .get(&target)
-            .map(|summary| summary.entries.as_slice())
-            .unwrap_or_default();
+        let entries = &self.summary(target).entries;
         let assumed = match call.dispatch {
             Dispatch::Trait => Some(Assumption::TraitDispatch),
             Dispatch::Drop => Some(Assumption::Dropped),
@@ -414,18 +412,14 @@ impl Summaries {
     }
 
     pub(crate) fn returned(&self, body: BodyId) -> &[Returned] {
-        self.summaries
-            .get(&body)
-            .map(|summary| summary.returned.as_slice())
-            .unwrap_or_default()
+        &self.summary(body).returned
     }
 
     /// Looks up whether `body` returns the guard that it receives as parameter `param`. If so, the
     /// result has `true` if that happens on every path, and the guard's tuple position.
     pub(crate) fn returned_params(&self, body: BodyId, param: u32) -> Option<(bool, Part)> {
         let found = self
-            .summaries
-            .get(&body)?
+            .summary(body)
             .returned_params
             .iter()
             .find(|(index, ..)| *index == param);
@@ -435,25 +429,18 @@ impl Summaries {
     /// Returns each call or poll that `body` makes of a closure or future received as a parameter.
     /// For a closure, this includes parameters of the enclosing function.
     pub(crate) fn callbacks(&self, body: BodyId) -> &[Callback] {
-        self.summaries
-            .get(&body)
-            .map(|summary| summary.callbacks.as_slice())
-            .unwrap_or_default()
+        &self.summary(body).callbacks
     }
 
     /// Returns the cases where `body` acquires one lock while holding another, and the caller's
     /// arguments decide which locks these are.
     pub(crate) fn orders(&self, body: BodyId) -> &[Order] {
-        self.summaries
-            .get(&body)
-            .map(|summary| summary.orders.as_slice())
-            .unwrap_or_default()
+        &self.summary(body).orders
     }
 
     /// Returns the acquisition at index `at` of a body's summary.
     pub(crate) fn acquisition(&self, body: BodyId, at: u32) -> Option<&Arc<Acquisition>> {
-        self.summaries
-            .get(&body)?
+        self.summary(body)
             .entries
             .get(at as usize)
             .map(|entry| &entry.acquisition)
@@ -463,30 +450,19 @@ impl Summaries {
     /// `drop`.
     pub(crate) fn gives(&self, bodies: &[BodyId], drop: FnId) -> bool {
         let may_give = |summary: &Summary| summary.never_returns || summary.gives.contains(&drop);
-        let given = |body: &BodyId| {
-            self.summaries
-                .get(body)
-                .is_some_and(|summary| may_give(summary))
-        };
-        !self.tracks_owners() || bodies.iter().any(given)
+        !self.tracks_owners() || bodies.iter().any(|body| may_give(self.summary(*body)))
     }
 
     /// Returns `true` if none of the `polled` async functions and blocks ever suspends. An empty
     /// list means that the polled code is unknown, and yields `false`.
     pub(crate) fn run_through(&self, polled: &[BodyId]) -> bool {
-        let never_suspends = |body: &BodyId| {
-            self.summaries
-                .get(body)
-                .is_some_and(|summary| summary.never_suspends)
-        };
+        let never_suspends = |body: &BodyId| self.summary(*body).never_suspends;
         !polled.is_empty() && polled.iter().all(never_suspends)
     }
 
     /// Returns `true` if no path through the body returns.
     pub(crate) fn never_returns(&self, body: BodyId) -> bool {
-        self.summaries
-            .get(&body)
-            .is_some_and(|summary| summary.never_returns)
+        self.summary(body).never_returns
     }
 
     /// Returns `true` if only the last owner of a shared value is taken to drop it. The user can
@@ -498,11 +474,7 @@ impl Summaries {
     /// Returns the lock acquisitions of `body` that only happen for certain argument values. Each
     /// entry has the acquisition's index and its preconditions.
     pub(crate) fn needs(&self, body: BodyId) -> impl Iterator<Item = (u32, &Preconditions)> {
-        let entries = self
-            .summaries
-            .get(&body)
-            .map(|summary| summary.entries.as_slice())
-            .unwrap_or_default();
+        let entries = &self.summary(body).entries;
         let needs = entries
             .iter()
             .enumerate()
@@ -571,10 +543,7 @@ impl Summaries {
 
     /// Returns all acquisitions that running a body performs.
     pub(crate) fn effects_of(&self, body: BodyId) -> Vec<Effect> {
-        let Some(summary) = self.summaries.get(&body) else {
-            return Vec::new();
-        };
-        let entries = summary.entries.iter();
+        let entries = self.summary(body).entries.iter();
         entries
             .map(|entry| self.effect(body, Arc::clone(&entry.acquisition), entry.call_path))
             .collect()
@@ -595,11 +564,7 @@ impl Summaries {
                 item: self.item(at),
                 callee: self.item(callee),
             });
-            let Some(found) = self
-                .summaries
-                .get(&callee)
-                .and_then(|summary| summary.entries.get(next as usize))
-            else {
+            let Some(found) = self.summary(callee).entries.get(next as usize) else {
                 break;
             };
             // Limit the chain's length, because it could be endless among mutually recursive

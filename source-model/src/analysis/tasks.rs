@@ -23,7 +23,7 @@ use crate::analysis::workspace::Workspace;
 use crate::base::locks::BodyId;
 use crate::body::built::BuiltBody;
 use crate::body::facts::{Body, Point, PointKind, Spawn, TaskOutput};
-use crate::syntax::ir::{FnDef, Name, PathRef, TypeRef};
+use crate::syntax::ir::{FnDef, Name, TypeRef};
 
 /// The problem that goes unnoticed when a task's handle is dropped.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -65,7 +65,7 @@ impl Workspace {
             // An alias such as `anyhow::Result` is not recognised by its type, so check the code.
             TaskOutput::Value | TaskOutput::Unknown => {
                 task.is_some_and(endings::yields_ok)
-                    || function().is_some_and(|def| returns_result(&def))
+                    || function().is_some_and(|def| def.ret.name() == "Result")
             }
         };
 
@@ -112,28 +112,19 @@ impl Workspace {
 
     /// Returns `true` if the type that spawns the task stores task handles in a field.
     fn owner_stores_handles(&self, spawner: &Body) -> bool {
-        let owner = spawner
-            .item
-            .rsplit("::")
-            .nth(1)
-            .filter(|owner| owner.starts_with(char::is_uppercase));
-        owner.is_some_and(|owner| {
-            stored_handles::keeps_handles(&self.sources.file(spawner.span.file).items(), owner)
-        })
+        let items = self.sources.file(spawner.span.file).items();
+        owner_of(spawner)
+            .is_some_and(|owner| !stored_handles::handle_fields(&items, owner).is_empty())
     }
 
     /// Returns the name of the type that stores the handle of a never-ending task, if dropping a
     /// value of that type leaves the task running.
     #[must_use]
     pub fn detached_by(&self, spawner: &Body, spawn: &Spawn) -> Option<Name> {
-        let owner = spawner
-            .item
-            .rsplit("::")
-            .nth(1)
-            .filter(|owner| owner.starts_with(char::is_uppercase))?;
+        let owner = owner_of(spawner)?;
         if !spawn.runs_forever
             || self.is_non_production(spawner)
-            || stored_handles::returns_handle(&*self.function_of(spawner.id)?)
+            || stored_handles::names_handle(&self.function_of(spawner.id)?.ret)
         {
             return None;
         }
@@ -182,16 +173,14 @@ impl Workspace {
 /// Returns `true` if the function's error type is one of its type parameters, so that the error
 /// comes from code passed to it.
 fn passes_error(function: &FnDef) -> bool {
-    let TypeRef::Path(path) = &function.ret else {
-        return false;
-    };
-    let error = path.segments.last().and_then(|last| last.args.get(1));
-    let named = |path: &PathRef| path.segments.last().map(|last| last.name);
-    matches!(error, Some(TypeRef::Path(path)) if function.generics.params.iter().any(|one| Some(one.name) == named(path)))
+    let error = function.ret.args().get(1).and_then(TypeRef::path);
+    error.is_some_and(|path| function.generics.declares(path))
 }
 
-fn returns_result(function: &FnDef) -> bool {
-    matches!(&function.ret, TypeRef::Path(path) if path.segments.last().is_some_and(|last| last.name == "Result"))
+/// Returns the name of the type whose method contains `body`.
+fn owner_of(body: &Body) -> Option<&str> {
+    let owner = body.item.rsplit("::").nth(1);
+    owner.filter(|owner| owner.starts_with(char::is_uppercase))
 }
 
 /// Records for each spawn whether its task loops, in its own body or in a function that the body

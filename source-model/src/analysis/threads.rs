@@ -232,14 +232,7 @@ sites.all(|site| matches!(&site.point.kind, PointKind::Spawn(spawn) if starts_th
 
     /// Returns `true` if `inner` is `outer`, or is a closure or async block nested in it.
     fn is_within(&self, inner: BodyId, outer: BodyId) -> bool {
-        let mut at = Some(inner);
-        while let Some(body) = at {
-            if body == outer {
-                return true;
-            }
-            at = self.body(body).parent;
-        }
-        false
+        std::iter::successors(Some(inner), |body| self.body(*body).parent).any(|body| body == outer)
     }
 
     /// Returns the exclusive receiver (`&mut self`) through which `body` reaches `lock`, if there

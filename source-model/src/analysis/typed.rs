@@ -12,10 +12,13 @@ use std::cell::OnceCell;
 use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
 
+use rayon::prelude::*;
+
 use crate::analysis::workspace::Workspace;
 use crate::base::cfg::CfgSet;
 use crate::base::locks::BodyId;
 use crate::base::memo::{Memo, Recent};
+use crate::base::pool::in_pool;
 use crate::base::span::{FileId, Span};
 use crate::body::facts::Point;
 use crate::body::typed::{Parameter, parameters};
@@ -213,15 +216,21 @@ impl<'w> Trees<'w> {
     /// Returns the value flows of the workspace, which all sets of trees share.
     pub(super) fn flows(&self) -> &'w Flows {
         let workspace = self.workspace;
-        workspace.trees.flows.get_or_init(|| {
-            let mut flows = Flows::default();
+        // As in `Workspace::definitions`, parallel work must stay outside `get_or_init`.
+        workspace.trees.flows.get().unwrap_or_else(|| {
             let has_value = |noted: &Noted| matches!(noted.note, Note::Value(_));
-            for function in &workspace.trees.functions {
-                if function.notes.iter().any(has_value) {
+            let parts = workspace
+                .trees
+                .functions
+                .par_iter()
+                .with_max_len(256)
+                .filter(|function| function.notes.iter().any(has_value))
+                .fold(Flows::default, |mut flows, function| {
                     flows.add(join::tree(workspace, function).root());
-                }
-            }
-            flows.finish()
+                    flows
+                });
+            let flows = Flows::joined(workspace, in_pool(|| parts.collect()));
+            workspace.trees.flows.get_or_init(|| flows)
         })
     }
 }

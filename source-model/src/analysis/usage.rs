@@ -7,6 +7,7 @@ use rustc_hash::{FxHashMap as HashMap, FxHashSet as HashSet};
 
 use crate::analysis::call_graph::{Follow, close_over};
 use crate::analysis::lazy_statics::named_in_statics;
+use crate::analysis::threads::processes::crates_of_programs;
 use crate::analysis::workspace::Workspace;
 use crate::base::ids::FnId;
 use crate::base::locks::BodyId;
@@ -15,7 +16,6 @@ use crate::base::tokens::is_word;
 use crate::body::built::BuiltBody;
 use crate::body::constructions::Construction;
 use crate::project::sources::Sources;
-use crate::project::{Package, TargetKind};
 use crate::syntax::ir::{Name, TypeRef};
 use crate::types::index::exports::Exports;
 use crate::types::index::{FnData, Index, Owner, names_in};
@@ -135,48 +135,6 @@ impl Usage {
     }
 }
 
-/// Returns the names of the crates that are linked into a workspace binary and that no external
-/// crate can depend on.
-fn crates_of_programs(packages: &[Package]) -> HashSet<&str> {
-    let has_program = |package: &&Package| {
-        package
-            .targets
-            .iter()
-            .any(|target| target.kind == TargetKind::Bin)
-    };
-    let mut open: Vec<&Package> = packages.iter().filter(has_program).collect();
-    let mut crates: HashSet<&str> = HashSet::default();
-    let mut seen: HashSet<&str> = HashSet::default();
-
-    while let Some(package) = open.pop() {
-        if !seen.insert(&package.name) {
-            continue;
-        }
-        if package.is_internal {
-            crates.extend(
-                package
-                    .targets
-                    .iter()
-                    .map(|target| target.crate_name.as_str()),
-            );
-        }
-        let used = |other: &&Package| {
-            let library = other.library();
-            package
-                .dependencies
-                .iter()
-                .any(|dependency| Some(dependency.crate_name.as_str()) == library)
-        };
-        open.extend(
-            packages
-                .iter()
-                .filter(|other| !seen.contains(other.name.as_str()))
-                .filter(used),
-        );
-    }
-    crates
-}
-
 impl Workspace {
     /// Returns `true` if no program runs the function at path `item`. It is called only by tests,
     /// or not at all.
@@ -232,25 +190,13 @@ impl Workspace {
     /// instances exist.
     #[must_use]
     pub fn is_made_often(&self, ty: &Name) -> bool {
-        let is_repeated = |function: &u32| {
-            self.is_repeated(BodyId {
-                function: *function,
-                part: 0,
-            })
-        };
-        self.usage
-            .makers
-            .get(ty)
-            .is_some_and(|makers| makers.iter().all(is_repeated))
+        self.usage.makers.contains_key(ty) && self.makers(*ty).all(|maker| self.is_repeated(maker))
     }
 
     /// Returns the non-test functions that contain a struct expression of the type at path `ty`.
     pub(crate) fn makers(&self, ty: Name) -> impl Iterator<Item = BodyId> {
         let makers = self.usage.makers.get(&ty).into_iter().flatten();
-        makers.map(|function| BodyId {
-            function: *function,
-            part: 0,
-        })
+        makers.map(|function| BodyId::of(*function))
     }
 
     fn unused(&self) -> &Unused {

@@ -336,24 +336,6 @@ impl Workspace {
         (id.part as usize) < self.bodies_of(id.function).len()
     }
 
-    /// Returns `true` if any function with the unqualified name `callee` acquires `class`. An
-    /// unresolved call of that name may then acquire it too.
-    #[must_use]
-    pub fn may_acquire_by_name(&self, callee: &str, class: &LockClass) -> bool {
-        self.functions
-            .iter()
-            .filter(|function| function.path.rsplit("::").next() == Some(callee))
-            .any(|function| {
-                let own = function.bodies.first();
-                own.is_some_and(|body| {
-                    self.summaries
-                        .effects_of(*body)
-                        .iter()
-                        .any(|effect| effect.acquisition.lock.class == *class)
-                })
-            })
-    }
-
     /// Returns the index, which is built again on first use.
     pub(crate) fn definitions(&self) -> &Index {
         // The build is parallel. Inside `get_or_init`, its thread could take over a lint that waits

@@ -181,6 +181,13 @@ pub struct BodyId {
 }
 
 impl BodyId {
+    /// Returns the body of a function itself.
+    pub(crate) fn of(function: u32) -> BodyId {
+        BodyId { function, part: 0 }
+    }
+}
+
+impl BodyId {
     /// Returns a placeholder id for the future that a function returns. The actual body is only
     /// known once the function is lowered.
     pub(crate) fn returned_by(function: u32) -> BodyId {

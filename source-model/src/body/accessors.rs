@@ -8,10 +8,11 @@ use crate::body::flow::build::Value;
 use crate::body::flow::graph::Place;
 use crate::body::getters::{is_getter, shares_by_clone};
 use crate::body::places::{element_of, field_of, guarded, static_of};
-use crate::syntax::ir::{Block, ClosureDef, Expr, ExprKind, FnDef, Name, Param, Pat, PathRef};
+use crate::syntax::ir::{ClosureDef, Expr, ExprKind, FnDef, Name, Param, Pat, PathRef};
 use crate::syntax::lookups::looked_up;
+use crate::syntax::walk::only_tail;
 use crate::types::Ty;
-use crate::types::index::{Def, Index, ModuleId};
+use crate::types::index::{Def, FnData, Index, ModuleId};
 use crate::types::resolve::Namespace;
 use crate::types::type_args::TypeArgs;
 
@@ -96,38 +97,12 @@ pub(crate) fn dereferenced(
 
 fn through(index: &Index, function: FnId, args: &[(Ty, Place)], depth: u32) -> Option<(Ty, Place)> {
     let data = index.fn_data(function);
-    let def = &data.def;
-    if depth > MAX_DEPTH {
-        return None;
-    }
-
-    let body = def.body.as_ref()?;
+    let body = data.def.body.as_ref().filter(|_| depth <= MAX_DEPTH)?;
     let element = body
         .shown()
         .and_then(|block| Some((looked_up(&block)?, block.scope)));
     let (tail, scope) = element.or_else(|| body.value_and_scope())?;
-    let module = scope
-        .and_then(|scope| index.block_scope(data.module, scope))
-        .unwrap_or(data.module);
-    evaluate(
-        index,
-        &tail,
-        &Scope {
-            module,
-            def,
-            args,
-            bound: &[],
-            depth,
-        },
-    )
-}
-
-fn only_tail(block: &Block) -> Option<&Expr> {
-    if block.stmts.is_empty() {
-        block.tail.as_deref()
-    } else {
-        None
-    }
+    evaluate(index, &tail, &Scope::of(index, data, scope, args, depth))
 }
 
 pub(crate) struct Scope<'a> {
@@ -139,7 +114,24 @@ pub(crate) struct Scope<'a> {
     depth: u32,
 }
 
-impl Scope<'_> {
+impl<'a> Scope<'a> {
+    fn of(
+        index: &Index,
+        data: &'a FnData,
+        block: Option<u32>,
+        args: &'a [(Ty, Place)],
+        depth: u32,
+    ) -> Scope<'a> {
+        let module = block.and_then(|block| index.block_scope(data.module, block));
+        Scope {
+            module: module.unwrap_or(data.module),
+            def: &data.def,
+            args,
+            bound: &[],
+            depth,
+        }
+    }
+
     /// Returns a copy of this scope with `bound` as its pattern bindings.
     pub(crate) fn within<'b>(&'b self, bound: &'b [(Name, Ty, Place)]) -> Scope<'b> {
         Scope { bound, ..*self }
@@ -175,26 +167,9 @@ pub(crate) fn acquired(
     depth: u32,
 ) -> Option<Place> {
     let data = index.fn_data(function);
-    let def = &data.def;
-    if depth > MAX_DEPTH {
-        return None;
-    }
-
-    let (tail, scope) = def.body.as_ref()?.value_and_scope()?;
-    let module = scope
-        .and_then(|scope| index.block_scope(data.module, scope))
-        .unwrap_or(data.module);
-    acquired_by(
-        index,
-        &tail,
-        &Scope {
-            module,
-            def,
-            args,
-            bound: &[],
-            depth,
-        },
-    )
+    let body = data.def.body.as_ref().filter(|_| depth <= MAX_DEPTH)?;
+    let (tail, scope) = body.value_and_scope()?;
+    acquired_by(index, &tail, &Scope::of(index, data, scope, args, depth))
 }
 
 pub(crate) fn acquired_by(index: &Index, expr: &Expr, scope: &Scope<'_>) -> Option<Place> {
@@ -265,7 +240,7 @@ pub(crate) fn evaluate(index: &Index, expr: &Expr, scope: &Scope<'_>) -> Option<
             let (ExprKind::Path(path), [only]) = (&callee.kind, args.as_slice()) else {
                 return None;
             };
-            let wrapper = match path.segments.last()?.name.as_str() {
+            let wrapper = match path.name().as_str() {
                 // `Arc::clone(&self.x)`.
                 "clone" => return evaluate(index, only, scope),
                 "Some" => index.well_known.option,
@@ -325,14 +300,17 @@ fn yielded(
 
 /// Returns the type and place of the parameter, pattern binding or static that `path` names.
 fn named(index: &Index, path: &PathRef, scope: &Scope<'_>) -> Option<(Ty, Place)> {
-    let only = path.segments.first().filter(|_| path.segments.len() == 1);
-    only.and_then(|only| scope.value(&only.name)).or_else(|| {
-        let resolved = index.resolve_path(scope.module, path, Namespace::Values)?;
-        match resolved.def {
-            Def::Static(id) if resolved.n_used == path.segments.len() => Some(static_of(index, id)),
-            _ => None,
-        }
-    })
+    path.ident()
+        .and_then(|name| scope.value(&name))
+        .or_else(|| {
+            let resolved = index.resolve_path(scope.module, path, Namespace::Values)?;
+            match resolved.def {
+                Def::Static(id) if resolved.n_used == path.segments.len() => {
+                    Some(static_of(index, id))
+                }
+                _ => None,
+            }
+        })
 }
 
 fn through_method(

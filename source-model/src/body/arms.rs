@@ -92,7 +92,7 @@ fn part_of(
     let variant = match &data.shape {
         Shape::Struct(_) => None,
         Shape::Enum(def) => {
-            let last = path.segments.last()?.name;
+            let last = path.name();
             let at = def
                 .variants
                 .iter()

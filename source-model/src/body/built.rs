@@ -104,12 +104,7 @@ impl HasRange for RawBody {
 
 fn callees(body: &RawBody) -> Box<[BodyId]> {
     let glue = body.resources.iter().flat_map(Resource::glue);
-    let mut callees: Vec<BodyId> = glue
-        .map(|glue| BodyId {
-            function: glue.function.0,
-            part: 0,
-        })
-        .collect();
+    let mut callees: Vec<BodyId> = glue.map(|glue| BodyId::of(glue.function.0)).collect();
     for (op, _) in body.blocks.iter().flat_map(|block| &block.ops) {
         let Op::Call { call, .. } = op else { continue };
         let passed = call

@@ -2,7 +2,8 @@
 //! receiver's enum variant, so no field name identifies it. Two calls of a getter on the same
 //! object return the same object.
 
-use crate::syntax::ir::{Arm, Block, Expr, ExprKind, Name, Pat, PathRef, Segment, TypeRef};
+use crate::syntax::ir::{Arm, Expr, ExprKind, Name, TypeRef};
+use crate::syntax::walk::{bindings_of, only_tail};
 use crate::types::index::{FnData, Index, Owner};
 
 /// Methods that return the same object, or a reference-counted pointer to it.
@@ -29,28 +30,17 @@ pub(crate) fn shares_by_clone(index: &Index, data: &FnData) -> bool {
     };
 
     let of = &index.impls[id as usize];
-    let ends_in =
-        |path: &PathRef, name: &str| path.segments.last().is_some_and(|last| last.name == name);
-    let is_clone = data.name == "clone"
-        && of
-            .def
-            .of_trait
-            .as_ref()
-            .is_some_and(|path| ends_in(path, "Clone"));
+    let is_clone = data.name == "clone" && of.trait_name().is_some_and(|name| name == "Clone");
     let params = &of.def.generics.params;
     if !is_clone || params.is_empty() {
         return false;
     }
 
     let mut bounds = params.iter().flat_map(|param| &param.bounds);
-    let copies =
-        bounds.any(|bound| matches!(bound, TypeRef::Path(path) if ends_in(path, "Clone") || ends_in(path, "Copy")));
+    let copies = bounds.any(|bound| matches!(&*bound.name(), "Clone" | "Copy"));
     let is_lock = |ty: &TypeRef| {
-        let TypeRef::Path(path) = ty else {
-            return false;
-        };
-        index
-            .type_of_path(of.module, path, 0)
+        ty.path()
+            .and_then(|path| index.type_of_path(of.module, path, 0))
             .is_some_and(|id| index.type_data(id).model.family.is_some())
     };
 
@@ -68,14 +58,11 @@ fn is_projection_of(expr: &Expr, names: &mut Vec<Name>) -> bool {
             is_projection_of(base, names)
         }
         ExprKind::Block { block, label: None } => {
-            tail_of(block).is_some_and(|tail| is_projection_of(tail, names))
+            only_tail(block).is_some_and(|tail| is_projection_of(tail, names))
         }
-        ExprKind::Call { callee, args } => match (&callee.kind, args.as_slice()) {
-            (ExprKind::Path(path), [only]) => {
-                is_clone(path.segments.last()) && is_projection_of(only, names)
-            }
-            _ => false,
-        },
+        ExprKind::Call { callee, args } => {
+            callee.is_named("clone") && args.len() == 1 && is_projection_of(&args[0], names)
+        }
         ExprKind::MethodCall {
             receiver,
             method,
@@ -92,43 +79,10 @@ fn is_projection_of(expr: &Expr, names: &mut Vec<Name>) -> bool {
     }
 }
 
-fn is_clone(last: Option<&Segment>) -> bool {
-    last.is_some_and(|segment| segment.name == "clone")
-}
-
-fn tail_of(block: &Block) -> Option<&Expr> {
-    if block.stmts.is_empty() {
-        block.tail.as_deref()
-    } else {
-        None
-    }
-}
-
 fn arm_is_projection_of(arm: &Arm, names: &mut Vec<Name>) -> bool {
     let outer = names.len();
-    bind(&arm.pat, names);
+    names.extend(bindings_of(&arm.pat));
     let picked = arm.guard.is_none() && is_projection_of(&arm.body, names);
     names.truncate(outer);
     picked
-}
-
-/// Adds the names that `pat` binds, each of which refers to a part of the matched value.
-fn bind(pat: &Pat, names: &mut Vec<Name>) {
-    match pat {
-        Pat::Bind { name, sub, .. } => {
-            names.push(*name);
-            if let Some(sub) = sub {
-                bind(sub, names);
-            }
-        }
-        Pat::Tuple(parts)
-        | Pat::Slice(parts)
-        | Pat::Or(parts)
-        | Pat::TupleStruct { elems: parts, .. } => {
-            parts.iter().for_each(|part| bind(part, names));
-        }
-        Pat::Struct { fields, .. } => fields.iter().for_each(|(_, part)| bind(part, names)),
-        Pat::Ref(part) => bind(part, names),
-        _ => {}
-    }
 }

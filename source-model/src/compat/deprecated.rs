@@ -19,6 +19,27 @@ pub use crate::UnnoticedProblem as Unheard;
 pub use crate::Aliasing as Meeting;
 
 impl Workspace {
+    /// Returns `true` if `body` compares the keys of two collection elements: the receivers of the
+    /// method calls at `first` and `second`. Comparing values from which the keys are derived
+    /// counts too.
+    #[deprecated = "use `key_comparisons`"]
+    #[must_use]
+    pub fn compares_keys(&self, body: BodyId, first: Span, second: Span) -> bool {
+        self.key_comparisons(body).compares(first, second)
+    }
+
+    /// Returns `true` if any function with the unqualified name `callee` acquires `class`. An
+    /// unresolved call of that name may then acquire it too.
+    #[deprecated = "use `find_functions` and `reach`"]
+    #[must_use]
+    pub fn may_acquire_by_name(&self, callee: &str, class: &LockClass) -> bool {
+        self.functions()
+            .iter()
+            .filter(|function| function.path.rsplit("::").next() == Some(callee))
+            .flat_map(|function| self.summaries.effects_of(function.bodies[0]))
+            .any(|effect| effect.acquisition.lock.class == *class)
+    }
+
     /// The former name of [`Self::runs_concurrently`].
     #[deprecated(note = "renamed to `runs_concurrently`")]
     pub fn runs_beside(&self, first: BodyId, second: BodyId) -> Overlap {

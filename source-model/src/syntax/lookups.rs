@@ -6,8 +6,8 @@
 //! expression.
 
 use crate::syntax::exits::is_diverging_macro;
-use crate::syntax::ir::{Block, Expr, ExprKind, Name, Pat, PathRef, Stmt, StmtKind};
-use crate::syntax::walk::{in_block, parts};
+use crate::syntax::ir::{Block, Expr, ExprKind, Name, Pat, Stmt, StmtKind};
+use crate::syntax::walk::{bindings_of, in_block, parts};
 
 /// Methods that return an element of a collection.
 const LOOK_UPS: [&str; 8] = [
@@ -58,11 +58,8 @@ fn on_self(expr: &Expr, variables: Option<&Variables<'_>>, n_steps: u32) -> Opti
     };
 
     let kind = match &expr.kind {
-        ExprKind::Path(path) => match path.segments.as_slice() {
-            [only] if only.name == "self" => expr.kind.clone(),
-            [only] => return value_of(only.name, variables?, n_steps),
-            _ => return None,
-        },
+        ExprKind::Path(_) if expr.is_named("self") => expr.kind.clone(),
+        ExprKind::Path(path) => return value_of(path.ident()?, variables?, n_steps),
         ExprKind::Ref(base) | ExprKind::Deref(base) => return on_self(base, variables, n_steps),
         ExprKind::Field { base, name } => ExprKind::Field {
             base: inner(base)?,
@@ -128,14 +125,14 @@ fn on_self(expr: &Expr, variables: Option<&Variables<'_>>, n_steps: u32) -> Opti
 /// Returns the expression that the variable `name` is bound to.
 fn value_of(name: Name, variables: &Variables<'_>, n_steps: u32) -> Option<Expr> {
     match variables.own {
-        Bindings::Matched(pat, scrutinee) if binds(pat, name) => {
+        Bindings::Matched(pat, scrutinee) if bindings_of(pat).contains(&name) => {
             return part_of(pat, on_self(scrutinee, variables.outer, n_steps)?);
         }
         Bindings::Matched(..) => {}
         Bindings::Statements(stmts) => {
             for (at, stmt) in stmts.iter().enumerate().rev() {
                 if let StmtKind::Let(binding) = &stmt.kind
-                    && binds(&binding.pat, name)
+                    && bindings_of(&binding.pat).contains(&name)
                 {
                     let before = Variables {
                         own: Bindings::Statements(&stmts[..at]),
@@ -155,7 +152,7 @@ fn part_of(pat: &Pat, value: Expr) -> Option<Expr> {
     match pat {
         Pat::Bind { sub: None, .. } => Some(value),
         Pat::Ref(inner) | Pat::Typed(inner, _) => part_of(inner, value),
-        Pat::TupleStruct { path, elems } if ends_in(path, &["Some", "Ok"]) => part_of(
+        Pat::TupleStruct { path, elems } if matches!(&*path.name(), "Some" | "Ok") => part_of(
             elems.first()?,
             Expr {
                 range: value.range,
@@ -166,29 +163,12 @@ fn part_of(pat: &Pat, value: Expr) -> Option<Expr> {
     }
 }
 
-fn binds(pat: &Pat, wanted: Name) -> bool {
-    match pat {
-        Pat::Bind { name, sub, .. } => {
-            *name == wanted || sub.as_ref().is_some_and(|sub| binds(sub, wanted))
-        }
-        Pat::Tuple(parts)
-        | Pat::Slice(parts)
-        | Pat::Or(parts)
-        | Pat::TupleStruct { elems: parts, .. } => parts.iter().any(|part| binds(part, wanted)),
-        Pat::Struct { fields, .. } => fields.iter().any(|(_, part)| binds(part, wanted)),
-        Pat::Ref(part) | Pat::Typed(part, _) => binds(part, wanted),
-        _ => false,
-    }
-}
-
 /// Returns `true` if `expr` diverges or evaluates to a failure such as `None` or `Err`.
 fn fails(expr: &Expr) -> bool {
     match &expr.kind {
         ExprKind::Return(_) => true,
-        ExprKind::Path(path) => ends_in(path, &["None"]),
-        ExprKind::Call { callee, .. } => {
-            matches!(&callee.kind, ExprKind::Path(path) if ends_in(path, &["Err"]))
-        }
+        ExprKind::Path(path) => path.name() == "None",
+        ExprKind::Call { callee, .. } => callee.is_named("Err"),
         ExprKind::MethodCall {
             receiver, method, ..
         } => method == "fail" || fails(receiver),
@@ -235,17 +215,9 @@ fn is_look_up(step: &ExprKind) -> bool {
 }
 
 fn is_clone(step: &ExprKind) -> bool {
-    let names_clone =
-        |expr: &Expr| matches!(&expr.kind, ExprKind::Path(path) if ends_in(path, &["clone"]));
     match step {
         ExprKind::MethodCall { method, .. } => method == "clone" || method == "cloned",
-        ExprKind::Call { callee, .. } => names_clone(callee),
+        ExprKind::Call { callee, .. } => callee.is_named("clone"),
         _ => false,
     }
-}
-
-fn ends_in(path: &PathRef, names: &[&str]) -> bool {
-    path.segments
-        .last()
-        .is_some_and(|last| names.contains(&last.name.as_str()))
 }

@@ -7,5 +7,6 @@ pub(crate) mod ir;
 pub(crate) mod lookups;
 pub(crate) mod lower;
 pub(crate) mod macros;
+mod spelling;
 pub(crate) mod values;
 pub(crate) mod walk;

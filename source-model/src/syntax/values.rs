@@ -2,6 +2,7 @@
 //! without analysing control flow.
 
 use crate::syntax::ir::{Block, Expr, ExprKind, Stmt, StmtKind};
+use crate::syntax::walk::operands;
 
 /// Returns the tail expression of a block without statements. Statements are allowed if they are
 /// all simple `let`s and the tail is a part of `self`.
@@ -15,7 +16,7 @@ pub(crate) fn only_value(block: &Block) -> Option<&Expr> {
 /// variable of the block does not qualify.
 fn is_part_of_self(expr: &Expr) -> bool {
     match &expr.kind {
-        ExprKind::Path(path) => path.segments.len() == 1 && path.segments[0].name == "self",
+        ExprKind::Path(path) => path.name() == "self",
         ExprKind::Field { base, .. }
         | ExprKind::Index { base, .. }
         | ExprKind::Ref(base)
@@ -41,22 +42,10 @@ fn binds(stmt: &Stmt) -> bool {
 fn cannot_return_early(expr: &Expr) -> bool {
     match &expr.kind {
         ExprKind::Path(_) | ExprKind::Literal(_) | ExprKind::Closure(_) => true,
-        ExprKind::Field { base, .. } => cannot_return_early(base),
-        ExprKind::Ref(base) | ExprKind::Deref(base) | ExprKind::Try(base) => {
-            cannot_return_early(base)
+        ExprKind::Return(_) | ExprKind::Assign { .. } | ExprKind::Await(_) => false,
+        other => {
+            let operands = operands(other);
+            !operands.is_empty() && operands.into_iter().all(cannot_return_early)
         }
-        ExprKind::Unary { base, .. } => cannot_return_early(base),
-        ExprKind::Cast { expr, .. } => cannot_return_early(expr),
-        ExprKind::Index { base, index } => cannot_return_early(base) && cannot_return_early(index),
-        ExprKind::Binary { left, right, .. } => {
-            cannot_return_early(left) && cannot_return_early(right)
-        }
-        ExprKind::MethodCall { receiver, args, .. } => {
-            cannot_return_early(receiver) && args.iter().all(cannot_return_early)
-        }
-        ExprKind::Call { callee, args } => {
-            cannot_return_early(callee) && args.iter().all(cannot_return_early)
-        }
-        _ => false,
     }
 }

@@ -1,8 +1,7 @@
-//! Lists the direct subexpressions of an expression or block, in evaluation order.
+//! Lists the parts of items, blocks, expressions and patterns.
 
 use crate::base::names::Name;
-use crate::base::span::TextRange;
-use crate::syntax::ir::{Arm, Block, Expr, ExprKind, MacroArgs, Pat, SelectBranch, StmtKind};
+use crate::syntax::ir::{Arm, Block, Expr, ExprKind, Item, MacroArgs, Pat, SelectBranch, StmtKind};
 
 /// Returns the direct subexpressions of `expr`, including those in its blocks, match arms and macro
 /// arguments.
@@ -33,21 +32,30 @@ pub(crate) fn parts(expr: &Expr) -> Vec<&Expr> {
     }
 }
 
-/// Returns the blocks directly within an expression.
-pub(crate) fn blocks(expr: &Expr) -> Vec<&Block> {
-    match &expr.kind {
+/// Returns a block and all blocks within it.
+pub(crate) fn all_blocks(outer: &Block) -> Vec<&Block> {
+    let inner = descendants(in_block(outer)).filter_map(|expr| match &expr.kind {
         ExprKind::If { then: block, .. }
         | ExprKind::While { body: block, .. }
         | ExprKind::For { body: block, .. }
         | ExprKind::Loop { body: block, .. }
-        | ExprKind::Block { block, .. } => vec![block],
-        ExprKind::Async { block, .. } => vec![block],
+        | ExprKind::Block { block, .. } => Some(block),
+        ExprKind::Async { block, .. } => Some(block),
         ExprKind::Macro(call) => match &call.args {
-            MacroArgs::Block(block) => vec![block],
-            _ => Vec::new(),
+            MacroArgs::Block(block) => Some(block),
+            _ => None,
         },
-        _ => Vec::new(),
+        _ => None,
+    });
+    let (mut open, mut all) = (Vec::from_iter(inner.chain([outer])), Vec::new());
+    while let Some(block) = open.pop() {
+        all.push(block);
+        open.extend(block.stmts.iter().filter_map(|stmt| match &stmt.kind {
+            StmtKind::Let(binding) => binding.otherwise.as_ref(),
+            StmtKind::Expr(_) => None,
+        }));
     }
+    all
 }
 
 /// Returns the expressions of a block: initialisers, statements and the tail expression.
@@ -136,44 +144,49 @@ pub(crate) fn operands(kind: &ExprKind) -> Vec<&Expr> {
     }
 }
 
-/// A variable that a pattern binds.
-#[derive(Clone, Copy)]
-pub(crate) struct Binding {
-    pub(crate) name: Name,
-    pub(crate) range: TextRange,
-    pub(crate) is_ref: bool,
-    pub(crate) is_mutable: bool,
+/// Returns the direct parts of a pattern.
+pub(crate) fn subpatterns(pat: &Pat) -> impl Iterator<Item = &Pat> {
+    let (parts, fields): (&[Pat], &[(Name, Pat)]) = match pat {
+        Pat::Tuple(parts) | Pat::Slice(parts) | Pat::Or(parts) => (parts, &[]),
+        Pat::TupleStruct { elems, .. } => (elems, &[]),
+        Pat::Struct { fields, .. } => (&[], fields),
+        Pat::Bind {
+            sub: Some(inner), ..
+        }
+        | Pat::Ref(inner)
+        | Pat::Typed(inner, _) => (std::slice::from_ref(inner), &[]),
+        _ => (&[], &[]),
+    };
+    parts.iter().chain(fields.iter().map(|(_, part)| part))
 }
 
 /// Returns the names that a pattern binds. A constant such as `None` looks the same, and is
 /// included.
-pub(crate) fn bindings_of(pat: &Pat) -> Vec<Binding> {
-    match pat {
-        Pat::Bind {
-            name,
-            by_ref,
-            mutable,
-            sub,
-            range,
-        } => {
-            let own = Binding {
-                name: *name,
-                range: *range,
-                is_ref: *by_ref,
-                is_mutable: *mutable,
-            };
-            let inner = sub.iter().flat_map(|sub| bindings_of(sub));
-            std::iter::once(own).chain(inner).collect()
-        }
-        Pat::Tuple(parts)
-        | Pat::TupleStruct { elems: parts, .. }
-        | Pat::Slice(parts)
-        | Pat::Or(parts) => parts.iter().flat_map(bindings_of).collect(),
-        Pat::Struct { fields, .. } => {
-            let patterns = fields.iter().map(|(_, pat)| pat);
-            patterns.flat_map(bindings_of).collect()
-        }
-        Pat::Ref(inner) | Pat::Typed(inner, _) => bindings_of(inner),
-        Pat::Wild | Pat::Path(_) | Pat::Literal(_) | Pat::Rest => Vec::new(),
+pub(crate) fn bindings_of(pat: &Pat) -> Vec<Name> {
+    let mut names = Vec::from_iter(subpatterns(pat).flat_map(bindings_of));
+    if let Pat::Bind { name, .. } = pat {
+        names.insert(0, *name);
     }
+    names
+}
+
+/// Returns the value of a block without statements.
+pub(crate) fn only_tail(block: &Block) -> Option<&Expr> {
+    block.tail.as_deref().filter(|_| block.stmts.is_empty())
+}
+
+/// Returns the expressions and all those within them.
+pub(crate) fn descendants(mut open: Vec<&Expr>) -> impl Iterator<Item = &Expr> {
+    open.reverse();
+    std::iter::from_fn(move || {
+        let expr = open.pop()?;
+        open.extend(parts(expr).into_iter().rev());
+        Some(expr)
+    })
+}
+
+/// Returns the items and all those within them.
+pub(crate) fn all_items(items: &[Item]) -> Vec<&Item> {
+    let inner = items.iter().flat_map(|item| all_items(item.members()));
+    items.iter().chain(inner).collect()
 }

@@ -196,7 +196,7 @@ pub(crate) struct ImplData {
 impl ImplData {
     /// Returns the last segment of the implemented trait's path, as written.
     pub(crate) fn trait_name(&self) -> Option<Name> {
-        Some(self.def.of_trait.as_ref()?.segments.last()?.name)
+        Some(self.def.of_trait.as_ref()?.name())
     }
 }
 

@@ -77,18 +77,9 @@ impl Index {
         scope: &mut TypeScope,
         generics: &Generics,
     ) {
-        let is_param = |path: &PathRef| {
-            let name = path.segments.last().map(|last| &last.name);
-            path.segments.len() == 1
-                && generics
-                    .params
-                    .iter()
-                    .any(|param| Some(&param.name) == name)
-        };
-
         match (header, self_ty) {
-            (TypeRef::Path(path), Ty::Adt(id, actual)) if !is_param(path) => {
-                let written = path.segments.last().map_or(&[][..], |last| &last.args);
+            (TypeRef::Path(path), Ty::Adt(id, actual)) if !generics.declares(path) => {
+                let written = path.args();
                 if self
                     .type_of_path(scope.module, path, 0)
                     .is_none_or(|head| head == *id)

@@ -7,7 +7,7 @@ use crate::analysis::workspace::Workspace;
 use crate::base::ids::position;
 use crate::base::locks::BodyId;
 use crate::body::facts::Point;
-use crate::syntax::ir::{Name, TypeRef};
+use crate::syntax::ir::Name;
 
 impl Workspace {
     /// Computes the regions in which the object in a variable of `body` is shared. Returns `None`
@@ -80,32 +80,17 @@ impl Workspace {
 
     /// Returns `true` if `function` returns a fresh object on every call.
     fn returns_fresh_object(&self, function: BodyId, budget: &CallBudget<'_>) -> bool {
-        let id = BodyId {
-            part: 0,
-            ..function
-        };
+        let id = BodyId::of(function.function);
         let Some(def) = self.function_of(id) else {
             return false;
         };
 
         let declared = self.threads.declared();
-        let is_generic = |name: Name| def.generics.params.iter().any(|param| param.name == name);
         let mut ty = &def.ret;
-        while let TypeRef::Path(path) = ty
-            && let Some(last) = path.segments.last()
-            && matches!(last.name.as_str(), "Result" | "Option" | "Box")
-            && let Some(first) = last.args.first()
-        {
+        while let ("Result" | "Option" | "Box", [first, ..]) = (&*ty.name(), ty.args()) {
             ty = first;
         }
-        let TypeRef::Path(path) = ty else {
-            return false;
-        };
-        if path
-            .segments
-            .last()
-            .is_none_or(|last| is_generic(last.name))
-        {
+        if ty.path().is_none_or(|path| def.generics.declares(path)) {
             return false;
         }
         if !declared.points_to_shared(ty) {

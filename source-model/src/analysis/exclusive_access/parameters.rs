@@ -18,15 +18,9 @@ impl Workspace {
         }
         let def = self.function_of(body);
         let Some(def) = def else { return false };
-        let Some(ty @ TypeRef::Path(path)) = param_type(&def, index) else {
-            return false;
-        };
-        let is_generic = def
-            .generics
-            .params
-            .iter()
-            .any(|param| path.segments.iter().any(|one| one.name == param.name));
-        !is_generic && !declared.points_to_shared(ty)
+        param_type(&def, index).is_some_and(|ty| {
+            ty.path().is_some() && !def.generics.leaves_open(ty) && !declared.points_to_shared(ty)
+        })
     }
 
     /// Returns `true` if the function takes the parameter at `index` by plain reference, so that it

@@ -405,7 +405,7 @@ impl<'a> Walk<'a> {
     /// Returns `true` if a call has done its work by the end of its expression.
     fn completes(&self, call: Node<'_>, is_awaited: bool) -> bool {
         let is_async = |target: &BodyId| {
-            self.workspace.body(BodyId { part: 0, ..*target }).kind == BodyKind::AsyncFunction
+            self.workspace.body(BodyId::of(target.function)).kind == BodyKind::AsyncFunction
         };
         call.spawned().is_none() && (is_awaited || !call.targets().iter().any(is_async))
     }

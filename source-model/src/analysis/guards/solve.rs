@@ -673,14 +673,7 @@ fn has_other_owner(tracked: &TrackedResource, is_shared: bool) -> bool {
 }
 
 fn drop_of(glue: Glue, made: Span) -> RawCall {
-    let mut call = run_of(
-        BodyId {
-            function: glue.function.0,
-            part: 0,
-        },
-        made,
-        Vec::new(),
-    );
+    let mut call = run_of(BodyId::of(glue.function.0), made, Vec::new());
     (call.name, call.dispatch) = ("drop".into(), Dispatch::Drop);
     call
 }

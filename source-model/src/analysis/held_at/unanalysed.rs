@@ -4,7 +4,7 @@ use super::HeldAtError;
 use crate::base::cfg::CfgExpr;
 use crate::base::span::{LineCol, Span, TextRange};
 use crate::project::sources::Sources;
-use crate::syntax::ir::{Item, ItemKind};
+use crate::syntax::ir::Item;
 
 /// Returns the cause if the position is in a part of the file that was not parsed, or in an item
 /// that no crate enables.
@@ -45,14 +45,7 @@ pub(super) fn disabled(sources: &Sources, at: Span, predicate: &CfgExpr) -> Held
 fn add_predicates(items: &[Item], at: LineCol, predicates: &mut Vec<CfgExpr>) {
     for item in items.iter().filter(|item| has(item.range, at)) {
         predicates.extend(item.cfg.clone());
-        let inner: &[Item] = match &item.kind {
-            ItemKind::Module { items, .. } => items.as_deref().unwrap_or_default(),
-            ItemKind::Trait(def) => &def.items,
-            ItemKind::Impl(def) => &def.items,
-            ItemKind::BlockScope { items, .. } => items,
-            _ => &[],
-        };
-        add_predicates(inner, at, predicates);
+        add_predicates(item.members(), at, predicates);
     }
 }
 

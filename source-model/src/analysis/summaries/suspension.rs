@@ -10,9 +10,7 @@ use crate::body::flow::graph::Op;
 impl Summaries {
     /// Returns `true` if the body does nothing but create the future that it returns.
     pub(crate) fn only_creates_future(&self, body: BodyId) -> bool {
-        self.summaries
-            .get(&body)
-            .is_some_and(|summary| summary.only_creates_future)
+        self.summary(body).only_creates_future
     }
 
     /// Returns the locks that the future of `body` may hold, or be queued for, while it is

@@ -6,7 +6,6 @@ use crate::analysis::typed::{Node, NodeKind};
 use crate::analysis::workspace::Workspace;
 use crate::base::locks::{BodyId, LockClass};
 use crate::body::facts::Body;
-use crate::syntax::ir::TypeRef;
 use crate::types::primitives::Primitive;
 
 impl Workspace {
@@ -34,15 +33,14 @@ impl Workspace {
     /// spawning function. Any other task uses only statics or local data, and is taken to live as
     /// long as the process.
     pub(super) fn has_owner(&self, spawner: &Body, task: BodyId) -> bool {
-        let owner = spawner.item.rsplit("::").nth(1);
-        let is_of_type = owner.is_some_and(|owner| owner.starts_with(char::is_uppercase));
+        let is_of_type = super::owner_of(spawner).is_some();
         let Some((def, tree)) = self.function_of(spawner.id).zip(self.tree(spawner.id)) else {
             return false;
         };
         let params = def.params.iter().zip(tree.root().children());
         let objects = Vec::from_iter(
             params
-                .filter(|(param, _)| !is_plain(&param.ty))
+                .filter(|(param, _)| !param.ty.is_primitive())
                 .map(|(_, binding)| binding),
         );
 
@@ -90,12 +88,4 @@ fn sender_beside(receiver: Node<'_>) -> Option<Node<'_>> {
         .children()
         .flat_map(Node::children)
         .find(|value| value.binding() == Some(sender))
-}
-
-/// Returns `true` if `ty` looks like a primitive type, such as `u32` or `bool`.
-fn is_plain(ty: &TypeRef) -> bool {
-    let TypeRef::Path(path) = ty else {
-        return false;
-    };
-    path.segments.len() == 1 && path.segments[0].name.starts_with(char::is_lowercase)
 }

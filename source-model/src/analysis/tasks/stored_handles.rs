@@ -1,95 +1,50 @@
 //! Analyses task handles stored in a field, to see if anything stops the task when their owner is
 //! dropped.
 
-use crate::syntax::ir::{Expr, ExprKind, FnDef, Item, ItemKind, Name, TypeRef};
-use crate::syntax::walk::parts;
+use crate::syntax::ir::{Code, Expr, ExprKind, Item, ItemKind, Name, TypeRef};
+use crate::syntax::walk::{all_items, in_block, parts};
 
 /// Returns `true` if the type stores task handles in a field but has neither a `Drop` impl nor a
 /// method that joins them, so that dropping it only detaches the tasks. Impls are only searched for
 /// in the file that declares the type.
 pub(super) fn detaches(items: &[Item], of_type: &str) -> bool {
-    let mut fields = Vec::new();
-    let mut methods = Vec::new();
-    let mut has_drop = false;
-
-    each_item(items, &mut |item| match &item.kind {
-        ItemKind::Struct(def) if item.name == *of_type => {
-            fields.extend(
-                def.fields
-                    .iter()
-                    .filter(|field| names_handle(&field.ty))
-                    .map(|field| field.name),
-            );
+    let fields = handle_fields(items, of_type);
+    let stops = |item: &Item| match &item.kind {
+        ItemKind::Impl(def) if def.self_ty.name() == of_type => {
+            def.of_trait.iter().any(|path| path.name() == "Drop")
+                || def.items.iter().any(|method| waits_for(method, &fields))
         }
-        ItemKind::Impl(def) if is_named(&def.self_ty, of_type) => {
-            let of_trait = def.of_trait.as_ref().and_then(|path| path.segments.last());
-            has_drop |= of_trait.is_some_and(|last| last.name == "Drop");
-            methods.extend(def.items.iter().filter_map(|item| match &item.kind {
-                ItemKind::Fn(def) => Some(def.clone()),
-                _ => None,
-            }));
-        }
-        _ => {}
-    });
-
-    !fields.is_empty() && !has_drop && !methods.iter().any(|method| waits_for(method, &fields))
-}
-
-/// Returns `true` if the type stores task handles in a field.
-pub(super) fn keeps_handles(items: &[Item], of_type: &str) -> bool {
-    let mut keeps = false;
-    each_item(items, &mut |item| match &item.kind {
-        ItemKind::Struct(def) if item.name == *of_type => {
-            keeps |= def.fields.iter().any(|field| names_handle(&field.ty));
-        }
-        _ => {}
-    });
-    keeps
-}
-
-/// Returns `true` if the function returns a task handle to its caller.
-pub(super) fn returns_handle(function: &FnDef) -> bool {
-    names_handle(&function.ret)
-}
-
-fn each_item(items: &[Item], visit: &mut dyn FnMut(&Item)) {
-    for item in items {
-        visit(item);
-        if let ItemKind::Module {
-            items: Some(items), ..
-        }
-        | ItemKind::BlockScope { items, .. } = &item.kind
-        {
-            each_item(items, visit);
-        }
-    }
-}
-
-fn is_named(ty: &TypeRef, name: &str) -> bool {
-    matches!(ty, TypeRef::Path(path) if path.segments.last().is_some_and(|last| last.name == *name))
-}
-
-fn names_handle(ty: &TypeRef) -> bool {
-    match ty {
-        TypeRef::Path(path) => path
-            .segments
-            .last()
-            .is_some_and(|last| last.name == "JoinHandle" || last.args.iter().any(names_handle)),
-        TypeRef::Tuple(parts) => parts.iter().any(names_handle),
         _ => false,
+    };
+    !fields.is_empty() && !all_items(items).into_iter().any(stops)
+}
+
+/// Returns the fields in which the type stores task handles.
+pub(super) fn handle_fields(items: &[Item], of_type: &str) -> Vec<Name> {
+    let fields = all_items(items)
+        .into_iter()
+        .flat_map(|item| match &item.kind {
+            ItemKind::Struct(def) if item.name == *of_type => &def.fields[..],
+            _ => &[],
+        });
+    let with_handles = fields.filter(|field| names_handle(&field.ty));
+    with_handles.map(|field| field.name).collect()
+}
+
+pub(super) fn names_handle(ty: &TypeRef) -> bool {
+    match ty {
+        TypeRef::Tuple(parts) => parts.iter().any(names_handle),
+        _ => ty.name() == "JoinHandle" || ty.args().iter().any(names_handle),
     }
 }
 
 /// Returns `true` if the method joins or awaits something, and mentions one of the handle `fields`.
-fn waits_for(method: &FnDef, fields: &[Name]) -> bool {
-    let Some(body) = &method.body else {
+fn waits_for(method: &Item, fields: &[Name]) -> bool {
+    let ItemKind::Fn(def) = &method.kind else {
         return false;
     };
-    let block = body.decode();
-    let code = Expr {
-        range: block.range,
-        kind: ExprKind::Block { label: None, block },
-    };
+    let block = def.body.as_ref().map(Code::decode).unwrap_or_default();
+    let code = in_block(&block);
     let names_field =
         |expr: &Expr| matches!(&expr.kind, ExprKind::Field { name, .. } if fields.contains(name));
     let waits = |expr: &Expr| match &expr.kind {
@@ -102,7 +57,8 @@ fn waits_for(method: &FnDef, fields: &[Name]) -> bool {
 
 /// Returns `true` if the predicate holds for any expression that the function itself evaluates,
 /// outside async blocks.
-fn any_own(expr: &Expr, holds: &dyn Fn(&Expr) -> bool) -> bool {
-    let is_other = matches!(expr.kind, ExprKind::Async { .. });
-    !is_other && (holds(expr) || parts(expr).into_iter().any(|part| any_own(part, holds)))
+fn any_own(code: &[&Expr], holds: &dyn Fn(&Expr) -> bool) -> bool {
+    code.iter()
+        .filter(|expr| !matches!(expr.kind, ExprKind::Async { .. }))
+        .any(|expr| holds(expr) || any_own(&parts(expr), holds))
 }

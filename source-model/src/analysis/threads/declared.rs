@@ -50,43 +50,25 @@ impl Declared {
             ..Declared::default()
         };
 
-        for body in bodies.iter().filter(|body| body.id.part == 0) {
-            let data = &index.fns[body.id.function as usize];
-            if data.def.self_param.as_ref().is_some_and(is_exclusive) {
-                declared
-                    .exclusive
-                    .extend(receiver_type(index, data.owner).map(|ty| (body.id.function, ty)));
-            }
-        }
-
         let pointers = Pointers::of(index);
-        for function in bodies
-            .iter()
-            .filter(|body| body.id.part == 0)
-            .map(|body| body.id.function)
-        {
-            let data = &index.fns[function as usize];
-            let receiver = data
-                .def
-                .self_param
-                .as_ref()
-                .map(|param| receiver(index, data.owner, param, &pointers));
+        for body in bodies.iter().filter(|body| body.id.part == 0) {
+            let (function, data) = (body.id.function, &index.fns[body.id.function as usize]);
+            let Some(param) = &data.def.self_param else {
+                continue;
+            };
+            let exclusive = receiver_type(index, data.owner).filter(|_| is_exclusive(param));
             declared
-                .receivers
-                .extend(receiver.map(|receiver| (function, receiver)));
+                .exclusive
+                .extend(exclusive.map(|ty| (function, ty)));
+            let receiver = receiver(index, data.owner, param, &pointers);
+            declared.receivers.insert(function, receiver);
         }
 
         for (at, data) in index.types.iter().enumerate() {
             if index.is_model_type(TypeId(crate::base::ids::position(at))) {
                 continue;
             }
-            let params = &data.generics().params;
-            let is_open = |ty: &TypeRef| match ty {
-                TypeRef::Path(path) => params
-                    .iter()
-                    .any(|param| path.segments.iter().any(|one| one.name == param.name)),
-                _ => false,
-            };
+            let is_open = |ty| data.generics().leaves_open(ty);
             for field in data.fields().filter(|field| is_open(&field.ty)) {
                 declared.open.insert((data.path, field.name));
                 declared.pointer_names.insert(field.name);
@@ -151,15 +133,10 @@ impl Declared {
 
         // Only the function's own body counts, not its async blocks: the branches of a `join!`
         // share the `&mut self` borrow.
-        let own = BodyId {
-            function: declares.function,
-            part: 0,
-        };
-        if *declares != own || body != own {
+        if *declares != body || body.part != 0 {
             return None;
         }
-
-        let of = self.exclusive_receiver(own.function)?;
+        let of = self.exclusive_receiver(body.function)?;
         let points = |at: usize, field: &Name| match at {
             0 => self.points(of, *field) || self.open.contains(&(of, *field)),
             _ => self.may_point(*field),
@@ -207,14 +184,8 @@ impl Declared {
 
 /// Returns `true` for `&mut self` and `self: Pin<&mut Self>`.
 fn is_exclusive(receiver: &SelfParam) -> bool {
-    let is_pinned = || match &receiver.ty {
-        Some(TypeRef::Path(path)) => path
-            .segments
-            .last()
-            .is_some_and(|last| matches!(last.args[..], [TypeRef::Ref(..)])),
-        _ => false,
-    };
-    (receiver.by_ref && receiver.mutable) || is_pinned()
+    let is_pinned = |ty: &TypeRef| matches!(ty.args(), [TypeRef::Ref(..)]);
+    (receiver.by_ref && receiver.mutable) || receiver.ty.as_ref().is_some_and(is_pinned)
 }
 
 fn receiver(index: &Index, owner: Owner, param: &SelfParam, pointers: &Pointers) -> Receiver {

@@ -2,6 +2,7 @@
 
 use rustc_hash::{FxHashMap as HashMap, FxHashSet as HashSet};
 
+use crate::analysis::call_graph::close_over;
 use crate::project::{Package, TargetKind};
 use crate::syntax::ir::Name;
 
@@ -53,57 +54,26 @@ impl Processes {
     /// programs. One has all publishable libraries; the other has the libraries that no workspace
     /// binary uses.
     pub(crate) fn of(packages: &[Package]) -> Processes {
-        let by_library = packages
-            .iter()
-            .filter_map(|package| Some((package.library()?, package)))
-            .collect();
-
-        let mut processes: Vec<HashSet<Name>> = Vec::new();
-        let mut in_programs: HashSet<Name> = HashSet::default();
+        let (dependencies, mut processes) = (Dependencies::of(packages), Vec::new());
         for package in packages {
-            let programs = package
-                .targets
-                .iter()
-                .filter(|target| !target.kind.is_library());
-            let libraries = below(&by_library, vec![package]);
-            if programs
-                .clone()
-                .any(|target| target.kind == TargetKind::Bin)
-            {
-                in_programs.extend(&libraries);
+            let libraries = dependencies.libraries(|other| other.name == package.name);
+            for target in &package.targets {
+                if !target.kind.is_library() {
+                    processes.push([&libraries[..], &[target.crate_name.as_str()]].concat());
+                }
             }
-            processes.extend(programs.map(|target| {
-                libraries
-                    .iter()
-                    .copied()
-                    .chain([target.crate_name])
-                    .collect()
-            }));
         }
-
-        processes.push(below(
-            &by_library,
-            packages
-                .iter()
-                .filter(|package| !package.is_internal)
-                .collect(),
-        ));
-        let is_apart = |package: &&Package| {
-            package
-                .library()
-                .is_some_and(|name| !in_programs.contains(&Name::new(name)))
-        };
-        processes.push(below(
-            &by_library,
-            packages.iter().filter(is_apart).collect(),
-        ));
+        let in_programs = dependencies.libraries(has_binary);
+        let is_apart = |name: &str| !in_programs.contains(&name);
+        processes.push(dependencies.libraries(|package| !package.is_internal));
+        processes.push(dependencies.libraries(|package| package.library().is_some_and(is_apart)));
 
         let mut found = Processes::default();
         for (at, crates) in processes.iter().enumerate() {
             found.all.add(at);
             crates
                 .iter()
-                .for_each(|name| found.by_crate.entry(*name).or_default().add(at));
+                .for_each(|name| found.by_crate.entry(Name::new(name)).or_default().add(at));
         }
         found
     }
@@ -117,19 +87,42 @@ impl Processes {
     }
 }
 
-/// Returns the libraries of the given packages and of their transitive dependencies.
-fn below<'a>(by_library: &HashMap<&str, &'a Package>, mut open: Vec<&'a Package>) -> HashSet<Name> {
-    let mut seen: HashSet<&str> = HashSet::default();
-    let mut libraries: HashSet<Name> = HashSet::default();
-    while let Some(package) = open.pop() {
-        if seen.insert(&package.name) {
-            libraries.extend(package.library().map(Name::new));
-            let used = package
-                .dependencies
-                .iter()
-                .filter_map(|used| by_library.get(used.crate_name.as_str()));
-            open.extend(used.copied());
-        }
+/// Returns the names of the crates that are linked into a workspace binary and that no external
+/// crate can depend on.
+pub(crate) fn crates_of_programs(packages: &[Package]) -> HashSet<&str> {
+    let linked = Dependencies::of(packages).linked(has_binary);
+    let internal = linked.into_iter().filter(|package| package.is_internal);
+    let targets = internal.flat_map(|package| &package.targets);
+    targets.map(|target| target.crate_name.as_str()).collect()
+}
+
+fn has_binary(package: &Package) -> bool {
+    let mut targets = package.targets.iter();
+    targets.any(|target| target.kind == TargetKind::Bin)
+}
+
+/// The packages, and the position of each library's package.
+struct Dependencies<'a>(&'a [Package], HashMap<&'a str, usize>);
+
+impl<'a> Dependencies<'a> {
+    fn of(packages: &'a [Package]) -> Dependencies<'a> {
+        let libraries = (0..packages.len()).filter_map(|idx| Some((packages[idx].library()?, idx)));
+        Dependencies(packages, libraries.collect())
     }
-    libraries
+
+    /// Returns the packages that `is_root` accepts, with their transitive dependencies.
+    fn linked(&self, is_root: impl Fn(&Package) -> bool) -> Vec<&'a Package> {
+        let (Dependencies(packages, by_library), mut found) = (self, HashSet::default());
+        let roots = (0..packages.len()).filter(|idx| is_root(&packages[*idx]));
+        close_over(&mut found, roots, |idx| {
+            let used = packages[idx].dependencies.iter();
+            used.filter_map(|used| by_library.get(used.crate_name.as_str()).copied())
+        });
+        found.into_iter().map(|idx| &packages[idx]).collect()
+    }
+
+    fn libraries(&self, is_root: impl Fn(&Package) -> bool) -> Vec<&'a str> {
+        let linked = self.linked(is_root).into_iter();
+        linked.filter_map(Package::library).collect()
+    }
 }

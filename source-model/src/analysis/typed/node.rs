@@ -390,7 +390,7 @@ impl<'t> Node<'t> {
     pub fn targets(self) -> Vec<BodyId> {
         let later = self.future().and_then(|(_, target)| target);
         match (later, self.call()) {
-            (Some(function), _) => vec![BodyId { function, part: 0 }],
+            (Some(function), _) => vec![BodyId::of(function)],
             (None, call) => call.map(|call| call.targets.clone()).unwrap_or_default(),
         }
     }

@@ -15,8 +15,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::library::is_store;
 use super::matched_value;
 use super::operations::Operation;
+use crate::analysis::cuts::may_go_on;
 use crate::analysis::typed::{Node, NodeId, NodeKind, Trees};
+use crate::analysis::workspace::Workspace;
 use crate::base::locks::LockClass;
+use crate::base::span::Span;
 use crate::syntax::ir::Name;
 use crate::types::primitives::Primitive;
 
@@ -56,13 +59,21 @@ impl Trees<'_> {
     /// no such call is seen, the field or parameter in which the primitive first appears stands in.
     #[must_use]
     pub fn origins(&self, value: Node<'_>) -> Vec<Origin> {
-        self.flows().roots(slots(value, None), value.content())
+        let flows = self.flows();
+        let all = reachable(
+            self.workspace(),
+            value.span(),
+            &flows.into,
+            slots(value, None),
+        );
+        flows.roots(all.unwrap_or_default(), value.content())
     }
 
     /// Returns all places that the primitive in a value may flow to, sorted.
     #[must_use]
     pub fn destinations(&self, value: Node<'_>) -> Vec<Origin> {
-        let found = reachable(&self.flows().out_of, slots(value, None));
+        let edges = &self.flows().out_of;
+        let found = reachable(self.workspace(), value.span(), edges, slots(value, None));
         found.map_or_else(
             || vec![Origin::Outside],
             |found| found.into_iter().collect(),
@@ -115,32 +126,35 @@ impl Flows {
         }
     }
 
-    /// Indexes the flows, and replaces the slots of each operation with its origins.
-    pub(crate) fn finish(mut self) -> Flows {
-        self.into.sort_unstable();
-        self.into.dedup();
-        self.into.shrink_to_fit();
-        let reversed = self
-            .into
-            .iter()
-            .map(|(to, from)| (from.clone(), to.clone()));
-        self.out_of = reversed.collect();
-        self.out_of.sort_unstable();
+    /// Joins and indexes flows, and replaces the slots of each operation with its origins.
+    pub(crate) fn joined(workspace: &Workspace, parts: Vec<Flows>) -> Flows {
+        let (mut all, mut operations) = (Flows::default(), Vec::new());
+        for part in parts {
+            all.into.extend(part.into);
+            operations.extend(part.operations);
+        }
+        all.into.sort_unstable();
+        all.into.dedup();
+        all.into.shrink_to_fit();
+        let reversed = all.into.iter().map(|(to, from)| (from.clone(), to.clone()));
+        all.out_of = reversed.collect();
+        all.out_of.sort_unstable();
 
-        let mut operations = std::mem::take(&mut self.operations);
         operations.sort_by_key(|operation| (operation.node, operation.subject));
         operations.shrink_to_fit();
         for (at, operation) in (0..).zip(&mut operations) {
             let slots = std::mem::take(&mut operation.origins);
-            operation.origins = self.roots(slots, Some(operation.primitive));
+            let span = workspace.body(operation.body).span;
+            let sources = reachable(workspace, span, &all.into, slots);
+            operation.origins = all.roots(sources.unwrap_or_default(), Some(operation.primitive));
             for origin in &operation.origins {
-                self.operations_by_origin
+                all.operations_by_origin
                     .entry(origin.clone())
                     .or_default()
                     .push(at);
             }
         }
-        Flows { operations, ..self }
+        Flows { operations, ..all }
     }
 
     fn flow(&mut self, to: &Origin, from: &[Origin]) {
@@ -231,10 +245,8 @@ impl Flows {
         }
     }
 
-    /// Returns the slots from which a primitive of this kind flows into `slots`, and into which
-    /// nothing flows.
-    fn roots(&self, slots: Vec<Origin>, kind: Option<Primitive>) -> Vec<Origin> {
-        let all = reachable(&self.into, slots).unwrap_or_default();
+    /// Returns the slots among `all` that can hold this kind, and into which nothing flows.
+    fn roots(&self, all: BTreeSet<Origin>, kind: Option<Primitive>) -> Vec<Origin> {
         let is_end = |kind| matches!(kind, Primitive::Sender | Primitive::Receiver);
         let is_root = |slot: &Origin| match slot {
             Origin::Made(_, own) => {
@@ -271,10 +283,15 @@ fn next<'a>(edges: &'a [(Origin, Origin)], slot: &'a Origin) -> impl Iterator<It
 }
 
 /// Returns the slots that the sorted `edges` lead to, or `None` if there are too many.
-fn reachable(edges: &[(Origin, Origin)], mut open: Vec<Origin>) -> Option<BTreeSet<Origin>> {
+fn reachable(
+    workspace: &Workspace,
+    at: Span,
+    edges: &[(Origin, Origin)],
+    mut open: Vec<Origin>,
+) -> Option<BTreeSet<Origin>> {
     let mut seen = BTreeSet::new();
     while let Some(slot) = open.pop() {
-        if seen.len() > MAX_SLOTS {
+        if !may_go_on(workspace, (seen.len(), MAX_SLOTS), "origins of values", at) {
             return None;
         }
         if !seen.contains(&slot) {

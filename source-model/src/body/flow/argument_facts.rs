@@ -106,10 +106,7 @@ impl Builder<'_> {
         };
         let params = &self.index.fn_data(FnId(self.function)).def.generics.params;
         let at = params.iter().position(|param| param.name == ty.name)?;
-        let body = BodyId {
-            function: self.function,
-            part: 0,
-        };
+        let body = BodyId::of(self.function);
         let mut place = self.param_place(body, FIRST_TYPE + position(at), &ty.name);
         place
             .path
@@ -196,15 +193,7 @@ impl Builder<'_> {
         let (at, _) = self
             .type_params(self.index.fn_data(FnId(self.function)))
             .find(|(_, param)| param.name == *name)?;
-        self.param_place(
-            BodyId {
-                function: self.function,
-                part: 0,
-            },
-            at,
-            name,
-        )
-        .path
+        self.param_place(BodyId::of(self.function), at, name).path
     }
 
     /// Returns the path of the struct or enum that `ty` is or points to.
@@ -359,9 +348,7 @@ fn is_generic_or_dyn(ty: &TypeRef, generics: &Generics) -> bool {
         TypeRef::Dyn(_) | TypeRef::ImplTrait(_) => true,
         TypeRef::Ref(inner, _) => is_generic_or_dyn(inner, generics),
         TypeRef::Path(path) => path.segments.last().is_some_and(|last| {
-            (path.segments.len() == 1
-                && generics.params.iter().any(|param| param.name == last.name))
-                || last.args.iter().any(|arg| is_generic_or_dyn(arg, generics))
+            generics.declares(path) || last.args.iter().any(|arg| is_generic_or_dyn(arg, generics))
         }),
         _ => false,
     }

@@ -46,7 +46,7 @@ impl Builder<'_> {
 
         match name.and_then(|name| self.peek(&name).map(|local| (name, local))) {
             Some((name, local)) => self.assign_local(&name, local, value),
-            None => self.assign_place(left, &value, is_none(from)),
+            None => self.assign_place(left, &value, from.is_named("None")),
         }
     }
 
@@ -129,25 +129,20 @@ impl Builder<'_> {
     /// Creates the ownership slot of a variable that is about to receive its first guard, future or
     /// handle. An example is a `Vec` that was declared empty.
     pub(super) fn slot_to_fill(&mut self, receiver: &Expr) -> Option<SlotId> {
-        let ExprKind::Path(path) = &receiver.kind else {
-            return None;
-        };
-        let [only] = path.segments.as_slice() else {
-            return None;
-        };
-        let local = self.peek(&only.name)?;
+        let name = receiver.ident()?;
+        let local = self.peek(&name)?;
         if local.body != self.state().id
             || local.value.may_own()
             || matches!(local.value.ty, Ty::Ref(_))
         {
             return None;
         }
-        let slot = self.slot_in(local.scope, Some(only.name));
+        let slot = self.slot_in(local.scope, Some(name));
         let local = self
             .env
             .iter_mut()
             .rev()
-            .find_map(|scope| scope.get_mut(&only.name))?;
+            .find_map(|scope| scope.get_mut(&name))?;
         local.value.owner = Some(slot);
         Some(slot)
     }
@@ -215,10 +210,6 @@ impl Builder<'_> {
             value,
         }
     }
-}
-
-fn is_none(expr: &Expr) -> bool {
-    matches!(&expr.kind, ExprKind::Path(path) if path.segments.len() == 1 && path.segments[0].name == "None")
 }
 
 /// Returns `true` if the access path goes through a guard.

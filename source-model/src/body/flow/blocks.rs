@@ -11,6 +11,7 @@ use crate::body::flow::graph::{Moment, Op};
 use crate::body::typed::SyntaxPtr;
 use crate::project::Edition;
 use crate::syntax::ir::{Block, Expr, ExprKind, LetStmt, Pat, Stmt, StmtKind};
+use crate::syntax::walk::subpatterns;
 use crate::types::Ty;
 
 impl Builder<'_> {
@@ -190,14 +191,9 @@ fn conditional_value(stmt: &Stmt) -> Option<&Expr> {
 /// Returns `true` if the pattern has a `ref` binding, which borrows the initialiser.
 pub(super) fn binds_by_ref(pat: &Pat) -> bool {
     match pat {
-        Pat::Bind { by_ref, sub, .. } => *by_ref || sub.as_deref().is_some_and(binds_by_ref),
-        Pat::Tuple(parts)
-        | Pat::TupleStruct { elems: parts, .. }
-        | Pat::Slice(parts)
-        | Pat::Or(parts) => parts.iter().any(binds_by_ref),
-        Pat::Struct { fields, .. } => fields.iter().any(|(_, pat)| binds_by_ref(pat)),
-        Pat::Typed(inner, _) => binds_by_ref(inner),
-        _ => false,
+        Pat::Bind { by_ref: true, .. } => true,
+        Pat::Ref(_) => false,
+        _ => subpatterns(pat).any(binds_by_ref),
     }
 }
 

@@ -408,24 +408,13 @@ impl Builder<'_> {
             };
             return self.call_value(range, &value, args, field, extend_to);
         };
-        if path.qself.is_none()
-            && path.segments.len() == 1
-            && self.peek(&path.segments[0].name).is_some()
-        {
+        if path.ident().is_some() && self.peek(&path.segments[0].name).is_some() {
             let value = self.expr(callee);
             return self.call_value(range, &value, args, Some(&path.segments[0].name), extend_to);
         }
 
-        let turbofish = path
-            .segments
-            .last()
-            .map(|last| last.args.as_slice())
-            .unwrap_or_default();
-        let name = path
-            .segments
-            .last()
-            .map(|last| last.name.clone())
-            .unwrap_or_default();
+        let turbofish = path.args();
+        let name = path.name();
         let name_range = callee.range.to(range);
         let site = |function, self_ty| CallSite {
             function,

@@ -4,6 +4,7 @@ use crate::base::span::Span;
 use crate::body::flow::build::{Builder, Value};
 use crate::body::flow::exprs::position_name;
 use crate::body::flow::graph::Op;
+use crate::body::flow::patterns::first_name;
 use crate::syntax::ir::{Expr, ExprKind, Pat};
 use crate::types::Ty;
 
@@ -23,7 +24,7 @@ impl Builder<'_> {
                     }
                 }
             }
-            _ if binds_nothing(pat) => self.discard_value(value, init),
+            _ if first_name(pat).is_none() => self.discard_value(value, init),
             _ => {}
         }
     }
@@ -85,18 +86,5 @@ impl Builder<'_> {
             Ty::Tuple(parts) => parts.iter().any(|part| self.may_be_guard(part)),
             _ => false,
         }
-    }
-}
-
-fn binds_nothing(pat: &Pat) -> bool {
-    match pat {
-        Pat::Bind { .. } => false,
-        Pat::Tuple(parts)
-        | Pat::TupleStruct { elems: parts, .. }
-        | Pat::Slice(parts)
-        | Pat::Or(parts) => parts.iter().all(binds_nothing),
-        Pat::Struct { fields, .. } => fields.iter().all(|(_, pat)| binds_nothing(pat)),
-        Pat::Typed(inner, _) | Pat::Ref(inner) => binds_nothing(inner),
-        Pat::Wild | Pat::Path(_) | Pat::Literal(_) | Pat::Rest => true,
     }
 }

@@ -136,10 +136,7 @@ impl Builder<'_> {
     pub(super) fn function_value(&self, id: FnId, self_ty: Option<&Ty>) -> Value {
         let data = self.index.fn_data(id);
         let scope = self.index.fn_scope(data, self_ty);
-        let body = crate::base::locks::BodyId {
-            function: id.0,
-            part: 0,
-        };
+        let body = crate::base::locks::BodyId::of(id.0);
         let runs = data.def.body.is_some().then_some(body);
         let ret = self.index.result_type(data, &scope, runs);
         let own = data.def.self_param.as_ref().and(scope.self_ty.clone());

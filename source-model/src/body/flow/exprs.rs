@@ -347,11 +347,7 @@ impl Builder<'_> {
             return written;
         }
 
-        let variant = path
-            .segments
-            .last()
-            .map(|last| last.name.as_str())
-            .unwrap_or_default();
+        let variant = path.name().as_str();
         let declared = match &self.index.type_data(*id).shape {
             Shape::Struct(def) => def.fields.as_slice(),
             Shape::Enum(def) => {

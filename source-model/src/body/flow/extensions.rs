@@ -15,6 +15,7 @@ use crate::body::flow::blocks::binds_by_ref;
 use crate::body::flow::build::{Builder, Value};
 use crate::project::Edition;
 use crate::syntax::ir::{Arm, Expr, ExprKind, Pat, TypeRef};
+use crate::syntax::walk::subpatterns;
 use crate::types::Ty;
 use crate::types::index::ModuleId;
 
@@ -224,15 +225,10 @@ impl Builder<'_> {
             Pat::Bind {
                 name, by_ref, sub, ..
             } => !by_ref && sub.is_none() && self.names_constant(name),
-            Pat::Tuple(parts)
-            | Pat::TupleStruct { elems: parts, .. }
-            | Pat::Slice(parts)
-            | Pat::Or(parts) => parts.iter().all(|part| self.binds_no_borrow(part)),
-            Pat::Struct { fields, .. } => fields.iter().all(|(_, pat)| self.binds_no_borrow(pat)),
-            Pat::Typed(inner, _) => self.binds_no_borrow(inner),
+
             // `&n` copies the referent.
             Pat::Ref(inner) => !binds_by_ref(inner),
-            Pat::Wild | Pat::Path(_) | Pat::Literal(_) | Pat::Rest => true,
+            _ => subpatterns(pat).all(|part| self.binds_no_borrow(part)),
         }
     }
 
@@ -283,11 +279,7 @@ impl Builder<'_> {
                 .any(|part| self.field_borrows(module, part, depth)),
             TypeRef::Path(path) => {
                 let named = self.index.type_of_path(module, path, 0);
-                let args = path
-                    .segments
-                    .last()
-                    .map(|last| last.args.as_slice())
-                    .unwrap_or_default();
+                let args = path.args();
                 named.is_some_and(|id| self.borrows(id, depth))
                     || args
                         .iter()

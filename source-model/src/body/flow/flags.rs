@@ -157,9 +157,7 @@ impl Builder<'_> {
 /// Returns the name if the expression is a single identifier.
 pub(super) fn variable(expr: &Expr) -> Option<&Name> {
     match &expr.kind {
-        ExprKind::Path(path) if path.qself.is_none() && path.segments.len() == 1 => {
-            Some(&path.segments[0].name)
-        }
+        ExprKind::Path(path) if path.ident().is_some() => Some(&path.segments[0].name),
         _ => None,
     }
 }

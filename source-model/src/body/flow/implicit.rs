@@ -31,10 +31,7 @@ impl Builder<'_> {
         let index = self.index;
         let (function, self_ty) = index.implemented_here(&operands.first()?.ty, method)?;
         let data = index.fn_data(function);
-        let callee = BodyId {
-            function: function.0,
-            part: 0,
-        };
+        let callee = BodyId::of(function.0);
         let ty = index.result_type(data, &index.fn_scope(data, Some(&self_ty)), Some(callee));
         let takes_self = data
             .def

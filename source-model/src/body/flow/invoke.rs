@@ -67,10 +67,7 @@ impl Builder<'_> {
             return self.spawn(&site, &values, &scope);
         }
 
-        let callee = BodyId {
-            function: site.function.0,
-            part: 0,
-        };
+        let callee = BodyId::of(site.function.0);
         let runs = data.def.body.is_some().then_some(callee);
         let mut ty = index.result_type(data, &scope, runs.filter(|_| !data.is_model));
         if let Ty::Unknown(_) = ty

@@ -148,9 +148,7 @@ impl Builder<'_> {
         let ExprKind::Call { callee, args } = &expr.kind else {
             return None;
         };
-        let ExprKind::Path(path) = &callee.kind else {
-            return None;
-        };
+        let path = callee.path()?;
         let [ty, function] = path.segments.last_chunk()?;
         Some((
             self.index.original_name(self.types.module, ty.name),

@@ -271,11 +271,7 @@ impl Builder<'_> {
                     let model = self.index.type_data(id).model;
                     model.guard.is_some() || self.index.holds_guard(id)
                 });
-                let args = path
-                    .segments
-                    .last()
-                    .map(|last| last.args.as_slice())
-                    .unwrap_or_default();
+                let args = path.args();
                 is_guard
                     || (depth < 4
                         && args

@@ -74,7 +74,7 @@ impl Builder<'_> {
         let Pat::TupleStruct { path, elems } = pat else {
             return;
         };
-        let is_variant = |name| path.segments.last().is_some_and(|last| last.name == name);
+        let is_variant = |name| path.name() == name;
         let is_error = match matches {
             true => is_variant("Err"),
             false => is_variant("Ok") && !elems.iter().any(|pat| self.is_refutable(pat)),
@@ -152,8 +152,7 @@ impl Builder<'_> {
         else {
             return false;
         };
-        matches!(&callee.kind, ExprKind::Path(path)
-            if path.segments.last().is_some_and(|last| last.name == "ready"))
+        callee.is_named("ready")
     }
 }
 
@@ -166,14 +165,7 @@ fn borrowed(future: &Expr) -> Option<Name> {
         } if method == "as_mut" => receiver,
         _ => return None,
     };
-    variable(base)
-}
-
-fn variable(expr: &Expr) -> Option<Name> {
-    match &expr.kind {
-        ExprKind::Path(path) if path.segments.len() == 1 => Some(path.segments[0].name),
-        _ => None,
-    }
+    base.ident()
 }
 
 /// Returns `true` if the future of `branch` may be unstarted or finished wherever the handler of
@@ -204,7 +196,7 @@ fn tests(code: &Expr, cond: &Expr) -> bool {
 }
 
 fn mentions(expr: &Expr, is_wanted: &dyn Fn(Name) -> bool) -> bool {
-    variable(expr).is_some_and(is_wanted)
+    expr.ident().is_some_and(is_wanted)
         || parts(expr)
             .into_iter()
             .any(|part| mentions(part, is_wanted))

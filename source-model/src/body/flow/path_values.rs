@@ -14,8 +14,7 @@ use crate::types::{CallableTy, Ty, segment_names};
 
 impl Builder<'_> {
     pub(crate) fn path(&mut self, path: &PathRef) -> Value {
-        if path.qself.is_none()
-            && path.segments.len() == 1
+        if path.ident().is_some()
             && let Some(local) = self.local(&path.segments[0].name)
         {
             return local.value;

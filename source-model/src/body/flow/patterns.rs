@@ -7,20 +7,15 @@ use crate::body::flow::exprs::position_name;
 use crate::body::flow::graph::Place;
 use crate::body::places::element_of;
 use crate::syntax::ir::{Name, Pat, PathRef};
+use crate::syntax::walk::subpatterns;
 use crate::types::Ty;
 use crate::types::index::Shape;
 
 /// Returns the first name that a pattern binds.
 pub(crate) fn first_name(pat: &Pat) -> Option<Name> {
     match pat {
-        Pat::Bind { name, .. } => Some(name.clone()),
-        Pat::Tuple(parts)
-        | Pat::TupleStruct { elems: parts, .. }
-        | Pat::Slice(parts)
-        | Pat::Or(parts) => parts.iter().find_map(first_name),
-        Pat::Ref(inner) | Pat::Typed(inner, _) => first_name(inner),
-        Pat::Struct { fields, .. } => fields.iter().find_map(|(_, pat)| first_name(pat)),
-        _ => None,
+        Pat::Bind { name, .. } => Some(*name),
+        _ => subpatterns(pat).find_map(first_name),
     }
 }
 

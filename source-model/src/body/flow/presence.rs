@@ -6,7 +6,7 @@ use crate::body::flow::build::{Builder, Value};
 use crate::body::flow::exprs::position_name;
 use crate::body::flow::graph::{Op, Runnable, SlotId};
 use crate::body::flow::value_facts::{Claim, Fact, plain_place};
-use crate::syntax::ir::{Arm, Expr, ExprKind, Pat, PathRef, UnaryOp};
+use crate::syntax::ir::{Arm, Expr, ExprKind, Pat, UnaryOp};
 use crate::types::Ty;
 use crate::types::index::FnData;
 
@@ -35,7 +35,7 @@ impl Builder<'_> {
         let Pat::TupleStruct { path, .. } = pat else {
             return;
         };
-        if matches!(last_name(path), "Some" | "Ok") && self.surely_owns(&value.ty.peeled().arg(0)) {
+        if matches!(&*path.name(), "Some" | "Ok") && self.surely_owns(&value.ty.peeled().arg(0)) {
             self.op(Op::Confirm { slot });
         }
     }
@@ -160,7 +160,7 @@ impl Builder<'_> {
             Pat::TupleStruct { path, elems } => {
                 let is_taken =
                     |elem: &Pat| self.takes_every_value(elem) || !self.is_refutable(elem);
-                matches!(last_name(path), "Some" | "Ok") && elems.iter().all(is_taken)
+                matches!(&*path.name(), "Some" | "Ok") && elems.iter().all(is_taken)
             }
             Pat::Or(cases) => cases.iter().any(|case| self.takes_every_value(case)),
             Pat::Bind { sub: Some(sub), .. } => self.takes_every_value(sub),
@@ -344,10 +344,7 @@ impl Builder<'_> {
     /// Returns the value of a variable or one of its fields, without evaluating anything.
     fn place_value(&mut self, expr: &Expr) -> Option<Value> {
         match &expr.kind {
-            ExprKind::Path(path) => match path.segments.as_slice() {
-                [only] => Some(self.local(&only.name)?.value),
-                _ => None,
-            },
+            ExprKind::Path(path) => Some(self.local(&path.ident()?)?.value),
             ExprKind::Field { base, name } => {
                 let base = self.place_value(base)?;
                 Some(self.field(base, name))
@@ -357,13 +354,6 @@ impl Builder<'_> {
     }
 }
 
-fn last_name(path: &PathRef) -> &'static str {
-    path.segments
-        .last()
-        .map(|last| last.name.as_str())
-        .unwrap_or_default()
-}
-
 /// Returns `true` for the patterns `None` and `Err(..)`, which imply that a fallible guard is
 /// absent.
 fn names_absence(pat: &Pat) -> bool {
@@ -371,8 +361,8 @@ fn names_absence(pat: &Pat) -> bool {
         Pat::Bind {
             name, sub: None, ..
         } => name == "None",
-        Pat::Path(path) => last_name(path) == "None",
-        Pat::TupleStruct { path, .. } => last_name(path) == "Err",
+        Pat::Path(path) => path.name() == "None",
+        Pat::TupleStruct { path, .. } => path.name() == "Err",
         Pat::Or(cases) => cases.iter().all(names_absence),
         _ => false,
     }

@@ -156,7 +156,7 @@ impl Builder<'_> {
 
     fn uncaptured(&mut self, expr: &Expr) -> Option<(BodyId, Value)> {
         match &expr.kind {
-            ExprKind::Path(path) if path.qself.is_none() && path.segments.len() == 1 => {
+            ExprKind::Path(path) if path.ident().is_some() => {
                 let local = self.peek(&path.segments[0].name)?;
                 (local.body != self.state().id).then_some((local.body, local.value))
             }

@@ -69,8 +69,5 @@ impl Builder<'_> {
 }
 
 fn body_of(function: FnId) -> BodyId {
-    BodyId {
-        function: function.0,
-        part: 0,
-    }
+    BodyId::of(function.0)
 }

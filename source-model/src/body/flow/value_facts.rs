@@ -526,7 +526,7 @@ impl Builder<'_> {
     /// References and guards are exempt from that rule.
     pub(super) fn read(&mut self, expr: &Expr) -> Option<Value> {
         match &expr.kind {
-            ExprKind::Path(path) if path.qself.is_none() && path.segments.len() == 1 => {
+            ExprKind::Path(path) if path.ident().is_some() => {
                 let value = self.peek(&path.segments[0].name)?.value.unowned();
                 let is_itself = value
                     .place

@@ -76,9 +76,7 @@ pub(crate) fn parameters(def: &FnDef) -> Box<[Parameter]> {
             all.push(Parameter::Whole(name));
             continue;
         }
-        let mut names = bindings_of(&param.pat)
-            .into_iter()
-            .map(|binding| binding.name);
+        let mut names = bindings_of(&param.pat).into_iter();
         all.push(Parameter::First(names.next().unwrap_or_default()));
         further.extend(names.map(Parameter::Further));
     }
@@ -345,7 +343,7 @@ impl<'a> BodyBuilder<'a> {
                 self.of(NodeKind::Tuple, nameless, range, operands(&expr.kind))
             }
             ExprKind::Struct { path, fields, rest } => {
-                let id = self.node(NodeKind::Struct, last_name(path), range, |tree| {
+                let id = self.node(NodeKind::Struct, path.name(), range, |tree| {
                     for (name, value) in fields {
                         tree.of(NodeKind::FieldValue, *name, value.range, [value]);
                     }
@@ -373,9 +371,7 @@ impl<'a> BodyBuilder<'a> {
 
     fn call(&mut self, callee: &Expr, args: &[Expr], range: TextRange) -> ExprId {
         let (kind, name) = match &callee.kind {
-            ExprKind::Path(path) if self.variable(path).is_none() => {
-                (NodeKind::Call, last_name(path))
-            }
+            ExprKind::Path(path) if self.variable(path).is_none() => (NodeKind::Call, path.name()),
             _ => (NodeKind::ValueCall, Name::default()),
         };
         let id = self.of(kind, name, range, [callee].into_iter().chain(args));
@@ -467,10 +463,8 @@ impl<'a> BodyBuilder<'a> {
 
     /// Returns the binding that a path names, if it is a local variable.
     fn variable(&self, path: &PathRef) -> Option<ExprId> {
-        let ([only], None) = (path.segments.as_slice(), &path.qself) else {
-            return None;
-        };
-        let found = self.variables.iter().rfind(|(name, _)| *name == only.name);
+        let ident = path.ident()?;
+        let found = self.variables.iter().rfind(|(name, _)| *name == ident);
         found.map(|(_, id)| *id)
     }
 
@@ -547,7 +541,7 @@ impl<'a> BodyBuilder<'a> {
     }
 
     fn path(&mut self, path: &PathRef, range: TextRange) -> ExprId {
-        let name = last_name(path).as_written();
+        let name = path.name().as_written();
         let Some(binding) = self.variable(path) else {
             let id = self.of(NodeKind::Path, name, range, []);
             return self.with_path(id, path);
@@ -592,13 +586,6 @@ impl<'a> BodyBuilder<'a> {
             },
         )
     }
-}
-
-fn last_name(path: &PathRef) -> Name {
-    path.segments
-        .last()
-        .map(|last| last.name)
-        .unwrap_or_default()
 }
 
 fn operator(kind: &ExprKind) -> Name {

@@ -133,6 +133,18 @@ impl<'b> ExprRef<'b> {
         self.linked().filter(|_| self.kind() == NodeKind::Variable)
     }
 
+    /// Returns the `let`, `match`, loop, closure or function to which a pattern belongs.
+    pub(crate) fn declaration(self) -> Self {
+        let is_owner = |outer: &Self| !outer.is_pattern() && outer.kind() != NodeKind::Arm;
+        self.ancestors().find(is_owner).unwrap_or(self)
+    }
+
+    /// Returns the variables of which this node is the [`Self::declaration`].
+    pub(crate) fn declared(self) -> impl Iterator<Item = Self> {
+        self.descendants()
+            .filter(move |inner| inner.kind() == NodeKind::Binding && inner.declaration() == self)
+    }
+
     /// Returns the initialiser of a `Variable` that was declared as `let name = ..;`.
     pub(crate) fn fixed_value(self) -> Option<Self> {
         let plain = Detail::Binding {
@@ -198,6 +210,19 @@ impl<'b> ExprRef<'b> {
         )
     }
 
+    /// Returns `true` for a child of a block other than its tail.
+    pub(crate) fn is_statement(self) -> bool {
+        matches!(
+            self.kind(),
+            NodeKind::Let | NodeKind::Statement | NodeKind::Disabled
+        )
+    }
+
+    /// Returns `true` for a `ref` binding.
+    pub(crate) fn is_by_ref(self) -> bool {
+        matches!(self.detail(), Detail::Binding { is_ref: true, .. })
+    }
+
     /// Returns `true` for a closure or async block.
     pub(crate) fn is_closure(self) -> bool {
         matches!(self.kind(), NodeKind::Closure | NodeKind::Async)
@@ -251,7 +276,7 @@ impl<'b> ExprRef<'b> {
     }
 
     /// Returns `true` for `&&` and `||`.
-    fn is_short_circuit(self) -> bool {
+    pub(crate) fn is_short_circuit(self) -> bool {
         matches!(self.detail(), Detail::Binary(BinaryOp::And | BinaryOp::Or))
     }
 

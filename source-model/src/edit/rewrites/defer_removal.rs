@@ -12,13 +12,12 @@
 //! - The loop has no `return`, `?`, `.await`, jump to an outer label, macro that may jump, or
 //!   attribute.
 
-use super::site::{Part, Site, root_of};
+use super::site::{Site, root_of};
 use super::{Refusal, Rewrite};
 use crate::base::locks::Mode;
 use crate::base::span::TextRange;
 use crate::body::facts::{Held, PointKind};
-use crate::body::typed::NodeKind;
-use crate::syntax::ir::{Block, Expr, ExprKind, StmtKind};
+use crate::body::typed::{ExprRef, NodeKind};
 use crate::types::Ty;
 
 /// Macros that neither jump nor use more than their arguments.
@@ -45,9 +44,9 @@ const PLAIN_MACROS: [&str; 18] = [
 
 /// A statement `MAP.remove(KEY);`.
 struct Removal<'a> {
-    call: &'a Expr,
-    map: &'a Expr,
-    key: &'a Expr,
+    call: ExprRef<'a>,
+    map: ExprRef<'a>,
+    key: ExprRef<'a>,
 }
 
 pub(super) fn rewrite(
@@ -56,29 +55,20 @@ pub(super) fn rewrite(
     origin: TextRange,
     at: TextRange,
 ) -> Result<Rewrite, Refusal> {
-    let path = site.plain_path_to(at)?;
-    let found = path
-        .iter()
-        .enumerate()
-        .find_map(|(n, part)| match part.kind() {
-            Some(ExprKind::For { iter, body, .. }) if iter.range.contains(origin) => {
-                Some((n, body))
-            }
-            _ => None,
-        });
-    let (position, body) = found.ok_or(Refusal::Form("no `for` loop iterates over the map"))?;
-    let whole = path[position];
-    let statement = match path[position - 1] {
-        Part::Stmt(stmt) if matches!(stmt.kind, StmtKind::Expr(_)) => stmt.range,
-        _ => whole.range(),
-    };
-    let bytes = site.bytes(statement);
-    let is_statement = path[position - 1].expr().is_none() && site.starts_statement(bytes.start);
-    if !is_statement || site.text[bytes.start..].starts_with('#') {
+    let found = site.plain_node_at(at)?.ancestors().find_map(|outer| {
+        let is_over_map = outer.kind() == NodeKind::For && outer.child(0)?.range().contains(origin);
+        is_over_map.then_some((outer, outer.parent()?, outer.child(2)?))
+    });
+    let (whole, parent, body) =
+        found.ok_or(Refusal::Form("no `for` loop iterates over the map"))?;
+    let statement = if parent.is_statement() { parent } else { whole };
+    let bytes = site.bytes(statement.range());
+    let is_statement = matches!(parent.kind(), NodeKind::Statement | NodeKind::Block);
+    if !is_statement || !site.is_plain_statement(statement) {
         return Err(Refusal::Form("the loop is not a plain statement"));
     }
 
-    if site.words(site.bytes(body.range)).contains(&"#") {
+    if site.words(site.bytes(body.range())).contains(&"#") {
         return Err(Refusal::Form("an attribute in the loop may disable code"));
     }
 
@@ -87,32 +77,10 @@ pub(super) fn rewrite(
         return Err(OTHER_USE);
     };
     check_exits(site, whole, body)?;
-    let map = site.source(first.map.range);
-    let bound: Vec<_> = whole
-        .descendants()
-        .into_iter()
-        .flat_map(Part::bindings)
-        .collect();
-    let is_outer = |root: &Expr| {
-        bound
-            .iter()
-            .all(|binding| binding.name != site.source(root.range))
+    let is_same = |removal: &Removal<'_>| {
+        removal.map.syntax_hash() == first.map.syntax_hash() && is_fixed(removal.map, whole)
     };
-    let is_same = |removal: &Removal<'_>| site.source(removal.map.range) == map;
-    let assigns_map = |part: Part<'_>| match part.kind() {
-        Some(ExprKind::Assign { left, .. }) => {
-            let assigned = site.words(site.bytes(left.range));
-            let named = site.words(site.bytes(first.map.range));
-            assigned
-                .iter()
-                .all(|word| *word == "*" || named.contains(word))
-        }
-        _ => false,
-    };
-    if !root_of(first.map).is_some_and(is_outer)
-        || !removals.iter().all(is_same)
-        || whole.descendants().into_iter().any(assigns_map)
-    {
+    if !removals.iter().all(is_same) {
         return Err(Refusal::Form(
             "the map has no name that is valid after the loop",
         ));
@@ -129,7 +97,7 @@ pub(super) fn rewrite(
     );
     let mut copied = bytes.start;
     for removal in &removals {
-        let call = site.bytes(removal.call.range);
+        let call = site.bytes(removal.call.range());
         text += &site.text[copied..call.start];
         text += &format!("{keys}.push({})", owned_key(site, removal.key)?);
         copied = call.end;
@@ -138,12 +106,28 @@ pub(super) fn rewrite(
         "{}{line}for {key} in {keys} {{{}{}.remove(&{key});{line}}}",
         &site.text[copied..bytes.end],
         layout.deeper().line(),
-        site.words(site.bytes(first.map.range)).concat(),
+        site.words(site.bytes(first.map.range())).concat(),
         line = layout.line(),
     );
     let summary = "collected the keys and removed them after the loop; if another thread may renew \
         an entry in between, check it again with `remove_if`, or use `retain`";
     Ok(site.rewrite(bytes, text, summary.to_owned()))
+}
+
+/// Returns `true` if `place` names one object during and after the loop `whole`.
+fn is_fixed(place: ExprRef<'_>, whole: ExprRef<'_>) -> bool {
+    let is_in_place = |part: ExprRef<'_>| {
+        part.kind() == NodeKind::Deref
+            || place.descendants().any(|step| step.ident() == part.ident())
+    };
+    let assignments = whole
+        .descendants()
+        .filter(|node| node.kind() == NodeKind::Assign);
+    let mut targets = assignments.filter_map(|assignment| assignment.child(1));
+    root_of(place).is_some_and(|root| {
+        root.binding()
+            .is_none_or(|binding| !whole.contains(binding))
+    }) && !targets.any(|target| target.descendants().all(is_in_place))
 }
 
 const OTHER_USE: Refusal =
@@ -154,87 +138,70 @@ const OTHER_USE: Refusal =
 fn removals<'a>(
     site: &'a Site<'_>,
     guard: &Held,
-    body: &Block,
+    body: ExprRef<'_>,
 ) -> Result<Vec<Removal<'a>>, Refusal> {
     let class = &guard.acquisition.lock.class;
-    if site.calls_lock(body.range, class) {
+    if site.calls_lock(body.range(), class) {
         return Err(OTHER_USE);
     }
 
     let mut removals = Vec::new();
-    for point in site.points_in(body.range) {
+    for point in site.points_in(body.range()) {
         let wanted = match &point.kind {
             PointKind::Acquire(wanted) if wanted.lock.class == *class => wanted,
             _ => continue,
         };
 
-        let path = site.plain_path_to(wanted.span.range)?;
-        let inside = path.iter().skip_while(|part| part.range() != body.range);
-        let inside: Vec<Part<'_>> = inside.copied().collect();
-        let [.., Part::Stmt(stmt), Part::Expr(call)] = inside[..] else {
-            return Err(OTHER_USE);
-        };
-        let is_unused =
-            matches!(stmt.kind, StmtKind::Expr(_)) && !inside.iter().any(|part| part.is_deferred());
-        match &call.kind {
-            ExprKind::MethodCall { receiver, args, .. }
-                if is_unused
-                    && wanted.operation == "remove"
-                    && wanted.mode == Mode::Exclusive
-                    && args.len() == 1 =>
-            {
-                check_following(site, &inside)?;
-                removals.push(Removal {
-                    call,
-                    map: receiver,
-                    key: &args[0],
-                });
+        let call = site.plain_node_at(wanted.span.range)?;
+        let is_removal = call.kind() == NodeKind::MethodCall
+            && wanted.operation == "remove"
+            && wanted.mode == Mode::Exclusive;
+        let is_unused = call.parent().map(ExprRef::kind) == Some(NodeKind::Statement);
+        let is_deferred = call
+            .ancestors()
+            .any(|outer| outer.is_closure() && body.contains(outer));
+        match Vec::from_iter(call.children())[..] {
+            [map, key] if is_removal && is_unused && !is_deferred => {
+                removals.push(Removal { call, map, key })
             }
             _ => return Err(OTHER_USE),
         }
+        check_following(body, call)?;
     }
-    removals.sort_by_key(|removal| removal.call.range);
-    removals.dedup_by_key(|removal| removal.call.range);
+    removals.sort_by_key(|removal| removal.call.range());
+    removals.dedup_by_key(|removal| removal.call.range());
     Ok(removals)
 }
 
-/// Checks that the statements after a removal call nothing, apart from the arguments of macros
-/// that print. `path` leads from the loop's body to the removal.
-fn check_following(site: &Site<'_>, path: &[Part<'_>]) -> Result<(), Refusal> {
-    let blocks = path
-        .windows(2)
-        .filter(|pair| matches!(pair[0], Part::Block(_)));
-    for pair in blocks {
-        let following = TextRange {
-            start: pair[1].range().end,
-            end: pair[0].range().end,
-        };
-        let macros: Vec<TextRange> = site
-            .exprs_in(following)
-            .filter(|expr| expr.macro_name().is_some())
-            .map(|call| call.span().range)
-            .collect();
-        let mut calls = site
-            .exprs_in(following)
-            .filter(|expr| expr.is_call() || expr.kind() == NodeKind::Disabled);
-        if calls.any(|call| !macros.iter().any(|range| range.contains(call.span().range))) {
-            return Err(Refusal::Form(
-                "a call after the removal may expect the key to be gone",
-            ));
-        }
+/// Checks that the statements after a removal in the loop's `body` call nothing, apart from the
+/// arguments of macros that print.
+fn check_following(body: ExprRef<'_>, removal: ExprRef<'_>) -> Result<(), Refusal> {
+    let blocks = removal
+        .ancestors()
+        .filter(|outer| outer.kind() == NodeKind::Block && body.contains(*outer));
+    let following = blocks
+        .flat_map(ExprRef::children)
+        .filter(|next| next.id > removal.id);
+    let mut calls = following
+        .flat_map(ExprRef::descendants)
+        .filter(|node| node.is_call());
+    if calls.any(|call| call.ancestors().all(|outer| outer.macro_name().is_none())) {
+        return Err(Refusal::Form(
+            "a call after the removal may expect the key to be gone",
+        ));
     }
     Ok(())
 }
 
 /// Checks that the code after the loop runs whenever the loop has run.
-fn check_exits(site: &Site<'_>, whole: Part<'_>, body: &Block) -> Result<(), Refusal> {
+fn check_exits(site: &Site<'_>, whole: ExprRef<'_>, body: ExprRef<'_>) -> Result<(), Refusal> {
     let words = site.words(site.bytes(whole.range()));
     let is_own_label = |label: &str| words.windows(2).any(|pair| pair == [label, ":"]);
     let is_expanded = site
         .expansions()
         .iter()
-        .any(|range| body.range.contains(*range));
-    let inner = site.words(site.bytes(body.range));
+        .any(|range| body.range().contains(*range));
+    let inner = site.words(site.bytes(body.range()));
     for at in 0..inner.len() {
         let exit = match inner[at..] {
             [word @ ("return" | "await"), ..] => word.to_owned(),
@@ -260,31 +227,31 @@ fn check_exits(site: &Site<'_>, whole: Part<'_>, body: &Block) -> Result<(), Ref
 }
 
 /// Returns an expression for an owned copy of the key that `key` refers to.
-fn owned_key(site: &Site<'_>, key: &Expr) -> Result<String, Refusal> {
+fn owned_key(site: &Site<'_>, key: ExprRef<'_>) -> Result<String, Refusal> {
     let unknown = Refusal::Form("the key's type is not known to be `Clone` and to borrow nothing");
-    let Ty::Ref(ty) = site.type_of(key) else {
+    let Ty::Ref(ty) = key.ty() else {
         return Err(unknown);
     };
     if !site.is_owned(ty) || !site.is_clone(ty) {
         return Err(unknown);
     }
 
-    let (operand, deref) = match &key.kind {
-        ExprKind::Ref(inner) => (&**inner, ""),
+    let (operand, deref) = match key.child(0) {
+        Some(inner) if key.kind() == NodeKind::Borrow => (inner, ""),
         _ => (key, "*"),
     };
-    let code = site.source(operand.range);
-    Ok(match operand.kind {
+    let code = site.source(operand.range());
+    Ok(match operand.kind() {
         // A borrowed temporary is moved.
-        ExprKind::MethodCall { .. } | ExprKind::Call { .. } if deref.is_empty() => code.to_owned(),
-        ExprKind::Binary { .. } | ExprKind::Cast { .. } if deref.is_empty() => {
+        _ if operand.is_call() && deref.is_empty() => code.to_owned(),
+        NodeKind::Operator | NodeKind::Cast if deref.is_empty() => {
             let inner = code
                 .strip_prefix('(')
                 .and_then(|rest| rest.strip_suffix(')'));
             inner.unwrap_or(code).to_owned()
         }
         _ if site.is_copy(ty) => format!("{deref}{code}"),
-        ExprKind::Path(_) | ExprKind::Field { .. } | ExprKind::MethodCall { .. } => {
+        NodeKind::Path | NodeKind::Variable | NodeKind::Field | NodeKind::MethodCall => {
             format!("{code}.clone()")
         }
         _ => format!("({code}).clone()"),

@@ -13,21 +13,19 @@
 
 use std::ops::Range;
 
-use super::site::{Part, Site};
+use super::site::{Site, outwards};
 use super::value_types::parts_of;
 use super::{Refusal, Rewrite};
 use crate::base::span::{LineCol, TextRange};
 use crate::base::tokens::tokens;
 use crate::body::facts::Held;
 use crate::body::typed::{ExprRef, NodeKind};
-use crate::syntax::ir::{Expr, ExprKind, Name, StmtKind};
-use crate::syntax::walk::{Binding, bindings_of};
+use crate::syntax::ir::Name;
 use crate::types::Ty;
 
 /// The guard and the variables that may borrow from it.
 struct Borrowers<'a> {
     site: &'a Site<'a>,
-    locals: Vec<Binding>,
     /// The guard's name comes first.
     names: Vec<Name>,
     is_used: bool,
@@ -43,26 +41,26 @@ pub(super) fn rewrite(
     if !guard.must {
         return Err(Refusal::Form("the guard is held on only some paths"));
     }
-    let path = site.path_to(at);
-    let (first, bound) = scope_of(&path, name, origin).ok_or(UNBOUND)?;
-    site.plain_path_to(bound.range)?;
-    let scope = site.bytes(bound.range).end..site.bytes(path[first].range()).end;
+    let wait = site.node_at(at).ok_or(UNBOUND)?;
+    let (block, bound) = scope_of(site, wait, name, origin).ok_or(UNBOUND)?;
+    let mut path = Vec::from_iter(outwards(wait).take_while(|outer| block.contains(*outer)));
+    path.reverse();
+    if path.is_empty() || path.iter().any(|outer| outer.is_closure()) {
+        return Err(UNBOUND);
+    }
+    site.plain_node_at(bound.range())?;
+    let scope = site.bytes(bound.range()).end..site.bytes(block.range()).end;
     if site.mentions(scope.clone(), "unsafe") {
         return Err(Refusal::Form("`unsafe` code may rely on the lock"));
     }
 
-    // An async function moves its parameters into variables, whose lifetimes are inferred.
-    let parameters = site
-        .parameters()
-        .into_iter()
-        .filter(|param| param.is_mutable);
     let mut borrowers = Borrowers {
         site,
-        locals: parameters.chain(site.locals()).collect(),
+
         names: vec![name],
         is_used: false,
     };
-    let statement = borrowers.first_free(&path[first..], origin.end, scope.end)?;
+    let statement = borrowers.first_free(&path, origin.end, scope.end)?;
     if !borrowers.is_used || name.starts_with('_') {
         return Err(Refusal::OnlyExcludes(name.to_string()));
     }
@@ -77,7 +75,11 @@ pub(super) fn rewrite(
     let between = &site.text[previous..statement];
     let is_outside_comments = |at: &usize| !tokens(between).any(|token| token.bytes().contains(at));
     let mut breaks = between.match_indices('\n').map(|(at, _)| at);
-    let written = site.source(bound.range).rsplit(' ').next().unwrap_or(&name);
+    let written = site
+        .source(bound.range())
+        .rsplit(' ')
+        .next()
+        .unwrap_or(&name);
     let call = format!("{}({written});", site.drop_function());
     let (at, text) = match breaks.find(is_outside_comments) {
         Some(at) => (
@@ -124,47 +126,41 @@ fn check_uses(site: &Site<'_>, name: Name, range: TextRange) -> Result<(), Refus
     Ok(())
 }
 
-/// Returns the position in `path` of the block in which `name` is the guard acquired at `origin`,
-/// and the binding.
-fn scope_of(path: &[Part<'_>], name: Name, origin: TextRange) -> Option<(usize, Binding)> {
-    let named = |bindings: Vec<Binding>| bindings.into_iter().find(|binding| binding.name == name);
-    for at in (0..path.len().checked_sub(1)?).rev() {
-        let (part, child) = (path[at], path[at + 1]);
-        let found = match part.kind() {
-            _ if part.is_deferred() => return None,
-            Some(ExprKind::If { cond, .. } | ExprKind::While { cond, .. })
-                if matches!(child, Part::Block(_)) =>
-            {
-                let bound = Part::Expr(cond).descendants().into_iter();
-                let bound = named(bound.flat_map(Part::bindings).collect());
-                // A later `let` of a chain may borrow from the guard.
-                if bound.is_some() && !matches!(cond.kind, ExprKind::Let { .. }) {
-                    return None;
-                }
-                bound.map(|bound| (at + 1, cond.range, bound))
-            }
-            Some(ExprKind::Match { scrutinee, arms }) => {
-                let arm = arms.iter().find(|arm| child.is(&arm.body));
-                let bound = arm.and_then(|arm| named(bindings_of(&arm.pat)));
-                bound.map(|bound| (at + 1, scrutinee.range, bound))
-            }
-            Some(ExprKind::For { .. }) if named(part.bindings()).is_some() => return None,
-            Some(_) => None,
-            None => {
-                let mut earlier = part.children().into_iter().rev();
-                earlier.find_map(|sibling| {
-                    let is_let = matches!(sibling, Part::Stmt(_));
-                    let is_before = sibling.range().end <= child.range().start;
-                    let bound = named(sibling.bindings()).filter(|_| is_let && is_before)?;
-                    Some((at, sibling.range(), bound))
-                })
-            }
-        };
-        if let Some((block, source, bound)) = found {
-            return (source.contains(origin) && !bound.is_ref).then_some((block, bound));
+/// Returns the scope and the binding of the variable `name` at `wait`, if it is the guard that was
+/// acquired at `origin`.
+fn scope_of<'a>(
+    site: &'a Site<'_>,
+    wait: ExprRef<'a>,
+    name: Name,
+    origin: TextRange,
+) -> Option<(ExprRef<'a>, ExprRef<'a>)> {
+    let named = site
+        .variables()
+        .filter(|binding| binding.ident() == name && binding.id < wait.id);
+    let (scope, binding) = named.rev().find_map(|binding| {
+        let scope = binding.ancestors().find(|outer| {
+            !outer.is_pattern()
+                && !matches!(
+                    outer.kind(),
+                    NodeKind::Let | NodeKind::Matches | NodeKind::Operator
+                )
+        })?;
+        scope.contains(wait).then_some((scope, binding))
+    })?;
+    let declaration = binding.declaration();
+    let block = match declaration.kind() {
+        NodeKind::Let if !declaration.contains(wait) => scope,
+        NodeKind::Match => scope.children().last()?,
+        // A later `let` of a chain may borrow from the guard.
+        NodeKind::Matches
+            if declaration.macro_name().is_none() && scope.child(0) == Some(declaration) =>
+        {
+            scope.child(1)?
         }
-    }
-    None
+        _ => return None,
+    };
+    (declaration.child(0)?.range().contains(origin) && !binding.is_by_ref())
+        .then_some((block, binding))
 }
 
 impl Borrowers<'_> {
@@ -172,19 +168,20 @@ impl Borrowers<'_> {
     /// before the byte `end`. The guard exists from `start` on.
     fn first_free(
         &mut self,
-        path: &[Part<'_>],
+        path: &[ExprRef<'_>],
         start: LineCol,
         end: usize,
     ) -> Result<usize, Refusal> {
         let mut needed = self.names[0];
         for pair in path.windows(2) {
             let (part, child) = (pair[0], pair[1]);
-            match (part, part.kind()) {
-                (Part::Block(_), _) => {
-                    let is_between = |sibling: &Part<'_>| {
+            match (part.kind(), part.child(0).filter(|head| *head != child)) {
+                _ if is_macro(self.site, part) => break,
+                (NodeKind::Block, _) => {
+                    let is_between = |sibling: &ExprRef<'_>| {
                         start <= sibling.range().start && sibling.range().end <= child.range().start
                     };
-                    for statement in part.children().into_iter().filter(is_between) {
+                    for statement in part.children().filter(is_between) {
                         self.read(statement)?;
                     }
                     let at = self.site.bytes(child.range()).start;
@@ -194,24 +191,22 @@ impl Borrowers<'_> {
                         None => return Err(Refusal::Form("the statement has an attribute")),
                     }
                 }
-                (Part::Stmt(_), _) | (_, Some(ExprKind::Block { .. })) => {}
-                (_, Some(ExprKind::If { cond, .. })) if !child.is(cond) => {
-                    let words = self.site.words(self.site.bytes(cond.range));
-                    match words.contains(&"let") {
-                        true => self.read_scrutinee(cond)?,
-                        false => self.read(Part::Expr(cond))?,
-                    }
-                }
-                (_, Some(ExprKind::Match { scrutinee, arms })) if !child.is(scrutinee) => {
+                (NodeKind::Let | NodeKind::Statement | NodeKind::Arm, _) => {}
+                (NodeKind::If, Some(cond)) => match cond
+                    .descendants()
+                    .any(|inner| inner.kind() == NodeKind::Matches && inner.macro_name().is_none())
+                {
+                    true => self.read_scrutinee(cond)?,
+                    false => self.read(cond)?,
+                },
+                (NodeKind::Match, Some(scrutinee)) => {
                     self.read_scrutinee(scrutinee)?;
-                    for condition in arms.iter().filter_map(|arm| arm.guard.as_ref()) {
+                    let arms = part.nearest_below(|arm| arm.kind() == NodeKind::Arm);
+                    for condition in arms.filter_map(|arm| arm.child(2).and(arm.child(1))) {
                         self.read_scrutinee(condition)?;
                     }
                 }
                 _ => break,
-            }
-            if self.site.expansions().contains(&child.range()) {
-                break;
             }
         }
         Err(Refusal::UsedLater(needed.to_string()))
@@ -223,16 +218,16 @@ impl Borrowers<'_> {
     }
 
     /// Fails if a scrutinee uses a borrower, because its temporaries live through the branches.
-    fn read_scrutinee(&self, scrutinee: &Expr) -> Result<(), Refusal> {
-        match self.used_in(self.site.bytes(scrutinee.range)) {
-            Some(_) => Err(Refusal::MayBorrow(self.site.quoted(scrutinee.range))),
+    fn read_scrutinee(&self, scrutinee: ExprRef<'_>) -> Result<(), Refusal> {
+        match self.used_in(self.site.bytes(scrutinee.range())) {
+            Some(_) => Err(Refusal::MayBorrow(self.site.quoted(scrutinee.range()))),
             None => Ok(()),
         }
     }
 
     /// Adds the borrowers that a statement or condition creates. Fails if one of them has a
     /// destructor, or if an older variable may receive a borrow.
-    fn read(&mut self, part: Part<'_>) -> Result<(), Refusal> {
+    fn read(&mut self, part: ExprRef<'_>) -> Result<(), Refusal> {
         let (site, bytes) = (self.site, self.site.bytes(part.range()));
         if self.used_in(bytes.clone()).is_none() {
             return Ok(());
@@ -242,56 +237,58 @@ impl Borrowers<'_> {
             return Err(Refusal::MayBorrow(site.quoted(part.range())));
         }
 
-        let mut older = self.locals.iter().filter(|local| {
-            local.range.end <= part.range().start
-                && !self.names.contains(&local.name)
-                && site.mentions(bytes.clone(), &local.name)
+        let mut older = site.variables().filter(|variable| {
+            // An async function moves its parameters into variables, whose lifetimes are inferred.
+            (variable.declaration().kind() != NodeKind::Function || site.is_mutable(*variable))
+                && variable.id < part.id
+                && !self.names.contains(&variable.ident())
+                && site.mentions(bytes.clone(), &variable.ident())
         });
-        if let Some(receiver) = older.find(|local| self.may_receive(local, part.range())) {
-            return Err(Refusal::MayBorrow(receiver.name.to_string()));
+        if let Some(receiver) = older.find(|variable| self.may_receive(*variable, part.range())) {
+            return Err(Refusal::MayBorrow(receiver.ident().to_string()));
         }
-
-        let Part::Stmt(stmt) = part else {
+        // Another build may have the statement, whose types are unknown.
+        let enabled = part.child(0).filter(|_| part.kind() == NodeKind::Disabled);
+        let Some(part) = enabled.or(part.is_statement().then_some(part)) else {
             return Ok(());
         };
-        let bound = part.bindings();
-        let init = match &stmt.kind {
-            StmtKind::Let(binding) => binding.init.as_ref(),
-            StmtKind::Expr(_) => None,
-        };
+        let bound = Vec::from_iter(part.declared());
+        let init = part.child(0).filter(|init| !init.is_pattern());
         let (Some(init), Some(first)) = (init, bound.first()) else {
             // A macro can declare a variable that its arguments name.
-            let declares = site.words(bytes).contains(&"let")
-                && matches!(part.children()[..], [own] if is_macro(site, own));
+            let declares =
+                site.words(bytes).contains(&"let") && init.is_some_and(|call| is_macro(site, call));
             return if declares {
                 Err(Refusal::InMacro)
             } else {
                 Ok(())
             };
         };
-        if site.is_detached(init) && bound.iter().all(|binding| !binding.is_ref) {
+        if site.is_detached(init) && bound.iter().all(|binding| !binding.is_by_ref()) {
             return Ok(());
         }
 
         // A borrowed temporary lives as long as the variable, and may have a destructor.
-        let words = site.words(site.bytes(init.range));
-        let may_extend = words.contains(&"&") || bound.iter().any(|binding| binding.is_ref);
-        let is_plain = site.is_plain(site.type_of(init)) && !site.words(bytes).contains(&"dyn");
+        let words = site.words(site.bytes(init.range()));
+        let may_extend = words.contains(&"&") || bound.iter().any(|binding| binding.is_by_ref());
+        let is_plain = site.is_plain(init.ty()) && !site.words(bytes).contains(&"dyn");
         if !is_plain || (may_extend && words.contains(&"(")) {
-            return Err(Refusal::MayBorrow(first.name.to_string()));
+            return Err(Refusal::MayBorrow(first.ident().to_string()));
         }
-        self.names.extend(bound.iter().map(|binding| binding.name));
+        self.names
+            .extend(bound.iter().map(|binding| binding.ident()));
         Ok(())
     }
 
     /// Returns `true` if code within `range` may store a borrow in the variable.
-    fn may_receive(&self, variable: &Binding, range: TextRange) -> bool {
+    fn may_receive(&self, variable: ExprRef<'_>, range: TextRange) -> bool {
         let site = self.site;
-        let is_use =
-            |expr: &ExprRef<'_>| expr.kind() == NodeKind::Variable && expr.ident() == variable.name;
+        let is_use = |expr: &ExprRef<'_>| {
+            expr.kind() == NodeKind::Variable && expr.ident() == variable.ident()
+        };
         let is_harmless = |expr: ExprRef<'_>| {
             let writable = match &expr.value.ty {
-                Ty::Ref(target) if !variable.is_mutable => &**target,
+                Ty::Ref(target) if !site.is_mutable(variable) => &**target,
                 other => other,
             };
             expr.user()
@@ -299,12 +296,12 @@ impl Borrowers<'_> {
                 || site.is_owned(writable)
         };
         let uses: Vec<ExprRef<'_>> = site.exprs_in(range).filter(is_use).collect();
-        let is_unread = uses.is_empty() && site.words(site.bytes(range)).contains(&&*variable.name);
+        let is_unread =
+            uses.is_empty() && site.words(site.bytes(range)).contains(&&*variable.ident());
         is_unread || !uses.into_iter().all(is_harmless)
     }
 }
 
-fn is_macro(site: &Site<'_>, part: Part<'_>) -> bool {
-    let mut calls = site.expansions().iter();
-    matches!(part.kind(), Some(ExprKind::Macro(_))) || calls.any(|call| *call == part.range())
+fn is_macro(site: &Site<'_>, part: ExprRef<'_>) -> bool {
+    part.macro_name().is_some() || site.expansions().contains(&part.range())
 }

@@ -5,8 +5,7 @@
 //! only if the value comes from a declaration or from a method that copies.
 
 use super::site::Site;
-use crate::body::typed::Called;
-use crate::syntax::ir::{Block, Expr, ExprKind};
+use crate::body::typed::{Called, ExprRef, NodeKind};
 
 /// Methods of `std` whose result does not borrow from their receiver.
 const COPYING: [&str; 14] = [
@@ -38,56 +37,37 @@ const MAPPING: [&str; 6] = [
 
 impl Site<'_> {
     /// Returns `true` if the value of `expr` has no reference that its inferred type lacks.
-    pub(super) fn is_typed_exactly(&self, expr: &Expr) -> bool {
-        let all = |exprs: &[Expr]| exprs.iter().all(|part| self.is_typed_exactly(part));
-        let ends_exactly = |block: &Block| {
-            let tail = block.tail.as_deref();
-            tail.is_none_or(|tail| self.is_typed_exactly(tail))
-        };
-        if let Some(is_exact) = self.is_declared_exactly(expr) {
-            return is_exact;
-        }
-        match &expr.kind {
-            ExprKind::MethodCall {
-                receiver,
-                method,
-                args,
-                ..
-            } => match method.as_str() {
-                name if COPYING.contains(&name) || name.starts_with("is_") => true,
-                name if MAPPING.contains(&name) => all(args),
-                _ if self.is_locked_data(expr) || self.is_locked_data(receiver) => true,
-                _ => self.is_typed_exactly(receiver) && all(args),
-            },
-            ExprKind::Call { callee, args } => {
-                self.source(callee.range).ends_with("::clone") || all(args)
-            }
-            ExprKind::Tuple(parts) | ExprKind::Array(parts) => all(parts),
-            ExprKind::Struct { fields, .. } => {
-                fields.iter().all(|(_, part)| self.is_typed_exactly(part))
-            }
-            ExprKind::Await(inner) | ExprKind::Try(inner) => self.is_typed_exactly(inner),
-            ExprKind::Closure(def) => self.is_typed_exactly(&def.body),
-            ExprKind::Block { label, block } => label.is_none() && ends_exactly(block),
-            ExprKind::If {
-                then, otherwise, ..
-            } => ends_exactly(then) && otherwise.iter().all(|part| self.is_typed_exactly(part)),
-            ExprKind::Match { arms, .. } => arms.iter().all(|arm| self.is_typed_exactly(&arm.body)),
-            // A constant such as `None` looks like a binding in a pattern.
-            ExprKind::Path(_) => {
-                let name = self.source(expr.range);
-                name.starts_with(char::is_uppercase)
-                    || self.locals().iter().all(|local| local.name != name)
-            }
-            ExprKind::Ref(_) | ExprKind::Loop { .. } | ExprKind::Opaque => false,
-            _ => true,
-        }
+    pub(super) fn is_typed_exactly(&self, expr: ExprRef<'_>) -> bool {
+        let is_exact = |part| self.is_typed_exactly(part);
+        let all_from = |first| expr.children().skip(first).all(is_exact);
+        self.is_declared_exactly(expr)
+            .unwrap_or_else(|| match expr.kind() {
+                NodeKind::MethodCall => match expr.ident().as_str() {
+                    name if COPYING.contains(&name) || name.starts_with("is_") => true,
+                    name if MAPPING.contains(&name) => all_from(1),
+                    _ => self.is_locked_data(expr) || self.acts_on_locked_data(expr) || all_from(0),
+                },
+                NodeKind::Call if expr.segments().len() > 1 && expr.ident() == "clone" => true,
+                NodeKind::Call | NodeKind::ValueCall | NodeKind::If | NodeKind::Match => {
+                    all_from(1)
+                }
+                NodeKind::Tuple | NodeKind::Struct | NodeKind::FieldValue => all_from(0),
+                NodeKind::Await | NodeKind::Try | NodeKind::Closure | NodeKind::Arm => {
+                    expr.children().last().is_none_or(is_exact)
+                }
+                NodeKind::Block => expr.is_plain_block() && all_from(0),
+                NodeKind::Variable => expr
+                    .binding()
+                    .is_none_or(|binding| binding.declaration().kind() == NodeKind::Function),
+                NodeKind::Borrow | NodeKind::Loop | NodeKind::Other => false,
+                _ => true,
+            })
     }
 
     /// Returns `None` unless `expr` calls a function of the workspace. Its signature gives the type,
     /// except for the lifetime bound of a trait object.
-    fn is_declared_exactly(&self, expr: &Expr) -> Option<bool> {
-        let Called::Function { function, .. } = self.inferred(expr)?.callee.as_ref()? else {
+    fn is_declared_exactly(&self, expr: ExprRef<'_>) -> Option<bool> {
+        let Called::Function { function, .. } = expr.callee.as_ref()? else {
             return None;
         };
         let data = Some(self.index.fn_data(*function)).filter(|data| !data.is_model)?;
@@ -99,12 +79,14 @@ impl Site<'_> {
     }
 
     /// Returns `true` for a guard, and for a place in the data behind it.
-    fn is_locked_data(&self, expr: &Expr) -> bool {
-        match &expr.kind {
-            ExprKind::Field { base, .. } | ExprKind::Index { base, .. } | ExprKind::Deref(base) => {
-                self.is_locked_data(base)
-            }
-            _ => self.index.is_guard(self.type_of(expr).peeled()),
+    fn is_locked_data(&self, expr: ExprRef<'_>) -> bool {
+        match expr.kind() {
+            NodeKind::Field | NodeKind::Index | NodeKind::Deref => self.acts_on_locked_data(expr),
+            _ => self.index.is_guard(expr.ty().peeled()),
         }
+    }
+
+    fn acts_on_locked_data(&self, expr: ExprRef<'_>) -> bool {
+        expr.child(0).is_some_and(|base| self.is_locked_data(base))
     }
 }

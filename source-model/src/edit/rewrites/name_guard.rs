@@ -13,7 +13,7 @@
 
 use std::collections::BTreeSet;
 
-use super::site::{Part, Site, root_of};
+use super::site::{Site, root_of};
 use super::value_types::parts_of;
 use super::{Refusal, Rewrite};
 use crate::analysis::value_flow::operations::Operation;
@@ -21,7 +21,6 @@ use crate::base::locks::BodyId;
 use crate::base::span::{Span, TextRange};
 use crate::body::facts::{Dispatch, Held, Point, PointKind};
 use crate::body::typed::{Called, ExprRef, NodeKind};
-use crate::syntax::ir::{Expr, ExprKind, StmtKind};
 use crate::types::Ty;
 
 /// The beginnings of the names of the operations on channels, tasks and signals that never wait.
@@ -45,13 +44,12 @@ pub(super) fn rewrite(
     guard: &Held,
     origin: TextRange,
 ) -> Result<Rewrite, Refusal> {
-    let path = site.plain_path_to(origin)?;
-    let at = path.iter().rposition(|part| matches!(part, Part::Stmt(_)));
-    let Some([Part::Block(block), Part::Stmt(stmt), inner @ ..]) = at.map(|at| &path[at - 1..])
-    else {
-        return Err(NO_WILDCARD);
-    };
-    let bytes = site.bytes(stmt.range);
+    let call = site.plain_node_at(origin)?;
+    let stmt = call.ancestors().find(|outer| outer.is_statement());
+    let (stmt, block) = stmt
+        .zip(stmt.and_then(ExprRef::parent))
+        .ok_or(NO_WILDCARD)?;
+    let bytes = site.bytes(stmt.range());
     let (wildcard, keyword) = match site.words(bytes.clone())[..] {
         ["let", "_", "=" | ":", ..] => (1, ""),
         ["_", "=", ..] => (0, "let "),
@@ -59,11 +57,10 @@ pub(super) fn rewrite(
     };
 
     let rest = TextRange {
-        start: stmt.range.end,
-        end: block.range.end,
+        start: stmt.range().end,
+        end: block.range().end,
     };
-    let is_assignment = matches!(stmt.kind, StmtKind::Expr(_));
-    check_borrows(site, guard, &inner[usize::from(is_assignment)..], rest)?;
+    check_borrows(site, guard, call, rest)?;
     check_rest(site, guard, rest)?;
 
     let name = site.fresh_name("_guard");
@@ -77,39 +74,40 @@ pub(super) fn rewrite(
 const NO_WILDCARD: Refusal = Refusal::Form("the statement is not `let _ = ..;` or `_ = ..;`");
 
 /// Checks that the guard borrows no temporary, and no variable that the code in `rest` needs.
-/// `chain` leads from the initialiser to the call that yields the guard.
+/// `call` yields the guard.
 fn check_borrows(
     site: &Site<'_>,
     guard: &Held,
-    chain: &[Part<'_>],
+    call: ExprRef<'_>,
     rest: TextRange,
 ) -> Result<(), Refusal> {
-    let passes_on = |pair: &[Part<'_>]| match pair[0].kind() {
-        Some(ExprKind::MethodCall { receiver, .. }) => pair[1].is(receiver),
-        other => matches!(other, Some(ExprKind::Await(_) | ExprKind::Try(_))),
+    let mut around = call.ancestors().take_while(|outer| !outer.is_statement());
+    let passes_on = |outer: ExprRef<'_>| match outer.kind() {
+        NodeKind::MethodCall | NodeKind::Assign => {
+            outer.child(0).is_some_and(|value| value.contains(call))
+        }
+        other => matches!(other, NodeKind::Await | NodeKind::Try),
     };
-    let call = chain.last().and_then(|call| call.kind());
-    let operands = match call.filter(|_| chain.windows(2).all(passes_on)) {
-        Some(ExprKind::Call { args, .. }) => args.iter().collect(),
-        Some(call @ ExprKind::MethodCall { .. }) => crate::syntax::walk::operands(call),
-        _ => return Err(Refusal::Form("the guard is only a part of the value")),
-    };
+    if !call.is_call() || !around.all(passes_on) {
+        return Err(Refusal::Form("the guard is only a part of the value"));
+    }
     if guard.chain.is_empty() && guard.acquisition.operation.ends_with("_owned") {
         return Ok(());
     }
 
-    let is_literal = |operand: &&Expr| matches!(operand.kind, ExprKind::Literal(_));
-    for operand in operands.into_iter().filter(|operand| !is_literal(operand)) {
+    let n_callees = usize::from(call.kind() != NodeKind::MethodCall);
+    let operands = call.children().skip(n_callees);
+    for operand in operands.filter(|operand| operand.kind() != NodeKind::Literal) {
         let root = root_of(operand).ok_or(Refusal::Form(
             "a named guard might outlive a temporary that it borrows",
         ))?;
-        let name = site.source(root.range);
-        if site.is_copy(site.type_of(operand)) || site.is_shared(root) {
+        let name = site.source(root.range());
+        if site.is_copy(operand.ty()) || site.is_shared(root) {
             continue;
         }
-        let borrowed = match site.is_owned(site.type_of(root)) {
+        let borrowed = match site.is_owned(root.ty()) {
             true => vec![name],
-            false => with_lenders(site, name, root.range),
+            false => with_lenders(site, name, root.range()),
         };
         let is_needed = |variable: &&str| site.mentions(site.bytes(rest), variable);
         if let Some(needed) = borrowed.into_iter().find(is_needed) {
@@ -121,32 +119,23 @@ fn check_borrows(
 
 /// Returns `name` and the variables from which it may borrow at `at`, directly or through others.
 fn with_lenders<'a>(site: &Site<'_>, name: &'a str, at: TextRange) -> Vec<&'a str> {
-    let variables = site.parameters().into_iter().chain(site.locals());
-    let variables = variables
-        .map(|variable| variable.name.as_str())
-        .chain(["self"]);
-    let mut others: Vec<&str> = variables
-        .filter(|variable| *variable != name && !site.is_shared_parameter(variable))
-        .collect();
-
-    let (parts, end) = (site.parts(), site.bytes(at).start);
+    let lenders = site
+        .variables()
+        .filter(|other| other.ident() != name && !site.is_shared(*other));
+    let mut others = Vec::from_iter(lenders.map(|variable| variable.ident().as_str()));
+    let end = site.bytes(at).start;
     let (mut found, mut open) = (Vec::new(), vec![name]);
     while let Some(borrower) = open.pop() {
         found.push(borrower);
-        for part in &parts {
-            for bound in part
-                .bindings()
-                .iter()
-                .filter(|binding| binding.name == borrower)
-            {
+        for bound in site.variables().filter(|bound| bound.ident() == borrower) {
+            let declared = site.bytes(bound.declaration().range());
+            let source = match bound.declaration().kind() {
+                NodeKind::Function => continue,
                 // A mutable variable may receive a borrow after its declaration.
-                let declared = site.bytes(part.range());
-                let source = match bound.is_mutable {
-                    true => declared.start..end,
-                    false => declared.start..declared.end.min(end),
-                };
-                open.extend(others.extract_if(.., |other| site.mentions(source.clone(), other)));
-            }
+                _ if site.is_mutable(bound) => declared.start..end,
+                _ => declared.start..declared.end.min(end),
+            };
+            open.extend(others.extract_if(.., |other| site.mentions(source.clone(), other)));
         }
     }
     found

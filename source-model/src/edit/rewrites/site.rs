@@ -11,18 +11,14 @@ use crate::base::span::{FileId, TextRange};
 use crate::base::tokens::{byte_range, code_tokens, is_word};
 use crate::body::facts::{Point, PointKind};
 use crate::body::flow::inference::{Purpose, infer_function};
-use crate::body::typed::{ExprRef, Inferred, NodeKind, TypedBody};
+use crate::body::typed::{Detail, ExprRef, NodeKind, TypedBody};
 use crate::project::Edition;
-use crate::syntax::ir::{Block, Expr, ExprKind, Pat, Pointer, Stmt, StmtKind, TypeRef};
-use crate::syntax::walk;
-use crate::syntax::walk::{Binding, bindings_of};
-use crate::types::Ty;
+use crate::syntax::ir::{Pat, Pointer, TypeRef};
+use crate::syntax::walk::bindings_of;
 use crate::types::index::{FnData, Index, Owner};
 
 /// The longest piece of code that a message quotes, in characters.
 const MAX_QUOTED: usize = 60;
-
-static UNTYPED: Ty = Ty::Unknown("code that is not analysed");
 
 /// A function, prepared for a rewrite.
 pub(super) struct Site<'a> {
@@ -33,17 +29,8 @@ pub(super) struct Site<'a> {
     pub(super) text: &'a str,
     body: TypedBody,
     function: u32,
-    code: Block,
     /// The byte ranges of the function's tokens, without comments.
     tokens: Vec<Range<usize>>,
-}
-
-/// A block, statement or expression.
-#[derive(Clone, Copy)]
-pub(super) enum Part<'a> {
-    Block(&'a Block),
-    Stmt(&'a Stmt),
-    Expr(&'a Expr),
 }
 
 impl<'a> Site<'a> {
@@ -51,8 +38,8 @@ impl<'a> Site<'a> {
         let index: &Index = workspace.definitions();
         let data = index.fn_data(FnId(function));
         let file = index.module(data.module).file;
-        let code = data.def.body.as_ref().ok_or(Refusal::InMacro)?.decode();
-        if data.is_rewritten || data.span.file != file || code.range.start.origin() != 0 {
+        let (body, _) = infer_function(index, FnId(function), Purpose::Proof);
+        if data.is_rewritten || data.span.file != file || body.root().range().start.origin() != 0 {
             return Err(Refusal::InMacro);
         }
 
@@ -67,9 +54,8 @@ impl<'a> Site<'a> {
             data,
             file,
             text,
-            body: infer_function(index, FnId(function), Purpose::Proof).0,
+            body,
             function,
-            code,
             tokens,
         };
         // A local macro can use variables without naming them at its call.
@@ -79,22 +65,26 @@ impl<'a> Site<'a> {
         Ok(site)
     }
 
-    /// Returns the parts that contain `target`, from the function's block inwards.
-    pub(super) fn path_to(&self, target: TextRange) -> Vec<Part<'_>> {
-        let inner = |part: &Part<'_>| part.range().contains(target);
-        let root = Some(Part::Block(&self.code)).filter(inner);
-        std::iter::successors(root, |part| part.children().into_iter().find(inner)).collect()
+    /// Returns the innermost block, statement or expression around `target`.
+    pub(super) fn node_at(&self, target: TextRange) -> Option<ExprRef<'_>> {
+        // The range of an arm leaves out its guard.
+        let is_code = |node: ExprRef<'_>| !node.is_pattern() && node.kind() != NodeKind::Arm;
+        let path = std::iter::successors(Some(self.body.root()), |outer| {
+            outer
+                .nearest_below(is_code)
+                .find(|inner| inner.range().contains(target))
+        });
+        path.skip(1).last()
     }
 
-    /// Like [`Site::path_to`], but fails if a macro receives or produces the target.
-    pub(super) fn plain_path_to(&self, target: TextRange) -> Result<Vec<Part<'_>>, Refusal> {
-        let path = self.path_to(target);
-        let is_macro = |part: &Part<'_>| matches!(part.kind(), Some(ExprKind::Macro(_)));
+    /// Like [`Site::node_at`], but fails if a macro receives or produces the target.
+    pub(super) fn plain_node_at(&self, target: TextRange) -> Result<ExprRef<'_>, Refusal> {
         let is_expanded = self.expansions().iter().any(|call| call.contains(target));
-        if path.is_empty() || is_expanded || path.iter().any(is_macro) {
-            return Err(Refusal::InMacro);
-        }
-        Ok(path)
+        self.node_at(target)
+            .filter(|node| {
+                !is_expanded && outwards(*node).all(|outer| outer.macro_name().is_none())
+            })
+            .ok_or(Refusal::InMacro)
     }
 
     /// Returns the ranges of the file's calls of workspace macros.
@@ -132,58 +122,48 @@ impl<'a> Site<'a> {
             .filter(move |expr| range.contains(expr.span().range))
     }
 
-    pub(super) fn inferred(&self, expr: &Expr) -> Option<&Inferred> {
-        let found = self
-            .body
-            .evaluated()
-            .rfind(|node| node.range() == expr.range && node.kind() != NodeKind::Statement);
-        found.map(ExprRef::inferred)
+    /// Returns the `Binding` of each parameter and local variable.
+    pub(super) fn variables(&self) -> impl DoubleEndedIterator<Item = ExprRef<'_>> {
+        self.body
+            .root()
+            .descendants()
+            .filter(|node| node.kind() == NodeKind::Binding)
     }
 
-    pub(super) fn type_of(&self, expr: &Expr) -> &Ty {
-        self.inferred(expr)
-            .map_or(&UNTYPED, |inferred| &inferred.value.ty)
-    }
-
-    /// Returns the variables that the function's patterns bind, without its parameters.
-    pub(super) fn locals(&self) -> Vec<Binding> {
-        self.parts().into_iter().flat_map(Part::bindings).collect()
-    }
-
-    /// Returns the variables of the function's parameters, without `self`.
-    pub(super) fn parameters(&self) -> Vec<Binding> {
-        let parameters = self.data.def.params.iter();
-        parameters
-            .flat_map(|param| bindings_of(&param.pat))
-            .collect()
-    }
-
-    /// Returns the function's block and all parts within it.
-    pub(super) fn parts(&self) -> Vec<Part<'_>> {
-        Part::Block(&self.code).descendants()
+    /// Returns `true` if a variable can be assigned after its declaration.
+    pub(super) fn is_mutable(&self, binding: ExprRef<'_>) -> bool {
+        let declaration = binding.declaration();
+        match declaration.kind() {
+            NodeKind::Function => self.data.def.params.iter().any(|param| {
+                !matches!(param.pat, Pat::Bind { mutable: false, .. })
+                    && bindings_of(&param.pat).contains(&binding.ident())
+            }),
+            NodeKind::Let if declaration.children().all(ExprRef::is_pattern) => true,
+            _ => matches!(
+                binding.detail(),
+                Detail::Binding {
+                    is_mutable: true,
+                    ..
+                }
+            ),
+        }
     }
 
     /// Returns `true` for a static, or a parameter that is a shared reference.
-    pub(super) fn is_shared(&self, root: &Expr) -> bool {
-        self.inferred(root)
-            .is_some_and(|root| root.static_id.is_some())
-            || self.is_shared_parameter(self.source(root.range))
-    }
-
-    pub(super) fn is_shared_parameter(&self, name: &str) -> bool {
-        if name == "self" {
-            let own = self.data.def.self_param.as_ref();
-            return own.is_some_and(|param| param.by_ref && !param.mutable);
+    pub(super) fn is_shared(&self, root: ExprRef<'_>) -> bool {
+        let binding = root.binding().unwrap_or(root);
+        if binding.kind() != NodeKind::Binding || binding.declaration().kind() != NodeKind::Function
+        {
+            return root.static_id.is_some();
         }
-
-        let mut shared = self
-            .data
-            .def
-            .params
-            .iter()
-            .filter(|param| matches!(param.ty, TypeRef::Ref(_, Pointer::Shared)));
-        shared.any(|param| matches!(param.pat, Pat::Bind { name: bound, .. } if bound == name))
-            && self.locals().iter().all(|local| local.name != name)
+        let def = &self.data.def;
+        match &def.self_param {
+            Some(receiver) if binding.ident() == "self" => receiver.by_ref && !receiver.mutable,
+            _ => def.params.iter().any(|param| {
+                matches!(param.ty, TypeRef::Ref(_, Pointer::Shared))
+                    && matches!(param.pat, Pat::Bind { name, .. } if name == binding.ident())
+            }),
+        }
     }
 
     pub(super) fn rewrite(&self, bytes: Range<usize>, text: String, summary: String) -> Rewrite {
@@ -246,6 +226,12 @@ impl<'a> Site<'a> {
         matches!(&self.text[self.token_before(at)], "{" | ";" | "}")
     }
 
+    /// Returns `true` if a statement can be inserted before `node`, which has no attribute.
+    pub(super) fn is_plain_statement(&self, node: ExprRef<'_>) -> bool {
+        let start = self.bytes(node.range()).start;
+        self.starts_statement(start) && !self.text[start..].starts_with('#')
+    }
+
     /// Returns `true` if the code in `bytes` may use the variable `name`. This reads tokens, so it
     /// includes macro arguments, format strings and code that `cfg` disables.
     pub(super) fn mentions(&self, bytes: Range<usize>, name: &str) -> bool {
@@ -275,8 +261,9 @@ impl<'a> Site<'a> {
         let is_own = |data: &FnData| {
             data.name == "drop" && !data.is_model && matches!(data.owner, Owner::Module)
         };
-        let mut variables = self.parameters().into_iter().chain(self.locals());
-        if self.index.fns.iter().any(is_own) || variables.any(|variable| variable.name == "drop") {
+        let mut variables = self.variables();
+        if self.index.fns.iter().any(is_own) || variables.any(|variable| variable.ident() == "drop")
+        {
             "::core::mem::drop"
         } else {
             "drop"
@@ -284,103 +271,19 @@ impl<'a> Site<'a> {
     }
 }
 
-impl<'a> Part<'a> {
-    pub(super) fn range(self) -> TextRange {
-        match self {
-            Part::Block(block) => block.range,
-            Part::Stmt(stmt) => stmt.range,
-            Part::Expr(expr) => expr.range,
-        }
-    }
-
-    pub(super) fn expr(self) -> Option<&'a Expr> {
-        match self {
-            Part::Expr(expr) => Some(expr),
-            Part::Block(_) | Part::Stmt(_) => None,
-        }
-    }
-
-    pub(super) fn kind(self) -> Option<&'a ExprKind> {
-        self.expr().map(|expr| &expr.kind)
-    }
-
-    pub(super) fn is(self, expr: &Expr) -> bool {
-        self.expr().is_some_and(|this| std::ptr::eq(this, expr))
-    }
-
-    /// Returns `true` for a closure or async block, whose code runs later.
-    pub(super) fn is_deferred(self) -> bool {
-        matches!(
-            self.kind(),
-            Some(ExprKind::Closure(_) | ExprKind::Async { .. })
-        )
-    }
-
-    pub(super) fn children(self) -> Vec<Part<'a>> {
-        match self {
-            Part::Block(block) => {
-                let stmts = block.stmts.iter().map(Part::Stmt);
-                stmts.chain(block.tail.as_deref().map(Part::Expr)).collect()
-            }
-            Part::Stmt(stmt) => match &stmt.kind {
-                StmtKind::Let(binding) => {
-                    let init = binding.init.iter().map(Part::Expr);
-                    init.chain(binding.otherwise.iter().map(Part::Block))
-                        .collect()
-                }
-                StmtKind::Expr(expr) => vec![Part::Expr(expr)],
-            },
-            Part::Expr(expr) => {
-                let blocks = walk::blocks(expr);
-                let inside: Vec<&Expr> = blocks.iter().copied().flat_map(walk::in_block).collect();
-                let is_direct = |part: &Part<'_>| !inside.iter().any(|inner| part.is(inner));
-                let operands = walk::parts(expr).into_iter().map(Part::Expr);
-                let blocks = blocks.into_iter().map(Part::Block);
-                operands.filter(is_direct).chain(blocks).collect()
-            }
-        }
-    }
-
-    /// Returns the part and all parts within it.
-    pub(super) fn descendants(self) -> Vec<Part<'a>> {
-        let (mut all, mut open) = (Vec::new(), vec![self]);
-        while let Some(part) = open.pop() {
-            all.push(part);
-            open.extend(part.children().into_iter().rev());
-        }
-        all
-    }
-
-    /// Returns the variables that the part's own patterns bind. A variable without an initialiser
-    /// counts as mutable.
-    pub(super) fn bindings(self) -> Vec<Binding> {
-        if let Part::Stmt(stmt) = self
-            && let StmtKind::Let(binding) = &stmt.kind
-        {
-            let mut bound = bindings_of(&binding.pat);
-            for own in &mut bound {
-                own.is_mutable |= binding.init.is_none();
-            }
-            return bound;
-        }
-        let patterns: Vec<&Pat> = match self.kind() {
-            Some(ExprKind::Let { pat, .. } | ExprKind::For { pat, .. }) => vec![pat],
-            Some(ExprKind::Match { arms, .. }) => arms.iter().map(|arm| &arm.pat).collect(),
-            Some(ExprKind::Closure(def)) => def.params.iter().map(|param| &param.pat).collect(),
-            _ => Vec::new(),
-        };
-        patterns.into_iter().flat_map(bindings_of).collect()
+/// Returns the path at the start of a chain of fields, dereferences and borrows. Evaluating such an
+/// expression has no effect and creates no temporary.
+pub(super) fn root_of(expr: ExprRef<'_>) -> Option<ExprRef<'_>> {
+    match expr.kind() {
+        NodeKind::Path | NodeKind::Variable => Some(expr),
+        NodeKind::Field | NodeKind::Deref | NodeKind::Borrow => root_of(expr.child(0)?),
+        _ => None,
     }
 }
 
-/// Returns the path at the start of a chain of fields, dereferences and borrows. Evaluating such an
-/// expression has no effect and creates no temporary.
-pub(super) fn root_of(expr: &Expr) -> Option<&Expr> {
-    match &expr.kind {
-        ExprKind::Path(_) => Some(expr),
-        ExprKind::Field { base, .. } | ExprKind::Deref(base) | ExprKind::Ref(base) => root_of(base),
-        _ => None,
-    }
+/// Returns a node and then its ancestors.
+pub(super) fn outwards(node: ExprRef<'_>) -> impl Iterator<Item = ExprRef<'_>> {
+    std::iter::once(node).chain(node.ancestors())
 }
 
 /// Returns `true` if a format string captures `name`, as in `{name}` or `{:name$}`.

@@ -6,7 +6,6 @@ use crate::base::ids::{TypeId, position};
 use crate::base::span::TextRange;
 use crate::base::tokens::normalised_tokens;
 use crate::body::typed::{Called, ExprRef, NodeKind};
-use crate::syntax::ir::Expr;
 use crate::types::Ty;
 use crate::types::index::ModuleId;
 
@@ -37,15 +36,15 @@ const POINTERS: [&str; 3] = ["Arc", "Rc", "Weak"];
 
 impl Site<'_> {
     /// Returns `true` if the value of `expr` borrows from no guard and no temporary.
-    pub(super) fn is_detached(&self, expr: &Expr) -> bool {
+    pub(super) fn is_detached(&self, expr: ExprRef<'_>) -> bool {
         // The data in a lock is older than the guard, so its type cannot name the guard's lifetime.
-        let types = self.exprs_in(expr.range).map(|part| part.ty().peeled());
+        let types = self.exprs_in(expr.range()).map(|part| part.ty().peeled());
         let guards = types.filter(|ty| self.index.is_guard(ty));
         let mut stored: Vec<&Ty> = guards.flat_map(Ty::args).flat_map(parts_of).collect();
 
         // A function can build a value of the same type with a shorter lifetime.
         for call in self
-            .exprs_in(expr.range)
+            .exprs_in(expr.range())
             .filter(|part| self.may_build(*part))
         {
             let built = parts_of(match &call.value.ty {
@@ -57,8 +56,8 @@ impl Site<'_> {
             }
         }
         self.is_typed_exactly(expr)
-            && !self.may_clone_reference(expr.range)
-            && self.is_owned_given(self.type_of(expr), &stored)
+            && !self.may_clone_reference(expr.range())
+            && self.is_owned_given(expr.ty(), &stored)
     }
 
     /// Returns `true` for a call of anything but a method of a library model.

@@ -8,7 +8,7 @@ use crate::base::cfg::{CfgExpr, CfgSet};
 use crate::base::pool::in_pool;
 use crate::base::span::{FileId, TextRange};
 use crate::project::{Package, TargetKind};
-use crate::syntax::ir::{Block, Expr, ExprKind, Item, ItemKind, StmtKind};
+use crate::syntax::ir::{ExprKind, Item, ItemKind};
 use crate::syntax::walk;
 
 /// The flags of tools, under which no program is shipped.
@@ -323,33 +323,16 @@ fn add_items(items: &[Item], lines: &[u32], gated: &mut Gated) {
             && let Some(body) = &def.body
         {
             let block = body.decode();
-            add_statements(&block, gated);
-            walk::in_block(&block)
+            let stmts = walk::all_blocks(&block)
                 .into_iter()
-                .for_each(|expr| add_expr(expr, gated));
+                .flat_map(|block| &block.stmts);
+            gated.extend(stmts.filter_map(|stmt| Some((stmt.range, stmt.cfg.clone()?))));
+            for expr in walk::descendants(walk::in_block(&block)) {
+                if let ExprKind::Match { arms, .. } = &expr.kind {
+                    let arms = arms.iter();
+                    gated.extend(arms.filter_map(|arm| Some((arm.body.range, arm.cfg.clone()?))));
+                }
+            }
         }
-    }
-}
-
-fn add_statements(block: &Block, gated: &mut Gated) {
-    for stmt in &block.stmts {
-        gated.extend(stmt.cfg.clone().map(|cfg| (stmt.range, cfg)));
-        if let StmtKind::Let(binding) = &stmt.kind {
-            let blocks = binding.otherwise.iter();
-            blocks.for_each(|block| add_statements(block, gated));
-        }
-    }
-}
-
-fn add_expr(expr: &Expr, gated: &mut Gated) {
-    if let ExprKind::Match { arms, .. } = &expr.kind {
-        let arms = arms.iter();
-        gated.extend(arms.filter_map(|arm| Some((arm.body.range, arm.cfg.clone()?))));
-    }
-    for block in walk::blocks(expr) {
-        add_statements(block, gated);
-    }
-    for part in walk::parts(expr) {
-        add_expr(part, gated);
     }
 }

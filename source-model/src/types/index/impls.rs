@@ -139,18 +139,16 @@ fn is_blanket(def: &ImplDef) -> bool {
         TypeRef::Ref(inner, _) => inner,
         other => other,
     };
-    matches!(self_ty, TypeRef::Path(path) if path.segments.len() == 1
-        && def.generics.params.iter().any(|param| param.name == path.segments[0].name))
+    self_ty
+        .path()
+        .is_some_and(|path| def.generics.declares(path))
 }
 
 /// Formats a self type, for use in the path of an impl on a type that is not declared in the
 /// workspace.
 fn format_type(ty: &TypeRef) -> String {
     match ty {
-        TypeRef::Path(path) => path
-            .segments
-            .last()
-            .map_or_else(String::new, |segment| segment.name.to_string()),
+        TypeRef::Path(path) => path.name().to_string(),
         TypeRef::Ref(inner, _) => format_type(inner),
         TypeRef::Slice(inner) => format!("[{}]", format_type(inner)),
         TypeRef::Dyn(bounds) | TypeRef::ImplTrait(bounds) => {

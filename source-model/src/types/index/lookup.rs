@@ -18,9 +18,7 @@ impl Index {
         path: &PathRef,
         generics: &Generics,
     ) -> Option<TypeId> {
-        let first = path.segments.first()?;
-        if path.segments.len() == 1 && generics.params.iter().any(|param| param.name == first.name)
-        {
+        if generics.declares(path) {
             return None;
         }
         self.type_of_path(module, path, 0)

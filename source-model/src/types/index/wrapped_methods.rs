@@ -121,7 +121,7 @@ impl Index {
     ) -> Option<()> {
         let (wrapper, module) = of;
         let n_before = into.len();
-        if matches!(&expr.kind, ExprKind::Field { base, name } if is_self(base) && *name == wrapper.field)
+        if matches!(&expr.kind, ExprKind::Field { base, name } if base.is_named("self") && *name == wrapper.field)
         {
             return None;
         }
@@ -134,13 +134,15 @@ impl Index {
         } = &expr.kind
         {
             match &plain(receiver).kind {
-                ExprKind::Field { base, name } if is_self(base) && *name == wrapper.field => {
+                ExprKind::Field { base, name }
+                    if base.is_named("self") && *name == wrapper.field =>
+                {
                     into.extend(self.operation_on(&wrapper.lock, method));
                     return args
                         .iter()
                         .try_for_each(|arg| self.operations(of, arg, depth, into));
                 }
-                _ if is_self(receiver) => {
+                _ if receiver.is_named("self") => {
                     let own = self
                         .impls_of_type(wrapper.id)
                         .find_map(|of_impl| of_impl.fns.get(method).copied());
@@ -236,17 +238,10 @@ fn plain(expr: &Expr) -> &Expr {
     }
 }
 
-fn is_self(expr: &Expr) -> bool {
-    matches!(&expr.kind, ExprKind::Path(path) if path.segments.len() == 1 && path.segments[0].name == "self")
-}
-
 /// Returns `true` if a receiver is reached from a static or from a function's result.
 fn is_global(expr: &Expr) -> bool {
     match &plain(expr).kind {
-        ExprKind::Path(path) => path
-            .segments
-            .last()
-            .is_some_and(|last| last.name.starts_with(char::is_uppercase)),
+        ExprKind::Path(path) => path.name().starts_with(char::is_uppercase),
         ExprKind::Field { base, .. } | ExprKind::MethodCall { receiver: base, .. } => {
             is_global(base)
         }

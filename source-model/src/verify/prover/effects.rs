@@ -204,8 +204,5 @@ impl Effect {
 }
 
 pub(super) fn own_body(function: FnId) -> BodyId {
-    BodyId {
-        function: function.0,
-        part: 0,
-    }
+    BodyId::of(function.0)
 }

@@ -17,7 +17,7 @@ use crate::base::pool::in_pool;
 use crate::base::span::{FileId, Span, TextRange};
 use crate::base::tokens::{byte_range, code_tokens, is_word, position_of};
 use crate::project::sources::CrateSource;
-use crate::syntax::ir::{Item, ItemKind, Name, TypeRef};
+use crate::syntax::ir::{Item, ItemKind, Name, PathRef, TypeRef};
 use crate::syntax::lower::parse_file;
 use crate::types::index::Owner;
 use crate::verify::prover::effects::{Effect, Event, Gap, Use};
@@ -539,10 +539,7 @@ fn owners(item: &Item) -> Owners {
     match &item.kind {
         ItemKind::Impl(def) => Owners {
             ty: type_name(&def.self_ty),
-            of_trait: def
-                .of_trait
-                .as_ref()
-                .and_then(|path| Some(path.segments.last()?.name)),
+            of_trait: def.of_trait.as_ref().map(PathRef::name),
         },
         ItemKind::Trait(_) => Owners {
             ty: None,

@@ -1,6 +1,6 @@
 //! Adds patterns to the arena, and brings their variables into scope.
 
-use super::{BodyBuilder, last_name};
+use super::BodyBuilder;
 use crate::base::span::TextRange;
 use crate::body::typed::{Detail, ExprId, NodeKind};
 use crate::syntax::ir::{Literal, Name, Pat};
@@ -42,13 +42,13 @@ impl BodyBuilder<'_> {
             } => self.binding(*name, *range, sub.as_deref()),
             Pat::Wild | Pat::Rest => self.patterns(NodeKind::Wildcard, nameless, around, []),
             Pat::Literal(_) => self.patterns(NodeKind::Literal, nameless, around, []),
-            Pat::Path(path) => self.patterns(kind, last_name(path), around, []),
+            Pat::Path(path) => self.patterns(kind, path.name(), around, []),
             Pat::Tuple(parts) | Pat::Slice(parts) => self.patterns(kind, nameless, around, parts),
             Pat::Or(parts) => self.patterns(kind, "|".into(), around, parts),
-            Pat::TupleStruct { path, elems } => self.patterns(kind, last_name(path), around, elems),
+            Pat::TupleStruct { path, elems } => self.patterns(kind, path.name(), around, elems),
             Pat::Struct { path, fields } => self.patterns(
                 kind,
-                last_name(path),
+                path.name(),
                 around,
                 fields.iter().map(|(_, part)| part),
             ),
