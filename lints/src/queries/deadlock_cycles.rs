@@ -5,6 +5,7 @@
 //! next. A gate is a lock that all the threads hold, so that they cannot deadlock. These rules add
 //! to those in `docs/analysis.md`:
 //!
+//! - Code that has one of its locks to itself, as in a constructor, is no witness.
 //! - No thread may wait inside an object that another thread borrows as `&mut self`. Two objects
 //!   could still share the locks, so the cycle is `assumed`, or dropped if it also needs a waiting
 //!   writer.
@@ -140,7 +141,7 @@ pub(crate) fn cycles(context: &LintContext<'_>, without: &Excluded) -> Vec<Deadl
         let first = kept
             .first()
             .map(|witness| witness.acquired.acquisition.span);
-        kept.retain(|witness| !without.has(witness) && !has_exclusive_access(workspace, witness));
+        kept.retain(|witness| !without.has(witness) && !has_unshared_lock(workspace, witness));
         if let Some(at) = first.filter(|_| kept.is_empty() && *n_more > 0) {
             count_cut(workspace, "the threads of a lock cycle", at);
         }
@@ -219,7 +220,7 @@ impl DeadlockCycle {
 
 /// Returns `true` if other threads cannot reach one of the two locks of `witness`, and so can
 /// neither hold that lock nor wait for it.
-fn has_exclusive_access(workspace: &Workspace, witness: &Witness) -> bool {
+fn has_unshared_lock(workspace: &Workspace, witness: &Witness) -> bool {
     let (locks, at) = (
         [
             &witness.held.acquisition.lock,

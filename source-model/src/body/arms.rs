@@ -1,14 +1,14 @@
 //! Finds the lock acquired by a method that matches on an enum: `match self { Inner::A { state } =>
 //! state.lock() }`.
 
-use crate::base::locks::LockClass;
 use crate::body::accessors::{Scope, acquired_by, evaluate};
 use crate::body::flow::graph::Place;
-use crate::body::places::field_of;
+use crate::body::places::variant_field_of;
 use crate::syntax::exits::is_diverging_macro;
 use crate::syntax::ir::{Arm, Expr, ExprKind, Name, Pat, PathRef};
+use crate::syntax::walk::fields_within;
 use crate::types::Ty;
-use crate::types::index::{Index, Shape};
+use crate::types::index::Index;
 
 /// Returns the place of the lock whose guard every non-diverging arm yields, or `None` if the arms
 /// differ.
@@ -53,18 +53,8 @@ fn bind(index: &Index, pat: &Pat, ty: &Ty, place: &Place, bound: &mut Vec<(Name,
             name, sub: None, ..
         } => bound.push((*name, ty.clone(), place.clone())),
         Pat::Ref(inner) => bind(index, inner, ty.peeled(), place, bound),
-        Pat::Struct { path, fields } => {
-            for (name, part) in fields {
-                if let Some((ty, place)) = part_of(index, path, name, ty, place) {
-                    bind(index, part, &ty, &place, bound);
-                }
-            }
-        }
-        Pat::TupleStruct { path, elems } => {
-            // The positions of the elements after `..` cannot be read from the pattern.
-            let written = elems.iter().take_while(|part| !matches!(part, Pat::Rest));
-            for (at, part) in written.enumerate() {
-                let name = Name::from(at.to_string());
+        Pat::Struct { path, .. } | Pat::TupleStruct { path, .. } => {
+            for (name, part) in fields_within(pat) {
                 if let Some((ty, place)) = part_of(index, path, &name, ty, place) {
                     bind(index, part, &ty, &place, bound);
                 }
@@ -75,7 +65,6 @@ fn bind(index: &Index, pat: &Pat, ty: &Ty, place: &Place, bound: &mut Vec<(Name,
 }
 
 /// Returns the type and place of the field `name` in the struct or variant that a pattern matches.
-/// The flow analysis computes the same place for this field.
 fn part_of(
     index: &Index,
     path: &PathRef,
@@ -87,23 +76,7 @@ fn part_of(
         return None;
     };
 
-    let data = index.type_data(*id);
-    let mut place = field_of(index, base, Some(*id), name);
-    let variant = match &data.shape {
-        Shape::Struct(_) => None,
-        Shape::Enum(def) => {
-            let last = path.name();
-            let at = def
-                .variants
-                .iter()
-                .position(|variant| variant.name == last)?;
-            let owner = format!("{}::{last}", data.path);
-            place.class = Some(LockClass::Field {
-                owner: owner.into(),
-                field: *name,
-            });
-            Some(u32::try_from(at).ok()?)
-        }
-    };
+    let variant = index.type_data(*id).variant_named(path.name());
+    let place = variant_field_of(index, base, *id, variant, name);
     Some((index.declared_field(*id, args, name, variant)?, place))
 }

@@ -7,7 +7,7 @@ use crate::base::locks::{AccessPath, LockClass, Projection, Root};
 use crate::body::flow::graph::Place;
 use crate::syntax::ir::Name;
 use crate::types::Ty;
-use crate::types::index::Index;
+use crate::types::index::{Index, Shape};
 use crate::types::infer::TypeScope;
 
 /// Returns the place of a field of `base`. `owner` is the type that declares the field, or `None`
@@ -111,4 +111,23 @@ fn tuple_part(class: &LockClass, part: &Name) -> LockClass {
         LockClass::Element(of) => LockClass::Element(Arc::new(tuple_part(of, part))),
         LockClass::Accessor(path) => LockClass::Accessor(extended(path)),
     }
+}
+
+/// Like [`field_of`], for a field of a struct or of one variant of an enum.
+pub(crate) fn variant_field_of(
+    index: &Index,
+    base: &Place,
+    ty: TypeId,
+    variant: Option<u32>,
+    name: &Name,
+) -> Place {
+    let (data, mut place) = (index.type_data(ty), field_of(index, base, Some(ty), name));
+    if let (Shape::Enum(def), Some(variant)) = (&data.shape, variant) {
+        let owner = format!("{}::{}", data.path, def.variants[variant as usize].name);
+        place.class = Some(LockClass::Field {
+            owner: owner.into(),
+            field: *name,
+        });
+    }
+    place
 }

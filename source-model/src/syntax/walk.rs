@@ -1,7 +1,9 @@
 //! Lists the parts of items, blocks, expressions and patterns.
 
 use crate::base::names::Name;
-use crate::syntax::ir::{Arm, Block, Expr, ExprKind, Item, MacroArgs, Pat, SelectBranch, StmtKind};
+use crate::syntax::ir::{
+    Arm, BinaryOp, Block, Expr, ExprKind, Item, MacroArgs, Pat, SelectBranch, StmtKind, UnaryOp,
+};
 
 /// Returns the direct subexpressions of `expr`, including those in its blocks, match arms and macro
 /// arguments.
@@ -189,4 +191,30 @@ pub(crate) fn descendants(mut open: Vec<&Expr>) -> impl Iterator<Item = &Expr> {
 pub(crate) fn all_items(items: &[Item]) -> Vec<&Item> {
     let inner = items.iter().flat_map(|item| all_items(item.members()));
     items.iter().chain(inner).collect()
+}
+
+/// Returns the fields of a struct or variant pattern by name. Those after a `..` are nameless.
+pub(crate) fn fields_within(pat: &Pat) -> Vec<(Name, &Pat)> {
+    match pat {
+        Pat::Struct { fields, .. } => fields.iter().map(|(name, pat)| (*name, pat)).collect(),
+        Pat::TupleStruct { elems, .. } => {
+            let known = (0..elems.len()).take_while(|idx| !matches!(elems[*idx], Pat::Rest));
+            let names = known.map(|idx| Name::from(idx.to_string()));
+            let nameless = std::iter::repeat(Name::default());
+            names.chain(nameless).zip(elems).collect()
+        }
+        _ => Vec::new(),
+    }
+}
+
+/// Returns the operands of `!`, `&&` and `||` whose value follows if `cond` has the value `holds`.
+pub(crate) fn conjuncts(cond: &Expr, holds: bool) -> Vec<(&Expr, bool)> {
+    let fixes_both = if holds { BinaryOp::And } else { BinaryOp::Or };
+    match &cond.kind {
+        ExprKind::Unary { op, base } if *op == UnaryOp::Not => conjuncts(base, !holds),
+        ExprKind::Binary { op, left, right } if *op == fixes_both => {
+            [conjuncts(left, holds), conjuncts(right, holds)].concat()
+        }
+        _ => vec![(cond, holds)],
+    }
 }

@@ -136,6 +136,15 @@ pub(crate) struct TypeData {
 }
 
 impl TypeData {
+    pub(crate) fn variant_named(&self, name: Name) -> Option<u32> {
+        let Shape::Enum(def) = &self.shape else {
+            return None;
+        };
+        (0..)
+            .zip(&def.variants)
+            .find_map(|(idx, variant)| (variant.name == name).then_some(idx))
+    }
+
     pub(crate) fn generics(&self) -> &Generics {
         match &self.shape {
             Shape::Struct(def) => &def.generics,

@@ -7,7 +7,7 @@ use interlock_source::{
     Projection, Root, Workspace,
 };
 
-use super::{ObjectOrigins, Search, Writer, has_exclusive_access};
+use super::{ObjectOrigins, Search, Writer, has_unshared_lock};
 use crate::findings::context::exclusive_on_either_side;
 use crate::queries::gates::{Guarded, gate_between};
 
@@ -59,7 +59,7 @@ impl<'a> Conditions<'a> {
     }
 
     pub(crate) fn meeting(&self, first: &Witness, second: &Witness) -> Meeting {
-        let is_exclusive = |witness| has_exclusive_access(self.0.workspace, witness);
+        let is_exclusive = |witness| has_unshared_lock(self.0.workspace, witness);
         match self.0.concurrency(first, second) {
             Fit::Never => Meeting::Never,
             Fit::Perhaps(TWO_OWNERS) => Meeting::OnlyWithSecondOwner,

@@ -249,11 +249,7 @@ impl Builder<'_> {
         };
 
         if is_condition(init) {
-            let implied_facts = [false, true].map(|holds| {
-                let mut facts = Vec::new();
-                self.implied_facts(init, holds, &mut facts);
-                facts
-            });
+            let implied_facts = [false, true].map(|holds| self.implied_facts(init, holds));
             if let Some(binding) =
                 own_binding(&place).filter(|_| implied_facts.iter().any(|facts| !facts.is_empty()))
             {

@@ -7,7 +7,8 @@
 use crate::base::ids::position;
 use crate::body::flow::build::Builder;
 use crate::body::flow::graph::{BasicBlock, Op};
-use crate::syntax::ir::{BinaryOp, Expr, ExprKind, Literal, Name, UnaryOp};
+use crate::syntax::ir::{Expr, ExprKind, Literal, Name};
+use crate::syntax::walk::conjuncts;
 use crate::types::Ty;
 
 /// The maximum number of `bool` variables tracked per function, closure or async block.
@@ -84,7 +85,7 @@ impl Builder<'_> {
     /// Records that `expr` is borrowed. If it is a mutable variable, its `bool` value can no longer
     /// be tracked.
     pub(super) fn lend_flag(&mut self, expr: &Expr) {
-        if let Some((flag, _)) = variable(expr).and_then(|name| self.flag_named(name)) {
+        if let Some((flag, _)) = expr.ident().and_then(|name| self.flag_named(&name)) {
             let candidate = &mut self.flags[flag as usize];
             candidate.has_escaped |= candidate.is_mutable;
         }
@@ -92,25 +93,12 @@ impl Builder<'_> {
 
     /// Returns the flag values implied by `cond` evaluating to `holds`.
     pub(super) fn implied_flags(&self, cond: &Expr, holds: bool) -> Vec<(u32, bool)> {
-        match &cond.kind {
-            ExprKind::Unary {
-                op: UnaryOp::Not,
-                base,
-            } => self.implied_flags(base, !holds),
-            ExprKind::Binary { op, left, right }
-                if *op == if holds { BinaryOp::And } else { BinaryOp::Or } =>
-            {
-                [
-                    self.implied_flags(left, holds),
-                    self.implied_flags(right, holds),
-                ]
-                .concat()
-            }
-            _ => match variable(cond).and_then(|name| self.flag_named(name)) {
-                Some((flag, true)) => vec![(flag, holds)],
-                _ => Vec::new(),
-            },
-        }
+        let tests = conjuncts(cond, holds).into_iter();
+        let flags = tests.filter_map(|(test, holds)| {
+            let (flag, is_local) = self.flag_named(&test.ident()?)?;
+            is_local.then_some((flag, holds))
+        });
+        flags.collect()
     }
 
     pub(super) fn learn_flags(&mut self, shown: &[(u32, bool)]) {
@@ -151,13 +139,5 @@ impl Builder<'_> {
     fn flag_named(&self, name: &Name) -> Option<(u32, bool)> {
         let local = self.env.iter().rev().find_map(|scope| scope.get(name))?;
         Some((local.flag?, local.body == self.state().id))
-    }
-}
-
-/// Returns the name if the expression is a single identifier.
-pub(super) fn variable(expr: &Expr) -> Option<&Name> {
-    match &expr.kind {
-        ExprKind::Path(path) if path.ident().is_some() => Some(&path.segments[0].name),
-        _ => None,
     }
 }

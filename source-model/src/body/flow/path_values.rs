@@ -132,7 +132,9 @@ impl Builder<'_> {
         {
             return Some((
                 *ty,
-                names.get(1).and_then(|name| self.variant_named(*ty, name)),
+                names
+                    .get(1)
+                    .and_then(|name| self.index.type_data(*ty).variant_named(*name)),
             ));
         }
 
@@ -151,20 +153,19 @@ impl Builder<'_> {
         // The path did not resolve, so look the variant up by name in the scrutinee's type.
         match scrutinee.peeled() {
             Ty::Adt(ty, _) => {
-                let variant = self.variant_named(*ty, names.last()?);
+                let variant = self.index.type_data(*ty).variant_named(*names.last()?);
                 (variant.is_some() || names.len() == 1).then_some((*ty, variant))
             }
             _ => None,
         }
     }
 
-    fn variant_named(&self, ty: TypeId, name: &Name) -> Option<u32> {
-        let Shape::Enum(def) = &self.index.type_data(ty).shape else {
-            return None;
-        };
-        def.variants
-            .iter()
-            .position(|variant| variant.name == *name)
-            .and_then(|found| u32::try_from(found).ok())
+    /// Resolves a path to a variant, without help from the type of a scrutinee.
+    pub(super) fn resolve_variant(&self, names: &[Name]) -> Option<(TypeId, u32)> {
+        let module = self.types.module;
+        match self.index.resolve(module, names, Namespace::Values)?.def {
+            Def::Variant(id, variant) => Some((id, variant)),
+            _ => None,
+        }
     }
 }

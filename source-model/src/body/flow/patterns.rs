@@ -1,11 +1,11 @@
 //! Lowers patterns: declares their bindings, and moves guards, futures and task handles into them.
 
 use crate::base::ids::TypeId;
-use crate::base::locks::{AccessPath, LockClass, Projection};
+use crate::base::locks::{AccessPath, Projection};
 use crate::body::flow::build::{Builder, Value};
 use crate::body::flow::exprs::position_name;
 use crate::body::flow::graph::Place;
-use crate::body::places::element_of;
+use crate::body::places::{element_of, variant_field_of};
 use crate::syntax::ir::{Name, Pat, PathRef};
 use crate::syntax::walk::subpatterns;
 use crate::types::Ty;
@@ -262,7 +262,7 @@ impl Builder<'_> {
         let place = if ty == known.option || ty == known.result || self.index.is_model_type(ty) {
             value.place.clone()
         } else {
-            self.variant_place(ty, variant, name, &value.place)
+            variant_field_of(self.index, &value.place, ty, variant, name)
         };
         let field_ty = if by_ref {
             Ty::reference(field_ty)
@@ -276,22 +276,6 @@ impl Builder<'_> {
             lent,
             ..Value::of(field_ty).at(place)
         }
-    }
-
-    fn variant_place(&self, ty: TypeId, variant: Option<u32>, name: &Name, base: &Place) -> Place {
-        let mut place = self.field_place(base, Some(ty), name);
-        if let (Shape::Enum(def), Some(variant)) = (&self.index.type_data(ty).shape, variant) {
-            let owner = format!(
-                "{}::{}",
-                self.index.type_data(ty).path,
-                def.variants[variant as usize].name
-            );
-            place.class = Some(LockClass::Field {
-                owner: owner.into(),
-                field: name.clone(),
-            });
-        }
-        place
     }
 
     /// Returns `true` if the pattern can fail to match.

@@ -77,8 +77,11 @@ impl Builder<'_> {
         }
     }
 
+    /// Records that a value is `None` or `Err`.
     fn empty(&mut self, value: &Value) {
-        if let Some(slot) = value.owner.or(value.lent) {
+        if !self.is_empty_without_payload(value.ty.peeled()) {
+            self.refute(value);
+        } else if let Some(slot) = value.owner.or(value.lent) {
             self.empty_slot(slot, value.ty.peeled());
         }
     }
@@ -129,11 +132,7 @@ impl Builder<'_> {
 
         if names_absence(&arm.pat) || (is_rest && earlier.iter().any(|arm| self.takes_all(arm))) {
             self.learn_match(&arm.pat, value, true);
-            if self.is_empty_without_payload(value.ty.peeled()) {
-                self.empty(value)
-            } else {
-                self.refute(value)
-            }
+            self.empty(value);
             self.empty_if_matched(&arm.pat, value);
         } else {
             self.present(&arm.pat, value);
@@ -186,11 +185,7 @@ impl Builder<'_> {
         self.edge(present);
 
         self.switch_to(absent);
-        if self.is_empty_without_payload(asked.ty.peeled()) {
-            self.empty(asked)
-        } else {
-            self.refute(asked)
-        }
+        self.empty(asked);
         self.run_if_callable(otherwise, span);
         self.edge(after);
 
@@ -279,7 +274,8 @@ impl Builder<'_> {
 
         let asked = self.tested_slot(cond);
         let flags = [false, true].map(|holds| self.implied_flags(cond, holds));
-        if asked.is_none() && flags.iter().all(Vec::is_empty) && !self.implies_facts(cond) {
+        let mut facts = [false, true].map(|holds| self.implied_facts(cond, holds));
+        if asked.is_none() && flags.iter().all(Vec::is_empty) && facts.iter().all(Vec::is_empty) {
             self.edge(failed);
             self.continue_in_new();
             return;
@@ -290,7 +286,7 @@ impl Builder<'_> {
         self.edge(holding);
         for (side, holds) in [(failing, false), (holding, true)] {
             self.switch_to(side);
-            self.learn_if(cond, holds);
+            self.learn(std::mem::take(&mut facts[usize::from(holds)]));
             self.learn_flags(&flags[usize::from(holds)]);
             if let Some((slot, is_there, ty)) = &asked {
                 self.known_presence(*slot, *is_there == holds, ty);

@@ -9,14 +9,11 @@ use crate::base::locks::{AccessPath, BodyId, Projection, Root};
 use crate::body::flow::argument_facts::{is_empty_list, own_binding};
 use crate::body::flow::build::{Builder, Value};
 use crate::body::flow::calls::CallSite;
-use crate::body::flow::flags::variable;
 use crate::body::flow::graph::{Op, RawCall, SlotId, is_plain};
-use crate::syntax::ir::{
-    Arm, BinaryOp, Expr, ExprKind, Literal, MacroArgs, Name, Pat, PathRef, UnaryOp,
-};
-use crate::types::index::{Def, Shape};
+use crate::syntax::ir::{Arm, BinaryOp, Expr, ExprKind, Literal, MacroArgs, Name, Pat, PathRef};
+use crate::syntax::walk::{conjuncts, subpatterns};
+use crate::types::index::Shape;
 use crate::types::infer::TypeScope;
-use crate::types::resolve::Namespace;
 use crate::types::{Ty, segment_names};
 
 /// The maximum number of field accesses in a path such as `a.b.c` whose value is tracked.
@@ -323,7 +320,7 @@ impl Builder<'_> {
 
     /// Records an assignment to `left`, with the new value if the right side shows it.
     pub(crate) fn note_assigned(&mut self, left: &Expr, right: Option<&Expr>) {
-        if let Some(name) = variable(left) {
+        if let Some(name) = &left.ident() {
             self.set_flag(name, right);
         }
         let Some(value) = self.read(left) else { return };
@@ -350,13 +347,6 @@ impl Builder<'_> {
     }
 
     // ---- facts from conditions and patterns ----
-
-    /// Records the facts implied by `cond` evaluating to `holds`.
-    pub(super) fn learn_if(&mut self, cond: &Expr, holds: bool) {
-        let mut facts = Vec::new();
-        self.implied_facts(cond, holds, &mut facts);
-        self.learn(facts);
-    }
 
     /// Records the fact implied by a pattern matching, or failing to match, a value.
     pub(super) fn learn_match(&mut self, pat: &Pat, value: &Value, matched: bool) {
@@ -386,14 +376,6 @@ impl Builder<'_> {
         excluded.for_each(|arm| self.learn_match(&arm.pat, value, false));
     }
 
-    /// Returns `true` if either outcome of the condition yields a tracked fact.
-    pub(super) fn implies_facts(&mut self, cond: &Expr) -> bool {
-        let mut facts = Vec::new();
-        self.implied_facts(cond, true, &mut facts);
-        self.implied_facts(cond, false, &mut facts);
-        !facts.is_empty()
-    }
-
     pub(super) fn learn(&mut self, facts: Vec<Fact>) {
         facts.into_iter().for_each(|fact| {
             self.op(Op::Learn {
@@ -402,28 +384,17 @@ impl Builder<'_> {
         });
     }
 
-    pub(super) fn implied_facts(&mut self, cond: &Expr, holds: bool, into: &mut Vec<Fact>) {
+    /// Returns the facts that follow from `cond` evaluating to `holds`.
+    pub(super) fn implied_facts(&mut self, cond: &Expr, holds: bool) -> Vec<Fact> {
+        let mut facts = Vec::new();
+        for (test, holds) in conjuncts(cond, holds) {
+            self.add_facts(test, holds, &mut facts);
+        }
+        facts
+    }
+
+    fn add_facts(&mut self, cond: &Expr, holds: bool, into: &mut Vec<Fact>) {
         match &cond.kind {
-            ExprKind::Unary {
-                op: UnaryOp::Not,
-                base,
-            } => self.implied_facts(base, !holds, into),
-            ExprKind::Binary {
-                op: BinaryOp::And,
-                left,
-                right,
-            } if holds => {
-                self.implied_facts(left, true, into);
-                self.implied_facts(right, true, into);
-            }
-            ExprKind::Binary {
-                op: BinaryOp::Or,
-                left,
-                right,
-            } if !holds => {
-                self.implied_facts(left, false, into);
-                self.implied_facts(right, false, into);
-            }
             ExprKind::Binary {
                 op: op @ (BinaryOp::Eq | BinaryOp::Ne),
                 left,
@@ -442,7 +413,7 @@ impl Builder<'_> {
                 ..
             } if args.is_empty() => {
                 if self.sets_flag(receiver) {
-                    return self.implied_facts(receiver, holds, into);
+                    return self.add_facts(receiver, holds, into);
                 }
                 let (kind, answer) = match method.as_str() {
                     "is_empty" => return into.extend(self.emptiness_fact(receiver, holds)),
@@ -577,17 +548,14 @@ impl Builder<'_> {
             ExprKind::Path(path) | ExprKind::Struct { path, .. } => {
                 self.claim_of_path(path, ty, true)
             }
-            ExprKind::Call { callee, .. } => match &callee.kind {
-                ExprKind::Path(path) => self.claim_of_path(path, ty, true),
-                _ => None,
-            },
+            ExprKind::Call { callee, .. } => self.claim_of_path(callee.path()?, ty, true),
             _ => None,
         }
     }
 
     pub(super) fn claim_of_pattern(&self, pat: &Pat, ty: &Ty, matched: bool) -> Option<Claim> {
         // A nested pattern may fail even though the variant matches.
-        let is_whole = |parts: &[Pat]| matched || !parts.iter().any(|part| self.is_refutable(part));
+        let is_whole = || matched || !subpatterns(pat).any(|part| self.is_refutable(part));
         match pat {
             Pat::Ref(inner) | Pat::Typed(inner, _) => self.claim_of_pattern(inner, ty, matched),
             Pat::Bind { sub: Some(sub), .. } => self.claim_of_pattern(sub, ty, matched),
@@ -596,14 +564,8 @@ impl Builder<'_> {
             } if self.names_constant(name) => {
                 self.claim_of_names(std::slice::from_ref(name), matched)
             }
-            Pat::Path(path) => self.claim_of_path(path, ty, matched),
-            Pat::TupleStruct { path, elems } if is_whole(elems) => {
-                self.claim_of_path(path, ty, matched)
-            }
-            Pat::Struct { path, fields }
-                if matched || !fields.iter().any(|(_, part)| self.is_refutable(part)) =>
-            {
-                self.claim_of_path(path, ty, matched)
+            Pat::Path(path) | Pat::TupleStruct { path, .. } | Pat::Struct { path, .. } => {
+                self.claim_of_path(path, ty, matched).filter(|_| is_whole())
             }
             _ => None,
         }
@@ -629,14 +591,8 @@ impl Builder<'_> {
                 holds,
             });
         }
-        match self
-            .index
-            .resolve(self.types.module, names, Namespace::Values)?
-            .def
-        {
-            Def::Variant(id, variant) => Some(self.claim_of_variant(id, variant, holds)),
-            _ => None,
-        }
+        let (id, variant) = self.resolve_variant(names)?;
+        Some(self.claim_of_variant(id, variant, holds))
     }
 
     fn claim_of_variant(&self, id: TypeId, variant: u32, holds: bool) -> Claim {

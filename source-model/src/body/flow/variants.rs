@@ -3,12 +3,11 @@
 
 use crate::base::ids::{TypeId, position};
 use crate::body::flow::build::{Builder, Value};
-use crate::body::flow::exprs::position_name;
 use crate::body::flow::graph::{Op, SlotId};
-use crate::syntax::ir::{Name, Pat};
+use crate::syntax::ir::Pat;
+use crate::syntax::walk::fields_within;
 use crate::types::Ty;
-use crate::types::index::{Def, Shape};
-use crate::types::resolve::Namespace;
+use crate::types::index::Shape;
 
 impl Builder<'_> {
     /// Records that `value` owns nothing on the path where `pat` matched. Only applies if the
@@ -119,50 +118,10 @@ impl Builder<'_> {
             }
             Pat::Bind {
                 name, sub: None, ..
-            } => {
-                match self
-                    .index
-                    .resolve(
-                        self.types.module,
-                        std::slice::from_ref(name),
-                        Namespace::Values,
-                    )?
-                    .def
-                {
-                    Def::Variant(id, variant) => (id, Some(variant)),
-                    _ => return None,
-                }
-            }
+            } => return self.resolve_variant(&[*name]).filter(|(id, _)| *id == own),
             _ => return None,
         };
 
         variant.filter(|_| id == own).map(|variant| (id, variant))
-    }
-}
-
-/// Returns the field patterns of a variant pattern with their names. Fields after a `..` get an
-/// empty name.
-fn fields_within(pat: &Pat) -> Vec<(Name, &Pat)> {
-    match pat {
-        Pat::Struct { fields, .. } => fields.iter().map(|(name, pat)| (*name, pat)).collect(),
-        Pat::TupleStruct { elems, .. } => {
-            let n_named = elems
-                .iter()
-                .position(|elem| matches!(elem, Pat::Rest))
-                .unwrap_or(elems.len());
-            let name = |at: usize| {
-                if at < n_named {
-                    position_name(at)
-                } else {
-                    Name::default()
-                }
-            };
-            elems
-                .iter()
-                .enumerate()
-                .map(|(at, pat)| (name(at), pat))
-                .collect()
-        }
-        _ => Vec::new(),
     }
 }
