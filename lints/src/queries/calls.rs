@@ -6,8 +6,13 @@ use interlock_source::internal::{CallBudget, NodeFacts};
 use interlock_source::{Body, BodyId, Node, NodeKind, Operation, Point, Trees, Workspace};
 
 use crate::queries::branches::neighbours;
+use crate::queries::polled::bound_to;
 use crate::queries::stop_signals::is_join;
 use crate::queries::words::has_word;
+
+/// The number of calls within which code counts as a part of its caller's protocol. Beyond it lie
+/// the locks and channels of other layers, such as a connection pool.
+pub(crate) const N_NEAR_CALLS: usize = 2;
 
 /// The code that one thread runs between two nodes.
 pub(crate) struct Gap<'t> {
@@ -33,7 +38,7 @@ impl Gap<'_> {
             .any(|operation| {
                 is_join(operation)
                     || has_word(&operation.name, &["recv", "await", "wait"])
-                        && operation.name != "notify_waiters"
+                        && !has_word(&operation.name, &["notify", "try"])
             })
     }
 }
@@ -51,7 +56,7 @@ pub(crate) fn gaps<'t>(trees: &'t Trees<'_>, first: Node<'t>, last: Node<'t>) ->
         if !start.precedes(end)
             || start
                 .ancestors()
-                .any(|outer| is_deferred(outer) && !outer.contains(end))
+                .any(|outer| is_deferred(trees, outer) && !outer.contains(end))
         {
             return None;
         }
@@ -107,7 +112,7 @@ pub(crate) fn call_chains<'t>(trees: &'t Trees<'_>, node: Node<'t>) -> Vec<Vec<N
 }
 
 /// Returns the [`call_chains`] whose last call is there to run the node: nothing in between is
-/// spawned, or is called in only one case, such as after an error.
+/// spawned, and a long chain is not taken in only one case, such as after an error.
 pub(crate) fn direct_chains<'t>(trees: &'t Trees<'_>, node: Node<'t>) -> Vec<Vec<Node<'t>>> {
     let is_choice = |outer: Node<'_>| match outer.kind() {
         NodeKind::Arm => outer.child(0).map(Node::name) != Some("Some"),
@@ -122,9 +127,11 @@ pub(crate) fn direct_chains<'t>(trees: &'t Trees<'_>, node: Node<'t>) -> Vec<Vec
     };
     let mut chains = call_chains(trees, node);
     chains.retain(|chain| {
+        let is_far = chain.len() > 1 + N_NEAR_CALLS;
         !chain[..chain.len() - 1].iter().any(|link| {
-            link.ancestors()
-                .any(|outer| is_deferred(outer) || *link != node && is_choice(outer))
+            link.ancestors().any(|outer| {
+                is_deferred(trees, outer) || is_far && *link != node && is_choice(outer)
+            })
         })
     });
     chains
@@ -208,6 +215,10 @@ pub(crate) fn owner_and_name(body: &Body) -> (&'static str, &'static str) {
 }
 
 /// Returns `true` if the code below a node may run at any later time.
-fn is_deferred(node: Node<'_>) -> bool {
-    node.kind() == NodeKind::Async || node.spawned().is_some()
+fn is_deferred(trees: &Trees<'_>, node: Node<'_>) -> bool {
+    let is_called = |body| trees.workspace().calls_of(body).next().is_some();
+    match node.kind() {
+        NodeKind::Closure => bound_to(node).is_some() || !node.starts().is_some_and(is_called),
+        kind => kind == NodeKind::Async || node.spawned().is_some(),
+    }
 }

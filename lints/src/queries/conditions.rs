@@ -6,7 +6,7 @@ use interlock_source::{
     Body, BodyId, BodyKind, LockFamily, Mode, Node, NodeKind, Point, Primitive, Trees,
 };
 
-use crate::queries::calls::{callers, with_callers};
+use crate::queries::calls::{N_NEAR_CALLS, callers, with_callers};
 use crate::queries::polled::{Reached, reach};
 
 /// An operation on an atomic, or the acquisition of a lock.
@@ -55,7 +55,11 @@ pub(crate) fn changes_before<'t>(trees: &'t Trees<'_>, notify: Node<'t>) -> Vec<
         let mut found = accesses(trees, node.scope());
         found.retain(|access| {
             let is_read = access.at.node.acquisition().map(|lock| lock.mode) == Some(Mode::Shared);
-            access.at.outermost().precedes(node) && !is_read && access.at.node.name() != "load"
+            let n_calls = access.at.calls.len() + usize::from(node != notify);
+            n_calls <= N_NEAR_CALLS
+                && access.at.outermost().precedes(node)
+                && !is_read
+                && access.at.node.name() != "load"
         });
         found
     };

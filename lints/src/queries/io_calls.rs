@@ -7,7 +7,7 @@ use interlock_source::{Call, Node, Point, PointKind, Trees, Workspace};
 use crate::queries::polled::is_timeout;
 
 /// Parts of the paths of library items, and the target that each stands for.
-const PATHS: [(&str, IoTarget); 16] = [
+const PATHS: [(&str, IoTarget); 17] = [
     ("::io::DuplexStream", IoTarget::Peer),
     ("ReadHalf", IoTarget::Peer),
     ("WriteHalf", IoTarget::Peer),
@@ -21,6 +21,7 @@ const PATHS: [(&str, IoTarget); 16] = [
     ("::codec::Framed", IoTarget::Peer),
     ("reqwest::", IoTarget::Peer),
     ("tungstenite::", IoTarget::Peer),
+    ("::fmt::", IoTarget::Other),
     ("::io::Cursor", IoTarget::Other),
     ("::io::std", IoTarget::Other),
     ("::io::Std", IoTarget::Other),

@@ -8,6 +8,8 @@ use crate::{Certainty, Finding};
 pub(crate) const STOP_WORDS: &[&str] = &[
     "abort",
     "cancel",
+    "cancellations",
+    "cancels",
     "close",
     "exit",
     "halt",
@@ -16,6 +18,7 @@ pub(crate) const STOP_WORDS: &[&str] = &[
     "quit",
     "shut",
     "shutdown",
+    "shutdowns",
     "stop",
     "terminate",
 ];
@@ -204,7 +207,7 @@ pub(crate) fn has_verb(name: &str, verbs: &[&str]) -> bool {
 /// Returns `true` for the name of a function that closes or stops something.
 pub(crate) fn is_closing_name(name: &str) -> bool {
     // A lost connection is no request to stop, so this verb is not among the stop words.
-    has_verb(name, STOP_WORDS) || has_verb(name, &["disconnect"])
+    has_verb(name, STOP_WORDS) && !name.starts_with("exit_") || has_verb(name, &["disconnect"])
 }
 
 /// Returns `true` for the name of a stop signal, or of a signal to the process.

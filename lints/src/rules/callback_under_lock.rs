@@ -52,6 +52,7 @@ declare_lint! {
     /// ## Limits
     /// A callback is matched with its calls by the name of the field that stores it. Public setters
     /// are reported once per file. A future that is polled under its waker's lock is missed.
+    /// Every implementation of a listener's trait counts, also one that is never registered.
     pub(crate) static LINT = {
         id: "callback-under-lock",
         level: Level::Allow,

@@ -133,7 +133,13 @@ fn race<'t>(
         other.zip(Some("this overwrites the other call's update"))
     } else if look.is("take") && act.is("=") && !stored.contains(&look.site) {
         joins.find(|handle| inputs(*handle).contains(&look.site) && handle.precedes(act.site))?;
-        writer(&|other| other.is_write() && !other.is_checked && !empties(other))
+        let is_held_back = |other: &Access<'t>| {
+            sections
+                .accesses(&other.section)
+                .iter()
+                .any(|test| test.fields == act.fields && controls(test.node, other.node))
+        };
+        writer(&|other| other.is_write() && !is_held_back(other) && !empties(other))
             .zip(Some("this overwrites the successor's state"))
     } else if is_decided && is_same_data && act.is("= replace") {
         neighbours(act.site)
@@ -144,9 +150,9 @@ fn race<'t>(
     } else if is_decided
         && !is_same_data
         && (has(Primitive::Sender)
-            || stored
-                .iter()
-                .any(|value| value.name() == "waker" && value.receiver().is_some()))
+            || stored.iter().any(|value| {
+                value.name() == "waker" && value.receiver().is_some() && value.targets().is_empty()
+            }))
     {
         let serves = |other: &Access<'t>| {
             sections

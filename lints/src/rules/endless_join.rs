@@ -91,7 +91,8 @@ fn endless_task(trees: &Trees<'_>, task: Task<'_>, join: Node<'_>) -> Option<Fin
     let earlier = || neighbours(join).filter(|node| node.precedes(join));
     let is_signalled = function == "drop"
         || earlier().any(|node| {
-            node.name() == "ctrl_c"
+            node.path()
+                .is_some_and(|path| path.ends_with("signal::ctrl_c"))
                 || trees
                     .operations_at(node)
                     .iter()

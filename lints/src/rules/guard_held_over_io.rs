@@ -128,19 +128,16 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
         );
         let (class, name) = (&lock.lock.class, call.name());
         let is_lent = listens && matches!(class, LockClass::Param { .. });
-        if !is_lent
-            && !matches!(
-                opponent,
-                Opponent::Surely(Some(_)) | Opponent::Perhaps(Some(_))
-            )
-        {
-            continue;
-        }
+        let certainty = match opponent {
+            Opponent::Surely(Some(_)) | Opponent::Perhaps(Some(_)) => Certainty::Derived,
+            _ if is_lent => Certainty::Assumed("the caller shares the lock".to_owned()),
+            _ => continue,
+        };
 
         let message = format!("`{class}` is held while `{name}` waits for a peer without limit");
         let finding = Finding::new(
             &LINT,
-            Certainty::Derived,
+            certainty,
             place(site.point.span, &site.body.item),
             message,
         )

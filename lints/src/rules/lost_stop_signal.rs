@@ -4,7 +4,7 @@ use interlock_source::internal::{NodeFacts, creation, creations};
 use interlock_source::{Node, NodeKind, Operation, Primitive, Trees};
 
 use crate::findings::finding::place_of;
-use crate::queries::calls::{Gap, calls_of, gaps};
+use crate::queries::calls::{Gap, N_NEAR_CALLS, calls_of, gaps};
 use crate::queries::io_calls::is_set_nearby;
 use crate::queries::looping_tasks::{LoopingTask, exits, is_race, looping_tasks};
 use crate::queries::polled::{Reached, reach};
@@ -208,10 +208,11 @@ fn blocked(trees: &Trees<'_>, task: &LoopingTask<'_>, request: &Operation) -> Op
         return None;
     }
 
+    // A wait further down is for a reply or a resource, and not for the next piece of work.
     let waits = reach(trees, task.main_loop, |node| is_open_wait(trees, node));
     let wait = waits
         .iter()
-        .find(|wait| is_in_each_turn(task.main_loop, wait))?
+        .find(|wait| wait.calls.len() <= 1 && is_in_each_turn(task.main_loop, wait))?
         .node;
 
     // The stopper may wake the task before or after it sets the signal.
@@ -240,7 +241,9 @@ fn blocked(trees: &Trees<'_>, task: &LoopingTask<'_>, request: &Operation) -> Op
     };
     let is_listener = matches!(wait.name(), "accept" | "incoming" | "recv_from");
     if around.any(wakes)
-        || !reach(trees, stop.scope(), wakes).is_empty()
+        || reach(trees, stop.scope(), wakes)
+            .iter()
+            .any(|wake| wake.calls.len() <= N_NEAR_CALLS)
         || (join.is_none() && !is_listener)
         || has_ticker(trees, wait)
     {

@@ -6,11 +6,11 @@ use interlock_source::internal::{
 use interlock_source::{Node, NodeKind, Operation, Primitive, Trees};
 
 use crate::findings::finding::place_of;
-use crate::queries::branches::neighbours;
+use crate::queries::branches::{controls, neighbours};
 use crate::queries::calls::{call_chains, calls_of, gaps, owner_and_name};
 use crate::queries::looping_tasks::{LoopingTask, looping_tasks};
 use crate::queries::polled::reach;
-use crate::queries::words::{REPEAT_WORDS, has_word, is_stop_name, mentions_stop};
+use crate::queries::words::{REPEAT_WORDS, has_word, is_stop_name, users_name};
 use crate::{Certainty, Finding, Level, LintContext, Subject, declare_lint};
 
 declare_lint! {
@@ -140,6 +140,10 @@ fn unjoined<'t>(trees: &'t Trees<'_>, task: &LoopingTask<'t>, stop: &Operation) 
             "the task is told to stop here, and is not joined",
         )
         .because(place_of(other), harm)
+        .by_name(
+            resource.filter(|call| *call == other).and_then(users_name),
+            "opens a port or file",
+        )
         .of_signal(trees, stop);
     Some(finding.with_help("await or join the task's handle after stopping it"))
 }
@@ -228,7 +232,12 @@ fn knows_predecessor<'t>(start: Node<'t>, target: Node<'t>) -> bool {
             && (node.precedes(start) || turn.is_some_and(|turn| turn.contains(*node)))
     });
     near.any(|node| match node.kind() {
-        NodeKind::If => node.child(0).is_some_and(mentions_stop),
+        NodeKind::If => node.child(0).is_some_and(|test| {
+            controls(test, start)
+                && inputs(test)
+                    .iter()
+                    .any(|part| part.binding().is_none() && is_stop_name(part.name()))
+        }),
         NodeKind::MethodCall if is_stop_name(node.name()) => true,
         _ => {
             (node.kind() == NodeKind::Field

@@ -1,6 +1,6 @@
 //! `unstoppable-retry`: a loop that retries or polls does not look at its task's stop signal.
 
-use interlock_source::internal::{CallBudget, NodeFacts};
+use interlock_source::internal::{CallBudget, NodeFacts, inputs};
 use interlock_source::{Node, NodeKind, Operation, Point, PointKind, Trees, Workspace};
 
 use crate::findings::finding::place_of;
@@ -147,18 +147,25 @@ fn is_bounded(repeat: Node<'_>) -> bool {
                 node.kind() == NodeKind::Operator && node.children().any(is_counter)
             })
     };
+    let is_deadline = |future: &Node<'_>| {
+        inputs(*future)
+            .iter()
+            .any(|timer| timer.path().is_some_and(|path| path.contains("::time::")))
+    };
     let decides = |exit: Node<'_>| {
         let around = exit.enclosing().take_while(|up| *up != repeat);
         let mut conditions = around.filter_map(|up| match up.kind() {
             NodeKind::If | NodeKind::Let => up.child(0),
-NodeKind::SelectArm => up.child(0).filter(|timer| mentions(*timer, LIMIT_WORDS)),
+            NodeKind::SelectArm => up.child(0).filter(is_deadline),
             NodeKind::Arm => up.child(1).filter(|guard| !guard.contains(exit)).or(up
                 .parent()?
                 .child(0)
                 .filter(|value| !is_success(up, *value))),
             _ => None,
         });
-        conditions.any(is_limit)
+        conditions.any(|test| {
+            test.parent().map(Node::kind) == Some(NodeKind::SelectArm) || is_limit(test)
+        })
     };
     match repeat.kind() {
         NodeKind::For => true,

@@ -147,3 +147,18 @@ async fn closed(other: mpsc::Sender<u8>) {
 ",
     );
 }
+
+#[test]
+fn two_results_of_a_function_are_two_objects() {
+    check(
+        "struct Pool;
+impl Pool { fn acquire(&self) -> TcpStream { connect() } }
+async fn swap(pool: &Pool) {
+    let mut old = pool.acquire();
+    let mut new = pool.acquire();
+    old.shutdown().await;
+    new.write_all(&[]).await;
+    old.write_all(&[]).await; //~ warn
+}",
+    );
+}

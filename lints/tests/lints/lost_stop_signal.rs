@@ -262,3 +262,30 @@ fn a_ticker_lets_a_blocked_task_see_its_signal() {
     crate::marked::check("lost-stop-signal", &source("read_key()", "//~ warn"));
     crate::marked::check("lost-stop-signal", &source("thread::sleep(PAUSE)", ""));
 }
+
+#[test]
+fn a_closure_that_is_only_defined_requests_no_stop() {
+    for (stop, mark) in [
+        ("other.cancel();", "//~ warn still set"),
+        ("ctrlc::set_handler(move || other.cancel());", ""),
+        ("let end = move || other.cancel();", ""),
+    ] {
+        check(&format!(
+            "fn work(token: CancellationToken) {{
+    tokio::spawn(async move {{ while !token.is_cancelled() {{ step().await; }} }}); {mark}
+}}
+fn main() {{ let token = CancellationToken::new(); let other = token.clone(); {stop} work(token); end(); }}"
+        ));
+    }
+}
+
+#[test]
+fn a_helper_restarts_under_a_condition() {
+    check_worker(
+        "self.running.store(true, SeqCst); //~ warn resets",
+        "while running.load(SeqCst) {}",
+        "",
+        "fn apply(worker: &mut Worker) { if on() { worker.start(a(), b()); } }
+        mpsc::channel::<u8>().1.try_recv(); apply(&mut worker);",
+    );
+}

@@ -38,6 +38,8 @@ pub struct Object<'t> {
 #[derive(Clone, Copy)]
 enum Step {
     Same,
+    /// Another object with the same content.
+    Equal,
     Guard,
     Field,
     /// An element, or the result of any other call.
@@ -58,7 +60,7 @@ impl<'t> Object<'t> {
                     ..object
                 }
             }),
-            Some((_, Step::Derived)) => None,
+            Some((_, Step::Equal | Step::Derived)) => None,
             None => calls
                 .split_last()
                 .and_then(|(call, outer)| Object::of(argument(value, *call)?, outer)),
@@ -149,7 +151,7 @@ pub fn derivation(value: Node<'_>) -> impl Iterator<Item = Node<'_>> {
 /// Returns the expression of which `value` is a copy.
 #[must_use]
 pub fn original(value: Node<'_>) -> Node<'_> {
-    let Some((copied, Step::Same)) = source(value) else {
+    let Some((copied, Step::Same | Step::Equal)) = source(value) else {
         return value;
     };
     let first = original(copied);
@@ -208,8 +210,14 @@ fn source(value: Node<'_>) -> Option<(Node<'_>, Step)> {
         NodeKind::Block => return Some((value.last_child()?, Step::Derived)),
         NodeKind::Call | NodeKind::MethodCall => match value.name() {
             "with_capacity" => return Some((value.last_child()?, Step::Derived)),
+            "to_owned" | "to_string" => Step::Equal,
+            "get" if value.path().is_some_and(|path| path.contains("Once")) => Step::Same,
             name if is_view(name) || is_copy(name) => Step::Same,
-            name if is_lock(name) => Step::Guard,
+            name if is_lock(name)
+                && (value.targets().is_empty() || value.acquisition().is_some()) =>
+            {
+                Step::Guard
+            }
             _ => Step::Derived,
         },
         NodeKind::Await | NodeKind::Try => Step::Same,
