@@ -12,23 +12,16 @@
 //!   format and sources).
 //! - The lowered functions (`built.rs`). Their key also covers packages, features, cfgs, the module
 //!   tree and every file's signature. A signature is everything except locations and function
-//!   bodies. It does include the bodies that are read when a caller is lowered: accessors, lookups
-//!   that clone an element, and generic methods that return a guard.
+//!   bodies. It does include lookups that clone an element, and generic methods that return a
+//!   guard. The entry itself lists the accessors on which it depends.
 //!
 //! Each library model has an entry too. Held sets, summaries, the lock graph and findings are
 //! computed on every run: summaries share their acquisitions across files, which entries cannot. A
 //! pack from another version of the tool is replaced silently. The pack is written only when there
 //! is something new, and entries of deleted files are dropped then.
 //!
-//! `check` and `graph` cache their per-file results in `target/interlock/facts.pack`, so later runs
-//! parse only changed files. A target directory outside the workspace may be shared, so there the
-//! file is `facts-DIGEST.pack`, where `DIGEST` is a hash of the workspace's path. Deleting the file
-//! is safe.
-//!
-//! The cache never changes findings. Features, `cfg` and editions are evaluated on every run.
-//!
-//! A damaged cache is rebuilt and an unwritable one is skipped, with a message on stderr.
-//! Concurrent runs are safe: the last writer wins.
+//! The pack is `target/interlock/facts.pack`; `Cache::open` names it for a shared target directory.
+//! It never changes findings, and may be deleted. Of concurrent runs, the last writer wins.
 
 use std::fs::File;
 use std::io::{BufWriter, Read, Seek, SeekFrom, Write};

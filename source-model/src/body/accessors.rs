@@ -1,14 +1,20 @@
 //! Resolves accessors: functions whose body shows which place they return
 //! (`fn core(&self) -> &RwLock<T> { &self.core }`).
 
+use std::cell::RefCell;
+use std::collections::BTreeSet;
+
 use crate::base::ids::FnId;
 use crate::base::locks::{LockClass, Projection};
+use crate::base::span::FileId;
 use crate::body::arms::acquired_in_arms;
 use crate::body::flow::build::Value;
 use crate::body::flow::graph::Place;
 use crate::body::getters::{is_getter, shares_by_clone};
 use crate::body::places::{element_of, field_of, guarded, static_of};
-use crate::syntax::ir::{ClosureDef, Expr, ExprKind, FnDef, Name, Param, Pat, PathRef};
+use crate::syntax::ir::{
+    Block, ClosureDef, Code, Expr, ExprKind, FnDef, Name, Param, Pat, PathRef,
+};
 use crate::syntax::lookups::looked_up;
 use crate::syntax::walk::only_tail;
 use crate::types::Ty;
@@ -18,6 +24,17 @@ use crate::types::type_args::TypeArgs;
 
 /// The maximum depth to which accessors that call other accessors are followed.
 const MAX_DEPTH: u32 = 5;
+
+thread_local! {
+    /// The files with a function whose body this thread has looked into, for the cache.
+    pub(super) static FILES_READ: RefCell<BTreeSet<FileId>> = RefCell::default();
+}
+
+fn read_body<'a>(index: &Index, data: &'a FnData, depth: u32) -> Option<&'a Code<Block>> {
+    let file = (!data.is_model).then(|| index.module(data.module).file);
+    FILES_READ.with_borrow_mut(|files| files.extend(file));
+    data.def.body.as_ref().filter(|_| depth <= MAX_DEPTH)
+}
 
 /// Returns the place that a call's result refers to. If the function's body does not show which
 /// place it returns, the place is named after the function. `chosen` holds the caller's type
@@ -97,7 +114,7 @@ pub(crate) fn dereferenced(
 
 fn through(index: &Index, function: FnId, args: &[(Ty, Place)], depth: u32) -> Option<(Ty, Place)> {
     let data = index.fn_data(function);
-    let body = data.def.body.as_ref().filter(|_| depth <= MAX_DEPTH)?;
+    let body = read_body(index, data, depth)?;
     let element = body
         .shown()
         .and_then(|block| Some((looked_up(&block)?, block.scope)));
@@ -167,7 +184,7 @@ pub(crate) fn acquired(
     depth: u32,
 ) -> Option<Place> {
     let data = index.fn_data(function);
-    let body = data.def.body.as_ref().filter(|_| depth <= MAX_DEPTH)?;
+    let body = read_body(index, data, depth)?;
     let (tail, scope) = body.value_and_scope()?;
     acquired_by(index, &tail, &Scope::of(index, data, scope, args, depth))
 }

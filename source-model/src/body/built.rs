@@ -1,9 +1,9 @@
 //! The encoded control-flow graphs of each file's functions. A graph is only decoded while it is
 //! being solved.
 //!
-//! The cache stores the encoded graphs. They depend on the file itself, and on the signatures and
-//! accessor methods of other files. Other function bodies and source locations do not matter, so an
-//! edit inside one function leaves the other files' cache entries valid.
+//! The cache stores the encoded graphs. They depend on the file itself, on the declarations of all
+//! files, and on the accessors of the files that they call into. So an edit inside a function
+//! renews its own file's entry and, for an accessor, those of that file's callers.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -15,6 +15,7 @@ use crate::base::cache::Key;
 use crate::base::ids::{FnId, position};
 use crate::base::locks::BodyId;
 use crate::base::span::{FileId, Span, TextRange};
+use crate::body::accessors::FILES_READ;
 use crate::body::constructions::Construction;
 use crate::body::facts::BodyKind;
 use crate::body::flow::function::build_function;
@@ -53,6 +54,8 @@ pub(crate) struct BuiltBody {
 struct BuiltFile {
     bodies: Vec<BuiltBody>,
     tally: Tally,
+    /// The files whose accessors were read, each with the digest of those.
+    accessors: Vec<(FileId, Key)>,
     notes: Vec<(u32, Box<[Noted]>)>,
 }
 
@@ -95,10 +98,6 @@ impl BuiltBody {
 impl HasRange for RawBody {
     fn range(&self) -> TextRange {
         self.span.range
-    }
-
-    fn is_value(&self) -> bool {
-        false
     }
 }
 
@@ -166,18 +165,23 @@ fn file_built(
     let key = digest.map(|digest| sources.built_key(digest, file));
     if let Some(bytes) = key.and_then(|key| sources.cache.get(&key)) {
         let bytes: Arc<[u8]> = bytes.into();
-        if let Some(file) = decode_part(&bytes) {
+        let is_current =
+            |(read, digest): &(_, Key)| sources.file(*read).outline.accessors == *digest;
+        if let Some(file) = decode_part::<BuiltFile>(&bytes)
+            && file.accessors.iter().all(is_current)
+        {
             return (key, bytes, file);
         }
     }
-    let bytes = encode_part(|| lowered(index, fns));
+    let bytes = encode_part(|| lowered(index, sources, fns));
     let file = decode_part(&bytes);
     debug_assert!(file.is_some(), "what was encoded can be decoded");
     (key, bytes, file.unwrap_or_default())
 }
 
-fn lowered(index: &Index, fns: &[FnId]) -> BuiltFile {
+fn lowered(index: &Index, sources: &Sources, fns: &[FnId]) -> BuiltFile {
     let mut file = BuiltFile::default();
+    FILES_READ.take();
     for function in fns {
         let built = build_function(index, *function);
         file.bodies.extend(built.bodies.iter().map(BuiltBody::of));
@@ -186,5 +190,7 @@ fn lowered(index: &Index, fns: &[FnId]) -> BuiltFile {
             file.notes.push((function.0, built.notes.into()));
         }
     }
+    let with_digest = |read| (read, sources.file(read).outline.accessors);
+    file.accessors = FILES_READ.take().into_iter().map(with_digest).collect();
     file
 }

@@ -17,8 +17,8 @@ pub(crate) fn is_getter(data: &FnData) -> bool {
     if may_be_overridden || asks_more || data.is_rewritten {
         return false;
     }
-    let tail = def.body.as_ref().and_then(|body| body.only_value());
-    tail.is_some_and(|tail| is_projection_of(&tail, &mut vec!["self".into()]))
+    let tail = def.body.as_ref().and_then(|body| body.value_and_scope());
+    tail.is_some_and(|(tail, _)| is_projection_of(&tail, &mut vec!["self".into()]))
 }
 
 /// Returns `true` if the method is a `clone` whose result must share its contents with the

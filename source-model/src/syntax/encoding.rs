@@ -16,9 +16,10 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use crate::base::cache::Key;
 use crate::base::names::Name;
 use crate::base::span::{LineCol, TextRange};
-use crate::syntax::ir::{Block, Expr, ExprKind, FileIr, Item, Literal, Outline};
+use crate::syntax::ir::{Block, Expr, ExprKind, FileIr, Item, ItemKind, Literal, Outline};
 use crate::syntax::lookups::looked_up;
 use crate::syntax::values::only_value;
+use crate::syntax::walk::all_items;
 
 /// The data that all encoded code of one file shares: the name table and the file's encoded bytes.
 /// The name table is only set once the whole file is lowered.
@@ -33,8 +34,7 @@ struct FileCode {
 pub struct Code<T> {
     /// The range from the code's first to its last token.
     pub range: TextRange,
-    /// `true` if the code is simple enough for callers to look into: a getter-like block, or a
-    /// `bool` literal.
+    /// `true` if the code is simple enough for callers to look into: a getter-like block.
     is_value: bool,
     /// `true` if the analysis of callers reads this body even though it is not a simple getter.
     /// Examples are map lookups and methods that return a guard.
@@ -109,12 +109,12 @@ pub(crate) fn decode_part<T: DeserializeOwned>(bytes: &Arc<[u8]>) -> Option<T> {
     decode_in(Arc::new(FileCode::of(&part, bytes)), 0, part.bytes.0)
 }
 
-/// Returns a digest of the parts of `items` that other code can depend on. It excludes source
-/// locations, and function bodies that the analysis of callers never looks into.
-pub(crate) fn signature(items: &[Item]) -> Key {
+/// Returns a digest of `syntax` without its source locations, and without the function bodies that
+/// are not shown.
+pub(crate) fn signature(syntax: &impl Serialize) -> Key {
     let bytes = in_file(|| {
         ENCODING.with_borrow_mut(|encoding| encoding.only_signatures = true);
-        part(&items)
+        part(syntax)
     });
     blake3::hash(&bytes).into()
 }
@@ -140,9 +140,16 @@ impl EncodedFile {
                 .get_or_init(|| encoding.names.clone().into())
                 .len()
         });
+        let values = all_items(&ir.items)
+            .into_iter()
+            .map(|item| match &item.kind {
+                ItemKind::Fn(def) => def.body.as_ref()?.value_and_scope(),
+                _ => None,
+            });
         let outline = in_file(|| {
             part(&Outline {
                 signature: signature(&ir.items),
+                accessors: signature(&Vec::from_iter(values)),
                 ..Outline::of(ir)
             })
         });
@@ -209,9 +216,10 @@ impl FileCode {
 pub trait HasRange {
     /// Returns the range from the first to the last token.
     fn range(&self) -> TextRange;
-    /// Returns `true` if the code is simple enough for callers to look into: a getter-like block,
-    /// or a `bool` literal.
-    fn is_value(&self) -> bool;
+    /// Returns `true` if the code is simple enough for callers to look into: a getter-like block.
+    fn is_value(&self) -> bool {
+        false
+    }
     /// Returns `true` if the analysis of callers reads this body even though it is not a simple
     /// getter. An example is a map lookup.
     fn is_shown(&self) -> bool {
@@ -240,7 +248,7 @@ impl HasRange for Expr {
 
     /// Returns `true` for a `bool` literal. A caller's analysis may depend on the `bool` associated
     /// constants of a type that it passes.
-    fn is_value(&self) -> bool {
+    fn is_shown(&self) -> bool {
         matches!(self.kind, ExprKind::Literal(Literal::Bool(_)))
     }
 }
@@ -248,7 +256,7 @@ impl HasRange for Expr {
 impl Code<Expr> {
     /// Returns the value if the expression is just the literal `true` or `false`.
     pub(crate) fn flag(&self) -> Option<bool> {
-        match self.is_value.then(|| self.decode())?.kind {
+        match self.is_shown.then(|| self.decode())?.kind {
             ExprKind::Literal(Literal::Bool(value)) => Some(value),
             _ => None,
         }
@@ -301,12 +309,6 @@ impl Code<Block> {
         self.is_shown.then(|| self.decode())
     }
 
-    /// Returns the tail expression of a getter-like block. Such a block has no statements, or only
-    /// ones that choose which part of `self` to return.
-    pub(crate) fn only_value(&self) -> Option<Expr> {
-        self.value_and_scope().map(|(value, _)| value)
-    }
-
     /// Returns the tail expression of a getter-like block, and the id of the scope that holds any
     /// items declared in the block.
     pub(crate) fn value_and_scope(&self) -> Option<(Expr, Option<u32>)> {
@@ -339,9 +341,7 @@ impl<T> fmt::Debug for Code<T> {
 impl<T: Default + DeserializeOwned + Serialize> Serialize for Code<T> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         if ENCODING.with_borrow(|encoding| encoding.only_signatures) {
-            return (self.is_value || self.is_shown)
-                .then(|| self.decode())
-                .serialize(serializer);
+            return self.is_shown.then(|| self.decode()).serialize(serializer);
         }
         (
             self.range,

@@ -62,6 +62,8 @@ pub struct Outline {
     pub(crate) modules: Vec<Item>,
     /// A digest of the parts of the file's items that are visible to other code.
     pub(crate) signature: Key,
+    /// A digest of the getter-like bodies, on which only their callers depend.
+    pub(crate) accessors: Key,
 }
 
 impl Outline {
@@ -76,6 +78,7 @@ impl Outline {
             calls: ir.calls.clone(),
             modules: modules_among(&ir.items),
             signature: Key::default(),
+            accessors: Key::default(),
         }
     }
 }

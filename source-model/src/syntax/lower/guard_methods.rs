@@ -4,7 +4,7 @@
 
 use std::sync::Arc;
 
-use crate::syntax::ir::{Generics, Item, ItemKind, Name, Segment, TypeRef};
+use crate::syntax::ir::{Generics, Item, ItemKind, Name, TypeRef};
 
 /// Substrings of the names of methods that acquire a lock.
 const ACQUIRING: [&str; 3] = ["lock", "read", "write"];
@@ -27,27 +27,11 @@ pub(super) fn expose_guard_methods(generics: &Generics, members: &mut [Item]) {
 }
 
 fn may_be_guard(generics: &Generics, method: Name, ty: &TypeRef) -> bool {
-    let Some(last) = last_segment(ty) else {
-        return false;
-    };
-    let is_param = |arg: &TypeRef| {
-        last_segment(arg)
-            .is_some_and(|arg| generics.params.iter().any(|param| param.name == arg.name))
-    };
-    let is_named =
-        || last.name.contains("Guard") || ACQUIRING.iter().any(|word| method.contains(word));
-    let is_around = last.name == "Option" || last.name.ends_with("Result");
-    (!is_around && last.args.iter().any(is_param) && is_named())
-        || (is_around
-            && last
-                .args
-                .first()
-                .is_some_and(|arg| may_be_guard(generics, method, arg)))
-}
-
-fn last_segment(ty: &TypeRef) -> Option<&Segment> {
-    match ty {
-        TypeRef::Path(path) => path.segments.last(),
-        _ => None,
+    if ty.name() == "Option" || ty.name().ends_with("Result") {
+        let payload = ty.args().first();
+        return payload.is_some_and(|payload| may_be_guard(generics, method, payload));
     }
+    let mut args = ty.args().iter().filter_map(TypeRef::path);
+    args.any(|arg| generics.declares(arg))
+        && (ty.name().contains("Guard") || ACQUIRING.iter().any(|word| method.contains(word)))
 }
