@@ -206,7 +206,8 @@ pub(crate) fn has_verb(name: &str, verbs: &[&str]) -> bool {
 
 /// Returns `true` for the name of a function that closes or stops something.
 pub(crate) fn is_closing_name(name: &str) -> bool {
-    // A lost connection is no request to stop, so this verb is not among the stop words.
+    // A lost connection is no request to stop, so this verb is not among the stop words. With an
+    // object, as in `exit_scope`, "exit" only leaves that object.
     has_verb(name, STOP_WORDS) && !name.starts_with("exit_") || has_verb(name, &["disconnect"])
 }
 

@@ -519,31 +519,7 @@ impl Index {
 
 #[test]
 fn only_the_written_field_holds_a_successor_back() {
-    check(
-        "check-then-act",
-        r"
-use std::sync::Mutex;
-use std::thread::JoinHandle;
-pub struct State { task: Option<JoinHandle<()>>, running: bool, disabled: bool }
-pub struct Service { state: Mutex<State> }
-impl Service {
-    pub fn start(&self) {
-        let mut state = self.state.lock().unwrap();
-        if state.running { return; }
-        state.task = Some(std::thread::spawn(|| {}));
-        state.running = true;
-    }
-    pub fn stop(&self) {
-        let task = self.state.lock().unwrap().task.take();
-        if let Some(task) = task { task.join(); }
-        self.state.lock().unwrap().running = false;
-    }
-}
-",
-    );
-    check(
-        "check-then-act",
-        r"
+    let text = r"
 use std::sync::Mutex;
 use std::thread::JoinHandle;
 pub struct State { task: Option<JoinHandle<()>>, running: bool, disabled: bool }
@@ -561,6 +537,6 @@ impl Service {
         self.state.lock().unwrap().running = false; //~ warn successor
     }
 }
-",
-    );
+";
+    crate::marked::check_with_twin("check-then-act", text, ("state.disabled", "state.running"));
 }

@@ -208,3 +208,21 @@ impl Link {
 ",
     );
 }
+
+#[test]
+fn a_formatter_is_no_socket() {
+    check(
+        r#"
+pub struct Port;
+impl std::fmt::Display for Port {
+    fn fmt(&self, f: &mut std::fmt::Formatter) -> std::fmt::Result { f.write_str("1") }
+}
+pub fn probe() -> bool { TcpStream::connect("").is_ok() }
+pub struct Hub { n: Mutex<u8> }
+impl Hub {
+    pub fn show(&self, port: &Port) { let n = self.n.lock().unwrap(); println!("{}", port); }
+    pub fn set(&self) { *self.n.lock().unwrap() = 1; }
+}
+"#,
+    );
+}

@@ -289,3 +289,21 @@ fn a_helper_restarts_under_a_condition() {
         mpsc::channel::<u8>().1.try_recv(); apply(&mut worker);",
     );
 }
+
+#[test]
+fn a_wait_deep_in_the_work_is_for_a_reply() {
+    crate::marked::check_with_twin(
+        "lost-stop-signal",
+        "use std::sync::{Arc, mpsc::Receiver, atomic::{AtomicBool, Ordering::SeqCst}};
+fn next(queue: &Receiver<u8>) { queue.recv(); } //~ warn
+fn work(queue: &Receiver<u8>) { next(queue) }
+fn run(queue: Receiver<u8>) {
+    let stop = Arc::new(AtomicBool::new(false));
+    let own = stop.clone();
+    let worker = std::thread::spawn(move || while !own.load(SeqCst) { next(&queue) });
+    stop.store(true, SeqCst);
+    worker.join();
+}",
+        ("next(&queue)", "work(&queue)"),
+    );
+}

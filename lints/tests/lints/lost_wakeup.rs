@@ -296,3 +296,14 @@ fn a_notification_without_any_change_wakes_nobody_for_good() {
     ));
     check(source("!*open && is_early()", "", "log", ""));
 }
+
+#[test]
+fn a_lock_of_a_lower_layer_is_not_the_notifiers_state() {
+    let wait = "fn a(s: &S) { b(s) } fn b(s: &S) { c(s) } fn c(s: &S) { s.jobs.lock().unwrap().push(1); }
+        async fn wait(s: &S) { while s.jobs.lock().unwrap().is_empty() { s.bell.notified().await; } }";
+    check("fn ring(s: &S) { a(s); s.bell.notify_waiters(); }", wait);
+    check(
+        "fn ring(s: &S) { b(s); s.bell.notify_waiters(); }",
+        &format!("{wait} //~ warn"),
+    );
+}

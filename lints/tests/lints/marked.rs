@@ -59,6 +59,14 @@ pub(crate) fn check(lint: &str, text: &str) {
     }
 }
 
+/// Like [`check`], and checks that replacing `bug` with `fix` leaves no finding.
+#[track_caller]
+pub(crate) fn check_with_twin(lint: &str, text: &str, (bug, fix): (&str, &str)) {
+    assert!(text.contains("//~"), "the text must have a finding");
+    check(lint, text);
+    check(lint, &text.replace(bug, fix).replace("//~", "//"));
+}
+
 /// Reads the `[[order]]` tables that a source text has in its comments.
 pub(crate) fn orders_in(text: &str) -> Vec<DeclaredOrder> {
     let order = |table: &str| {

@@ -276,3 +276,17 @@ fn a_map_by_type_has_another_lock_for_each_type() {
 fn a_type_that_callers_choose_tells_no_lock() {
     assert_eq!(by_type("parts.lent::<Shelf>()", "parts.lent::<Till>()"), []);
 }
+
+#[test]
+fn an_accessor_may_compute_before_it_returns_its_field() {
+    crate::marked::check_with_twin(
+        "reentrant-lock",
+        "use std::sync::Mutex;
+pub struct S { a: Mutex<u8>, b: Mutex<u8>, n: u8 }
+impl S {
+    fn get(&self) -> &Mutex<u8> { let pair = (self.n, [0]); &self.a }
+    pub fn both(&self) { let a = self.a.lock(); self.get().lock(); } //~ warn
+}",
+        ("[0]", "[return &self.b]"),
+    );
+}

@@ -253,3 +253,18 @@ async fn run() {
 ",
     );
 }
+
+#[test]
+fn a_deadline_is_a_timer_and_not_a_name() {
+    crate::marked::check_with_twin(
+        "unstoppable-retry",
+        r#"use tokio::{net::TcpStream, sync::mpsc::Receiver, time::{Duration, sleep}};
+pub async fn dial(token: tokio_util::sync::CancellationToken, mut timeout: Receiver<()>, pause: Duration) {
+    while !token.is_cancelled() {
+        let mut end = Box::pin(sleep(pause));
+        loop { tokio::select! { _ = timeout.recv() => break, r = TcpStream::connect("") => if r.is_ok() { break } } sleep(pause).await; } //~ warn
+    }
+}"#,
+        ("timeout.recv()", "&mut end"),
+    );
+}

@@ -15,6 +15,7 @@ use std::fmt;
 use self::library::{is_copy, is_lock, is_view};
 use crate::analysis::typed::{Node, NodeKind, Trees};
 use crate::base::locks::LockRef;
+use crate::types::primitives::Primitive;
 
 /// The most variables between a value and its [`inputs`]. Beyond that, most values of a function
 /// depend on each other.
@@ -211,7 +212,7 @@ fn source(value: Node<'_>) -> Option<(Node<'_>, Step)> {
         NodeKind::Call | NodeKind::MethodCall => match value.name() {
             "with_capacity" => return Some((value.last_child()?, Step::Derived)),
             "to_owned" | "to_string" => Step::Equal,
-            "get" if value.path().is_some_and(|path| path.contains("Once")) => Step::Same,
+            "get" if owner(value) == Some(Primitive::Once) => Step::Same,
             name if is_view(name) || is_copy(name) => Step::Same,
             name if is_lock(name)
                 && (value.targets().is_empty() || value.acquisition().is_some()) =>
@@ -240,4 +241,9 @@ fn matched_value(binding: Node<'_>) -> Option<Node<'_>> {
             .filter(|_| owner.kind() == NodeKind::Closure)?;
         call.receiver().filter(|_| call.targets().is_empty())
     })
+}
+
+/// Returns the kind of primitive whose method a call runs.
+fn owner(call: Node<'_>) -> Option<Primitive> {
+    Primitive::of(call.path()?.rsplit_once("::")?.0.trim_matches(['<', '>']))
 }

@@ -469,6 +469,15 @@ mod tests {
     }
 
     #[test]
+    fn the_initialiser_of_a_static_has_statements() {
+        check(
+            "fn f() { static A: L = L::new(|| { a(); }); }",
+            before("a()", "n();"),
+            "fn f() { static A: L = L::new(|| { n(); a(); }); }",
+        );
+    }
+
+    #[test]
     fn the_result_must_parse() {
         let error = edited("fn f() {\n a(); }", replace("a()", "a(")).unwrap_err();
         assert!(matches!(error, EditError::DoesNotParse { .. }), "{error}");

@@ -1,7 +1,7 @@
 //! Collects the ranges of a file's statements, at every nesting depth.
 
 use crate::base::span::TextRange;
-use crate::syntax::ir::{Item, ItemKind};
+use crate::syntax::ir::{Block, Item, ItemKind};
 use crate::syntax::walk::{all_blocks, all_items};
 
 /// Returns the ranges of all statements, including the tail expressions of blocks.
@@ -10,6 +10,15 @@ pub(super) fn all(items: &[Item]) -> Vec<TextRange> {
         .into_iter()
         .filter_map(|item| match &item.kind {
             ItemKind::Fn(def) => Some(def.body.as_ref()?.decode()),
+            ItemKind::Static(def) => {
+                let init = def.init.as_ref()?.decode();
+                Some(Block {
+                    range: init.range,
+                    stmts: Vec::new(),
+                    tail: Some(Box::new(init)),
+                    scope: None,
+                })
+            }
             _ => None,
         });
     let mut ranges = Vec::new();
