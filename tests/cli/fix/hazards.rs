@@ -267,3 +267,41 @@ pub fn main() {
 "#,
     );
 }
+
+#[test]
+fn capitalised_and_disabled_variables_count() {
+    refuses(
+        "odd-variables",
+        r#"use std::sync::Mutex;
+async fn pause() {}
+pub async fn capitalised(m: &Mutex<Vec<u8>>) -> u8 {
+    let all = m.lock().unwrap();
+    let Some(First) = all.first() else { return 0 };
+    pause().await; //~ `First`
+    *First
+}
+pub fn disabled(m: &Mutex<Option<u8>>) {
+    match *m.lock().unwrap() { #[cfg(other)] Some(ref mut n) => *n += 1, _ => drop(m.lock()) } //~ may borrow
+}
+"#,
+    );
+}
+
+#[test]
+fn a_literal_pattern_or_repeat_does_not_hide_the_code() {
+    fixes(
+        "literal-arm",
+        r"pub fn rotate(m: &std::sync::Mutex<Vec<u8>>, n: u8) -> [(); 2] {
+    [match n {
+        0 => {
++            let job = m.lock().unwrap().pop();
++            if let Some(job) = job { m.lock().unwrap().push(job); }
+-            if let Some(job) = m.lock().unwrap().pop() { m.lock().unwrap().push(job); }
+        }
+        _ => {}
+    }; 2]
+}
+fn main() { rotate(&vec![1].into(), 0); }
+",
+    );
+}

@@ -5,6 +5,7 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use petgraph::unionfind::UnionFind;
 use rustc_hash::FxHashMap as HashMap;
 
 use crate::analysis::objects::sources::{Constructions, ObjectId, Source};
@@ -203,63 +204,21 @@ fn groups(
     sources: &Sources,
     receivers: &HashMap<ObjectId, Vec<&LockClass>>,
 ) -> HashMap<LockClass, u32> {
-    let mut groups = Groups::default();
+    let (mut sets, mut ids) = (UnionFind::new_empty(), BTreeMap::new());
     for (field, sources) in sources {
-        for source in sources {
-            match source {
-                Source::Class(class) => groups.join(field, class),
-                Source::Object(object) => {
-                    let first = receivers
-                        .get(object)
-                        .and_then(|receivers| receivers.first());
-                    first
-                        .into_iter()
-                        .for_each(|first| groups.join(field, first));
-                }
-                Source::Unknown => {}
-            }
+        let others = sources.iter().filter_map(|source| match source {
+            Source::Class(class) => Some(class),
+            Source::Object(object) => receivers.get(object)?.first().copied(),
+            Source::Unknown => None,
+        });
+        for other in others {
+            let [own, other] =
+                [field, other].map(|class| *ids.entry(class).or_insert_with(|| sets.new_set()));
+            sets.union(own, other);
         }
     }
 
-    let ids: Vec<(LockClass, u32)> = groups
-        .ids
-        .iter()
-        .map(|(class, id)| ((*class).clone(), *id))
-        .collect();
     ids.into_iter()
-        .map(|(class, id)| (class, groups.root(id)))
+        .map(|(class, id)| (class.clone(), sets.find(id)))
         .collect()
-}
-
-/// A union-find structure over lock classes.
-#[derive(Default)]
-struct Groups<'a> {
-    ids: HashMap<&'a LockClass, u32>,
-    parents: Vec<u32>,
-}
-
-impl<'a> Groups<'a> {
-    fn id(&mut self, class: &'a LockClass) -> u32 {
-        let new = crate::base::ids::position(self.parents.len());
-        let id = *self.ids.entry(class).or_insert(new);
-        if id == new {
-            self.parents.push(new);
-        }
-        id
-    }
-
-    fn root(&mut self, mut id: u32) -> u32 {
-        while self.parents[id as usize] != id {
-            let above = self.parents[self.parents[id as usize] as usize];
-            self.parents[id as usize] = above;
-            id = above;
-        }
-        id
-    }
-
-    fn join(&mut self, first: &'a LockClass, second: &'a LockClass) {
-        let ids = (self.id(first), self.id(second));
-        let (first, second) = (self.root(ids.0), self.root(ids.1));
-        self.parents[first.max(second) as usize] = first.min(second);
-    }
 }

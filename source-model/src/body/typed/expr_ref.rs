@@ -135,14 +135,21 @@ impl<'b> ExprRef<'b> {
 
     /// Returns the `let`, `match`, loop, closure or function to which a pattern belongs.
     pub(crate) fn declaration(self) -> Self {
-        let is_owner = |outer: &Self| !outer.is_pattern() && outer.kind() != NodeKind::Arm;
+        let is_owner = |outer: &Self| {
+            !outer.is_pattern() && !matches!(outer.kind(), NodeKind::Arm | NodeKind::Disabled)
+        };
         self.ancestors().find(is_owner).unwrap_or(self)
     }
 
     /// Returns the variables of which this node is the [`Self::declaration`].
     pub(crate) fn declared(self) -> impl Iterator<Item = Self> {
+        // A capitalised name looks like a constant, but may be a variable too.
+        let may_bind = |node: &Self| {
+            node.kind() == NodeKind::Binding
+                || node.is_pattern() && node.segments().len() == 1 && node.child(0).is_none()
+        };
         self.descendants()
-            .filter(move |inner| inner.kind() == NodeKind::Binding && inner.declaration() == self)
+            .filter(move |inner| may_bind(inner) && inner.declaration() == self)
     }
 
     /// Returns the initialiser of a `Variable` that was declared as `let name = ..;`.

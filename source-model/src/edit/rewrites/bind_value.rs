@@ -210,7 +210,11 @@ impl<'a> Operand<'a> {
         let site = self.site;
         if let Usage::Head(construct) | Usage::Repeated(construct, _) = usage
             && let (NodeKind::Matches, Some(block)) = (self.parent.kind(), construct.child(1))
-            && let [only] = Vec::from_iter(self.parent.declared())[..]
+            && let [only] = Vec::from_iter(
+                self.parent
+                    .declared()
+                    .filter(|name| name.kind() == NodeKind::Binding),
+            )[..]
             && only.ident().starts_with(char::is_lowercase)
             && !site.source(only.range()).contains("r#")
         {

@@ -67,8 +67,10 @@ impl<'a> Site<'a> {
 
     /// Returns the innermost block, statement or expression around `target`.
     pub(super) fn node_at(&self, target: TextRange) -> Option<ExprRef<'_>> {
-        // The range of an arm leaves out its guard.
-        let is_code = |node: ExprRef<'_>| !node.is_pattern() && node.kind() != NodeKind::Arm;
+        // The range of an arm leaves out its guard, and a pattern has that of the code around it.
+        let is_code = |node: ExprRef<'_>| {
+            !node.is_pattern() && !matches!(node.kind(), NodeKind::Arm | NodeKind::Literal)
+        };
         let path = std::iter::successors(Some(self.body.root()), |outer| {
             outer
                 .nearest_below(is_code)
@@ -82,7 +84,10 @@ impl<'a> Site<'a> {
         let is_expanded = self.expansions().iter().any(|call| call.contains(target));
         self.node_at(target)
             .filter(|node| {
-                !is_expanded && outwards(*node).all(|outer| outer.macro_name().is_none())
+                !is_expanded
+                    && outwards(*node).all(|outer| {
+                        outer.macro_name().is_none() || *outer.detail() == Detail::Repeat
+                    })
             })
             .ok_or(Refusal::InMacro)
     }
@@ -157,7 +162,12 @@ impl<'a> Site<'a> {
             return root.static_id.is_some();
         }
         let def = &self.data.def;
+        let is_namesake = |other: ExprRef<'_>| {
+            other != binding && other.id < root.id && other.ident() == binding.ident()
+        };
         match &def.self_param {
+            // Another build may have a `let` that shadows the parameter.
+            _ if self.variables().any(is_namesake) => false,
             Some(receiver) if binding.ident() == "self" => receiver.by_ref && !receiver.mutable,
             _ => def.params.iter().any(|param| {
                 matches!(param.ty, TypeRef::Ref(_, Pointer::Shared))
