@@ -74,8 +74,13 @@ pub mod internal {
     pub use crate::analysis::call_graph::{CallGraph, CallSite, Follow};
     pub use crate::analysis::cuts::{CallBudget, MAX_CALL_DEPTH, count_cut, cuts_note, may_go_on};
     pub use crate::analysis::declarations::{allows_lint, attribute_args};
+    pub use crate::analysis::feasibility::{
+        Feasibility, PathCondition, best_path, feasibility, node_at, path_conditions,
+        runs_another_impl,
+    };
+    pub use crate::analysis::objects::{Sameness, sameness, written_class};
     pub use crate::analysis::suspended_conditions::query_without;
-    pub use crate::analysis::threads::activity;
+    pub use crate::analysis::threads::{activity, is_near_root};
     pub use crate::analysis::typed::facts::{NodeFacts, Type};
     pub use crate::analysis::typed::node_around;
     pub use crate::analysis::value_flow::library::{is_store, is_unwrap, is_view, polls_arguments};

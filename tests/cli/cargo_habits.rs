@@ -44,7 +44,7 @@ fn flags_select_targets() {
     }
     run(&scratch, "--bin y").assert_exit(2, "`--bin=y` matches no target");
     run(&scratch, "-j 0").assert_exit(2, "other than 0");
-    run(&scratch, "-vv").assert_exit(0, "x-c.rs of `sample`");
+    run(&scratch, "-vv").assert_exit(1, "x-c.rs of `sample`");
     run(&scratch, "--lib --frozen --also-check").assert_exit(101, "lock file");
     run(&scratch, "--lib --also-check").assert_exit(1, "Finished");
 }

@@ -259,6 +259,7 @@ fn joined(mut members: Vec<Finding>) -> Finding {
         (
             Reverse(finding.level),
             finding.certainty.clone(),
+            finding.steps.iter().any(Step::queues_readers),
             finding.steps.len(),
         )
     };

@@ -3,17 +3,18 @@
 use std::collections::BTreeMap;
 
 use interlock_lockgraph::LockGraph;
-use interlock_source::Workspace;
-use interlock_source::internal::cuts_note;
+use interlock_source::internal::{cuts_note, node_at, written_class};
+use interlock_source::{Node, Trees, Workspace};
 use rayon::prelude::*;
 use sha2::{Digest, Sha256};
 
+use crate::driver::remoteness::cap_if_remote;
 use crate::driver::{causes, limits, suppressions};
 use crate::findings::identity::identity_with;
 use crate::findings::levels::set_level;
 use crate::recorded::Joined;
 use crate::rules::RULES;
-use crate::{Config, Finding, Level, LintContext, Report, Step};
+use crate::{Certainty, Config, Finding, Level, LintContext, Report, Step};
 
 /// Runs all enabled lints and returns their findings, merged by cause.
 #[must_use]
@@ -47,6 +48,11 @@ pub fn join_places(workspace: &Workspace, mut report: Report) -> Report {
     sort(&mut report.findings);
     set_fingerprints(report.findings.iter_mut());
     set_fingerprints(report.suppressed.iter_mut().map(|(finding, _)| finding));
+    let trees = workspace.trees();
+    report
+        .findings
+        .iter_mut()
+        .for_each(|finding| use_written_names(&trees, finding));
     report.coverage = workspace.coverage().clone();
     report.coverage.notes.extend(notes);
     report.coverage.notes.extend(cuts_note(workspace));
@@ -85,8 +91,9 @@ pub fn run_joined(
         findings
     });
     let findings: Vec<Finding> = interlock_source::in_pool(|| found.collect());
+    let trees = workspace.trees();
     let reported = findings.into_iter().map(|finding| {
-        let finding = set_level(finding, config)
+        let finding = set_level(cap_if_remote(&trees, config, finding), config)
             .with_primary_step()
             .without_redundant_macro_steps();
         demote_if_unused(workspace, finding)
@@ -98,6 +105,44 @@ pub fn run_joined(
     }
     sort(&mut findings);
     suppressions::apply(workspace, config, findings)
+}
+
+/// Calls each lock by a field that the finding's code uses. `locks` keeps the name by which
+/// baselines and audits know it.
+fn use_written_names(trees: &Trees<'_>, finding: &mut Finding) {
+    let written = |step: &Step| written_class(trees.workspace(), step.place.span);
+    if !finding.steps.iter().any(|step| written(step).is_some()) {
+        return;
+    }
+
+    let mut names = BTreeMap::new();
+    for step in finding
+        .story()
+        .0
+        .into_iter()
+        .filter(|step| finding.raised_by.as_ref() != Some(step))
+    {
+        if let Some(acquisition) =
+            node_at(trees, step.item(), step.place.span).and_then(Node::acquisition)
+        {
+            names
+                .entry(&acquisition.lock.class)
+                .or_insert_with(|| written(step));
+        }
+    }
+    for (class, name) in names
+        .into_iter()
+        .filter_map(|(class, name)| Some((class, name?)))
+    {
+        for text in finding
+            .steps
+            .iter_mut()
+            .map(|step| &mut step.message)
+            .chain([&mut finding.message])
+        {
+            *text = text.replace(&format!("`{class}`"), &format!("`{name}`"));
+        }
+    }
 }
 
 /// The lints whose bug needs only one thread, so that it also hangs or fails in a test.
@@ -141,7 +186,15 @@ pub(crate) fn reason_if_unused(workspace: &Workspace, finding: &Finding) -> Opti
         .iter()
         .filter_map(|lock| Some(lock.trim_end_matches("[]").rsplit_once("::")?.0));
 
-    if is_single_threaded {
+    let is_library = || workspace.owner_of(finding.primary.span.file).kind == "lib";
+    if is_single_threaded
+        && finding.certainty == Certainty::Derived
+        && !finding.locks.is_empty()
+        && is_library()
+    {
+        // The first caller of a library will hang, wherever it is.
+        None
+    } else if is_single_threaded {
         let owner = owners.find(|owner| workspace.is_made_by_nobody(owner));
         let unmade = owner.map(|owner| format!("nobody in this workspace makes a `{owner}`"));
         unmade.or_else(|| {

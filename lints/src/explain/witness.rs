@@ -12,8 +12,8 @@
 //! | cut off | the search reached its limit | none |
 //! | not searched | no program describes the finding. The reason is given | none |
 //!
-//! A witness explains a finding and never raises its level or certainty. It takes from the finding
-//! that the parties lock the same objects and run at the same time. If that assumption is wrong,
+//! A witness explains a finding and never raises its level or certainty. Its "if" has the
+//! finding's assumption, the meeting of the parties, and the tests on their paths. If one is wrong,
 //! the witness is wrong too. A finding that lists further places is never lowered, because only the
 //! first is searched. With `--each-feature`, only findings of the first build are searched.
 //!
@@ -58,9 +58,10 @@ mod parties;
 mod waits;
 
 use std::cell::OnceCell;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use interlock_source::Workspace;
+use interlock_source::internal::{node_at, path_conditions};
+use interlock_source::{Trees, Workspace};
 
 use self::builder::ProgramBuilder;
 use self::parties::Facts;
@@ -70,7 +71,7 @@ use crate::rules::{
     guard_held_over_blocking_wait, lock_order_inversion, lost_wakeup, recursive_read,
     reentrant_lock, wait_cycle,
 };
-use crate::{Finding, Level, Place, Report, Step};
+use crate::{Certainty, Finding, Level, Place, Report, Step};
 
 /// The maximum number of states that the search for one witness visits.
 const MAX_STATES: usize = 50_000;
@@ -100,7 +101,7 @@ pub struct FindingWitness {
     pub steps: Vec<WitnessStep>,
     /// The number of states that the search visited.
     pub n_states: usize,
-    /// The circumstances that the program takes for granted, besides the finding's assumption.
+    /// The circumstances that the program takes for granted.
     pub assumptions: Vec<String>,
 }
 
@@ -211,6 +212,11 @@ pub fn run_witnesses(workspace: &Workspace, report: &mut Report) -> FindingWitne
             builder.assume("no other branch of the `select!` ends the wait");
         }
 
+        if let Ok(builder) = &mut staged {
+            for condition in ignored_conditions(&trees, finding) {
+                builder.assume(condition);
+            }
+        }
         let witness = witness(finding, staged);
         if matches!(witness.verdict, WitnessVerdict::CannotGetStuck(_)) {
             finding.level = finding.level.min(Level::Note);
@@ -223,6 +229,41 @@ pub fn run_witnesses(workspace: &Workspace, report: &mut Report) -> FindingWitne
     let note = counts(&witnesses, report.findings.len());
     report.coverage.notes.push(note);
     witnesses
+}
+
+/// Returns the conditions of a finding that its program leaves out.
+fn ignored_conditions(trees: &Trees<'_>, finding: &Finding) -> Vec<String> {
+    let mut conditions = Vec::new();
+    // The program of two objects of one class states this assumption in its own terms.
+    let is_of_two_objects = *finding.lint == lock_order_inversion::LINT && finding.locks.len() == 1;
+    if let Certainty::Assumed(assumption) = &finding.certainty
+        && !is_of_two_objects
+    {
+        conditions.push(assumption.clone());
+    }
+    if finding.threads().len() > 1 {
+        conditions.push("the parties run at once on the same objects".to_owned());
+    }
+
+    let nodes = finding
+        .story()
+        .0
+        .into_iter()
+        .filter_map(|step| node_at(trees, step.item(), step.place.span));
+    let tests = nodes
+        .flat_map(path_conditions)
+        .map(|test| test.value.span());
+    let lines = BTreeSet::from_iter(tests.map(|test| {
+        (
+            &trees.workspace().file(test.file).path,
+            test.range.start.line,
+        )
+    }));
+    conditions.extend(lines.first().map(|(file, line)| match lines.len() - 1 {
+        0 => format!("the test at {file}:{line} leads this way"),
+        n_more => format!("the test at {file}:{line} and {n_more} more lead this way"),
+    }));
+    conditions
 }
 
 /// Runs a finding's program. The program covers only the location that the finding explains, so it

@@ -3,13 +3,16 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use interlock_lockgraph::LockGraph;
-use interlock_source::internal::node_around;
+use interlock_source::internal::{
+    Feasibility, Sameness, best_path, derivation, node_around, node_at, sameness,
+};
 use interlock_source::{
     Acquisition, Aliasing, Assumption, Body, BodyId, ChainStep, Effect, Held, KeyComparisons,
-    LockClass, Mode, Node, NodeKind, Point, Projection, Span, TextRange, Trees, Wait, Workspace,
+    LockClass, LockFamily, Mode, Node, NodeKind, Point, Projection, Span, TextRange, Trees, Wait,
+    Workspace,
 };
 
-use crate::{Certainty, Config, Level};
+use crate::{Certainty, Config, Finding, Level};
 
 /// The maximum length of a call chain that includes an assumed call target. A finding with a longer
 /// chain is only a note.
@@ -47,6 +50,12 @@ pub(crate) struct Reentry<'a> {
     /// `true` if the function that makes the second acquisition first read-locks the same lock, and
     /// may return in between.
     pub(crate) reads_first: bool,
+    /// The variant that the path needs, if nothing in the workspace builds it.
+    pub(crate) unbuilt: Option<&'static str>,
+    /// `true` if the lock is the result of a call with arguments, such as `cache.get(id)`.
+    pub(crate) is_looked_up: bool,
+    /// `true` if a method of the guarded data itself drops the value that locks again.
+    pub(crate) drops_guarded_data: bool,
     /// `true` if a run has shown the two acquisitions.
     pub(crate) is_recorded: bool,
 }
@@ -115,35 +124,19 @@ impl LintContext<'_> {
                     let same = self
                         .same_lock(held, effect)
                         .filter(|_| !self.are_two_elements(&mut comparisons, body, held, effect));
-                    if let Some(mut doubts) = same.filter(|_| seen.insert(places)) {
-                        *n_own += usize::from(is_own);
+                    let Some(doubts) = same.filter(|_| seen.insert(places)) else {
+                        continue;
+                    };
+                    *n_own += usize::from(is_own);
+                    if let Some(mut reentry) =
+                        Reentry::on_best_path(&trees, (body, point), held, effect, doubts)
+                    {
                         ends.iter()
                             .for_each(|end| *n_pairs.entry(*end).or_default() += 1);
-
-                        doubts.extend(
-                            self.workspace
-                                .assumed_branch(body, effect)
-                                .map(ToOwned::to_owned),
-                        );
-                        let n_assumptions = doubts.len();
-                        let certainty = doubts
-                            .into_iter()
-                            .next()
-                            .map_or(Certainty::Derived, Certainty::Assumed);
-                        let reads_first = effects
+                        reentry.reads_first = effects
                             .iter()
                             .any(|other| returns_after_read(&trees, other, effect));
-                        let (around, effect) = (&point.held[..], effect.clone());
-                        found.push(Reentry {
-                            body,
-                            held,
-                            around,
-                            effect,
-                            certainty,
-                            n_assumptions,
-                            reads_first,
-                            is_recorded: false,
-                        });
+                        found.push(reentry);
                     }
                 }
             }
@@ -168,6 +161,25 @@ impl LintContext<'_> {
                 .compares(first.span, second.span)
     }
 
+    /// Like [`Self::same_lock`], for two locks of one class whose access paths do not meet.
+    fn untraced_lock(&self, held: &Held, effect: &Effect) -> Option<Vec<String>> {
+        let guard = &held.acquisition;
+        let is_only_doubt = held.must
+            && effect.assumed.is_none()
+            && !matches!(guard.family, LockFamily::Cell | LockFamily::Semaphore);
+        let doubt = format!(
+            "both acquisitions of `{}` lock one object",
+            guard.lock.class
+        );
+        match is_only_doubt.then(|| sameness(self.workspace, held, effect))? {
+            Sameness::Different => None,
+            // The lints on maps show a finding with any number of doubts.
+            Sameness::Doubtful => (guard.family != LockFamily::Map)
+                .then(|| vec![doubt, "the code does not mean a second object".to_owned()]),
+            Sameness::Likely => Some(vec![doubt]),
+        }
+    }
+
     /// Returns the assumptions under which two acquisitions lock the same object, or `None` if they
     /// lock different objects.
     fn same_lock(&self, held: &Held, effect: &Effect) -> Option<Vec<String>> {
@@ -185,13 +197,14 @@ impl LintContext<'_> {
             return Some(vec![Assumption::Dropped.text().to_owned()]);
         }
 
-        let (Some(path), Some(other)) = (&first.path, &second.path) else {
-            return None;
-        };
-        let meeting = if path == other {
-            Aliasing::Certain
+        let is_equal = first.path.is_some() && first.path == second.path;
+        let meeting = if is_equal {
+            Some(Aliasing::Certain)
         } else {
-            self.workspace.meeting(first, second)?
+            self.workspace.meeting(first, second)
+        };
+        let Some((path, meeting)) = first.path.as_ref().zip(meeting) else {
+            return self.untraced_lock(held, effect);
         };
 
         // An acquisition in a loop that keeps its guards locks a different element in each
@@ -269,14 +282,99 @@ pub(crate) fn is_dropped_by_callee(effect: &Effect) -> bool {
             .is_some_and(|call| !call.callee.ends_with("::drop"))
 }
 
+fn drops_guarded_data(held: &Held, effect: &Effect) -> bool {
+    let [method, drop, rest @ ..] = &effect.chain[..] else {
+        return false;
+    };
+    let owner = method.callee.rsplit_once("::").map(|(owner, _)| owner);
+    effect.assumed == Some(Assumption::Dropped)
+        && owner == held.acquisition.guarded.as_deref()
+        && drop.callee.ends_with("::drop")
+        && rest.len() <= MAX_ASSUMED_CHAIN
+}
+
 /// Returns `true` if at least one of the two acquisitions is exclusive.
 pub(crate) fn exclusive_on_either_side(first: &Acquisition, second: &Acquisition) -> bool {
     first.mode == Mode::Exclusive || second.mode == Mode::Exclusive
 }
 
-impl Reentry<'_> {
+impl Finding {
+    /// Lowers a finding whose path needs a variant that only another workspace could build.
+    pub(crate) fn needing(self, unbuilt: Option<&str>) -> Finding {
+        match unbuilt {
+            Some(variant) => self.capped(
+                Level::Note,
+                &format!("nothing in this workspace builds `{variant}`"),
+            ),
+            None => self,
+        }
+    }
+}
+
+impl<'a> Reentry<'a> {
     /// The reason for a [`Self::level`] below `Deny`.
     pub(crate) const DOUBT: &'static str = "the two acquisitions are likely of different objects";
+
+    /// Returns the re-entry on the best path to the lock of `effect`, or `None` if none can run.
+    fn on_best_path(
+        trees: &Trees<'_>,
+        (body, point): (&'a Body, &'a Point),
+        held: &'a Held,
+        effect: &Effect,
+        mut doubts: Vec<String>,
+    ) -> Option<Reentry<'a>> {
+        let workspace = trees.workspace();
+        let (verdict, path) = best_path(trees, held, effect);
+        doubts.extend(
+            workspace
+                .assumption_of(&path)
+                .filter(|_| effect.assumed.is_none()),
+        );
+        doubts.extend(workspace.assumed_branch(body, &path).map(ToOwned::to_owned));
+        // An undecided condition keeps a finding from `deny`, but never makes it a note.
+        let (n_assumptions, mut unbuilt) = (doubts.len(), None);
+        doubts.truncate(1);
+        match verdict {
+            Feasibility::Impossible => return None,
+            Feasibility::Unbuilt(variant) => unbuilt = Some(variant),
+            Feasibility::Undecided(condition) => doubts.push(condition),
+            Feasibility::Possible => {}
+        }
+
+        let last = path
+            .acquisition
+            .lock
+            .path
+            .as_ref()
+            .and_then(|path| path.projections.last());
+        let has_no_key = |name: &str| {
+            let mut steps = node_at(trees, &path.item, path.acquisition.span)
+                .into_iter()
+                .flat_map(derivation);
+            steps.any(|call| {
+                call.kind() == NodeKind::MethodCall
+                    && call.name() == name
+                    && call.args().next().is_none()
+            })
+        };
+        Some(Reentry {
+            body,
+            held,
+            around: &point.held,
+            certainty: if doubts.is_empty() {
+                Certainty::Derived
+            } else {
+                Certainty::Assumed(doubts.join(", and "))
+            },
+            n_assumptions,
+            reads_first: false,
+            unbuilt,
+            is_looked_up: matches!(last, Some(Projection::Call(name)) if !has_no_key(name)),
+            drops_guarded_data: drops_guarded_data(held, &path),
+            is_recorded: false,
+            effect: path,
+        })
+    }
 
     /// Returns the highest level for a finding about this repeated acquisition.
     ///
@@ -289,15 +387,11 @@ impl Reentry<'_> {
         }
         let path = self.effect.acquisition.lock.path.as_ref();
         let is_open = path.is_some_and(|path| !path.is_exact());
-        let last = path.and_then(|path| path.projections.last());
-        // Two calls of a lookup such as `cache.get(id)` have one path, but mostly different keys.
-        let is_looked_up = matches!(last, Some(Projection::Call(_)));
         let are_calls = !self.held.chain.is_empty() && !self.effect.chain.is_empty();
         let is_far = self.effect.assumed.is_some() && self.effect.chain.len() > MAX_ASSUMED_CHAIN;
-        if is_far
-            || is_dropped_by_callee(&self.effect)
+        if (is_far || is_dropped_by_callee(&self.effect)) && !self.drops_guarded_data
             || self.n_assumptions > 1
-            || is_looked_up
+            || self.is_looked_up
             || (is_open && are_calls)
         {
             Level::Note

@@ -18,6 +18,8 @@ pub(crate) const N_NEAR_CALLS: usize = 2;
 pub(crate) struct Gap<'t> {
     /// The first node, or the call that leads to it in the function that runs both.
     pub(crate) start: Node<'t>,
+    /// The same for the last node.
+    pub(crate) end: Node<'t>,
     pub(crate) code: Vec<Node<'t>>,
     /// The bodies that the calls in `code` run.
     callees: Vec<BodyId>,
@@ -85,6 +87,7 @@ pub(crate) fn gaps<'t>(trees: &'t Trees<'_>, first: Node<'t>, last: Node<'t>) ->
             .explore(&called, |caller| with_callees(workspace, caller));
         Some(Gap {
             start,
+            end,
             code,
             callees,
         })

@@ -27,14 +27,15 @@
 //! and lists the other locations that close one, 24 of them in full.
 
 mod fit;
+mod flags;
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use interlock_lockgraph::{LockGraph, Witness, Witnesses};
-use interlock_source::internal::{activity, count_cut};
+use interlock_source::internal::{Feasibility, activity, best_path, count_cut};
 use interlock_source::{
-    AccessPath, Assumption, LockClass, LockRef, Mode, Name, Overlap, PointKind, Root, Span, Wait,
-    Workspace,
+    AccessPath, Assumption, LockClass, LockRef, Mode, Name, Overlap, PointKind, Root, Span, Trees,
+    Wait, Workspace,
 };
 
 pub(crate) use self::fit::{Conditions, Meeting, SAME_OBJECTS};
@@ -137,11 +138,21 @@ pub(crate) fn cycles(context: &LintContext<'_>, without: &Excluded) -> Vec<Deadl
     }
 
     let mut witnesses = graph.witnesses(workspace, &pairs);
+    let (trees, mut undecided) = (workspace.trees(), BTreeMap::new());
     for Witnesses { kept, n_more, .. } in witnesses.values_mut() {
         let first = kept
             .first()
             .map(|witness| witness.acquired.acquisition.span);
         kept.retain(|witness| !without.has(witness) && !has_unshared_lock(workspace, witness));
+        kept.retain_mut(|witness| {
+            let verdict;
+            (verdict, witness.acquired) = best_path(&trees, &witness.held, &witness.acquired);
+            if let Feasibility::Undecided(condition) = &verdict {
+                undecided.insert(ends(witness), condition.clone());
+            }
+            matches!(verdict, Feasibility::Undecided(_) | Feasibility::Possible)
+        });
+        kept.sort_by_key(|witness| undecided.contains_key(&ends(witness)));
         if let Some(at) = first.filter(|_| kept.is_empty() && *n_more > 0) {
             count_cut(workspace, "the threads of a lock cycle", at);
         }
@@ -155,6 +166,8 @@ pub(crate) fn cycles(context: &LintContext<'_>, without: &Excluded) -> Vec<Deadl
         workspace,
         holders: ObjectOrigins::of(workspace),
         writers: writers(workspace, &classes),
+        trees,
+        undecided,
     };
     let none = Witnesses::default();
     let links = |cycle: &[usize]| -> Vec<&Witnesses> {
@@ -265,16 +278,32 @@ struct Search<'a> {
     workspace: &'a Workspace,
     holders: ObjectOrigins<'a>,
     writers: BTreeMap<&'a LockClass, Writer>,
+    trees: Trees<'a>,
+    /// The condition that the path of a witness needs, by its [`ends`].
+    undecided: BTreeMap<[Span; 2], String>,
+}
+
+/// Returns the call under a witness's guard, and the acquisition that it leads to.
+fn ends(witness: &Witness) -> [Span; 2] {
+    [
+        witness.acquired.begins_at(),
+        witness.acquired.acquisition.span,
+    ]
 }
 
 impl Search<'_> {
     /// Builds the cycle from the most certain code location for each edge, if it can deadlock. A
     /// cycle in which a reader blocks a reader also needs a queued writer. Such a cycle is accepted
-    /// only if it needs no other assumption.
+    /// only if it assumes no more than that two threads meet at one element.
     fn cycle(&self, links: &[&Witnesses]) -> Option<DeadlockCycle> {
         let excludes = |fit: Fit| matches!(fit, Fit::Perhaps(_) | Fit::Surely);
         if let Some(chosen) = self
             .choose(links, |fit| fit == Fit::Surely)
+            .or_else(|| {
+                self.choose(links, |fit| {
+                    matches!(fit, Fit::Surely | Fit::Perhaps(SAME_OBJECTS))
+                })
+            })
             .or_else(|| self.choose(links, excludes))
         {
             let cycle = self.build_cycle(links, &chosen, excludes);
@@ -285,12 +314,15 @@ impl Search<'_> {
         }
         let chosen = self.choose(links, |fit| fit >= Fit::BehindWriter)?;
         let cycle = self.build_cycle(links, &chosen, |fit| fit >= Fit::BehindWriter);
-        let n_writers = cycle
-            .links
-            .iter()
-            .filter(|link| link.writer.is_some())
-            .count();
-        (n_writers == 1 && cycle.certainty == Certainty::Derived).then_some(cycle)
+        let has_one_root = |witness: &&Witness| {
+            let [held, wanted] = [&witness.held.acquisition, &witness.acquired.acquisition]
+                .map(|own| own.lock.path.as_ref().map(|path| &path.root));
+            held.is_some() && held == wanted
+        };
+        let is_through_element = cycle.certainty == Certainty::Assumed(SAME_OBJECTS.to_owned())
+            && chosen.iter().all(has_one_root)
+            && !cycle.is_unlikely;
+        (cycle.certainty == Certainty::Derived || is_through_element).then_some(cycle)
     }
 
     /// Computes [`DeadlockCycle::likelier`] for a cycle of two threads.
@@ -342,10 +374,15 @@ impl Search<'_> {
         // A closure or future passed to external code may run on any thread, and is often passed
         // for that purpose.
         let is_given = |witness: &Witness| self.workspace.is_passed_to_external_code(witness.body);
+        // Two functions that each lock both themselves are worth mending before they meet.
+        let is_plain = certainty == Certainty::Assumed(RUN_CONCURRENTLY.to_owned())
+            && chosen.iter().all(|witness| {
+                witness.acquired.chain.is_empty() && self.workspace.is_seen_to_run(witness.body)
+            });
         let run_together = |one: &Witness, other: &Witness| match self.concurrency(one, other) {
             Fit::Surely => true,
             Fit::Perhaps(TWO_RUNS) => certainty == Certainty::Assumed(TWO_RUNS.to_owned()),
-            Fit::Perhaps(RUN_CONCURRENTLY) => is_given(one) || is_given(other),
+            Fit::Perhaps(RUN_CONCURRENTLY) => is_given(one) || is_given(other) || is_plain,
             _ => false,
         };
         let are_concurrent = (0..chosen.len()).all(|at| {
@@ -410,6 +447,7 @@ impl Search<'_> {
             _ => false,
         };
         match witness.acquired.assumed {
+            _ if self.undecided.contains_key(&ends(witness)) && !has_one_owner(witness) => true,
             Some(Assumption::TraitDispatch) => true,
             Some(Assumption::Dropped) => {
                 !has_one_owner(witness) || is_dropped_by_callee(&witness.acquired)
@@ -495,7 +533,9 @@ impl Search<'_> {
         let assumed = |witness: &&Witness| {
             let of_held = witness.held.acquisition.assumption();
             let of_acquired = self.workspace.assumption_of(&witness.acquired);
-            of_acquired.or(of_held.map(|assumption| assumption.text().to_owned()))
+            of_acquired
+                .or(of_held.map(|assumption| assumption.text().to_owned()))
+                .or_else(|| self.undecided.get(&ends(witness)).cloned())
         };
         if let Some(assumption) = chosen.iter().find_map(assumed) {
             return Certainty::Assumed(assumption);

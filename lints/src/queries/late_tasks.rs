@@ -1,7 +1,7 @@
 //! Finds tasks that may not listen yet when a `notify_waiters` that is never repeated arrives.
 
 use interlock_source::internal::NodeFacts;
-use interlock_source::{Node, NodeKind, Trees};
+use interlock_source::{Node, NodeKind, Origin, Primitive, Trees};
 
 use crate::queries::calls::{callers, owner_and_name};
 use crate::queries::conditions::{accesses, changes_before, spawns_of};
@@ -38,7 +38,11 @@ pub(crate) fn late_spawn<'t>(
     let is_recorded = changes
         .iter()
         .any(|change| reads.iter().any(|read| read.meets(trees, change)));
-    let is_forced = mentions(notifier.scope(), &["abort", "cancel"]);
+    let on_handle = trees.operations_on(&[Origin::Made(spawn.id(), Primitive::Task)]);
+    let is_forced = on_handle
+        .iter()
+        .any(|operation| operation.name.starts_with("abort"))
+        || mentions(notifier.scope(), &["abort", "cancel"]);
     (!is_recorded && !is_forced).then(|| {
         (
             spawn,

@@ -196,8 +196,7 @@ impl<'a> Opponents<'a> {
         }
     }
 
-    /// Returns `true` if any code write-locks this lock class, or a local or parameter of the same
-    /// lock type.
+    /// Returns `true` if any code write-locks a local or parameter that may be this lock.
     pub(crate) fn may_write(&self, held: &Acquisition) -> bool {
         let waiters = self.waiters.get_or_init(|| Waiters::of(self.workspace));
         waiters
@@ -212,7 +211,7 @@ impl<'a> Opponents<'a> {
                 );
                 let is_alike = is_variable
                     && (other.lock_type, other.guarded) == (held.lock_type, held.guarded);
-                other.mode == Mode::Exclusive && (other.lock.class == held.lock.class || is_alike)
+                other.mode == Mode::Exclusive && is_alike
             })
     }
 

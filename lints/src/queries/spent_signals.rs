@@ -5,6 +5,7 @@ use interlock_source::{LockClass, Node, NodeKind, Operation, Origin, Trees};
 
 use crate::queries::calls::{call_chains, direct_chains, owner_and_name};
 use crate::queries::looping_tasks::{LoopingTask, exits};
+use crate::queries::stop_signals::is_behind_read;
 
 /// Returns a call that starts `task` after `request`, on the same object and with the same signal.
 pub(crate) fn start_after<'t>(
@@ -27,7 +28,14 @@ pub(crate) fn start_after<'t>(
         .find_map(|chain| {
             let (start, inner) = chain.split_last()?;
             let mut ends = stops.iter().filter_map(|chain| chain.last());
-            ends.find(|stop| follows(**stop, *start))?;
+            // A function that both starts and stops its task follows itself in a loop.
+            let is_round =
+                |stop: Node<'_>| stop != *start || task.spawn.precedes(trees.node(request.node));
+            ends.find(|stop| {
+                is_round(**stop)
+                    && follows(**stop, *start)
+                    && !is_behind_read(trees, *start, request)
+            })?;
 
             let functions = inner.iter().filter_map(|call| call.ancestors().last());
             let code: Vec<Node<'_>> = functions.flat_map(Node::descendants).collect();
@@ -80,7 +88,6 @@ fn follows(stop: Node<'_>, start: Node<'_>) -> bool {
                 .is_some_and(|variable| !up.contains(variable))
             && exits(up).all(|exit| exit.kind() == NodeKind::Try)
     };
-    stop != start
-        && Object::of(started, &[]).as_ref() == Some(&object)
+    Object::of(started, &[]).as_ref() == Some(&object)
         && (stop.precedes(start) || stop.enclosing().any(goes_on))
 }

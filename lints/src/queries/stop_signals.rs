@@ -1,5 +1,6 @@
 //! Recognises the operations that ask a task to stop, look for that request, or wait for the end.
 
+use interlock_source::internal::{inputs, path_conditions};
 use interlock_source::{Node, NodeKind, Operation, Primitive, Trees};
 
 use crate::Finding;
@@ -66,6 +67,16 @@ pub(crate) fn is_read(operation: &Operation) -> bool {
         Primitive::Notify => operation.name == "notified",
         other => other == Primitive::Receiver,
     }
+}
+
+/// Returns `true` if a test of the signal that `request` sets decides whether `node` runs.
+pub(crate) fn is_behind_read(trees: &Trees<'_>, node: Node<'_>, request: &Operation) -> bool {
+    let tested = path_conditions(node)
+        .into_iter()
+        .flat_map(|condition| inputs(condition.value));
+    tested
+        .flat_map(|part| trees.operations_at(part))
+        .any(|read| is_read(read) && read.shares_object_with(request))
 }
 
 /// Returns `true` if the operation waits for the end of a task, or looks for it.

@@ -1,10 +1,10 @@
 //! Follows a value that a future has taken from a channel or queue, to an await at which dropping
 //! the future would lose it.
 
-use interlock_source::internal::{NodeFacts, dependent_uses, is_store};
+use interlock_source::internal::{NodeFacts, dependent_uses, is_store, polls_arguments};
 use interlock_source::{Node, NodeKind};
 
-use crate::queries::polled::{Reached, awaits};
+use crate::queries::polled::{Reached, awaits, bound_to};
 
 /// Returns an await at which only the future owns the value that `start` has taken.
 pub(crate) fn pause_with_value<'t>(start: &Reached<'t>, future: Node<'t>) -> Option<Node<'t>> {
@@ -16,6 +16,7 @@ pub(crate) fn pause_with_value<'t>(start: &Reached<'t>, future: Node<'t>) -> Opt
             return sends.then_some(future);
         }
 
+        let take = first_poll(take);
         let carriers = dependent_uses(take);
         let is_kept_before = |pause: Node<'t>| {
             let mut saves = carriers.iter().filter(|used| is_saved(**used, body));
@@ -93,4 +94,22 @@ fn is_saved(value: Node<'_>, body: Node<'_>) -> bool {
                 .is_none_or(|variable| !code.contains(variable))
         })
     })
+}
+
+/// Returns the first use of the variable that holds the future of `call`, or else `call`.
+fn first_poll(call: Node<'_>) -> Node<'_> {
+    let adapters = call.ancestors().take_while(|outer| {
+        matches!(
+            outer.kind(),
+            NodeKind::Call | NodeKind::Macro | NodeKind::MethodCall
+        ) && !polls_arguments(outer.name())
+            && outer.name() != "now_or_never"
+    });
+    let variable = bound_to(adapters.last().unwrap_or(call)).filter(|_| call.is_future());
+    let mut uses = variable.into_iter().flat_map(Node::uses);
+    uses.find(|used| {
+        used.enclosing()
+            .any(|outer| matches!(outer.kind(), NodeKind::Await | NodeKind::Select))
+    })
+    .unwrap_or(call)
 }

@@ -69,6 +69,9 @@ fn reentry(joined: &Joined<'_>, opponents: &Opponents<'_>, edge: &Edge<'_>) -> O
         certainty,
         n_assumptions: 0,
         reads_first: false,
+        drops_guarded_data: false,
+        unbuilt: None,
+        is_looked_up: false,
         is_recorded: true,
     };
 

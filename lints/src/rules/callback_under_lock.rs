@@ -67,7 +67,10 @@ const SETTER: &str = "a callback that calls this setter waits for its own caller
 pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
     let trees = context.workspace.trees();
     let sections = Sections::of(&trees);
-    let reentries = context.reentries(blocks).into_iter();
+    let reentries = context
+        .reentries(blocks)
+        .into_iter()
+        .filter(|again| again.level() > Level::Note || again.effect.assumed.is_some());
     let reentries = BTreeSet::from_iter(
         reentries.map(|again| (again.held.acquisition.span, again.effect.acquisition.span)),
     );

@@ -82,7 +82,7 @@ declare_lint! {
     /// ```
     ///
     /// ## Limits
-    /// Maps reached by different expressions count as different maps. See
+    /// Maps are told apart like the locks of `reentrant-lock`. See
     /// `dashmap-mutation-in-iteration` for changes during iteration and `guard-across-await` for
     /// references held across `.await`.
     pub(crate) static LINT = {
@@ -144,5 +144,6 @@ pub(crate) fn finding(reentry: &Reentry<'_>) -> Finding {
         .through(&reentry.effect.chain)
         .because(primary, waits)
         .about([class])
+        .needing(reentry.unbuilt)
         .with_help(help)
 }

@@ -82,5 +82,6 @@ pub(crate) fn finding(reentry: &Reentry<'_>) -> Finding {
         .through(&reentry.effect.chain)
         .because(primary, waits)
         .about([class])
+        .needing(reentry.unbuilt)
         .with_help("collect the keys first and change the map after the loop, or use `retain`")
 }

@@ -1,8 +1,10 @@
 //! `guard-across-await`: a blocking guard is live at a suspension point.
 
-use interlock_source::internal::{CallBudget, allows_lint};
+use interlock_source::internal::{
+    CallBudget, Feasibility, allows_lint, feasibility, runs_another_impl,
+};
 use interlock_source::{
-    Acquisition, Body, BodyId, BodyKind, ChainStep, Dispatch, Held, Point, PointKind, Span,
+    Acquisition, Body, BodyId, BodyKind, ChainStep, Dispatch, Held, Point, PointKind, Trees,
     Workspace,
 };
 
@@ -111,24 +113,16 @@ pub(crate) const ONLY_DELAYS: &str = "waits meanwhile, on a thread that the hold
 const STAYS_ON_THREAD: [&str; 2] = ["std::", "parking_lot::"];
 
 pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
-    let opponents = Opponents::of(context.workspace);
+    let (opponents, trees) = (Opponents::of(context.workspace), context.workspace.trees());
     for (body, point) in context.points() {
-        if !point
-            .held
-            .iter()
-            .any(|held| held.acquisition.blocking_guard)
-        {
-            continue;
-        }
-
-        let Some(parked) = parked(context.workspace, body, point) else {
-            continue;
-        };
         for held in point
             .held
             .iter()
             .filter(|held| held.acquisition.blocking_guard)
         {
+            let Some(parked) = parked(&trees, held, body, point) else {
+                continue;
+            };
             let (opponent, harm) = waiting(&opponents, context.workspace, (body, point), held);
             // A reentrant lock does not block its own thread, so only other threads wait.
             let is_doubtful = matches!(opponent, Opponent::Perhaps(_) | Opponent::OtherObject(_))
@@ -296,34 +290,20 @@ struct Parked {
     chain: Vec<ChainStep>,
     /// `true` if parking needs a full channel or a particular trait implementation.
     parks_rarely: bool,
+    feasibility: Feasibility,
 }
 
-fn parked(workspace: &Workspace, body: &Body, point: &Point) -> Option<Parked> {
+fn parked(trees: &Trees<'_>, held: &Held, body: &Body, point: &Point) -> Option<Parked> {
+    let budget = budget_at(trees.workspace(), point);
     match &point.kind {
-        PointKind::Await { at } => {
-            let parks_rarely =
-                only_awaits_channel_send(workspace, body, point, &budget_at(workspace, point));
-            Some(Parked {
-                place: place(*at, &body.item),
-                chain: Vec::new(),
-                parks_rarely,
-            })
-        }
-        PointKind::Call(call) if is_async(body) => {
-            let parked = |target: &BodyId| {
-                blocked_on(
-                    workspace,
-                    (body, point.span),
-                    *target,
-                    &budget_at(workspace, point),
-                )
-            };
-            let parks_rarely = call.dispatch == Dispatch::Trait
-                && !call.targets.iter().all(|one| parked(one).is_some());
-            call.targets.iter().find_map(parked).map(|parked| Parked {
-                parks_rarely,
-                ..parked
-            })
+        PointKind::Await { at } => Some(Parked {
+            place: place(*at, &body.item),
+            chain: Vec::new(),
+            parks_rarely: only_awaits_channel_send(trees.workspace(), body, point, &budget),
+            feasibility: Feasibility::Possible,
+        }),
+        PointKind::Call(_) if is_async(body) => {
+            blocked_on(trees, held, (body, point), &[], &budget)
         }
         _ => None,
     }
@@ -345,58 +325,91 @@ fn suspends(body: &Body) -> bool {
         .any(|point| matches!(point.kind, PointKind::Await { .. }))
 }
 
-/// Searches `target` and its callees for a `block_on`: a call that runs a future from a function
-/// without `await`.
+/// Searches the callees of `point`, to which `outer` leads, for a `block_on`: a call that runs a
+/// future from a function without `await`.
 fn blocked_on(
-    workspace: &Workspace,
-    (from, at): (&Body, Span),
-    target: BodyId,
+    trees: &Trees<'_>,
+    held: &Held,
+    (from, point): (&Body, &Point),
+    outer: &[ChainStep],
     budget: &CallBudget<'_>,
 ) -> Option<Parked> {
-    let callee = workspace.body(target);
-    // An `async fn` that suspends is reported at the point that awaits it.
-    if is_async(callee) && suspends(callee) {
+    let PointKind::Call(call) = &point.kind else {
+        return None;
+    };
+    let mut callees = Vec::from_iter(
+        call.targets
+            .iter()
+            .map(|target| trees.workspace().body(*target)),
+    );
+    let is_future = |callee: &&Body| is_async(callee) && suspends(callee);
+    // In the holder itself, a future is reported at the point that awaits it.
+    if !outer.is_empty() && callees.iter().any(is_future) {
+        let feasibility = feasibility(trees, held, outer, (&from.item, point.span));
+        return (feasibility > Feasibility::Impossible).then(|| Parked {
+            place: place(point.span, &from.item),
+            chain: outer.to_vec(),
+            parks_rarely: false,
+            feasibility,
+        });
+    }
+
+    let chain_to = |callee: &Body| {
+        [
+            outer,
+            &[ChainStep {
+                span: point.span,
+                item: from.item,
+                callee: callee.item,
+            }],
+        ]
+        .concat()
+    };
+    if callees.len() > 1 {
+        callees.retain(|callee| !runs_another_impl(trees, &chain_to(callee)));
+    }
+    let is_certain =
+        call.dispatch == Dispatch::Direct || callees.len() == 1 && call.targets.len() > 1;
+    if !outer.is_empty() && !is_certain {
         return None;
     }
-    let budget = budget.enter(target)?;
-    let step = ChainStep {
-        span: at,
-        item: from.item,
-        callee: callee.item,
-    };
-    callee.points.iter().find_map(|point| {
-        let PointKind::Call(call) = &point.kind else {
-            return None;
-        };
-        let runs_future = |target: &BodyId| {
-            let body = workspace.body(*target);
-            is_async(body) && suspends(body)
-        };
-        let mut found = if call.targets.iter().any(runs_future) {
-            Parked {
-                place: place(point.span, &callee.item),
-                chain: Vec::new(),
-                parks_rarely: false,
-            }
+
+    let best = |one: Parked, other: Parked| {
+        if other.feasibility > one.feasibility {
+            other
         } else {
-            let direct = call
-                .targets
-                .iter()
-                .filter(|_| call.dispatch == Dispatch::Direct);
-            direct
-                .map(|target| blocked_on(workspace, (callee, point.span), *target, &budget))
-                .next()??
-        };
-        found.chain.insert(0, step.clone());
-        Some(found)
+            one
+        }
+    };
+    let found = Vec::from_iter(
+        callees
+            .iter()
+            .filter(|callee| !is_future(callee))
+            .filter_map(|callee| {
+                let (budget, chain) = (budget.enter(callee.id)?, chain_to(callee));
+                callee
+                    .points
+                    .iter()
+                    .filter_map(|inner| blocked_on(trees, held, (callee, inner), &chain, &budget))
+                    .reduce(best)
+            }),
+    );
+    let parks_rarely = call.dispatch == Dispatch::Trait && found.len() < callees.len();
+    found.into_iter().reduce(best).map(|parked| Parked {
+        parks_rarely,
+        ..parked
     })
 }
 
 fn finding(body: &Body, held: &Held, parked: &Parked) -> Finding {
-    let certainty = if held.must {
-        Certainty::Derived
-    } else {
-        Certainty::Assumed("the guard is held on some of the paths to here".to_owned())
+    let (certainty, unbuilt) = match &parked.feasibility {
+        Feasibility::Unbuilt(variant) => (Certainty::Derived, Some(*variant)),
+        _ if !held.must => (
+            Certainty::Assumed("the guard is held on some of the paths to here".to_owned()),
+            None,
+        ),
+        Feasibility::Undecided(condition) => (Certainty::Assumed(condition.clone()), None),
+        _ => (Certainty::Derived, None),
     };
     let class = &held.acquisition.lock.class;
     let (message, step_message) = if parked.chain.is_empty() {
@@ -418,7 +431,8 @@ fn finding(body: &Body, held: &Held, parked: &Parked) -> Finding {
         .through_held(held)
         .through(&parked.chain)
         .because(parked.place.clone(), step_message)
-        .about([class]);
+        .about([class])
+        .needing(unbuilt);
     match &held.variable {
         Some(variable) => found.with_help(format!(
             "drop `{variable}` before the await, or end its block"

@@ -10,7 +10,7 @@ use crate::queries::looping_tasks::{LoopingTask, exits, is_race, looping_tasks};
 use crate::queries::polled::{Reached, reach};
 use crate::queries::spent_signals::start_after;
 use crate::queries::stop_signals::{
-    flag_written, is_on_signal, is_read, is_request, operations_below,
+    flag_written, is_behind_read, is_on_signal, is_read, is_request, operations_below,
 };
 use crate::queries::words::{WAKE_WORDS, has_word};
 use crate::{Certainty, Finding, Level, LintContext, Subject, declare_lint};
@@ -123,6 +123,7 @@ fn undone(trees: &Trees<'_>, task: &LoopingTask<'_>, request: &Operation) -> Opt
     let in_task = resets.iter().copied().find(|reset| {
         reset.name() == "store"
             && reset.precedes(task.main_loop)
+            && !(task.main_loop.contains(*reset) && is_behind_read(trees, *reset, request))
             && reset.body().id == task.main_loop.body().id
     });
     let reset = in_task.or_else(|| {
@@ -160,7 +161,11 @@ fn not_renewed<'t>(
         if is_fresh {
             return None;
         }
-        Some(gaps_with_signal(trees, request, task.spawn).first()?.start)
+        let mut gaps = gaps_with_signal(trees, request, task.spawn).into_iter();
+        Some(
+            gaps.find(|gap| !is_behind_read(trees, gap.end, request))?
+                .start,
+        )
     };
     let restart = directly().or_else(|| start_after(trees, task, request))?;
     let message = "this task is restarted with a stop signal that is still set, so it ends at once";

@@ -124,7 +124,12 @@ fn missed_broadcast(trees: &Trees<'_>, operation: &Operation) -> Option<Finding>
         // The future of an `async fn` only listens once it is polled.
         let is_lazy = listen.body().kind == BodyKind::AsyncFunction;
         let start = |call| poll_of(call).filter(|_| is_lazy).unwrap_or(call);
-        listens.extend(callers(trees, listen).map(start));
+        let is_retried = |call: &Node<'_>| is_timed(listen) && call.enclosing().any(Node::is_loop);
+        listens.extend(
+            callers(trees, listen)
+                .filter(|call| !is_retried(call))
+                .map(start),
+        );
     }
     let found = listens.into_iter().find_map(|listen| {
         let late = |notifier: &Node<'_>| late_listener(trees, listen, *notifier);
@@ -147,6 +152,24 @@ fn unstarted_listener(trees: &Trees<'_>, listen: Node<'_>, notifier: Node<'_>) -
     Some(finding.with_help("use a `watch` channel or a token, which keeps its state"))
 }
 
+/// Returns `true` if a timer ends the wait at `poll`.
+fn is_timed(poll: Node<'_>) -> bool {
+    let is_timer = |arm: Node<'_>| {
+        matches!(
+            arm.child(0).map(Node::name),
+            Some("sleep" | "sleep_until" | "tick")
+        )
+    };
+    poll.enclosing().any(is_timeout)
+        || branch_polling(poll).is_some_and(|arm| other_branches(arm).any(is_timer))
+}
+
+/// Returns `true` if `code` waits for the same notification as `listen`.
+fn listens_like(code: Node<'_>, listen: Node<'_>) -> bool {
+    code.own_descendants()
+        .any(|other| other.is_same_expression(listen))
+}
+
 /// Returns the last use of the variable that holds `future`.
 fn poll_of(future: Node<'_>) -> Option<Node<'_>> {
     let pinned = future.parent().filter(|user| user.name() == "pin");
@@ -157,15 +180,10 @@ fn poll_of(future: Node<'_>) -> Option<Node<'_>> {
 fn late_listener(trees: &Trees<'_>, listen: Node<'_>, notifier: Node<'_>) -> Option<Finding> {
     let poll = poll_of(listen).unwrap_or(listen);
     let turn = listen.enclosing().find(|outer| outer.is_loop());
-    let is_timer = |arm: Node<'_>| {
-        let future = arm.child(0).map(Node::name);
-        matches!(future, Some("sleep" | "sleep_until" | "tick"))
-    };
-    let is_timed = poll.enclosing().any(is_timeout)
-        || branch_polling(poll).is_some_and(|arm| other_branches(arm).any(is_timer));
+
     // A future that replaces a finished one is made before the check of the next turn.
     let is_renewed = listen.parent().is_some_and(|user| user.name() == "set");
-    if is_renewed || is_timed && turn.is_some() {
+    if is_renewed || is_timed(poll) && turn.is_some() {
         return None;
     }
 
@@ -193,7 +211,11 @@ fn late_listener(trees: &Trees<'_>, listen: Node<'_>, notifier: Node<'_>) -> Opt
     };
     let is_earlier = |check: &&Access<'_>| {
         let at = check.at.outermost();
-        at.precedes(listen) || turn.is_some_and(|turn| turn.contains(at))
+        // A loop that has its own wait has dealt with its check.
+        let is_settled = at
+            .enclosing()
+            .any(|outer| outer.is_loop() && !outer.contains(listen) && listens_like(outer, listen));
+        !is_settled && (at.precedes(listen) || turn.is_some_and(|turn| turn.contains(at)))
     };
     if checks.iter().any(is_covered) {
         return None;
@@ -239,7 +261,7 @@ fn renewed_listener(listen: Node<'_>, notifier: Node<'_>) -> Option<Finding> {
         .filter_map(Node::last_child)
         .flat_map(awaits)
         .chain(awaits(turn).filter(|pause| !select.contains(*pause)));
-    let pause = pauses.next().filter(|_| !is_tested)?;
+    let pause = pauses.find(|pause| !is_tested && !listens_like(*pause, listen))?;
     let finding = finding_at(
         listen,
         "a notification between two turns of the loop is lost",
@@ -462,11 +484,13 @@ fn unheard_send(trees: &Trees<'_>, operation: &Operation) -> Option<Finding> {
         return None;
     }
 
-    let readers = others(
+    let mut readers = others(
         trees,
         operation,
         &["borrow", "borrow_and_update", "wait_for"],
     );
+    let changes = others(trees, operation, &["changed"]);
+    readers.retain(|reader| !changes.iter().any(|change| change.precedes(*reader)));
     let finding = finding_at(
         send,
         "the value is discarded while the channel has no receiver",

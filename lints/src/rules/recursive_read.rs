@@ -38,7 +38,8 @@ declare_lint! {
     /// }
     /// ```
     ///
-    /// The level is `deny` if a concurrent writer is certain, and `warn` if one is possible. A
+    /// The level is `deny` if both parties are within one call of two threads, and `warn` if a
+    /// concurrent writer is possible. A
     /// writer is possible if any code writes a lock of the same type that guards the same workspace
     /// type. A getter is assumed to return the same lock each time:
     ///
@@ -153,7 +154,9 @@ pub(crate) fn finding(
     // counts as one assumption, and so does an uncertain writer. Two assumptions lower the finding
     // to a note.
     let needs_two_runs = !is_named && opponent.is_named();
-    let n_assumptions = reentry.n_assumptions + usize::from(needs_two_runs);
+    // Two reads in one function are worth mending anyway, because the first guard is at hand.
+    let is_at_hand = reentry.effect.chain.is_empty() && reentry.held.variable.is_some();
+    let n_assumptions = reentry.n_assumptions + usize::from(needs_two_runs && !is_at_hand);
     let is_doubtful =
         (n_assumptions > 0 && matches!(opponent, Opponent::Perhaps(_))) || n_assumptions > 1;
     let found = if needs_two_runs {
@@ -194,6 +197,7 @@ fn first_read(reentry: &Reentry<'_>) -> Finding {
         .through_held(reentry.held)
         .through(&reentry.effect.chain)
         .about([class])
+        .needing(reentry.unbuilt)
         .with_help(reentry.help())
         .capped(reentry.level(), Reentry::DOUBT)
 }

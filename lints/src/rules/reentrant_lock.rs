@@ -4,7 +4,7 @@ use interlock_source::{Acquisition, LockFamily, Mode, Wait};
 
 use crate::findings::context::{Reentry, exclusive_on_either_side};
 use crate::findings::finding::{from_guard, place};
-use crate::{Certainty, Finding, Level, LintContext, Subject, declare_lint};
+use crate::{Finding, Level, LintContext, Subject, declare_lint};
 
 declare_lint! {
     /// ## What it finds
@@ -80,9 +80,10 @@ declare_lint! {
     /// ```
     ///
     /// ## Limits
-    /// Locks are compared by the expression that reaches them, so a lock reached through two
-    /// different owners is missed. A borrowed future counts only in the handler of the other branch
-    /// or of the time-out, until that uses it. For two reads, see `recursive-read`.
+    /// One declaration that is reached through two owners is `assumed` to be one lock, unless they
+    /// are siblings, parent and child, or one is new. A borrowed future counts only in the handler
+    /// of the other branch or of the time-out, until that uses it. For two reads, see
+    /// `recursive-read`.
     pub(crate) static LINT = {
         id: "reentrant-lock",
         level: Level::Deny,
@@ -100,7 +101,7 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
     findings.extend(
         borrows
             .iter()
-            .filter(|reentry| reentry.certainty == Certainty::Derived)
+            .filter(|reentry| reentry.n_assumptions == 0)
             .map(finding),
     );
 }
@@ -145,6 +146,7 @@ pub(crate) fn finding(reentry: &Reentry<'_>) -> Finding {
         .through(calls)
         .because(primary, outcome)
         .about([class])
+        .needing(reentry.unbuilt)
         .with_help(reentry.help())
         .capped(reentry.level(), Reentry::DOUBT)
         .capped(

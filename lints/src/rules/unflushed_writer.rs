@@ -132,7 +132,8 @@ fn writes_of<'t>(
         Some(each.collect::<Option<Vec<_>>>()?.concat())
     };
     let user = writer.parent()?;
-    if let Some(target) = user.point().and_then(Point::certain_target) {
+    let later = user.targets().pop().filter(|_| user.is_future());
+    if let Some(target) = later.or_else(|| user.point()?.certain_target()) {
         let position = user.children().position(|arg| arg == writer)?;
         let param = trees.of(target)?.child(position)?;
         return of_variable(param, &budget.enter(target)?);

@@ -46,6 +46,8 @@ impl Bus {
         for listener in self.listeners.lock().unwrap().iter() { listener.told(); } //~ warn a listener
     }
 }
+struct Quiet;
+impl Listener for Quiet { fn told(&self) {} }
 struct Counter { bus: Arc<Bus> }
 impl Listener for Counter { fn told(&self) { self.bus.count(); } }
 ",

@@ -270,3 +270,9 @@ fn a_plural_names_events_and_not_a_stop() {
         crate::marked::check("cancel-unsafe-in-select", &text);
     }
 }
+
+#[test]
+fn a_future_in_a_variable_has_taken_nothing() {
+    crate::marked::check_with_twin("cancel-unsafe-in-select", "use tokio::sync::mpsc::Receiver;
+async fn take(jobs: &mut Receiver<u8>) -> Option<u8> { let next = jobs.recv(); let job = next.await; other::io().await; job } pub async fn serve(mut jobs: Receiver<u8>) { loop { tokio::select! { _ = other::tick() => {}, job = take(&mut jobs) => other::work(job) } } } //~ warn", ("let job = next.await; other::io().await;", "other::io().await; let job = next.await;"));
+}

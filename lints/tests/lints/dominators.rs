@@ -62,7 +62,8 @@ fn a_second_way_to_one_of_the_places_is_an_error() {
         ring("fn tick(&self, n: u8) { self.ab(); self.ba(); } pub fn stop(&self) { self.ba(); }"),
         [Level::Deny]
     );
-    let callers = "fn tick(&self, n: u8) { self.reads(); self.writes(); } pub fn set(&self) { self.writes(); }";
+    let callers = "fn tick(&self, n: u8) { self.reads(); self.writes(); } pub fn set(&self) { self.writes(); }
+        pub fn get(&self) { self.reads(); }";
     assert_eq!(reads(callers), [Level::Deny]);
 }
 

@@ -38,3 +38,15 @@ fn a_future_in_a_place_of_somebody_else_is_his_to_poll() {
     assert_eq!(count_unawaited("one();"), 1);
     assert_eq!(count_unawaited("Some(one());"), 1);
 }
+
+#[test]
+fn a_written_type_does_not_hide_the_await() {
+    crate::marked::check_with_twin(
+        "unawaited-future",
+        "pub async fn doze(bell: &tokio::sync::Notify) {
+    let _ring: tokio::sync::futures::Notified<'_> = bell.notified(); //~ warn
+    other::work();
+}",
+        ("other::work()", "_ring.await"),
+    );
+}

@@ -307,3 +307,36 @@ fn run(queue: Receiver<u8>) {
         ("next(&queue)", "work(&queue)"),
     );
 }
+
+#[test]
+fn a_task_may_clear_the_flag_that_it_has_seen() {
+    crate::marked::check_with_twin(
+        "lost-stop-signal",
+        "use std::sync::{Arc, atomic::{AtomicBool, Ordering::SeqCst}};
+pub fn run() {
+    let stop = Arc::new(AtomicBool::new(false));
+    let own = stop.clone();
+    std::thread::spawn(move || loop {
+        if other::is_due() { own.store(false, SeqCst); } //~ warn
+        while !own.load(SeqCst) { other::work(); }
+    });
+    stop.store(true, SeqCst);
+}",
+        ("other::is_due()", "own.load(SeqCst)"),
+    );
+}
+
+#[test]
+fn a_start_that_tests_the_flag_is_no_restart() {
+    crate::marked::check_with_twin("lost-stop-signal", "use std::sync::{Arc, atomic::{AtomicBool, Ordering::SeqCst}};
+pub struct Mill { halt: Arc<AtomicBool> }
+impl Mill {
+    fn round(&self) {
+        let halt = self.halt.clone();
+        let worker = std::thread::spawn(move || while !halt.load(SeqCst) { other::work() }); //~ warn
+        self.halt.store(true, SeqCst);
+        worker.join();
+    }
+    pub fn run(&self) { self.round(); if other::is_due() { self.round(); } }
+}", ("other::is_due()", "!self.halt.load(SeqCst)"));
+}

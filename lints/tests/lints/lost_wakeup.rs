@@ -307,3 +307,27 @@ fn a_lock_of_a_lower_layer_is_not_the_notifiers_state() {
         &format!("{wait} //~ warn"),
     );
 }
+
+#[test]
+fn a_reader_that_waits_for_a_change_sees_no_old_value() {
+    crate::marked::check_with_twin("lost-wakeup", "pub struct Flag { level: tokio::sync::watch::Sender<u8> }
+impl Flag {
+    pub fn new() -> Flag { let (level, _) = tokio::sync::watch::channel(0); Flag { level } }
+    pub fn raise(&self) { let _ = self.level.send(1); } //~ warn
+    pub async fn follow(&self) { let mut seen = self.level.subscribe(); other::io().await; seen.borrow(); }
+}", ("other::io()", "seen.changed()"));
+}
+
+#[test]
+fn a_pause_that_listens_too_is_no_gap() {
+    crate::marked::check_with_twin(
+        "lost-wakeup",
+        "pub struct S { bell: tokio::sync::Notify }
+pub fn ring(s: &S) { s.bell.notify_waiters(); }
+pub async fn serve(s: &S) { loop { tokio::select! {
+    _ = s.bell.notified() => break, //~ warn
+    _ = other::accept() => tokio::select! { _ = other::pause() => {}, _ = other::end() => return },
+} } }",
+        ("other::end()", "s.bell.notified()"),
+    );
+}

@@ -38,3 +38,14 @@ async fn h(p: &Path) -> io::Result<()> {
 ",
     );
 }
+
+#[test]
+fn a_spawned_function_may_flush() {
+    crate::marked::check_with_twin(
+        "unflushed-writer",
+        "use tokio::io::{AsyncWriteExt, BufWriter, Stdout};
+async fn write_all(mut out: BufWriter<Stdout>) { out.write_all(&[]).await; other::done().await; }
+pub fn open(out: Stdout) { let out = BufWriter::new(out); tokio::spawn(write_all(out)); } //~ warn",
+        ("other::done()", "out.flush()"),
+    );
+}

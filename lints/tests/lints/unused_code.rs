@@ -69,13 +69,15 @@ fn levels(lint: &str, name: &str, main: &str) -> Vec<Level> {
 }
 
 #[test]
-fn a_double_lock_that_nobody_runs_is_a_note() {
+fn a_double_lock_in_a_library_needs_no_caller() {
     assert_eq!(level("run", "depot::Shelf::new().count();"), [Level::Deny]);
-    assert_eq!(level("not-run", "depot::Shelf::new();"), [Level::Note]);
+    assert_eq!(level("not-run", "depot::Shelf::new();"), [Level::Deny]);
     assert_eq!(
         level("not-made", "let count = depot::Shelf::count;"),
-        [Level::Note]
+        [Level::Deny]
     );
+    let unused = "pub fn twice(m: &std::sync::Mutex<u8>) { let first = m.lock(); m.lock(); }";
+    assert_eq!(level("in-program", unused), [Level::Note, Level::Deny]);
 }
 
 #[test]

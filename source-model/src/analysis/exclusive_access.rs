@@ -117,7 +117,20 @@ impl Workspace {
     /// pointer.
     fn is_inline_lock(&self, class: &LockClass, path: &AccessPath) -> bool {
         match (class, path.projections.split_last()) {
-            (LockClass::Local { .. } | LockClass::Param { .. }, None) => true,
+            (LockClass::Local { .. } | LockClass::Param { .. } | LockClass::Field { .. }, None) => {
+                true
+            }
+            (LockClass::Element(of), Some((Projection::Element, way)))
+                if matches!(**of, LockClass::Field { .. }) && !way.is_empty() =>
+            {
+                self.is_inline_lock(
+                    of,
+                    &AccessPath {
+                        root: path.root.clone(),
+                        projections: way.to_vec(),
+                    },
+                )
+            }
             (LockClass::Field { field, .. }, Some((Projection::Field(last), way))) => {
                 field == last && !self.is_pointed_to(class) && self.is_inline_path(way)
             }
@@ -133,7 +146,7 @@ impl Workspace {
     /// function may have unknown callers.
     fn lenders(&self, body: BodyId, index: u32) -> Option<Arc<[VariableAt]>> {
         if body.part != 0
-            || !self.is_borrowed(body, index)
+            || !(self.is_borrowed(body, index) || self.is_reference(body, index))
             || !self.calls().are_all_callers_known(body)
         {
             return None;

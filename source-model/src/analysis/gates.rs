@@ -107,13 +107,14 @@ impl Gate {
         callee: BodyId,
         args: &'a [Place],
     ) -> impl Iterator<Item = Gate> + 'a {
-        let is_kept = matches!(self.base, Root::Static(_)) || from.function == callee.function;
+        let is_static = matches!(self.base, Root::Static(_));
+        let is_kept = is_static || from.function == callee.function;
         let callee = as_called(from, callee);
 
         let given = args
             .iter()
             .enumerate()
-            .filter(move |_| !is_kept)
+            .filter(move |_| !is_static)
             .filter_map(move |(at, place)| {
                 let (up, down) = self.seen_from(place.path.as_ref()?)?;
                 let base = Root::Param {

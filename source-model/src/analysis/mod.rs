@@ -11,6 +11,7 @@ mod declared_locks;
 pub(crate) mod effects;
 pub(crate) mod elements;
 pub(crate) mod exclusive_access;
+pub(crate) mod feasibility;
 pub(crate) mod file_owner;
 pub(crate) mod gates;
 pub(crate) mod guards;

@@ -30,6 +30,7 @@
 
 mod aliases;
 mod holdings;
+mod instances;
 mod names;
 mod sources;
 
@@ -40,11 +41,14 @@ use crate::analysis::objects::names::Names;
 use crate::analysis::objects::sources::Constructions;
 use crate::analysis::workspace::Workspace;
 use crate::base::locks::{LockClass, LockRef};
+use crate::base::memo::Memo;
+use crate::base::span::Span;
 use crate::base::symbols::SymbolPattern;
 use crate::body::built::BuiltBody;
 use crate::body::flow::graph::{Op, RawBody, RawCall, Resource, Runnable};
 use crate::types::index::Index;
 
+pub use instances::{Sameness, sameness};
 use std::sync::Arc;
 
 /// The workspace-wide information on which fields and variables refer to the same object.
@@ -53,6 +57,8 @@ pub(crate) struct Objects {
     names: Names,
     ways: PathAliases,
     holdings: Holdings,
+    /// The field that each acquisition names, if its lock has another class.
+    written: Memo<Span, Option<LockClass>>,
 }
 
 /// The certainty with which two access paths lead to the same object.
@@ -72,6 +78,7 @@ impl Objects {
             names: Names::of(&made, index),
             ways: PathAliases::of(&made),
             holdings: Holdings::of(&made),
+            written: Memo::default(),
         };
         for function in made.cut_at.take() {
             cuts.count("shared objects", index.fns[function as usize].span);
@@ -89,7 +96,11 @@ impl Objects {
             if let Resource::Guard { acquisition, .. } = resource
                 && let Some(class) = self.names.of_lock(&acquisition.lock.class)
             {
-                Arc::make_mut(acquisition).lock.class = class;
+                let written = std::mem::replace(&mut Arc::make_mut(acquisition).lock.class, class);
+                // The acquisitions of a macro share one span.
+                if matches!(written, LockClass::Field { .. }) && acquisition.in_macro.is_none() {
+                    self.written.get(acquisition.span, || Some(written));
+                }
             }
         }
         for (op, _) in body.blocks.iter_mut().flat_map(|block| &mut block.ops) {
@@ -114,6 +125,12 @@ impl Objects {
             }
         }
     }
+}
+
+/// Returns the field through which an acquisition reaches its lock, if that field only has a clone.
+#[must_use]
+pub fn written_class(workspace: &Workspace, acquisition: Span) -> Option<LockClass> {
+    workspace.objects.written.get(acquisition, || None)
 }
 
 impl Workspace {

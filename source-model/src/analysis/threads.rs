@@ -111,6 +111,23 @@ pub fn activity(workspace: &Workspace, body: BodyId) -> u8 {
     roots.iter().map(rank).max().unwrap_or_default()
 }
 
+/// Returns `true` if at most `n_calls` lie between `body` and the start of a thread or task, or a
+/// function that only other crates call.
+#[must_use]
+pub fn is_near_root(workspace: &Workspace, body: BodyId, n_calls: usize) -> bool {
+    let calls = workspace.calls();
+    match workspace.body(body).parent {
+        _ if calls.is_spawned(body) || calls.is_handed(body) || !workspace.is_called(body) => true,
+        Some(parent) => is_near_root(workspace, parent, n_calls),
+        None => {
+            n_calls > 0
+                && calls
+                    .callers(body)
+                    .any(|caller| is_near_root(workspace, caller, n_calls - 1))
+        }
+    }
+}
+
 impl Workspace {
     /// Determines whether two bodies can run concurrently, each on its own thread or task. A body
     /// may run concurrently with itself.

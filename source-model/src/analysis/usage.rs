@@ -6,6 +6,7 @@ use std::sync::{Arc, OnceLock};
 use rustc_hash::{FxHashMap as HashMap, FxHashSet as HashSet};
 
 use crate::analysis::call_graph::{Follow, close_over};
+use crate::analysis::feasibility::Feasibility;
 use crate::analysis::lazy_statics::named_in_statics;
 use crate::analysis::threads::processes::crates_of_programs;
 use crate::analysis::workspace::Workspace;
@@ -25,7 +26,7 @@ use crate::types::index::{FnData, Index, Owner, names_in};
 pub(crate) struct Usage {
     /// The `pub` functions that can only be called directly, from inside the workspace. Trait
     /// methods and functions that a macro may call are excluded. So are private functions: the
-    /// compiler warns about unused ones, so they are assumed to have callers.
+    /// compiler warns about unused ones, so they have callers unless they allow `dead_code`.
     internal: HashSet<u32>,
     /// The functions that code without a body here can call: another crate, also through a trait,
     /// a macro or the reader of a static.
@@ -42,6 +43,8 @@ pub(crate) struct Usage {
     made_in_tests: HashSet<Name>,
     /// The names that occur in the types of statics, whose initialisers belong to no function.
     in_statics: HashSet<Name>,
+    /// The answers to whether anything builds a variant, by its name.
+    pub(crate) variants: Memo<&'static str, Feasibility>,
     /// The unused functions and types, computed on first use.
     unused: OnceLock<Unused>,
 }
@@ -114,7 +117,15 @@ impl Usage {
             let is_private_method = data.def.self_param.is_some() && !data.is_public;
             let is_exposed = (data.is_rewritten && !is_private_method)
                 || index.exposed.contains(&FnId(body.id.function));
-            if data.is_public && !is_of_trait && !is_exposed && crates.contains(krate) {
+            let may_be_unused = if data.is_public {
+                crates.contains(krate)
+            } else {
+                data.def
+                    .allowed_lints
+                    .iter()
+                    .any(|lint| lint == "dead_code")
+            };
+            if may_be_unused && !is_of_trait && !is_exposed {
                 usage.internal.insert(body.id.function);
             }
 

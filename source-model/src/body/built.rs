@@ -38,6 +38,7 @@ pub(crate) struct BuiltBody {
     pub(crate) is_test: bool,
     pub(crate) is_to_panic: bool,
     pub(crate) has_loop: bool,
+    pub(crate) has_spawn: bool,
     pub(crate) runs_forever: bool,
     /// The functions, closures and async blocks that this code may run, in the order of its
     /// operations.
@@ -82,6 +83,11 @@ impl BuiltBody {
             is_test: body.is_test,
             is_to_panic: body.is_to_panic,
             has_loop: body.has_loop,
+            has_spawn: body
+                .blocks
+                .iter()
+                .flat_map(|block| &block.ops)
+                .any(|(op, _)| matches!(op, Op::Spawn { .. })),
             runs_forever: body.runs_forever,
             callees: callees(body),
             yields: body.yields,

@@ -295,13 +295,17 @@ fn a_literal_pattern_or_repeat_does_not_hide_the_code() {
     [match n {
         0 => {
 +            let job = m.lock().unwrap().pop();
-+            if let Some(job) = job { m.lock().unwrap().push(job); }
--            if let Some(job) = m.lock().unwrap().pop() { m.lock().unwrap().push(job); }
++            if let Some(job) = job {
+-            if let Some(job) = m.lock().unwrap().pop() {
+                m.lock().unwrap().push(job);
+            }
         }
         _ => {}
     }; 2]
 }
-fn main() { rotate(&vec![1].into(), 0); }
+fn main() {
+    rotate(&vec![1].into(), 0);
+}
 ",
     );
 }

@@ -7,6 +7,7 @@ use interlock_source::{
     Projection, Root, Workspace,
 };
 
+use super::flags::follows_by_flag;
 use super::{ObjectOrigins, Search, Writer, has_unshared_lock};
 use crate::findings::context::exclusive_on_either_side;
 use crate::queries::gates::{Guarded, gate_between};
@@ -55,6 +56,8 @@ impl<'a> Conditions<'a> {
             workspace,
             holders: ObjectOrigins::of(workspace),
             writers: [].into(),
+            trees: workspace.trees(),
+            undecided: [].into(),
         })
     }
 
@@ -118,6 +121,11 @@ impl Search<'_> {
             return Fit::Never;
         }
 
+        if follows_by_flag(&self.trees, first, second)
+            || follows_by_flag(&self.trees, second, first)
+        {
+            return Fit::Never;
+        }
         let receivers = (self.receiver(first), self.receiver(second));
         if receivers.0 == Receiver::Unshared || receivers.1 == Receiver::Unshared {
             return Fit::Never;

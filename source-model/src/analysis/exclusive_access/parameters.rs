@@ -5,6 +5,12 @@ use crate::base::locks::BodyId;
 use crate::syntax::ir::{FnDef, TypeRef};
 
 impl Workspace {
+    /// Returns `true` if the parameter at `index` is any reference, even one to an `Arc`.
+    pub(super) fn is_reference(&self, body: BodyId, index: u32) -> bool {
+        self.function_of(body)
+            .is_some_and(|def| matches!(param_type(&def, index), Some(TypeRef::Ref(..))))
+    }
+
     /// Returns `true` if `body` has exclusive access to a parameter: by value, or by exclusive
     /// borrow.
     pub(super) fn owns(&self, body: BodyId, index: u32) -> bool {

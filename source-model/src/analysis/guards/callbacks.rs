@@ -255,6 +255,10 @@ impl Runnable {
     fn run(&self, callback: &Callback, call: &RawCall) -> Option<RawCall> {
         let polls = callback.through.polls;
         let mut run = match self {
+            Runnable::Field(name, body) if callback.through.field == Some(*name) => {
+                run_of(*body, call.span, callback.args.clone())
+            }
+            _ if callback.through.field.is_some() => return None,
             Runnable::Body {
                 call: Some(body), ..
             } if !polls => run_of(*body, call.span, callback.args.clone()),

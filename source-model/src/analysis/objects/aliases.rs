@@ -114,7 +114,7 @@ impl PathAliases {
 
     /// Replaces a field of a locally created object by the field's initializer. After
     /// `let a = A { f: x.clone() }`, the path `a.f.g` becomes `x.g`.
-    fn resolved(&self, path: &AccessPath) -> AccessPath {
+    pub(super) fn resolved(&self, path: &AccessPath) -> AccessPath {
         let mut path = path.clone();
         for _ in 0..MAX_STEPS {
             let Root::Local { body, binding, .. } = &path.root else {

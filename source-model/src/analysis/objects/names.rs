@@ -28,7 +28,6 @@ type Sources = BTreeMap<LockClass, BTreeSet<Source>>;
 impl Names {
     pub(super) fn of(made: &Constructions<'_>, index: &Index) -> Names {
         let sources = sources_of_fields(made);
-        let params = sources_of_params(made, index);
 
         let mut receivers: HashMap<ObjectId, Vec<&LockClass>> = HashMap::default();
         for (field, sources) in &sources {
@@ -39,6 +38,7 @@ impl Names {
             }
         }
 
+        let params = sources_of_params(made, index, |object| receivers.contains_key(object));
         let class_of = |source: &Source| match source {
             Source::Object(object) => made_for(made, *object, receivers.get(object)?, &sources),
             Source::Class(class) => Some(class.clone()),
@@ -119,9 +119,21 @@ fn sources_of_fields(made: &Constructions<'_>) -> Sources {
 }
 
 /// Returns the sources of each parameter's value, collected over all known callers.
-fn sources_of_params(made: &Constructions<'_>, index: &Index) -> Sources {
+fn sources_of_params(
+    made: &Constructions<'_>,
+    index: &Index,
+    is_stored: impl Fn(&ObjectId) -> bool,
+) -> Sources {
     let mut all = Sources::new();
-    for (function, index_of_param, sources) in made.params() {
+    for (function, index_of_param, mut sources) in made.params() {
+        // A call puts its arguments in place of the parameters, but a spawned closure is not
+        // called.
+        if made.spawners.contains(&function)
+            && matches!(sources.first(), Some(Source::Object(object)) if !is_stored(object))
+            && let Some(variable) = made.variable_passed_to(function, index_of_param)
+        {
+            sources = [Source::Class(variable.clone())].into();
+        }
         let data = &index.fns[function as usize];
         let at = (index_of_param as usize).checked_sub(usize::from(data.def.self_param.is_some()));
         let name = at

@@ -58,6 +58,8 @@ pub(super) struct Constructions<'a> {
     /// holds those that receive an existing lock.
     pub(super) own: HashSet<&'a LockClass>,
     pub(super) shared: HashSet<&'a LockClass>,
+    /// The functions that start a task or thread.
+    pub(super) spawners: HashSet<u32>,
     /// The paths of the functions that contain a construction.
     pub(super) items: HashMap<u32, Name>,
     /// The functions at which a search has stopped for lack of budget.
@@ -66,7 +68,14 @@ pub(super) struct Constructions<'a> {
 
 impl<'a> Constructions<'a> {
     pub(super) fn of(bodies: &'a [BuiltBody]) -> Constructions<'a> {
-        let mut made = Constructions::default();
+        let spawners = bodies
+            .iter()
+            .filter(|body| body.has_spawn)
+            .map(|body| body.id.function);
+        let mut made = Constructions {
+            spawners: spawners.collect(),
+            ..Constructions::default()
+        };
         for body in bodies
             .iter()
             .filter(|body| !body.made.is_empty() && !body.is_test)
@@ -199,6 +208,19 @@ impl<'a> Constructions<'a> {
         })
     }
 
+    /// Returns the class of the variable that all callers pass for a parameter.
+    pub(super) fn variable_passed_to(&self, function: u32, at: u32) -> Option<&LockClass> {
+        let mut places = self
+            .callers
+            .get(&function)?
+            .iter()
+            .map(|(_, args)| args.get(at as usize));
+        let first = places.next()??;
+        first.class.as_ref().filter(|class| {
+            matches!(class, LockClass::Local { .. }) && places.all(|other| other == Some(first))
+        })
+    }
+
     /// Returns `true` if the object is created for its variable, by a struct expression or by a
     /// function that returns a new object.
     pub(super) fn is_new(&self, object: ObjectId, depth: usize) -> bool {
@@ -242,6 +264,11 @@ struct Search<'a> {
 
 impl Search<'_> {
     fn param(&mut self, function: u32, at: u32, depth: usize) {
+        // Whatever another crate passes is one object. No variable has such a high number.
+        if !self.made.callers.contains_key(&function) {
+            self.found.insert(Source::Object((function, u32::MAX - at)));
+            return;
+        }
         let callers = self
             .made
             .callers

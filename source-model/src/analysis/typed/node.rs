@@ -192,7 +192,7 @@ impl<'t> Node<'t> {
 
     /// Returns `true` if the node is a jump, or a block that ends in one, after which `later` is
     /// not reached.
-    fn leaves_before(self, later: Node<'t>) -> bool {
+    pub(crate) fn leaves_before(self, later: Node<'t>) -> bool {
         match self.kind() {
             NodeKind::Block | NodeKind::Statement | NodeKind::Arm => self
                 .last_child()

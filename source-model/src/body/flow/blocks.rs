@@ -138,7 +138,11 @@ impl Builder<'_> {
         self.declared_result = outer;
         self.extendable = None;
         self.extend_to = None;
-        value.ty = merged(declared, value.ty);
+        // A model's `async fn` stands for a function whose future has a name, which a `let` may
+        // write.
+        if !matches!(value.ty, Ty::Future(_)) || matches!(declared, Ty::Future(_)) {
+            value.ty = merged(declared, value.ty);
+        }
         self.record_declared(&value.ty);
         if binds_by_ref && !is_place(init) {
             self.lend(&value);

@@ -6,6 +6,8 @@
 
 use std::collections::BTreeSet;
 
+use thin_vec::ThinVec;
+
 use rustc_hash::FxHashMap as HashMap;
 
 use crate::base::ids::{FnId, position};
@@ -50,6 +52,8 @@ pub(crate) struct Value {
     /// The futures that this value contains or was built from. They run when this value, or a value
     /// derived from it, is awaited.
     pub(crate) within: Vec<Pending>,
+    /// The closures and functions in the fields of a struct expression.
+    pub(crate) closures: ThinVec<(Name, BodyId)>,
 }
 
 /// The work that a future does when it is polled to completion: a call or a lock acquisition.
@@ -73,6 +77,7 @@ impl Value {
             lent: None,
             chain: Vec::new(),
             within: Vec::new(),
+            closures: ThinVec::new(),
         }
     }
 

@@ -500,7 +500,13 @@ impl Builder<'_> {
         };
 
         let span = self.span(range);
-        let mut call = match (callable.body, self.through(callee, false)) {
+        let in_field = || {
+            Self::through_field(callee).filter(|_| {
+                !self.owns(&callable.ret)
+                    && values.iter().all(|value| self.runnable(value).is_none())
+            })
+        };
+        let mut call = match (callable.body, self.through(callee, false).or_else(in_field)) {
             (Some(body), _) => run_of(body, span, places),
             (None, Some(through)) => run_through(through, span, places),
             (None, None) => {

@@ -1,14 +1,14 @@
 //! Lowers closures and async blocks as separate bodies, with their captures.
 
 use crate::base::ids::position;
-use crate::base::locks::{BodyId, Root};
+use crate::base::locks::{BodyId, Projection, Root};
 use crate::base::span::{Span, TextRange};
 use crate::body::facts::{BodyKind, Branch, Dispatch};
 use crate::body::flow::build::{Builder, Pending, Value};
 use crate::body::flow::combinators::polled_by;
 use crate::body::flow::graph::{Op, ParamCall, ParamRef, Place, RESULT, RawCall, Runnable};
 use crate::body::flow::value_facts::Given;
-use crate::syntax::ir::{Block, ClosureDef};
+use crate::syntax::ir::{Block, ClosureDef, TypeRef};
 use crate::types::{CallableTy, FutureTy, Ty};
 
 use std::sync::Arc;
@@ -206,16 +206,61 @@ impl Builder<'_> {
         let runnable = |(at, value)| {
             let own = self.runnable(value).into_iter();
             own.chain(self.driven(value))
+                .chain(self.closures_in_fields(value))
                 .map(move |runnable| (position(at), runnable))
                 .collect::<Vec<_>>()
         };
         values.iter().enumerate().flat_map(runnable).collect()
     }
 
+    /// Returns the closures in the fields of a struct. Those of a parameter are the caller's.
+    fn closures_in_fields(&self, value: &Value) -> Vec<Runnable> {
+        let has_closure = || {
+            value.ty.peeled().head().is_some_and(|id| {
+                self.index.type_data(id).fields().any(|field| {
+                    let ty = field.ty.args().first().unwrap_or(&field.ty);
+                    matches!(ty, TypeRef::Dyn(_))
+                        && self
+                            .index
+                            .field(value.ty.peeled(), &field.name)
+                            .is_some_and(|(ty, _)| self.callable(&ty).is_some())
+                })
+            })
+        };
+        let given = param_of(&value.place)
+            .filter(|_| has_closure())
+            .map(Runnable::Param);
+        value
+            .closures
+            .iter()
+            .map(|(field, body)| Runnable::Field(*field, *body))
+            .chain(given)
+            .collect()
+    }
+
+    /// Returns a record that `value`, a field of a parameter, is called.
+    pub(super) fn through_field(value: &Value) -> Option<ParamCall> {
+        let path = value.place.path.as_ref()?;
+        let (&Root::Param { body, index, .. }, &[Projection::Field(field)]) =
+            (&path.root, &path.projections[..])
+        else {
+            return None;
+        };
+        Some(ParamCall {
+            param: ParamRef { body, index },
+            polls: false,
+            field: Some(field),
+        })
+    }
+
     /// Returns a record that the parameter `value` is called or, if `polls`, polled. Returns `None`
     /// if `value` is not a parameter.
     pub(crate) fn through(&self, value: &Value, polls: bool) -> Option<ParamCall> {
-        param_of(&value.place).map(|param| ParamCall { param, polls })
+        param_of(&value.place).map(|param| ParamCall {
+            param,
+            polls,
+            field: None,
+        })
     }
 }
 
@@ -251,11 +296,12 @@ pub(super) fn call_of(runnable: &Runnable, span: Span) -> Option<RawCall> {
             ParamCall {
                 param: *param,
                 polls: false,
+                field: None,
             },
             span,
             Vec::new(),
         )),
-        Runnable::Body { call: None, .. } | Runnable::Future(_) => None,
+        Runnable::Body { call: None, .. } | Runnable::Future(_) | Runnable::Field(..) => None,
     }
 }
 

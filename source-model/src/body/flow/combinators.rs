@@ -191,9 +191,13 @@ impl Builder<'_> {
         }
         let param = param_of(&value.place)
             .filter(|_| self.index.is_future(&callable.ret) && callable.body.is_none());
-        let through = param
-            .into_iter()
-            .flat_map(|param| [false, true].map(|polls| ParamCall { param, polls }));
+        let through = param.into_iter().flat_map(|param| {
+            [false, true].map(|polls| ParamCall {
+                param,
+                polls,
+                field: None,
+            })
+        });
         through
             .map(|through| Pending::Call(run_through(through, span, Vec::new())))
             .collect()

@@ -258,6 +258,10 @@ impl Builder<'_> {
             fields.iter().map(|(name, _)| *name).zip(&values).collect();
         let shape = self.shape_of(path, &ty);
         self.note_locks(shape, fields, &values);
+        let closures = named
+            .iter()
+            .filter_map(|(name, value)| Some((*name, self.callable(&value.ty)?.body?)))
+            .collect();
         let is_variant = matches!(shape, Some((_, Some(_))));
         let place = if is_variant {
             Place::default()
@@ -305,6 +309,7 @@ impl Builder<'_> {
         Value {
             owner,
             parts,
+            closures,
             ..Value::of(ty)
         }
         .at(place)

@@ -110,6 +110,8 @@ pub(crate) enum Runnable {
     Future(Box<RawCall>),
     /// A closure or future that the current function received as a parameter and passes on.
     Param(ParamRef),
+    /// A struct whose field of this name holds a closure or function.
+    Field(Name, BodyId),
 }
 
 /// A parameter of a body.
@@ -125,6 +127,8 @@ pub(crate) struct ParamCall {
     pub(crate) param: ParamRef,
     /// `true` if the parameter is polled as a future, `false` if it is called.
     pub(crate) polls: bool,
+    /// The field of the parameter that is called, if it is a struct.
+    pub(crate) field: Option<Name>,
 }
 
 /// An operation in a basic block.
@@ -320,7 +324,7 @@ impl Runnable {
         match self {
             Runnable::Body { call, poll } => call.iter().chain(poll).copied().collect(),
             Runnable::Future(call) => call.targets.clone(),
-            Runnable::Param(_) => Vec::new(),
+            Runnable::Param(_) | Runnable::Field(..) => Vec::new(),
         }
     }
 }

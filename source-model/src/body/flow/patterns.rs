@@ -137,6 +137,7 @@ impl Builder<'_> {
         self.declare(
             name.clone(),
             Value {
+                closures: value.closures,
                 ty,
                 place,
                 owner,

@@ -1,0 +1,331 @@
+//! Decides whether the call path of a finding can run.
+//!
+//! [`preconditions`](super::preconditions) rule out paths by what each call shows of its arguments,
+//! for all summaries at once. This module costs more, and so reads only the paths of findings. It
+//! follows a tested value back through the calls of the path, and into the functions that make it.
+
+mod conditions;
+mod keys;
+mod unbuilt;
+mod variants;
+
+use std::collections::VecDeque;
+use std::sync::Arc;
+
+pub use self::conditions::{PathCondition, path_conditions};
+use self::variants::Variants;
+use crate::analysis::cuts::may_go_on;
+use crate::analysis::typed::{Node, NodeKind, Trees, node_around};
+use crate::analysis::value_flow::Object;
+use crate::analysis::workspace::Workspace;
+use crate::base::locks::{AccessPath, Acquisition, LockRef, Root, Wait};
+use crate::base::names::Name;
+use crate::base::span::Span;
+use crate::body::facts::{Assumption, Body, ChainStep, Dispatch, Effect, Held};
+use crate::project::conditions::Condition;
+
+/// The most call paths to one lock that are compared.
+const MAX_PATHS: usize = 64;
+
+/// The answer to whether a call path can run, from worst to best.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Feasibility {
+    /// A condition on the path is false.
+    Impossible,
+    /// The path needs this variant, which only another workspace could build.
+    Unbuilt(&'static str),
+    /// The path needs this condition on a value that a caller on the path fixes.
+    Undecided(String),
+    /// Nothing speaks against the path.
+    Possible,
+}
+
+/// Returns the best path on which the call that starts `effect` reaches its lock. A summary keeps
+/// only one path to each lock, so the others are searched if that one has a flaw.
+#[must_use]
+pub fn best_path(trees: &Trees<'_>, held: &Held, effect: &Effect) -> (Feasibility, Effect) {
+    let workspace = trees.workspace();
+    let mut best = (Feasibility::Impossible, effect.clone());
+    let (mut open, mut n_paths) = (VecDeque::from([(effect.clone(), 1)]), 0);
+    while let Some((path, n_fixed)) = open.pop_front() {
+        if !may_go_on(
+            workspace,
+            (n_paths, MAX_PATHS),
+            "paths to a lock",
+            effect.begins_at(),
+        ) {
+            let doubt = "one of the paths that are not searched can run".to_owned();
+            return if matches!(best.0, Feasibility::Undecided(_)) {
+                best
+            } else {
+                (Feasibility::Undecided(doubt), path)
+            };
+        }
+        n_paths += 1;
+
+        let verdict = if locks_unshared_object(workspace, &path) {
+            Feasibility::Impossible
+        } else {
+            feasibility(
+                trees,
+                held,
+                &path.chain,
+                (&path.item, path.acquisition.span),
+            )
+        };
+        if verdict == Feasibility::Possible {
+            return (verdict, path);
+        }
+        let is_reached = |depth: &usize| {
+            let call = &path.chain[depth - 1];
+            feasibility(
+                trees,
+                held,
+                &path.chain[..depth - 1],
+                (&call.item, call.span),
+            ) > Feasibility::Impossible
+        };
+        for depth in (n_fixed..=path.chain.len()).take_while(is_reached) {
+            open.extend(
+                detours(workspace, &path, depth)
+                    .into_iter()
+                    .map(|other| (other, depth + 1)),
+            );
+        }
+        if verdict > best.0 {
+            best = (verdict, path);
+        }
+    }
+
+    best
+}
+
+/// Decides whether the calls of `chain` can lead to the code at `end`, a function and a span in it,
+/// while `held` is held.
+#[must_use]
+pub fn feasibility(
+    trees: &Trees<'_>,
+    held: &Held,
+    chain: &[ChainStep],
+    end: (&str, Span),
+) -> Feasibility {
+    let is_wanted = !chain.is_empty() && trees.workspace().is_enabled(Condition::Paths);
+    let Some(frames) = is_wanted.then(|| frames(trees, chain, end)).flatten() else {
+        return Feasibility::Possible;
+    };
+
+    let mut verdict = Feasibility::Possible;
+    for depth in 1..frames.len() {
+        let (calls, frame) = (&frames[..depth], frames[depth]);
+        if runs_another_impl(trees, &chain[..depth]) {
+            return Feasibility::Impossible;
+        }
+        for condition in path_conditions(frame) {
+            let of_key = keys::lookup_can_miss(trees, held, &condition, calls);
+            verdict = verdict.min(of_key.unwrap_or_else(|| decide(trees, &condition, calls)));
+        }
+    }
+
+    verdict
+}
+
+/// Returns the node at a step of a finding.
+#[must_use]
+pub fn node_at<'t>(trees: &'t Trees<'_>, item: &str, span: Span) -> Option<Node<'t>> {
+    node_around(trees, body_at(trees.workspace(), item, span)?.id, span)
+}
+
+/// Returns the lock of `effect` as each callee on its path refers to it, outermost first, with the
+/// callee and the location in it.
+pub(crate) fn locks_along<'w>(
+    workspace: &'w Workspace,
+    effect: &Effect,
+) -> impl Iterator<Item = (&'w Body, Span, LockRef)> {
+    (1..=effect.chain.len()).filter_map(|depth| lock_at(workspace, effect, depth))
+}
+
+fn body_at<'w>(workspace: &'w Workspace, item: &str, span: Span) -> Option<&'w Body> {
+    let functions = workspace.functions();
+    let rest = &functions[functions.partition_point(|function| function.path.as_str() < item)..];
+    let named = rest.iter().take_while(|function| function.path == item);
+    let bodies = named
+        .flat_map(|function| &function.bodies)
+        .map(|id| workspace.body(*id));
+    bodies
+        .filter(|body| body.span.contains(span))
+        .max_by_key(|body| body.points.iter().any(|point| point.span == span))
+}
+
+fn frames<'t>(
+    trees: &'t Trees<'_>,
+    chain: &[ChainStep],
+    end: (&str, Span),
+) -> Option<Vec<Node<'t>>> {
+    let steps = chain.iter().map(|step| (step.item.as_str(), step.span));
+    let frame = |(item, span)| {
+        // All code of a macro has the span of its call, which then stands for that code.
+        let node = node_at(trees, item, span)?;
+        let call = node
+            .ancestors()
+            .filter(|outer| outer.span() == span && outer.kind() != NodeKind::Arm)
+            .last();
+        Some(call.unwrap_or(node))
+    };
+    steps.chain([end]).map(frame).collect()
+}
+
+fn lock_at<'w>(
+    workspace: &'w Workspace,
+    effect: &Effect,
+    depth: usize,
+) -> Option<(&'w Body, Span, LockRef)> {
+    let end = effect.acquisition.span;
+    let (item, span) = effect
+        .chain
+        .get(depth)
+        .map_or((effect.item, end), |step| (step.item, step.span));
+    let body = body_at(workspace, &item, span)?;
+    let points = body.points.iter().filter(|point| point.span == span);
+    let mut inner =
+        points.flat_map(|point| workspace.effects_where(body, point, |other, _| other.span == end));
+    Some((body, span, inner.next()?.acquisition.lock.clone()))
+}
+
+/// Returns the paths to the lock of `path` that leave it after `depth` calls.
+fn detours(workspace: &Workspace, path: &Effect, depth: usize) -> Vec<Effect> {
+    let Some((body, _, lock)) = lock_at(workspace, path, depth) else {
+        return Vec::new();
+    };
+    let wanted = &path.acquisition;
+    let others = body.points.iter().flat_map(|point| {
+        workspace.effects_where(body, point, |other, _| {
+            // Without an access path, the caller's summary has merged all locks of the class.
+            let is_same =
+                other.lock == lock || wanted.lock.path.is_none() && other.lock.class == lock.class;
+            is_same
+                && (other.mode, other.extent) == (wanted.mode, wanted.extent)
+                && other.wait != Wait::Never
+        })
+    });
+    let (before, after) = path.chain.split_at(depth);
+    let is_new = |other: &Effect| {
+        (other.chain != after || other.acquisition.span != wanted.span)
+            && other.chain.iter().all(|step| !before.contains(step))
+    };
+    let whole = |rest: Effect| Effect {
+        acquisition: Arc::new(Acquisition {
+            lock: wanted.lock.clone(),
+            ..Acquisition::clone(&rest.acquisition)
+        }),
+        chain: [before, &rest.chain].concat(),
+        assumed: path.assumed.or(rest.assumed),
+        ended: path.ended,
+        item: rest.item,
+    };
+    others.filter(is_new).map(whole).collect()
+}
+
+/// Returns `true` if a callee locks an object that it has made, and not yet shared.
+fn locks_unshared_object(workspace: &Workspace, effect: &Effect) -> bool {
+    effect.acquisition.lock.path.is_none()
+        && effect.assumed != Some(Assumption::Dropped)
+        && locks_along(workspace, effect).any(|(_, at, lock)| {
+            matches!(
+                lock.path,
+                Some(AccessPath {
+                    root: Root::Local { .. },
+                    ..
+                })
+            ) && workspace.has_exclusive_access(&lock, at)
+        })
+}
+
+/// Returns `true` if the last step of `chain` is a trait call whose receiver selects another
+/// implementation than the step's callee.
+#[must_use]
+pub fn runs_another_impl(trees: &Trees<'_>, chain: &[ChainStep]) -> bool {
+    let owner = |function: Name| function.as_str().rsplit("::").nth(1);
+    let verdict = || {
+        let (last, before) = chain.split_last()?;
+        let calls = frames(trees, before, (&last.item, last.span))?;
+        let (node, outer) = calls.split_last()?;
+        let call = node
+            .call()
+            .filter(|call| call.dispatch == Dispatch::Trait)?;
+        let impls = Vec::from_iter(
+            call.targets
+                .iter()
+                .map(|target| trees.workspace().body(*target).item),
+        );
+        let types = Variants::of(
+            trees,
+            node.receiver().filter(|_| impls.contains(&last.callee))?,
+            outer,
+        );
+        Some(types.are_all(|ty| {
+            Some(ty) != owner(last.callee) && impls.iter().any(|other| owner(*other) == Some(ty))
+        }))
+    };
+    verdict() == Some(true)
+}
+
+/// Decides a condition in the function that `calls` lead to.
+fn decide<'t>(
+    trees: &'t Trees<'_>,
+    condition: &PathCondition<'t>,
+    calls: &[Node<'t>],
+) -> Feasibility {
+    let PathCondition {
+        value,
+        variants,
+        holds,
+    } = condition;
+    let is_parameter = |object: &Object<'_>| {
+        object
+            .variable
+            .and_then(Node::parent)
+            .is_some_and(|owner| owner.kind() == NodeKind::Function)
+    };
+    let Some(tested) =
+        Object::of(*value, &[]).filter(|object| is_parameter(object) && !variants.is_empty())
+    else {
+        return Feasibility::Possible;
+    };
+
+    let found = Variants::of(trees, *value, calls);
+    if found.are_all(|variant| !condition.admits(variant)) {
+        return Feasibility::Impossible;
+    }
+    // The callers of the guard's holder may pass anything.
+    let is_free = |source: Object<'_>| {
+        is_parameter(&source)
+            && source
+                .variable
+                .is_some_and(|root| root.body().id.function == calls[0].body().id.function)
+    };
+    if found.are_all(|variant| condition.admits(variant))
+        || Object::of(*value, calls).is_some_and(is_free)
+    {
+        return Feasibility::Possible;
+    }
+
+    let built = variants
+        .iter()
+        .filter(|_| *holds)
+        .map(|variant| unbuilt::can_be_built(trees, variant));
+    match built.max().unwrap_or(Feasibility::Possible) {
+        // The state of a receiver changes over its life, so no one caller fixes it.
+        Feasibility::Possible if tested.variable.is_some_and(|root| root.name() != "self") => {
+            let verb = if *holds {
+                "can be"
+            } else {
+                "can be other than"
+            };
+            Feasibility::Undecided(format!(
+                "`{tested}` {verb} `{}` for this caller",
+                variants.join("` or `")
+            ))
+        }
+        verdict => verdict,
+    }
+}
