@@ -79,6 +79,8 @@ pub mod internal {
         runs_another_impl,
     };
     pub use crate::analysis::objects::{Sameness, sameness, written_class};
+    pub use crate::analysis::line_coverage::{type_text, unknown_call_cause};
+    pub use crate::analysis::second_pass::SecondPass;
     pub use crate::analysis::suspended_conditions::query_without;
     pub use crate::analysis::threads::{activity, is_near_root};
     pub use crate::analysis::typed::facts::{NodeFacts, Type};

@@ -1,14 +1,18 @@
 //! The coverage of one line: the reasons for which the analysis skipped or could not resolve it.
 
+use crate::analysis::typed::facts::Type;
 use crate::analysis::workspace::Workspace;
 use crate::base::cfg::{CfgExpr, CfgSet};
 use crate::base::ids::FnId;
+use crate::base::locks::BodyId;
 use crate::base::pool::in_pool;
 use crate::base::span::{FileId, Span, TextRange};
 use crate::body::flow::function::build_function;
 use crate::body::flow::inference::{Purpose, infer_function};
 use crate::body::typed::NodeKind;
 use crate::syntax::ir::{Item, Name};
+use crate::types::Ty;
+use crate::types::index::Index;
 
 /// A reason why the analysis knows nothing, or less than usual, about a line.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -110,6 +114,38 @@ impl Workspace {
         predicates
             .first()
             .map(|(cfg, item)| ((*cfg).clone(), *item))
+    }
+}
+
+/// Returns the reason why the target of the call at `span` is unknown.
+#[must_use]
+pub fn unknown_call_cause(workspace: &Workspace, body: BodyId, span: Span) -> Option<Name> {
+    let built = in_pool(|| build_function(workspace.definitions(), FnId(body.function)));
+    let mut calls = built.tally.unknown_calls.into_iter();
+    calls.find(|(_, at)| *at == span).map(|(cause, _)| cause)
+}
+
+/// Spells an inferred type. Each unknown part is a `?` with its reason.
+#[must_use]
+pub fn type_text(workspace: &Workspace, ty: &Type<'_>) -> String {
+    spelled(workspace.definitions(), &ty.ty)
+}
+
+fn spelled(index: &Index, ty: &Ty) -> String {
+    let list =
+        |parts: &[Ty]| Vec::from_iter(parts.iter().map(|part| spelled(index, part))).join(", ");
+    match ty {
+        Ty::Unknown(reason) => format!("?({reason})"),
+        Ty::Ref(inner) => format!("&{}", spelled(index, inner)),
+        Ty::Tuple(parts) => format!("({})", list(parts)),
+        Ty::Slice(element) => format!("[{}]", spelled(index, element)),
+        Ty::Future(future) => format!("impl Future<Output = {}>", spelled(index, &future.output)),
+        Ty::Callable(callable) => format!("fn({})", list(&callable.params)),
+        Ty::Scalar => "{scalar}".to_owned(),
+        Ty::Str => "str".to_owned(),
+        Ty::Never => "!".to_owned(),
+        _ if ty.args().is_empty() => index.show(ty),
+        _ => format!("{}<{}>", index.show(ty), list(ty.args())),
     }
 }
 

@@ -80,9 +80,15 @@ impl TreeSources {
             .ok()
     }
 
-    /// Collects the code of all functions. `notes` is keyed by function.
-    pub(crate) fn of(index: &Index, mut notes: BTreeMap<u32, Box<[Noted]>>) -> TreeSources {
-        let own = (0..).zip(&index.fns).filter(|(_, data)| !data.is_model);
+    /// Collects the code of all functions but the sorted `emptied`. `notes` is keyed by function.
+    pub(crate) fn of(
+        index: &Index,
+        mut notes: BTreeMap<u32, Box<[Noted]>>,
+        emptied: &[u32],
+    ) -> TreeSources {
+        let own = (0..)
+            .zip(&index.fns)
+            .filter(|(id, data)| !data.is_model && emptied.binary_search(id).is_err());
         let functions = own.filter_map(|(id, data)| {
             Some(FunctionSource {
                 krate: index.module(data.module).krate,

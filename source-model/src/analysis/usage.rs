@@ -27,7 +27,7 @@ pub(crate) struct Usage {
     /// The `pub` functions that can only be called directly, from inside the workspace. Trait
     /// methods and functions that a macro may call are excluded. So are private functions: the
     /// compiler warns about unused ones, so they have callers unless they allow `dead_code`.
-    internal: HashSet<u32>,
+    pub(crate) internal: HashSet<u32>,
     /// The functions that code without a body here can call: another crate, also through a trait,
     /// a macro or the reader of a static.
     pub(crate) open: HashSet<u32>,

@@ -364,11 +364,21 @@ impl Workspace {
 
 fn analyse(sources: Sources) -> Workspace {
     let index = Index::build(&sources);
-    let mut built = build(&index, &sources);
+    let built = build(&index, &sources);
+    analyse_built(sources, index, built)
+}
+
+pub(crate) fn analyse_built(sources: Sources, index: Index, mut built: Built) -> Workspace {
+    let emptied = std::mem::take(&mut built.emptied);
     let notes = std::mem::take(&mut built.notes);
     let (mut coverage, (trees, lazy_statics)) = rayon::join(
         || coverage(&sources, &index, &mut built),
-        || (TreeSources::of(&index, notes), lazy_statics(&index)),
+        || {
+            (
+                TreeSources::of(&index, notes, &emptied),
+                lazy_statics(&index),
+            )
+        },
     );
     let features_hint = sources.features_hint(coverage.n_bodies);
     coverage.notes.extend(features_hint.clone());

@@ -114,8 +114,16 @@ impl Cache {
                 &blake3::hash(root.as_os_str().as_encoded_bytes()).to_hex()[..16]
             ),
         };
-        let path = target_directory.join("interlock").join(name);
+        Cache::at(target_directory.join("interlock").join(name))
+    }
 
+    /// Opens a second pack, so that two builds do not replace each other's entries.
+    pub(crate) fn beside(&self, name: &str) -> Cache {
+        let open = |path: &PathBuf| Cache::at(path.with_extension(format!("{name}.pack")));
+        self.path.as_ref().map(open).unwrap_or_default()
+    }
+
+    fn at(path: PathBuf) -> Cache {
         let (pack, note) = match Pack::open(&path) {
             Ok(pack) => (pack, None),
             Err(reason) => (

@@ -18,7 +18,7 @@ use crate::base::span::{FileId, Span, TextRange};
 use crate::body::accessors::FILES_READ;
 use crate::body::constructions::Construction;
 use crate::body::facts::BodyKind;
-use crate::body::flow::function::build_function;
+use crate::body::flow::function::{build_empty_function, build_function};
 use crate::body::flow::graph::{Op, RawBody, Resource};
 use crate::body::flow::tally::Tally;
 use crate::body::notes::Noted;
@@ -68,6 +68,8 @@ pub(crate) struct Built {
     pub(crate) tally: Tally,
     /// The notes for typed trees, by function.
     pub(crate) notes: BTreeMap<u32, Box<[Noted]>>,
+    /// The functions whose code was left out.
+    pub(crate) emptied: Vec<u32>,
     /// The bytes of each file, for the cache.
     pub(crate) entries: Vec<(Key, Arc<[u8]>)>,
 }
@@ -128,16 +130,35 @@ fn callees(body: &RawBody) -> Box<[BodyId]> {
 /// Builds the control-flow graphs of every file's functions. A file's cached graphs are reused if
 /// neither the file nor the declarations of the workspace have changed.
 pub(crate) fn build(index: &Index, sources: &Sources) -> Built {
-    let mut by_file: BTreeMap<FileId, Vec<FnId>> = BTreeMap::new();
-    for (at, data) in index.fns.iter().enumerate() {
-        if !data.is_model && data.def.body.is_some() {
-            // Use the module's file, because the function's span may be in a file that defines a
-            // macro.
-            by_file
-                .entry(index.module(data.module).file)
-                .or_default()
-                .push(FnId(position(at)));
-        }
+    let mut all = Built::default();
+    add_functions(
+        index,
+        sources,
+        functions_with_code(index).map(|id| (id, true)),
+        &mut all,
+    );
+    all
+}
+
+pub(crate) fn functions_with_code(index: &Index) -> impl Iterator<Item = FnId> {
+    let all = index.fns.iter().enumerate();
+    all.filter(|(_, data)| !data.is_model && data.def.body.is_some())
+        .map(|(at, _)| FnId(position(at)))
+}
+
+/// Adds the graphs of some functions. A function that comes with `false` gets an empty graph.
+pub(crate) fn add_functions(
+    index: &Index,
+    sources: &Sources,
+    functions: impl Iterator<Item = (FnId, bool)>,
+    all: &mut Built,
+) {
+    let mut by_file: BTreeMap<FileId, Vec<(FnId, bool)>> = BTreeMap::new();
+    for (id, is_read) in functions {
+        // Use the module's file, because the function's span may be in a file that defines a macro.
+        let file = index.module(index.fn_data(id).module).file;
+        by_file.entry(file).or_default().push((id, is_read));
+        all.emptied.extend((!is_read).then_some(id.0));
     }
 
     let digest = sources.digest(&index.curated_models);
@@ -148,7 +169,6 @@ pub(crate) fn build(index: &Index, sources: &Sources) -> Built {
         .map(|(file, fns)| file_built(index, sources, digest, file, &fns))
         .collect();
 
-    let mut all = Built::default();
     all.bodies
         .reserve_exact(built.iter().map(|(_, _, file)| file.bodies.len()).sum());
     for (key, bytes, file) in built {
@@ -158,7 +178,6 @@ pub(crate) fn build(index: &Index, sources: &Sources) -> Built {
         all.entries.extend(key.map(|key| (key, bytes)));
     }
     all.bodies.sort_unstable_by_key(|body| body.id);
-    all
 }
 
 fn file_built(
@@ -166,9 +185,13 @@ fn file_built(
     sources: &Sources,
     digest: Option<Key>,
     file: FileId,
-    fns: &[FnId],
+    fns: &[(FnId, bool)],
 ) -> (Option<Key>, Arc<[u8]>, BuiltFile) {
-    let key = digest.map(|digest| sources.built_key(digest, file));
+    let chosen = Vec::from_iter(
+        fns.iter()
+            .flat_map(|(id, is_read)| (id.0 * 2 + u32::from(*is_read)).to_le_bytes()),
+    );
+    let key = digest.map(|digest| sources.built_key(digest, file, &chosen));
     if let Some(bytes) = key.and_then(|key| sources.cache.get(&key)) {
         let bytes: Arc<[u8]> = bytes.into();
         let is_current =
@@ -185,11 +208,14 @@ fn file_built(
     (key, bytes, file.unwrap_or_default())
 }
 
-fn lowered(index: &Index, sources: &Sources, fns: &[FnId]) -> BuiltFile {
+fn lowered(index: &Index, sources: &Sources, fns: &[(FnId, bool)]) -> BuiltFile {
     let mut file = BuiltFile::default();
     FILES_READ.take();
-    for function in fns {
-        let built = build_function(index, *function);
+    for (function, is_read) in fns {
+        let built = match is_read {
+            true => build_function(index, *function),
+            false => build_empty_function(index, *function),
+        };
         file.bodies.extend(built.bodies.iter().map(BuiltBody::of));
         file.tally.add(built.tally);
         if !built.notes.is_empty() {

@@ -8,6 +8,7 @@ mod memory;
 mod mount;
 mod optional;
 mod repeats;
+pub(crate) mod widened;
 
 use std::collections::{BTreeSet, HashMap};
 use std::path::{Path, PathBuf};
@@ -56,6 +57,8 @@ pub struct Sources {
     pub(crate) ignored: Ignored,
     /// The cache of results from earlier runs.
     pub(crate) cache: Arc<Cache>,
+    /// The number of leading files that are in the cache of another build.
+    pub(crate) n_shared_files: usize,
     /// The macros defined in the workspace's files.
     pub(crate) macros: Arc<Macros>,
 }
@@ -129,6 +132,19 @@ impl CrateSource {
 }
 
 impl SourceFile {
+    fn of(project: &Project, absolute: PathBuf, parsed: mount::Parsed) -> SourceFile {
+        SourceFile {
+            path: relative(&project.root, &absolute),
+            absolute,
+            text: OnceLock::new(),
+            line_starts: OnceLock::new(),
+            outline: parsed.outline,
+            facts: parsed.facts,
+            key: parsed.key,
+            is_kept: parsed.is_kept,
+        }
+    }
+
     /// Returns the file's text. It is read from disk again unless it was supplied in memory.
     #[must_use]
     pub fn text(&self) -> &str {
@@ -209,7 +225,7 @@ impl Sources {
         };
         let (macros, loaded) = in_pool(|| {
             let macros = macros_of(&project);
-            let loaded = mount::load(roots, &cache, &macros);
+            let loaded = mount::load(roots, &[], &cache, &macros);
             (macros, loaded)
         });
 
@@ -298,7 +314,9 @@ impl Sources {
     /// Saves the results derived from the files to the cache. Returns notes about the cache for the
     /// user.
     pub(crate) fn keep(&self, models: &[usize], built: &[(Key, Arc<[u8]>)]) -> Vec<String> {
-        let files = self.files.iter().map(|file| (file.key, file.facts.bytes()));
+        let files = self.files[self.n_shared_files..]
+            .iter()
+            .map(|file| (file.key, file.facts.bytes()));
         let built = built.iter().map(|(key, bytes)| (*key, &**bytes));
         let models = Vec::from_iter(models.iter().map(|at| cached_model(*at, &self.cache)));
         let models = models.iter().map(|(key, model)| (*key, model.bytes()));
@@ -354,10 +372,15 @@ impl Sources {
     }
 
     /// Returns the cache key for the lowered functions of a file.
-    pub(crate) fn built_key(&self, digest: Key, file: FileId) -> Key {
+    pub(crate) fn built_key(&self, digest: Key, file: FileId, functions: &[u8]) -> Key {
         key_of(
             "built",
-            &[&digest, &self.file(file).key, &file.0.to_le_bytes()],
+            &[
+                &digest,
+                &self.file(file).key,
+                &file.0.to_le_bytes(),
+                functions,
+            ],
         )
     }
 
@@ -367,8 +390,10 @@ impl Sources {
         let position = self
             .files
             .binary_search_by(|file| file.path.as_str().cmp(path))
-            .ok()?;
-        Some(file_id(position))
+            .ok();
+        // The files of the second pass follow the sorted ones.
+        let later = || self.files.iter().position(|file| file.path == path);
+        position.or_else(later).map(file_id)
     }
 }
 
@@ -392,16 +417,7 @@ fn assemble(project: &Project, targets: &Targets<'_>, cfgs: &[CfgSet], loaded: L
     let mut files: Vec<SourceFile> = loaded
         .files
         .into_iter()
-        .map(|(absolute, parsed)| SourceFile {
-            path: relative(&project.root, &absolute),
-            absolute,
-            text: OnceLock::new(),
-            line_starts: OnceLock::new(),
-            outline: parsed.outline,
-            facts: parsed.facts,
-            key: parsed.key,
-            is_kept: parsed.is_kept,
-        })
+        .map(|(absolute, parsed)| SourceFile::of(project, absolute, parsed))
         .collect();
     files.sort_by(|a, b| a.path.cmp(&b.path));
     let ids: HashMap<PathBuf, FileId> = files
@@ -460,6 +476,7 @@ fn assemble(project: &Project, targets: &Targets<'_>, cfgs: &[CfgSet], loaded: L
         unread: unread.into_iter().collect(),
         n_cfg_skipped_modules,
         cache: Arc::default(),
+        n_shared_files: 0,
         macros: Arc::default(),
     }
 }

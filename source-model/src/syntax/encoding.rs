@@ -16,6 +16,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use crate::base::cache::Key;
 use crate::base::names::Name;
 use crate::base::span::{LineCol, TextRange};
+use crate::syntax::conditional;
 use crate::syntax::ir::{Block, Expr, ExprKind, FileIr, Item, ItemKind, Literal, Outline};
 use crate::syntax::lookups::looked_up;
 use crate::syntax::values::only_value;
@@ -148,6 +149,7 @@ impl EncodedFile {
             });
         let outline = in_file(|| {
             part(&Outline {
+                conditionals: conditional::in_items(&ir.items, &[]),
                 signature: signature(&ir.items),
                 accessors: signature(&Vec::from_iter(values)),
                 ..Outline::of(ir)
@@ -298,6 +300,11 @@ impl Code<Block> {
     /// their cached results.
     pub(crate) fn show(&mut self) {
         self.is_shown = true;
+    }
+
+    /// Returns `false` if no `cfg` predicate in the body names a feature. It decodes nothing.
+    pub(crate) fn may_mention_feature(&self) -> bool {
+        self.bytes().windows(7).any(|bytes| bytes == b"feature")
     }
 
     pub(crate) fn is_shown(&self) -> bool {

@@ -12,6 +12,7 @@ use thin_vec::ThinVec;
 use crate::base::cache::Key;
 use crate::base::cfg::CfgExpr;
 use crate::base::span::TextRange;
+use crate::syntax::conditional::Conditional;
 
 pub use crate::base::names::Name;
 pub(crate) use crate::syntax::encoding::Code;
@@ -60,6 +61,8 @@ pub struct Outline {
     pub(crate) calls: Vec<TextRange>,
     /// The `mod x;` items, nested in their enclosing modules and blocks.
     pub(crate) modules: Vec<Item>,
+    /// The code that features may switch on.
+    pub(crate) conditionals: Vec<Conditional>,
     /// A digest of the parts of the file's items that are visible to other code.
     pub(crate) signature: Key,
     /// A digest of the getter-like bodies, on which only their callers depend.
@@ -77,6 +80,7 @@ impl Outline {
             origins: ir.origins.clone(),
             calls: ir.calls.clone(),
             modules: modules_among(&ir.items),
+            conditionals: Vec::new(),
             signature: Key::default(),
             accessors: Key::default(),
         }

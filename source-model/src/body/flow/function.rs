@@ -34,6 +34,25 @@ pub(crate) fn build_function(index: &Index, id: FnId) -> BuiltFn {
     }
 }
 
+/// Lowers a function as if it had no parameters and no code.
+pub(crate) fn build_empty_function(index: &Index, id: FnId) -> BuiltFn {
+    let data = index.fn_data(id);
+    let mut builder = Builder::new(index, id, data);
+    let kind = if data.def.is_async {
+        BodyKind::AsyncFunction
+    } else {
+        BodyKind::Function
+    };
+    builder.enter(kind, data.span);
+    builder.note_if_may_suspend(data, &Block::default());
+    builder.finish_with(Value::of(Ty::unit()));
+    builder.leave();
+    BuiltFn {
+        bodies: builder.done,
+        ..BuiltFn::default()
+    }
+}
+
 impl Builder<'_> {
     pub(super) fn function_body(&mut self, block: &Block) {
         let data = self.index.fn_data(FnId(self.function));

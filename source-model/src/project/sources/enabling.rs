@@ -8,8 +8,8 @@ use crate::base::cfg::{CfgExpr, CfgSet};
 use crate::base::pool::in_pool;
 use crate::base::span::{FileId, TextRange};
 use crate::project::{Package, TargetKind};
-use crate::syntax::ir::{ExprKind, Item, ItemKind};
-use crate::syntax::walk;
+use crate::syntax::conditional;
+use crate::syntax::ir::{Item, ItemKind};
 
 /// The flags of tools, under which no program is shipped.
 const TOOL_FLAGS: [&str; 12] = [
@@ -322,17 +322,7 @@ fn add_items(items: &[Item], lines: &[u32], gated: &mut Gated) {
         if let ItemKind::Fn(def) = &item.kind
             && let Some(body) = &def.body
         {
-            let block = body.decode();
-            let stmts = walk::all_blocks(&block)
-                .into_iter()
-                .flat_map(|block| &block.stmts);
-            gated.extend(stmts.filter_map(|stmt| Some((stmt.range, stmt.cfg.clone()?))));
-            for expr in walk::descendants(walk::in_block(&block)) {
-                if let ExprKind::Match { arms, .. } = &expr.kind {
-                    let arms = arms.iter();
-                    gated.extend(arms.filter_map(|arm| Some((arm.body.range, arm.cfg.clone()?))));
-                }
-            }
+            gated.extend(conditional::in_block(&body.decode()));
         }
     }
 }

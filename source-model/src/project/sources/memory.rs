@@ -54,6 +54,7 @@ impl Sources {
             orders: Arc::default(),
             lock_orders: Arc::default(),
             ignored: Ignored::default(),
+            n_shared_files: 0,
             cache: Arc::default(),
             macros: Arc::default(),
         }

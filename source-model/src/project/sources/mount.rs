@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 
 use rayon::prelude::*;
 
+use super::SourceFile;
 use crate::base::cache::{Cache, Key, key_of};
 use crate::base::cfg::CfgSet;
 use crate::base::span::TextRange;
@@ -21,7 +22,7 @@ const MAX_FILE_MIB: u64 = 16;
 #[derive(Clone, Debug)]
 pub(super) struct ModuleLocation {
     /// The file's path as the module tree names it, without resolving symbolic links.
-    path: PathBuf,
+    pub(super) path: PathBuf,
     /// `true` if the file's submodules are in its own directory, as for a crate root, a `mod.rs`,
     /// or a file named by `#[path]`.
     owns_directory: bool,
@@ -106,14 +107,29 @@ struct Visit {
 /// A file to add to a module tree, with its canonical path or the error from resolving that path.
 type Found = (Visit, std::io::Result<PathBuf>);
 
-/// Loads the roots and all modules below them, on the threads of the current pool.
+/// Loads the roots and all modules below them, on the threads of the current pool. The `known`
+/// files are not read again.
 ///
 /// The tree is loaded breadth-first: the files of one level are read in parallel, then added in a
 /// fixed order. A file that occurs twice in one crate therefore always gets the same position,
 /// whichever thread finishes first.
-pub(super) fn load(roots: Vec<(PathBuf, &CfgSet)>, cache: &Cache, macros: &Macros) -> Loaded {
+pub(super) fn load(
+    roots: Vec<(PathBuf, &CfgSet)>,
+    known: &[SourceFile],
+    cache: &Cache,
+    macros: &Macros,
+) -> Loaded {
     let mut crates: Vec<ModuleTree> = roots.iter().map(|_| ModuleTree::default()).collect();
     let mut files = Files::default();
+    files.parsed.extend(known.iter().map(|file| {
+        let parsed = Parsed {
+            outline: file.outline.clone(),
+            facts: file.facts.clone(),
+            key: file.key,
+            is_kept: file.is_kept,
+        };
+        (file.absolute.clone(), Some(parsed))
+    }));
     let mut level: Vec<Found> = roots
         .iter()
         .enumerate()

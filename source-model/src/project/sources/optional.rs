@@ -143,7 +143,7 @@ impl Sources {
     /// Returns a hint for the user if disabled features hide most of the files or all function
     /// bodies. The hint gives the command that enables them.
     pub(crate) fn features_hint(&self, n_bodies: usize) -> Option<String> {
-        if n_bodies > 0 && self.n_unreached_files <= self.files.len() {
+        if self.n_shared_files > 0 || n_bodies > 0 && self.n_unreached_files <= self.files.len() {
             return None;
         }
 
@@ -178,7 +178,7 @@ impl Sources {
             format!("--features {}", features.join(","))
         };
         Some(format!(
-            "most of the code is behind features that are off; to read it: cargo interlock check {flags}"
+            "most of the code is behind features that are off; to check it in full: cargo interlock check {flags}"
         ))
     }
 
