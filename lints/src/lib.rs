@@ -40,6 +40,7 @@ pub mod internal {
     pub use crate::driver::run::run_joined;
     pub use crate::driver::shared_suppressions::AcceptedHolders;
     pub use crate::explain::proof::aims::{SourceLines, locking_lines, waiting_lines};
+    pub use crate::explain::silence::observations::observations;
     pub use crate::findings::levels::sort_by_harm;
     pub use crate::recorded::{Joined, Record, RecordError, is_recorded, lock_names};
 }

@@ -111,6 +111,7 @@ pub mod internal {
     pub use crate::model_words::STEPS_SHOWN;
     pub use crate::overview::first_screen;
     pub use crate::visible::{visible_line, without_commands};
+    pub use crate::why_text::{why_second_pass_text, why_text_with};
 }
 
 /// The metadata of the run, shown in a document's header.

@@ -19,9 +19,11 @@
 //! | `not analysed` | a false `cfg`, a parse error, a macro, no function, or a file in no target |
 //! | `unknown`, `no lock` | a receiver or call is unresolved, with the cause that `--stats` gives, or is no known lock |
 //! | `no finding` | none of the above hides a finding: the lint's pattern is not in the facts |
+//! | `identity`, `condition`, `task`, `not followed`, `guard`, `order`, `library`, `type` | observations on the missing part of the pattern |
+//! | `second pass` | the line or its finding is behind a feature; the answer for that feature follows |
 //! | `facts` | the line's acquisitions, calls, awaits and spawns, with the guards held at each |
 
-use interlock_lints::{Fate, Finding, Level, LineAnswer, LineQuestion, Lint, Lowering};
+use interlock_lints::{Certainty, Fate, Finding, Level, LineAnswer, LineQuestion, Lint, Lowering};
 use interlock_source::{
     Acquisition, Body, Call, Condition, Dispatch, Held, LineGap, Mode, Point, PointKind,
     ReceiverKind, Workspace,
@@ -53,6 +55,18 @@ pub fn why_text(
     levels: &[LevelSetting],
     workspace: &Workspace,
 ) -> String {
+    why_text_with(question, answer, levels, &[], workspace)
+}
+
+/// Like [`why_text`], with observations that each follow their label.
+#[must_use]
+pub fn why_text_with(
+    question: LineQuestion,
+    answer: &LineAnswer<'_>,
+    levels: &[LevelSetting],
+    observations: &[(&str, String)],
+    workspace: &Workspace,
+) -> String {
     let file = workspace.file(question.file);
     let mut lines = vec![format!("{}:{}", file.path, question.line)];
     for (finding, fate) in &answer.findings {
@@ -77,6 +91,11 @@ pub fn why_text(
         lines.push(no_finding(question, levels));
     }
     lines.extend(gaps);
+    lines.extend(
+        observations
+            .iter()
+            .map(|(label, text)| format!("{label}: {}", without_modules(text))),
+    );
 
     let mut facts: Vec<Vec<String>> = Vec::new();
     for (body, point) in &answer.points {
@@ -104,6 +123,39 @@ pub fn why_unloaded_text(path: &str, line: u32, reason: &str) -> String {
     format!("{path}:{line}\n{SKIPPED}: {reason}\n")
 }
 
+/// Renders the findings of the second pass at a line, and announces the answer for `features`.
+#[must_use]
+pub fn why_second_pass_text(findings: &[Finding], features: &str, workspace: &Workspace) -> String {
+    let headline = |own: &Finding| {
+        let at = format_location(own.primary.span, workspace);
+        format!(
+            "second pass: {}[{}] at {at}: {}",
+            own.level, own.lint.id, own.message
+        )
+    };
+    let mut lines = Vec::from_iter(findings.iter().map(headline));
+    lines.extend(findings.is_empty().then(|| {
+        "second pass: the line is behind a feature that is off, and the pass, which reads only the code near it, reports nothing here".to_owned()
+    }));
+    lines.push(format!("with `--features {features}`:"));
+    lines.iter().map(|line| visible_line(line) + "\n").collect()
+}
+
+/// Shortens each path in a text to its crate and the part from its first type on.
+fn without_modules(text: &str) -> String {
+    let shortened = |word: &str| {
+        let mut segments = Vec::from_iter(word.split("::"));
+        let first_type = segments
+            .iter()
+            .position(|own| own.starts_with(char::is_uppercase));
+        segments.drain(1..first_type.unwrap_or(0).max(1));
+        segments.join("::")
+    };
+    text.split_inclusive(['`', '<', ' '])
+        .map(shortened)
+        .collect()
+}
+
 fn no_finding(question: LineQuestion, levels: &[LevelSetting]) -> String {
     let Some(lint) = question.lint else {
         return "no finding: no lint finds its pattern here, not even one that is off".to_owned();
@@ -124,7 +176,10 @@ fn no_finding(question: LineQuestion, levels: &[LevelSetting]) -> String {
 
 fn fate_lines(finding: &Finding, fate: &Fate, workspace: &Workspace) -> Vec<String> {
     let (label, detail) = match fate {
-        Fate::Reported(lowering) => ("reported", lowering.as_ref().map(lowering_text)),
+        Fate::Reported(lowering) => (
+            "reported",
+            lowering.as_ref().map(|own| lowering_text(finding, own)),
+        ),
         Fate::Merged => (
             "merged",
             Some("this line has the same cause, so that finding covers it".to_owned()),
@@ -172,16 +227,35 @@ fn fate_lines(finding: &Finding, fate: &Fate, workspace: &Workspace) -> Vec<Stri
         finding.message
     );
     let detail = detail.map(|detail| format!("  {detail}"));
-    std::iter::once(headline).chain(detail).collect()
+    let mut lines = Vec::from_iter(std::iter::once(headline).chain(detail));
+    if finding.level == Level::Note && !level.is_empty() {
+        let reason = lowered(finding).filter(|_| !matches!(fate, Fate::Reported(_)));
+        lines.extend(reason.map(|reason| format!("  {reason}")));
+        if let Certainty::Assumed(assumption) = &finding.certainty {
+            lines.push(format!("  it assumes that {assumption}"));
+        }
+    }
+    lines
 }
 
-fn lowering_text(lowering: &Lowering) -> String {
+fn lowering_text(finding: &Finding, lowering: &Lowering) -> String {
     match lowering {
         Lowering::Unused(reason) => format!("lowered because {reason}"),
         Lowering::Assumed(assumption) => format!("lowered because it assumes that {assumption}"),
         Lowering::Condition(condition) => format!("lowered by {}", condition_text(*condition)),
-        _ => "lowered because the lint rates this form of its pattern as less serious".to_owned(),
+        _ => lowered(finding)
+            .unwrap_or("lowered because the lint rates this form of its pattern as less serious")
+            .to_owned(),
     }
+}
+
+/// Returns the part of a finding's help that says why its level was lowered.
+fn lowered(finding: &Finding) -> Option<&str> {
+    finding
+        .help
+        .as_ref()?
+        .rsplit("; ")
+        .find(|part| part.starts_with("lowered "))
 }
 
 fn ruled_out_text(conditions: &[Condition]) -> String {

@@ -3,6 +3,11 @@
 //! Each reason is observed rather than inferred. A finding is followed through the stages of a run,
 //! or the run is repeated with a lint turned on or a deadlock condition turned off.
 
+mod guards;
+pub(crate) mod observations;
+mod pairs;
+mod tasks;
+
 use std::collections::BTreeSet;
 
 use interlock_source::{Body, Condition, FileId, LineGap, Point, PointKind, Span, Workspace};
