@@ -137,6 +137,9 @@ pub(crate) struct ExtentArgs {
     /// Analyse as many builds as it takes to read the code of each feature, and merge the findings
     #[arg(long, conflicts_with_all = ["all_features", "no_default_features"])]
     pub(crate) each_feature: bool,
+    /// Do not read the code behind features that are off; any other flag on features implies this
+    #[arg(long)]
+    pub(crate) no_second_pass: bool,
     /// Report findings in path dependencies outside the repository, too
     #[arg(long)]
     pub(crate) external_paths: bool,

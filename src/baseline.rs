@@ -5,7 +5,8 @@ use std::path::Path;
 use std::time::Instant;
 
 use interlock_lints::internal::AcceptedHolders;
-use interlock_lints::{Baseline, BaselineEntry, Level};
+use interlock_lints::{Baseline, BaselineEntry, Level, Report};
+use interlock_source::Workspace;
 
 use crate::args::{BaselineArgs, LevelArgs};
 use crate::each_feature::Builds;
@@ -13,6 +14,7 @@ use crate::exit_code::{Outcome, UsageError};
 use crate::input::read_optional;
 use crate::levels::Levels;
 use crate::output::{print_stderr, write_file};
+use crate::second_pass;
 
 /// The file name of the baseline in a workspace's root.
 pub(crate) const FILE: &str = "interlock.baseline";
@@ -30,24 +32,16 @@ pub(crate) fn run(args: &BaselineArgs) -> anyhow::Result<Outcome> {
     let levels =
         Levels::of(&builds.first, &settings, &LevelArgs::default())?.reporting(&args.extent, &[]);
 
-    let (workspace, mut report, _) = builds.run(&settings, &levels, &args.workspace, start);
+    let (mut workspace, mut report, _) = builds.run(&settings, &levels, &args.workspace, start);
     if workspace.coverage().n_bodies == 0 {
         print_stderr("nothing was analysed, so no baseline is written");
         return Ok(Outcome::NothingAnalysed);
     }
+    if let Some(pass) = second_pass::analyse(&workspace, &settings, &args.workspace, &args.extent) {
+        second_pass::add_findings(pass, (&settings, &levels), &mut workspace, &mut report);
+    }
 
-    let known = old.as_mut().map(AcceptedHolders::take_from);
-    let mut holders = known.map_or_else(Vec::new, |own| {
-        own.report_later_ones(&workspace, &mut report)
-    });
-    let today = AcceptedHolders::of(&workspace, &report);
-    holders.retain(|old| {
-        today
-            .entries()
-            .iter()
-            .all(|own| own.functions != old.functions)
-    });
-    holders.extend_from_slice(today.entries());
+    let holders = accepted_holders(old.as_mut(), &workspace, &mut report);
 
     let is_wanted = |entry: &BaselineEntry| {
         entry.level > Level::Note || args.notes || settings.fail_on <= Level::Note
@@ -115,6 +109,25 @@ pub(crate) fn run(args: &BaselineArgs) -> anyhow::Result<Outcome> {
         ));
     }
     Ok(Outcome::Clean)
+}
+
+/// Takes the holders out of `old`, reports later ones, and returns those of the new baseline.
+fn accepted_holders(
+    old: Option<&mut Baseline>,
+    workspace: &Workspace,
+    report: &mut Report,
+) -> Vec<BaselineEntry> {
+    let known = old.map(AcceptedHolders::take_from);
+    let mut holders = known.map_or_else(Vec::new, |own| own.report_later_ones(workspace, report));
+    let today = AcceptedHolders::of(workspace, report);
+    holders.retain(|old| {
+        today
+            .entries()
+            .iter()
+            .all(|own| own.functions != old.functions)
+    });
+    holders.extend_from_slice(today.entries());
+    holders
 }
 
 /// Reads the baseline from a file. Returns `None` if the file does not exist.

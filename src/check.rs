@@ -11,19 +11,20 @@ use std::path::PathBuf;
 use std::time::Instant;
 
 use interlock_lints::internal::{is_recorded, join_callers, sort_by_harm};
-use interlock_lints::{FindingWitnesses, Level, Report, join_places, may_have_fix};
+use interlock_lints::{FindingWitnesses, Level, Report, may_have_fix};
 use interlock_reports::internal::worth_of_silence;
 use interlock_reports::stats;
 use interlock_source::Workspace;
 
 use crate::args::CheckArgs;
 use crate::config::{Settings, parse_level};
-use crate::documents::targets;
+use crate::documents::{Target, targets};
 use crate::each_feature::Builds;
 use crate::exit_code::Outcome;
 use crate::levels::Levels;
 use crate::output::print_stderr;
 use crate::prove::records::Records;
+use crate::second_pass::{self, add_findings, features_of, join_places};
 use fix::Fixer;
 use formats::{Checked, FORMATS, Format};
 use scope::Scope;
@@ -65,6 +66,13 @@ pub(crate) fn run(args: &CheckArgs, paths: &[PathBuf]) -> anyhow::Result<Outcome
         by_place = levels.run_by_place(&workspace);
         remarks = Vec::from_iter(levels.remove_external(&mut by_place, &workspace));
     }
+    if !args.only_recorded
+        && let Some(pass) =
+            second_pass::analyse(&workspace, &settings, &args.workspace, &args.extent)
+    {
+        let config = (&settings, &levels);
+        remarks.extend(add_findings(pass, config, &mut workspace, &mut by_place));
+    }
     remarks.extend(args.workspace.targets.remark());
     remarks.extend(known.report_later_holders(&mut by_place, &workspace));
     remarks.extend(known.remove_from(&mut by_place.findings, &workspace, &levels));
@@ -74,26 +82,20 @@ pub(crate) fn run(args: &CheckArgs, paths: &[PathBuf]) -> anyhow::Result<Outcome
     let mut report = join_places(&workspace, by_place);
     remarks.extend(scope.narrow(&mut report, &workspace));
 
-    let witnesses = if args.witness {
-        interlock_lints::run_witnesses(&workspace, &mut report)
-    } else {
-        FindingWitnesses::default()
+    let witnesses = match args.witness {
+        true => interlock_lints::run_witnesses(&workspace, &mut report),
+        false => FindingWitnesses::default(),
     };
-
-    remarks.extend(proofs.mark(&workspace, &mut report.findings));
+    remarks.extend(proofs.mark(&workspace, &levels, &mut report.findings));
     report.findings = join_callers(report.findings);
 
     if args.fix.dry_run {
         return Ok(outcome(&report, fail_on, args));
     }
 
-    let is_for_editor = targets
-        .iter()
-        .any(|target| target.format == Format::RustcJson);
-    let format = if is_for_editor { "json" } else { "human" };
     let compiled = args
         .also_check
-        .then(|| cargo_check::run(args, workspace.root(), format))
+        .then(|| cargo_check::run(args, workspace.root(), cargo_format(&targets)))
         .transpose()?;
     let outcome = match &compiled {
         Some(compiled) if !compiled.is_success => Outcome::Incomplete,
@@ -137,6 +139,12 @@ pub(crate) fn validate(args: &CheckArgs) -> anyhow::Result<()> {
     Ok(())
 }
 
+/// Returns the message format for `--also-check`.
+fn cargo_format(targets: &[Target<Format>]) -> &'static str {
+    let is_for_editor = targets.iter().any(|own| own.format == Format::RustcJson);
+    if is_for_editor { "json" } else { "human" }
+}
+
 /// Returns the lowest level that fails the run.
 fn threshold(chosen: Option<Level>, args: &CheckArgs, settings: &Settings) -> Level {
     let configured = if args.levels.denies_warnings {
@@ -174,7 +182,10 @@ fn outcome(report: &Report, fail_on: Level, args: &CheckArgs) -> Outcome {
 
 /// Returns a hint that counts the findings for which `--fix` has a rewrite to try.
 fn fix_advice(report: &Report, workspace: &Workspace) -> Option<String> {
-    let findings = report.findings.iter();
+    let findings = report
+        .findings
+        .iter()
+        .filter(|own| features_of(own).is_none());
     let findings = match findings.filter(|own| may_have_fix(workspace, own)).count() {
         0 => return None,
         1 => "1 finding".to_owned(),

@@ -38,9 +38,18 @@ pub(crate) struct Settings {
     pub(crate) suites: Vec<Suite>,
     /// The overlaid tests whose tasks run in tokio's own order.
     pub(crate) keeps_task_order: Vec<String>,
+    /// The patterns of the features that the second pass leaves off.
+    pub(crate) skipped_features: Vec<String>,
 }
 
 impl Settings {
+    /// Returns `true` if `lints-as-of` names a release before this one.
+    pub(crate) fn is_before(&self, release: (u32, u32)) -> bool {
+        self.as_of
+            .as_ref()
+            .is_some_and(|(own, _)| release_numbers(own) < Some(release))
+    }
+
     /// Returns the sources with the user's library models and declared orders.
     pub(crate) fn apply_to(&self, sources: Sources) -> Sources {
         sources
@@ -66,6 +75,8 @@ struct RawConfig {
     suites: Vec<RawSuite>,
     #[serde(default, rename = "keep-task-order")]
     keeps_task_order: Vec<String>,
+    #[serde(default, rename = "skip-features")]
+    skipped_features: Vec<String>,
     #[serde(rename = "lints-as-of")]
     as_of: Option<String>,
     #[serde(default)]
@@ -142,7 +153,7 @@ struct Metadata {
 /// The tables of a manifest whose `metadata.interlock` may hold the configuration.
 const SECTIONS: [&str; 2] = ["workspace", "package"];
 
-const KEYS: [&str; 9] = [
+const KEYS: [&str; 10] = [
     "keep-task-order",
     "lints",
     "fail-on",
@@ -152,6 +163,7 @@ const KEYS: [&str; 9] = [
     "model-suite",
     "order",
     "package",
+    "skip-features",
 ];
 const SUITE_KEYS: [&str; 7] = [
     "package",
@@ -299,6 +311,7 @@ fn settings_from_raw(written: RawConfig, text: &str, file: &Path) -> anyhow::Res
         lock_orders: lock_orders::read(&written.lock_orders, text, file)?,
         suites,
         keeps_task_order: written.keeps_task_order,
+        skipped_features: written.skipped_features,
     })
 }
 
@@ -349,13 +362,7 @@ fn lower_newer_lints(
     levels: &mut BTreeMap<String, Level>,
     file: &Path,
 ) -> Result<(String, Vec<&'static str>), UsageError> {
-    let numbers: Option<Vec<u32>> = release
-        .trim()
-        .trim_start_matches('v')
-        .split('.')
-        .map(|part| part.parse().ok())
-        .collect();
-    let Some(&([major, minor] | [major, minor, _])) = numbers.as_deref() else {
+    let Some((major, minor)) = release_numbers(&release) else {
         return Err(bad(
             file,
             &format!("`lints-as-of = \"{release}\"` names no release: write it as \"0.1\""),
@@ -371,6 +378,16 @@ fn lower_newer_lints(
             .map(|lint| (lint.id.to_owned(), lint.level.min(Level::Note))),
     );
     Ok((release, newer.iter().map(|lint| lint.id).collect()))
+}
+
+/// Parses a release into its major and minor version.
+fn release_numbers(release: &str) -> Option<(u32, u32)> {
+    let parts = release.trim().trim_start_matches('v').split('.');
+    let numbers: Option<Vec<u32>> = parts.map(|part| part.parse().ok()).collect();
+    match numbers?[..] {
+        [major, minor] | [major, minor, _] => Some((major, minor)),
+        _ => None,
+    }
 }
 
 fn orders_of(written: Vec<RawOrder>, file: &Path) -> Result<Vec<DeclaredOrder>, UsageError> {

@@ -16,7 +16,7 @@ use crate::output::{print_stderr, progress};
 use crate::record::store::Store;
 
 /// The lint that reports a suppression without a finding.
-const UNUSED_SUPPRESSION: &str = "unused-suppression";
+pub(crate) const UNUSED_SUPPRESSION: &str = "unused-suppression";
 
 /// Identifies a finding across builds by its lint, location and locks.
 type Identity = (&'static str, Span, Vec<String>);

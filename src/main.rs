@@ -26,6 +26,7 @@ mod propose;
 mod prove;
 mod record;
 mod run;
+mod second_pass;
 mod setup;
 mod why;
 

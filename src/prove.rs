@@ -76,7 +76,7 @@ pub(crate) fn run(args: &ProveArgs) -> anyhow::Result<Outcome> {
     let records = Records::of(&sources, &args.workspace);
 
     let Some(prefix) = &args.fingerprint else {
-        records.mark(&workspace, &mut findings);
+        records.mark(&workspace, &levels, &mut findings);
         return list(&findings, &workspace);
     };
     // A merged finding has another fingerprint where `check` has left out its known locations.

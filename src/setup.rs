@@ -68,6 +68,9 @@ pub(crate) fn show_config(args: &RootArgs) -> anyhow::Result<Outcome> {
         Some((release, _)) => line("lints-as-of", release, &file),
         None => line("lints-as-of", &latest_release(), "default: all lints"),
     };
+    if !settings.skipped_features.is_empty() {
+        text += &format!("skip-features = {:?} # {file}\n", settings.skipped_features);
+    }
 
     text += "\n[lints]\n";
     for lint in lints() {

@@ -1,22 +1,25 @@
 //! `cargo interlock why`.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::time::Instant;
 
+use interlock_lints::internal::observations;
 use interlock_lints::{
     Config, Fate, Level, LineQuestion, Lint, Report, WhyRun, find, lints, normalised_id,
 };
-use interlock_reports::{LevelSetting, why_text, why_unloaded_text};
+use interlock_reports::internal::{why_second_pass_text, why_text_with};
+use interlock_reports::{LevelSetting, why_unloaded_text};
 use interlock_source::internal::{discover, query_without};
-use interlock_source::{Condition, FileId, LoadOptions, Sources, Workspace};
+use interlock_source::{Condition, FileId, LoadOptions, Sources, Span, Workspace};
 
-use crate::args::{CheckArgs, WhyArgs};
+use crate::args::{CheckArgs, ExtentArgs, WhyArgs};
 use crate::check::KnownFindings;
 use crate::config::Settings;
 use crate::exit_code::{Outcome, UsageError};
 use crate::levels::{Levels, PackageLevels, of_packages};
 use crate::output::print;
+use crate::second_pass;
 
 /// A `check` run, and the variations of it that explain a line.
 struct Run<'a> {
@@ -68,6 +71,12 @@ pub(crate) fn run(args: &WhyArgs) -> anyhow::Result<Outcome> {
             interlock_reports::visible(&in_own_workspace(nested))
         ))?;
     }
+    let workspace = crate::run::analyse(sources.clone(), &settings, &args.workspace, start);
+    let levels = Levels::of(&sources, &settings, &args.levels)?;
+    if let Some(wider) = ask_second_pass(args, (&settings, &levels), &workspace, (&absolute, line))?
+    {
+        return run(&wider);
+    }
     let Some(file) = file_id(&sources, &absolute) else {
         let reason = why_not_loaded(&sources, &options, &absolute);
         print(&why_unloaded_text(&path.to_string_lossy(), line, &reason))?;
@@ -81,7 +90,6 @@ pub(crate) fn run(args: &WhyArgs) -> anyhow::Result<Outcome> {
         );
     }
 
-    let workspace = crate::run::analyse(sources.clone(), &settings, &args.workspace, start);
     let packages = of_packages(&sources, &settings)?;
     let question = LineQuestion { file, line, lint };
     let run = Run::of(args, (sources, &settings), &workspace, question)?;
@@ -102,8 +110,65 @@ pub(crate) fn run(args: &WhyArgs) -> anyhow::Result<Outcome> {
         origin: run.origin_of_level(lint, file, (&settings, &packages)),
     });
     let levels: Vec<LevelSetting> = levels.collect();
-    print(&why_text(question, &answer, &levels, &workspace))?;
+    let observed = observations(&workspace, question, &answer);
+    print(&why_text_with(
+        question, &answer, &levels, &observed, &workspace,
+    ))?;
     Ok(Outcome::Clean)
+}
+
+/// If the line or one of its findings is behind features that are off, prints the findings of the
+/// second pass, and returns the question with those features.
+fn ask_second_pass(
+    args: &WhyArgs,
+    (settings, levels): (&Settings, &Levels),
+    first: &Workspace,
+    (absolute, line): (&Path, u32),
+) -> anyhow::Result<Option<WhyArgs>> {
+    let pass = second_pass::analyse(first, settings, &args.workspace, &ExtentArgs::default());
+    let Some((pass, second)) = pass
+        .as_ref()
+        .and_then(|own| Some((own, own.workspace.as_ref()?)))
+    else {
+        return Ok(None);
+    };
+    let mut files = (0..).map(FileId).zip(second.files());
+    let Some((file, _)) = files.find(|(_, own)| own.absolute == absolute) else {
+        return Ok(None);
+    };
+
+    let mut report = levels.run_by_place(first);
+    second_pass::merge(pass, (settings, levels), second, &mut report);
+    let is_here = |span: Span| span.file == file && span.range.start.line == line;
+    report
+        .findings
+        .retain(|own| second_pass::spans(own).any(is_here));
+    let mut features = BTreeSet::from_iter(pass.features_of_line(file, line));
+    let of_findings = report.findings.iter().map(second_pass::features_of);
+    // A finding of the first pass needs the answer for the selected features.
+    let Some(of_findings) = of_findings.collect::<Option<Vec<_>>>() else {
+        return Ok(None);
+    };
+    features.extend(
+        of_findings
+            .iter()
+            .flat_map(|list| list.split(','))
+            .map(str::to_owned),
+    );
+    if features.is_empty() {
+        return Ok(None);
+    }
+
+    let mut wider = args.clone();
+    wider.workspace.features = features.into_iter().collect();
+    // The cache keeps the entries of the selected features.
+    wider.workspace.no_cache = true;
+    print(&why_second_pass_text(
+        &report.findings,
+        &wider.workspace.features.join(","),
+        second,
+    ))?;
+    Ok(Some(wider))
 }
 
 /// Splits `FILE:LINE` or `FILE:LINE:COLUMN`, which may end in the colon of a report.

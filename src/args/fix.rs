@@ -26,7 +26,7 @@ pub(crate) struct FixArgs {
     pub(crate) allow_no_vcs: bool,
 }
 
-#[derive(Args, Debug)]
+#[derive(Args, Clone, Debug)]
 pub(crate) struct WhyArgs {
     /// The line; the file is absolute, or relative to the current directory or the workspace, and
     /// a column is ignored

@@ -31,7 +31,7 @@ const FLAGS: [(&str, &str); 9] = [
     ),
     (
         "Features and cfgs",
-        "features all-features no-default-features each-feature cfg target release",
+        "features all-features no-default-features each-feature no-second-pass cfg target release",
     ),
     (
         "Ordinary tests under many schedules",

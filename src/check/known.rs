@@ -13,6 +13,7 @@ use crate::baseline::{self, places};
 use crate::config::Settings;
 use crate::exit_code::UsageError;
 use crate::levels::Levels;
+use crate::second_pass;
 
 /// The maximum number of fixed findings that are listed. The rest are only counted.
 const N_FIXED_MAX: usize = 10;
@@ -61,10 +62,15 @@ impl KnownFindings {
 
         let earlier =
             change.with_earlier_sources(sources, &args.workspace.options(), |before| {
-                let before =
+                let mut before =
                     Workspace::analyse(settings.apply_to(before).ignoring(&args.workspace.without));
                 let mut report = levels.run_by_place(&before);
                 levels.remove_external(&mut report, &before);
+                if let Some(pass) =
+                    second_pass::analyse(&before, settings, &args.workspace, &args.extent)
+                {
+                    second_pass::add_findings(pass, (settings, levels), &mut before, &mut report);
+                }
                 holders.push(AcceptedHolders::of(&before, &report));
                 if accepted.is_some() {
                     holders[0].report_later_ones(&before, &mut report);

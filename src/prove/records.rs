@@ -4,10 +4,11 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use interlock_lints::{Certainty, Finding, ProofRecord};
+use interlock_lints::{Certainty, Finding, Level, ProofRecord};
 use interlock_source::{Project, Sources, Workspace};
 
 use crate::args::WorkspaceArgs;
+use crate::levels::Levels;
 use crate::output::write_file;
 
 /// The proofs of one workspace.
@@ -33,10 +34,16 @@ impl Records {
         }
     }
 
-    /// Marks the findings with a current proof as proven. Returns a remark for each stale proof.
-    pub(crate) fn mark(&self, workspace: &Workspace, findings: &mut [Finding]) -> Vec<String> {
+    /// Marks the findings with a current proof as proven, and raises all proven ones to `deny` or
+    /// their configured level. Returns a remark for each stale proof.
+    pub(crate) fn mark(
+        &self,
+        workspace: &Workspace,
+        levels: &Levels,
+        findings: &mut [Finding],
+    ) -> Vec<String> {
         let mut remarks = Vec::new();
-        for finding in findings {
+        for finding in findings.iter_mut() {
             let fingerprint = &finding.fingerprint;
             let Some(bytes) = regular_file(self.folder.join(fingerprint)) else {
                 continue;
@@ -50,6 +57,25 @@ impl Records {
                     "a proof is stale, because the source, features or flags differ, or its file is damaged: \
                      cargo interlock prove {fingerprint}"
                 ));
+            }
+        }
+
+        // A default level and its caps allow for false alarms, and a hang that happened is none.
+        for finding in findings
+            .iter_mut()
+            .filter(|own| own.certainty == Certainty::Proven)
+        {
+            let configured = levels
+                .config_of(workspace, finding)
+                .levels
+                .get(finding.lint.id);
+            let level = configured.copied().unwrap_or(Level::Deny);
+            if level > finding.level {
+                let raised = format!("raised from {} because a run hung here", finding.level);
+                let help = finding.help.iter().flat_map(|help| help.split("; "));
+                let help = help.filter(|part| !part.starts_with("lowered "));
+                finding.help = Some(Vec::from_iter(help.chain([&*raised])).join("; "));
+                finding.level = level;
             }
         }
         remarks

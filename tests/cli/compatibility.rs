@@ -185,7 +185,7 @@ fn features_cfgs_and_targets_choose_the_code() {
         "Cargo.toml",
         format!("{MANIFEST}[features]\ndefault = ['a']\na = []\nb = []\n"),
     );
-    run(scratch.write("tests/bug.rs", BUG), "check").assert_exit(0, "nothing found");
+    run(scratch.write("tests/bug.rs", BUG), "check").assert_exit(0, "0 deny, 1 warn");
     for option in [
         "--features b",
         "--all-features",

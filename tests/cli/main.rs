@@ -31,6 +31,7 @@ mod robustness;
 #[cfg(unix)]
 mod sandbox;
 mod schemas;
+mod second_pass;
 mod settings;
 #[cfg(unix)]
 mod untrusted_tree;

@@ -1,6 +1,8 @@
 //! Tests how `check`, `baseline` and `graph` read the stored records of runs.
 
-use super::harness::{Run, Scratch};
+use interlock_lints::ProofRecord;
+
+use super::harness::{Run, Scratch, findings};
 
 const SOURCE: &str = "use std::sync::Mutex;
 pub struct S { a: Mutex<u8>, b: Mutex<u8> }
@@ -120,4 +122,37 @@ fn a_later_acquisition_in_a_known_callee_adds_nothing_to_the_source() {
     let run = scratch.run(&["check", "--record", "run", "--format", "json"]);
     run.assert_exit(1, "lock-order-inversion");
     assert!(!run.out.contains("ran in"), "{}", run.out);
+}
+
+/// A `warn`, because it assumes that both elements are one.
+const ASSUMED: &str = "pub fn f(n: &[std::sync::Mutex<u8>], i: usize) {
+    let _a = n[i].lock();
+    let _b = n[i].lock();
+}
+";
+
+#[test]
+fn a_finding_that_hung_is_deny_unless_a_lower_level_is_configured() {
+    let scratch = Scratch::new("records-hung");
+    let found = findings(&scratch.package(ASSUMED).run(&["--format=json"]));
+    assert_eq!(found[0]["level"], "warn");
+    let assert_levels = |flags: &[&str]| {
+        let run = |more: &[&str]| scratch.run(&[&["--format=short"], flags, more].concat());
+        run(&[]).assert_exit(1, "deny[reentrant-lock]: proven");
+        run(&["-Wreentrant-lock"]).assert_exit(0, "warn[reentrant-lock]: proven");
+    };
+
+    let record = "cargo interlock record 1
+site\t1\tsrc/lib.rs:2:19\tWrite\tStd\ttrue\tu8
+site\t2\tsrc/lib.rs:3:19\tWrite\tStd\ttrue\tu8
+stuck\tone\tguard 2:1
+";
+    scratch.write("run/1.record", record);
+    assert_levels(&["--record=run"]);
+
+    let id = found[0]["fingerprint"].as_str().unwrap();
+    let subject = format!("{id} {{\"sample\": ({{}}, [])}} [] []");
+    let proof = ProofRecord::new(&subject, &["missing"], |_| None);
+    scratch.write(&format!("target/interlock/proofs/{id}"), proof.text());
+    assert_levels(&[]);
 }

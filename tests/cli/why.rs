@@ -225,7 +225,7 @@ fn broken() -> {}
     for (file, reason) in [
         (
             "src/extra.rs",
-            "a disabled feature; `--all-features` includes it",
+            "with `--features extra`:\nsrc/extra.rs:4\nreported",
         ),
         ("tests/all.rs", "or examples; `--all-targets` includes it"),
         ("src/orphan.rs", "no target of `sample` includes the file"),
@@ -283,6 +283,85 @@ fn a_place_is_found_from_anywhere_and_a_bad_one_is_named() {
     scratch
         .run(&["why", "src/lib.rs:4", "reentrant-look"])
         .assert_exit(2, "`reentrant-lock`");
+}
+
+/// Each `//~` gives a part of the answer for its line.
+const MISSED: &str = "use std::sync::{Arc, Mutex, RwLock};
+pub struct S { a: Mutex<u8>, b: Mutex<String>, n: usize, hook: Box<dyn Fn()>, slow: tokio::sync::Mutex<u8> }
+pub struct Left { list: Arc<Mutex<Vec<u8>>> }
+pub struct Right { items: Arc<Mutex<Vec<u8>>>, other: Arc<Mutex<String>> }
+pub fn alike(l: &Left, r: &Right) {
+    let _l = l.list.lock(); //~ identity: cannot tell that these are one object: `l.list`
+    r.items.lock().unwrap().clear(); //~ but are declared apart
+    r.other.lock().unwrap().clear();
+}
+pub struct Tree { n: Mutex<u8>, child: Box<Tree> }
+pub fn descend(t: &Tree) {
+    let _n = t.n.lock();
+    let _m = t.child.n.lock(); //~ identity: cannot tell that these are one object: `t.n`
+}
+impl S {
+    fn bump(&self) { *self.a.lock().unwrap() += 1; } //~ the closure that is stored in the field `run`
+    fn notify(&self) { (self.hook)() }
+    pub fn job(self: Arc<S>) -> Job { Job { run: Box::new(move || self.bump()) } }
+    pub fn hooked(&self) {
+        let _a = self.a.lock(); //~ it is a closure that was stored or passed in
+        self.notify();
+        let _again = self.a.try_lock(); //~ but the second does not wait
+        let _b = self.b.lock(); //~ no code is seen to wait for them in the reverse order
+    }
+    pub fn lost(&self) {
+        let me = missing(self);
+        let _a = self.a.lock(); //~ `sample::S::bump` has this name
+        me.bump(); //~ type: the receiver's type is lost at `missing`
+    }
+    pub fn ended(&self) {
+        let _a = missing(self.a.lock().unwrap()); //~ type: `lock` on `std::Mutex<{scalar}>`
+        self.bump(); //~ it is passed to `missing`
+    }
+    pub async fn waits(&self, mut rx: tokio::sync::mpsc::Receiver<u8>) {
+        let _s = self.slow.lock().await; //~ is held over `recv`
+        rx.recv().await; //~ needs a lock that blocks its thread
+        self.size().await; //~ taken never to suspend
+    }
+    async fn size(&self) -> usize { self.n }
+    pub fn blocks(&self) {
+        let _a = self.a.lock(); //~ which counts as an await only if
+        futures::executor::block_on(ready()); //~ library: under `sample::S::a`
+    }
+}
+async fn ready() -> u8 { 1 }
+pub struct Job { run: Box<dyn Fn()> }
+pub struct G { gate: Mutex<()>, x: RwLock<u8>, y: RwLock<u8> }
+pub fn forth(g: &G) { let _g = g.gate.lock(); let _x = g.x.write(); let _y = g.y.write(); }
+pub fn back(g: &G) { let _g = g.gate.lock(); let _y = g.y.write();
+    let _x = g.x.write(); } //~ but both hold `sample::G::gate`
+pub fn all(list: &[Mutex<u8>]) {
+    let _all: Vec<_> = list.iter().map(|m| m.lock().unwrap()).collect(); //~ count as one
+    missing();
+}
+pub fn add(set: &mut tokio::task::JoinSet<()>) {
+    set.spawn(ready()); //~ counts as kept by `set`
+    set.spawn(async { while missing() {} }); //~ have a way out (`while` at
+}
+pub struct Owner { task: tokio::task::JoinHandle<u8> }
+pub fn start() -> Owner {
+    other::spawn(ready()); //~ no library model says that it spawns
+    let task = tokio::spawn(ready()); //~ stored in the field `task`
+    Owner { task }
+}
+";
+
+#[test]
+fn a_miss_is_traced_to_a_condition_a_type_or_an_identity() {
+    let scratch = Scratch::new("why-missed");
+    scratch.package(MISSED);
+    for line in MISSED.lines() {
+        if let Some((_, expected)) = line.split_once("//~ ") {
+            scratch.why(line, &[]).says(expected);
+        }
+    }
+    scratch.why("r.other", &[]).omits("identity");
 }
 
 /// Returns the first example under a heading of `explain`.

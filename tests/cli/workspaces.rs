@@ -189,12 +189,12 @@ fn features_of_other_platforms_follow_the_resolver() {
         "Cargo.toml",
         "[workspace]\nmembers = ['app']\nresolver = '2'",
     );
-    check(&scratch, "", &[], &["here"]);
+    check(&scratch, "", &["--no-second-pass"], &["here"]);
     scratch.write(
         "Cargo.toml",
         "[workspace]\nmembers = ['app']\nresolver = '1'",
     );
-    check(&scratch, "", &[], &["here", "there"]);
+    check(&scratch, "", &["--no-second-pass"], &["here", "there"]);
 }
 
 #[test]
@@ -377,7 +377,7 @@ fn each_feature_reads_every_optional_part_and_reports_it_once() {
     );
     scratch.write("app/src/alone.rs", bug("only_a") + &allowed);
 
-    let plain = check(&scratch, "app", &[], &["always"]);
+    let plain = check(&scratch, "app", &[], &["always", "with_b"]);
     let all = ["always", "inside", "only_a", "unusual", "with_b"];
     let merged = check(&scratch, "app", &["--each-feature"], &all);
     let fingerprint = findings(&plain)[0]["fingerprint"].to_string();
