@@ -19,6 +19,7 @@
 //! - a thread waits for the lock of an object that it just created, or in the `Drop` of a last
 //!   owner;
 //! - one of several trait implementations must run, or a `Drop` inside a callee;
+//! - a path needs an undecided condition, and the threads must meet at one element;
 //! - three or more threads are needed, and an assumption as well;
 //! - the access paths to a lock diverge further up, or one thread locks two parts (`self.left.a`
 //!   and `self.right.b`) where the other locks one object.
@@ -147,10 +148,15 @@ pub(crate) fn cycles(context: &LintContext<'_>, without: &Excluded) -> Vec<Deadl
         kept.retain_mut(|witness| {
             let verdict;
             (verdict, witness.acquired) = best_path(&trees, &witness.held, &witness.acquired);
-            if let Feasibility::Undecided(condition) = &verdict {
-                undecided.insert(ends(witness), condition.clone());
-            }
-            matches!(verdict, Feasibility::Undecided(_) | Feasibility::Possible)
+            let condition = match &verdict {
+                Feasibility::Undecided(condition) => Some(condition.clone()),
+                Feasibility::Unbuilt(variant) => {
+                    Some(format!("another workspace builds `{variant}`"))
+                }
+                Feasibility::Impossible | Feasibility::Possible => None,
+            };
+            undecided.extend(condition.map(|condition| (ends(witness), condition)));
+            verdict != Feasibility::Impossible
         });
         kept.sort_by_key(|witness| undecided.contains_key(&ends(witness)));
         if let Some(at) = first.filter(|_| kept.is_empty() && *n_more > 0) {
@@ -447,7 +453,11 @@ impl Search<'_> {
             _ => false,
         };
         match witness.acquired.assumed {
-            _ if self.undecided.contains_key(&ends(witness)) && !has_one_owner(witness) => true,
+            _ if self.undecided.contains_key(&ends(witness))
+                && matches!(witness.held.acquisition.lock.class, LockClass::Element(_)) =>
+            {
+                true
+            }
             Some(Assumption::TraitDispatch) => true,
             Some(Assumption::Dropped) => {
                 !has_one_owner(witness) || is_dropped_by_callee(&witness.acquired)

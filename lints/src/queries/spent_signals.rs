@@ -34,7 +34,7 @@ pub(crate) fn start_after<'t>(
             ends.find(|stop| {
                 is_round(**stop)
                     && follows(**stop, *start)
-                    && !is_behind_read(trees, *start, request)
+                    && !is_behind_read(trees, *start, (**stop, request))
             })?;
 
             let functions = inner.iter().filter_map(|call| call.ancestors().last());

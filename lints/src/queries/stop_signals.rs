@@ -69,12 +69,18 @@ pub(crate) fn is_read(operation: &Operation) -> bool {
     }
 }
 
-/// Returns `true` if a test of the signal that `request` sets decides whether `node` runs.
-pub(crate) fn is_behind_read(trees: &Trees<'_>, node: Node<'_>, request: &Operation) -> bool {
+/// Returns `true` if a test of the signal that `request` sets decides whether `node` runs. A test
+/// before `stop` comes too early.
+pub(crate) fn is_behind_read<'t>(
+    trees: &Trees<'_>,
+    node: Node<'t>,
+    (stop, request): (Node<'t>, &Operation),
+) -> bool {
     let tested = path_conditions(node)
         .into_iter()
         .flat_map(|condition| inputs(condition.value));
     tested
+        .filter(|part| !(part.precedes(stop) && stop.precedes(node)))
         .flat_map(|part| trees.operations_at(part))
         .any(|read| is_read(read) && read.shares_object_with(request))
 }

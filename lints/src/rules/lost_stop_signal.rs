@@ -123,7 +123,7 @@ fn undone(trees: &Trees<'_>, task: &LoopingTask<'_>, request: &Operation) -> Opt
     let in_task = resets.iter().copied().find(|reset| {
         reset.name() == "store"
             && reset.precedes(task.main_loop)
-            && !(task.main_loop.contains(*reset) && is_behind_read(trees, *reset, request))
+            && !(task.main_loop.contains(*reset) && is_behind_read(trees, *reset, (stop, request)))
             && reset.body().id == task.main_loop.body().id
     });
     let reset = in_task.or_else(|| {
@@ -163,7 +163,7 @@ fn not_renewed<'t>(
         }
         let mut gaps = gaps_with_signal(trees, request, task.spawn).into_iter();
         Some(
-            gaps.find(|gap| !is_behind_read(trees, gap.end, request))?
+            gaps.find(|gap| !is_behind_read(trees, gap.end, (gap.start, request)))?
                 .start,
         )
     };

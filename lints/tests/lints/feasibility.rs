@@ -89,7 +89,7 @@ fn a_parameter_that_changes_rules_nothing_out() {
 fn a_variant_that_nothing_builds_is_not_taken() {
     let text = hall(IF_FREE, "other::pass(keep())").replace("{ Wish::Free }", "{ keep() }");
     assert_eq!(levels(&text), []);
-    assert_eq!(levels(&text.replace("enum", "pub enum")), [Level::Note]);
+    assert_eq!(levels(&text.replace("enum", "pub enum")), [Level::Warn]);
     assert_eq!(
         levels(&text.replace("enum", "#[derive(Deserialize)] enum")),
         [Level::Warn]
@@ -232,4 +232,47 @@ pub struct Radio { dial: Arc<RwLock<u8>> }
 fn tune(dial: &Arc<RwLock<u8>>) -> Radio { let a = dial.read(); dial.read(); Radio { dial: dial.clone() } } //~ warn
 pub fn build() -> Radio { let dial = Arc::new(RwLock::new(1)); other::keep(dial.clone()); tune(&dial) }
 pub fn turn(radio: &Radio) { radio.dial.write(); }", ("other::keep(dial.clone());", ""));
+}
+
+#[test]
+fn a_public_variant_that_no_stored_value_has_is_a_note() {
+    let text = "pub enum Store { Near, Far }
+static SEATS: parking_lot::Mutex<u8> = parking_lot::Mutex::new(0);
+impl Store { fn sync(&self) { if let Store::Far = self { SEATS.lock(); } } }
+fn stores() -> Vec<Store> { vec![Store::Near] }
+pub fn touch() { let seats = SEATS.lock(); for store in stores() { store.sync(); } }";
+    assert_eq!(levels(text), [Level::Note]);
+    assert_eq!(
+        levels(&text.replace("let Store::", "let other::Place::")),
+        [Level::Deny]
+    );
+}
+
+#[test]
+fn a_test_of_a_constant_argument_is_a_condition() {
+    let grant = "if other::is_free(wish) { self.seats.write(); }";
+    assert_eq!(levels(&hall(grant, "Wish::Keep")), [Level::Warn]);
+}
+
+#[test]
+fn a_second_implementation_is_tried() {
+    let text = "pub trait Hook { fn run(&self, t: &Tanks); } pub struct One; pub struct Two;
+fn hit(t: &Tanks) { t.a.lock(); }
+impl Hook for One { fn run(&self, t: &Tanks) { hit(t) } }
+impl Hook for Two { fn run(&self, t: &Tanks) { hit(t) } }
+pub fn top(t: &Tanks) { let a = t.a.lock(); let hook: &dyn Hook = &Two; hook.run(t) }";
+    assert_eq!(levels(&format!("{TANKS}{text}")), [Level::Warn]);
+}
+
+#[test]
+fn a_callee_may_share_a_pointer_that_it_borrows() {
+    let text = "use std::sync::Arc;
+fn start(t: &Arc<Tanks>) { let t = t.clone(); std::thread::spawn(move || { let b = t.b.lock(); t.a.lock(); }); }
+fn pour(t: &Arc<Tanks>) { let a = t.a.lock(); t.b.lock(); } //~ warn
+fn main() { let t = Arc::new(Tanks { ..other::rest() }); start(&t); pour(&t); }";
+    check_with_twin(
+        "lock-order-inversion",
+        &format!("{TANKS}{text}"),
+        ("start(&t); pour(&t);", "pour(&t); start(&t);"),
+    );
 }

@@ -16,6 +16,11 @@ impl Lobby {
     fn count(&self) { self.n.lock(); } //~ warn
     pub fn close(&self, other: &Lobby) { let n = self.n.lock(); self.guests[0].lobby.count(); }
 }";
+    check(
+        "reentrant-lock",
+        text,
+        ("lobby: Arc<Lobby>", "lobby: Box<Lobby>"),
+    );
     for related in ["self.parent", "self.rooms[0]", "other"] {
         check("reentrant-lock", text, ("self.guests[0].lobby", related));
     }
@@ -97,4 +102,23 @@ pub fn ring(till: &Till) { let cash = till.cash.lock(); till.cash.lock(); }";
         "`example::Till::cash` is locked while it is already held"
     );
     assert_eq!(found.locks, ["example::Shop::ledger"]);
+}
+
+#[test]
+fn a_closure_is_followed_through_its_wrapper() {
+    let text = "struct Job(Box<dyn Fn()>);
+impl Job { fn new(work: Box<dyn Fn()>) -> Job { Job(work) } fn run(&self) { (self.0)() } }
+pub fn load(pages: Lock) {
+    let own = pages.clone();
+    let job = MAKE(Box::new(move || drop(own.lock()))); //~ warn
+    let held = pages.lock();
+    job.run();
+}";
+    for make in ["Job", "Job::new"] {
+        check(
+            "reentrant-lock",
+            &text.replace("MAKE", make),
+            ("(self.0)()", ""),
+        );
+    }
 }

@@ -12,8 +12,9 @@ mod variants;
 use std::collections::VecDeque;
 use std::sync::Arc;
 
+use self::conditions::is_variant;
 pub use self::conditions::{PathCondition, path_conditions};
-use self::variants::Variants;
+use self::variants::{Variants, fixed_source};
 use crate::analysis::cuts::may_go_on;
 use crate::analysis::typed::{Node, NodeKind, Trees, node_around};
 use crate::analysis::value_flow::Object;
@@ -46,7 +47,7 @@ pub enum Feasibility {
 pub fn best_path(trees: &Trees<'_>, held: &Held, effect: &Effect) -> (Feasibility, Effect) {
     let workspace = trees.workspace();
     let mut best = (Feasibility::Impossible, effect.clone());
-    let (mut open, mut n_paths) = (VecDeque::from([(effect.clone(), 1)]), 0);
+    let (mut open, mut n_paths) = (VecDeque::from([(effect.clone(), 0)]), 0);
     while let Some((path, n_fixed)) = open.pop_front() {
         if !may_go_on(
             workspace,
@@ -77,13 +78,10 @@ pub fn best_path(trees: &Trees<'_>, held: &Held, effect: &Effect) -> (Feasibilit
             return (verdict, path);
         }
         let is_reached = |depth: &usize| {
-            let call = &path.chain[depth - 1];
-            feasibility(
-                trees,
-                held,
-                &path.chain[..depth - 1],
-                (&call.item, call.span),
-            ) > Feasibility::Impossible
+            let Some((call, before)) = path.chain[..*depth].split_last() else {
+                return true;
+            };
+            feasibility(trees, held, before, (&call.item, call.span)) > Feasibility::Impossible
         };
         for depth in (n_fixed..=path.chain.len()).take_while(is_reached) {
             open.extend(
@@ -193,20 +191,25 @@ fn lock_at<'w>(
 
 /// Returns the paths to the lock of `path` that leave it after `depth` calls.
 fn detours(workspace: &Workspace, path: &Effect, depth: usize) -> Vec<Effect> {
-    let Some((body, _, lock)) = lock_at(workspace, path, depth) else {
+    let Some((body, at, lock)) = lock_at(workspace, path, depth) else {
         return Vec::new();
     };
     let wanted = &path.acquisition;
-    let others = body.points.iter().flat_map(|point| {
-        workspace.effects_where(body, point, |other, _| {
-            // Without an access path, the caller's summary has merged all locks of the class.
-            let is_same =
-                other.lock == lock || wanted.lock.path.is_none() && other.lock.class == lock.class;
-            is_same
-                && (other.mode, other.extent) == (wanted.mode, wanted.extent)
-                && other.wait != Wait::Never
-        })
-    });
+    // The holder has its guard only at this call, which may have other targets.
+    let others = body
+        .points
+        .iter()
+        .filter(|point| depth > 0 || point.span == at)
+        .flat_map(|point| {
+            workspace.effects_where(body, point, |other, _| {
+                // Without an access path, the caller's summary has merged all locks of the class.
+                let is_same = other.lock == lock
+                    || wanted.lock.path.is_none() && other.lock.class == lock.class;
+                is_same
+                    && (other.mode, other.extent) == (wanted.mode, wanted.extent)
+                    && other.wait != Wait::Never
+            })
+        });
     let (before, after) = path.chain.split_at(depth);
     let is_new = |other: &Effect| {
         (other.chain != after || other.acquisition.span != wanted.span)
@@ -280,42 +283,34 @@ fn decide<'t>(
         variants,
         holds,
     } = condition;
-    let is_parameter = |object: &Object<'_>| {
-        object
-            .variable
-            .and_then(Node::parent)
-            .is_some_and(|owner| owner.kind() == NodeKind::Function)
-    };
-    let Some(tested) =
-        Object::of(*value, &[]).filter(|object| is_parameter(object) && !variants.is_empty())
+    let Some(tested) = Object::of(*value, &[])
+        .filter(|object| parameter(object).is_some() && !variants.is_empty())
     else {
-        return Feasibility::Possible;
+        return test_of_constants(trees, *value, calls);
     };
 
     let found = Variants::of(trees, *value, calls);
     if found.are_all(|variant| !condition.admits(variant)) {
         return Feasibility::Impossible;
     }
-    // The callers of the guard's holder may pass anything.
-    let is_free = |source: Object<'_>| {
-        is_parameter(&source)
-            && source
-                .variable
-                .is_some_and(|root| root.body().id.function == calls[0].body().id.function)
-    };
-    if found.are_all(|variant| condition.admits(variant))
-        || Object::of(*value, calls).is_some_and(is_free)
-    {
+    if found.are_all(|variant| condition.admits(variant)) {
         return Feasibility::Possible;
     }
 
+    // The callers of the guard's holder may pass anything, and the state of a receiver changes over
+    // its life. No one caller fixes either.
+    let source = Object::of(*value, calls).and_then(|source| parameter(&source));
+    let is_free = source.is_some_and(|root| root.body().id.function == calls[0].body().id.function);
+    let is_receiver = tested.variable.is_some_and(|root| root.name() == "self");
     let built = variants
         .iter()
         .filter(|_| *holds)
         .map(|variant| unbuilt::can_be_built(trees, variant));
-    match built.max().unwrap_or(Feasibility::Possible) {
-        // The state of a receiver changes over its life, so no one caller fixes it.
-        Feasibility::Possible if tested.variable.is_some_and(|root| root.name() != "self") => {
+    match built.max() {
+        Some(Feasibility::Impossible) => Feasibility::Impossible,
+        Some(verdict) if is_receiver && !is_free => verdict,
+        _ if is_free || is_receiver => Feasibility::Possible,
+        _ => {
             let verb = if *holds {
                 "can be"
             } else {
@@ -326,6 +321,42 @@ fn decide<'t>(
                 variants.join("` or `")
             ))
         }
-        verdict => verdict,
+    }
+}
+
+/// Returns the parameter at which the path of an object starts.
+fn parameter<'t>(object: &Object<'t>) -> Option<Node<'t>> {
+    object.variable.filter(|root| {
+        root.parent()
+            .is_some_and(|owner| owner.kind() == NodeKind::Function)
+    })
+}
+
+/// Names a test that is not evaluated, such as `n > 0`, if the caller fixes all its variables.
+fn test_of_constants<'t>(trees: &'t Trees<'_>, test: Node<'t>, calls: &[Node<'t>]) -> Feasibility {
+    let is_constant = |variable: Node<'t>| {
+        let sources = std::iter::successors(Some((variable, calls)), |(value, calls)| {
+            fixed_source(trees, *value, calls)
+        });
+        sources.last().is_some_and(|(value, outer)| {
+            outer.len() < calls.len()
+                && value
+                    .descendants()
+                    .all(|part| part.kind() == NodeKind::Literal || is_variant(part.name()))
+        })
+    };
+    let variables = Vec::from_iter(
+        test.descendants()
+            .filter(|node| node.kind() == NodeKind::Variable),
+    );
+    match variables.first() {
+        Some(first) if variables.iter().copied().all(is_constant) => {
+            Feasibility::Undecided(format!(
+                "the `{}` of this caller passes the test in `{}`",
+                first.name(),
+                test.body().item
+            ))
+        }
+        _ => Feasibility::Possible,
     }
 }

@@ -5,6 +5,7 @@ use crate::analysis::exclusive_access::joins::join_of;
 use crate::analysis::typed::facts::NodeFacts;
 use crate::analysis::typed::{Node, NodeKind};
 use crate::analysis::workspace::Workspace;
+use crate::base::ids::position;
 use crate::base::locks::BodyId;
 use crate::base::span::{LineCol, TextRange};
 use crate::body::facts::{BodyKind, Dispatch};
@@ -282,7 +283,7 @@ impl<'a> Walk<'a> {
     fn argument(&mut self, arg: Node<'a>, given: ArgumentUse) {
         let Some(body) = arg.starts() else {
             return match self.hold(arg) {
-                Some(Hold::Borrowed) => self.mention(arg),
+                Some(Hold::Borrowed) if !self.may_be_cloned(arg) => self.mention(arg),
                 _ => self.visit(arg, given == ArgumentUse::Polled),
             };
         };
@@ -307,6 +308,19 @@ impl<'a> Walk<'a> {
             .extend((given == ArgumentUse::Repeated).then_some(range));
         self.visit_children(arg);
         self.loops.truncate(n_loops);
+    }
+
+    /// Returns `true` if the callee takes `arg` as `&Arc<T>`, and so can keep a clone.
+    fn may_be_cloned(&self, arg: Node<'a>) -> bool {
+        let Some(call) = arg.parent().filter(|_| !self.is_reference) else {
+            return false;
+        };
+        let index = position(call.children().take_while(|other| *other != arg).count());
+        call.targets().into_iter().any(|callee| {
+            callee.part == 0
+                && self.workspace.is_reference(callee, index)
+                && !self.workspace.is_borrowed(callee, index)
+        })
     }
 
     fn macro_call(&mut self, call: Node<'a>) {

@@ -115,6 +115,11 @@ fn add_exits<'t>(code: Node<'t>, goal: Node<'t>, found: &mut Vec<PathCondition<'
                 .map(|pattern| PathCondition::of_pattern(first, pattern, true)),
         ),
         NodeKind::Let | NodeKind::Statement => add_exits(first, goal, found),
+        NodeKind::Try if first.binding().is_some() => found.push(PathCondition {
+            value: first,
+            variants: vec!["Err", "None"],
+            holds: false,
+        }),
         NodeKind::If if leaves(1) || leaves(2) => add_test(first, leaves(2), found),
         NodeKind::Match => {
             let variant =

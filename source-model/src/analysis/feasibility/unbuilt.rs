@@ -3,6 +3,7 @@
 use super::Feasibility;
 use crate::analysis::typed::{NodeKind, Trees};
 use crate::analysis::workspace::Workspace;
+use crate::base::names::Name;
 use crate::syntax::ir::{Item, ItemKind};
 use crate::syntax::walk::all_items;
 
@@ -32,7 +33,7 @@ pub(super) fn can_be_built(trees: &Trees<'_>, variant: &'static str) -> Feasibil
 
 /// Returns the verdict on a variant whose name occurs only in its declaration and in patterns.
 fn unbuilt(workspace: &Workspace, variant: &'static str) -> Option<Feasibility> {
-    let mut verdict = None;
+    let (mut verdict, mut enums, mut qualifiers) = (None, vec![Name::from("Self")], Vec::new());
     for (file_idx, tokens) in workspace.tokens_of_files_with(variant) {
         // Constants, unread macros and disabled code have only tokens.
         let n_mentions = tokens.filter(|token| *token == variant).count();
@@ -53,6 +54,7 @@ fn unbuilt(workspace: &Workspace, variant: &'static str) -> Option<Feasibility> 
                 .filter(|node| node.ident() == variant)
             {
                 (node.kind() == NodeKind::Pattern).then(|| n_explained += 1)?;
+                qualifiers.push(*node.segments().iter().nth_back(1)?);
             }
         }
         for item in all_items(&workspace.files()[file_idx].items()) {
@@ -60,6 +62,7 @@ fn unbuilt(workspace: &Workspace, variant: &'static str) -> Option<Feasibility> 
                 && is_passive(item)
             {
                 n_explained += 1;
+                enums.push(item.name);
                 verdict = verdict.max(Some(if item.is_public {
                     Feasibility::Unbuilt(variant)
                 } else {
@@ -72,7 +75,8 @@ fn unbuilt(workspace: &Workspace, variant: &'static str) -> Option<Feasibility> 
         }
     }
 
-    verdict
+    // A pattern may name a variant of another crate's enum.
+    verdict.filter(|_| qualifiers.iter().all(|name| enums.contains(name)))
 }
 
 fn is_passive(item: &Item) -> bool {

@@ -51,9 +51,14 @@ pub fn sameness(workspace: &Workspace, guard: &Held, effect: &Effect) -> Samenes
     };
     let are_related = |second| {
         let [first, second] = &[first, second].map(|path| workspace.objects.ways.resolved(path));
-        are_siblings(first, second) || is_parent(first, second) || is_parent(second, first)
+        are_siblings(first, second)
+            || are_parts(workspace, &held.class, first, second)
+            || is_parent(first, second)
+            || is_parent(second, first)
     };
+    let is_borrowed = matches!(&first.root, Root::Param { body, .. } if workspace.exclusive(*body, held).is_some_and(|borrow| borrow.is_part));
     if is_recursive
+        || is_borrowed
         || wanted.path.iter().any(are_related)
         || is_new(held)
         || is_new(wanted)
@@ -79,6 +84,30 @@ pub fn sameness(workspace: &Workspace, guard: &Held, effect: &Effect) -> Samenes
     } else {
         Sameness::Doubtful
     }
+}
+
+/// Returns `true` if two paths part, and no pointer lies on either from there on.
+fn are_parts(
+    workspace: &Workspace,
+    class: &LockClass,
+    first: &AccessPath,
+    second: &AccessPath,
+) -> bool {
+    let n_common = first
+        .projections
+        .iter()
+        .zip(&second.projections)
+        .take_while(|(one, other)| one == other)
+        .count();
+    let mut ways = [first, second]
+        .into_iter()
+        .flat_map(|path| path.projections[n_common..].iter().rev().skip(1));
+    first.root == second.root
+        && (!workspace.is_pointed_to(class) || workspace.has_own_lock(class))
+        && ways.all(|step| match step {
+            Projection::Field(name) => !workspace.threads.may_point(*name),
+            _ => matches!(step, Projection::Element | Projection::Guarded),
+        })
 }
 
 /// Returns `true` if two paths end alike after two different fields, parameters or statics, as

@@ -2,6 +2,7 @@
 
 use crate::base::ids::position;
 use crate::base::locks::{BodyId, Projection, Root};
+use crate::base::names::Name;
 use crate::base::span::{Span, TextRange};
 use crate::body::facts::{BodyKind, Branch, Dispatch};
 use crate::body::flow::build::{Builder, Pending, Value};
@@ -12,6 +13,8 @@ use crate::syntax::ir::{Block, ClosureDef, TypeRef};
 use crate::types::{CallableTy, FutureTy, Ty};
 
 use std::sync::Arc;
+
+use thin_vec::ThinVec;
 
 impl Builder<'_> {
     /// Lowers a closure into its own control-flow graph, which runs wherever the closure is called.
@@ -215,27 +218,60 @@ impl Builder<'_> {
 
     /// Returns the closures in the fields of a struct. Those of a parameter are the caller's.
     fn closures_in_fields(&self, value: &Value) -> Vec<Runnable> {
-        let has_closure = || {
-            value.ty.peeled().head().is_some_and(|id| {
-                self.index.type_data(id).fields().any(|field| {
-                    let ty = field.ty.args().first().unwrap_or(&field.ty);
-                    matches!(ty, TypeRef::Dyn(_))
-                        && self
-                            .index
-                            .field(value.ty.peeled(), &field.name)
-                            .is_some_and(|(ty, _)| self.callable(&ty).is_some())
-                })
-            })
-        };
-        let given = param_of(&value.place)
-            .filter(|_| has_closure())
-            .map(Runnable::Param);
+        let given =
+            param_of(&value.place).filter(|_| self.closure_fields(&value.ty).next().is_some());
         value
             .closures
             .iter()
             .map(|(field, body)| Runnable::Field(*field, *body))
-            .chain(given)
+            .chain(given.map(Runnable::Param))
             .collect()
+    }
+
+    /// Returns the fields of a struct that are written as a pointer to a closure.
+    fn closure_fields<'s>(&'s self, ty: &'s Ty) -> impl Iterator<Item = Name> + 's {
+        let fields = ty
+            .peeled()
+            .head()
+            .into_iter()
+            .flat_map(|id| self.index.type_data(id).fields());
+        let is_object = |written: &TypeRef| {
+            std::iter::successors(Some(written), |outer| outer.args().first())
+                .any(|inner| matches!(inner, TypeRef::Dyn(_)))
+        };
+        fields
+            .filter(move |field| {
+                is_object(&field.ty)
+                    && self
+                        .index
+                        .field(ty.peeled(), &field.name)
+                        .is_some_and(|(ty, _)| self.callable(self.without_option(&ty)).is_some())
+            })
+            .map(|field| field.name)
+    }
+
+    /// Returns the closure or function that a value is, or holds as `Some`.
+    pub(super) fn closure_in(&self, value: &Value) -> Option<BodyId> {
+        self.callable(self.without_option(&value.ty))?.body
+    }
+
+    fn without_option<'t>(&self, ty: &'t Ty) -> &'t Ty {
+        ty.args()
+            .first()
+            .filter(|_| ty.head() == Some(self.index.well_known.option))
+            .unwrap_or(ty)
+    }
+
+    /// Returns the closure of a wrapper that a call makes: the only one among the arguments, for the
+    /// only field that can hold one.
+    pub(super) fn wrapped_closure(&self, wrapper: &Ty, args: &[Value]) -> ThinVec<(Name, BodyId)> {
+        match Vec::from_iter(args.iter().filter_map(|arg| self.closure_in(arg)))[..] {
+            [body] if self.closure_fields(wrapper).count() == 1 => self
+                .closure_fields(wrapper)
+                .map(|field| (field, body))
+                .collect(),
+            _ => ThinVec::new(),
+        }
     }
 
     /// Returns a record that `value`, a field of a parameter, is called.

@@ -87,6 +87,7 @@ impl Builder<'_> {
         self.extend_to = None;
         Value {
             owner,
+            closures: self.wrapped_closure(&made, values),
             ..Value::of(made).at(place)
         }
     }

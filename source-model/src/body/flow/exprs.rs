@@ -260,7 +260,7 @@ impl Builder<'_> {
         self.note_locks(shape, fields, &values);
         let closures = named
             .iter()
-            .filter_map(|(name, value)| Some((*name, self.callable(&value.ty)?.body?)))
+            .filter_map(|(name, value)| Some((*name, self.closure_in(value)?)))
             .collect();
         let is_variant = matches!(shape, Some((_, Some(_))));
         let place = if is_variant {

@@ -89,7 +89,11 @@ impl Builder<'_> {
             self.note_timeout(&site);
         }
         self.drop_ignored_future(&site, &values);
-        let value = self.run_plain(&site, &scope, values, ty, place);
+        let closures = self.wrapped_closure(&ty, &values);
+        let value = Value {
+            closures,
+            ..self.run_plain(&site, &scope, values, ty, place)
+        };
         self.track_joined_future(&site, &value);
         if model.ends { self.ends(value) } else { value }
     }
