@@ -369,7 +369,10 @@ fn lower_newer_lints(
         ));
     };
 
+    // In 0.1, this lint gave only notes.
+    let raised = find("dropped-task-handle").ok();
     let newer: Vec<_> = lints_after((major, minor))
+        .chain(raised.filter(|_| (major, minor) == (0, 1)))
         .filter(|lint| !levels.contains_key(lint.id) && Some(lint.id) != asked_for)
         .collect();
     levels.extend(

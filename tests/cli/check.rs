@@ -204,7 +204,7 @@ fn the_report_can_be_narrowed_to_a_package() {
 fn the_threshold_decides_the_exit_code() {
     let scratch = Scratch::new("threshold");
     scratch.package(
-        "async fn step() -> Result<(), String> { Err(String::new()) }\npub fn start() { tokio::spawn(step()); }\n",
+        "async fn step() -> Result<(), String> { Err(String::new()) }\nfn main() { tokio::spawn(step()); }\n",
     );
     scratch.write(
         "Cargo.toml",

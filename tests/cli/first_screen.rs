@@ -44,6 +44,7 @@ fn holders(scratch: &Scratch, options: &[&str]) -> Vec<String> {
 #[test]
 fn the_certain_hang_comes_first_and_notes_are_counted() {
     let scratch = package("harm", &[DETACHED, CYCLE, STORE].concat());
+    scratch.write("interlock.toml", "lints-as-of = \"0.1\"\n");
     let run = scratch.run(&["-W", "lock-order-inversion"]);
     run.assert_exit(1, "1 note not shown")
         .assert_exit(1, "1. holds")
@@ -232,15 +233,19 @@ fn a_suppression_in_a_callee_hides_no_later_holder() {
 #[test]
 fn notes_enter_a_baseline_only_if_they_fail() {
     let scratch = package("notes", &[DETACHED, STORE].concat());
+    scratch.write("interlock.toml", "lints-as-of = \"0.1\"\n");
     scratch.run(&["baseline"]).assert_exit(0, "with 1 place");
     scratch
         .run(&["baseline", "--accept-new", "--notes"])
         .assert_exit(0, "with 2 places");
-    scratch.write("interlock.toml", "fail-on = \"note\"");
+    scratch.write(
+        "interlock.toml",
+        "lints-as-of = \"0.1\"\nfail-on = \"note\"",
+    );
     scratch
         .run(&["baseline", "--accept-new"])
         .assert_exit(0, "with 2 places");
-    scratch.write("interlock.toml", "");
+    scratch.write("interlock.toml", "lints-as-of = \"0.1\"");
     scratch.run(&["baseline"]).assert_exit(0, "with 2 places");
 }
 

@@ -6,6 +6,7 @@ use interlock_source::{
 
 use crate::LintContext;
 use crate::queries::calls::{calls_of, operations_of, run_by, with_callees};
+use crate::queries::spawned_tasks::SpawnedTask;
 use crate::queries::stop_signals::{is_join, is_read, is_request};
 use crate::queries::words::{RACE_WORDS, has_word};
 
@@ -79,6 +80,38 @@ impl<'t> LoopingTask<'t> {
 
         let mut bodies = run_by(workspace, work);
         bodies.extend(facts.body.filter(|body| *body != work));
+        let entry = trees.of(facts.body?).unwrap_or(spawn).descendants();
+        let mut around = entry.filter(|node| !main_loop.contains(*node));
+        let is_raced = around.any(|node| node.kind() == NodeKind::Select || is_race(node));
+        let is_endless = facts.runs_forever
+            && !is_raced
+            && main_loop.kind() == NodeKind::Loop
+            && exits(main_loop).next().is_none();
+        Some(LoopingTask::new(
+            trees, spawn, main_loop, bodies, is_endless,
+        ))
+    }
+
+    /// Returns `task` with the operations that stop it, if it loops.
+    pub(crate) fn of(trees: &'t Trees<'_>, task: &SpawnedTask<'t>) -> Option<LoopingTask<'t>> {
+        let main_loop = task.main_loop()?;
+        let bodies = run_by(trees.workspace(), task.facts.body?);
+        Some(LoopingTask::new(
+            trees,
+            task.spawn,
+            main_loop,
+            bodies,
+            task.is_endless(),
+        ))
+    }
+
+    fn new(
+        trees: &'t Trees<'_>,
+        spawn: Node<'t>,
+        main_loop: Node<'t>,
+        bodies: Vec<BodyId>,
+        is_endless: bool,
+    ) -> LoopingTask<'t> {
         let mut reads = operations_of(trees, &bodies);
         reads.retain(|operation| is_read(operation));
         let mut requests: Vec<&Operation> =
@@ -88,22 +121,15 @@ impl<'t> LoopingTask<'t> {
         requests
             .retain(|operation| !bodies.contains(&operation.body) && is_request(trees, operation));
 
-        let entry = trees.of(facts.body?).unwrap_or(spawn).descendants();
-        let mut around = entry.filter(|node| !main_loop.contains(*node));
-        let is_raced = around.any(|node| node.kind() == NodeKind::Select || is_race(node));
-        let is_endless = facts.runs_forever
-            && !is_raced
-            && main_loop.kind() == NodeKind::Loop
-            && exits(main_loop).next().is_none();
-        Some(LoopingTask {
+        LoopingTask {
             spawn,
             main_loop,
             bodies,
             reads,
             requests,
-            on_handle: trees.operations_on(&[Origin::Made(spawn.id(), Primitive::Task)]),
+            on_handle: trees.operations_on(&trees.origins(spawn)),
             is_endless,
-        })
+        }
     }
 
     /// Returns the aborts of the task.
@@ -147,7 +173,8 @@ impl<'t> LoopingTask<'t> {
     }
 }
 
-fn is_main_loop(node: &Node<'_>) -> bool {
+/// Returns `true` for an outermost loop that is not bounded by a collection.
+pub(crate) fn is_main_loop(node: &Node<'_>) -> bool {
     let is_stream = |values: Node<'_>| {
         values.name() == "incoming" || values.primitive() == Some(Primitive::Receiver)
     };

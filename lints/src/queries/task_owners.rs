@@ -1,11 +1,113 @@
 //! Finds the ways in which a task loses the owner that would end it, or keeps that owner alive.
 
-use interlock_source::internal::{Object, creation, derivation, is_store};
-use interlock_source::{LockClass, Node, NodeKind, Operation, Origin, Point, PointKind, Trees};
+use interlock_source::internal::{NodeFacts, Object, creation, derivation, is_store};
+use interlock_source::{
+    LockClass, Node, NodeKind, Operation, Origin, Point, PointKind, Primitive, Trees,
+};
 
 use crate::queries::calls::{call_chains, calls_of, owner_and_name, with_callers};
 use crate::queries::looping_tasks::{LoopingTask, is_race};
+use crate::queries::polled::branch_polling;
+use crate::queries::spawned_tasks::SpawnedTask;
+use crate::queries::task_sets::field_uses;
 use crate::queries::waits::drain_loop;
+use crate::queries::words::{STORING_VERBS, has_verb};
+
+/// Returns the struct expression with which the method around `node` builds its own type.
+pub(crate) fn constructed(node: Node<'_>) -> Option<Node<'_>> {
+    let names = ["Self", owner_and_name(node.body()).0.rsplit("::").next()?];
+    let mut code = node.scope().own_descendants();
+    code.find(|part| part.kind() == NodeKind::Struct && names.contains(&part.name()))
+}
+
+/// Returns `true` for a method that works on `self` alone, and so ends more than one job.
+pub(crate) fn ends_receiver(method: Node<'_>) -> bool {
+    method.children().count() == 2
+        && method.child(0).is_some_and(|first| first.name() == "self")
+        && method
+            .descendants()
+            .any(|node| node.kind() == NodeKind::Field)
+}
+
+/// Returns `true` if the task is given a part of its spawner's `self`.
+pub(crate) fn holds_self(task: &SpawnedTask<'_>) -> bool {
+    task.captures()
+        .flat_map(derivation)
+        .any(|source| source.name() == "self")
+}
+
+/// Returns `true` if the task runs on its owner's runtime, which cancels it on drop.
+pub(crate) fn has_own_runtime(task: &SpawnedTask<'_>) -> bool {
+    let mut sources = task.spawn.receiver().into_iter().flat_map(derivation);
+    task.facts.function.contains("runtime::")
+        && sources.any(|source| source.name() == "self" || source.kind() == NodeKind::Field)
+}
+
+/// Returns a read of a channel in the task's main loop.
+pub(crate) fn own_receive<'t>(trees: &'t Trees<'_>, task: &LoopingTask<'t>) -> Option<Node<'t>> {
+    let reads = task
+        .reads
+        .iter()
+        .filter(|read| read.primitive == Primitive::Receiver && read.name.contains("recv"));
+    reads
+        .map(|read| trees.node(read.node))
+        .find(|read| task.main_loop.contains(*read))
+}
+
+/// Returns `true` if the task works on a static, and not on its spawner's `self`.
+pub(crate) fn serves_static(task: &SpawnedTask<'_>) -> bool {
+    let mut sources = task
+        .code
+        .descendants()
+        .filter_map(Node::receiver)
+        .flat_map(derivation);
+    let is_static = |node: Node<'_>| {
+        node.kind() == NodeKind::Path
+            && node
+                .parent()
+                .is_some_and(|user| user.kind() != NodeKind::Call)
+    };
+    !holds_self(task) && sources.any(is_static)
+}
+
+/// Returns `true` if code that names the handle's field aborts or joins a value of unknown type.
+pub(crate) fn has_hidden_end<'t>(trees: &'t Trees<'_>, task: &LoopingTask<'t>) -> bool {
+    let fields = task.fields(trees).into_iter();
+    let accesses = fields.flat_map(|(owner, field)| field_uses(trees, task.spawn, owner, field));
+    let mut code = accesses.flat_map(|access| access.scope().descendants());
+    code.any(|node| matches!(node.name(), "abort" | "join") && trees.operations_at(node).is_empty())
+}
+
+/// Returns a loop after `spawn` in which the spawner serves a stream until that ends.
+pub(crate) fn later_session(spawn: Node<'_>) -> Option<Node<'_>> {
+    spawn.scope().own_descendants().find(|later| {
+        let mut head = later.child(0).into_iter().flat_map(Node::descendants);
+        later.kind() == NodeKind::While
+            && spawn.precedes(*later)
+            && head.any(|part| part.kind() == NodeKind::Await)
+    })
+}
+
+/// Returns a call with which the task stores data after it has seen `request`.
+pub(crate) fn last_write<'t>(
+    trees: &'t Trees<'_>,
+    task: &LoopingTask<'t>,
+    request: &Operation,
+) -> Option<Node<'t>> {
+    let reads = task
+        .reads
+        .iter()
+        .filter(|read| read.shares_object_with(request));
+    let on_stop = Vec::from_iter(reads.filter_map(|read| branch_polling(trees.node(read.node))));
+    task.main_loop.scope().own_descendants().find(|call| {
+        // A socket's `close` and a flag's `store` save nothing.
+        let stores =
+            has_verb(call.name(), STORING_VERBS) && !matches!(call.name(), "close" | "store");
+        stores
+            && call.call().is_some()
+            && (task.main_loop.precedes(*call) || on_stop.iter().any(|arm| arm.contains(*call)))
+    })
+}
 
 /// Returns the read of the channel whose closing alone ends the task.
 pub(crate) fn closing_read<'t>(

@@ -69,6 +69,11 @@ pub(crate) const REPEAT_WORDS: &[&str] = &[
     "update",
 ];
 
+/// The words of a file or folder that only supports tests, or shows how to use a library.
+pub(crate) const TEST_WORDS: &[&str] = &[
+    "bench", "demo", "example", "examples", "mock", "test", "tests",
+];
+
 /// The words of a flag for unsaved data.
 pub(crate) const DIRTY_WORDS: &[&str] = &["dirty"];
 

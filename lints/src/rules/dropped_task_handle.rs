@@ -1,70 +1,606 @@
-//! `dropped-task-handle`: a spawned task is detached, so it cannot be joined or aborted and its
-//! failure goes unnoticed.
+//! `dropped-task-handle`: nothing joins or aborts a task, so that it leaks, fails unnoticed or is
+//! cut off at shutdown.
 
-use interlock_source::{Body, PointKind, Span, UnnoticedProblem};
+use std::collections::{BTreeMap, BTreeSet};
 
-use crate::findings::finding::place;
+use interlock_source::internal::{NodeFacts, creations, derivation};
+use interlock_source::{
+    Body, Node, NodeKind, Operation, PointKind, Primitive, Span, Trees, UnnoticedProblem,
+};
+
+use super::task_outlives_owner::{self, Enders, enders, outliving};
+use crate::findings::allow_comments::is_allowed;
+use crate::findings::finding::{place, place_of};
+use crate::queries::calls::{calls_of, function_of, owner_and_name, run_by};
+use crate::queries::handle_uses::HandleUse;
+use crate::queries::looping_tasks::LoopingTask;
+use crate::queries::polled::branch_polling;
+use crate::queries::recurrence::{Recurrence, is_exported};
+use crate::queries::spawned_tasks::{SpawnedTask, spawned_tasks};
+use crate::queries::stop_signals::is_join;
+use crate::queries::task_failures::{ignores_result, returned_error, service_panic};
+use crate::queries::task_owners::{
+    constructed, ends_receiver, has_hidden_end, has_own_runtime, holds_self, last_write,
+    later_session, own_receive, serves_static,
+};
+use crate::queries::task_sets::{
+    distant_filling_loop, filling_loop, hides_failure, set_creation, set_spawns,
+};
+use crate::queries::words::{SHUTS_DOWN, TEST_WORDS, has_word};
 use crate::{Certainty, Finding, Level, LintContext, Place, Subject, declare_lint};
 
 declare_lint! {
     /// ## What it finds
-    /// A task handle that is dropped on every path, never joined, awaited, aborted, stored or
-    /// returned.
+    /// A task or thread whose handle is dropped or never read, where that does harm:
+    ///
+    /// - a loop goes on after its owner is stopped or dropped, or is started again and again;
+    /// - a `select!` or timeout gives up the handle of a task that loops or races another;
+    /// - an error or panic ends a service, while its process lives on;
+    /// - a join discards the error that its task returns;
+    /// - a `JoinSet` or list of handles grows without bound, or hides its tasks' failures;
+    /// - a `stop` does not wait for a task's last writes, or waits only for the other tasks.
+    ///
+    /// If you set a level for the lint, it lists every other dropped handle too, as it does in
+    /// audits. Those are notes, unless the task may lose an error, a panic or queued writes, or
+    /// never ends although its owner keeps handles or its channel's sender.
     ///
     /// ## Why it matters
-    /// A task without a handle cannot be joined or aborted, and fails unnoticed. That is usually
-    /// harmless, hence a `note`. If you set the lint to `warn`, it warns about a task that:
-    ///
-    /// - can return an unreported error;
-    /// - runs forever, uses its owner's data and can panic;
-    /// - never exits, while its owner keeps handles to stop other tasks;
-    /// - exits only when a channel closes, but itself holds that channel's sender;
-    /// - writes files from a channel, losing the queue at process exit.
-    ///
-    /// At `warn`, the lint also reports an endless task whose handle is stored, if the storing type
-    /// neither implements `Drop` nor joins the task.
-    ///
-    /// A dropped handle stays a `note` if its task finishes, stops when a channel closes, logs its
-    /// errors or serves the whole process. In tests, examples and benches it is always a `note`.
+    /// Dropping a handle does not stop its task, and discards the task's result.
     ///
     /// ## Fires
     /// ```rust,fires
-    /// struct Cache;
-    /// impl Cache { async fn sweep(&self) -> Result<(), String> { Ok(()) } }
-    /// fn start(cache: std::sync::Arc<Cache>) {
-    ///     tokio::spawn(async move {
-    ///   //^^^ the handle of this task is dropped: it runs detached, and nobody hears of it when it panics
-    ///         loop {
-    ///             cache.sweep().await.unwrap();
-    ///         }
-    ///     });
+    /// async fn beat() {}
+    /// pub async fn serve(request: impl std::future::Future) {
+    ///     let heartbeat = tokio::spawn(async { loop { beat().await } });
+    ///                   //^^^ this task goes on when the wait for it is given up
+    ///     tokio::select! {
+    ///         _ = request => {}
+    ///         _ = heartbeat => {}
+    ///     }
     /// }
     /// ```
     ///
     /// ## Silent
     /// ```rust,silent
-    /// async fn step() {}
-    /// async fn start(tasks: &mut Vec<tokio::task::JoinHandle<()>>) {
-    ///     let first = tokio::spawn(step());
-    ///     tasks.push(tokio::spawn(step()));
-    ///     first.await.unwrap();
+    /// async fn beat() {}
+    /// pub async fn serve(request: impl std::future::Future) {
+    ///     let mut heartbeat = tokio::spawn(async { loop { beat().await } });
+    ///     tokio::select! {
+    ///         _ = request => heartbeat.abort(),
+    ///         _ = &mut heartbeat => {}
+    ///     }
     /// }
     /// ```
     ///
     /// ## Limits
-    /// A stored task handle counts as kept even if never read; it is followed further only if the
-    /// task is endless. An error counts as reported once it is logged or handled by a closure.
+    /// An object that `main` creates once is usually taken to live as long as the process. A loop
+    /// with an exit is not endless, unless it serves a socket until that fails.
+    ///
+    /// Methods like `stop` and `flush`, and files like `test_utils.rs`, are known by their names.
+    /// No panic is reported in a workspace that sets a panic hook.
     pub(crate) static LINT = {
         id: "dropped-task-handle",
-        level: Level::Note,
-        summary: "the handle of a spawned task is dropped",
+        level: Level::Warn,
+        summary: "a task leaks or fails unnoticed, because its handle is dropped or never read",
         subject: Subject::Tasks,
     }
 }
 
+const ABORT: &str = "keep the handle, and abort the task when its owner stops or is dropped";
+
 pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
+    let is_accepted = |at: Span| is_allowed(context.workspace, &LINT, at);
+    let mut listed = Vec::new();
+    list_all(context, &mut listed);
+    // A listed warning keeps its fingerprint, and a harmful task replaces its note.
+    let (warnings, notes): (Vec<_>, Vec<_>) =
+        listed.into_iter().partition(|own| own.level > Level::Note);
+    let mut taken = BTreeSet::from_iter(warnings.iter().map(|own| own.primary.span));
+    findings.extend(warnings);
+
+    // One edit usually fixes all the tasks that a function starts in the same way.
+    let mut groups = BTreeMap::new();
+    for finding in harmful(context) {
+        let at = finding.primary.clone();
+        if taken.contains(&at.span) {
+            continue;
+        }
+        let key = (
+            at.item.clone(),
+            finding.message.clone(),
+            is_accepted(at.span).then_some(at.span),
+        );
+        let group = match groups.remove(&key) {
+            Some(first) => Finding::because(first, at, "also this task"),
+            None => {
+                taken.insert(at.span);
+                finding
+            }
+        };
+        groups.insert(key, group);
+    }
+    findings.extend(groups.into_values());
+    findings.extend(
+        notes
+            .into_iter()
+            .filter(|own| !taken.contains(&own.primary.span)),
+    );
+}
+
+/// Returns a finding for each task whose unused handle does harm.
+fn harmful(context: &LintContext<'_>) -> Vec<Finding> {
+    let workspace = context.workspace;
+    let (trees, enders) = (&workspace.trees(), &enders(workspace));
+    let mut found = Vec::from_iter(
+        set_spawns(context, trees)
+            .into_iter()
+            .filter_map(|spawn| unread(trees, spawn)),
+    );
+    for task in spawned_tasks(context, trees) {
+        let of_loop = || {
+            let looping = LoopingTask::of(trees, &task)?;
+            endless(trees, enders, &task, &looping)
+                .or_else(|| owned(trees, enders, &task, &looping))
+                .or_else(|| replaced(trees, &task, &looping))
+                .or_else(|| unguarded(trees, enders, &task, &looping))
+                .or_else(|| unawaited(trees, enders, &task, &looping))
+        };
+        let finding = raced(trees, &task)
+            .or_else(of_loop)
+            .or_else(|| failing(trees, &task))
+            .or_else(|| hoarded(&task))
+            .or_else(|| ignored(trees, &task));
+        let by_callers = task
+            .uses
+            .iter()
+            .filter(|(kind, at)| *kind == HandleUse::Dropped && at.scope() != task.spawn.scope());
+        found.extend(finding.map(|finding| {
+            by_callers.fold(finding, |finding, (_, at)| {
+                finding.because(place_of(*at), "the handle is dropped here")
+            })
+        }));
+    }
+
+    let (other, mut of_other) = (&task_outlives_owner::LINT, Vec::new());
+    if context.config.level(other) >= Level::Warn {
+        task_outlives_owner::check(context, &mut of_other);
+    }
+    found.retain(|Finding { primary, .. }| {
+        let path = &workspace.file(primary.span.file).path;
+        // A file without a folder is one that the user has named.
+        let is_support = path.contains('/') && has_word(path, TEST_WORDS);
+        let is_repeated = of_other.iter().any(|own| own.primary == *primary)
+            && !is_allowed(workspace, &LINT, primary.span);
+        !is_repeated && !is_support && !workspace.is_run_by_no_program(&primary.item)
+    });
+    found
+}
+
+/// Starts a finding. A baseline knows it by the function of its first step.
+fn report(spawn: Node<'_>, message: &str, help: &str) -> Finding {
+    Finding::new(&LINT, Certainty::Derived, place_of(spawn), message)
+        .because(place_of(spawn), "the task starts here")
+        .with_help(help)
+        .at_most(Level::Warn)
+}
+
+/// Reports a task in a `JoinSet` that grows with each event, or whose failures nobody reads.
+fn unread<'t>(trees: &'t Trees<'_>, spawn: Node<'t>) -> Option<Finding> {
+    let set = spawn.receiver()?;
+    let made = set_creation(trees, set);
+    let finding = match filling_loop(set, spawn).or_else(|| distant_filling_loop(trees, spawn)) {
+        Some(repeat) => growing(spawn, repeat),
+        None if hides_failure(trees, spawn) => report(
+            spawn,
+            "the set of this task is never read, so the task can fail unnoticed",
+            "wait for `join_next` too, and handle its result",
+        ),
+        None => return None,
+    };
+    Some(made.into_iter().fold(finding, |finding, made| {
+        finding.because(place_of(made), "the set is created here")
+    }))
+}
+
+/// Reports a task whose handle a server's loop puts into a list that it never empties.
+fn hoarded(task: &SpawnedTask<'_>) -> Option<Finding> {
+    let list = task.only(HandleUse::Stored)?;
+    let add = list.parent().filter(|add| add.name() == "push")?;
+    let finding = growing(task.spawn, filling_loop(list, add)?);
+    Some(finding.because(place_of(list.definition()?), "the list is created here"))
+}
+
+fn growing(spawn: Node<'_>, repeat: Node<'_>) -> Finding {
+    let message = "finished tasks pile up with their results unread, so memory grows with each one";
+    report(
+        spawn,
+        message,
+        "take finished tasks out in the loop, as with `JoinSet::try_join_next`",
+    )
+    .because(place_of(repeat), "this loop adds tasks and removes none")
+}
+
+/// Reports a task whose handle is only raced, if it loops or races another task.
+fn raced<'t>(trees: &'t Trees<'_>, task: &SpawnedTask<'t>) -> Option<Finding> {
+    let race = task.only(HandleUse::Raced)?;
+    let is_plain = !task.facts.function.ends_with("blocking") && task.uses.len() == 1;
+    let rivals = race
+        .parent()?
+        .parent()?
+        .children()
+        .flat_map(|arm| trees.operations_at(arm));
+    let is_left = match LoopingTask::of(trees, task) {
+        Some(looping) => looping.requests.is_empty(),
+        None => rivals.filter(|wait| is_join(wait)).count() > 1,
+    };
+    (is_plain && is_left && Recurrence::of(trees, race) != Recurrence::Once).then(|| {
+        let message = "this task goes on when the wait for it is given up";
+        report(
+            task.spawn,
+            message,
+            "wait for `&mut handle`, and abort the task afterwards",
+        )
+        .because(
+            place_of(race),
+            "if this wait loses, the task is only detached",
+        )
+    })
+}
+
+/// Reports an endless task without a handle, unless it is there for the life of the process.
+fn endless<'t>(
+    trees: &'t Trees<'_>,
+    enders: &Enders,
+    task: &SpawnedTask<'t>,
+    looping: &LoopingTask<'t>,
+) -> Option<Finding> {
+    task.only(HandleUse::Dropped).filter(|_| {
+        (looping.is_endless || task.serves_until_error())
+            && task.captures().next().is_some()
+            && !has_own_runtime(task)
+    })?;
+    let with_step = |message, at: Place, step| {
+        report(task.spawn, message, ABORT)
+            .because(
+                place_of(looping.main_loop),
+                "nothing can ask this loop to stop",
+            )
+            .because(at, step)
+    };
+    let (owner, _) = owner_and_name(task.spawn.body());
+    let recurrence = Recurrence::of(trees, task.spawn);
+    if let Recurrence::Often(call) = recurrence {
+        let message = "this task never ends, and is started again and again";
+        return Some(with_step(
+            message,
+            place_of(call),
+            "each turn of a loop adds one here",
+        ));
+    }
+
+    let mut methods = enders
+        .get(owner)
+        .into_iter()
+        .flatten()
+        .filter_map(|method| trees.of(*method));
+    // Between the stop and the end of a process, only further work on the owner's state does harm.
+    let matters = recurrence != Recurrence::Once && !serves_static(task)
+        || looping
+            .main_loop
+            .descendants()
+            .any(|call| !call.targets().is_empty())
+            && holds_self(task);
+    if let Some(method) =
+        methods.find(|method| matters && looping.requests.is_empty() && ends_receiver(*method))
+    {
+        let name = Some(owner_and_name(method.body()).1).filter(|name| *name != "drop");
+        let message = "this task never ends, even when its owner does";
+        return Some(
+            with_step(message, place_of(method), "this leaves the task running")
+                .by_name(name, SHUTS_DOWN),
+        );
+    }
+    let holds_owner = |object: Node<'t>| {
+        task.captures()
+            .flat_map(derivation)
+            .any(|source| source.contains(object))
+    };
+    if recurrence == Recurrence::Once
+        && !(constructed(task.spawn).is_some_and(holds_owner) && is_exported(trees, task.spawn))
+    {
+        return None;
+    }
+
+    let callers = calls_of(trees, task.spawn.body().id).into_iter();
+    let callers = callers.filter(|call| owner_and_name(call.body()).0 == owner);
+    if let Some(object) = [task.spawn]
+        .into_iter()
+        .chain(callers)
+        .find_map(constructed)
+    {
+        let message = "this task never ends, so each dropped owner leaves one behind";
+        return Some(with_step(
+            message,
+            place_of(object),
+            "the owner is built without the handle",
+        ));
+    }
+    if let Some(session) = later_session(task.spawn) {
+        let message = "this task never ends, even when the function that it serves does";
+        return Some(with_step(
+            message,
+            place_of(session),
+            "the task is left behind after this loop",
+        ));
+    }
+    let read = own_receive(trees, looping).filter(|read| branch_polling(*read).is_some())?;
+    Some(with_step(
+        "this task never ends, even when its channel closes",
+        place_of(read),
+        "the loop goes on when this fails",
+    ))
+}
+
+/// Reports a case of `task-outlives-owner` whose owner may be gone before the process is.
+fn owned<'t>(
+    trees: &'t Trees<'_>,
+    enders: &Enders,
+    task: &SpawnedTask<'t>,
+    looping: &LoopingTask<'t>,
+) -> Option<Finding> {
+    let found = outliving(trees, enders, looping)?;
+    let is_dropped = task.only(HandleUse::Dropped).is_some();
+    // The handles of one helper's tasks have one origin, so they seem to share their fields.
+    let is_confused = is_dropped && !looping.fields(trees).is_empty();
+
+    if is_confused
+        || has_hidden_end(trees, looping)
+        || serves_static(task)
+        || has_own_runtime(task)
+        || Recurrence::of(trees, task.spawn) == Recurrence::Once
+    {
+        return None;
+    }
+
+    // A baseline's entry for a dropped handle has no subject, which a quoted name would become.
+    let message = if is_dropped {
+        found.message.replace('`', "")
+    } else {
+        found.message
+    };
+    let mut finding = report(task.spawn, &message, &found.help?);
+    finding.steps.extend(found.steps);
+    finding.certainty = found.certainty;
+    Some(finding)
+}
+
+/// Reports an endless task whose handle is overwritten by that of its successor.
+fn replaced<'t>(
+    trees: &'t Trees<'_>,
+    task: &SpawnedTask<'t>,
+    looping: &LoopingTask<'t>,
+) -> Option<Finding> {
+    let target = task
+        .only(HandleUse::Stored)
+        .filter(|_| looping.is_endless)?;
+    let field = target.stored_in().filter(|_| {
+        target
+            .parent()
+            .is_some_and(|user| user.kind() == NodeKind::Assign)
+    })?;
+    let Recurrence::Often(call) = Recurrence::of(trees, target) else {
+        return None;
+    };
+    let is_checked =
+        |node: Node<'t>| !target.contains(node) && node.stored_in().as_ref() == Some(&field);
+    let in_turn = run_by(trees.workspace(), call.body().id);
+    let is_same_owner = [call, target]
+        .iter()
+        .all(|end| derivation(*end).any(|source| source.name() == "self"));
+    if !is_same_owner
+        || target.scope().descendants().any(is_checked)
+        || looping.aborts().any(|abort| in_turn.contains(&abort.body))
+    {
+        return None;
+    }
+    let finding = report(
+        task.spawn,
+        "this task never ends once its handle is overwritten",
+        "abort the old task first",
+    );
+    Some(
+        finding
+            .because(place_of(target), "the old handle is dropped here")
+            .because(place_of(call), "a loop repeats this"),
+    )
+}
+
+/// Reports a task that is made with its owner, and that only a call by the owner's user stops.
+fn unguarded<'t>(
+    trees: &'t Trees<'_>,
+    enders: &Enders,
+    task: &SpawnedTask<'t>,
+    looping: &LoopingTask<'t>,
+) -> Option<Finding> {
+    let workspace = trees.workspace();
+    let field = task
+        .only(HandleUse::Stored)
+        .filter(|field| field.kind() == NodeKind::FieldValue)?;
+    let (owner, _) = looping
+        .fields(trees)
+        .into_iter()
+        .find(|own| own.1 == field.name())?;
+    let mut methods = enders.get(owner).into_iter().flatten();
+    let has_drop = methods.any(|method| owner_and_name(workspace.body(*method)).1 == "drop");
+    let is_called = |end: &Operation| workspace.is_called(function_of(end.body));
+    let is_weak = looping
+        .main_loop
+        .descendants()
+        .any(|node| node.name() == "upgrade");
+    let may_close = own_receive(trees, looping).is_some()
+        || !looping.requests.is_empty() && !looping.needs_request();
+    if has_drop
+        || !looping.is_endless && (is_weak || may_close)
+        || looping.stops().chain(looping.joins()).any(is_called)
+    {
+        return None;
+    }
+    let stop = looping
+        .stops()
+        .find(|stop| trees.node(stop.node).is_in_public_function())?;
+    if Recurrence::of(trees, task.spawn) == Recurrence::Once {
+        return None;
+    }
+
+    let message = format!(
+        "dropping `{}` only detaches this task",
+        owner.rsplit("::").next()?
+    );
+    let finding = report(task.spawn, &message, "stop the task in `Drop`").because(
+        place_of(field),
+        "the handle is kept here, by a type without `Drop`",
+    );
+    Some(
+        finding
+            .because(
+                place_of(trees.node(stop.node)),
+                "the task is stopped only if this is called",
+            )
+            .of_signal(trees, stop),
+    )
+}
+
+/// Reports a task that its owner asks to stop, and should then wait for.
+fn unawaited<'t>(
+    trees: &'t Trees<'_>,
+    enders: &Enders,
+    task: &SpawnedTask<'t>,
+    looping: &LoopingTask<'t>,
+) -> Option<Finding> {
+    if !task.is_unread(trees) || task.only(HandleUse::Other).is_some() {
+        return None;
+    }
+    let methods = enders.get(owner_and_name(task.spawn.body()).0)?;
+    let request = looping
+        .requests
+        .iter()
+        .find(|request| methods.contains(&request.body))?;
+    let in_method = trees.operations_in(request.body);
+    let is_answered = |wait: &Operation| {
+        wait.primitive == Primitive::Receiver
+            && trees
+                .related(wait)
+                .iter()
+                .any(|other| looping.bodies.contains(&other.body))
+    };
+    let can_wait = owner_and_name(trees.workspace().body(request.body)).1 != "drop"
+        || task.facts.function.contains("thread");
+    if !can_wait || in_method.iter().any(is_answered) {
+        return None;
+    }
+
+    let last_write = last_write(trees, looping, request);
+    let joins_sibling = |other: &&Operation| {
+        is_join(other)
+            && creations(trees, &other.origins).any(|spawn| spawn.scope() == task.spawn.scope())
+    };
+    let (at, step) = match last_write {
+        Some(write) => (write, "this may be cut off"),
+        None => (
+            trees.node(in_method.iter().find(joins_sibling)?.node),
+            "only other tasks are waited for",
+        ),
+    };
+    let message = "shutdown does not wait for this task, which may still be at work afterwards";
+    let finding = report(
+        task.spawn,
+        message,
+        "keep the handle, and join the task after the request",
+    )
+    .because(
+        place_of(trees.node(request.node)),
+        "the task is asked to stop here",
+    )
+    .because(place_of(at), step);
+    Some(
+        finding
+            .of_signal(trees, request)
+            .by_name(last_write.map(Node::name), "stores data"),
+    )
+}
+
+/// Reports an unwatched service, which an error or panic ends while the process goes on.
+fn failing<'t>(trees: &'t Trees<'_>, task: &SpawnedTask<'t>) -> Option<Finding> {
+    if !task.is_unread(trees) {
+        return None;
+    }
+    let (failure, message) = match returned_error(trees, task) {
+        Some(error) => (
+            error,
+            "an error ends this task, and the program goes on without it",
+        ),
+        None => (
+            service_panic(trees, task)?,
+            "a panic ends this task, and the program goes on without it",
+        ),
+    };
+    // The failure of a task for one peer or request usually means that the peer has left.
+    let is_service = match Recurrence::of(trees, task.spawn) {
+        Recurrence::Once => true,
+        Recurrence::Often(_) => false,
+        Recurrence::OnDemand => task.is_server() || task.is_endless() || task.handler.is_some(),
+    };
+    // The receiver of a `oneshot` learns that the task is gone.
+    let is_watched = task.captures().any(|given| {
+        given
+            .content_type()
+            .is_some_and(|ty| ty.ends_with("oneshot::Sender"))
+    });
+    (is_service && !is_watched).then(|| {
+        report(
+            task.spawn,
+            message,
+            "watch the handle, and restart the task or end the program",
+        )
+        .because(place_of(failure), "the task fails here")
+    })
+}
+
+/// Reports a task that its spawner joins without reading the error that it returns.
+fn ignored<'t>(trees: &'t Trees<'_>, task: &SpawnedTask<'t>) -> Option<Finding> {
+    let mut uses = trees.operations_on(&trees.origins(task.spawn));
+    uses.retain(|operation| !operation.name.starts_with("spawn"));
+    let join = trees.node(uses.first()?.node);
+    let is_blind = |own: &&Operation| {
+        own.body == task.spawn.body().id
+            && is_join(own)
+            && own.name != "shutdown"
+            && ignores_result(trees.node(own.node))
+    };
+    if !uses.iter().all(is_blind) {
+        return None;
+    }
+    let error = returned_error(trees, task)?;
+    let finding = report(
+        task.spawn,
+        "this task is joined, but the error that it returns is never read",
+        "handle the inner `Result` too",
+    );
+    Some(
+        finding
+            .because(place_of(error), "the task fails here")
+            .because(place_of(join), "its result is discarded here"),
+    )
+}
+
+/// Lists every dropped handle, and every endless task that its owner's drop only detaches, if the
+/// user has set a level. Otherwise lists those with a suppression, so that it counts as used.
+fn list_all(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
+    let is_configured = context.config.levels.contains_key(LINT.id);
+    let is_listed = |at: Span| is_configured || is_allowed(context.workspace, &LINT, at);
     for (body, point) in context.points() {
         if let PointKind::Spawn(spawn) = &point.kind
+            && is_listed(point.span)
             && !is_dropped(body, point.span)
             && let Some(owner) = context.workspace.detached_by(body, spawn)
         {
@@ -78,6 +614,9 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
         else {
             continue;
         };
+        if !is_listed(*spawned) {
+            continue;
+        }
         // With one task per connection, an error usually just means that the peer has disconnected.
         let is_of_peer = point.in_loop && spawn.loops;
         let unnoticed_problem = context.workspace.unnoticed_problem(body, spawn);

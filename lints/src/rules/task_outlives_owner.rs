@@ -14,7 +14,7 @@ use crate::queries::calls::{
 };
 use crate::queries::looping_tasks::{LoopingTask, exits, looping_tasks, wrapped_tasks};
 use crate::queries::stop_signals::is_request;
-use crate::queries::task_owners::{abandonment, closing_read, held_publisher};
+use crate::queries::task_owners::{abandonment, closing_read, constructed, held_publisher};
 use crate::queries::words::{SHUTS_DOWN, is_closing_name, is_stop_name};
 use crate::{Certainty, Finding, Level, LintContext, Subject, declare_lint};
 
@@ -50,6 +50,7 @@ declare_lint! {
     ///
     /// ## Limits
     /// A loop with any exit is not endless. An owner may live as long as its process.
+    /// While this lint is off, `dropped-task-handle` reports the cases that are likely to do harm.
     pub(crate) static LINT = {
         id: "task-outlives-owner",
         level: Level::Allow,
@@ -59,35 +60,52 @@ declare_lint! {
 }
 
 /// The methods that end an object's life, by the path of its type.
-type Enders = BTreeMap<&'static str, Vec<BodyId>>;
+pub(super) type Enders = BTreeMap<&'static str, Vec<BodyId>>;
 
 pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
-    let trees = context.workspace.trees();
+    let (trees, enders) = (context.workspace.trees(), enders(context.workspace));
+    let tasks = looping_tasks(context, &trees).into_iter();
+    for task in tasks.chain(wrapped_tasks(context, &trees)) {
+        let finding = outliving(&trees, &enders, &task);
+        findings.extend(finding.or_else(|| {
+            Some(with_signal(
+                &trees,
+                &task,
+                abandoned(&trees, &enders, &task)?,
+            ))
+        }));
+    }
+}
+
+pub(super) fn enders(workspace: &Workspace) -> Enders {
     let mut enders = Enders::new();
-    for body in context
-        .workspace
-        .bodies()
-        .iter()
-        .filter(|body| body.id.part == 0)
-    {
+    for body in workspace.bodies().iter().filter(|body| body.id.part == 0) {
         let (owner, name) = owner_and_name(body);
         if name == "drop" || name == "shut_down" || is_closing_name(name) && !name.contains('_') {
             enders.entry(owner).or_default().push(body.id);
         }
     }
+    enders
+}
 
-    let tasks = looping_tasks(context, &trees).into_iter();
-    for task in tasks.chain(wrapped_tasks(context, &trees)) {
-        let endless = || left_out(&trees, &enders, &task).or_else(|| skipped(&trees, &task));
-        let finding = keeps_owner(&trees, &enders, &task)
-            .or_else(|| detached(&trees, &enders, &task))
-            .or_else(|| keeps_publisher(&trees, &task))
-            .or_else(|| abandoned(&trees, &enders, &task))
-            .or_else(|| task.is_endless.then(endless)?);
-        findings.extend(finding.map(|finding| match task.requests.first() {
-            Some(request) if !task.is_endless => finding.of_signal(&trees, request),
-            _ => finding,
-        }));
+/// Reports a task that goes on after its owner, however long that owner lives.
+pub(super) fn outliving<'t>(
+    trees: &'t Trees<'_>,
+    enders: &Enders,
+    task: &LoopingTask<'t>,
+) -> Option<Finding> {
+    let endless = || left_out(trees, enders, task).or_else(|| skipped(trees, task));
+    let finding = keeps_owner(trees, enders, task)
+        .or_else(|| detached(trees, enders, task))
+        .or_else(|| keeps_publisher(trees, task))
+        .or_else(|| task.is_endless.then(endless)?)?;
+    Some(with_signal(trees, task, finding))
+}
+
+fn with_signal(trees: &Trees<'_>, task: &LoopingTask<'_>, finding: Finding) -> Finding {
+    match task.requests.first() {
+        Some(request) if !task.is_endless => finding.of_signal(trees, request),
+        _ => finding,
     }
 }
 
@@ -315,10 +333,7 @@ fn abandoned<'t>(trees: &'t Trees<'_>, enders: &Enders, task: &LoopingTask<'t>) 
 fn per_object(trees: &Trees<'_>, task: &LoopingTask<'_>) -> Option<Finding> {
     let spawner = task.spawn.body();
     let (owner, _) = owner_and_name(spawner);
-    let mut code = trees.of(spawner.id)?.own_descendants();
-    code.find(|node| {
-        node.kind() == NodeKind::Struct && ["Self", short(owner)].contains(&node.name())
-    })?;
+    constructed(task.spawn)?;
 
     let end = calls_of(trees, spawner.id).into_iter().find_map(|call| {
         let holder = call

@@ -82,9 +82,11 @@ fn two_locks_are_two_causes() {
 }
 
 #[test]
-fn each_spawned_task_is_a_cause() {
+fn the_tasks_of_each_function_are_a_cause() {
     let report = report(
-        "async fn f() { tokio::spawn(async { loop { g().await } }); tokio::spawn(async { loop { g().await } }); } async fn g() {}",
+        "pub async fn f() { tokio::spawn(g()).await; }
+        pub async fn h() { tokio::spawn(g()).await; }
+        async fn g() -> std::io::Result<()> { read()?; Ok(()) }",
     );
     assert_eq!(lines(&report, "dropped-task-handle").len(), 2);
 }

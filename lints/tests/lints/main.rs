@@ -25,6 +25,7 @@ mod gates;
 mod guard_held_over_blocking_wait;
 mod guard_held_over_io;
 mod handler_after_shutdown;
+mod harmful_handles;
 mod holders;
 mod levels;
 mod lock_arguments;

@@ -8,18 +8,24 @@ use interlock_source::{DeclaredOrder, Edition, ListedLock, LockOrder, Sources, W
 /// `//~ note`, at that level. Words after the level must occur in the finding's message or steps.
 #[track_caller]
 pub(crate) fn check(lint: &str, text: &str) {
+    check_at(lint, Some(Level::Warn), text);
+}
+
+/// Like [`check`], with the lint set to `level` or left at its default.
+#[track_caller]
+pub(crate) fn check_at(lint: &str, level: Option<Level>, text: &str) {
     let sources = Sources::of_text("example", Edition::E2021, text);
     let workspace = Workspace::analyse(sources.with_orders(orders_in(text)));
     assert_eq!(workspace.coverage().unparsed, [], "the source must parse");
     let level = |id| {
         if id == lint {
-            Level::Warn
+            level
         } else {
-            Level::Allow
+            Some(Level::Allow)
         }
     };
     let levels = lints()
-        .map(|own| (own.id.to_owned(), level(own.id)))
+        .filter_map(|own| Some((own.id.to_owned(), level(own.id)?)))
         .collect();
     let report = run_by_place(
         &workspace,

@@ -1,0 +1,165 @@
+//! Finds the failures that end a service: a task that should last as long as its process.
+
+use interlock_source::internal::{CallGraph, is_unwrap};
+use interlock_source::{Dispatch, Node, NodeKind, Primitive, TaskOutput, Trees, UnnoticedProblem};
+
+use crate::queries::looping_tasks::exits;
+use crate::queries::recurrence::is_accept;
+use crate::queries::spawned_tasks::SpawnedTask;
+
+/// Returns the place where a task gets the error that it returns to its handle.
+pub(crate) fn returned_error<'t>(trees: &'t Trees<'_>, task: &SpawnedTask<'t>) -> Option<Node<'t>> {
+    if task.handler.is_some() {
+        return None;
+    }
+    let is_wrapper = |node: &Node<'t>| {
+        matches!(
+            node.kind(),
+            NodeKind::Async | NodeKind::Block | NodeKind::Await
+        )
+    };
+    let tail = std::iter::successors(Some(task.code), |node| {
+        node.last_child().filter(|_| is_wrapper(node))
+    })
+    .last();
+    if tail.is_some_and(runs_server) {
+        return tail;
+    }
+
+    let is_lost = || {
+        let mut facts = task.facts.clone();
+        facts.output = TaskOutput::Result;
+        trees
+            .workspace()
+            .unnoticed_problem(task.spawn.body(), &facts)
+            == Some(UnnoticedProblem::Error)
+    };
+    let Some((repeat, calls)) = task.to_loop.split_last() else {
+        let problem = trees
+            .workspace()
+            .unnoticed_problem(task.spawn.body(), &task.facts);
+        let result = exits(task.code).find(|exit| is_failure(*exit));
+        let result = result.or(task.code.last_child()?.last_child());
+        return result.filter(|_| problem == Some(UnnoticedProblem::Error));
+    };
+
+    let test = repeat.child(0).filter(|test| {
+        test.child(1).is_some_and(|pattern| pattern.name() == "Ok")
+            && test.kind() == NodeKind::Matches
+    });
+    if let Some(accept) =
+        test.and_then(|test| test.descendants().find(|call| call.name() == "accept"))
+    {
+        return calls.is_empty().then_some(accept);
+    }
+
+    // A line in the log does not make up for a port that nothing serves.
+    let failure = exits(*repeat).find(|exit| is_failure(*exit))?;
+    let is_returned = calls.iter().all(|call| {
+        consumer(*call).is_some_and(|user| matches!(user.kind(), NodeKind::Block | NodeKind::Try))
+    });
+    (is_returned && (task.is_server() || is_lost())).then_some(failure)
+}
+
+/// Returns `true` if a join looks at most at whether the task has panicked, and not at its result.
+pub(crate) fn ignores_result(join: Node<'_>) -> bool {
+    let is_pattern = |owner: Node<'_>, name| {
+        owner.child(1).is_some_and(|pattern| {
+            pattern.kind() == NodeKind::Wildcard || Some(pattern.name()) == name
+        })
+    };
+    if join.kind() == NodeKind::SelectArm {
+        return is_pattern(join, None);
+    }
+    let mut users = join
+        .ancestors()
+        .filter(|user| user.kind() != NodeKind::Await)
+        .peekable();
+    let unwrap = users.next_if(|user| user.kind() == NodeKind::Try || is_unwrap(user.name()));
+    users.next().is_some_and(|user| match user.kind() {
+        NodeKind::Statement => true,
+        NodeKind::Let | NodeKind::Matches => is_pattern(user, unwrap.is_none().then_some("Err")),
+        _ => user.name() == "is_some",
+    })
+}
+
+/// Returns the place where a service panics on an error that a correct program can meet.
+pub(crate) fn service_panic<'t>(trees: &'t Trees<'_>, task: &SpawnedTask<'t>) -> Option<Node<'t>> {
+    // A panic hook may end the process.
+    let mut hooks = CallGraph::of(trees.workspace()).external_calls("set_hook");
+    if hooks.any(|hook| !trees.workspace().is_non_production(hook.caller)) {
+        return None;
+    }
+
+    let mut handler = task.handler.into_iter().flat_map(Node::descendants);
+    let of_server = |unwrap: &Node<'t>| {
+        fallible_call(*unwrap)
+            .is_some_and(|call| task.to_loop.first() == Some(&call) || runs_server(call))
+    };
+    let of_turn = || {
+        let repeat = task.main_loop().filter(|_| task.is_endless())?;
+        let callees = repeat
+            .own_descendants()
+            .filter_map(|call| trees.of(call.point()?.certain_target()?));
+        let mut code = [repeat]
+            .into_iter()
+            .chain(callees)
+            .flat_map(Node::own_descendants);
+        code.find(|unwrap| fallible_call(*unwrap).is_some_and(depends_on_input))
+    };
+    handler
+        .find(|node| node.kind() == NodeKind::Macro && node.name() == "panic")
+        .or_else(|| task.code.own_descendants().find(of_server))
+        .or_else(of_turn)
+}
+
+/// Returns `true` for the method of a library's server that binds a port and serves it.
+fn runs_server(call: Node<'_>) -> bool {
+    matches!(call.name(), "serve" | "serve_with_shutdown")
+        && call.receiver().is_some()
+        && call
+            .call()
+            .is_some_and(|call| call.dispatch == Dispatch::Outside)
+}
+
+/// Returns `true` for an exit with an error, other than that of a closed channel or pipe.
+fn is_failure(exit: Node<'_>) -> bool {
+    let is_channel = |part: Node<'_>| {
+        matches!(
+            part.primitive(),
+            Some(Primitive::Sender | Primitive::Receiver)
+        ) || part.receiver().is_some() && matches!(part.name(), "recv" | "write_all")
+    };
+    match exit.kind() {
+        NodeKind::Try => !exit.own_descendants().any(is_channel),
+        NodeKind::Macro => true,
+        _ => exit.child(0).is_some_and(|value| value.name() == "Err"),
+    }
+}
+
+/// Returns the node that receives the result of a call, with any error still in it.
+fn consumer(call: Node<'_>) -> Option<Node<'_>> {
+    call.ancestors().find(|user| {
+        let converts = matches!(user.name(), "context" | "map_err" | "with_context");
+        user.kind() != NodeKind::Await && !converts
+    })
+}
+
+/// Returns the call whose result a node unwraps.
+fn fallible_call(unwrap: Node<'_>) -> Option<Node<'_>> {
+    let result = unwrap
+        .receiver()
+        .filter(|_| matches!(unwrap.name(), "expect" | "unwrap"))?;
+    match result.kind() {
+        NodeKind::Await => result.child(0),
+        _ => Some(result),
+    }
+}
+
+fn depends_on_input(call: Node<'_>) -> bool {
+    let is_text = call.receiver().is_some_and(|text| text.binding().is_some());
+    call.is_io_result()
+        || call.parent().is_some_and(Node::is_io_result)
+        || is_accept(call)
+        || call.name() == "parse" && is_text
+}

@@ -1,0 +1,147 @@
+//! Finds the sets of tasks from which no finished task is taken.
+
+use interlock_source::internal::{CallGraph, NodeFacts, creations, derivation};
+use interlock_source::{LockClass, Node, NodeKind, PointKind, TaskOutput, Trees};
+
+use crate::LintContext;
+use crate::queries::calls::owner_and_name;
+use crate::queries::recurrence::{Recurrence, event_loop, is_accept};
+use crate::queries::words::is_closing_name;
+
+/// Returns the calls outside tests that spawn a task into a `JoinSet`, of any library.
+pub(crate) fn set_spawns<'t>(context: &LintContext<'_>, trees: &'t Trees<'_>) -> Vec<Node<'t>> {
+    let known = context.production_points().filter(|(_, point)| {
+        matches!(&point.kind, PointKind::Spawn(spawn) if spawn.function.contains("JoinSet"))
+    });
+    let others = CallGraph::of(context.workspace).external_calls("spawn");
+    let others = others.filter(|site| !context.workspace.is_non_production(site.caller));
+    let others = others.filter_map(|site| trees.at(site.caller.id, site.point));
+    let is_on_set = |call: &Node<'_>| {
+        let made = call
+            .receiver()
+            .and_then(Node::definition)
+            .and_then(Node::path);
+        made.is_some_and(|path| path.contains("::JoinSet"))
+    };
+    let known = known.filter_map(|(body, point)| trees.at(body.id, point));
+    known.chain(others.filter(is_on_set)).collect()
+}
+
+/// Returns the call that creates a set, if it is known.
+pub(crate) fn set_creation<'t>(trees: &'t Trees<'_>, set: Node<'t>) -> Option<Node<'t>> {
+    let made = creations(trees, &trees.origins(set)).find(|call| call.kind() == NodeKind::Call);
+    made.or(set.definition())
+}
+
+/// Returns the server's loop that only adds to the local collection `set`, with the call `add`.
+pub(crate) fn filling_loop<'t>(set: Node<'t>, add: Node<'t>) -> Option<Node<'t>> {
+    let (variable, repeat) = (set.binding()?, event_loop(add)?);
+    let mut uses = variable.uses().filter(|used| repeat.contains(*used));
+    let only_adds = uses.all(|used| used.parent().is_some_and(|call| call.name() == add.name()));
+    (only_adds
+        && !repeat.contains(variable)
+        && repeat
+            .own_descendants()
+            .any(|node| is_accept(node) || node.kind() == NodeKind::Select))
+    .then_some(repeat)
+}
+
+/// Returns the loop that spawns into a longer-lived set, which nothing reads before shutdown.
+pub(crate) fn distant_filling_loop<'t>(trees: &'t Trees<'_>, spawn: Node<'t>) -> Option<Node<'t>> {
+    let set = spawn.receiver()?;
+    let calls = unread_set(trees, set)?;
+    let Recurrence::Often(call) = Recurrence::of(trees, spawn) else {
+        return None;
+    };
+    let repeat = event_loop(call)?;
+    let is_older = |variable: Node<'t>| !repeat.contains(variable);
+    let outlives = match set.stored_in() {
+        Some(_) => derivation(call)
+            .filter_map(Node::binding)
+            .last()
+            .is_some_and(is_older),
+        None => set_creation(trees, set)?.precedes(repeat) && is_older(set_creation(trees, set)?),
+    };
+    let is_emptied = calls
+        .iter()
+        .any(|call| call.name() == "shutdown" && repeat.contains(*call));
+    (outlives && !is_emptied).then_some(repeat)
+}
+
+/// Returns `true` if nothing reads the set of a task that returns a `Result`, or that is one of the
+/// services which its spawner shuts down.
+pub(crate) fn hides_failure<'t>(trees: &'t Trees<'_>, spawn: Node<'t>) -> bool {
+    let Some(calls) = spawn.receiver().and_then(|set| unread_set(trees, set)) else {
+        return false;
+    };
+    let kind = spawn.point().map(|point| &point.kind);
+    let may_fail =
+        matches!(kind, Some(PointKind::Spawn(facts)) if facts.output == TaskOutput::Result);
+    let is_end = |call: &Node<'t>| call.name() == "shutdown" && call.scope() == spawn.scope();
+    !calls.iter().any(|call| is_last_join(*call))
+        && (may_fail || calls.len() > 2 && calls.iter().any(is_end))
+}
+
+fn is_last_join(call: Node<'_>) -> bool {
+    call.name().contains("join") && is_closing_name(owner_and_name(call.body()).1)
+}
+
+/// Returns all method calls on a set, if none reads a result before shutdown and the set reaches
+/// no unknown code.
+fn unread_set<'t>(trees: &'t Trees<'_>, set: Node<'t>) -> Option<Vec<Node<'t>>> {
+    let mut uses = match set.stored_in() {
+        Some(LockClass::Field { owner, field }) => field_uses(trees, set, owner.as_str(), &field),
+        Some(_) => return None,
+        None => vec![set_creation(trees, set).filter(|made| made.name() == "new")?],
+    };
+
+    let (mut calls, mut n_done) = (Vec::new(), 0);
+    while let Some(used) = uses.get(n_done).copied() {
+        n_done += 1;
+        let (user, mut next) = (used.parent()?, Vec::new());
+        match (user.kind(), user.name()) {
+            _ if !user.targets().is_empty() && user.acquisition().is_none() => {
+                let position = user.children().position(|arg| arg == used)?;
+                for callee in user.targets() {
+                    next.extend(trees.of(callee)?.child(position)?.uses());
+                }
+            }
+            (NodeKind::Let, _) => next.extend(user.child(1)?.descendants().flat_map(Node::uses)),
+            (NodeKind::Await, _) | (_, "clone" | "expect" | "lock" | "unwrap") => next.push(user),
+            (_, "abort_all" | "drop" | "is_empty" | "len" | "shutdown") => calls.push(user),
+            (_, name) if name.starts_with("spawn") || is_last_join(user) => calls.push(user),
+            _ => return None,
+        }
+        next.retain(|node| !uses.contains(node));
+        uses.extend(next);
+    }
+    let related = trees.operations_on(&trees.origins(set));
+    (!related.iter().any(|operation| {
+        operation.name.contains("join") && !calls.contains(&trees.node(operation.node))
+    }))
+    .then_some(calls)
+}
+
+/// Returns the accesses and patterns that name a field, in its type's methods and beside `near`.
+pub(crate) fn field_uses<'t>(
+    trees: &'t Trees<'_>,
+    near: Node<'t>,
+    owner: &str,
+    field: &str,
+) -> Vec<Node<'t>> {
+    let bodies = trees.workspace().bodies().iter().filter(|body| {
+        body.id.part == 0 && (body.span.file == near.span().file || owner_and_name(body).0 == owner)
+    });
+    let nodes = bodies
+        .filter_map(|body| trees.of(body.id))
+        .flat_map(Node::descendants);
+    let is_access = |node: &Node<'_>| {
+        node.kind() == NodeKind::Field
+            || node
+                .parent()
+                .is_some_and(|outer| outer.kind() == NodeKind::Pattern)
+    };
+    nodes
+        .filter(|node| node.name() == field && is_access(node))
+        .collect()
+}
