@@ -283,13 +283,11 @@ fn endless<'t>(
         .into_iter()
         .flatten()
         .filter_map(|method| trees.of(*method));
-    // Between the stop and the end of a process, only further work on the owner's state does harm.
-    let matters = recurrence != Recurrence::Once && !serves_static(task)
-        || looping
-            .main_loop
-            .descendants()
-            .any(|call| !call.targets().is_empty())
-            && holds_self(task);
+    // An owner that only `main` creates is stopped just before its process ends.
+    let matters = match recurrence {
+        Recurrence::Once => holds_self(task) && is_exported(trees, task.spawn),
+        _ => !serves_static(task),
+    };
     if let Some(method) =
         methods.find(|method| matters && looping.requests.is_empty() && ends_receiver(*method))
     {
@@ -425,7 +423,7 @@ fn unguarded<'t>(
     let workspace = trees.workspace();
     let field = task
         .only(HandleUse::Stored)
-        .filter(|field| field.kind() == NodeKind::FieldValue)?;
+        .filter(|field| field.kind() == NodeKind::FieldValue && constructed(*field).is_some())?;
     let (owner, _) = looping
         .fields(trees)
         .into_iter()
