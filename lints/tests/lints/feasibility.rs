@@ -252,6 +252,12 @@ pub fn touch() { let seats = SEATS.lock(); for store in stores() { store.sync();
 fn a_test_of_a_constant_argument_is_a_condition() {
     let grant = "if other::is_free(wish) { self.seats.write(); }";
     assert_eq!(levels(&hall(grant, "Wish::Keep")), [Level::Warn]);
+    let numbered = |wish| {
+        hall("if wish == 2 { self.seats.write(); }", wish)
+            .replace("self, wish: Wish", "self, wish: u8")
+    };
+    assert_eq!(levels(&numbered("2")), [Level::Deny]);
+    assert_eq!(levels(&numbered("3")), []);
 }
 
 #[test]

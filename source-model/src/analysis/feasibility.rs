@@ -286,7 +286,7 @@ fn decide<'t>(
     let Some(tested) = Object::of(*value, &[])
         .filter(|object| parameter(object).is_some() && !variants.is_empty())
     else {
-        return test_of_constants(trees, *value, calls);
+        return test_of_constants(trees, condition, calls);
     };
 
     let found = Variants::of(trees, *value, calls);
@@ -332,31 +332,54 @@ fn parameter<'t>(object: &Object<'t>) -> Option<Node<'t>> {
     })
 }
 
-/// Names a test that is not evaluated, such as `n > 0`, if the caller fixes all its variables.
-fn test_of_constants<'t>(trees: &'t Trees<'_>, test: Node<'t>, calls: &[Node<'t>]) -> Feasibility {
-    let is_constant = |variable: Node<'t>| {
-        let sources = std::iter::successors(Some((variable, calls)), |(value, calls)| {
+/// Decides a test all of whose variables the caller fixes. Only the equality of integers is
+/// evaluated; any other test is named.
+fn test_of_constants<'t>(
+    trees: &'t Trees<'_>,
+    condition: &PathCondition<'t>,
+    calls: &[Node<'t>],
+) -> Feasibility {
+    let source = |value: Node<'t>| {
+        let sources = std::iter::successors(Some((value, calls)), |(value, calls)| {
             fixed_source(trees, *value, calls)
         });
-        sources.last().is_some_and(|(value, outer)| {
-            outer.len() < calls.len()
-                && value
-                    .descendants()
-                    .all(|part| part.kind() == NodeKind::Literal || is_variant(part.name()))
-        })
+        sources.last().unwrap_or((value, calls))
     };
+    let is_constant = |variable: &Node<'t>| {
+        let (value, outer) = source(*variable);
+        outer.len() < calls.len()
+            && value
+                .descendants()
+                .all(|part| part.kind() == NodeKind::Literal || is_variant(part.name()))
+    };
+    let test = condition.value;
     let variables = Vec::from_iter(
         test.descendants()
             .filter(|node| node.kind() == NodeKind::Variable),
     );
-    match variables.first() {
-        Some(first) if variables.iter().copied().all(is_constant) => {
-            Feasibility::Undecided(format!(
-                "the `{}` of this caller passes the test in `{}`",
-                first.name(),
-                test.body().item
-            ))
+    let Some(first) = variables
+        .first()
+        .filter(|_| variables.iter().all(is_constant))
+    else {
+        return Feasibility::Possible;
+    };
+
+    match (
+        test.name(),
+        [0, 1].map(|side| source(test.child(side)?).0.expr().integer()),
+    ) {
+        (operator @ ("==" | "!="), [Some(left), Some(right)]) => {
+            let outcome = (left == right) == (operator == "==");
+            if condition.admits(&outcome.to_string()) {
+                Feasibility::Possible
+            } else {
+                Feasibility::Impossible
+            }
         }
-        _ => Feasibility::Possible,
+        _ => Feasibility::Undecided(format!(
+            "the `{}` of this caller passes the test in `{}`",
+            first.name(),
+            test.body().item
+        )),
     }
 }
