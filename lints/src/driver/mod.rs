@@ -1,10 +1,10 @@
 //! Runs the rules, and decides which of their findings a report has.
 
+#[expect(clippy::disallowed_methods, reason = "an entry is known by its tokens")]
 pub(crate) mod baseline;
 pub(crate) mod causes;
 pub(crate) mod limits;
 pub(crate) mod registry;
-#[expect(clippy::disallowed_methods, reason = "an entry is known by its tokens")]
 mod remoteness;
 #[expect(clippy::disallowed_methods, reason = "a fingerprint digests tokens")]
 pub(crate) mod run;
