@@ -299,7 +299,8 @@ pub(crate) struct CheckArgs {
     /// The lowest level that makes the command fail: note, warn or deny (the default)
     #[arg(long, value_name = "LEVEL")]
     pub(crate) fail_on: Option<String>,
-    /// Exit with 4 if a file or a part of one could not be read, and no finding fails
+    /// Exit with 4 if a file or a part of one could not be read, and no finding fails. Code behind
+    /// features that are off does not count
     #[arg(long, conflicts_with = "propose")]
     pub(crate) fail_on_unread: bool,
     /// Print to stderr which receivers and calls were resolved, and why the others were not, with

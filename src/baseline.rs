@@ -33,12 +33,12 @@ pub(crate) fn run(args: &BaselineArgs) -> anyhow::Result<Outcome> {
         Levels::of(&builds.first, &settings, &LevelArgs::default())?.reporting(&args.extent, &[]);
 
     let (mut workspace, mut report, _) = builds.run(&settings, &levels, &args.workspace, start);
+    if let Some(pass) = second_pass::analyse(&workspace, &settings, &args.workspace, &args.extent) {
+        second_pass::add_findings(pass, (&settings, &levels), &mut workspace, &mut report);
+    }
     if workspace.coverage().n_bodies == 0 {
         print_stderr("nothing was analysed, so no baseline is written");
         return Ok(Outcome::NothingAnalysed);
-    }
-    if let Some(pass) = second_pass::analyse(&workspace, &settings, &args.workspace, &args.extent) {
-        second_pass::add_findings(pass, (&settings, &levels), &mut workspace, &mut report);
     }
 
     let holders = accepted_holders(old.as_mut(), &workspace, &mut report);

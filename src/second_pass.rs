@@ -26,9 +26,13 @@ pub(crate) fn analyse(
     args: &WorkspaceArgs,
     extent: &ExtentArgs,
 ) -> Option<SecondPass> {
+    is_on(args, extent).then(|| SecondPass::of(first, &settings.skipped_features))
+}
+
+/// Returns `true` if the command line leaves the pass on.
+pub(crate) fn is_on(args: &WorkspaceArgs, extent: &ExtentArgs) -> bool {
     let selects = args.all_features || args.no_default_features || !args.features.is_empty();
-    (!selects && !extent.each_feature && !extent.no_second_pass)
-        .then(|| SecondPass::of(first, &settings.skipped_features))
+    !selects && !extent.each_feature && !extent.no_second_pass
 }
 
 /// Adds the findings of the pass to the report on `first`, which is not yet merged by cause.
@@ -48,12 +52,21 @@ pub(crate) fn add_findings(
     let Some(second) = &pass.workspace else {
         return remarks;
     };
-    remarks.push(
-        "a second pass read code behind features that are off; the counts omit it".to_owned(),
-    );
+    let counted = match first.coverage().n_bodies {
+        0 => "counted",
+        _ => "not counted",
+    };
+    remarks.push(format!(
+        "a second pass ({counted}) turned the other features on together; --each-feature reads more"
+    ));
     let gaps = second.coverage().unparsed.iter();
     let gaps = gaps.filter(|gap| !first.coverage().unparsed.contains(gap));
-    remarks.extend(gaps.map(|gap| format!("not read: {}:{}: {}", gap.file, gap.line, gap.reason)));
+    remarks.extend(gaps.map(|gap| {
+        format!(
+            "not read in that pass: {}:{}: {}",
+            gap.file, gap.line, gap.reason
+        )
+    }));
     for note in second.cache_notes() {
         print_stderr(&format!("note: {note}"));
     }
@@ -87,7 +100,18 @@ pub(crate) fn merge(
         !known.any(|old| is_same(old, own) && old.level >= own.level)
     };
     let keep = |own| of_features(pass, settings, own).filter(is_new);
-    let findings = Vec::from_iter(found.findings.into_iter().filter_map(keep));
+    let mut findings = Vec::from_iter(found.findings.into_iter().filter_map(keep));
+    // Any lint may be silenced by a function that was left out, such as a caller that holds a gate.
+    if !findings.is_empty()
+        && let Some(whole) = pass.analyse_whole()
+    {
+        let mut all = levels.run_by_place(&whole);
+        levels.remove_external(&mut all, &whole);
+        // Other findings would come and go with the candidates, and so would their suppressions.
+        all.findings
+            .retain(|own| findings.iter().any(|candidate| is_same(own, candidate)));
+        findings = all.findings.into_iter().filter_map(keep).collect();
+    }
     let suppressed = found.suppressed.into_iter();
     let suppressed =
         Vec::from_iter(suppressed.filter_map(|(own, reason)| Some((keep(own)?, reason))));
@@ -136,7 +160,7 @@ pub(crate) fn spans(finding: &Finding) -> impl Iterator<Item = Span> {
 fn of_features(pass: &SecondPass, settings: &Settings, mut finding: Finding) -> Option<Finding> {
     let features = pass.features_at(spans(&finding));
     // A lint that is not about locks often reports that something is missing, which may be in the
-    // functions that the pass left out.
+    // functions that the pass left out. Such a candidate is not worth a whole analysis.
     let is_within = || spans(&finding).all(|span| !pass.features_at([span]).is_empty());
     let is_complete = pass.is_whole
         || !finding.locks.is_empty()

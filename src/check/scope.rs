@@ -6,12 +6,14 @@
 use std::path::{Path, PathBuf};
 
 use interlock_lints::{Finding, Report};
+use interlock_source::internal::SecondPass;
 use interlock_source::{FileId, LoadError, LoadOptions, Sources, Workspace};
 
 use crate::args::CheckArgs;
 use crate::config::{self, Settings};
 use crate::exit_code::UsageError;
 use crate::run::package_names;
+use crate::second_pass;
 
 /// The name and directory of each package.
 type Packages = [(String, String)];
@@ -41,7 +43,7 @@ impl<'a> Scope<'a> {
         let (sources, settings) = if paths.is_empty() {
             crate::run::read(&options)?
         } else {
-            read_paths(&paths, &options)?
+            read_paths(args, &paths, &options)?
         };
 
         let packages = package_names(&sources.project, &args.packages)?;
@@ -141,7 +143,11 @@ fn resolved(path: &Path) -> Result<PathBuf, UsageError> {
 
 /// Loads the workspace that contains all the paths. If they are Rust files that belong to no cargo
 /// target, loads just those files.
-fn read_paths(paths: &[PathBuf], options: &LoadOptions) -> anyhow::Result<(Sources, Settings)> {
+fn read_paths(
+    args: &CheckArgs,
+    paths: &[PathBuf],
+    options: &LoadOptions,
+) -> anyhow::Result<(Sources, Settings)> {
     let are_files = paths
         .iter()
         .all(|path| path.is_file() && path.extension().is_some_and(|extension| extension == "rs"));
@@ -164,7 +170,7 @@ fn read_paths(paths: &[PathBuf], options: &LoadOptions) -> anyhow::Result<(Sourc
         read => read?,
     };
 
-    let unread: Vec<&PathBuf> = paths
+    let mut unread: Vec<&PathBuf> = paths
         .iter()
         .filter(|path| {
             !sources
@@ -173,6 +179,10 @@ fn read_paths(paths: &[PathBuf], options: &LoadOptions) -> anyhow::Result<(Sourc
                 .any(|file| file.absolute.starts_with(path))
         })
         .collect();
+    if !unread.is_empty() && !args.propose && second_pass::is_on(&args.workspace, &args.extent) {
+        let files = SecondPass::paths(&sources, &settings.skipped_features);
+        unread.retain(|path| !files.iter().any(|file| file.starts_with(path)));
+    }
     match unread.first() {
         None => Ok((sources, settings)),
         Some(_) if are_files && unread.len() == paths.len() => Ok((

@@ -2,6 +2,9 @@
 
 use crate::harness::{Scratch, TWICE, findings};
 
+const MANIFEST: &str =
+    "[package]\nname = \"sample\"\nedition = \"2021\"\n[features]\na = []\nb = []\n[workspace]\n";
+
 const METER: &str = "pub struct Meter { count: std::sync::Mutex<u32> }
 impl Meter {
     pub fn tick(&self) { *self.count.lock().unwrap() += 1; }
@@ -20,8 +23,7 @@ const MODULES: &str = "pub fn plain() {}
 
 fn package(name: &str, source: &str) -> Scratch {
     let scratch = Scratch::new(&format!("second-pass-{name}"));
-    let manifest = "[package]\nname = \"sample\"\nedition = \"2021\"\n[features]\na = []\nb = []\n[workspace]\n";
-    scratch.package(source).write("Cargo.toml", manifest);
+    scratch.package(source).write("Cargo.toml", MANIFEST);
     scratch.write("src/a.rs", TWICE).write("src/b.rs", TWICE);
     scratch
 }
@@ -146,11 +148,105 @@ impl S {
     fn middle(&self) { self.inner(); }
     fn inner(&self) { let _w = self.w.lock(); }
 }
-fn idle() {}
 ";
-    let scratch = package(
-        "large",
-        &format!("{source}pub fn rest() {{ {} }}", "idle();\n".repeat(1100)),
-    );
+    let scratch = large_package("large", source);
     assert_eq!(found(&scratch, &[]), ["warn a", "warn b", "warn a,b"]);
+}
+
+/// Returns a package that is too large to be analysed again as a whole.
+fn large_package(name: &str, source: &str) -> Scratch {
+    let calls = "idle();\n".repeat(1100);
+    package(
+        name,
+        &format!("{source}\nfn idle() {{}}\npub fn rest() {{ {calls} }}"),
+    )
+}
+
+#[test]
+fn no_finding_rests_on_a_caller_that_was_left_out() {
+    let source = "use std::sync::Arc; use tokio::sync::Notify;
+pub struct Owner { pub wake: Arc<Notify> }
+#[cfg(feature = \"a\")]
+impl Owner {
+    pub fn new() -> Self {
+        let wake = Arc::new(Notify::new());
+        let own = wake.clone();
+        tokio::spawn(async move { loop { own.notified().await; } });
+        Owner { wake }
+    }
+}
+pub fn run() { #[cfg(feature = \"a\")] let _owner = Owner::new(); }";
+    let scratch = large_package("caller", source);
+    scratch.write(
+        "Cargo.toml",
+        format!("{MANIFEST}[dependencies]\ntokio = \"1\""),
+    );
+    assert_eq!(found(&scratch, &[]), ["warn a"]);
+    scratch.write("src/main.rs", "fn main() { sample::run(); }");
+    assert!(found(&scratch, &[]).is_empty());
+}
+
+#[test]
+fn a_path_may_name_a_module_that_is_off() {
+    let scratch = package("path", MODULES);
+    assert_eq!(found(&scratch, &["src/a.rs"]), ["warn a"]);
+    assert_eq!(found(&scratch, &["src/lib.rs", "src/b.rs"]), ["warn b"]);
+}
+
+#[test]
+fn a_macro_may_add_the_predicate() {
+    let source = "use std::sync::Mutex;
+macro_rules! cfg_a { ($($item:item)*) => { $(#[cfg(feature = \"a\")] $item)* } }
+pub struct S(Mutex<u8>);
+cfg_a! {
+    pub fn free(lock: &Mutex<u8>) { let _x = lock.lock(); let _y = lock.lock(); }
+    impl S { pub fn method(&self) { let _x = self.0.lock(); let _y = self.0.lock(); } }
+    pub mod a;
+}";
+    assert_eq!(found(&large_package("macro", source), &[]), ["warn a"; 3]);
+}
+
+#[test]
+fn code_that_needs_a_feature_off_is_left_to_each_feature() {
+    let source = MODULES.replace(
+        "feature = \"a\"",
+        "all(feature = \"a\", not(feature = \"b\"))",
+    );
+    let scratch = package("negated", &source);
+    assert_eq!(found(&scratch, &[]), ["warn b"]);
+    scratch.run(&[]).assert_exit(0, "--each-feature reads more");
+    assert_eq!(found(&scratch, &["--each-feature"]).len(), 2);
+}
+
+#[test]
+fn unread_code_fails_only_if_its_feature_is_on() {
+    let scratch = package("unread", MODULES);
+    scratch.write("src/a.rs", "fn f( {");
+    scratch
+        .run(&["--fail-on-unread"])
+        .assert_exit(0, "not read in that pass: src/a.rs");
+    scratch
+        .run(&["--fail-on-unread", "--features=a"])
+        .assert_exit(4, "not read");
+}
+
+#[test]
+fn a_crate_that_is_wholly_behind_a_feature_is_analysed() {
+    let scratch = package("wholly", "#[cfg(feature = \"a\")] pub mod a;");
+    scratch.run(&[]).assert_exit(0, "1 finding");
+    scratch.run(&["baseline"]).assert_exit(0, "with 1 place");
+}
+
+#[test]
+fn a_feature_that_implies_a_refused_one_stays_off() {
+    let scratch = package("implied", MODULES);
+    scratch.write(
+        "Cargo.toml",
+        MANIFEST.replace("b = []", "b = [\"c\"]\nc = [\"a\"]"),
+    );
+    scratch.write("src/a.rs", "compile_error!(\"no\");");
+    assert!(found(&scratch, &[]).is_empty());
+    scratch
+        .run(&[])
+        .assert_exit(0, "(see --each-feature): a, b, c");
 }

@@ -348,7 +348,8 @@ fn a_run_says_when_features_hide_most_of_the_code() {
         .write("app/src/sync/cache.rs", "pub fn f() {}");
 
     let hint = "cargo interlock check --features sync\n";
-    run(&scratch, "app", &["check"]).assert_exit(5, hint);
+    run(&scratch, "app", &["check"]).assert_exit(0, hint);
+    run(&scratch, "app", &["check", "--no-second-pass"]).assert_exit(5, hint);
     scratch.write("app/src/lib.rs", format!("{gated} pub fn g() {{}}"));
     assert!(run(&scratch, "app", &["check"]).err.contains(hint));
     assert!(

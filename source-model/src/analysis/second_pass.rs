@@ -2,9 +2,11 @@
 //!
 //! A second analysis of the whole workspace would double the time. So only the functions with such
 //! code are lowered, and those nearest to them by the calls and locks of the first analysis. All
-//! others count as empty.
+//! others count as empty, so a finding is only a candidate until the whole analysis confirms it.
 
 use std::collections::BTreeSet;
+use std::path::PathBuf;
+use std::sync::Arc;
 
 use rustc_hash::{FxHashMap, FxHashSet};
 
@@ -18,6 +20,7 @@ use crate::body::built::{Built, BuiltBody, add_functions, functions_with_code};
 use crate::body::facts::{Body, PointKind};
 use crate::body::flow::graph::Resource;
 use crate::project::sources::widened::{Added, Features};
+use crate::project::sources::{CrateSource, Sources};
 use crate::syntax::ir::Name;
 use crate::types::index::Index;
 
@@ -49,7 +52,7 @@ enum Near {
 }
 
 impl SecondPass {
-    /// Analyses the code of the features that `first` lacks and that no pattern of `skipped` matches.
+    /// Analyses the code of the features that `first` lacks and that `skipped` does not match.
     #[must_use]
     pub fn of(first: &Workspace, skipped: &[String]) -> SecondPass {
         let n_points: usize = first.bodies.iter().map(|body| body.points.len()).sum();
@@ -58,7 +61,17 @@ impl SecondPass {
 
         let analyse = || {
             let index = Index::build(&sources);
-            let is_changed = |id: &FnId| added.at(index.fn_data(*id).span).next().is_some();
+            let is_changed = |id: &FnId| {
+                // The span of a function to which a macro adds an attribute is in that macro.
+                let data = index.fn_data(*id);
+                let body = data
+                    .def
+                    .body
+                    .iter()
+                    .map(|body| index.span(index.module(data.module).file, body.range));
+                body.chain([data.span])
+                    .any(|span| added.at(span).next().is_some())
+            };
             let (changed, others): (Vec<_>, Vec<_>) =
                 functions_with_code(&index).partition(is_changed);
             let mut built = Built::default();
@@ -104,7 +117,28 @@ impl SecondPass {
         }
     }
 
-    /// Returns the features that enable the code at the starts of `spans`, as `--features` takes them.
+    /// Returns the absolute paths of the files that the pass would read.
+    #[must_use]
+    pub fn paths(first: &Sources, skipped: &[String]) -> Vec<PathBuf> {
+        let (wide, _) = in_pool(|| first.widened(skipped));
+        let files = wide.crates.iter().flat_map(CrateSource::files);
+        files.map(|id| wide.file(id).absolute.clone()).collect()
+    }
+
+    /// Analyses the same build with all its functions. Returns `None` if none was left out.
+    #[must_use]
+    pub fn analyse_whole(&self) -> Option<Workspace> {
+        let mut sources = self
+            .workspace
+            .as_ref()
+            .filter(|_| !self.is_whole)?
+            .sources
+            .clone();
+        sources.cache = Arc::new(sources.cache.beside("whole"));
+        Some(Workspace::analyse(sources))
+    }
+
+    /// Returns the features that enable the code at the starts of `spans`, for `--features`.
     pub fn features_at(&self, spans: impl IntoIterator<Item = Span>) -> Vec<String> {
         let features = spans.into_iter().flat_map(|mut span| {
             span.range.end = span.range.start;
@@ -135,14 +169,18 @@ impl SecondPass {
         self.names(&self.added.refused)
     }
 
-    /// Gives `first` the files that only this pass has, so that a report can quote them. No lint
-    /// should run on `first` afterwards.
+    /// Gives `first` the files that only this pass has, so that a report can quote them, and this
+    /// pass's counts if `first` has no function. No lint should run on `first` afterwards.
     pub fn add_files_to(&self, first: &mut Workspace) {
-        let (all, own) = (
-            self.workspace.iter().flat_map(Workspace::files),
-            &mut first.sources.files,
-        );
-        own.extend(all.skip(own.len()).cloned());
+        let Some(second) = &self.workspace else {
+            return;
+        };
+        let own = &mut first.sources.files;
+        own.extend(second.files().iter().skip(own.len()).cloned());
+        if first.coverage.n_bodies == 0 {
+            let own = std::mem::replace(&mut first.coverage, second.coverage.clone());
+            (first.coverage.notes, first.coverage.unparsed) = (own.notes, own.unparsed);
+        }
     }
 
     fn names(&self, features: &Features) -> Vec<String> {

@@ -77,7 +77,7 @@ pub struct Workspace {
     pub(crate) bodies: Vec<Body>,
     functions: Vec<Function>,
     pub(crate) summaries: Summaries,
-    coverage: Coverage,
+    pub(super) coverage: Coverage,
     /// The paths of the types that have type parameters.
     generic_types: BTreeSet<Name>,
     pub(crate) objects: Objects,

@@ -193,6 +193,8 @@ pub struct Package {
     pub membership: Membership,
     /// All features that the package declares.
     pub declared_features: BTreeSet<String>,
+    /// The entries that the manifest lists for each feature.
+    pub(crate) feature_lists: BTreeMap<String, Vec<String>>,
     /// The `cfg` options that the compiler's flags and the package's build script enable.
     pub cfgs: Vec<String>,
     /// The workspace manifest from which the package inherits settings. It is only set if Cargo did
@@ -533,6 +535,7 @@ fn finish(draft: Draft, options: &LoadOptions) -> Project {
             is_internal,
             membership,
             declared_features,
+            feature_lists: package.features,
             cfgs,
             workspace_manifest,
             version,

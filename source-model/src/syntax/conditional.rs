@@ -33,6 +33,13 @@ pub(crate) fn in_items(items: &[Item], outer: &[CfgExpr]) -> Vec<Conditional> {
             || !item.members().is_empty();
         if is_error || (has_code && item.cfg.is_some()) {
             found.push(conditional(item.range, &[]));
+            // If a macro adds the attribute, the item's range starts in the macro's definition.
+            if !item.range.has_one_origin() {
+                let ranges = walk::all_items(std::slice::from_ref(item))
+                    .into_iter()
+                    .filter_map(code_range);
+                found.extend(ranges.map(|range| conditional(range, &[])));
+            }
         }
         if let ItemKind::Fn(def) = &item.kind
             && let Some(body) = def.body.as_ref().filter(|body| body.may_mention_feature())
@@ -57,4 +64,13 @@ pub(crate) fn in_block(block: &Block) -> Vec<(TextRange, CfgExpr)> {
         }
     }
     found
+}
+
+/// Returns the range of a function from its name on, or that of a `mod name;`.
+fn code_range(item: &Item) -> Option<TextRange> {
+    match &item.kind {
+        ItemKind::Fn(def) => Some(def.name_range.to(item.range)),
+        ItemKind::Module { items: None, .. } => Some(item.range),
+        _ => None,
+    }
 }

@@ -65,7 +65,7 @@ impl Sources {
             }
 
             if !added.refused.is_empty() {
-                refused.extend(added.refused);
+                self.refuse(added.refused, &mut refused);
                 wide.crates.clone_from(&self.crates);
                 is_loaded = false;
             } else if is_loaded || changed.is_empty() {
@@ -73,6 +73,25 @@ impl Sources {
             } else {
                 wide.load_modules(&changed);
                 is_loaded = true;
+            }
+        }
+    }
+
+    /// Adds `open` to `refused`, with the features that are off and imply one of them.
+    fn refuse(&self, mut open: Features, refused: &mut Features) {
+        let packages = &self.project.packages;
+        while let Some((owner_idx, name)) = open.pop_first() {
+            if !refused.insert((owner_idx, name.clone())) {
+                continue;
+            }
+            let full = format!("{}/{name}", packages[owner_idx].name);
+            for (idx, package) in packages.iter().enumerate() {
+                let entry = if idx == owner_idx { &name } else { &full };
+                for (feature, list) in &package.feature_lists {
+                    if list.contains(entry) && !package.features.contains(feature) {
+                        open.insert((idx, feature.clone()));
+                    }
+                }
             }
         }
     }
