@@ -75,11 +75,11 @@ pub mod internal {
     pub use crate::analysis::cuts::{CallBudget, MAX_CALL_DEPTH, count_cut, cuts_note, may_go_on};
     pub use crate::analysis::declarations::{allows_lint, attribute_args};
     pub use crate::analysis::feasibility::{
-        Feasibility, PathCondition, best_path, feasibility, node_at, path_conditions,
-        runs_another_impl,
+        Feasibility, MAX_BRANCHING_CALLS, PathCondition, best_path, feasibility, node_at,
+        path_conditions, runs_another_impl,
     };
-    pub use crate::analysis::objects::{Sameness, sameness, written_class};
     pub use crate::analysis::line_coverage::{type_text, unknown_call_cause};
+    pub use crate::analysis::objects::{Sameness, sameness, written_class};
     pub use crate::analysis::second_pass::SecondPass;
     pub use crate::analysis::suspended_conditions::query_without;
     pub use crate::analysis::threads::{activity, is_near_root};

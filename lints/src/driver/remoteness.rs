@@ -5,12 +5,9 @@
 //! times in ten.
 
 use interlock_source::Trees;
-use interlock_source::internal::{is_near_root, node_at, path_conditions};
+use interlock_source::internal::{MAX_BRANCHING_CALLS, is_near_root, node_at, path_conditions};
 
 use crate::{Certainty, Config, Finding, Level, Step};
-
-/// The most calls on a path that also depends on a branch in a callee.
-const MAX_CALLS: usize = 5;
 
 /// Caps a finding at `warn` if it is remote, unless the user has asked for `deny`.
 pub(super) fn cap_if_remote(trees: &Trees<'_>, config: &Config, finding: Finding) -> Finding {
@@ -45,7 +42,7 @@ pub(super) fn cap_if_remote(trees: &Trees<'_>, config: &Config, finding: Finding
             .iter()
             .filter(|step| step.item() != steps[0].item())
             .filter_map(|step| node(step));
-        steps.iter().filter(|step| step.calls()).count() > MAX_CALLS
+        steps.iter().filter(|step| step.calls()).count() > MAX_BRANCHING_CALLS
             && inner.any(|code| !path_conditions(code).is_empty())
     });
     if is_long {

@@ -7,7 +7,7 @@ use interlock_source::{Body, BodyId, Node, NodeKind, Operation, Point, Trees, Wo
 
 use crate::queries::branches::neighbours;
 use crate::queries::polled::bound_to;
-use crate::queries::stop_signals::is_join;
+use crate::queries::stop_signals::{is_join, operations_below};
 use crate::queries::words::has_word;
 
 /// The number of calls within which code counts as a part of its caller's protocol. Beyond it lie
@@ -35,13 +35,17 @@ impl Gap<'_> {
     /// Returns `true` if the thread waits for another task in the gap.
     pub(crate) fn has_wait(&self, trees: &Trees<'_>) -> bool {
         let direct = self.code.iter().flat_map(|node| trees.operations_at(*node));
-        direct
-            .chain(operations_of(trees, &self.callees))
-            .any(|operation| {
-                is_join(operation)
-                    || has_word(&operation.name, &["recv", "await", "wait"])
-                        && !has_word(&operation.name, &["notify", "try"])
-            })
+        let polls = |repeat: &Node<'_>| {
+            repeat.is_loop() && operations_below(trees, *repeat).any(|read| read.name == "load")
+        };
+        self.code.iter().any(polls)
+            || direct
+                .chain(operations_of(trees, &self.callees))
+                .any(|operation| {
+                    is_join(operation)
+                        || has_word(&operation.name, &["recv", "await", "wait"])
+                            && !has_word(&operation.name, &["notify", "try"])
+                })
     }
 }
 

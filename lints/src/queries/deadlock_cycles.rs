@@ -146,6 +146,12 @@ pub(crate) fn cycles(context: &LintContext<'_>, without: &Excluded) -> Vec<Deadl
             .map(|witness| witness.acquired.acquisition.span);
         kept.retain(|witness| !without.has(witness) && !has_unshared_lock(workspace, witness));
         kept.retain_mut(|witness| {
+            // Such a path makes at most a note, which is not worth a search.
+            if witness.acquired.assumed == Some(Assumption::TraitDispatch)
+                || is_dropped_by_callee(&witness.acquired)
+            {
+                return true;
+            }
             let verdict;
             (verdict, witness.acquired) = best_path(&trees, &witness.held, &witness.acquired);
             let condition = match &verdict {

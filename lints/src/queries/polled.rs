@@ -7,6 +7,7 @@ use interlock_source::{Body, BodyId, BodyKind, Node, NodeKind, PointKind, Trees}
 
 use crate::Finding;
 use crate::findings::finding::place_of;
+use crate::queries::branches::spawns;
 
 /// A node and the calls that lead to it, outermost first.
 #[derive(Clone)]
@@ -84,7 +85,12 @@ pub(crate) fn reach<'t>(
             if spawn.is_some_and(|spawn| spawn.contains(node)) {
                 continue;
             }
-            spawn = node.spawned().map(|_| node);
+            let is_handed_over = node.kind() == NodeKind::Async
+                && node != top
+                && node
+                    .parent()
+                    .is_some_and(|helper| spawns(trees.workspace(), helper));
+            spawn = (is_handed_over || node.spawned().is_some()).then_some(node);
             if is_wanted(node) {
                 let calls = calls.clone();
                 found.push(Reached { node, calls });

@@ -1,6 +1,6 @@
 //! `lost-stop-signal`: a request to stop does not reach the task that it is meant for.
 
-use interlock_source::internal::{NodeFacts, creation, creations};
+use interlock_source::internal::{NodeFacts, creation, creations, derivation, is_store};
 use interlock_source::{Node, NodeKind, Operation, Primitive, Trees};
 
 use crate::findings::finding::place_of;
@@ -150,7 +150,13 @@ fn not_renewed<'t>(
     request: &Operation,
 ) -> Option<Finding> {
     let is_lasting = matches!(request.primitive, Primitive::Token | Primitive::Atomic);
-    if !is_lasting || !resets(trees, request).is_empty() {
+    // A signal that was taken out of its place is not the one that the next task gets.
+    let is_displaced = derivation(trees.node(request.subject)).any(|source| {
+        source.call().is_some()
+            && source.targets().is_empty()
+            && (is_store(source.name()) || matches!(source.name(), "remove" | "take"))
+    });
+    if !is_lasting || is_displaced || !resets(trees, request).is_empty() {
         return None;
     }
 

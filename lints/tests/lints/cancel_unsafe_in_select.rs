@@ -276,3 +276,11 @@ fn a_future_in_a_variable_has_taken_nothing() {
     crate::marked::check_with_twin("cancel-unsafe-in-select", "use tokio::sync::mpsc::Receiver;
 async fn take(jobs: &mut Receiver<u8>) -> Option<u8> { let next = jobs.recv(); let job = next.await; other::io().await; job } pub async fn serve(mut jobs: Receiver<u8>) { loop { tokio::select! { _ = other::tick() => {}, job = take(&mut jobs) => other::work(job) } } } //~ warn", ("let job = next.await; other::io().await;", "other::io().await; let job = next.await;"));
 }
+
+#[test]
+fn a_block_that_a_helper_spawns_is_not_dropped() {
+    crate::marked::check_with_twin("cancel-unsafe-in-select", "use std::sync::atomic::{AtomicU8, Ordering::SeqCst};
+static N_OPEN: AtomicU8 = AtomicU8::new(0);
+async fn run(work: impl Future) { work.await; }
+async fn serve() { run(async { N_OPEN.fetch_add(1, SeqCst); other::io().await; N_OPEN.fetch_sub(1, SeqCst); }).await } pub async fn top() { loop { tokio::select! { _ = other::tick() => {}, _ = serve() => {} } } } //~ warn", ("work.await", "tokio::spawn(work)"));
+}

@@ -340,3 +340,30 @@ impl Mill {
     pub fn run(&self) { self.round(); if other::is_due() { self.round(); } }
 }", ("other::is_due()", "!self.halt.load(SeqCst)"));
 }
+
+#[test]
+fn a_loop_that_polls_a_count_waits_for_the_tasks() {
+    crate::marked::check_with_twin(
+        "lost-stop-signal",
+        "use std::sync::atomic::{AtomicBool, AtomicU8, Ordering::SeqCst};
+static STOP: AtomicBool = AtomicBool::new(false);
+static N_TASKS: AtomicU8 = AtomicU8::new(0);
+pub fn start() { std::thread::spawn(|| while !STOP.load(SeqCst) { other::work() }); }
+pub fn pause() { STOP.store(true, SeqCst); other::log(); STOP.store(false, SeqCst); } //~ warn",
+        ("other::log();", "while N_TASKS.load(SeqCst) > 0 {}"),
+    );
+}
+
+#[test]
+fn a_replaced_token_is_not_the_next_tasks() {
+    crate::marked::check_with_twin("lost-stop-signal", "use tokio_util::sync::CancellationToken;
+pub struct Leg { root: CancellationToken, own: Option<CancellationToken> }
+impl Leg {
+    pub fn new() -> Leg { let root = CancellationToken::new(); Leg { own: Some(root.clone()), root } }
+    pub fn wire(&mut self) {
+        if let Some(old) = self.own.as_ref() { old.cancel(); }
+        let token = self.own.clone().unwrap();
+        tokio::spawn(async move { while !token.is_cancelled() { other::io().await } }); //~ warn
+    }
+}", ("as_ref()", "replace(self.root.child_token())"));
+}

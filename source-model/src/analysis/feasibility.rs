@@ -28,6 +28,9 @@ use crate::project::conditions::Condition;
 /// The most call paths to one lock that are compared.
 const MAX_PATHS: usize = 64;
 
+/// The most calls on a path that is trusted although it depends on a branch in a callee.
+pub const MAX_BRANCHING_CALLS: usize = 5;
+
 /// The answer to whether a call path can run, from worst to best.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Feasibility {
@@ -74,7 +77,11 @@ pub fn best_path(trees: &Trees<'_>, held: &Held, effect: &Effect) -> (Feasibilit
                 (&path.item, path.acquisition.span),
             )
         };
-        if verdict == Feasibility::Possible {
+        // No other path would make such a finding `deny`.
+        let is_weak = path.assumed.is_some() || effect.chain.len() > MAX_BRANCHING_CALLS;
+        if verdict == Feasibility::Possible
+            || is_weak && matches!(verdict, Feasibility::Undecided(_))
+        {
             return (verdict, path);
         }
         let is_reached = |depth: &usize| {
@@ -130,7 +137,9 @@ pub fn feasibility(
 /// Returns the node at a step of a finding.
 #[must_use]
 pub fn node_at<'t>(trees: &'t Trees<'_>, item: &str, span: Span) -> Option<Node<'t>> {
-    node_around(trees, body_at(trees.workspace(), item, span)?.id, span)
+    let workspace = trees.workspace();
+    let find = || Some(node_around(trees, body_at(workspace, item, span)?.id, span)?.id());
+    trees.any_node(workspace.trees.steps.get((Name::find(item)?, span), find)?)
 }
 
 /// Returns the lock of `effect` as each callee on its path refers to it, outermost first, with the
@@ -250,11 +259,11 @@ pub fn runs_another_impl(trees: &Trees<'_>, chain: &[ChainStep]) -> bool {
     let owner = |function: Name| function.as_str().rsplit("::").nth(1);
     let verdict = || {
         let (last, before) = chain.split_last()?;
-        let calls = frames(trees, before, (&last.item, last.span))?;
-        let (node, outer) = calls.split_last()?;
-        let call = node
+        let call = node_at(trees, &last.item, last.span)?
             .call()
             .filter(|call| call.dispatch == Dispatch::Trait)?;
+        let calls = frames(trees, before, (&last.item, last.span))?;
+        let (node, outer) = calls.split_last()?;
         let impls = Vec::from_iter(
             call.targets
                 .iter()

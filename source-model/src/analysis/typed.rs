@@ -23,7 +23,7 @@ use crate::base::span::{FileId, Span};
 use crate::body::facts::Point;
 use crate::body::typed::{Parameter, parameters};
 use crate::project::expansions::Expansions;
-use crate::syntax::ir::{Block, Code};
+use crate::syntax::ir::{Block, Code, Name};
 use crate::types::Ty;
 use crate::types::index::Index;
 
@@ -56,6 +56,8 @@ pub(crate) struct TreeSources {
     cfgs: Vec<CfgSet>,
     long_bodies: Recent<u32, Arc<join::JoinedBody>, 16>,
     flows: OnceLock<Flows>,
+    /// The node at each step of a path that was read, by function and span.
+    pub(crate) steps: Memo<(Name, Span), Option<NodeId>>,
     /// The types of the expressions of each function that was asked for one.
     types: Memo<u32, Arc<[Ty]>>,
 }
@@ -201,6 +203,11 @@ impl<'w> Trees<'w> {
     pub fn node(&self, id: NodeId) -> Node<'_> {
         let root = self.root(id.function).expect("an id of this workspace");
         root.at(id.at)
+    }
+
+    /// Like [`Self::node`], also in test code.
+    pub(crate) fn any_node(&self, id: NodeId) -> Option<Node<'_>> {
+        Some(self.any_root(id.function)?.at(id.at))
     }
 
     fn root(&self, function: u32) -> Option<Node<'_>> {

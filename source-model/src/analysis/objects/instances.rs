@@ -51,7 +51,10 @@ pub fn sameness(workspace: &Workspace, guard: &Held, effect: &Effect) -> Samenes
     };
     let are_related = |second| {
         let [first, second] = &[first, second].map(|path| workspace.objects.ways.resolved(path));
-        are_siblings(first, second)
+        // The one field of a generic wrapper stands for many locks, which their holders tell apart.
+        let [own, other] = [first, second].map(|path| path.projections.iter().nth_back(1));
+        workspace.is_wrapper(&held.class) && own.zip(other).is_some_and(|(own, other)| own != other)
+            || are_siblings(first, second)
             || are_parts(workspace, &held.class, first, second)
             || is_parent(first, second)
             || is_parent(second, first)
