@@ -369,6 +369,7 @@ fn call_text(call: &Call, workspace: &Workspace) -> String {
         .map(|id| format!("`{}`", workspace.body(*id).item));
     let name = call.path.unwrap_or(call.name);
     match call.dispatch {
+        Dispatch::Unknown if name.is_empty() => "calls a closure, which is not followed".to_owned(),
         Dispatch::Unknown => format!("calls `{name}`, which is not followed"),
         _ if call.targets.is_empty() => format!("calls `{name}`, outside the workspace"),
         Dispatch::Trait => format!("may call {}", list(targets.collect())),

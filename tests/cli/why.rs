@@ -341,13 +341,26 @@ pub fn all(list: &[Mutex<u8>]) {
     missing();
 }
 pub fn add(set: &mut tokio::task::JoinSet<()>) {
-    set.spawn(ready()); //~ counts as kept by `set`
-    set.spawn(async { while missing() {} }); //~ have a way out (`while` at
+    set.spawn(ready()); //~ `set`, which may be read by code that is not followed
+    tokio::spawn(async { while missing() {} }); //~ has a way out (`while` at
+    launch(ready()); //~ is dropped at
+    launch(fallible()); //~ seems to serve only one peer or request
+    let mut own = tokio::task::JoinSet::new();
+    own.spawn(ready()); //~ counts as read: `join_next` at
+    own.join_next();
+}
+async fn fallible() -> anyhow::Result<()> { missing()?; Ok(()) }
+fn launch<T>(work: impl Future<Output = T>) -> tokio::task::JoinHandle<T> {
+    tokio::spawn(work) //~ each caller is judged instead
+}
+pub fn call_back(gate: &std::sync::Mutex<u8>, hook: Option<Box<dyn Fn()>>) {
+    let _held = gate.lock().unwrap();
+    hook.as_ref().unwrap()(); //~ `hook` at line
 }
 pub struct Owner { task: tokio::task::JoinHandle<u8> }
 pub fn start() -> Owner {
     other::spawn(ready()); //~ no library model says that it spawns
-    let task = tokio::spawn(ready()); //~ stored in the field `task`
+    let task = tokio::spawn(ready()); //~ stored in `task`
     Owner { task }
 }
 ";
@@ -362,6 +375,24 @@ fn a_miss_is_traced_to_a_condition_a_type_or_an_identity() {
         }
     }
     scratch.why("r.other", &[]).omits("identity");
+}
+
+#[test]
+fn a_panic_that_aborts_is_noticed() {
+    let scratch = Scratch::new("why-abort");
+    scratch.package(
+        "pub fn watch(port: std::net::TcpListener) {
+            std::thread::spawn(move || loop { port.accept().unwrap(); });
+        }",
+    );
+    scratch.why("spawn", &[]).says("a panic ends this task");
+
+    let path = scratch.0.join("Cargo.toml");
+    let manifest = std::fs::read_to_string(&path).unwrap();
+    std::fs::write(path, manifest + "\n[profile.release]\npanic = 'abort'\n").unwrap();
+    scratch
+        .why("spawn", &[])
+        .says("may end the process with it");
 }
 
 /// Returns the first example under a heading of `explain`.

@@ -83,6 +83,7 @@ pub(crate) fn event_loop(node: Node<'_>) -> Option<Node<'_>> {
     node.ancestors().find(|outer| {
         let mut head = outer.child(0).into_iter().flat_map(Node::own_descendants);
         match outer.kind() {
+            _ if outer.is_loop() && is_counted(*outer) => false,
             NodeKind::Loop => true,
             NodeKind::While => head.any(|part| is_event(part) || is_accept(part)),
             NodeKind::For => head.any(is_accept),
@@ -98,6 +99,25 @@ pub(crate) fn is_accept(call: Node<'_>) -> bool {
             call.name(),
             "accept" | "accept_bi" | "accept_uni" | "incoming" | "recv_from"
         )
+}
+
+/// Returns `true` for a loop that ends after a number of turns.
+fn is_counted(repeat: Node<'_>) -> bool {
+    let steps = || {
+        let block = repeat.last_child().into_iter().flat_map(Node::children);
+        block.flat_map(|step| step.child(0).into_iter().chain([step]))
+    };
+    let updates = steps().filter(|step| step.kind() == NodeKind::Update);
+    let counters = Vec::from_iter(updates.filter_map(|update| update.child(1)?.binding()));
+    let ends = steps().filter(|step| {
+        step.kind() == NodeKind::If
+            && exits(repeat).any(|exit| exit.kind() != NodeKind::Try && step.contains(exit))
+    });
+    let mut compared = ends.filter_map(|end| end.child(0)).flat_map(Node::children);
+    repeat
+        .child(0)
+        .is_some_and(|values| values.name() == "take")
+        || compared.any(|value| value.binding().is_some_and(|own| counters.contains(&own)))
 }
 
 /// Returns `true` inside a private function without parameters or callers, which

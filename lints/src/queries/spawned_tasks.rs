@@ -112,6 +112,24 @@ impl<'t> SpawnedTask<'t> {
     }
 }
 
+pub(crate) fn ends_process(call: Node<'_>) -> bool {
+    matches!(
+        call.path(),
+        Some("std::process::exit" | "std::process::abort")
+    )
+}
+
+/// Returns `true` for a call that panics once a channel is closed.
+pub(crate) fn panics_on_close(call: Node<'_>) -> bool {
+    let is_channel = |part: Node<'_>| {
+        matches!(
+            part.primitive(),
+            Some(Primitive::Sender | Primitive::Receiver)
+        )
+    };
+    is_unwrap(call.name()) && call.name() != "ok" && call.own_descendants().any(is_channel)
+}
+
 /// Adds the task that runs `work`, or one for each caller if that is a parameter. `calls` are the
 /// library's spawn and then the calls of the helpers around it.
 fn add_tasks<'t>(
@@ -246,19 +264,10 @@ fn way_to_loop<'t>(trees: &'t Trees<'_>, code: Node<'t>, n_calls: usize) -> Opti
 
 /// Returns `true` for unread code, and for a call that ends the process or panics once a channel
 /// is closed.
-fn may_end_task(node: Node<'_>) -> bool {
-    let is_channel = |part: Node<'_>| {
-        matches!(
-            part.primitive(),
-            Some(Primitive::Sender | Primitive::Receiver)
-        )
-    };
+pub(crate) fn may_end_task(node: Node<'_>) -> bool {
     node.kind() == NodeKind::Other
         || node.kind() == NodeKind::Macro
             && (node.name() == "panic" || node.name().contains("select"))
-        || matches!(
-            node.path(),
-            Some("std::process::exit" | "std::process::abort")
-        )
-        || is_unwrap(node.name()) && node.name() != "ok" && node.own_descendants().any(is_channel)
+        || ends_process(node)
+        || panics_on_close(node)
 }

@@ -1,11 +1,60 @@
 //! Finds the failures that end a service: a task that should last as long as its process.
 
-use interlock_source::internal::{CallGraph, is_unwrap};
+use interlock_source::internal::{CallGraph, NodeFacts, is_unwrap};
 use interlock_source::{Dispatch, Node, NodeKind, Primitive, TaskOutput, Trees, UnnoticedProblem};
 
 use crate::queries::looping_tasks::exits;
-use crate::queries::recurrence::is_accept;
-use crate::queries::spawned_tasks::SpawnedTask;
+use crate::queries::recurrence::{Recurrence, is_accept};
+use crate::queries::spawned_tasks::{SpawnedTask, ends_process, panics_on_close};
+
+/// Returns the place and kind of a failure that ends a service unnoticed, or else the reason why
+/// there is none.
+pub(crate) fn unwatched_failure<'t>(
+    trees: &'t Trees<'_>,
+    task: &SpawnedTask<'t>,
+) -> Result<(Node<'t>, &'static str), &'static str> {
+    if !task.is_unread(trees) {
+        return Err("its handle is kept or used, which counts as watching it");
+    }
+    let failure = match returned_error(trees, task) {
+        Some(error) => (error, "an error"),
+        None => {
+            let none = "no error or panic is seen to end it, except by a closed channel or with a line in the log";
+            let panic = service_panic(trees, task).ok_or(none)?;
+            let workspace = trees.workspace();
+            let mut hooks = CallGraph::of(workspace).external_calls("set_hook");
+            if hooks.any(|hook| !workspace.is_non_production(hook.caller))
+                || workspace.aborts_on_panic()
+            {
+                return Err("a panic hook or `panic = \"abort\"` may end the process with it");
+            }
+            (panic, "a panic")
+        }
+    };
+
+    let is_service = match Recurrence::of(trees, task.spawn) {
+        Recurrence::Once => true,
+        Recurrence::Often(_) => false,
+        Recurrence::OnDemand => {
+            task.is_server() || task.is_endless() || task.handler.is_some() || is_upkeep(task)
+        }
+    };
+    if !is_service {
+        return Err("it can fail, but seems to serve only one peer or request");
+    }
+    let mut types = task.captures().filter_map(Node::content_type);
+    if types.any(|ty| ty.ends_with("oneshot::Sender")) {
+        return Err("it can fail, but the receiver of its `oneshot` learns of that");
+    }
+    Ok(failure)
+}
+
+/// Returns `true` for a loop that nothing leaves but an error, other than a closed channel.
+pub(crate) fn only_fails(repeat: Node<'_>) -> bool {
+    repeat.kind() == NodeKind::Loop
+        && exits(repeat).all(is_failure)
+        && !repeat.own_descendants().any(panics_on_close)
+}
 
 /// Returns the place where a task gets the error that it returns to its handle.
 pub(crate) fn returned_error<'t>(trees: &'t Trees<'_>, task: &SpawnedTask<'t>) -> Option<Node<'t>> {
@@ -50,15 +99,21 @@ pub(crate) fn returned_error<'t>(trees: &'t Trees<'_>, task: &SpawnedTask<'t>) -
     if let Some(accept) =
         test.and_then(|test| test.descendants().find(|call| call.name() == "accept"))
     {
-        return calls.is_empty().then_some(accept);
+        let mut later = repeat
+            .scope()
+            .own_descendants()
+            .filter(|node| repeat.precedes(*node));
+        let is_noticed =
+            later.any(|node| ends_process(node) || !trees.operations_at(node).is_empty());
+        return (calls.is_empty() && !is_noticed).then_some(accept);
     }
 
-    // A line in the log does not make up for a port that nothing serves.
+    // A line in the log does not make up for a port that nothing serves, or for upkeep.
     let failure = exits(*repeat).find(|exit| is_failure(*exit))?;
     let is_returned = calls.iter().all(|call| {
         consumer(*call).is_some_and(|user| matches!(user.kind(), NodeKind::Block | NodeKind::Try))
     });
-    (is_returned && (task.is_server() || is_lost())).then_some(failure)
+    (is_returned && (task.is_server() || is_upkeep(task) || is_lost())).then_some(failure)
 }
 
 /// Returns `true` if a join looks at most at whether the task has panicked, and not at its result.
@@ -84,13 +139,7 @@ pub(crate) fn ignores_result(join: Node<'_>) -> bool {
 }
 
 /// Returns the place where a service panics on an error that a correct program can meet.
-pub(crate) fn service_panic<'t>(trees: &'t Trees<'_>, task: &SpawnedTask<'t>) -> Option<Node<'t>> {
-    // A panic hook may end the process.
-    let mut hooks = CallGraph::of(trees.workspace()).external_calls("set_hook");
-    if hooks.any(|hook| !trees.workspace().is_non_production(hook.caller)) {
-        return None;
-    }
-
+fn service_panic<'t>(trees: &'t Trees<'_>, task: &SpawnedTask<'t>) -> Option<Node<'t>> {
     let mut handler = task.handler.into_iter().flat_map(Node::descendants);
     let of_server = |unwrap: &Node<'t>| {
         fallible_call(*unwrap)
@@ -111,6 +160,17 @@ pub(crate) fn service_panic<'t>(trees: &'t Trees<'_>, task: &SpawnedTask<'t>) ->
         .find(|node| node.kind() == NodeKind::Macro && node.name() == "panic")
         .or_else(|| task.code.own_descendants().find(of_server))
         .or_else(of_turn)
+}
+
+/// Returns `true` for a task that works at intervals, and has no regular end.
+fn is_upkeep(task: &SpawnedTask<'_>) -> bool {
+    task.main_loop().is_some_and(|repeat| {
+        repeat.kind() == NodeKind::Loop
+            && exits(repeat).all(|exit| exit.kind() == NodeKind::Try || is_failure(exit))
+            && repeat
+                .own_descendants()
+                .any(|call| call.name() == "tick" && call.targets().is_empty())
+    })
 }
 
 /// Returns `true` for the method of a library's server that binds a port and serves it.

@@ -54,6 +54,18 @@ pub(crate) fn own_receive<'t>(trees: &'t Trees<'_>, task: &LoopingTask<'t>) -> O
         .find(|read| task.main_loop.contains(*read))
 }
 
+/// Returns `true` if the task selects among several channels, and ignores that one of them closes.
+pub(crate) fn outlasts_channels<'t>(trees: &'t Trees<'_>, task: &LoopingTask<'t>) -> bool {
+    let select = own_receive(trees, task)
+        .and_then(branch_polling)
+        .and_then(Node::parent);
+    select.is_some_and(|select| {
+        select
+            .children()
+            .all(|arm| matches!(arm.child(1).map(Node::name), Some("Ok" | "Some")))
+    })
+}
+
 /// Returns `true` if the task works on a static, and not on its spawner's `self`.
 pub(crate) fn serves_static(task: &SpawnedTask<'_>) -> bool {
     let mut sources = task

@@ -1,10 +1,12 @@
 //! Finds the sets of tasks from which no finished task is taken.
 
 use interlock_source::internal::{CallGraph, NodeFacts, creations, derivation};
-use interlock_source::{LockClass, Node, NodeKind, PointKind, TaskOutput, Trees};
+use interlock_source::{
+    LockClass, Node, NodeKind, PointKind, Spawn, TaskOutput, Trees, UnnoticedProblem,
+};
 
 use crate::LintContext;
-use crate::queries::calls::owner_and_name;
+use crate::queries::calls::{calls_of, function_of, owner_and_name};
 use crate::queries::recurrence::{Recurrence, event_loop, is_accept};
 use crate::queries::words::is_closing_name;
 
@@ -13,7 +15,9 @@ pub(crate) fn set_spawns<'t>(context: &LintContext<'_>, trees: &'t Trees<'_>) ->
     let known = context.production_points().filter(|(_, point)| {
         matches!(&point.kind, PointKind::Spawn(spawn) if spawn.function.contains("JoinSet"))
     });
-    let others = CallGraph::of(context.workspace).external_calls("spawn");
+    let others = ["spawn", "spawn_blocking", "spawn_local"]
+        .into_iter()
+        .flat_map(|name| CallGraph::of(context.workspace).external_calls(name));
     let others = others.filter(|site| !context.workspace.is_non_production(site.caller));
     let others = others.filter_map(|site| trees.at(site.caller.id, site.point));
     let is_on_set = |call: &Node<'_>| {
@@ -21,7 +25,9 @@ pub(crate) fn set_spawns<'t>(context: &LintContext<'_>, trees: &'t Trees<'_>) ->
             .receiver()
             .and_then(Node::definition)
             .and_then(Node::path);
-        made.is_some_and(|path| path.contains("::JoinSet"))
+        made.into_iter()
+            .chain(call.path())
+            .any(|path| path.contains("::JoinSet"))
     };
     let known = known.filter_map(|(body, point)| trees.at(body.id, point));
     known.chain(others.filter(is_on_set)).collect()
@@ -55,7 +61,7 @@ pub(crate) fn distant_filling_loop<'t>(trees: &'t Trees<'_>, spawn: Node<'t>) ->
     };
     let repeat = event_loop(call)?;
     let is_older = |variable: Node<'t>| !repeat.contains(variable);
-    let outlives = match set.stored_in() {
+    let outlives = match set_field(set) {
         Some(_) => derivation(call)
             .filter_map(Node::binding)
             .last()
@@ -68,30 +74,78 @@ pub(crate) fn distant_filling_loop<'t>(trees: &'t Trees<'_>, spawn: Node<'t>) ->
     (outlives && !is_emptied).then_some(repeat)
 }
 
-/// Returns `true` if nothing reads the set of a task that returns a `Result`, or that is one of the
+/// Returns `true` if nothing reads the set of a task that returns an error, or that is one of the
 /// services which its spawner shuts down.
 pub(crate) fn hides_failure<'t>(trees: &'t Trees<'_>, spawn: Node<'t>) -> bool {
     let Some(calls) = spawn.receiver().and_then(|set| unread_set(trees, set)) else {
         return false;
     };
     let kind = spawn.point().map(|point| &point.kind);
-    let may_fail =
-        matches!(kind, Some(PointKind::Spawn(facts)) if facts.output == TaskOutput::Result);
+    let may_fail = match kind {
+        Some(PointKind::Spawn(facts)) if facts.body.is_none() => facts.output == TaskOutput::Result,
+        Some(PointKind::Spawn(facts)) => {
+            // The body of a spawned call may be a wrapper without code.
+            let callee = spawn.last_child().and_then(|work| work.targets().pop());
+            let facts = Spawn {
+                body: callee.or(facts.body),
+                ..facts.clone()
+            };
+            trees.workspace().unnoticed_problem(spawn.body(), &facts)
+                == Some(UnnoticedProblem::Error)
+        }
+        _ => false,
+    };
     let is_end = |call: &Node<'t>| call.name() == "shutdown" && call.scope() == spawn.scope();
-    !calls.iter().any(|call| is_last_join(*call))
+    !calls.iter().any(|call| is_last_join(trees, *call))
         && (may_fail || calls.len() > 2 && calls.iter().any(is_end))
 }
 
-fn is_last_join(call: Node<'_>) -> bool {
-    call.name().contains("join") && is_closing_name(owner_and_name(call.body()).1)
+/// Returns `true` for a join that runs only at shutdown.
+fn is_last_join(trees: &Trees<'_>, call: Node<'_>) -> bool {
+    let is_called_last = || {
+        let callers = calls_of(trees, function_of(call.body().id));
+        !callers.is_empty() && callers.into_iter().all(is_in_last_turn)
+    };
+    call.name().contains("join")
+        && (is_closing_name(owner_and_name(call.body()).1)
+            || is_in_last_turn(call)
+            || is_called_last())
+}
+
+/// Returns `true` in a branch of a `select!` that ends by leaving all loops.
+fn is_in_last_turn(node: Node<'_>) -> bool {
+    let arms = node
+        .enclosing()
+        .filter(|outer| outer.kind() == NodeKind::SelectArm);
+    let handlers = arms
+        .filter_map(Node::last_child)
+        .filter(|handler| handler.contains(node));
+    let mut ends = handlers
+        .filter_map(Node::last_child)
+        .flat_map(|last| last.descendants().take(2));
+    ends.any(|end| match end.kind() {
+        NodeKind::Break => end
+            .jump_target()
+            .is_some_and(|to| !to.enclosing().any(Node::is_loop)),
+        kind => kind == NodeKind::Return,
+    })
+}
+
+/// Returns the type and the field that hold a set, also one of a library without a model.
+fn set_field(set: Node<'_>) -> Option<(&'static str, &'static str)> {
+    if let Some(LockClass::Field { owner, field }) = set.stored_in() {
+        return Some((owner.as_str(), field.as_str()));
+    }
+    (set.kind() == NodeKind::Field && set.child(0)?.name() == "self")
+        .then(|| (owner_and_name(set.body()).0, set.name()))
 }
 
 /// Returns all method calls on a set, if none reads a result before shutdown and the set reaches
 /// no unknown code.
-fn unread_set<'t>(trees: &'t Trees<'_>, set: Node<'t>) -> Option<Vec<Node<'t>>> {
-    let mut uses = match set.stored_in() {
-        Some(LockClass::Field { owner, field }) => field_uses(trees, set, owner.as_str(), &field),
-        Some(_) => return None,
+pub(crate) fn unread_set<'t>(trees: &'t Trees<'_>, set: Node<'t>) -> Option<Vec<Node<'t>>> {
+    let mut uses = match set_field(set) {
+        Some((owner, field)) => field_uses(trees, set, owner, field),
+        None if set.stored_in().is_some() => return None,
         None => vec![set_creation(trees, set).filter(|made| made.name() == "new")?],
     };
 
@@ -109,7 +163,7 @@ fn unread_set<'t>(trees: &'t Trees<'_>, set: Node<'t>) -> Option<Vec<Node<'t>>> 
             (NodeKind::Let, _) => next.extend(user.child(1)?.descendants().flat_map(Node::uses)),
             (NodeKind::Await, _) | (_, "clone" | "expect" | "lock" | "unwrap") => next.push(user),
             (_, "abort_all" | "drop" | "is_empty" | "len" | "shutdown") => calls.push(user),
-            (_, name) if name.starts_with("spawn") || is_last_join(user) => calls.push(user),
+            (_, name) if name.starts_with("spawn") || is_last_join(trees, user) => calls.push(user),
             _ => return None,
         }
         next.retain(|node| !uses.contains(node));

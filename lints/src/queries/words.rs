@@ -71,7 +71,7 @@ pub(crate) const REPEAT_WORDS: &[&str] = &[
 
 /// The words of a file or folder that only supports tests, or shows how to use a library.
 pub(crate) const TEST_WORDS: &[&str] = &[
-    "bench", "demo", "example", "examples", "mock", "test", "tests",
+    "bench", "demo", "example", "examples", "loadtest", "mock", "test", "tests",
 ];
 
 /// The words of a flag for unsaved data.

@@ -1,27 +1,29 @@
 //! `dropped-task-handle`: nothing joins or aborts a task, so that it leaks, fails unnoticed or is
 //! cut off at shutdown.
 
+mod listed;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use interlock_source::internal::{NodeFacts, creations, derivation};
-use interlock_source::{
-    Body, Node, NodeKind, Operation, PointKind, Primitive, Span, Trees, UnnoticedProblem,
-};
+use interlock_source::{Node, NodeKind, Operation, Primitive, Span, Trees, Workspace};
 
 use super::task_outlives_owner::{self, Enders, enders, outliving};
 use crate::findings::allow_comments::is_allowed;
-use crate::findings::finding::{place, place_of};
+use crate::findings::finding::place_of;
 use crate::queries::calls::{calls_of, function_of, owner_and_name, run_by};
 use crate::queries::handle_uses::HandleUse;
-use crate::queries::looping_tasks::LoopingTask;
+use crate::queries::looping_tasks::{LoopingTask, exits};
 use crate::queries::polled::branch_polling;
 use crate::queries::recurrence::{Recurrence, is_exported};
-use crate::queries::spawned_tasks::{SpawnedTask, spawned_tasks};
+use crate::queries::spawned_tasks::{SpawnedTask, ends_process, spawned_tasks};
 use crate::queries::stop_signals::is_join;
-use crate::queries::task_failures::{ignores_result, returned_error, service_panic};
+use crate::queries::task_failures::{
+    ignores_result, only_fails, returned_error, unwatched_failure,
+};
 use crate::queries::task_owners::{
     constructed, ends_receiver, has_hidden_end, has_own_runtime, holds_self, last_write,
-    later_session, own_receive, serves_static,
+    later_session, outlasts_channels, own_receive, serves_static,
 };
 use crate::queries::task_sets::{
     distant_filling_loop, filling_loop, hides_failure, set_creation, set_spawns,
@@ -34,7 +36,8 @@ declare_lint! {
     /// A task or thread whose handle is dropped or never read, where that does harm:
     ///
     /// - a loop goes on after its owner is stopped or dropped, or is started again and again;
-    /// - a `select!` or timeout gives up the handle of a task that loops or races another;
+    /// - a `select!` or timeout gives up the handle of a task that would not end by itself;
+    /// - `main` returns early, and its runtime then waits for a blocking task that never ends;
     /// - an error or panic ends a service, while its process lives on;
     /// - a join discards the error that its task returns;
     /// - a `JoinSet` or list of handles grows without bound, or hides its tasks' failures;
@@ -76,8 +79,9 @@ declare_lint! {
     /// An object that `main` creates once is usually taken to live as long as the process. A loop
     /// with an exit is not endless, unless it serves a socket until that fails.
     ///
-    /// Methods like `stop` and `flush`, and files like `test_utils.rs`, are known by their names.
-    /// No panic is reported in a workspace that sets a panic hook.
+    /// Methods like `stop`, `flush` and `tick`, and files like `test_utils.rs`, are known by their
+    /// names. No panic is reported if the workspace sets a panic hook, or its manifest has
+    /// `panic = "abort"` for releases.
     pub(crate) static LINT = {
         id: "dropped-task-handle",
         level: Level::Warn,
@@ -91,7 +95,7 @@ const ABORT: &str = "keep the handle, and abort the task when its owner stops or
 pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
     let is_accepted = |at: Span| is_allowed(context.workspace, &LINT, at);
     let mut listed = Vec::new();
-    list_all(context, &mut listed);
+    listed::list_all(context, &mut listed);
     // A listed warning keeps its fingerprint, and a harmful task replaces its note.
     let (warnings, notes): (Vec<_>, Vec<_>) =
         listed.into_iter().partition(|own| own.level > Level::Note);
@@ -127,6 +131,13 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
     );
 }
 
+/// Returns `true` in code that only supports tests, or that no program runs.
+pub(crate) fn is_spared(workspace: &Workspace, at: &Place) -> bool {
+    let path = &workspace.file(at.span.file).path;
+    // A file without a folder is one that the user has named.
+    path.contains('/') && has_word(path, TEST_WORDS) || workspace.is_run_by_no_program(&at.item)
+}
+
 /// Returns a finding for each task whose unused handle does harm.
 fn harmful(context: &LintContext<'_>) -> Vec<Finding> {
     let workspace = context.workspace;
@@ -139,14 +150,15 @@ fn harmful(context: &LintContext<'_>) -> Vec<Finding> {
     for task in spawned_tasks(context, trees) {
         let of_loop = || {
             let looping = LoopingTask::of(trees, &task)?;
-            endless(trees, enders, &task, &looping)
+            raced(trees, &task, &looping)
+                .or_else(|| endless(trees, enders, &task, &looping))
+                .or_else(|| blocks_exit(trees, &task, &looping))
                 .or_else(|| owned(trees, enders, &task, &looping))
                 .or_else(|| replaced(trees, &task, &looping))
                 .or_else(|| unguarded(trees, enders, &task, &looping))
                 .or_else(|| unawaited(trees, enders, &task, &looping))
         };
-        let finding = raced(trees, &task)
-            .or_else(of_loop)
+        let finding = of_loop()
             .or_else(|| failing(trees, &task))
             .or_else(|| hoarded(&task))
             .or_else(|| ignored(trees, &task));
@@ -166,12 +178,9 @@ fn harmful(context: &LintContext<'_>) -> Vec<Finding> {
         task_outlives_owner::check(context, &mut of_other);
     }
     found.retain(|Finding { primary, .. }| {
-        let path = &workspace.file(primary.span.file).path;
-        // A file without a folder is one that the user has named.
-        let is_support = path.contains('/') && has_word(path, TEST_WORDS);
         let is_repeated = of_other.iter().any(|own| own.primary == *primary)
             && !is_allowed(workspace, &LINT, primary.span);
-        !is_repeated && !is_support && !workspace.is_run_by_no_program(&primary.item)
+        !is_repeated && !is_spared(workspace, primary)
     });
     found
 }
@@ -220,19 +229,16 @@ fn growing(spawn: Node<'_>, repeat: Node<'_>) -> Finding {
     .because(place_of(repeat), "this loop adds tasks and removes none")
 }
 
-/// Reports a task whose handle is only raced, if it loops or races another task.
-fn raced<'t>(trees: &'t Trees<'_>, task: &SpawnedTask<'t>) -> Option<Finding> {
+/// Reports a task whose handle is only raced, if it would not end by itself.
+fn raced<'t>(
+    trees: &'t Trees<'_>,
+    task: &SpawnedTask<'t>,
+    looping: &LoopingTask<'t>,
+) -> Option<Finding> {
     let race = task.only(HandleUse::Raced)?;
     let is_plain = !task.facts.function.ends_with("blocking") && task.uses.len() == 1;
-    let rivals = race
-        .parent()?
-        .parent()?
-        .children()
-        .flat_map(|arm| trees.operations_at(arm));
-    let is_left = match LoopingTask::of(trees, task) {
-        Some(looping) => looping.requests.is_empty(),
-        None => rivals.filter(|wait| is_join(wait)).count() > 1,
-    };
+    let is_left = looping.requests.is_empty()
+        && (looping.is_endless || task.serves_until_error() || outlasts_channels(trees, looping));
     (is_plain && is_left && Recurrence::of(trees, race) != Recurrence::Once).then(|| {
         let message = "this task goes on when the wait for it is given up";
         report(
@@ -244,6 +250,43 @@ fn raced<'t>(trees: &'t Trees<'_>, task: &SpawnedTask<'t>) -> Option<Finding> {
             place_of(race),
             "if this wait loses, the task is only detached",
         )
+    })
+}
+
+/// Reports a blocking loop for which tokio's runtime waits after `main` has returned early.
+fn blocks_exit<'t>(
+    trees: &'t Trees<'_>,
+    task: &SpawnedTask<'t>,
+    looping: &LoopingTask<'t>,
+) -> Option<Finding> {
+    if task.facts.function != "tokio::task::spawn_blocking" || !only_fails(looping.main_loop) {
+        return None;
+    }
+    let mut callers = calls_of(trees, task.spawn.body().id)
+        .into_iter()
+        .chain([task.spawn]);
+    let main =
+        callers.find(|call| call.body().id.part == 0 && owner_and_name(call.body()).1 == "main")?;
+    let skips_wait = |call: Node<'_>| {
+        ends_process(call) || matches!(call.name(), "shutdown_background" | "shutdown_timeout")
+    };
+    if main.scope().own_descendants().any(skips_wait) {
+        return None;
+    }
+
+    let exit = exits(task.spawn.scope()).find(|exit| task.spawn.precedes(*exit))?;
+    let is_joined = task
+        .uses
+        .iter()
+        .any(|(kind, at)| *kind == HandleUse::Other && (at.precedes(exit) || exit.contains(*at)));
+    (!is_joined).then(|| {
+        let message = "this blocking task keeps the process alive after `main` has returned";
+        report(task.spawn, message, "run the loop in a thread of its own")
+            .because(place_of(exit), "the program may fail here")
+            .because(
+                place_of(looping.main_loop),
+                "the runtime waits for this loop",
+            )
     })
 }
 
@@ -529,39 +572,10 @@ fn unawaited<'t>(
 
 /// Reports an unwatched service, which an error or panic ends while the process goes on.
 fn failing<'t>(trees: &'t Trees<'_>, task: &SpawnedTask<'t>) -> Option<Finding> {
-    if !task.is_unread(trees) {
-        return None;
-    }
-    let (failure, message) = match returned_error(trees, task) {
-        Some(error) => (
-            error,
-            "an error ends this task, and the program goes on without it",
-        ),
-        None => (
-            service_panic(trees, task)?,
-            "a panic ends this task, and the program goes on without it",
-        ),
-    };
-    // The failure of a task for one peer or request usually means that the peer has left.
-    let is_service = match Recurrence::of(trees, task.spawn) {
-        Recurrence::Once => true,
-        Recurrence::Often(_) => false,
-        Recurrence::OnDemand => task.is_server() || task.is_endless() || task.handler.is_some(),
-    };
-    // The receiver of a `oneshot` learns that the task is gone.
-    let is_watched = task.captures().any(|given| {
-        given
-            .content_type()
-            .is_some_and(|ty| ty.ends_with("oneshot::Sender"))
-    });
-    (is_service && !is_watched).then(|| {
-        report(
-            task.spawn,
-            message,
-            "watch the handle, and restart the task or end the program",
-        )
-        .because(place_of(failure), "the task fails here")
-    })
+    let (failure, cause) = unwatched_failure(trees, task).ok()?;
+    let message = format!("{cause} ends this task, and the program goes on without it");
+    let help = "watch the handle, and restart the task or end the program";
+    Some(report(task.spawn, &message, help).because(place_of(failure), "the task fails here"))
 }
 
 /// Reports a task that its spawner joins without reading the error that it returns.
@@ -589,88 +603,4 @@ fn ignored<'t>(trees: &'t Trees<'_>, task: &SpawnedTask<'t>) -> Option<Finding> 
             .because(place_of(error), "the task fails here")
             .because(place_of(join), "its result is discarded here"),
     )
-}
-
-/// Lists every dropped handle, and every endless task that its owner's drop only detaches, if the
-/// user has set a level. Otherwise lists those with a suppression, so that it counts as used.
-fn list_all(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
-    let is_configured = context.config.levels.contains_key(LINT.id);
-    let is_listed = |at: Span| is_configured || is_allowed(context.workspace, &LINT, at);
-    for (body, point) in context.points() {
-        if let PointKind::Spawn(spawn) = &point.kind
-            && is_listed(point.span)
-            && !is_dropped(body, point.span)
-            && let Some(owner) = context.workspace.detached_by(body, spawn)
-        {
-            findings.push(kept(&owner, place(point.span, &body.item)));
-        }
-        let PointKind::HandleDropped {
-            spawn,
-            spawned,
-            variable,
-        } = &point.kind
-        else {
-            continue;
-        };
-        if !is_listed(*spawned) {
-            continue;
-        }
-        // With one task per connection, an error usually just means that the peer has disconnected.
-        let is_of_peer = point.in_loop && spawn.loops;
-        let unnoticed_problem = context.workspace.unnoticed_problem(body, spawn);
-        let unnoticed_problem = unnoticed_problem.filter(|unnoticed_problem| {
-            *unnoticed_problem != UnnoticedProblem::Error || !is_of_peer
-        });
-        let primary = place(*spawned, &body.item);
-        let message = format!(
-            "the handle of this task is dropped: it runs detached{}",
-            consequence(unnoticed_problem)
-        );
-        let help = match variable {
-            Some(variable) => format!(
-                "`{variable}` is dropped at the end of its scope: keep it, and join or abort it"
-            ),
-            None => "keep the handle, and join or abort the task when its owner stops".to_owned(),
-        };
-        let finding = Finding::new(&LINT, Certainty::Derived, primary, message).with_help(help);
-        findings.push(match unnoticed_problem {
-            Some(_) => finding.at_most(Level::Warn),
-            None => finding.capped(
-                Level::Note,
-                "no failure of the task is seen to go unnoticed",
-            ),
-        });
-    }
-}
-
-/// Returns `true` if `body` drops the handle of the task spawned at `at`.
-fn is_dropped(body: &Body, at: Span) -> bool {
-    body.points.iter().any(
-        |point| matches!(&point.kind, PointKind::HandleDropped { spawned, .. } if *spawned == at),
-    )
-}
-
-/// Builds the finding for an endless task whose owner stores the handle but never stops the task.
-fn kept(owner: &str, primary: Place) -> Finding {
-    let message = format!("this task never ends, and dropping `{owner}` only detaches it");
-    Finding::new(&LINT, Certainty::Derived, primary, message)
-        .with_help(format!(
-            "abort the task where `{owner}` is dropped, or join it before"
-        ))
-        .at_most(Level::Warn)
-}
-
-fn consequence(unnoticed_problem: Option<UnnoticedProblem>) -> &'static str {
-    match unnoticed_problem {
-        Some(UnnoticedProblem::Error) => ", and its error is lost",
-        Some(UnnoticedProblem::Writes) => {
-            ", and what it has not yet written is lost when the process ends"
-        }
-        Some(UnnoticedProblem::Endless) => ", and it never ends",
-        Some(UnnoticedProblem::Panic) => ", and nobody hears of it when it panics",
-        Some(UnnoticedProblem::OwnChannel) => {
-            ", and it keeps the channel open that it reads until that is closed"
-        }
-        None => "",
-    }
 }

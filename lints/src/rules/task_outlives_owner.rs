@@ -144,6 +144,21 @@ fn kept_alive(
 ) -> Option<Finding> {
     let dropped = run_by_drop(trees, enders, owner);
     let stop = task.stops().find(|stop| dropped.contains(&stop.body));
+    // A token that the owner is given, or that has a parent, can be cancelled by others too.
+    let is_shared = |origin: &Origin| match origin {
+        Origin::Made(call, _) => {
+            let made = trees.node(*call);
+            made.name() == "child_token" || owner_and_name(made.body()).0 != owner
+        }
+        other => matches!(other, Origin::Variable(_)),
+    };
+    let tokens = task
+        .requests
+        .iter()
+        .filter(|request| request.primitive == Primitive::Token);
+    if tokens.flat_map(|token| &token.origins).any(is_shared) {
+        return None;
+    }
     let is_kept = |sender: &&Operation| {
         let subject = trees.node(sender.subject);
         let field = subject.stored_in();
@@ -260,10 +275,20 @@ fn detached(trees: &Trees<'_>, enders: &Enders, task: &LoopingTask<'_>) -> Optio
             .descendants()
             .any(|node| node.name() == "abort" && trees.operations_at(node).is_empty())
     });
+    // The second pass leaves distant functions empty.
+    let is_drop_unread = !dropped.is_empty()
+        && dropped
+            .iter()
+            .all(|body| workspace.body(*body).points.is_empty());
     let is_handle = task.spawn.content_type()?.ends_with("::JoinHandle");
     let escapes = trees.destinations(task.spawn).contains(&Origin::Outside);
     let mut ends = task.stops().chain(task.joins());
-    if !is_handle || escapes || has_unknown_abort || ends.any(|end| is_trusted(end.body)) {
+    if !is_handle
+        || escapes
+        || has_unknown_abort
+        || is_drop_unread
+        || ends.any(|end| is_trusted(end.body))
+    {
         return None;
     }
 

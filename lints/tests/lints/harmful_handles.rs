@@ -84,14 +84,129 @@ fn a_timeout_only_detaches_a_task() {
 }
 
 #[test]
-fn the_loser_of_two_tasks_goes_on() {
+fn a_raced_task_goes_on_only_if_it_outlasts_its_channel() {
+    let select = "loop { tokio::select! {
+        Some(_) = own.recv() => {}
+        Some(_) = all.recv() => { if write().await.is_err() { break } }
+    } }";
     check(
-        "pub async fn relay() {
-            let mut up = spawn(copy()); //~ warn also this task
-            let mut down = spawn(copy());
-            tokio::select! { _ = &mut up => {} _ = &mut down => {} } /* end */
+        &format!(
+            "pub async fn relay(mut own: mpsc::Receiver<u8>, mut all: mpsc::Receiver<u8>) {{
+            let up = spawn( //~ warn given up
+                async move {{ {select} }});
+            let down = spawn(copy());
+            tokio::select! {{ _ = up => {{}} _ = down => {{}} }}
+        }}"
+        ),
+        &[(select, "while let Some(_) = own.recv().await {}")],
+    );
+}
+
+#[test]
+fn a_bounded_loop_piles_nothing_up() {
+    check(
+        "pub fn serve(port: std::net::TcpListener, mut n: u8) {
+            let mut all = Vec::new();
+            for _ in port.incoming() {
+                all.push(std::thread::spawn(|| {})); //~ warn pile up
+                n += 1;
+                if n == 2 { log() }
+            }
         }",
-        &[("/* end */", "up.abort(); down.abort();")],
+        &[("incoming()", "incoming().take(2)"), ("log()", "break")],
+    );
+}
+
+#[test]
+fn a_set_is_read_only_in_the_last_turn() {
+    check(
+        "fn add(set: &mut JoinSet<()>) { set.spawn(async {}); } //~ warn pile up
+        async fn reap(set: &mut JoinSet<()>) { while set.join_next().await.is_some() {} }
+        pub async fn run() {
+            let mut set = JoinSet::new();
+            loop { tokio::select! {
+                _ = job() => add(&mut set),
+                _ = signal() => { reap(&mut set).await; return; }
+            } }
+        }",
+        &[("return;", "")],
+    );
+}
+
+#[test]
+fn a_set_of_another_library_is_only_aborted() {
+    check(
+        "pub struct Actor { set: other::JoinSet<()> }
+        impl Actor {
+            fn add(&mut self) { self.set.spawn_local(async {}); } //~ warn pile up
+            pub fn run(&mut self) { loop { self.add(); } self.set.abort_all(); }
+        }",
+        &[("self.add();", "self.add(); self.set.try_join_next();")],
+    );
+}
+
+#[test]
+fn a_closed_channel_is_no_failure_of_a_set() {
+    check(
+        "async fn work(out: mpsc::Sender<u8>) -> Result<(), Error> { Db.load()?; Ok(()) }
+        pub async fn run(out: mpsc::Sender<u8>) {
+            let mut set = JoinSet::new();
+            set.spawn(work(out)); //~ warn fail unnoticed
+        }",
+        &[("Db.load()", "out.send(1).await")],
+    );
+}
+
+#[test]
+fn a_failed_listener_leaves_its_process_running() {
+    check(
+        "fn main() {
+            spawn(async { while let Ok(_) = port().accept().await {} log(); }); //~ warn an error
+        }",
+        &[("log()", "std::process::exit(1)")],
+    );
+}
+
+#[test]
+fn a_logged_error_ends_periodic_work() {
+    check(
+        "async fn upkeep(mut timer: tokio::time::Interval) -> std::io::Result<()> {
+            loop { timer.tick().await; Db.load().inspect_err(|error| warn!(error))?; }
+        }
+        pub fn start() { spawn(upkeep(timer())); } //~ warn an error ends",
+        &[("timer.tick()", "peer().read()")],
+    );
+}
+
+#[test]
+fn main_returns_before_a_blocking_loop() {
+    check(
+        "async fn main() -> std::io::Result<()> {
+            let player = tokio::task::spawn_blocking(|| loop { play() }); //~ warn process alive
+            Db.load()?;
+            player.await?
+        }",
+        &[("Db.load()?;", ""), ("play()", "if done() { break }")],
+    );
+}
+
+#[test]
+fn the_parent_of_a_token_stops_a_task_that_keeps_its_owner() {
+    check(
+        "use tokio_util::sync::CancellationToken;
+        pub struct Hub { stop: CancellationToken }
+        impl Hub {
+            pub fn new(parent: CancellationToken) -> Hub { Hub { stop: CancellationToken::new() } }
+            pub fn start(self: Arc<Self>) {
+                let hub = self.clone();
+                spawn(async move { while !hub.stop.is_cancelled() {} }); //~ warn alive
+            }
+        }
+        impl Drop for Hub { fn drop(&mut self) { self.stop.cancel() } }",
+        &[
+            ("CancellationToken::new()", "parent.child_token()"),
+            ("CancellationToken::new()", "parent"),
+        ],
     );
 }
 
@@ -199,7 +314,9 @@ fn a_stored_handle_is_dropped_or_overwritten() {
             fn reset(&self) { if let Some(task) = &self.task { task.abort() } }
         } /* more */";
     let guard = "impl Drop for Feed { fn drop(&mut self) { self.reset() } }";
-    check(text, &[("/* more */", guard)]);
+    // The second pass leaves a distant `drop` empty.
+    let unread = guard.replace("self.reset()", "");
+    check(text, &[("/* more */", guard), ("/* more */", &unread)]);
     check(
         &format!(
             "{text} {guard} impl Feed {{ pub fn run(&mut self) {{ loop {{ self.follow(); }} }} }}"

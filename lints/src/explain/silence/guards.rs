@@ -249,7 +249,12 @@ impl<'a> Observer<'a> {
                 let is_telling = namesake.is_some()
                     || called.is_some_and(|value| !is_parameter(value))
                     || ["lock", "read", "write"].contains(&call.name.as_str());
-                unknown.push((is_telling, (*body, *point), call.name, namesake, node));
+                let callee = called
+                    .into_iter()
+                    .flat_map(Node::descendants)
+                    .find(|part| matches!(part.kind(), NodeKind::Field | NodeKind::Variable));
+                let callee = callee.map_or(call.name.as_str(), Node::name);
+                unknown.push((is_telling, (*body, *point), callee, namesake, node));
             }
         }
 

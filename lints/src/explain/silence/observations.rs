@@ -1,4 +1,4 @@
-//! The facts that keep the lints silent at a line: failed conditions, lost guards and unknown types.
+//! The facts that keep lints silent at a line: failed conditions, lost guards and unknown types.
 //!
 //! An observation states what the analysis has or lacks. It does not claim that the code has a bug.
 
@@ -95,8 +95,8 @@ pub fn observations(
             observer.guards_at(body, point);
         }
     }
+    observer.tasks_at(&nodes);
     for node in nodes.into_iter().rev() {
-        observer.task_at(node);
         observer.type_at(node);
     }
     observer.finish()

@@ -1,141 +1,216 @@
-//! Observations on a spawn: where its handle goes, and what is known of its task.
+//! Observations on a spawn, from the queries with which `dropped-task-handle` judges it.
 
-use interlock_source::internal::{dependent_uses, stores};
-use interlock_source::{Node, NodeKind, Origin, PointKind, Primitive, TaskOutput};
+use interlock_source::internal::creations;
+use interlock_source::{Node, NodeKind, Operation, Primitive};
 
 use super::observations::{Observer, Topic, listed};
+use crate::findings::finding::place_of;
+use crate::queries::handle_uses::HandleUse;
+use crate::queries::looping_tasks::{LoopingTask, exits};
+use crate::queries::recurrence::Recurrence;
+use crate::queries::spawned_tasks::{SpawnedTask, may_end_task, spawned_tasks};
+use crate::queries::stop_signals::is_join;
+use crate::queries::task_failures::unwatched_failure;
+use crate::queries::task_owners::{has_own_runtime, serves_static};
+use crate::queries::task_sets::{set_spawns, unread_set};
 use crate::queries::words::has_word;
+use crate::rules::dropped_task_handle::{LINT, is_spared};
+use crate::{Config, LintContext};
 
 impl<'a> Observer<'a> {
-    /// Observes the task that a node starts, or whose handle it uses.
-    pub(super) fn task_at(&mut self, node: Node<'a>) {
-        if node.spawned().is_some() {
-            return self.spawn(node);
+    /// Observes the tasks that the nodes start, or else those whose handles they use.
+    pub(super) fn tasks_at(&mut self, nodes: &[Node<'a>]) {
+        let is_spawn = |node: &Node<'_>| {
+            node.spawned().is_some()
+                || matches!(node.kind(), NodeKind::Call | NodeKind::MethodCall)
+                    && has_word(node.name(), &["spawn"])
+        };
+        let context = LintContext {
+            workspace: self.workspace,
+            graph: self.graph,
+            config: &Config::default(),
+        };
+        let tasks = spawned_tasks(&context, self.trees);
+        let in_sets = set_spawns(&context, self.trees);
+        let task_of = |spawn: &Node<'a>| tasks.iter().find(|task| task.spawn == *spawn);
+
+        let mut spawns = nodes.to_vec();
+        spawns.retain(|node| is_spawn(node) || task_of(node).is_some());
+        if spawns.is_empty() {
+            let used = tasks
+                .iter()
+                .filter(|task| task.uses.iter().any(|own| nodes.contains(&own.1)));
+            spawns.extend(used.map(|task| task.spawn));
         }
-        let is_handle = node.content() == Some(Primitive::Task);
-        for origin in is_handle
-            .then(|| self.trees.origins(node))
-            .into_iter()
-            .flatten()
-        {
-            if let Origin::Made(call, _) = origin {
-                self.spawn(self.trees.node(call));
+        if spawns.is_empty() {
+            for handle in nodes
+                .iter()
+                .filter(|node| node.content() == Some(Primitive::Task))
+            {
+                let origins = self.trees.origins(*handle);
+                spawns.extend(creations(self.trees, &origins).filter(is_spawn));
             }
         }
 
-        if matches!(node.kind(), NodeKind::Call | NodeKind::MethodCall)
-            && has_word(node.name(), &["spawn"])
-        {
-            let wrappers = node
-                .targets()
-                .into_iter()
-                .filter_map(|id| self.trees.of(id));
-            let inner = Vec::from_iter(wrappers.flat_map(Node::descendants));
-            inner.into_iter().for_each(|call| self.spawn(call));
-            let reason = match node.targets().is_empty() {
-                true => "no library model says that it spawns",
-                false => "it is a function of the workspace, whose own spawns count",
+        for spawn in spawns {
+            let subject = format!("the task from {}", self.at(spawn.span()));
+            let is_reported = self.findings.iter().any(|own| {
+                own.lint.id == LINT.id
+                    && own.steps.iter().any(|step| step.place.span == spawn.span())
+            });
+            let texts = match (task_of(&spawn), spawn.receiver()) {
+                _ if is_reported => continue,
+                _ if self.workspace.is_non_production(spawn.body())
+                    || is_spared(self.workspace, &place_of(spawn)) =>
+                {
+                    vec![format!(
+                        "{subject} is not judged: it serves tests or examples, or no program runs it"
+                    )]
+                }
+                (_, Some(set)) if in_sets.contains(&spawn) => vec![format!(
+                    "{subject} is in the set `{}`, {}",
+                    set.name(),
+                    self.set_fate(set, spawn)
+                )],
+                (Some(task), _) => {
+                    let mut texts = vec![
+                        format!("the handle of {subject} {}", self.handle_fate(task)),
+                        format!("{subject} counts as no leak: {}", self.no_leak(task)),
+                    ];
+                    let reason = unwatched_failure(self.trees, task).err();
+                    texts.extend(
+                        reason.map(|own| format!("{subject} counts as hiding no failure: {own}")),
+                    );
+                    texts
+                }
+                _ => vec![self.no_task(spawn, &tasks)],
             };
-            self.say(
-                Topic::Task,
-                format!(
-                    "this call of `{}` is no spawn itself: {reason}; its result is {}",
-                    node.name(),
-                    self.use_of(node)
-                ),
-            );
+            for text in texts {
+                self.say(Topic::Task, text);
+            }
         }
     }
 
-    fn spawn(&mut self, node: Node<'a>) {
-        let Some((at, PointKind::Spawn(spawn))) =
-            node.point().map(|point| (point.span, &point.kind))
-        else {
-            return;
-        };
-        let mut points = node.body().points.iter();
-        let is_dropped = points.any(
-            |point| matches!(point.kind, PointKind::HandleDropped { spawned, .. } if spawned == at),
-        );
-        let uses = dependent_uses(node)
-            .into_iter()
-            .map(|used| self.use_of(used));
-        let places = stores(self.trees, node)
-            .into_iter()
-            .filter(|place| place.kind() != NodeKind::FieldValue);
-        let uses = listed(uses.chain(places.map(|place| format!("kept in `{}`", place.name()))));
-
-        let operations = self.trees.operations().iter();
-        let operations = operations.filter(|own| {
-            !has_word(&own.name, &["spawn"])
-                && own
-                    .origins
-                    .contains(&Origin::Made(node.id(), Primitive::Task))
-        });
-        let operations = listed(operations.map(|own| {
-            format!(
-                "`{}` at {}",
-                own.name,
-                self.at(self.trees.node(own.node).span())
-            )
-        }));
-        let fate = match (is_dropped, operations.as_str()) {
-            (true, _) => "is dropped".to_owned(),
-            _ if let Some(set) = node
-                .receiver()
-                .filter(|own| own.content() == Some(Primitive::Task)) =>
-            {
-                format!(
-                    "counts as kept by `{}`, whether or not its results are read; seen on it: [{operations}]",
-                    set.name()
-                )
+    /// Explains why the lint has no task for a call that seems to start one.
+    fn no_task(&self, call: Node<'a>, tasks: &[SpawnedTask<'a>]) -> String {
+        let callees = call.targets();
+        let inner = tasks
+            .iter()
+            .filter(|task| callees.contains(&task.spawn.body().id));
+        let inner = listed(inner.map(|task| self.at(task.spawn.span())));
+        let reason = match inner.as_str() {
+            _ if call.spawned().is_some() => {
+                "it runs a parameter, so each caller is judged instead"
             }
-            _ if node.content() != Some(Primitive::Task) => format!(
-                "does not count as dropped: `{}` gives a `{}`",
-                spawn.function,
-                self.type_of(node)
-            ),
-            (_, "") => format!("counts as kept, although no join or abort is seen: it is {uses}"),
-            _ => format!(
-                "counts as kept, whether or not every path joins it: it is {uses}; seen on it: {operations}"
-            ),
+            _ if callees.is_empty() => "no library model says that it spawns",
+            "" => "no argument is seen to reach a spawn unchanged",
+            _ => &format!("the spawn inside it is judged instead ({inner})"),
         };
-        self.say(
-            Topic::Task,
-            format!("the handle of the task from {} {fate}", self.at(at)),
-        );
+        format!(
+            "`{}` at {} counts as no task: {reason}; its result is {}",
+            call.name(),
+            self.at(call.span()),
+            self.use_of(call)
+        )
+    }
 
-        let code = spawn.body.and_then(|id| self.trees.of(id)).into_iter();
-        let exits = listed(code.flat_map(Node::own_descendants).filter_map(|inner| {
-            let word = match inner.kind() {
-                NodeKind::While => "while",
-                _ if !inner.enclosing().any(Node::is_loop) => return None,
-                NodeKind::Break => "break",
-                NodeKind::Return => "return",
-                NodeKind::Try => "?",
-                _ => return None,
+    fn set_fate(&self, set: Node<'a>, spawn: Node<'a>) -> String {
+        if unread_set(self.trees, set).is_some() {
+            let growth = match Recurrence::of(self.trees, spawn) {
+                Recurrence::Often(_) => "is not seen to outlast the loop that fills it",
+                _ => "no nearby loop fills it without bound",
             };
-            Some(format!("`{word}` at {}", self.at(inner.span())))
-        }));
-        let exits = if exits.is_empty() || spawn.runs_forever {
-            String::new()
-        } else {
-            format!(" ({exits})")
+            return format!(
+                "which is not read before shutdown, but {growth}, and no error is seen to be lost"
+            );
+        }
+        let operations = self.trees.operations_on(&self.trees.origins(set));
+        match self.operations(operations.into_iter().filter(|own| is_join(own))) {
+            Some(joins) => format!("which counts as read: {joins}"),
+            None => "which may be read by code that is not followed".to_owned(),
+        }
+    }
+
+    fn handle_fate(&self, task: &SpawnedTask<'a>) -> String {
+        if task.uses.is_empty() {
+            return format!(
+                "is not followed: a `{}` is not known to detach its task",
+                self.type_of(task.spawn)
+            );
+        }
+        let uses = task.uses.iter().map(|(kind, node)| {
+            let at = self.at(node.span());
+            match kind {
+                HandleUse::Dropped => format!("dropped at {at}"),
+                HandleUse::Raced => format!("raced at {at}"),
+                HandleUse::Stored => {
+                    let field = node.descendants().find(|part| {
+                        part.kind() == NodeKind::Field && node.kind() != NodeKind::FieldValue
+                    });
+                    format!("stored in `{}` at {at}", field.unwrap_or(*node).name())
+                }
+                HandleUse::Other => self.use_of(*node),
+            }
+        });
+        format!("is {}", listed(uses))
+    }
+
+    /// Names the first condition of a leak that a task does not meet.
+    fn no_leak(&self, task: &SpawnedTask<'a>) -> String {
+        let Some(looping) = LoopingTask::of(self.trees, task) else {
+            return match task.facts.body {
+                Some(_) => "no loop is seen in which it stays, so it is taken to end by itself",
+                None => "its code is not found",
+            }
+            .to_owned();
         };
-        let output = match spawn.output {
-            TaskOutput::Result => "it returns a `Result`",
-            TaskOutput::Unknown => "its result's type is unknown",
-            TaskOutput::Unit | TaskOutput::Value => "it returns no error",
+        if let Some(requests) = self.operations(looping.requests.iter().copied()) {
+            return format!("it is asked to stop ({requests})");
+        }
+        if !looping.is_endless && !task.serves_until_error() {
+            let repeat = looping.main_loop;
+            let test = Some(repeat).filter(|own| own.kind() != NodeKind::Loop);
+            let ends = test
+                .into_iter()
+                .chain(exits(repeat))
+                .chain(repeat.own_descendants().filter(|node| may_end_task(*node)));
+            let ends = listed(ends.map(|end| {
+                let word = match end.kind() {
+                    NodeKind::While => "while",
+                    NodeKind::For => "for",
+                    NodeKind::Break => "break",
+                    NodeKind::Return => "return",
+                    NodeKind::Try => "?",
+                    NodeKind::Other => return format!("unread code at {}", self.at(end.span())),
+                    _ => end.name(),
+                };
+                format!("`{word}` at {}", self.at(end.span()))
+            }));
+            return format!("its loop has a way out ({ends})");
+        }
+
+        let is_dropped = task.only(HandleUse::Dropped).is_some();
+        let reason = match self.operations(looping.aborts().chain(looping.joins())) {
+            Some(ends) if !is_dropped => &format!("it is joined or aborted on some path ({ends})"),
+            _ if has_own_runtime(task) => "its owner's runtime cancels it",
+            _ if Recurrence::of(self.trees, task.spawn) == Recurrence::Once => {
+                "it is started once, for the life of the process"
+            }
+            _ if !is_dropped => "the receiver of its handle may end it",
+            _ if task.captures().next().is_none() || serves_static(task) => {
+                "it holds nothing of an owner"
+            }
+            _ => "no owner is seen to end before it, and no nearby loop starts it again",
         };
-        let course = match spawn.body {
-            None => "its code is not found",
-            _ if spawn.runs_forever => "it never ends",
-            _ if spawn.loops => "its loops have a way out",
-            _ => "no loop is seen in its own code",
-        };
-        self.say(
-            Topic::Task,
-            format!("`dropped-task-handle` warns only if it sees a harm, such as a lost error or a loop that outlives its owner; of the task from {}: {output}, and {course}{exits}", self.at(at)),
-        );
+        format!("it does not end by itself, but {reason}")
+    }
+
+    /// Lists operations with their locations, if there are any.
+    fn operations(&self, all: impl Iterator<Item = &'a Operation>) -> Option<String> {
+        let at = |own: &Operation| self.at(self.trees.node(own.node).span());
+        Some(listed(
+            all.map(|own| format!("`{}` at {}", own.name, at(own))),
+        ))
+        .filter(|text| !text.is_empty())
     }
 }
