@@ -102,7 +102,7 @@ pub(crate) fn merge(
     let keep = |own| of_features(pass, settings, own).filter(is_new);
     let mut findings = Vec::from_iter(found.findings.into_iter().filter_map(keep));
     // Any lint may be silenced by a function that was left out, such as a caller that holds a gate.
-    if !findings.is_empty()
+    if findings.iter().any(|own| own.level >= Level::Warn)
         && let Some(whole) = pass.analyse_whole()
     {
         let mut all = levels.run_by_place(&whole);

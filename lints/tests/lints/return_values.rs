@@ -224,7 +224,7 @@ fn a_call_that_writes_under_its_lock_may_be_meant_for_that() {
 fn a_closure_that_returns_a_foreign_value_drops_its_guard() {
     crate::marked::check_with_twin(
         "reentrant-lock",
-        "pub struct Editor { link: std::sync::Mutex<Option<other::Link<u8>>> }
+        "pub struct Editor { link: std::sync::Mutex<Option<other::Link<Box<dyn Send>>>> }
 pub fn twice(e: &Editor) {
     let link = e.link.lock().ok().and_then(|guard| Some(guard));
     e.link.lock(); //~ warn

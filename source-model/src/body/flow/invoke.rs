@@ -484,8 +484,7 @@ impl Builder<'_> {
         };
         // A library function may convert one guard into another, but only if its result type can
         // hold a guard. The result of `get(key).map(|entry| entry.clone())` cannot.
-        let is_used_up = data.model.yields && !self.is_proving() && !self.owns(result);
-        if data.is_model && !is_used_up && !self.holds_no_guard(result) {
+        if data.is_model && !self.holds_no_guard(result) {
             return self.gather(&values, ty);
         }
 

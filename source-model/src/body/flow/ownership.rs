@@ -434,6 +434,11 @@ impl Builder<'_> {
                 args.iter().all(|arg| self.guard_types(arg, into))
             }
             Ty::Tuple(parts) => parts.iter().all(|part| self.guard_types(part, into)),
+            // A foreign type is taken to hold only the guards that its arguments name.
+            Ty::Outside(_, args) if !self.is_proving() => {
+                args.iter().for_each(|arg| _ = self.guard_types(arg, into));
+                true
+            }
             Ty::Scalar | Ty::Str | Ty::Ref(_) | Ty::Never => true,
             _ => false,
         }
