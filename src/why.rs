@@ -10,7 +10,7 @@ use interlock_lints::{
 };
 use interlock_reports::internal::{why_second_pass_text, why_text_with};
 use interlock_reports::{LevelSetting, why_unloaded_text};
-use interlock_source::internal::{discover, query_without};
+use interlock_source::internal::{LineState, discover, line_states, query_without};
 use interlock_source::{Condition, FileId, LoadOptions, Sources, Span, Workspace};
 
 use crate::args::{CheckArgs, ExtentArgs, WhyArgs};
@@ -277,6 +277,9 @@ fn why_not_loaded(sources: &Sources, options: &LoadOptions, absolute: &Path) -> 
         |options| Sources::load(options).is_ok_and(|own| file_id(&own, absolute).is_some());
     match wider.iter().find(|(.., options)| has_file(options)) {
         Some((owner, flags, _)) => format!("the file belongs to {owner}; `{flags}` includes it"),
+        None if let [LineState::Off(predicate, _)] = &line_states(sources, absolute, &[1])[..] => {
+            format!("the file's module is behind `cfg({predicate})`; see `--target` and `--cfg`")
+        }
         None => format!(
             "no target of `{}` includes the file, even with `--all-targets --all-features`: no \
              `mod` declares it, a `cfg` on its `mod` is false, or it is part of a build script",

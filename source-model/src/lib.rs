@@ -96,6 +96,7 @@ pub mod internal {
     pub use crate::project::cargo_config::{configured_environment, configured_program};
     pub use crate::project::discover;
     pub use crate::project::platform::platform_cfgs;
+    pub use crate::project::profiles::aborts_on_panic;
     pub use crate::project::selection::{
         RELEASE_CFG, selects_package, targets_cfg, unmatched_target,
     };

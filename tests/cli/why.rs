@@ -229,7 +229,7 @@ fn broken() -> {}
         ),
         ("tests/all.rs", "or examples; `--all-targets` includes it"),
         ("src/orphan.rs", "no target of `sample` includes the file"),
-        ("src/flagged.rs", "a `cfg` on its `mod` is false"),
+        ("src/flagged.rs", "module is behind `cfg("),
     ] {
         scratch
             .write(file, TWICE)

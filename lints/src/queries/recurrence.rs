@@ -141,7 +141,7 @@ fn is_guarded(trees: &Trees<'_>, call: Node<'_>) -> bool {
         .scope()
         .own_descendants()
         .filter(|node| node.kind() == NodeKind::If);
-    call.ancestors().any(initialises)
+    call.ancestors().chain([call]).any(initialises)
         || choices.any(|choice| {
             let decides = choice.contains(call)
                 || choice.precedes(call)

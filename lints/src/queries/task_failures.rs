@@ -1,6 +1,6 @@
 //! Finds the failures that end a service: a task that should last as long as its process.
 
-use interlock_source::internal::{CallGraph, NodeFacts, is_unwrap};
+use interlock_source::internal::{CallGraph, NodeFacts, aborts_on_panic, is_unwrap};
 use interlock_source::{Dispatch, Node, NodeKind, Primitive, TaskOutput, Trees, UnnoticedProblem};
 
 use crate::queries::looping_tasks::exits;
@@ -24,7 +24,7 @@ pub(crate) fn unwatched_failure<'t>(
             let workspace = trees.workspace();
             let mut hooks = CallGraph::of(workspace).external_calls("set_hook");
             if hooks.any(|hook| !workspace.is_non_production(hook.caller))
-                || workspace.aborts_on_panic()
+                || aborts_on_panic(workspace.root())
             {
                 return Err("a panic hook or `panic = \"abort\"` may end the process with it");
             }

@@ -349,6 +349,10 @@ fn lost_undo<'t>(trees: &'t Trees<'_>, cancellation: &Cancellation<'t>) -> Optio
         .filter(|change| outlives(change, cancellation.future));
     shared.find_map(|start| {
         let (object, (_, opposite)) = (start.object()?, change(start.node)?);
+        // A flag further down records a state of its own layer, and is often meant to stay set.
+        if opposite == "clear" && start.calls.len() > 1 {
+            return None;
+        }
         let undoes = |undo: &&Reached<'t>| {
             change(undo.node).is_some_and(|(name, _)| name == opposite)
                 && undo.object().as_ref() == Some(&object)

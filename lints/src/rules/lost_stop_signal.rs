@@ -460,12 +460,17 @@ fn used_up(trees: &Trees<'_>, read: &Operation) -> Option<Finding> {
         };
         let mut expected = expected
             .filter(|other| outer.contains(*other) && !inner.contains(*other) && is_same(other));
+        let has_flag = operations_below(trees, outer).any(|flag| {
+            flag.name == "load"
+                && is_on_signal(trees, flag)
+                && !inner.contains(trees.node(flag.node))
+        });
         let is_copy = inner
             .args()
             .any(|argument| matches!(argument.name(), "clone" | "resubscribe" | "subscribe"));
         let expected = expected
             .next()
-            .filter(|_| is_ignored && !is_left && !is_copy)?;
+            .filter(|_| is_ignored && !is_left && !is_copy && !has_flag)?;
 
         let message = "this uses up the stop signal, but does not end the outer loop";
         let finding = report(

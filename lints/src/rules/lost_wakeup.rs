@@ -157,7 +157,7 @@ fn is_timed(poll: Node<'_>) -> bool {
     let is_timer = |arm: Node<'_>| {
         matches!(
             arm.child(0).map(Node::name),
-            Some("sleep" | "sleep_until" | "tick")
+            Some("sleep" | "sleep_until" | "tick" | "timeout")
         )
     };
     poll.enclosing().any(is_timeout)
@@ -183,7 +183,9 @@ fn late_listener(trees: &Trees<'_>, listen: Node<'_>, notifier: Node<'_>) -> Opt
 
     // A future that replaces a finished one is made before the check of the next turn.
     let is_renewed = listen.parent().is_some_and(|user| user.name() == "set");
-    if is_renewed || is_timed(poll) && turn.is_some() {
+    let is_retried =
+        || turn.is_some() || callers(trees, listen).any(|call| call.enclosing().any(Node::is_loop));
+    if is_renewed || is_timed(poll) && is_retried() {
         return None;
     }
 

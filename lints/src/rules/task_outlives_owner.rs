@@ -156,7 +156,10 @@ fn kept_alive(
         .requests
         .iter()
         .filter(|request| request.primitive == Primitive::Token);
-    if tokens.flat_map(|token| &token.origins).any(is_shared) {
+    let mut stoppers = task.stops().flat_map(|stop| calls_of(trees, stop.body));
+    if tokens.flat_map(|token| &token.origins).any(is_shared)
+        || stoppers.any(|call| !dropped.contains(&call.body().id))
+    {
         return None;
     }
     let is_kept = |sender: &&Operation| {

@@ -284,3 +284,16 @@ static N_OPEN: AtomicU8 = AtomicU8::new(0);
 async fn run(work: impl Future) { work.await; }
 async fn serve() { run(async { N_OPEN.fetch_add(1, SeqCst); other::io().await; N_OPEN.fetch_sub(1, SeqCst); }).await } pub async fn top() { loop { tokio::select! { _ = other::tick() => {}, _ = serve() => {} } } } //~ warn", ("work.await", "tokio::spawn(work)"));
 }
+
+#[test]
+fn a_flag_of_a_lower_layer_may_stay_set() {
+    crate::marked::check_with_twin(
+        "cancel-unsafe-in-select",
+        "use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
+static BUSY: AtomicBool = AtomicBool::new(false);
+async fn query() { send().await }
+async fn send() { BUSY.store(true, SeqCst); other::io().await; BUSY.store(false, SeqCst); } //~ warn
+pub async fn top() { loop { tokio::select! { _ = other::tick() => {}, _ = send() => {} } } }",
+        ("_ = send()", "_ = query()"),
+    );
+}

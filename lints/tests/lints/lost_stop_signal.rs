@@ -367,3 +367,17 @@ impl Leg {
     }
 }", ("as_ref()", "replace(self.root.child_token())"));
 }
+
+#[test]
+fn an_outer_loop_may_end_by_its_flag() {
+    crate::marked::check_with_twin(
+        "lost-stop-signal",
+        "use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
+pub struct S { running: AtomicBool, stop: tokio::sync::Notify }
+pub async fn serve(s: &S) { while other::is_due() {
+    tokio::select! { _ = s.stop.notified() => return, _ = other::connect() => {} }
+    loop { tokio::select! { _ = s.stop.notified() => break, _ = other::read() => {} } } //~ warn
+} }",
+        ("other::is_due()", "s.running.load(SeqCst)"),
+    );
+}

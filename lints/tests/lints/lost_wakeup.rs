@@ -331,3 +331,12 @@ pub async fn serve(s: &S) { loop { tokio::select! {
         ("other::end()", "s.bell.notified()"),
     );
 }
+
+#[test]
+fn a_timed_wait_that_its_caller_repeats_loses_nothing() {
+    crate::marked::check_with_twin("lost-wakeup", "use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
+pub struct S { open: AtomicBool, bell: tokio::sync::Notify }
+pub fn open(s: &S) { s.open.store(true, SeqCst); s.bell.notify_waiters(); }
+async fn pause(s: &S) { if !s.open.load(SeqCst) { tokio::time::timeout(other::LIMIT, s.bell.notified()).await; } } //~ warn
+pub async fn run(s: &S) { pause(s).await; }", ("pause(s).await;", "loop { pause(s).await; }"));
+}

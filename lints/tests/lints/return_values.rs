@@ -232,3 +232,17 @@ pub fn twice(e: &Editor) {
         ("Some(guard)", "guard.as_ref().cloned()"),
     );
 }
+
+#[test]
+fn a_sender_of_permits_keeps_no_reference_into_its_map() {
+    crate::marked::check_with_twin(
+        "dashmap-guard-reentry",
+        "pub struct Job(tokio::sync::OwnedSemaphorePermit);
+#[derive(Clone)] pub struct Route { jobs: tokio::sync::mpsc::Sender<Job> }
+pub fn take(routes: &dashmap::DashMap<u8, Route>) {
+    let route = routes.get(&1).map(|entry| entry);
+    routes.remove(&1); //~ warn
+}",
+        ("| entry)", "| entry.value().clone())"),
+    );
+}

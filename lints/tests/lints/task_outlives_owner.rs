@@ -394,3 +394,16 @@ fn watch(bus: Arc<Bus>) -> View {
 fn run(bus: Arc<Bus>) { let view = watch(bus); drop(view); }",
     );
 }
+
+#[test]
+fn a_stop_that_others_call_needs_no_drop() {
+    crate::marked::check_with_twin("task-outlives-owner", "use std::sync::{Arc, atomic::{AtomicBool, Ordering::SeqCst}};
+pub struct Tape { stop: AtomicBool }
+impl Tape {
+    fn listen(&self) { while !self.stop.load(SeqCst) { other::work() } }
+    fn halt(&self) { self.stop.store(true, SeqCst) }
+}
+impl Drop for Tape { fn drop(&mut self) { self.halt() } }
+pub fn start(tape: &Arc<Tape>) { let own = tape.clone(); std::thread::spawn(move || own.listen()); } //~ warn
+pub fn end(tape: &Tape) { other::log() }", ("other::log()", "tape.halt()"));
+}

@@ -101,21 +101,6 @@ impl Workspace {
         (spawn.runs_forever && is_missed()).then_some(UnnoticedProblem::Panic)
     }
 
-    /// Returns `true` if the release profile of the workspace's manifest ends the process on a
-    /// panic. This reads the manifest, so a lint asks it last.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn aborts_on_panic(&self) -> bool {
-        let aborts = || {
-            let text =
-                std::fs::read_to_string(self.sources.project.root.join("Cargo.toml")).ok()?;
-            let manifest: toml::Table = text.parse().ok()?;
-            let profile = manifest.get("profile")?.get("release")?;
-            Some(profile.get("panic")?.as_str()? == "abort")
-        };
-        aborts() == Some(true)
-    }
-
     /// Returns `true` if the task, or a function that it calls directly, can panic on an unexpected
     /// value.
     fn may_panic(&self, task: BodyId) -> bool {

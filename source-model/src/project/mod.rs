@@ -14,6 +14,7 @@ mod manifest;
 mod metadata;
 mod path_dependencies;
 pub(crate) mod platform;
+pub(crate) mod profiles;
 mod rustflags;
 pub(crate) mod selection;
 pub(crate) mod sources;

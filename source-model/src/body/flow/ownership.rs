@@ -11,6 +11,8 @@ use crate::syntax::ir::TypeRef;
 use crate::types::Ty;
 use crate::types::drops::Glue;
 use crate::types::index::{ModuleId, Owner, Shape};
+use crate::types::infer::TypeScope;
+use crate::types::primitives::Primitive;
 
 impl Builder<'_> {
     /// Moves the guards, futures and handles in `values` into a new temporary of type `ty`. Those
@@ -423,6 +425,28 @@ impl Builder<'_> {
         self.guard_types(ty, &mut Vec::new()) && self.index.drops.of_type(self.index, ty).is_empty()
     }
 
+    /// Returns `true` for the end of a channel, and for a struct that names guards only there. The
+    /// permits in its messages are not its own.
+    fn has_guards_only_in_messages(&self, ty: &Ty, depth: u32) -> bool {
+        let Ty::Adt(id, args) = ty else { return false };
+        let data = self.index.type_data(*id);
+        if self.index.is_model_type(*id) {
+            return matches!(
+                self.index.primitives.get(id.0 as usize),
+                Some(Some(Primitive::Sender | Primitive::Receiver))
+            );
+        }
+        depth < 2
+            && args.is_empty()
+            && self.index.holds_guard(*id)
+            && data.fields().all(|field| {
+                let ty = self
+                    .index
+                    .lower(&field.ty, &TypeScope::of_module(data.module));
+                !self.owns_at(&ty, 0) || self.has_guards_only_in_messages(&ty, depth + 1)
+            })
+    }
+
     /// Collects the guard types contained in `ty`. Returns `false` if the list may be incomplete.
     fn guard_types(&self, ty: &Ty, into: &mut Vec<TypeId>) -> bool {
         match ty {
@@ -430,6 +454,7 @@ impl Builder<'_> {
                 into.push(*id);
                 true
             }
+            Ty::Adt(..) if !self.is_proving() && self.has_guards_only_in_messages(ty, 0) => true,
             Ty::Adt(id, args) if self.index.is_model_type(*id) || !self.index.holds_guard(*id) => {
                 args.iter().all(|arg| self.guard_types(arg, into))
             }
