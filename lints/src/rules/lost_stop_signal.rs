@@ -7,7 +7,7 @@ use crate::findings::finding::place_of;
 use crate::queries::calls::{Gap, N_NEAR_CALLS, calls_of, gaps};
 use crate::queries::io_calls::is_set_nearby;
 use crate::queries::looping_tasks::{LoopingTask, exits, is_race, looping_tasks};
-use crate::queries::polled::{Reached, reach};
+use crate::queries::polled::{Reached, awaits, reach};
 use crate::queries::spent_signals::start_after;
 use crate::queries::stop_signals::{
     flag_written, is_behind_read, is_on_signal, is_read, is_request, operations_below,
@@ -409,6 +409,12 @@ fn subscribed_late(
         .find(|operation| is_request(trees, operation))
     {
         finding = finding.because(place_of(trees.node(request.node)), "the stop is sent here");
+    }
+    let is_slow = |pause: Node<'_>| {
+        pause.precedes(node) && pause.child(0).and_then(Node::acquisition).is_none()
+    };
+    if !node.enclosing().any(Node::is_loop) && !awaits(node.scope()).any(is_slow) {
+        finding = finding.capped(Level::Note, "the task subscribes as soon as it starts");
     }
     Some(finding.because(place_of(wait), "the task then waits here in vain"))
 }

@@ -156,9 +156,12 @@ fn kept_alive(
         .requests
         .iter()
         .filter(|request| request.primitive == Primitive::Token);
+    // The drop of an outer object may stop the task too.
     let mut stoppers = task.stops().flat_map(|stop| calls_of(trees, stop.body));
     if tokens.flat_map(|token| &token.origins).any(is_shared)
-        || stoppers.any(|call| !dropped.contains(&call.body().id))
+        || stoppers.any(|call| {
+            !dropped.contains(&call.body().id) && owner_and_name(call.body()).1 == "drop"
+        })
     {
         return None;
     }

@@ -156,7 +156,13 @@ fn a_subscription_comes_too_late() {
     ));
     check(&text(
         "quit",
-        &format!("tokio::spawn(async move {{ {subscribe} //~ warn\n loop {{ {wait} }} }});"),
+        &format!("tokio::spawn(async move {{ {subscribe} //~ note\n loop {{ {wait} }} }});"),
+    ));
+    check(&text(
+        "quit",
+        &format!(
+            "tokio::spawn(async move {{ step().await; {subscribe} //~ warn\n loop {{ {wait} }} }});"
+        ),
     ));
     check(&text(
         "quit",

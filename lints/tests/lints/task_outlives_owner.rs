@@ -396,7 +396,7 @@ fn run(bus: Arc<Bus>) { let view = watch(bus); drop(view); }",
 }
 
 #[test]
-fn a_stop_that_others_call_needs_no_drop() {
+fn the_drop_of_an_outer_object_may_stop_the_task() {
     crate::marked::check_with_twin("task-outlives-owner", "use std::sync::{Arc, atomic::{AtomicBool, Ordering::SeqCst}};
 pub struct Tape { stop: AtomicBool }
 impl Tape {
@@ -405,5 +405,6 @@ impl Tape {
 }
 impl Drop for Tape { fn drop(&mut self) { self.halt() } }
 pub fn start(tape: &Arc<Tape>) { let own = tape.clone(); std::thread::spawn(move || own.listen()); } //~ warn
-pub fn end(tape: &Tape) { other::log() }", ("other::log()", "tape.halt()"));
+pub struct Deck(Arc<Tape>);
+impl Drop for Deck { fn drop(&mut self) { other::log() } }", ("other::log()", "self.0.halt()"));
 }
