@@ -1,10 +1,9 @@
 //! Tests of the conditions that rule out a finding's path, or keep it from `deny`.
 
-use interlock_lints::{Certainty, Config, Finding, Level, run};
-use interlock_lockgraph::LockGraph;
-use interlock_source::{Edition, Sources, Workspace};
+use interlock_lints::{Certainty, Level};
 
 use crate::marked::{check, check_with_twin};
+use crate::objects::findings;
 
 /// A hall whose `touch` holds a read guard, and passes `WISH` to a function that may write.
 const HALL: &str = "use parking_lot::RwLock;
@@ -21,16 +20,6 @@ impl Hall {
 }";
 
 const IF_FREE: &str = "if let Wish::Free = wish { self.seats.write(); }";
-
-pub(crate) fn findings(text: &str) -> Vec<Finding> {
-    let workspace = Workspace::analyse(Sources::of_text("example", Edition::E2021, text));
-    run(
-        &workspace,
-        &LockGraph::build(&workspace),
-        &Config::default(),
-    )
-    .findings
-}
 
 fn levels(text: &str) -> Vec<Level> {
     findings(text).iter().map(|finding| finding.level).collect()

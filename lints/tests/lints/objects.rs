@@ -5,7 +5,8 @@ use interlock_lints::{Certainty, Config, Finding, run};
 use interlock_lockgraph::LockGraph;
 use interlock_source::{Edition, Sources, Workspace};
 
-fn findings(text: &str) -> Vec<Finding> {
+/// Returns the findings of a source text at the default levels.
+pub(crate) fn findings(text: &str) -> Vec<Finding> {
     let workspace = Workspace::analyse(Sources::of_text("example", Edition::E2021, text));
     run(
         &workspace,
@@ -226,19 +227,29 @@ fn a_back_reference_that_is_set_late_leads_back() {
             }}"
         )
     };
-    assert_eq!(
-        found(&hub("hub.worker.hub.set(Arc::downgrade(&hub)).ok();", "")),
-        [(REENTRANT, false)]
+    let assumes = |set: &str, setter: &str, words: &str| {
+        let found = findings(&hub(set, setter));
+        assert!(
+            matches!(&found[..], [Finding { certainty: Certainty::Assumed(text), .. }] if text.contains(words)),
+            "{found:#?}"
+        );
+    };
+    assumes(
+        "hub.worker.hub.set(Arc::downgrade(&hub)).ok();",
+        "",
+        "leads back",
     );
     let setter = "fn belong(&self, hub: Weak<Hub>) { self.hub.set(hub).ok(); }";
-    assert_eq!(
-        found(&hub("hub.worker.belong(Arc::downgrade(&hub));", setter)),
-        [(REENTRANT, false)]
+    assumes(
+        "hub.worker.belong(Arc::downgrade(&hub));",
+        setter,
+        "leads back",
     );
     // A known limit: a pointer that is set from a parameter is not seen to differ.
-    assert_eq!(
-        found(&hub("hub.worker.hub.set(Arc::downgrade(&other)).ok();", "")),
-        [(REENTRANT, false)]
+    assumes(
+        "hub.worker.hub.set(Arc::downgrade(&other)).ok();",
+        "",
+        "lock one object",
     );
 }
 

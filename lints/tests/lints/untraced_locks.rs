@@ -96,7 +96,7 @@ pub struct Till { cash: Arc<Mutex<u8>> }
 pub struct Shop { ledger: Arc<Mutex<u8>> }
 pub fn till(shop: &Shop) -> Till { Till { cash: shop.ledger.clone() } }
 pub fn ring(till: &Till) { let cash = till.cash.lock(); till.cash.lock(); }";
-    let found = crate::feasibility::findings(text).remove(0);
+    let found = crate::objects::findings(text).remove(0);
     assert_eq!(
         found.message,
         "`example::Till::cash` is locked while it is already held"
