@@ -110,7 +110,15 @@ fn receivers(coverage: &Coverage) -> String {
 
 fn calls(coverage: &Coverage) -> String {
     let (resolved, unknown) = (coverage.n_calls_resolved, coverage.n_calls_unknown);
-    format!("calls: {resolved} resolved, {unknown} with an unknown target")
+    let counts = format!("calls: {resolved} resolved, {unknown} with an unknown target");
+    let crates = coverage
+        .unknown_calls
+        .iter()
+        .filter_map(|cause| Some(format!("{} {}", cause.library()?, cause.count)));
+    match Vec::from_iter(crates.take(3)).join(", ") {
+        crates if crates.is_empty() => counts,
+        crates => format!("{counts} (by crate: {crates})"),
+    }
 }
 
 /// The label for items that a false cfg disables, with the options that enable them.

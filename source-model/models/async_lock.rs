@@ -48,14 +48,14 @@ impl<T> Deref for RwLockReadGuard<T> { type Target = T; }
 #[guard(task)] pub struct RwLockWriteGuard<T>;
 impl<T> RwLockWriteGuard<T> {
     #[same] #[becomes(shared)] pub fn downgrade(guard: RwLockWriteGuard<T>) -> RwLockReadGuard<T> {}
-    #[same] #[becomes(shared)] pub fn downgrade_to_upgradable(guard: RwLockWriteGuard<T>) -> RwLockUpgradableReadGuard<T> {}
+    #[same] #[becomes(shared, upgradable)] pub fn downgrade_to_upgradable(guard: RwLockWriteGuard<T>) -> RwLockUpgradableReadGuard<T> {}
 }
 impl<T> Deref for RwLockWriteGuard<T> { type Target = T; }
 #[guard(task)] pub struct RwLockUpgradableReadGuard<T>;
 impl<T> RwLockUpgradableReadGuard<T> {
     #[same] #[becomes(exclusive)] #[passive] pub async fn upgrade(guard: RwLockUpgradableReadGuard<T>) -> RwLockWriteGuard<T> {}
     #[same] #[becomes(exclusive)] pub fn upgrade_blocking(guard: RwLockUpgradableReadGuard<T>) -> RwLockWriteGuard<T> {}
-    #[same] pub fn try_upgrade(guard: RwLockUpgradableReadGuard<T>) -> Result<RwLockWriteGuard<T>, Self> {}
+    #[same] #[becomes(exclusive, try)] pub fn try_upgrade(guard: RwLockUpgradableReadGuard<T>) -> Result<RwLockWriteGuard<T>, Self> {}
     #[same] #[becomes(shared)] pub fn downgrade(guard: RwLockUpgradableReadGuard<T>) -> RwLockReadGuard<T> {}
 }
 impl<T> Deref for RwLockUpgradableReadGuard<T> { type Target = T; }
@@ -64,14 +64,14 @@ impl<T> Deref for RwLockReadGuardArc<T> { type Target = T; }
 #[guard(task)] pub struct RwLockWriteGuardArc<T>;
 impl<T> RwLockWriteGuardArc<T> {
     #[same] #[becomes(shared)] pub fn downgrade(guard: RwLockWriteGuardArc<T>) -> RwLockReadGuardArc<T> {}
-    #[same] #[becomes(shared)] pub fn downgrade_to_upgradable(guard: RwLockWriteGuardArc<T>) -> RwLockUpgradableReadGuardArc<T> {}
+    #[same] #[becomes(shared, upgradable)] pub fn downgrade_to_upgradable(guard: RwLockWriteGuardArc<T>) -> RwLockUpgradableReadGuardArc<T> {}
 }
 impl<T> Deref for RwLockWriteGuardArc<T> { type Target = T; }
 #[guard(task)] pub struct RwLockUpgradableReadGuardArc<T>;
 impl<T> RwLockUpgradableReadGuardArc<T> {
     #[same] #[becomes(exclusive)] #[passive] pub async fn upgrade(guard: RwLockUpgradableReadGuardArc<T>) -> RwLockWriteGuardArc<T> {}
     #[same] #[becomes(exclusive)] pub fn upgrade_blocking(guard: RwLockUpgradableReadGuardArc<T>) -> RwLockWriteGuardArc<T> {}
-    #[same] pub fn try_upgrade(guard: RwLockUpgradableReadGuardArc<T>) -> Result<RwLockWriteGuardArc<T>, Self> {}
+    #[same] #[becomes(exclusive, try)] pub fn try_upgrade(guard: RwLockUpgradableReadGuardArc<T>) -> Result<RwLockWriteGuardArc<T>, Self> {}
     #[same] #[becomes(shared)] pub fn downgrade(guard: RwLockUpgradableReadGuardArc<T>) -> RwLockReadGuardArc<T> {}
 }
 impl<T> Deref for RwLockUpgradableReadGuardArc<T> { type Target = T; }

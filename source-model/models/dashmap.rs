@@ -41,6 +41,12 @@ impl<K, V, S> DashMap<K, V, S> {
     #[same] pub fn into_read_only(self) -> ReadOnlyView<K, V, S> {}
     #[acquire(shared, iterate)] pub fn clone(&self) -> DashMap<K, V, S> {}
 }
+impl<K, V, S> Debug for DashMap<K, V, S> { #[acquire(shared, iterate)] fn fmt(&self, f: &mut std::fmt::Formatter) -> std::fmt::Result {} }
+impl<K, V, S> Shl for DashMap<K, V, S> { #[acquire(exclusive, shard)] fn shl(&self, pair: (K, V)) -> Option<V> {} }
+impl<K, V, S> Shr for DashMap<K, V, S> { #[acquire(shared, shard)] fn shr(&self, key: &K) -> Ref<K, V> {} }
+impl<K, V, S> BitOr for DashMap<K, V, S> { #[acquire(exclusive, shard)] fn bitor(&self, key: &K) -> RefMut<K, V> {} }
+impl<K, V, S> Sub for DashMap<K, V, S> { #[acquire(exclusive, shard)] fn sub(&self, key: &K) -> Option<(K, V)> {} }
+impl<K, V, S> BitAnd for DashMap<K, V, S> { #[acquire(shared, shard)] fn bitand(&self, key: &K) -> bool {} }
 impl<K, V, S> IntoIterator for DashMap<K, V, S> { type Item = (K, V); }
 impl<K, V, S> FromIterator<(K, V)> for DashMap<K, V, S> {}
 #[lock(map)] pub struct DashSet<K, S = ()>;
@@ -65,6 +71,7 @@ impl<K, S> DashSet<K, S> {
     #[element] pub fn into_iter(self) -> impl Iterator<Item = K> {}
     #[acquire(shared, iterate)] pub fn clone(&self) -> DashSet<K, S> {}
 }
+impl<K, S> Debug for DashSet<K, S> { #[acquire(shared, iterate)] fn fmt(&self, f: &mut std::fmt::Formatter) -> std::fmt::Result {} }
 impl<K, S> IntoIterator for DashSet<K, S> { type Item = K; }
 impl<K, S> FromIterator<K> for DashSet<K, S> {}
 pub struct ReadOnlyView<K, V, S = ()>;

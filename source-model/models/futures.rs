@@ -69,3 +69,6 @@ pub mod lock {
     #[guard(task)] pub struct OwnedMutexGuard<T>;
     impl<T> Deref for OwnedMutexGuard<T> { type Target = T; }
 }
+
+#[signatures] impl futures::stream { fn iter<I>(items: I) -> impl Stream<Item = <I as IntoIterator>::Item> {} }
+#[signatures] impl futures_util::stream { fn iter<I>(items: I) -> impl Stream<Item = <I as IntoIterator>::Item> {} }

@@ -31,8 +31,8 @@ pub mod mutex {
         #[same] #[yields] pub fn try_map_or_err<U, E>(guard: MutexGuard<R, T>, f: impl FnOnce(&mut T) -> Result<&mut U, E>) -> Result<MappedMutexGuard<R, U>, (Self, E)> {}
         #[same] #[forget] pub fn leak(guard: MutexGuard<R, T>) -> &mut T {}
         pub fn unlock_fair(guard: MutexGuard<R, T>) {}
-        #[lazy] pub fn unlocked<U, F: FnOnce() -> U>(guard: &mut MutexGuard<R, T>, f: F) -> U {}
-        #[lazy] pub fn unlocked_fair<U, F: FnOnce() -> U>(guard: &mut MutexGuard<R, T>, f: F) -> U {}
+        #[unlocks] pub fn unlocked<U, F: FnOnce() -> U>(guard: &mut MutexGuard<R, T>, f: F) -> U {}
+        #[unlocks] pub fn unlocked_fair<U, F: FnOnce() -> U>(guard: &mut MutexGuard<R, T>, f: F) -> U {}
         pub fn bump(guard: &mut MutexGuard<R, T>) {}
     }
     impl<R, T> Deref for MutexGuard<R, T> { type Target = T; }
@@ -49,8 +49,8 @@ pub mod mutex {
         pub fn into_arc(guard: ArcMutexGuard<R, T>) -> std::sync::Arc<Mutex<R, T>> {}
         pub fn into_arc_fair(guard: ArcMutexGuard<R, T>) -> std::sync::Arc<Mutex<R, T>> {}
         pub fn unlock_fair(guard: ArcMutexGuard<R, T>) {}
-        #[lazy] pub fn unlocked<U, F: FnOnce() -> U>(guard: &mut ArcMutexGuard<R, T>, f: F) -> U {}
-        #[lazy] pub fn unlocked_fair<U, F: FnOnce() -> U>(guard: &mut ArcMutexGuard<R, T>, f: F) -> U {}
+        #[unlocks] pub fn unlocked<U, F: FnOnce() -> U>(guard: &mut ArcMutexGuard<R, T>, f: F) -> U {}
+        #[unlocks] pub fn unlocked_fair<U, F: FnOnce() -> U>(guard: &mut ArcMutexGuard<R, T>, f: F) -> U {}
         pub fn bump(guard: &mut ArcMutexGuard<R, T>) {}
     }
     impl<R, T> Deref for ArcMutexGuard<R, T> { type Target = T; }
@@ -80,8 +80,8 @@ pub mod remutex {
         #[same] #[yields] pub fn try_map<U>(guard: ReentrantMutexGuard<R, G, T>, f: impl FnOnce(&T) -> Option<&U>) -> Result<MappedReentrantMutexGuard<R, G, U>, Self> {}
         #[same] #[yields] pub fn try_map_or_err<U, E>(guard: ReentrantMutexGuard<R, G, T>, f: impl FnOnce(&T) -> Result<&U, E>) -> Result<MappedReentrantMutexGuard<R, G, U>, (Self, E)> {}
         pub fn unlock_fair(guard: ReentrantMutexGuard<R, G, T>) {}
-        #[lazy] pub fn unlocked<U, F: FnOnce() -> U>(guard: &mut ReentrantMutexGuard<R, G, T>, f: F) -> U {}
-        #[lazy] pub fn unlocked_fair<U, F: FnOnce() -> U>(guard: &mut ReentrantMutexGuard<R, G, T>, f: F) -> U {}
+        #[unlocks] pub fn unlocked<U, F: FnOnce() -> U>(guard: &mut ReentrantMutexGuard<R, G, T>, f: F) -> U {}
+        #[unlocks] pub fn unlocked_fair<U, F: FnOnce() -> U>(guard: &mut ReentrantMutexGuard<R, G, T>, f: F) -> U {}
         pub fn bump(guard: &mut ReentrantMutexGuard<R, G, T>) {}
     }
     impl<R, G, T> Deref for ReentrantMutexGuard<R, G, T> { type Target = T; }
@@ -98,8 +98,8 @@ pub mod remutex {
         pub fn into_arc(guard: ArcReentrantMutexGuard<R, G, T>) -> std::sync::Arc<ReentrantMutex<R, G, T>> {}
         pub fn into_arc_fair(guard: ArcReentrantMutexGuard<R, G, T>) -> std::sync::Arc<ReentrantMutex<R, G, T>> {}
         pub fn unlock_fair(guard: ArcReentrantMutexGuard<R, G, T>) {}
-        #[lazy] pub fn unlocked<U, F: FnOnce() -> U>(guard: &mut ArcReentrantMutexGuard<R, G, T>, f: F) -> U {}
-        #[lazy] pub fn unlocked_fair<U, F: FnOnce() -> U>(guard: &mut ArcReentrantMutexGuard<R, G, T>, f: F) -> U {}
+        #[unlocks] pub fn unlocked<U, F: FnOnce() -> U>(guard: &mut ArcReentrantMutexGuard<R, G, T>, f: F) -> U {}
+        #[unlocks] pub fn unlocked_fair<U, F: FnOnce() -> U>(guard: &mut ArcReentrantMutexGuard<R, G, T>, f: F) -> U {}
         pub fn bump(guard: &mut ArcReentrantMutexGuard<R, G, T>) {}
     }
     impl<R, G, T> Deref for ArcReentrantMutexGuard<R, G, T> { type Target = T; }
@@ -154,8 +154,8 @@ pub mod rwlock {
         #[same] #[yields] pub fn try_map<U>(guard: RwLockReadGuard<R, T>, f: impl FnOnce(&T) -> Option<&U>) -> Result<MappedRwLockReadGuard<R, U>, Self> {}
         #[same] #[yields] pub fn try_map_or_err<U, E>(guard: RwLockReadGuard<R, T>, f: impl FnOnce(&T) -> Result<&U, E>) -> Result<MappedRwLockReadGuard<R, U>, (Self, E)> {}
         pub fn unlock_fair(guard: RwLockReadGuard<R, T>) {}
-        #[lazy] pub fn unlocked<U, F: FnOnce() -> U>(guard: &mut RwLockReadGuard<R, T>, f: F) -> U {}
-        #[lazy] pub fn unlocked_fair<U, F: FnOnce() -> U>(guard: &mut RwLockReadGuard<R, T>, f: F) -> U {}
+        #[unlocks] pub fn unlocked<U, F: FnOnce() -> U>(guard: &mut RwLockReadGuard<R, T>, f: F) -> U {}
+        #[unlocks] pub fn unlocked_fair<U, F: FnOnce() -> U>(guard: &mut RwLockReadGuard<R, T>, f: F) -> U {}
         pub fn bump(guard: &mut RwLockReadGuard<R, T>) {}
     }
     impl<R, T> Deref for RwLockReadGuard<R, T> { type Target = T; }
@@ -165,27 +165,27 @@ pub mod rwlock {
         #[same] #[yields] pub fn try_map<U>(guard: RwLockWriteGuard<R, T>, f: impl FnOnce(&mut T) -> Option<&mut U>) -> Result<MappedRwLockWriteGuard<R, U>, Self> {}
         #[same] #[yields] pub fn try_map_or_err<U, E>(guard: RwLockWriteGuard<R, T>, f: impl FnOnce(&mut T) -> Result<&mut U, E>) -> Result<MappedRwLockWriteGuard<R, U>, (Self, E)> {}
         #[same] #[becomes(shared)] pub fn downgrade(guard: RwLockWriteGuard<R, T>) -> RwLockReadGuard<R, T> {}
-        #[same] #[becomes(shared)] pub fn downgrade_to_upgradable(guard: RwLockWriteGuard<R, T>) -> RwLockUpgradableReadGuard<R, T> {}
+        #[same] #[becomes(shared, upgradable)] pub fn downgrade_to_upgradable(guard: RwLockWriteGuard<R, T>) -> RwLockUpgradableReadGuard<R, T> {}
         pub fn unlock_fair(guard: RwLockWriteGuard<R, T>) {}
-        #[lazy] pub fn unlocked<U, F: FnOnce() -> U>(guard: &mut RwLockWriteGuard<R, T>, f: F) -> U {}
-        #[lazy] pub fn unlocked_fair<U, F: FnOnce() -> U>(guard: &mut RwLockWriteGuard<R, T>, f: F) -> U {}
+        #[unlocks] pub fn unlocked<U, F: FnOnce() -> U>(guard: &mut RwLockWriteGuard<R, T>, f: F) -> U {}
+        #[unlocks] pub fn unlocked_fair<U, F: FnOnce() -> U>(guard: &mut RwLockWriteGuard<R, T>, f: F) -> U {}
         pub fn bump(guard: &mut RwLockWriteGuard<R, T>) {}
     }
     impl<R, T> Deref for RwLockWriteGuard<R, T> { type Target = T; }
     #[guard(blocking)] pub struct RwLockUpgradableReadGuard<R, T>;
     impl<R, T> RwLockUpgradableReadGuard<R, T> {
         #[same] #[becomes(exclusive)] #[passive] pub fn upgrade(guard: RwLockUpgradableReadGuard<R, T>) -> RwLockWriteGuard<R, T> {}
-        #[same] pub fn try_upgrade(guard: RwLockUpgradableReadGuard<R, T>) -> Result<RwLockWriteGuard<R, T>, Self> {}
-        #[same] pub fn try_upgrade_for(guard: RwLockUpgradableReadGuard<R, T>, d: Duration) -> Result<RwLockWriteGuard<R, T>, Self> {}
-        #[same] pub fn try_upgrade_until(guard: RwLockUpgradableReadGuard<R, T>, at: Instant) -> Result<RwLockWriteGuard<R, T>, Self> {}
+        #[same] #[becomes(exclusive, try)] pub fn try_upgrade(guard: RwLockUpgradableReadGuard<R, T>) -> Result<RwLockWriteGuard<R, T>, Self> {}
+        #[same] #[becomes(exclusive, try)] pub fn try_upgrade_for(guard: RwLockUpgradableReadGuard<R, T>, d: Duration) -> Result<RwLockWriteGuard<R, T>, Self> {}
+        #[same] #[becomes(exclusive, try)] pub fn try_upgrade_until(guard: RwLockUpgradableReadGuard<R, T>, at: Instant) -> Result<RwLockWriteGuard<R, T>, Self> {}
         #[same] #[becomes(shared)] pub fn downgrade(guard: RwLockUpgradableReadGuard<R, T>) -> RwLockReadGuard<R, T> {}
-        pub fn with_upgraded<U, F: FnOnce(&mut T) -> U>(&mut self, f: F) -> U {}
-        pub fn try_with_upgraded<U, F: FnOnce(&mut T) -> U>(&mut self, f: F) -> Option<U> {}
-        pub fn try_with_upgraded_for<U, F: FnOnce(&mut T) -> U>(&mut self, d: Duration, f: F) -> Option<U> {}
-        pub fn try_with_upgraded_until<U, F: FnOnce(&mut T) -> U>(&mut self, at: Instant, f: F) -> Option<U> {}
+        #[becomes(exclusive)] pub fn with_upgraded<U, F: FnOnce(&mut T) -> U>(&mut self, f: F) -> U {}
+        #[becomes(exclusive, try)] pub fn try_with_upgraded<U, F: FnOnce(&mut T) -> U>(&mut self, f: F) -> Option<U> {}
+        #[becomes(exclusive, try)] pub fn try_with_upgraded_for<U, F: FnOnce(&mut T) -> U>(&mut self, d: Duration, f: F) -> Option<U> {}
+        #[becomes(exclusive, try)] pub fn try_with_upgraded_until<U, F: FnOnce(&mut T) -> U>(&mut self, at: Instant, f: F) -> Option<U> {}
         pub fn unlock_fair(guard: RwLockUpgradableReadGuard<R, T>) {}
-        #[lazy] pub fn unlocked<U, F: FnOnce() -> U>(guard: &mut RwLockUpgradableReadGuard<R, T>, f: F) -> U {}
-        #[lazy] pub fn unlocked_fair<U, F: FnOnce() -> U>(guard: &mut RwLockUpgradableReadGuard<R, T>, f: F) -> U {}
+        #[unlocks] pub fn unlocked<U, F: FnOnce() -> U>(guard: &mut RwLockUpgradableReadGuard<R, T>, f: F) -> U {}
+        #[unlocks] pub fn unlocked_fair<U, F: FnOnce() -> U>(guard: &mut RwLockUpgradableReadGuard<R, T>, f: F) -> U {}
         pub fn bump(guard: &mut RwLockUpgradableReadGuard<R, T>) {}
     }
     impl<R, T> Deref for RwLockUpgradableReadGuard<R, T> { type Target = T; }
@@ -211,39 +211,39 @@ pub mod rwlock {
         pub fn into_arc(guard: ArcRwLockReadGuard<R, T>) -> std::sync::Arc<RwLock<R, T>> {}
         pub fn into_arc_fair(guard: ArcRwLockReadGuard<R, T>) -> std::sync::Arc<RwLock<R, T>> {}
         pub fn unlock_fair(guard: ArcRwLockReadGuard<R, T>) {}
-        #[lazy] pub fn unlocked<U, F: FnOnce() -> U>(guard: &mut ArcRwLockReadGuard<R, T>, f: F) -> U {}
-        #[lazy] pub fn unlocked_fair<U, F: FnOnce() -> U>(guard: &mut ArcRwLockReadGuard<R, T>, f: F) -> U {}
+        #[unlocks] pub fn unlocked<U, F: FnOnce() -> U>(guard: &mut ArcRwLockReadGuard<R, T>, f: F) -> U {}
+        #[unlocks] pub fn unlocked_fair<U, F: FnOnce() -> U>(guard: &mut ArcRwLockReadGuard<R, T>, f: F) -> U {}
         pub fn bump(guard: &mut ArcRwLockReadGuard<R, T>) {}
     }
     impl<R, T> Deref for ArcRwLockReadGuard<R, T> { type Target = T; }
     #[guard(blocking)] pub struct ArcRwLockWriteGuard<R, T>;
     impl<R, T> ArcRwLockWriteGuard<R, T> {
         #[same] #[becomes(shared)] pub fn downgrade(guard: ArcRwLockWriteGuard<R, T>) -> ArcRwLockReadGuard<R, T> {}
-        #[same] #[becomes(shared)] pub fn downgrade_to_upgradable(guard: ArcRwLockWriteGuard<R, T>) -> ArcRwLockUpgradableReadGuard<R, T> {}
+        #[same] #[becomes(shared, upgradable)] pub fn downgrade_to_upgradable(guard: ArcRwLockWriteGuard<R, T>) -> ArcRwLockUpgradableReadGuard<R, T> {}
         pub fn into_arc(guard: ArcRwLockWriteGuard<R, T>) -> std::sync::Arc<RwLock<R, T>> {}
         pub fn into_arc_fair(guard: ArcRwLockWriteGuard<R, T>) -> std::sync::Arc<RwLock<R, T>> {}
         pub fn unlock_fair(guard: ArcRwLockWriteGuard<R, T>) {}
-        #[lazy] pub fn unlocked<U, F: FnOnce() -> U>(guard: &mut ArcRwLockWriteGuard<R, T>, f: F) -> U {}
-        #[lazy] pub fn unlocked_fair<U, F: FnOnce() -> U>(guard: &mut ArcRwLockWriteGuard<R, T>, f: F) -> U {}
+        #[unlocks] pub fn unlocked<U, F: FnOnce() -> U>(guard: &mut ArcRwLockWriteGuard<R, T>, f: F) -> U {}
+        #[unlocks] pub fn unlocked_fair<U, F: FnOnce() -> U>(guard: &mut ArcRwLockWriteGuard<R, T>, f: F) -> U {}
         pub fn bump(guard: &mut ArcRwLockWriteGuard<R, T>) {}
     }
     impl<R, T> Deref for ArcRwLockWriteGuard<R, T> { type Target = T; }
     #[guard(blocking)] pub struct ArcRwLockUpgradableReadGuard<R, T>;
     impl<R, T> ArcRwLockUpgradableReadGuard<R, T> {
         #[same] #[becomes(exclusive)] #[passive] pub fn upgrade(guard: ArcRwLockUpgradableReadGuard<R, T>) -> ArcRwLockWriteGuard<R, T> {}
-        #[same] pub fn try_upgrade(guard: ArcRwLockUpgradableReadGuard<R, T>) -> Result<ArcRwLockWriteGuard<R, T>, Self> {}
-        #[same] pub fn try_upgrade_for(guard: ArcRwLockUpgradableReadGuard<R, T>, d: Duration) -> Result<ArcRwLockWriteGuard<R, T>, Self> {}
-        #[same] pub fn try_upgrade_until(guard: ArcRwLockUpgradableReadGuard<R, T>, at: Instant) -> Result<ArcRwLockWriteGuard<R, T>, Self> {}
+        #[same] #[becomes(exclusive, try)] pub fn try_upgrade(guard: ArcRwLockUpgradableReadGuard<R, T>) -> Result<ArcRwLockWriteGuard<R, T>, Self> {}
+        #[same] #[becomes(exclusive, try)] pub fn try_upgrade_for(guard: ArcRwLockUpgradableReadGuard<R, T>, d: Duration) -> Result<ArcRwLockWriteGuard<R, T>, Self> {}
+        #[same] #[becomes(exclusive, try)] pub fn try_upgrade_until(guard: ArcRwLockUpgradableReadGuard<R, T>, at: Instant) -> Result<ArcRwLockWriteGuard<R, T>, Self> {}
         #[same] #[becomes(shared)] pub fn downgrade(guard: ArcRwLockUpgradableReadGuard<R, T>) -> ArcRwLockReadGuard<R, T> {}
-        pub fn with_upgraded<U, F: FnOnce(&mut T) -> U>(&mut self, f: F) -> U {}
-        pub fn try_with_upgraded<U, F: FnOnce(&mut T) -> U>(&mut self, f: F) -> Option<U> {}
-        pub fn try_with_upgraded_for<U, F: FnOnce(&mut T) -> U>(&mut self, d: Duration, f: F) -> Option<U> {}
-        pub fn try_with_upgraded_until<U, F: FnOnce(&mut T) -> U>(&mut self, at: Instant, f: F) -> Option<U> {}
+        #[becomes(exclusive)] pub fn with_upgraded<U, F: FnOnce(&mut T) -> U>(&mut self, f: F) -> U {}
+        #[becomes(exclusive, try)] pub fn try_with_upgraded<U, F: FnOnce(&mut T) -> U>(&mut self, f: F) -> Option<U> {}
+        #[becomes(exclusive, try)] pub fn try_with_upgraded_for<U, F: FnOnce(&mut T) -> U>(&mut self, d: Duration, f: F) -> Option<U> {}
+        #[becomes(exclusive, try)] pub fn try_with_upgraded_until<U, F: FnOnce(&mut T) -> U>(&mut self, at: Instant, f: F) -> Option<U> {}
         pub fn into_arc(guard: ArcRwLockUpgradableReadGuard<R, T>) -> std::sync::Arc<RwLock<R, T>> {}
         pub fn into_arc_fair(guard: ArcRwLockUpgradableReadGuard<R, T>) -> std::sync::Arc<RwLock<R, T>> {}
         pub fn unlock_fair(guard: ArcRwLockUpgradableReadGuard<R, T>) {}
-        #[lazy] pub fn unlocked<U, F: FnOnce() -> U>(guard: &mut ArcRwLockUpgradableReadGuard<R, T>, f: F) -> U {}
-        #[lazy] pub fn unlocked_fair<U, F: FnOnce() -> U>(guard: &mut ArcRwLockUpgradableReadGuard<R, T>, f: F) -> U {}
+        #[unlocks] pub fn unlocked<U, F: FnOnce() -> U>(guard: &mut ArcRwLockUpgradableReadGuard<R, T>, f: F) -> U {}
+        #[unlocks] pub fn unlocked_fair<U, F: FnOnce() -> U>(guard: &mut ArcRwLockUpgradableReadGuard<R, T>, f: F) -> U {}
         pub fn bump(guard: &mut ArcRwLockUpgradableReadGuard<R, T>) {}
     }
     impl<R, T> Deref for ArcRwLockUpgradableReadGuard<R, T> { type Target = T; }

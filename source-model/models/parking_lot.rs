@@ -1,6 +1,5 @@
 // Library model of `parking_lot` 0.12, 0.13. Readers of a `RwLock` queue behind a waiting writer.
 // Recursive reads are `RwLock` methods up to 0.12, and have their own lock type from 0.13 on.
-// `unlocked` is `#[lazy]` because its closure does not run under the guard.
 
 use std::time::{Duration, Instant};
 pub use lock_api;
@@ -33,8 +32,9 @@ impl<T> MutexGuard<T> {
     #[same] #[yields] pub fn try_map_or_err<U, E>(guard: MutexGuard<T>, f: impl FnOnce(&mut T) -> Result<&mut U, E>) -> Result<MappedMutexGuard<U>, (Self, E)> {}
     #[same] #[forget] pub fn leak(guard: MutexGuard<T>) -> &mut T {}
     pub fn unlock_fair(guard: MutexGuard<T>) {}
-    #[lazy] pub fn unlocked<U, F: FnOnce() -> U>(guard: &mut MutexGuard<T>, f: F) -> U {}
-    #[lazy] pub fn unlocked_fair<U, F: FnOnce() -> U>(guard: &mut MutexGuard<T>, f: F) -> U {}
+    #[unlocks] pub fn unlocked<U, F: FnOnce() -> U>(guard: &mut MutexGuard<T>, f: F) -> U {}
+    #[unlocks] pub fn unlocked_fair<U, F: FnOnce() -> U>(guard: &mut MutexGuard<T>, f: F) -> U {}
+    #[lock_of] pub fn mutex(guard: &MutexGuard<T>) -> &Mutex<T> {}
     pub fn bump(guard: &mut MutexGuard<T>) {}
 }
 impl<T> Deref for MutexGuard<T> { type Target = T; }
@@ -127,8 +127,8 @@ impl<T> RwLockReadGuard<T> {
     #[same] #[yields] pub fn try_map<U>(guard: RwLockReadGuard<T>, f: impl FnOnce(&T) -> Option<&U>) -> Result<MappedRwLockReadGuard<U>, Self> {}
     #[same] #[yields] pub fn try_map_or_err<U, E>(guard: RwLockReadGuard<T>, f: impl FnOnce(&T) -> Result<&U, E>) -> Result<MappedRwLockReadGuard<U>, (Self, E)> {}
     pub fn unlock_fair(guard: RwLockReadGuard<T>) {}
-    #[lazy] pub fn unlocked<U, F: FnOnce() -> U>(guard: &mut RwLockReadGuard<T>, f: F) -> U {}
-    #[lazy] pub fn unlocked_fair<U, F: FnOnce() -> U>(guard: &mut RwLockReadGuard<T>, f: F) -> U {}
+    #[unlocks] pub fn unlocked<U, F: FnOnce() -> U>(guard: &mut RwLockReadGuard<T>, f: F) -> U {}
+    #[unlocks] pub fn unlocked_fair<U, F: FnOnce() -> U>(guard: &mut RwLockReadGuard<T>, f: F) -> U {}
     pub fn bump(guard: &mut RwLockReadGuard<T>) {}
 }
 impl<T> Deref for RwLockReadGuard<T> { type Target = T; }
@@ -138,27 +138,27 @@ impl<T> RwLockWriteGuard<T> {
     #[same] #[yields] pub fn try_map<U>(guard: RwLockWriteGuard<T>, f: impl FnOnce(&mut T) -> Option<&mut U>) -> Result<MappedRwLockWriteGuard<U>, Self> {}
     #[same] #[yields] pub fn try_map_or_err<U, E>(guard: RwLockWriteGuard<T>, f: impl FnOnce(&mut T) -> Result<&mut U, E>) -> Result<MappedRwLockWriteGuard<U>, (Self, E)> {}
     #[same] #[becomes(shared)] pub fn downgrade(guard: RwLockWriteGuard<T>) -> RwLockReadGuard<T> {}
-    #[same] #[becomes(shared)] pub fn downgrade_to_upgradable(guard: RwLockWriteGuard<T>) -> RwLockUpgradableReadGuard<T> {}
+    #[same] #[becomes(shared, upgradable)] pub fn downgrade_to_upgradable(guard: RwLockWriteGuard<T>) -> RwLockUpgradableReadGuard<T> {}
     pub fn unlock_fair(guard: RwLockWriteGuard<T>) {}
-    #[lazy] pub fn unlocked<U, F: FnOnce() -> U>(guard: &mut RwLockWriteGuard<T>, f: F) -> U {}
-    #[lazy] pub fn unlocked_fair<U, F: FnOnce() -> U>(guard: &mut RwLockWriteGuard<T>, f: F) -> U {}
+    #[unlocks] pub fn unlocked<U, F: FnOnce() -> U>(guard: &mut RwLockWriteGuard<T>, f: F) -> U {}
+    #[unlocks] pub fn unlocked_fair<U, F: FnOnce() -> U>(guard: &mut RwLockWriteGuard<T>, f: F) -> U {}
     pub fn bump(guard: &mut RwLockWriteGuard<T>) {}
 }
 impl<T> Deref for RwLockWriteGuard<T> { type Target = T; }
 #[guard(blocking)] pub struct RwLockUpgradableReadGuard<T>;
 impl<T> RwLockUpgradableReadGuard<T> {
     #[same] #[becomes(exclusive)] #[passive] pub fn upgrade(guard: RwLockUpgradableReadGuard<T>) -> RwLockWriteGuard<T> {}
-    #[same] pub fn try_upgrade(guard: RwLockUpgradableReadGuard<T>) -> Result<RwLockWriteGuard<T>, Self> {}
-    #[same] pub fn try_upgrade_for(guard: RwLockUpgradableReadGuard<T>, d: Duration) -> Result<RwLockWriteGuard<T>, Self> {}
-    #[same] pub fn try_upgrade_until(guard: RwLockUpgradableReadGuard<T>, at: Instant) -> Result<RwLockWriteGuard<T>, Self> {}
+    #[same] #[becomes(exclusive, try)] pub fn try_upgrade(guard: RwLockUpgradableReadGuard<T>) -> Result<RwLockWriteGuard<T>, Self> {}
+    #[same] #[becomes(exclusive, try)] pub fn try_upgrade_for(guard: RwLockUpgradableReadGuard<T>, d: Duration) -> Result<RwLockWriteGuard<T>, Self> {}
+    #[same] #[becomes(exclusive, try)] pub fn try_upgrade_until(guard: RwLockUpgradableReadGuard<T>, at: Instant) -> Result<RwLockWriteGuard<T>, Self> {}
     #[same] #[becomes(shared)] pub fn downgrade(guard: RwLockUpgradableReadGuard<T>) -> RwLockReadGuard<T> {}
-    pub fn with_upgraded<U, F: FnOnce(&mut T) -> U>(&mut self, f: F) -> U {}
-    pub fn try_with_upgraded<U, F: FnOnce(&mut T) -> U>(&mut self, f: F) -> Option<U> {}
-    pub fn try_with_upgraded_for<U, F: FnOnce(&mut T) -> U>(&mut self, d: Duration, f: F) -> Option<U> {}
-    pub fn try_with_upgraded_until<U, F: FnOnce(&mut T) -> U>(&mut self, at: Instant, f: F) -> Option<U> {}
+    #[becomes(exclusive)] pub fn with_upgraded<U, F: FnOnce(&mut T) -> U>(&mut self, f: F) -> U {}
+    #[becomes(exclusive, try)] pub fn try_with_upgraded<U, F: FnOnce(&mut T) -> U>(&mut self, f: F) -> Option<U> {}
+    #[becomes(exclusive, try)] pub fn try_with_upgraded_for<U, F: FnOnce(&mut T) -> U>(&mut self, d: Duration, f: F) -> Option<U> {}
+    #[becomes(exclusive, try)] pub fn try_with_upgraded_until<U, F: FnOnce(&mut T) -> U>(&mut self, at: Instant, f: F) -> Option<U> {}
     pub fn unlock_fair(guard: RwLockUpgradableReadGuard<T>) {}
-    #[lazy] pub fn unlocked<U, F: FnOnce() -> U>(guard: &mut RwLockUpgradableReadGuard<T>, f: F) -> U {}
-    #[lazy] pub fn unlocked_fair<U, F: FnOnce() -> U>(guard: &mut RwLockUpgradableReadGuard<T>, f: F) -> U {}
+    #[unlocks] pub fn unlocked<U, F: FnOnce() -> U>(guard: &mut RwLockUpgradableReadGuard<T>, f: F) -> U {}
+    #[unlocks] pub fn unlocked_fair<U, F: FnOnce() -> U>(guard: &mut RwLockUpgradableReadGuard<T>, f: F) -> U {}
     pub fn bump(guard: &mut RwLockUpgradableReadGuard<T>) {}
 }
 impl<T> Deref for RwLockUpgradableReadGuard<T> { type Target = T; }
@@ -241,3 +241,5 @@ impl Once {
     #[version(">=0.13")] pub fn wait_force(&self) {}
 }
 pub enum OnceState { New, Poisoned, InProgress, Done }
+impl<T> Mutex<T> { #[unlocks] pub fn force_unlock(&self) {} #[unlocks] pub fn force_unlock_fair(&self) {} }
+impl<T> RwLock<T> { #[unlocks] pub fn force_unlock_read(&self) {} #[unlocks] pub fn force_unlock_write(&self) {} }

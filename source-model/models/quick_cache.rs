@@ -12,6 +12,8 @@ pub mod sync {
         #[acquire(exclusive, shard)] pub fn insert(&self, key: K, value: V) {}
         #[acquire(exclusive, shard)] pub fn remove<Q>(&self, key: &Q) -> Option<(K, V)> {}
         #[acquire(exclusive, shard)] pub fn remove_if<Q, F: FnOnce(&V) -> bool>(&self, key: &Q, f: F) -> Option<(K, V)> {}
+        #[acquire(exclusive, shard)] pub fn entry<Q, R, F: FnOnce(&K, &mut V) -> R>(&self, key: &Q, timeout: Option<std::time::Duration>, f: F) -> quick_cache::sync::EntryResult<K, V> {}
+        #[acquire(exclusive, shard)] pub async fn entry_async<Q, R, F: FnOnce(&K, &mut V) -> R>(&self, key: &Q, f: F) -> quick_cache::sync::EntryResult<K, V> {}
         #[acquire(exclusive, iterate)] pub fn retain<F: Fn(&K, &V) -> bool>(&self, f: F) {}
         #[acquire(exclusive, iterate)] #[passive] pub fn clear(&self) {}
         #[acquire(shared, iterate)] #[passive] pub fn len(&self) -> usize {} #[acquire(shared, iterate)] #[passive] pub fn is_empty(&self) -> bool {}

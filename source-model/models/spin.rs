@@ -84,15 +84,15 @@ pub mod rwlock {
     #[guard(blocking)] pub struct RwLockWriteGuard<T>;
     impl<T> RwLockWriteGuard<T> {
         #[same] #[becomes(shared)] pub fn downgrade(self) -> RwLockReadGuard<T> {}
-        #[same] #[becomes(shared)] pub fn downgrade_to_upgradeable(self) -> RwLockUpgradableGuard<T> {}
+        #[same] #[becomes(shared, upgradable)] pub fn downgrade_to_upgradeable(self) -> RwLockUpgradableGuard<T> {}
         #[same] #[forget] pub fn leak(guard: RwLockWriteGuard<T>) -> &mut T {}
     }
     impl<T> Deref for RwLockWriteGuard<T> { type Target = T; }
     #[guard(blocking)] pub struct RwLockUpgradableGuard<T>;
     impl<T> RwLockUpgradableGuard<T> {
         #[same] #[becomes(exclusive)] #[passive] pub fn upgrade(self) -> RwLockWriteGuard<T> {}
-        #[same] pub fn try_upgrade(self) -> Result<RwLockWriteGuard<T>, Self> {}
-        #[same] pub fn try_upgrade_weak(self) -> Result<RwLockWriteGuard<T>, Self> {}
+        #[same] #[becomes(exclusive, try)] pub fn try_upgrade(self) -> Result<RwLockWriteGuard<T>, Self> {}
+        #[same] #[becomes(exclusive, try)] pub fn try_upgrade_weak(self) -> Result<RwLockWriteGuard<T>, Self> {}
         #[same] #[becomes(shared)] pub fn downgrade(self) -> RwLockReadGuard<T> {}
         #[same] #[forget] pub fn leak(guard: RwLockUpgradableGuard<T>) -> &T {}
     }

@@ -18,3 +18,26 @@ pub mod pool {
 }
 #[guard(task)] #[hollow] pub struct Transaction<D>;
 impl<D> Transaction<D> { pub async fn commit(self) -> Result<(), sqlx::Error> {} pub async fn rollback(self) -> Result<(), sqlx::Error> {} }
+
+pub type Result<T, E = sqlx::Error> = std::result::Result<T, E>;
+// `Row` and `QueryResult` stand for the types of any database.
+#[signatures] impl sqlx {
+    fn query() -> sqlx::query::Query {} fn query_as<D, O>() -> sqlx::query::QueryAs<D, O> {}
+    fn query_scalar<D, O>() -> sqlx::query::QueryScalar<D, O> {}
+}
+#[signatures] impl sqlx::query::Query {
+    fn bind() -> Self {} async fn fetch_one() -> Result<sqlx::Row> {} async fn fetch_optional() -> Result<Option<sqlx::Row>> {}
+    async fn fetch_all() -> Result<Vec<sqlx::Row>> {} async fn execute() -> Result<sqlx::QueryResult> {}
+}
+#[signatures] impl<D, O> sqlx::query::QueryAs<D, O> {
+    fn bind() -> Self {} async fn fetch_one() -> Result<O> {} async fn fetch_optional() -> Result<Option<O>> {}
+    async fn fetch_all() -> Result<Vec<O>> {}
+}
+#[signatures] impl<D, O> sqlx::query::QueryScalar<D, O> {
+    fn bind() -> Self {} async fn fetch_one() -> Result<O> {} async fn fetch_optional() -> Result<Option<O>> {}
+    async fn fetch_all() -> Result<Vec<O>> {}
+}
+#[signatures] impl sqlx::Row { fn try_get<T>() -> Result<T> {} fn get<T>() -> T {} }
+#[signatures] impl sqlx::SqliteRow { fn try_get<T>() -> Result<T> {} fn get<T>() -> T {} }
+#[signatures] impl sqlx::PgRow { fn try_get<T>() -> Result<T> {} fn get<T>() -> T {} }
+#[signatures] impl sqlx::MySqlRow { fn try_get<T>() -> Result<T> {} fn get<T>() -> T {} }

@@ -63,8 +63,12 @@ pub mod option {
         #[same] pub fn flatten(self) -> T {}
         #[same] pub fn clone(&self) -> Option<T> {}
         pub fn zip<U>(self, other: Option<U>) -> Option<(T, U)> {}
-        pub fn transpose(self) -> T {}
+        #[same] pub fn xor(self, other: Option<T>) -> Option<T> {}
+        #[same] #[passive] pub fn unwrap_unchecked(self) -> T {}
+        #[passive] pub fn as_slice(&self) -> &[T] {}
     }
+    impl<T, E> Option<Result<T, E>> { #[same] pub fn transpose(self) -> Result<Option<T>, E> {} }
+    impl<A, B> Option<(A, B)> { pub fn unzip(self) -> (Option<A>, Option<B>) {} }
 }
 
 pub mod result {
@@ -101,8 +105,11 @@ pub mod result {
         #[same] pub fn cloned(self) -> Result<<T as Deref>::Target, E> {}
         #[same] pub fn copied(self) -> Result<<T as Deref>::Target, E> {}
         #[same] pub fn clone(&self) -> Result<T, E> {}
-        pub fn transpose(self) -> Option<Result<T, E>> {}
+        #[same] pub fn flatten(self) -> T {}
+        #[same] #[passive] pub fn unwrap_unchecked(self) -> T {}
+        pub fn and<U>(self, other: Result<U, E>) -> Result<U, E> {}
     }
+    impl<T, E> Result<Option<T>, E> { #[same] pub fn transpose(self) -> Option<Result<T, E>> {} }
 }
 
 pub mod ops {
@@ -139,6 +146,7 @@ pub mod convert {
     pub trait TryInto<T> { }
     pub trait AsRef<T> { #[same] fn as_ref(&self) -> &T; }
     pub trait AsMut<T> { #[same] fn as_mut(&mut self) -> &mut T; }
+    #[same] #[passive] pub fn identity<T>(value: T) -> T {}
     pub enum Infallible {}
 }
 pub mod borrow {
@@ -225,6 +233,9 @@ pub mod cell {
         #[same] pub fn get_mut(&mut self) -> &mut T {}
         #[same] pub fn into_inner(self) -> T {}
     }
+    impl<T> Clone for RefCell<T> { #[acquire(shared)] fn clone(&self) -> RefCell<T> {} }
+    impl<T> PartialEq for RefCell<T> { #[acquire(shared)] fn eq(&self, other: &Self) -> bool {} }
+    impl<T> PartialOrd for RefCell<T> { #[acquire(shared)] fn partial_cmp(&self, other: &Self) -> Option<std::cmp::Ordering> {} }
     pub struct BorrowError; pub struct BorrowMutError;
     #[guard(task)] pub struct Ref<T>;
     impl<T> Ref<T> {
@@ -241,7 +252,7 @@ pub mod cell {
     }
     impl<T> Deref for RefMut<T> { type Target = T; }
     pub struct Cell<T>;
-    impl<T> Cell<T> { #[passive] pub fn new(value: T) -> Cell<T> {} pub fn get(&self) -> T {} pub fn set(&self, value: T) {} #[passive] pub fn take(&self) -> T {} #[passive] pub fn replace(&self, value: T) -> T {} pub fn update<F: FnOnce(T) -> T>(&self, f: F) {} }
+    impl<T> Cell<T> { #[passive] pub fn new(value: T) -> Cell<T> {} #[passive] pub fn into_inner(self) -> T {} pub fn get(&self) -> T {} pub fn set(&self, value: T) {} #[passive] pub fn take(&self) -> T {} #[passive] pub fn replace(&self, value: T) -> T {} pub fn update<F: FnOnce(T) -> T>(&self, f: F) {} }
     pub struct UnsafeCell<T>;
     impl<T> UnsafeCell<T> { #[same] #[passive] pub fn new(value: T) -> UnsafeCell<T> {} #[same] pub fn get(&self) -> &mut T {} #[same] pub fn get_mut(&mut self) -> &mut T {} }
     pub struct OnceCell<T>;
@@ -519,8 +530,9 @@ pub mod thread {
         #[same] pub fn try_with<R, F: FnOnce(&T) -> R>(&self, f: F) -> Result<R, AccessError> {}
     }
     impl<T> LocalKey<std::cell::RefCell<T>> {
-        #[yields] pub fn with_borrow<R, F: FnOnce(&T) -> R>(&self, f: F) -> R {}
-        #[yields] pub fn with_borrow_mut<R, F: FnOnce(&mut T) -> R>(&self, f: F) -> R {}
+        #[acquire(shared)] #[yields] pub fn with_borrow<R, F: FnOnce(&T) -> R>(&self, f: F) -> R {}
+        #[acquire(exclusive)] pub fn set(&self, value: T) {} #[acquire(exclusive)] pub fn take(&self) -> T {} #[acquire(exclusive)] pub fn replace(&self, value: T) -> T {}
+        #[acquire(exclusive)] #[yields] pub fn with_borrow_mut<R, F: FnOnce(&mut T) -> R>(&self, f: F) -> R {}
     }
     pub struct AccessError;
 }
@@ -531,7 +543,7 @@ pub mod panic {
     #[same] pub fn AssertUnwindSafe<T>(value: T) -> T {}
     #[lazy] pub fn set_hook<H>(hook: H) {}
 }
-pub mod array { pub fn from_fn<T, F: FnMut(usize) -> T>(f: F) -> [T] {} }
+pub mod array { #[same] #[passive] pub fn from_ref<T>(value: &T) -> &[T] {} pub fn from_fn<T, F: FnMut(usize) -> T>(f: F) -> [T] {} }
 
 pub mod future {
     pub trait Future { type Output; }
@@ -552,8 +564,8 @@ pub mod iter {
     pub trait IntoIterator { type Item; }
     pub trait FromIterator<T> {}
     pub trait Extend<T> {}
-    pub trait ExactSizeIterator {}
-    pub trait DoubleEndedIterator {}
+    pub trait ExactSizeIterator: Iterator {}
+    pub trait DoubleEndedIterator: Iterator {}
     pub fn once<T>(value: T) -> impl Iterator<Item = T> {}
     pub fn empty<T>() -> impl Iterator<Item = T> {}
     pub fn repeat<T>(value: T) -> impl Iterator<Item = T> {}
@@ -689,7 +701,8 @@ pub mod slice {
         #[element] pub fn split<P: FnMut(&T) -> bool>(&self, p: P) -> impl Iterator<Item = &[T]> {}
         #[element] pub fn chunk_by<F: FnMut(&T, &T) -> bool>(&self, f: F) -> impl Iterator<Item = &[T]> {}
         pub fn fill_with<F: FnMut() -> T>(&mut self, f: F) {}
-        #[passive] pub fn map<U, F: FnMut(T) -> U>(self, f: F) -> [U] {}
+        #[yields] #[passive] pub fn map<U, F: FnMut(T) -> U>(self, f: F) -> [U] {}
+        #[same] #[passive] pub fn each_ref(&self) -> [&T] {}
         pub fn starts_with(&self, other: &[T]) -> bool {}
         pub fn ends_with(&self, other: &[T]) -> bool {}
         pub fn copy_from_slice(&mut self, other: &[T]) {}
@@ -706,6 +719,7 @@ pub mod vec {
     impl<T> Vec<T> {
         #[passive] pub fn new() -> Vec<T> {}
         pub fn with_capacity(n: usize) -> Vec<T> {}
+        pub fn from<I: IntoIterator<Item = T>>(items: I) -> Vec<T> {}
         #[same] #[forget] pub fn leak(self) -> &mut [T] {}
         #[put] #[passive] pub fn push(&mut self, value: T) {}
         #[element] #[take] #[passive] pub fn pop(&mut self) -> Option<T> {}
@@ -716,7 +730,7 @@ pub mod vec {
         #[same] pub fn split_off(&mut self, at: usize) -> Vec<T> {}
         #[element] #[drops] pub fn retain<F: FnMut(&T) -> bool>(&mut self, f: F) {}
         #[element] #[drops] pub fn retain_mut<F: FnMut(&mut T) -> bool>(&mut self, f: F) {}
-        #[put] pub fn extend<I: IntoIterator>(&mut self, items: I) {}
+        #[put] pub fn extend<I: IntoIterator<Item = T>>(&mut self, items: I) {}
         pub fn extend_from_slice(&mut self, items: &[T]) {}
         pub fn append(&mut self, other: &mut Vec<T>) {}
         #[clear] pub fn truncate(&mut self, n: usize) {}
@@ -911,7 +925,7 @@ pub mod string {
 pub mod primitive {
     // Stands for `bool` and the numbers.
     pub struct Scalar;
-    impl Scalar { pub fn then<T, F: FnOnce() -> T>(self, f: F) -> Option<T> {} }
+    impl Scalar { #[yields] pub fn then<T, F: FnOnce() -> T>(self, f: F) -> Option<T> {} #[passive] pub fn then_some<T>(self, value: T) -> Option<T> {} }
 }
 pub mod str {
     pub struct Str;
@@ -921,6 +935,7 @@ pub mod str {
         pub fn trim(&self) -> &str {} pub fn trim_start(&self) -> &str {} pub fn trim_end(&self) -> &str {} pub fn trim_matches<P>(&self, p: P) -> &str {} pub fn trim_start_matches<P>(&self, p: P) -> &str {} pub fn trim_end_matches<P>(&self, p: P) -> &str {}
         pub fn to_lowercase(&self) -> String {} pub fn to_uppercase(&self) -> String {} pub fn to_ascii_lowercase(&self) -> String {} pub fn to_ascii_uppercase(&self) -> String {} pub fn repeat(&self, n: usize) -> String {}
         pub fn split<P>(&self, p: P) -> impl Iterator<Item = &str> {} pub fn rsplit<P>(&self, p: P) -> impl Iterator<Item = &str> {} pub fn splitn<P>(&self, n: usize, p: P) -> impl Iterator<Item = &str> {} pub fn rsplitn<P>(&self, n: usize, p: P) -> impl Iterator<Item = &str> {} pub fn split_whitespace(&self) -> impl Iterator<Item = &str> {} pub fn lines(&self) -> impl Iterator<Item = &str> {}
+        pub fn split_inclusive<P>(&self, p: P) -> impl Iterator<Item = &str> {} pub fn split_terminator<P>(&self, p: P) -> impl Iterator<Item = &str> {} pub fn split_ascii_whitespace(&self) -> impl Iterator<Item = &str> {}
         pub fn split_once<P>(&self, p: P) -> Option<(&str, &str)> {} pub fn rsplit_once<P>(&self, p: P) -> Option<(&str, &str)> {} pub fn split_at(&self, n: usize) -> (&str, &str) {}
         pub fn chars(&self) -> impl Iterator<Item = char> {} pub fn char_indices(&self) -> impl Iterator<Item = (usize, char)> {} pub fn bytes(&self) -> impl Iterator<Item = u8> {}
         pub fn starts_with<P>(&self, p: P) -> bool {} pub fn ends_with<P>(&self, p: P) -> bool {} pub fn contains<P>(&self, p: P) -> bool {} pub fn eq_ignore_ascii_case(&self, o: &str) -> bool {}
@@ -943,11 +958,11 @@ pub mod io {
     pub type Result<T> = std::result::Result<T, Error>;
     pub struct Error; pub enum ErrorKind { Other }
     impl Error { #[passive] pub fn new<E>(kind: ErrorKind, error: E) -> Error {} pub fn other<E>(error: E) -> Error {} pub fn kind(&self) -> ErrorKind {} pub fn last_os_error() -> Error {} }
-    pub fn stdout() -> Stdout {} pub fn stderr() -> Stderr {} pub fn stdin() -> Stdin {}
+    pub fn stdout() -> Stdout {} pub fn stderr() -> Stderr {} #[same] pub fn stdin() -> Stdin {}
     #[lock(mutex, reentrant)] pub struct Stdout; #[lock(mutex, reentrant)] pub struct Stderr; #[lock(mutex)] pub struct Stdin;
     impl Stdout { #[acquire(exclusive)] pub fn lock(&self) -> StdoutLock {} pub fn flush(&mut self) -> Result<()> {} }
     impl Stderr { #[acquire(exclusive)] pub fn lock(&self) -> StderrLock {} pub fn flush(&mut self) -> Result<()> {} }
-    impl Stdin { #[acquire(exclusive)] pub fn lock(&self) -> StdinLock {} #[acquire(exclusive)] pub fn read_line(&self, line: &mut String) -> Result<usize> {} }
+    impl Stdin { #[acquire(exclusive)] pub fn lines(self) -> StdinLock {} #[acquire(exclusive)] pub fn lock(&self) -> StdinLock {} #[acquire(exclusive)] pub fn read_line(&self, line: &mut String) -> Result<usize> {} }
     #[guard(blocking)] pub struct StdoutLock; #[guard(blocking)] pub struct StderrLock; #[guard(blocking)] pub struct StdinLock;
     pub trait Read { fn read(&mut self, buffer: &mut [u8]) -> Result<usize>; fn read_exact(&mut self, buffer: &mut [u8]) -> Result<()>; fn read_to_end(&mut self, buffer: &mut Vec<u8>) -> Result<usize>; fn read_to_string(&mut self, buffer: &mut String) -> Result<usize>; }
     pub trait Write { fn write(&mut self, buffer: &[u8]) -> Result<usize>; fn write_all(&mut self, buffer: &[u8]) -> Result<()>; fn flush(&mut self) -> Result<()>; }
@@ -961,3 +976,147 @@ pub mod path {
     impl PathBuf { #[passive] pub fn new() -> PathBuf {} pub fn from<T>(value: T) -> PathBuf {} #[passive] pub fn push<P>(&mut self, p: P) {} pub fn clone(&self) -> PathBuf {} pub fn as_path(&self) -> &Path {} }
     impl Path { #[passive] pub fn new<T>(value: &T) -> &Path {} pub fn join<P>(&self, p: P) -> PathBuf {} pub fn exists(&self) -> bool {} pub fn is_dir(&self) -> bool {} pub fn is_file(&self) -> bool {} pub fn parent(&self) -> Option<&Path> {} pub fn to_path_buf(&self) -> PathBuf {} pub fn file_name(&self) -> Option<&std::ffi::OsStr> {} pub fn extension(&self) -> Option<&std::ffi::OsStr> {} pub fn to_str(&self) -> Option<&str> {} pub fn to_string_lossy(&self) -> std::borrow::Cow<str> {} }
 }
+
+// `File::lock_exclusive` is the name in the extension traits of `fs2` and `fs4`.
+#[signatures] impl std::process::Command {
+    fn arg() -> &mut Self {} fn args() -> &mut Self {} fn env() -> &mut Self {} fn envs() -> &mut Self {} fn env_remove() -> &mut Self {}
+    fn env_clear() -> &mut Self {} fn current_dir() -> &mut Self {} fn stdin() -> &mut Self {} fn stdout() -> &mut Self {} fn stderr() -> &mut Self {}
+    fn output() -> std::io::Result<std::process::Output> {} fn status() -> std::io::Result<std::process::ExitStatus> {}
+    fn spawn() -> std::io::Result<std::process::Child> {}
+}
+#[signatures] impl std::process::Child {
+    fn wait() -> std::io::Result<std::process::ExitStatus> {} fn try_wait() -> std::io::Result<Option<std::process::ExitStatus>> {}
+    fn wait_with_output() -> std::io::Result<std::process::Output> {} fn kill() -> std::io::Result<()> {}
+}
+#[signatures] impl std::fs::DirEntry {
+    fn path() -> std::path::PathBuf {} fn file_name() -> std::ffi::OsString {} fn metadata() -> std::io::Result<std::fs::Metadata> {}
+    fn file_type() -> std::io::Result<std::fs::FileType> {}
+}
+#[signatures] impl std::net::TcpListener {
+    fn bind() -> std::io::Result<Self> {} fn accept() -> std::io::Result<(std::net::TcpStream, std::net::SocketAddr)> {}
+    fn local_addr() -> std::io::Result<std::net::SocketAddr> {}
+}
+#[signatures] impl std::net::TcpStream {
+    fn connect() -> std::io::Result<Self> {} fn local_addr() -> std::io::Result<std::net::SocketAddr> {}
+    fn peer_addr() -> std::io::Result<std::net::SocketAddr> {} fn read() -> std::io::Result<usize> {} fn write() -> std::io::Result<usize> {}
+    fn read_to_end() -> std::io::Result<usize> {} fn read_to_string() -> std::io::Result<usize> {} fn read_exact() -> std::io::Result<()> {}
+    fn write_all() -> std::io::Result<()> {} fn flush() -> std::io::Result<()> {}
+}
+#[signatures] impl std::net::UdpSocket {
+    fn bind() -> std::io::Result<Self> {} fn connect() -> std::io::Result<()> {} fn local_addr() -> std::io::Result<std::net::SocketAddr> {}
+    fn send() -> std::io::Result<usize> {} fn send_to() -> std::io::Result<usize> {} fn recv() -> std::io::Result<usize> {}
+    fn recv_from() -> std::io::Result<(usize, std::net::SocketAddr)> {}
+}
+#[signatures] impl std::fs {
+    fn read_to_string() -> std::io::Result<String> {} fn read() -> std::io::Result<Vec<u8>> {} fn metadata() -> std::io::Result<std::fs::Metadata> {}
+    fn symlink_metadata() -> std::io::Result<std::fs::Metadata> {} fn read_link() -> std::io::Result<std::path::PathBuf> {}
+    fn canonicalize() -> std::io::Result<std::path::PathBuf> {} fn copy() -> std::io::Result<u64> {} fn write() -> std::io::Result<()> {}
+    fn create_dir() -> std::io::Result<()> {} fn create_dir_all() -> std::io::Result<()> {} fn remove_file() -> std::io::Result<()> {}
+    fn remove_dir() -> std::io::Result<()> {} fn remove_dir_all() -> std::io::Result<()> {} fn rename() -> std::io::Result<()> {}
+    fn hard_link() -> std::io::Result<()> {} fn set_permissions() -> std::io::Result<()> {}
+    fn read_dir() -> std::io::Result<impl Iterator<Item = std::io::Result<std::fs::DirEntry>>> {}
+}
+#[signatures] impl std::fs::OpenOptions {
+    fn read() -> &mut Self {} fn write() -> &mut Self {} fn append() -> &mut Self {} fn truncate() -> &mut Self {} fn create() -> &mut Self {}
+    fn create_new() -> &mut Self {} fn mode() -> &mut Self {} fn custom_flags() -> &mut Self {} #[same] fn open() -> std::io::Result<std::fs::File> {}
+}
+#[signatures] impl std::fs::File {
+    #[same] fn open() -> std::io::Result<Self> {} #[same] fn create() -> std::io::Result<Self> {} fn options() -> std::fs::OpenOptions {}
+    fn from_raw_fd() -> Self {} fn read() -> std::io::Result<usize> {} fn write() -> std::io::Result<usize> {}
+    fn read_to_end() -> std::io::Result<usize> {} fn read_to_string() -> std::io::Result<usize> {} fn read_exact() -> std::io::Result<()> {}
+    fn write_all() -> std::io::Result<()> {} fn flush() -> std::io::Result<()> {} fn try_clone() -> std::io::Result<Self> {}
+    fn metadata() -> std::io::Result<std::fs::Metadata> {} fn seek() -> std::io::Result<u64> {} fn sync_all() -> std::io::Result<()> {}
+    fn sync_data() -> std::io::Result<()> {} fn set_len() -> std::io::Result<()> {} #[acquire(exclusive)] fn lock() -> std::io::Result<()> {}
+    #[acquire(exclusive)] fn lock_exclusive() -> std::io::Result<()> {} #[acquire(shared)] fn lock_shared() -> std::io::Result<()> {}
+    #[unlocks] fn unlock() -> std::io::Result<()> {}
+}
+#[signatures] impl std::fs::Metadata {
+    fn modified() -> std::io::Result<std::time::SystemTime> {} fn created() -> std::io::Result<std::time::SystemTime> {}
+    fn accessed() -> std::io::Result<std::time::SystemTime> {} fn permissions() -> std::fs::Permissions {} fn file_type() -> std::fs::FileType {}
+}
+#[signatures] impl std::path::Path {
+    fn display() -> std::path::Display {} fn canonicalize() -> std::io::Result<std::path::PathBuf> {}
+    fn read_link() -> std::io::Result<std::path::PathBuf> {} fn as_os_str() -> &std::ffi::OsStr {} fn file_stem() -> Option<&std::ffi::OsStr> {}
+    fn is_absolute() -> bool {} fn is_relative() -> bool {} fn is_symlink() -> bool {} fn has_root() -> bool {} fn starts_with() -> bool {}
+    fn ends_with() -> bool {} fn strip_prefix() -> Result<&Self, std::path::StripPrefixError> {}
+    fn components() -> impl Iterator<Item = std::path::Component> {} fn ancestors() -> impl Iterator<Item = &Self> {}
+    fn with_extension() -> std::path::PathBuf {} fn with_file_name() -> std::path::PathBuf {} fn metadata() -> std::io::Result<std::fs::Metadata> {}
+    fn symlink_metadata() -> std::io::Result<std::fs::Metadata> {} fn try_exists() -> std::io::Result<bool> {}
+    fn read_dir() -> std::io::Result<impl Iterator<Item = std::io::Result<std::fs::DirEntry>>> {}
+}
+#[signatures] impl std::path::PathBuf { fn set_extension() -> bool {} fn pop() -> bool {} fn into_os_string() -> std::ffi::OsString {} }
+#[signatures] impl std::ffi::OsStr { fn to_str() -> Option<&str> {} fn to_string_lossy() -> std::borrow::Cow<str> {} }
+#[signatures] impl std::ffi::OsString { fn to_str() -> Option<&str> {} fn to_string_lossy() -> std::borrow::Cow<str> {} }
+#[signatures] impl std::ffi::CStr {
+    fn from_ptr() -> &Self {} fn to_str() -> Result<&str, std::str::Utf8Error> {} fn to_string_lossy() -> std::borrow::Cow<str> {}
+    fn to_bytes() -> &[u8] {}
+}
+#[signatures] impl std::ffi::CString { fn new() -> Result<Self, std::ffi::NulError> {} }
+#[signatures] impl<T> std::borrow::Cow<T> { fn into_owned() -> T {} }
+#[signatures] impl std::fmt::Formatter {
+    fn debug_struct() -> std::fmt::DebugStruct {} fn debug_tuple() -> std::fmt::DebugTuple {} fn debug_list() -> std::fmt::DebugList {}
+    fn debug_map() -> std::fmt::DebugMap {} fn write_str() -> std::fmt::Result {} fn write_fmt() -> std::fmt::Result {} fn pad() -> std::fmt::Result {}
+    fn alternate() -> bool {}
+}
+#[signatures] impl std::fmt::DebugStruct { fn field() -> &mut Self {} }
+#[signatures] impl std::fmt::DebugTuple { fn field() -> &mut Self {} }
+#[signatures] impl std::fmt::DebugList { fn entry() -> &mut Self {} fn entries() -> &mut Self {} }
+#[signatures] impl std::fmt::DebugMap { fn entry() -> &mut Self {} fn entries() -> &mut Self {} }
+#[signatures] impl std::env {
+    fn var() -> Result<String, std::env::VarError> {} fn var_os() -> Option<std::ffi::OsString> {}
+    fn current_dir() -> std::io::Result<std::path::PathBuf> {} fn current_exe() -> std::io::Result<std::path::PathBuf> {}
+    fn temp_dir() -> std::path::PathBuf {} fn home_dir() -> Option<std::path::PathBuf> {} fn args() -> impl Iterator<Item = String> {}
+    fn vars() -> impl Iterator<Item = (String, String)> {} fn split_paths() -> impl Iterator<Item = std::path::PathBuf> {}
+}
+#[signatures] impl std::io::BufReader { fn lines() -> impl Iterator<Item = std::io::Result<String>> {} fn read_line() -> std::io::Result<usize> {} }
+#[signatures] impl std::io::Error { fn raw_os_error() -> Option<i32> {} }
+#[signatures] impl std::ops::Range { fn contains() -> bool {} }
+#[signatures] impl std::net::SocketAddr { fn ip() -> std::net::IpAddr {} fn port() -> u16 {} }
+#[signatures] impl std::process::ExitStatus { fn code() -> Option<i32> {} fn success() -> bool {} }
+#[signatures] impl std::thread { fn available_parallelism() -> std::io::Result<std::num::NonZeroUsize> {} }
+#[signatures] impl std::mem::MaybeUninit { fn uninit() -> Self {} fn zeroed() -> Self {} }
+#[signatures] impl std::time::Duration {
+    fn min() -> Self {} fn max() -> Self {} fn saturating_mul() -> Self {} fn saturating_add() -> Self {} fn mul_f32() -> Self {}
+    fn checked_add() -> Option<Self> {} fn checked_mul() -> Option<Self> {} fn subsec_millis() -> u32 {} fn subsec_micros() -> u32 {}
+}
+#[signatures] impl std::sync::atomic::AtomicU8 {
+    fn load() -> u8 {} fn swap() -> u8 {} fn fetch_add() -> u8 {} fn fetch_sub() -> u8 {} fn fetch_or() -> u8 {} fn fetch_and() -> u8 {}
+    fn fetch_max() -> u8 {} fn fetch_min() -> u8 {} fn store() {} fn compare_exchange() -> Result<u8, u8> {}
+    fn compare_exchange_weak() -> Result<u8, u8> {}
+}
+#[signatures] impl std::sync::atomic::AtomicU16 {
+    fn load() -> u16 {} fn swap() -> u16 {} fn fetch_add() -> u16 {} fn fetch_sub() -> u16 {} fn fetch_or() -> u16 {} fn fetch_and() -> u16 {}
+    fn fetch_max() -> u16 {} fn fetch_min() -> u16 {} fn store() {} fn compare_exchange() -> Result<u16, u16> {}
+    fn compare_exchange_weak() -> Result<u16, u16> {}
+}
+#[signatures] impl std::sync::atomic::AtomicU32 {
+    fn load() -> u32 {} fn swap() -> u32 {} fn fetch_add() -> u32 {} fn fetch_sub() -> u32 {} fn fetch_or() -> u32 {} fn fetch_and() -> u32 {}
+    fn fetch_max() -> u32 {} fn fetch_min() -> u32 {} fn store() {} fn compare_exchange() -> Result<u32, u32> {}
+    fn compare_exchange_weak() -> Result<u32, u32> {}
+}
+#[signatures] impl std::sync::atomic::AtomicU64 {
+    fn load() -> u64 {} fn swap() -> u64 {} fn fetch_add() -> u64 {} fn fetch_sub() -> u64 {} fn fetch_or() -> u64 {} fn fetch_and() -> u64 {}
+    fn fetch_max() -> u64 {} fn fetch_min() -> u64 {} fn store() {} fn compare_exchange() -> Result<u64, u64> {}
+    fn compare_exchange_weak() -> Result<u64, u64> {}
+}
+#[signatures] impl std::sync::atomic::AtomicUsize {
+    fn load() -> usize {} fn swap() -> usize {} fn fetch_add() -> usize {} fn fetch_sub() -> usize {} fn fetch_or() -> usize {}
+    fn fetch_and() -> usize {} fn fetch_max() -> usize {} fn fetch_min() -> usize {} fn store() {} fn compare_exchange() -> Result<usize, usize> {}
+    fn compare_exchange_weak() -> Result<usize, usize> {}
+}
+#[signatures] impl std::sync::atomic::AtomicI32 {
+    fn load() -> i32 {} fn swap() -> i32 {} fn fetch_add() -> i32 {} fn fetch_sub() -> i32 {} fn fetch_or() -> i32 {} fn fetch_and() -> i32 {}
+    fn fetch_max() -> i32 {} fn fetch_min() -> i32 {} fn store() {} fn compare_exchange() -> Result<i32, i32> {}
+    fn compare_exchange_weak() -> Result<i32, i32> {}
+}
+#[signatures] impl std::sync::atomic::AtomicI64 {
+    fn load() -> i64 {} fn swap() -> i64 {} fn fetch_add() -> i64 {} fn fetch_sub() -> i64 {} fn fetch_or() -> i64 {} fn fetch_and() -> i64 {}
+    fn fetch_max() -> i64 {} fn fetch_min() -> i64 {} fn store() {} fn compare_exchange() -> Result<i64, i64> {}
+    fn compare_exchange_weak() -> Result<i64, i64> {}
+}
+#[signatures] impl std::sync::atomic::AtomicIsize {
+    fn load() -> isize {} fn swap() -> isize {} fn fetch_add() -> isize {} fn fetch_sub() -> isize {} fn fetch_or() -> isize {}
+    fn fetch_and() -> isize {} fn fetch_max() -> isize {} fn fetch_min() -> isize {} fn store() {} fn compare_exchange() -> Result<isize, isize> {}
+    fn compare_exchange_weak() -> Result<isize, isize> {}
+}
+#[signatures] impl std::mem { fn transmute<T, U>() -> U {} }

@@ -153,6 +153,7 @@ pub mod sync {
     }
     #[guard(task)] pub struct MutexGuard<T>;
     impl<T> MutexGuard<T> {
+        #[lock_of] pub fn mutex(guard: &MutexGuard<T>) -> &Mutex<T> {}
         #[same] #[yields] #[passive] pub fn map<U>(guard: MutexGuard<T>, f: impl FnOnce(&mut T) -> &mut U) -> MappedMutexGuard<U> {}
         #[same] #[yields] pub fn try_map<U>(guard: MutexGuard<T>, f: impl FnOnce(&mut T) -> Option<&mut U>) -> Result<MappedMutexGuard<U>, Self> {}
     }
@@ -165,6 +166,7 @@ pub mod sync {
     impl<T> Deref for MappedMutexGuard<T> { type Target = T; }
     #[guard(task)] pub struct OwnedMutexGuard<T>;
     impl<T> OwnedMutexGuard<T> {
+        #[lock_of] pub fn mutex(guard: &OwnedMutexGuard<T>) -> &std::sync::Arc<Mutex<T>> {}
         #[same] #[yields] #[passive] pub fn map<U>(guard: OwnedMutexGuard<T>, f: impl FnOnce(&mut T) -> &mut U) -> OwnedMappedMutexGuard<T, U> {}
         #[same] #[yields] pub fn try_map<U>(guard: OwnedMutexGuard<T>, f: impl FnOnce(&mut T) -> Option<&mut U>) -> Result<OwnedMappedMutexGuard<T, U>, Self> {}
     }
@@ -273,8 +275,8 @@ pub mod sync {
         #[passive] pub fn new() -> OnceCell<T> {} pub const fn const_new() -> OnceCell<T> {}
         #[same] pub fn get(&self) -> Option<&T> {}
         pub fn set(&self, value: T) -> Result<(), T> {}
-        #[same] pub async fn get_or_init<F>(&self, f: F) -> &T {}
-        #[same] pub async fn get_or_try_init<E, F>(&self, f: F) -> Result<&T, E> {}
+        #[same] pub async fn get_or_init<F: FnOnce() -> U, U>(&self, f: F) -> &T {}
+        #[same] pub async fn get_or_try_init<E, F: FnOnce() -> U, U>(&self, f: F) -> Result<&T, E> {}
         pub fn new_with(value: Option<T>) -> OnceCell<T> {} pub fn const_new_with(value: T) -> OnceCell<T> {}
         #[same] pub fn get_mut(&mut self) -> Option<&mut T> {}
         #[same] pub fn into_inner(self) -> Option<T> {}
@@ -352,3 +354,63 @@ pub mod sync {
         }
     }
 }
+
+#[signatures] impl tokio::process::Command {
+    fn arg() -> &mut Self {} fn args() -> &mut Self {} fn env() -> &mut Self {} fn envs() -> &mut Self {} fn env_remove() -> &mut Self {}
+    fn env_clear() -> &mut Self {} fn current_dir() -> &mut Self {} fn stdin() -> &mut Self {} fn stdout() -> &mut Self {} fn stderr() -> &mut Self {}
+    fn kill_on_drop() -> &mut Self {} async fn output() -> std::io::Result<std::process::Output> {}
+    async fn status() -> std::io::Result<std::process::ExitStatus> {} fn spawn() -> std::io::Result<tokio::process::Child> {}
+}
+#[signatures] impl tokio::process::Child {
+    async fn wait() -> std::io::Result<std::process::ExitStatus> {} fn try_wait() -> std::io::Result<Option<std::process::ExitStatus>> {}
+    async fn wait_with_output() -> std::io::Result<std::process::Output> {} async fn kill() -> std::io::Result<()> {}
+}
+#[signatures] impl tokio::fs::DirEntry {
+    fn path() -> std::path::PathBuf {} fn file_name() -> std::ffi::OsString {} async fn metadata() -> std::io::Result<std::fs::Metadata> {}
+    async fn file_type() -> std::io::Result<std::fs::FileType> {}
+}
+#[signatures] impl tokio::net::TcpListener {
+    async fn bind() -> std::io::Result<Self> {} async fn accept() -> std::io::Result<(tokio::net::TcpStream, std::net::SocketAddr)> {}
+    fn local_addr() -> std::io::Result<std::net::SocketAddr> {}
+}
+#[signatures] impl tokio::net::TcpStream {
+    async fn connect() -> std::io::Result<Self> {} fn local_addr() -> std::io::Result<std::net::SocketAddr> {}
+    fn peer_addr() -> std::io::Result<std::net::SocketAddr> {} async fn read() -> std::io::Result<usize> {}
+    async fn write() -> std::io::Result<usize> {} async fn read_to_end() -> std::io::Result<usize> {}
+    async fn read_to_string() -> std::io::Result<usize> {} async fn read_exact() -> std::io::Result<()> {}
+    async fn write_all() -> std::io::Result<()> {} async fn flush() -> std::io::Result<()> {}
+}
+#[signatures] impl tokio::net::UdpSocket {
+    async fn bind() -> std::io::Result<Self> {} async fn connect() -> std::io::Result<()> {}
+    fn local_addr() -> std::io::Result<std::net::SocketAddr> {} async fn send() -> std::io::Result<usize> {}
+    async fn send_to() -> std::io::Result<usize> {} async fn recv() -> std::io::Result<usize> {}
+    async fn recv_from() -> std::io::Result<(usize, std::net::SocketAddr)> {}
+}
+#[signatures] impl tokio::fs {
+    async fn read_to_string() -> std::io::Result<String> {} async fn read() -> std::io::Result<Vec<u8>> {}
+    async fn metadata() -> std::io::Result<std::fs::Metadata> {} async fn symlink_metadata() -> std::io::Result<std::fs::Metadata> {}
+    async fn read_link() -> std::io::Result<std::path::PathBuf> {} async fn canonicalize() -> std::io::Result<std::path::PathBuf> {}
+    async fn copy() -> std::io::Result<u64> {} async fn write() -> std::io::Result<()> {} async fn create_dir() -> std::io::Result<()> {}
+    async fn create_dir_all() -> std::io::Result<()> {} async fn remove_file() -> std::io::Result<()> {}
+    async fn remove_dir() -> std::io::Result<()> {} async fn remove_dir_all() -> std::io::Result<()> {} async fn rename() -> std::io::Result<()> {}
+    async fn hard_link() -> std::io::Result<()> {} async fn set_permissions() -> std::io::Result<()> {}
+    async fn try_exists() -> std::io::Result<bool> {} async fn read_dir() -> std::io::Result<tokio::fs::ReadDir> {}
+}
+#[signatures] impl tokio::fs::ReadDir { async fn next_entry() -> std::io::Result<Option<tokio::fs::DirEntry>> {} }
+#[signatures] impl tokio::fs::OpenOptions {
+    fn read() -> &mut Self {} fn write() -> &mut Self {} fn append() -> &mut Self {} fn truncate() -> &mut Self {} fn create() -> &mut Self {}
+    fn create_new() -> &mut Self {} fn mode() -> &mut Self {} fn custom_flags() -> &mut Self {} async fn open() -> std::io::Result<tokio::fs::File> {}
+}
+#[signatures] impl tokio::fs::File {
+    async fn open() -> std::io::Result<Self> {} async fn create() -> std::io::Result<Self> {} async fn read() -> std::io::Result<usize> {}
+    async fn write() -> std::io::Result<usize> {} async fn read_to_end() -> std::io::Result<usize> {}
+    async fn read_to_string() -> std::io::Result<usize> {} async fn read_exact() -> std::io::Result<()> {}
+    async fn write_all() -> std::io::Result<()> {} async fn flush() -> std::io::Result<()> {} async fn try_clone() -> std::io::Result<Self> {}
+    async fn metadata() -> std::io::Result<std::fs::Metadata> {} async fn seek() -> std::io::Result<u64> {}
+    async fn sync_all() -> std::io::Result<()> {} async fn sync_data() -> std::io::Result<()> {} async fn set_len() -> std::io::Result<()> {}
+}
+#[signatures] impl tokio::io::BufReader { fn lines() -> tokio::io::Lines {} }
+#[signatures] impl tokio::io::Lines { async fn next_line() -> std::io::Result<Option<String>> {} }
+#[signatures] impl tokio::io::ReadBuf { fn uninit() -> Self {} fn filled() -> &[u8] {} }
+#[signatures] impl tokio::signal::unix { fn signal() -> std::io::Result<tokio::signal::unix::Signal> {} }
+#[signatures] impl tokio::signal { async fn ctrl_c() -> std::io::Result<()> {} }

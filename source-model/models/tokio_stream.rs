@@ -14,3 +14,5 @@ pub mod wrappers {
     impl<T> futures::Stream for BroadcastStream<T> { type Item = Result<T, errors::BroadcastStreamRecvError>; }
     impl<T> futures::Stream for WatchStream<T> { type Item = T; }
 }
+
+#[signatures] impl tokio_stream { fn iter<I>(items: I) -> impl Stream<Item = <I as IntoIterator>::Item> {} }

@@ -67,23 +67,11 @@ declare_lint! {
 }
 
 /// I/O methods that keep their progress in their future.
-const TRANSFERS: [&str; 16] = [
-    "read_exact",
-    "read_i32",
-    "read_i64",
-    "read_line",
-    "read_to_string",
-    "read_u16",
-    "read_u16_le",
-    "read_u32",
-    "read_u32_le",
-    "read_u64",
-    "read_u64_le",
-    "write_all",
-    "write_u16",
-    "write_u32",
-    "write_u32_le",
-    "write_u64",
+const TRANSFERS: [&str; 4] = ["read_exact", "read_line", "read_to_string", "write_all"];
+
+/// The numbers that `read_u16`, `write_f64_le` and the like transfer in more than one byte.
+const WIDE_NUMBERS: [&str; 10] = [
+    "u16", "u32", "u64", "u128", "i16", "i32", "i64", "i128", "f32", "f64",
 ];
 
 /// A place that may drop a future before it is finished.
@@ -282,7 +270,8 @@ fn fills_own_buffer(node: Node<'_>) -> bool {
 
 /// Returns `true` for an async I/O call that is not cancel safe.
 fn transfers(node: Node<'_>) -> bool {
-    TRANSFERS.contains(&node.name()) && is_polled(node) && node.targets().is_empty()
+    let is_number = matches!(node.name().trim_end_matches("_le").split_once('_'), Some(("read" | "write", number)) if WIDE_NUMBERS.contains(&number));
+    (is_number || TRANSFERS.contains(&node.name())) && is_polled(node) && node.targets().is_empty()
 }
 
 /// Returns `true` if the result of `call` is polled as a future.

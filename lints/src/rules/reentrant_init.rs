@@ -47,7 +47,15 @@ declare_lint! {
 }
 
 /// The operations that run an initialiser, or wait for one that is running.
-const INITIALISES: [&str; 3] = ["call_once", "get_or_init", "get_or_try_init"];
+const INITIALISES: [&str; 7] = [
+    "call_once_force",
+    "wait",
+    "get_or_init_blocking",
+    "get_or_try_init_blocking",
+    "call_once",
+    "get_or_init",
+    "get_or_try_init",
+];
 
 /// A call on the way from an initialiser to the second use of its cell.
 type Hop<'t> = (&'t Body, &'t Point);

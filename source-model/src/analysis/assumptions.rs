@@ -3,6 +3,7 @@
 
 use crate::analysis::workspace::Workspace;
 use crate::body::facts::{Assumption, Call, ChainStep, Dispatch, Effect, PointKind};
+use crate::syntax::ir::INITIALISER;
 
 impl Workspace {
     /// Returns the assumption under which the lock acquisition `effect` happens, as a lower-case
@@ -23,6 +24,9 @@ impl Workspace {
         Some(match call.targets.as_slice() {
             [closure] if closure.part != 0 => {
                 format!("`{called}` runs the closure before it returns")
+            }
+            [_] if let Some(lazy) = called.strip_suffix(INITIALISER) => {
+                format!("this is the first use of `{lazy}`")
             }
             [_] => format!("the call of `{called}` runs `{callee}`"),
             all => format!(

@@ -2,6 +2,7 @@
 //! that are held at each point.
 
 pub(crate) mod callbacks;
+mod drops;
 pub(crate) mod held;
 pub(crate) mod known;
 pub(crate) mod marks;

@@ -104,7 +104,7 @@ impl Objects {
             }
         }
         for (op, _) in body.blocks.iter_mut().flat_map(|block| &mut block.ops) {
-            if let Op::Call { call, .. } = op {
+            if let Op::Call { call, .. } | Op::Inherit { call, .. } = op {
                 self.name_call(call);
             }
         }

@@ -54,7 +54,21 @@ pub struct Cause {
 /// The number of example locations stored for each cause.
 const N_EXAMPLES: usize = 3;
 
+/// The start of a reason that names a crate.
+const OF_LIBRARY: &str = "undeclared item of the crate ";
+
 impl Cause {
+    /// Returns the reason for a type or call that a library model of `krate` could supply.
+    pub(crate) fn of_library(krate: &str) -> &'static str {
+        Name::from([OF_LIBRARY, krate].concat()).as_str()
+    }
+
+    /// Returns the crate whose undeclared items are the reason, if there is one.
+    #[must_use]
+    pub fn library(&self) -> Option<&'static str> {
+        self.cause.strip_prefix(OF_LIBRARY)
+    }
+
     /// Groups source locations by cause, most frequent cause first. Each group's locations are
     /// sorted.
     pub(crate) fn grouped(mut places: Vec<(&'static str, Span)>) -> Vec<Cause> {

@@ -112,8 +112,14 @@ impl HasRange for RawBody {
 fn callees(body: &RawBody) -> Box<[BodyId]> {
     let glue = body.resources.iter().flat_map(Resource::glue);
     let mut callees: Vec<BodyId> = glue.map(|glue| BodyId::of(glue.function.0)).collect();
+    callees.extend(body.resources.iter().filter_map(|resource| match resource {
+        Resource::Deferred { closure, .. } => Some(*closure),
+        _ => None,
+    }));
     for (op, _) in body.blocks.iter().flat_map(|block| &block.ops) {
-        let Op::Call { call, .. } = op else { continue };
+        let (Op::Call { call, .. } | Op::Inherit { call, .. }) = op else {
+            continue;
+        };
         let passed = call
             .passed
             .iter()

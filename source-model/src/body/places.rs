@@ -62,18 +62,29 @@ pub(crate) fn guarded(mut place: Place) -> Place {
 /// Returns the type and place of a static of the workspace or a library model.
 pub(crate) fn static_of(index: &Index, id: u32) -> (Ty, Place) {
     let data = &index.statics[id as usize];
-    let path = AccessPath {
-        root: Root::Static(data.path),
-        projections: Vec::new(),
-    };
-    let ty = index.lower(&data.def.ty, &TypeScope::of_module(data.module));
     (
-        ty,
-        Place {
-            path: Some(path),
-            class: Some(LockClass::Static(data.path)),
-        },
+        index.lower(&data.def.ty, &TypeScope::of_module(data.module)),
+        static_named(data.path),
     )
+}
+
+/// Returns the place of the only object with this path.
+pub(crate) fn static_named(path: Name) -> Place {
+    Place {
+        path: Some(AccessPath {
+            root: Root::Static(path),
+            projections: Vec::new(),
+        }),
+        class: Some(LockClass::Static(path)),
+    }
+}
+
+/// Returns the place of the lock that a guard at `place` belongs to.
+pub(crate) fn unguarded(mut place: Place) -> Place {
+    if let Some(path) = &mut place.path {
+        path.projections.pop_if(|last| *last == Projection::Guarded);
+    }
+    place
 }
 
 /// Returns the place of an element of a collection.

@@ -31,13 +31,16 @@ pub(crate) const MODELS: &[(&str, &str)] = curated![
     std,
     actix_web,
     ahash,
+    anyhow,
     arc_swap,
     async_channel,
+    async_io,
     async_lock,
     async_std,
     atomic_refcell,
     axum,
     bb8,
+    chrono,
     crossbeam,
     crossbeam_channel,
     crossbeam_skiplist,
@@ -45,15 +48,21 @@ pub(crate) const MODELS: &[(&str, &str)] = curated![
     dashmap,
     deadpool,
     event_listener,
+    fd_lock,
     flume,
     futures,
     futures_channel,
     futures_core,
     futures_executor,
+    futures_lite,
     hashbrown,
+    heed,
+    http,
+    hyper,
     indexmap,
     interlock_sync,
     keepcalm,
+    kube,
     lazy_static,
     lock_api,
     loom,
@@ -62,10 +71,18 @@ pub(crate) const MODELS: &[(&str, &str)] = curated![
     once_cell,
     papaya,
     parking_lot,
+    pollster,
     quick_cache,
     r2d2,
+    ratatui,
     rayon,
+    redb,
+    reqwest,
+    rusqlite,
     rustc_hash,
+    scc,
+    scopeguard,
+    serde_json,
     shuttle,
     slab,
     sled,
@@ -73,14 +90,19 @@ pub(crate) const MODELS: &[(&str, &str)] = curated![
     smol,
     spin,
     sqlx,
+    tauri,
     thread_local,
+    threadpool,
     tokio,
     tokio_stream,
     tokio_util,
+    toml_edit,
     tonic,
     tower,
     tracing,
     triomphe,
+    url,
+    uuid,
 ];
 
 /// Returns the curated library model at this position of `MODELS`. It is parsed once per process.
@@ -189,17 +211,37 @@ pub(crate) const ALIASES: &[(&str, &str)] = &[
 /// manager or a cache's listener. The library models of these crates do not describe this
 /// behaviour.
 pub(crate) const CALLING_BACK: &[&str] = &[
+    "anyhow",
+    "async_io",
     "bb8",
+    "chrono",
     "deadpool",
+    "futures_lite",
+    "heed",
+    "http",
+    "hyper",
+    "kube",
     "moka",
     "quick_cache",
     "r2d2",
+    "ratatui",
+    "redb",
+    "reqwest",
+    "rusqlite",
+    "scc",
+    "scopeguard",
+    "serde_json",
     "sqlx",
+    "tauri",
+    "threadpool",
     "tokio_stream",
     "tokio_util",
+    "toml_edit",
     "tonic",
     "tower",
     "tracing",
+    "url",
+    "uuid",
 ];
 
 /// A user-written library model. It overrides both a curated one and the workspace's source code.
@@ -276,9 +318,34 @@ impl UserModel {
 
 /// The attributes that a library model may use.
 const ATTRIBUTES: &[&str] = &[
-    "lock", "guard", "handle", "hollow", "acquire", "spawn", "in_place", "bounded", "same",
-    "element", "put", "take", "clear", "forget", "drops", "becomes", "lazy", "version", "yields",
-    "replaces", "ends", "cyclic", "passive", "by_key",
+    "lock",
+    "guard",
+    "handle",
+    "hollow",
+    "acquire",
+    "spawn",
+    "in_place",
+    "bounded",
+    "same",
+    "element",
+    "put",
+    "take",
+    "clear",
+    "forget",
+    "drops",
+    "becomes",
+    "lazy",
+    "version",
+    "yields",
+    "replaces",
+    "ends",
+    "cyclic",
+    "passive",
+    "by_key",
+    "signatures",
+    "unlocks",
+    "lock_of",
+    "on_drop",
 ];
 /// The valid arguments of `#[lock(..)]`.
 const LOCK_WORDS: &[&str] = &[
@@ -303,7 +370,7 @@ const ACQUIRE_WORDS: &[&str] = &[
 ];
 
 /// The valid arguments of `#[becomes(..)]`.
-const MODE_WORDS: &[&str] = &["exclusive", "shared"];
+const MODE_WORDS: &[&str] = &["exclusive", "shared", "try", "upgradable"];
 
 /// Validates an attribute. Returns a description of the problem and, for an unrecognised word, that
 /// word and the valid ones.
@@ -420,7 +487,13 @@ pub(crate) struct FnModel {
     /// `#[drops]`: the values that the argument owns are dropped during the call.
     pub(crate) drops: bool,
     /// `#[becomes(..)]`: the guard that is passed in changes to this mode.
-    pub(crate) becomes: Option<Mode>,
+    pub(crate) becomes: Option<AcquireModel>,
+    /// `#[unlocks]`: the borrowed guard is released while the closure runs, or else the lock for good.
+    pub(crate) unlocks: bool,
+    /// `#[lock_of]`: the result is the lock of the guard that is passed in.
+    pub(crate) lock_of: bool,
+    /// `#[on_drop]`: the closure runs when the result is dropped.
+    pub(crate) on_drop: bool,
     /// `#[yields]`: the result is the return value of the closure passed as the last argument.
     pub(crate) yields: bool,
     /// `#[replaces]`: the receiver or first argument, and any other mutably borrowed argument,
@@ -535,7 +608,10 @@ impl FnModel {
             clear: find(attrs, "clear").is_some(),
             forget: find(attrs, "forget").is_some(),
             drops: find(attrs, "drops").is_some(),
-            becomes: find(attrs, "becomes").map(mode),
+            becomes: find(attrs, "becomes").map(acquire),
+            unlocks: find(attrs, "unlocks").is_some(),
+            lock_of: find(attrs, "lock_of").is_some(),
+            on_drop: find(attrs, "on_drop").is_some(),
             lazy: find(attrs, "lazy").is_some(),
             yields: find(attrs, "yields").is_some(),
             replaces: find(attrs, "replaces").is_some(),

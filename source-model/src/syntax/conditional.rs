@@ -58,6 +58,9 @@ pub(crate) fn in_block(block: &Block) -> Vec<(TextRange, CfgExpr)> {
     let stmts = blocks.flat_map(|block| &block.stmts);
     let mut found = Vec::from_iter(stmts.filter_map(|stmt| Some((stmt.range, stmt.cfg.clone()?))));
     for expr in walk::descendants(walk::in_block(block)) {
+        if let ExprKind::Cfg(predicate, _) = &expr.kind {
+            found.push((expr.range, CfgExpr::clone(predicate)));
+        }
         if let ExprKind::Match { arms, .. } = &expr.kind {
             let arms = arms.iter();
             found.extend(arms.filter_map(|arm| Some((arm.body.range, arm.cfg.clone()?))));

@@ -179,6 +179,9 @@ pub(crate) enum Visibility {
 /// The name of the item for an `include!`, which is lowered like a module with `#[path]`.
 pub(crate) const INCLUDE: &str = "include!";
 
+/// The end of the name of the function that follows a lazy static, and computes its value.
+pub(crate) const INITIALISER: &str = "::{initialiser}";
+
 /// The name of the item for a `compile_error!`, which is lowered like an empty `use`.
 pub(crate) const COMPILE_ERROR: &str = "compile_error!";
 
@@ -416,6 +419,8 @@ pub struct Param {
     pub pat: Pat,
     /// The declared type, or `Infer` for a closure parameter without one.
     pub ty: TypeRef,
+    /// `true` if a generic function only drops the argument, when it returns.
+    pub(crate) is_unused: bool,
 }
 
 /// A type as written.
@@ -742,6 +747,8 @@ pub enum ExprKind {
         /// The target type.
         ty: TypeRef,
     },
+    /// An argument, element or field value with a `cfg` attribute.
+    Cfg(Box<CfgExpr>, Box<Expr>),
     /// A literal.
     Literal(Literal),
     /// A macro call.

@@ -104,6 +104,7 @@ fn in_macro(args: &MacroArgs) -> Vec<&Expr> {
 pub(crate) fn operands(kind: &ExprKind) -> Vec<&Expr> {
     match kind {
         ExprKind::Field { base: one, .. }
+        | ExprKind::Cfg(_, one)
         | ExprKind::Await(one)
         | ExprKind::Try(one)
         | ExprKind::Ref(one)
@@ -216,5 +217,21 @@ pub(crate) fn conjuncts(cond: &Expr, holds: bool) -> Vec<(&Expr, bool)> {
             [conjuncts(left, holds), conjuncts(right, holds)].concat()
         }
         _ => vec![(cond, holds)],
+    }
+}
+
+/// Returns `true` if a block never names the parameter `pat`. Without an underscore, the compiler
+/// would warn of that, so the search is spared.
+pub(crate) fn is_unused(pat: &Pat, block: &Block) -> bool {
+    match pat {
+        Pat::Bind {
+            name, sub: None, ..
+        } => {
+            name.starts_with('_')
+                && descendants(in_block(block)).all(|expr| {
+                    expr.ident() != Some(*name) && !matches!(expr.kind, ExprKind::Macro(_))
+                })
+        }
+        other => matches!(other, Pat::Wild),
     }
 }

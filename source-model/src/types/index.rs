@@ -33,6 +33,7 @@ use crate::syntax::ir::{
     TypeRef, UseLeaf, Visibility,
 };
 use crate::types::drops::DropGlue;
+use crate::types::signatures::Signatures;
 pub(crate) use mentions::{Mentions, names_in};
 pub(crate) use well_known::WellKnown;
 
@@ -176,6 +177,8 @@ pub(crate) struct StaticData {
     pub(crate) path: Name,
     pub(crate) module: ModuleId,
     pub(crate) def: Arc<StaticDef>,
+    /// The function that the first use of a lazy static runs.
+    pub(crate) initialiser: Option<FnId>,
 }
 
 #[derive(Debug)]
@@ -293,6 +296,9 @@ pub(crate) struct Index {
     pub(crate) exposed: HashSet<FnId>,
     /// The `Drop` implementations that run when a value of each type is dropped.
     pub(crate) drops: DropGlue,
+    /// The names of the crates whose source is not read.
+    pub(crate) dependencies: HashSet<&'static str>,
+    pub(crate) signatures: Signatures,
     /// Memoized name resolutions. Enabled only once all names are defined.
     pub(crate) memo: Option<ResolveMemo>,
 }
@@ -356,6 +362,16 @@ impl Index {
                 || decode(idx + 1),
             );
         }
+        let used = sources
+            .project
+            .packages
+            .iter()
+            .flat_map(|package| &package.dependencies);
+        index.dependencies = used
+            .map(|used| used.crate_name.as_str())
+            .chain(["std"])
+            .filter(|name| index.crates_named(name).all(|krate| krate.is_model))
+            .collect();
         index.put_user_models_first();
 
         index.memo = Some(ResolveMemo::default());

@@ -470,6 +470,9 @@ impl Index {
 
     /// Returns the type of `value[key]` for a value of type `ty`.
     pub(crate) fn element(&self, ty: &Ty) -> Ty {
+        if let Some(element) = self.result_by_signature(ty.peeled(), "index") {
+            return element.peeled().clone();
+        }
         // The collection may be behind references and smart pointers.
         let behind = self.derefs(ty).filter(|at| !matches!(at, Ty::Ref(_)));
         let found = behind
@@ -507,6 +510,7 @@ impl Index {
             Ty::Ref(_) => None,
             Ty::Unknown(cause) => Some(Ty::Unknown(cause)),
             Ty::Slice(inner) => Some((**inner).clone()),
+            Ty::Outside(..) => self.item_of(&self.result_by_signature(ty, "into_iter")?),
             Ty::Dyn(bounds) | Ty::Param(_, bounds) => Some(
                 bounds
                     .iter()

@@ -9,6 +9,7 @@ pub(crate) mod infer;
 pub(crate) mod methods;
 pub(crate) mod primitives;
 pub(crate) mod resolve;
+pub(crate) mod signatures;
 pub(crate) mod type_args;
 pub(crate) mod unify;
 

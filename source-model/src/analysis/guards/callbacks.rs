@@ -264,7 +264,7 @@ impl Runnable {
             } if !polls => run_of(*body, call.span, callback.args.clone()),
             Runnable::Body {
                 poll: Some(body), ..
-            } if polls => run_of(*body, call.span, Vec::new()),
+            } if polls => run_of(*body, call.span, callback.args.clone()),
             Runnable::Future(future) if polls => RawCall {
                 span: call.span,
                 ..(**future).clone()

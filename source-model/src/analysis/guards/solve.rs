@@ -17,15 +17,11 @@ use crate::analysis::guards::returns::ReturnedGuard;
 use crate::analysis::preconditions::Feasible;
 use crate::analysis::summaries::{Returned, Summaries};
 use crate::base::ids::FnId;
-use crate::base::locks::{AccessPath, Acquisition, BodyId};
+use crate::base::locks::{Acquisition, BodyId};
 use crate::base::span::Span;
-use crate::body::facts::{BodyKind, ChainStep, Dispatch, Held, Point, PointKind, Spawn};
-use crate::body::flow::closures::run_of;
-use crate::body::flow::graph::{
-    Op, Place, RESULT, RawBody, RawCall, Resource, SlotId, reverse_postorder,
-};
+use crate::body::facts::{BodyKind, ChainStep, Held, Point, PointKind, Spawn};
+use crate::body::flow::graph::{Op, Place, RawBody, Resource, SlotId, reverse_postorder};
 use crate::body::flow::tuples::Part;
-use crate::body::flow::value_facts::Claim;
 use crate::syntax::ir::Name;
 use crate::types::drops::Glue;
 
@@ -47,6 +43,11 @@ pub(super) enum TrackedResource {
     },
     /// A future whose creator may have started its work, so that dropping it is not reported.
     Started,
+    /// A value whose drop runs a closure.
+    Deferred {
+        closure: BodyId,
+        made: Span,
+    },
     /// A lock that a suspended future holds or is queued for.
     Parked {
         acquisition: Arc<Acquisition>,
@@ -150,6 +151,7 @@ fn own_resources(body: &RawBody, summaries: &Summaries) -> Vec<TrackedResource> 
             Resource::Handle { .. } => TrackedResource::Handle {
                 resource: crate::base::ids::position(at),
             },
+            &Resource::Deferred { closure, made } => TrackedResource::Deferred { closure, made },
             Resource::Given { param } => TrackedResource::Given { param: *param },
             Resource::Value { glue, out_of, made } => {
                 let is_there =
@@ -237,7 +239,8 @@ impl Flow<'_> {
             Op::Call {
                 call,
                 result: Some(slot),
-            } => {
+            }
+            | Op::Inherit { call, slot } => {
                 for (resource, must, part) in self.returned_by(call, at) {
                     state.put(*slot, resource, must, part);
                 }
@@ -259,6 +262,7 @@ impl Flow<'_> {
             Op::Pack { slot, position } => {
                 state.change(*slot, |_, hold| hold.part = hold.part.within(*position))
             }
+            Op::Doubt { slot } => state.change(*slot, |_, hold| *hold = hold.unsure()),
             Op::Unpack { slot } => state.change(*slot, |_, hold| hold.part = hold.part.inner()),
             Op::HandBack { from, to, given } => self.move_arg_to_result(state, *from, *to, *given),
             Op::KeepOnlyGuards { slot } => state.keep(*slot, |resource| {
@@ -494,161 +498,15 @@ impl Flow<'_> {
         });
     }
 
-    fn spawned(&self, spawn: &Spawn) -> Spawn {
+    pub(super) fn spawned(&self, spawn: &Spawn) -> Spawn {
         Spawn {
             body: spawn.body.and_then(|body| self.summaries.run_by(body)),
             ..spawn.clone()
         }
     }
 
-    fn held(&self, state: &Owned, at: Span) -> Vec<Held> {
+    pub(super) fn held(&self, state: &Owned, at: Span) -> Vec<Held> {
         held::held(self.body, &self.tracked, state, at, None)
-    }
-
-    /// Records each guard that an expression acquires only to bind it to `_`. A guard acquired
-    /// earlier is skipped, because its critical section has already run.
-    fn note_discard(&self, state: &Owned, op: &Op, in_loop: bool, solved: &mut Solved) {
-        let Op::Discard { slot, calls } = op else {
-            return;
-        };
-        let is_temporary = self.body.slot_names[slot.0 as usize].is_none();
-        for (resource, must) in state.by(*slot).filter(|_| is_temporary) {
-            let TrackedResource::Guard {
-                acquisition, chain, ..
-            } = &self.tracked[resource as usize]
-            else {
-                continue;
-            };
-
-            let origin = chain.first().map_or(acquisition.span, |step| step.span);
-            if !calls.contains(&origin) {
-                continue;
-            }
-            let guard = Held {
-                acquisition: acquisition.clone(),
-                must,
-                variable: None,
-                chain: chain.clone(),
-                extended_by: None,
-                kept_by: None,
-                argument: None,
-                is_parked: false,
-            };
-            let kind = PointKind::GuardDiscarded(guard);
-            solved.points.push(Point {
-                span: origin,
-                kind,
-                held: self.held(state, origin),
-                in_loop,
-            });
-        }
-    }
-
-    /// Records the futures and handles that `op` drops, and those that it uses.
-    fn note_drop(
-        &self,
-        state: &Owned,
-        op: &Op,
-        in_loop: bool,
-        dropped: &mut BTreeMap<u32, Point>,
-        used: &mut BTreeSet<u32>,
-    ) {
-        match op {
-            Op::Use { slot } | Op::Consume { slot } => {
-                used.extend(state.by(*slot).map(|(resource, _)| resource))
-            }
-            Op::Move { from, to } | Op::MoveElement { from, to } | Op::Share { from, to, .. }
-                if *to == RESULT =>
-            {
-                used.extend(state.by(*from).map(|(resource, _)| resource))
-            }
-            Op::Drop { slot } => {
-                for (resource, must) in state.by(*slot).filter(|(_, must)| *must) {
-                    debug_assert!(must);
-                    if let Some(point) = self.drop_point(resource, *slot, in_loop) {
-                        dropped.entry(resource).or_insert(point);
-                    }
-                }
-            }
-            _ => {}
-        }
-    }
-
-    /// Adds calls of the `Drop` implementations that run when a slot goes out of scope or a place
-    /// is overwritten.
-    fn run_drops(
-        &self,
-        state: &Owned,
-        op: &Op,
-        known: &Known<'_>,
-        in_loop: bool,
-        solved: &mut Solved,
-    ) {
-        let is_empty = |place: &Option<Box<AccessPath>>| {
-            place
-                .as_ref()
-                .is_some_and(|place| known.claims(place).any(Claim::may_be_empty))
-        };
-
-        let gone: Vec<u32> = match op {
-            Op::Drop { slot } => state.by(*slot).map(|(resource, _)| resource).collect(),
-            Op::DropOld { resource, place } if !is_empty(place) => vec![*resource],
-            _ => return,
-        };
-
-        for resource in gone {
-            let TrackedResource::Value { glue, made, .. } = &self.tracked[resource as usize] else {
-                continue;
-            };
-            for glue in glue {
-                callbacks::push(
-                    solved,
-                    self.summaries,
-                    &drop_of(*glue, *made),
-                    self.held(state, *made),
-                    in_loop,
-                );
-            }
-        }
-    }
-
-    fn drop_point(&self, resource: u32, slot: SlotId, in_loop: bool) -> Option<Point> {
-        let (span, kind) = match &self.tracked[resource as usize] {
-            TrackedResource::Future { callee, made } => (
-                *made,
-                PointKind::FutureDropped {
-                    callee: callee.clone(),
-                    made: *made,
-                },
-            ),
-            TrackedResource::Handle { resource } => {
-                match &self.body.resources[*resource as usize] {
-                    Resource::Handle { spawn, spawned } => {
-                        let variable = self.body.slot_names[slot.0 as usize].clone();
-                        (
-                            *spawned,
-                            PointKind::HandleDropped {
-                                spawn: self.spawned(spawn),
-                                spawned: *spawned,
-                                variable,
-                            },
-                        )
-                    }
-                    _ => return None,
-                }
-            }
-            TrackedResource::Guard { .. }
-            | TrackedResource::Started
-            | TrackedResource::Parked { .. }
-            | TrackedResource::Given { .. }
-            | TrackedResource::Value { .. } => return None,
-        };
-        Some(Point {
-            span,
-            kind,
-            held: Vec::new(),
-            in_loop,
-        })
     }
 }
 
@@ -670,10 +528,4 @@ fn is_fallible(tracked: &TrackedResource) -> bool {
 /// Returns `true` if a cloned value stays alive through its clone.
 fn has_other_owner(tracked: &TrackedResource, is_shared: bool) -> bool {
     matches!(tracked, TrackedResource::Value { glue, .. } if is_shared || glue.iter().all(|glue| glue.shared))
-}
-
-fn drop_of(glue: Glue, made: Span) -> RawCall {
-    let mut call = run_of(BodyId::of(glue.function.0), made, Vec::new());
-    (call.name, call.dispatch) = ("drop".into(), Dispatch::Drop);
-    call
 }

@@ -5,10 +5,11 @@ use crate::base::ids::{FnId, TypeId};
 use crate::base::locks::{
     Acquisition, BodyId, Extent, LockClass, LockFamily, LockRef, Mode, Root, Wait,
 };
-use crate::base::span::{Span, TextRange};
+use crate::base::span::TextRange;
 use crate::body::facts::{BodyKind, Spawn, TaskOutput};
 use crate::body::flow::build::{Builder, Pending, Value};
 use crate::body::flow::calls::CallSite;
+use crate::body::flow::closures::call_of;
 use crate::body::flow::graph::{Op, Place, RawCall, Resource, Runnable, SlotId};
 use crate::project::library_models::{AcquireModel, GuardModel, TypeModel};
 use crate::types::Ty;
@@ -61,7 +62,11 @@ impl Builder<'_> {
                 self.track_future(slot, data.path, span, Vec::new());
                 slot
             });
+            let closures = values
+                .iter()
+                .filter_map(|value| call_of(&self.runnable(value)?, self.span(site.range)));
             return Value {
+                within: closures.map(Pending::Call).collect(),
                 pending,
                 owner,
                 ..Value::of(ty).at(place)
@@ -159,7 +164,11 @@ impl Builder<'_> {
             .self_ty
             .clone()
             .unwrap_or_else(|| values.first().map_or(Ty::Never, |value| value.ty.clone()));
-        let lock_ty = lock_ty.peeled().clone();
+        let lock_ty = match lock_ty.peeled() {
+            // A thread-local key acquires the cell in it.
+            key if data.is_model && !index.is_lock(key) && index.is_lock(&key.arg(0)) => key.arg(0),
+            lock => lock.clone(),
+        };
         let wrapped = model.wraps.map(|wrapped| Ty::Adt(wrapped.lock, [].into()));
         let of_library = wrapped.as_ref().unwrap_or(&lock_ty);
         let type_model = match of_library {
@@ -252,53 +261,6 @@ impl Builder<'_> {
             };
         }
         LockClass::Accessor(format!("{}::{name}", self.item).into())
-    }
-
-    /// Lowers an upgrade or downgrade of a guard to `mode`, and returns the temporary that owns the
-    /// new guard. The old guard is released. An upgrade waits for the other readers.
-    pub(super) fn convert_guard(
-        &mut self,
-        given: &Value,
-        mode: Mode,
-        span: Span,
-    ) -> Option<SlotId> {
-        let from = given.owner?;
-        let Resource::Guard {
-            acquisition,
-            fallible,
-        } = self.only_guard_in(from)?
-        else {
-            return None;
-        };
-        let changed = match mode {
-            Mode::Shared => Acquisition {
-                mode,
-                upgradable: false,
-                ..(*acquisition).clone()
-            },
-            Mode::Exclusive => Acquisition {
-                mode,
-                span,
-                wait: Wait::Thread,
-                upgradable: false,
-                ..(*acquisition).clone()
-            },
-        };
-
-        self.op(Op::Consume { slot: from });
-        let to = self.new_temporary();
-        let resource = self.new_resource(Resource::Guard {
-            acquisition: changed.into(),
-            fallible,
-        });
-        self.op(match mode {
-            Mode::Shared => Op::Make { resource, slot: to },
-            Mode::Exclusive => Op::Acquire {
-                resource,
-                slot: Some(to),
-            },
-        });
-        Some(to)
     }
 
     pub(super) fn spawn(

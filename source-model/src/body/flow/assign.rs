@@ -3,7 +3,7 @@
 use crate::base::locks::{AccessPath, Projection};
 use crate::base::span::TextRange;
 use crate::body::flow::build::{Builder, Local, Value};
-use crate::body::flow::exprs::position_name;
+use crate::body::flow::exprs::{merged, position_name};
 use crate::body::flow::graph::{Op, SlotId};
 use crate::body::flow::implicit::binary_methods;
 use crate::syntax::ir::{BinaryOp, Expr, ExprKind, Name};
@@ -74,8 +74,9 @@ impl Builder<'_> {
         self.store(value, slot);
     }
 
-    fn drop_slots(&mut self, value: &Value) {
+    pub(super) fn drop_slots(&mut self, value: &Value) {
         for slot in value.slots() {
+            self.state_mut().changed.push(slot);
             self.op(Op::Drop { slot });
         }
     }
@@ -89,6 +90,7 @@ impl Builder<'_> {
             return;
         }
 
+        let new = self.lift(new, self.state().scopes.len() - 1);
         self.drop_slots(&old.value);
         let slot = self.slot_for(name, &old, &new);
         if let Some(slot) = slot {
@@ -103,9 +105,7 @@ impl Builder<'_> {
         else {
             return;
         };
-        if local.value.ty.is_unknown() {
-            local.value.ty = new.ty;
-        }
+        local.value.ty = merged(local.value.ty.clone(), new.ty);
         // The variable refers to a different object from here on.
         local.value.place.path = None;
         local.value.place.class = new.place.class.or_else(|| local.value.place.class.take());
@@ -123,7 +123,12 @@ impl Builder<'_> {
     /// outer scope.
     fn slot_for(&mut self, name: &Name, old: &Local, new: &Value) -> Option<SlotId> {
         let known = old.value.slots().first().copied();
-        known.or_else(|| new.may_own().then(|| self.slot_in(old.scope, Some(*name))))
+        known.or_else(|| {
+            new.may_own().then(|| {
+                old.reserved
+                    .unwrap_or_else(|| self.slot_in(old.scope, Some(*name)))
+            })
+        })
     }
 
     /// Creates the ownership slot of a variable that is about to receive its first guard, future or
@@ -137,7 +142,9 @@ impl Builder<'_> {
         {
             return None;
         }
-        let slot = self.slot_in(local.scope, Some(name));
+        let slot = local
+            .reserved
+            .unwrap_or_else(|| self.slot_in(local.scope, Some(name)));
         let local = self
             .env
             .iter_mut()

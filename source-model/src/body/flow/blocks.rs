@@ -5,7 +5,7 @@ use rustc_hash::FxHashMap as HashMap;
 
 use crate::base::span::TextRange;
 use crate::body::facts::Construct;
-use crate::body::flow::build::{Builder, Value};
+use crate::body::flow::build::{Builder, Local, Value};
 use crate::body::flow::exprs::merged;
 use crate::body::flow::graph::{Moment, Op};
 use crate::body::typed::SyntaxPtr;
@@ -105,6 +105,25 @@ impl Builder<'_> {
         self.pop_scope();
     }
 
+    /// Prepares a new variable for a value that it receives later, or for a call of the function that
+    /// it names.
+    fn prepare_variable(&mut self, pat: &Pat, init: Option<&Expr>) {
+        let Pat::Bind { name, mutable, .. } = pat else {
+            return;
+        };
+        let Some(Local { value, .. }) = self.env.last().and_then(|scope| scope.get(name)) else {
+            return;
+        };
+        let is_open = init.is_none() || *mutable && value.ty.args().iter().any(Ty::is_unknown);
+        let function = init.and_then(Expr::path).filter(|path| {
+            !mutable && path.ident().is_none() && matches!(value.ty, Ty::Callable(_))
+        });
+        let reserved = (is_open && !value.may_own()).then(|| self.new_slot(Some(*name)));
+        if let Some(local) = self.env.last_mut().and_then(|scope| scope.get_mut(name)) {
+            (local.reserved, local.function) = (reserved, function.cloned().map(Box::new));
+        }
+    }
+
     fn let_statement(&mut self, binding: &LetStmt) {
         let LetStmt {
             pat,
@@ -115,7 +134,7 @@ impl Builder<'_> {
         let declared = self.index.lower(ty, &self.types);
         let Some(init) = init else {
             self.bind(pat, Value::of(declared));
-            return;
+            return self.prepare_variable(pat, None);
         };
 
         let block = self
@@ -134,7 +153,12 @@ impl Builder<'_> {
             _ => None,
         };
         let outer = std::mem::replace(&mut self.declared_result, call);
+        let n_captures = self.state().captures.len();
         let mut value = self.expr(init);
+        if matches!(pat, Pat::Wild) && is_place(init) && self.edition >= Edition::E2021 {
+            // A closure does not capture what it never reads.
+            self.state_mut().captures.truncate(n_captures);
+        }
         self.declared_result = outer;
         self.extendable = None;
         self.extend_to = None;
@@ -156,6 +180,7 @@ impl Builder<'_> {
                 self.set_flag(name, Some(init));
             }
             self.note_bound(pat, init);
+            self.prepare_variable(pat, Some(init));
             return;
         };
 

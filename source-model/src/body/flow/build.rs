@@ -25,7 +25,7 @@ use crate::body::flow::tally::Tally;
 use crate::body::flow::value_facts::Fact;
 use crate::body::notes::Noted;
 use crate::project::Edition;
-use crate::syntax::ir::Name;
+use crate::syntax::ir::{Name, PathRef};
 use crate::types::Ty;
 use crate::types::index::{FnData, Index};
 use crate::types::infer::TypeScope;
@@ -107,6 +107,10 @@ pub(crate) struct Local {
     pub(crate) flag: Option<u32>,
     /// `true` if earlier code awaits the variable's future through a reference.
     pub(crate) is_finished: bool,
+    /// The slot for what the variable receives later, which has its place in the drop order.
+    pub(crate) reserved: Option<SlotId>,
+    /// The function that the variable names.
+    pub(crate) function: Option<Box<PathRef>>,
 }
 
 /// A drop scope: variables and temporaries that are dropped together, in reverse order.
@@ -146,15 +150,7 @@ pub(crate) struct Capture {
 
 impl Capture {
     fn of(((body, slot), own): ((BodyId, SlotId), SlotId), blocks: &[BasicBlock]) -> Capture {
-        let moves = |op: &Op| match op {
-            Op::Move { from, .. } => *from == own,
-            Op::Consume { slot } => *slot == own,
-            _ => false,
-        };
-        let moves_out = blocks
-            .iter()
-            .flat_map(|block| &block.ops)
-            .any(|(op, _)| moves(op));
+        let moves_out = is_moved_out(own, blocks);
         Capture {
             body,
             slot,
@@ -162,6 +158,13 @@ impl Capture {
             moves_out,
         }
     }
+}
+
+/// Returns `true` if any operation takes the content away from `own`.
+pub(super) fn is_moved_out(own: SlotId, blocks: &[BasicBlock]) -> bool {
+    blocks.iter().flat_map(|block| &block.ops).any(
+        |(op, _)| matches!(op, Op::Move { from: slot, .. } | Op::Consume { slot } if *slot == own),
+    )
 }
 
 /// The state of one function, closure or async block while its control-flow graph is built.
@@ -191,6 +194,10 @@ pub(crate) struct State {
     /// The variables and temporaries whose id also stands for one of their fields, because the
     /// field is not tracked separately.
     pub(crate) with_fields: Vec<SlotId>,
+    /// The slots whose content was replaced or taken.
+    pub(crate) changed: Vec<SlotId>,
+    /// The slots that are never dropped.
+    pub(crate) forgotten: Vec<SlotId>,
     /// `true` for a `move` closure or `async move` block.
     pub(crate) takes: bool,
     /// `true` if the body calls a macro that was not expanded, and so may have any effect.
@@ -233,6 +240,8 @@ pub(crate) struct Builder<'a> {
     pub(crate) bound: BTreeSet<BodyId>,
     /// Guards that were moved into closures and async blocks.
     pub(crate) moved_in: Vec<MovedIn>,
+    /// The slot of each closure parameter with a guard that the closure moves, by its position.
+    pub(crate) moved_params: HashMap<(BodyId, usize), SlotId>,
     /// The object under construction, if the current closure both builds it and receives a pointer
     /// to it, as in `Arc::new_cyclic`.
     pub(crate) building: Option<CyclicObject>,
@@ -251,7 +260,7 @@ pub(crate) struct Builder<'a> {
     pub(crate) own_future: Option<(Ty, Resource)>,
     /// The range of the method call that initialises the current `let`, and the declared type.
     pub(crate) declared_result: Option<(TextRange, Ty)>,
-    /// The ranges of the method calls whose results do not outlive the statements being lowered.
+    /// The ranges of the calls whose results do not outlive the statements being lowered.
     pub(crate) short_lived: Vec<TextRange>,
     /// The typed body to fill, if one is asked for.
     pub(crate) inference: Option<Inference>,
@@ -282,6 +291,7 @@ impl<'a> Builder<'a> {
             once: BTreeSet::new(),
             bound: BTreeSet::new(),
             moved_in: Vec::new(),
+            moved_params: HashMap::default(),
             building: None,
             yielded: HashMap::default(),
             conditions: HashMap::default(),
@@ -307,6 +317,8 @@ impl<'a> Builder<'a> {
         self.states.push(State {
             id,
             with_fields: Vec::new(),
+            changed: Vec::new(),
+            forgotten: Vec::new(),
             kind,
             span,
             blocks: vec![BasicBlock::default(), BasicBlock::default()],
@@ -544,6 +556,8 @@ impl<'a> Builder<'a> {
                 scope,
                 flag: None,
                 is_finished: false,
+                reserved: None,
+                function: None,
             },
         );
     }

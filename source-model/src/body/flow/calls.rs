@@ -7,17 +7,19 @@ use crate::base::locks::LockClass;
 use crate::base::span::{Span, TextRange};
 use crate::body::accessors::dereferenced;
 use crate::body::facts::{Construct, Dispatch};
+use crate::body::flow::blocks::is_place;
 use crate::body::flow::build::{Builder, Pending, Value};
 use crate::body::flow::callee::Callee;
 use crate::body::flow::closures::{run_of, run_through};
 use crate::body::flow::graph::{Op, Place, RawCall, Runnable};
-use crate::body::flow::implicit::DISPLAY;
+use crate::body::flow::undeclared::dbgc;
 use crate::body::flow::value_facts::Given;
 use crate::body::places::element_of;
-use crate::body::typed::Called;
+use crate::body::typed::{Called, SyntaxPtr};
 use crate::syntax::ir::{Expr, ExprKind, Name, TypeRef};
+use crate::types::index::Owner;
 use crate::types::methods::MethodMatch;
-use crate::types::{Bound, CallableTy, Ty};
+use crate::types::{CallableTy, Ty};
 
 use std::sync::Arc;
 
@@ -96,10 +98,17 @@ impl Builder<'_> {
             self.tally_receiver(&receiver, *method, range, found.as_ref());
         }
         let Some(found) = found else {
-            return self.unmodelled_method(receiver, method, range, args, extend_to);
+            return self.unmodelled_method(
+                (receiver_expr, receiver),
+                method,
+                range,
+                (turbofish, args),
+                extend_to,
+            );
         };
 
-        let by_value = self.takes_self(&found);
+        let by_value =
+            self.takes_self(&found) || self.gives_up_guards(&found, &receiver, receiver_expr);
         if !by_value {
             self.lend(&receiver);
         }
@@ -157,6 +166,18 @@ impl Builder<'_> {
                 .is_some_and(|param| !param.by_ref)
     }
 
+    /// Returns `true` if the guards of a borrowed receiver go to the result: an iterator's to the item
+    /// that `next` or `find` returns, and a vector's to its iterator.
+    fn gives_up_guards(&self, found: &MethodMatch, receiver: &Value, written: &Expr) -> bool {
+        let data = self.index.fn_data(found.function);
+        let takes_item = data.owner == Owner::Trait(self.index.well_known.iterator)
+            && data.model.same
+            && !is_place(written);
+        receiver.may_own()
+            && (takes_item || data.name == "into_iter")
+            && self.carries_guard(&self.index.iterated(&receiver.ty))
+    }
+
     fn tally_receiver(
         &mut self,
         receiver: &Value,
@@ -205,7 +226,7 @@ impl Builder<'_> {
 
     /// Returns the type that declares the method or, if no method was found, the receiver's final
     /// `Deref` target.
-    fn pointee(&self, receiver: &Ty, found: Option<&MethodMatch>) -> Ty {
+    pub(super) fn pointee(&self, receiver: &Ty, found: Option<&MethodMatch>) -> Ty {
         if let Some(found) = found {
             return found.self_ty.peeled().clone();
         }
@@ -216,130 +237,9 @@ impl Builder<'_> {
             .unwrap_or_else(|| receiver.clone())
     }
 
-    /// Lowers a call of a method that neither the workspace nor a library description declares.
-    fn unmodelled_method(
-        &mut self,
-        receiver: Value,
-        method: &Name,
-        range: TextRange,
-        args: &[Expr],
-        extend_to: Option<usize>,
-    ) -> Value {
-        let values: Vec<Value> = args
-            .iter()
-            .map(|arg| self.external_argument(arg, range))
-            .collect();
-        let places = std::iter::once(&receiver)
-            .chain(&values)
-            .map(|value| value.place.clone())
-            .collect();
-        let chain = self.drive_if_consuming(&receiver, method, range);
-        let path = self.outside_path(&receiver.ty, method);
-        let escaping_args = self.escaping_args(method, &values);
-        self.note_call(range, *method, path, places, escaping_args);
-        if !values.is_empty() && !self.is_kept_adapter(&receiver, method, range) {
-            self.run_borrowing_closures(*method, path.ok(), &values, range);
-        }
-        if method == "to_string" {
-            self.show(DISPLAY, &receiver, range);
-        }
-
-        self.extend_to = extend_to;
-        let value = self.universal_method(&receiver, method);
-        self.extend_to = None;
-        if value.owner.is_none() {
-            self.lend(&receiver);
-        }
-
-        // A method that only wraps a future has already passed that future's work on to `value`.
-        let own = value.pending.is_none().then_some(&receiver);
-        let within = self.combined(method, own, &values);
-        self.put_into(&receiver.place, method, &values);
-        let chain = if value.chain.is_empty() {
-            chain
-        } else {
-            value.chain
-        };
-        Value {
-            chain,
-            within: if within.is_empty() {
-                value.within
-            } else {
-                within
-            },
-            ..value
-        }
-    }
-
-    /// Lowers an argument of an unknown function, which is assumed to consume it.
-    fn external_argument(&mut self, arg: &Expr, range: TextRange) -> Value {
-        let value = self.operand(arg, Construct::Argument, range);
-        self.consume(&value);
-        value
-    }
-
-    /// Returns the result of a widespread method such as `clone` or `len`, judged by its name
-    /// alone.
-    fn universal_method(&mut self, receiver: &Value, method: &str) -> Value {
-        let peeled = receiver.ty.peeled().clone();
-        match method {
-            // Guards are not `Clone`, so this clones the guarded data.
-            "clone" | "to_owned" if self.is_bare_guard(&peeled) => {
-                let guarded = self
-                    .index
-                    .deref_step(&peeled)
-                    .unwrap_or(Ty::Unknown("what a guard leads to"));
-                Value::of(guarded).at(receiver.place.clone())
-            }
-            "clone" | "to_owned" if self.contains_cell(&peeled) => Value::of(peeled),
-            "clone" | "to_owned" | "by_ref" | "borrow" | "as_ref" | "as_mut" | "borrow_mut"
-            | "deref" | "into_iter" => Value::of(peeled).at(receiver.place.clone()),
-            // Generated by `pin_project`: the result has the fields of the pinned value.
-            "project" | "project_ref" => {
-                let target = self.index.deref_step(&peeled).unwrap_or(peeled);
-                Value::of(Ty::reference(target)).at(receiver.place.clone())
-            }
-            // rayon's parallel iterators run their closures concurrently on several threads.
-            "par_iter" | "par_iter_mut" | "into_par_iter" | "par_bridge" | "par_chunks"
-            | "par_drain" => self.in_parallel(receiver),
-            "to_string" => Value::of(self.index.string()),
-            "len" | "eq" | "ne" | "cmp" | "partial_cmp" | "is_empty" | "hash"
-                if !peeled.is_unknown() =>
-            {
-                Value::of(Ty::Scalar)
-            }
-            // Extension methods that add context to an error or wrap a future keep the receiver's
-            // type and resources.
-            "context" | "with_context" | "wrap_err" | "wrap_err_with" | "boxed" | "fuse"
-            | "in_current_span" | "instrument" | "with_subscriber" => receiver.clone(),
-            _ if matches!(peeled, Ty::Scalar) => Value::of(Ty::Scalar),
-            _ => match peeled {
-                Ty::Unknown(cause) => Value::of(Ty::Unknown(cause)),
-                Ty::Outside(..) => Value::unknown("result of an outside method"),
-                _ => Value::unknown("result of an unknown method"),
-            },
-        }
-    }
-
-    /// Returns the path of an undeclared method on a known type, or the reason why no path is
-    /// known.
-    fn outside_path(&self, receiver: &Ty, method: &str) -> Result<Name, &'static str> {
-        Ok(match receiver.peeled() {
-            Ty::Unknown(cause) => return Err(cause),
-            Ty::Outside(path, _) => format!("{path}::{method}").into(),
-            Ty::Adt(ty, _) => format!("{}::{method}", self.index.type_data(*ty).path).into(),
-            Ty::Param(..) | Ty::Dyn(_) if universal(method) => method.into(),
-            Ty::Param(_, bounds) | Ty::Dyn(bounds) => {
-                let path = outside_bound(bounds).ok_or("method that no bound declares")?;
-                format!("{path}::{method}").into()
-            }
-            _ => method.into(),
-        })
-    }
-
     /// Emits a call of an external function if `path` is `Ok`, or of an unknown function with the
     /// cause in `Err`.
-    fn note_call(
+    pub(super) fn note_call(
         &mut self,
         range: TextRange,
         name: Name,
@@ -400,18 +300,14 @@ impl Builder<'_> {
         extend_to: Option<usize>,
     ) -> Value {
         let extendable = self.extendable.take();
-        let ExprKind::Path(path) = &callee.kind else {
-            let value = self.expr(callee);
-            let field = match &callee.kind {
-                ExprKind::Field { name, .. } => Some(name),
-                _ => None,
-            };
-            return self.call_value(range, &value, args, field, extend_to);
+        let local = callee.ident().and_then(|name| self.peek(&name));
+        let path = match &local {
+            Some(local) => local.function.as_deref().filter(|_| !self.is_proving()),
+            None => callee.path(),
         };
-        if path.ident().is_some() && self.peek(&path.segments[0].name).is_some() {
-            let value = self.expr(callee);
-            return self.call_value(range, &value, args, Some(&path.segments[0].name), extend_to);
-        }
+        let Some(path) = path else {
+            return self.call_value(range, callee, args, extend_to);
+        };
 
         let turbofish = path.args();
         let name = path.name();
@@ -441,28 +337,31 @@ impl Builder<'_> {
                 ..site(function, self_ty)
             }),
             Callee::Constructor(ty, variant) => {
-                let values = self.fields_given(args, extendable);
+                let values = self.elements(args, extendable);
                 let value = self.construct(range, (ty, variant), &values, extend_to);
                 self.made(value, range)
             }
             Callee::Outside(path) => {
-                self.outside_call(name_range, name.clone(), Ok(path), args, extendable)
+                self.outside_call(name_range, name, Ok(path), (turbofish, args), extendable)
             }
             Callee::Made(ty) => {
-                let made = self.outside_call(
-                    name_range,
-                    name.clone(),
-                    Ok(self.index.show(&ty).into()),
-                    args,
-                    None,
-                );
-                Value { ty, ..made }
+                let path = self.index.show(&ty).into();
+                let made = self.outside_call(name_range, name, Ok(path), (turbofish, args), None);
+                if made.ty.is_unknown() {
+                    Value { ty, ..made }
+                } else {
+                    made
+                }
             }
             Callee::Unknown => self.outside_call(
                 name_range,
-                name.clone(),
-                Err("function that is not found"),
-                args,
+                name,
+                Err(dbgc(
+                    "function that is not found",
+                    &crate::base::names::joined(&crate::types::segment_names(path)),
+                    "",
+                )),
+                (turbofish, args),
                 extendable,
             ),
         }
@@ -472,18 +371,32 @@ impl Builder<'_> {
     fn call_value(
         &mut self,
         range: TextRange,
-        callee: &Value,
+        callee: &Expr,
         args: &[Expr],
-        name: Option<&Name>,
         extend_to: Option<usize>,
     ) -> Value {
+        let name = match &callee.kind {
+            ExprKind::Field { name, .. } => Some(*name),
+            _ => callee.ident(),
+        };
+        let (callee, values) = &self.callee_and_arguments(callee, args, range);
         self.record(|call| call.callee = Some(Called::Value));
         let callable = self.callable(&callee.ty);
-        let values: Vec<Value> = args
-            .iter()
-            .map(|arg| self.operand(arg, Construct::Argument, range))
-            .collect();
-        values.iter().for_each(|value| self.consume(value));
+        let mut kept = Vec::new();
+        for (at, value) in values.iter().enumerate() {
+            let closure = callable.as_ref().filter(|closure| {
+                closure
+                    .params
+                    .get(at)
+                    .is_some_and(|ty| self.carries_guard(ty))
+                    && closure.body.is_some_and(|body| body.part > 0)
+            });
+            if closure.is_some_and(|closure| !self.pass_to_closure(value, closure, at)) {
+                kept.push(value);
+            } else {
+                self.consume(value);
+            }
+        }
         let places: Vec<Place> = values.iter().map(|value| value.place.clone()).collect();
 
         let Some(callable) = callable else {
@@ -491,7 +404,7 @@ impl Builder<'_> {
                 .unwrap_or("call of a value that is not known to be a function");
             self.note_call(
                 range,
-                name.copied().unwrap_or_default(),
+                name.unwrap_or_default(),
                 Err(cause),
                 places,
                 Vec::new(),
@@ -510,9 +423,10 @@ impl Builder<'_> {
             (Some(body), _) => run_of(body, span, places),
             (None, Some(through)) => run_through(through, span, places),
             (None, None) => {
+                self.drive(callee.chain.clone(), span);
                 self.note_call(
                     range,
-                    name.copied().unwrap_or_default(),
+                    name.unwrap_or_default(),
                     Err(CAUSE_PASSED_IN),
                     places,
                     Vec::new(),
@@ -520,29 +434,38 @@ impl Builder<'_> {
                 return Value::of(callable.ret.clone());
             }
         };
-        call.name = name.cloned().unwrap_or_else(|| "closure".into());
-        call.passed = self.passed(&values);
+        call.name = name.unwrap_or_else(|| "closure".into());
+        call.passed = self.passed(values);
         self.count(call.dispatch, span, CAUSE_PASSED_IN);
 
         let polled = Pending::Call(RawCall {
             through: self.through(callee, true),
             ..call.clone()
         });
-        let is_future = call.through.is_some() && matches!(callable.ret, Ty::Future(_));
+        let is_async_closure =
+            callable.body.is_some() && self.future_in(&callable.ret) == callable.body;
+        let is_future =
+            is_async_closure || call.through.is_some() && matches!(callable.ret, Ty::Future(_));
         self.consume_if_once(callee);
         let owner = self.owns(&callable.ret).then(|| {
             self.extend_to = extend_to;
             self.new_temporary()
         });
         let (name, targets) = (call.name, call.targets.clone());
-        self.op(Op::Call {
-            call: Box::new(call),
-            result: owner.filter(|_| !is_future),
-        });
+        if !is_async_closure {
+            self.op(Op::Call {
+                call: Box::new(call),
+                result: owner.filter(|_| !is_future),
+            });
+        }
+        for value in kept {
+            match owner.filter(|_| self.may_flow_to_result(value, &callable.ret)) {
+                Some(slot) => self.move_to(value, slot),
+                None => self.consume(value),
+            }
+        }
         if let Some(slot) = owner.filter(|_| is_future || self.is_plain_future(&callable.ret)) {
-            let is_async_closure =
-                callable.body.is_some() && self.future_in(&callable.ret) == callable.body;
-            if is_future || is_async_closure {
+            if is_future {
                 self.track_future(slot, name, span, Vec::new());
             } else if !targets.is_empty() {
                 self.track_future(slot, name, span, targets);
@@ -555,45 +478,38 @@ impl Builder<'_> {
         }
     }
 
+    /// Lowers the operands of a call of a value. A closure that is called at once gets the types of its
+    /// parameters from the arguments.
+    fn callee_and_arguments(
+        &mut self,
+        callee: &Expr,
+        args: &[Expr],
+        range: TextRange,
+    ) -> (Value, Vec<Value>) {
+        let lower =
+            |builder: &mut Self, arg: &Expr| builder.operand(arg, Construct::Argument, range);
+        let ExprKind::Closure(def) = &callee.kind else {
+            return (self.expr(callee), self.each_compiled(args, lower));
+        };
+        let values = self.each_compiled(args, lower);
+        let expected = CallableTy {
+            params: values.iter().map(|value| value.ty.clone()).collect(),
+            ret: Ty::Never,
+            body: None,
+        };
+        (
+            self.evaluate(SyntaxPtr::Expr(callee), |builder| {
+                builder.closure(def, Some(&expected), &Place::default())
+            }),
+            values,
+        )
+    }
+
     pub(super) fn callable(&self, ty: &Ty) -> Option<Arc<CallableTy>> {
         self.index.derefs(ty).find_map(|at| match at {
             Ty::Callable(callable) => Some(callable),
             _ => None,
         })
-    }
-
-    /// Lowers a call of a function whose declaration is unknown. The arguments are evaluated, but
-    /// the function's effects are unknown.
-    fn outside_call(
-        &mut self,
-        range: TextRange,
-        name: Name,
-        path: Result<Name, &'static str>,
-        args: &[Expr],
-        extendable: Option<usize>,
-    ) -> Value {
-        let lower = |arg| {
-            self.extendable = extendable;
-            self.external_argument(arg, range)
-        };
-        let values: Vec<Value> = args.iter().map(lower).collect();
-        let cause = path.err().unwrap_or("result of an outside function");
-        let escaping_args = self.escaping_args(&name, &values);
-        self.note_call(
-            range,
-            name,
-            path,
-            values.iter().map(|value| value.place.clone()).collect(),
-            escaping_args,
-        );
-
-        self.run_borrowing_closures(name, path.ok(), &values, range);
-
-        let within = self.combined(&name, None, &values);
-        Value {
-            within,
-            ..Value::unknown(cause)
-        }
     }
 
     /// Returns the item value of a `for` loop over `value`. Iterating a concurrent map by reference
@@ -643,22 +559,6 @@ impl Builder<'_> {
 
 fn same_head(a: &Ty, b: &Ty) -> bool {
     matches!((a, b), (Ty::Adt(a, _), Ty::Adt(b, _)) if a == b)
-}
-
-fn universal(method: &str) -> bool {
-    matches!(
-        method,
-        "clone" | "to_string" | "to_owned" | "eq" | "cmp" | "hash" | "into" | "fmt"
-    )
-}
-
-/// Returns the path of the first bound whose trait has no known declaration. The methods of such a
-/// trait count as external.
-fn outside_bound(bounds: &[Bound]) -> Option<&Name> {
-    bounds
-        .iter()
-        .find(|bound| bound.of_trait.is_none())
-        .map(|bound| &bound.path)
 }
 
 fn unknown_cause(ty: &Ty) -> Option<&'static str> {

@@ -6,16 +6,30 @@ use std::collections::BTreeSet;
 use crate::base::ids::position;
 use crate::base::locks::BodyId;
 use crate::body::flow::build::{Builder, Capture, Pending, Value};
-use crate::body::flow::graph::{Op, Resource, SlotId};
-use crate::types::Ty;
+use crate::body::flow::graph::{Op, RawCall, Resource, SlotId};
+use crate::types::{CallableTy, Ty};
 
-/// A guard that was moved into a closure or async block.
+/// A value that was moved into a closure or async block, as a capture or an argument.
 #[derive(Debug)]
 pub(crate) struct MovedIn {
     into: BodyId,
-    /// The id of the variable that owns the guard inside the closure or async block.
+    /// The id of the variable that owns the value inside the closure or async block.
     slot: SlotId,
-    guard: Resource,
+    from: BodyId,
+    origins: Origins,
+    /// `true` if the code of `into` holds the guards, and not the owner of the closure.
+    is_held: bool,
+}
+
+/// The operations of a body from which a slot may have its guards.
+#[derive(Clone, Debug)]
+struct Origins {
+    /// The slots that the guards may have passed through.
+    slots: BTreeSet<SlotId>,
+    guards: Vec<Resource>,
+    calls: Vec<RawCall>,
+    /// `true` if a guard may have been taken out or replaced on the way.
+    is_doubtful: bool,
 }
 
 impl Builder<'_> {
@@ -32,12 +46,7 @@ impl Builder<'_> {
             let slot = self.captured(capture.body, capture.slot);
             self.op(Op::Use { slot });
             if is_move || capture.moves_out {
-                let guard = self.only_guard_in(slot);
-                self.moved_in.extend(guard.map(|guard| MovedIn {
-                    into,
-                    slot: capture.own,
-                    guard,
-                }));
+                self.move_in(slot, into, capture.own);
                 moved.push(slot);
             }
         }
@@ -56,64 +65,172 @@ impl Builder<'_> {
         Some(owner)
     }
 
-    /// Returns the guard that `slot` owns. Returns `None` unless the slot has received exactly one
-    /// tracked value so far, and that value is a guard.
+    /// Returns the guard that `slot` owns, if it has received exactly one so far.
     pub(super) fn only_guard_in(&self, slot: SlotId) -> Option<Resource> {
+        let mut guards = self.origins(slot).guards;
+        guards.pop().filter(|_| guards.is_empty())
+    }
+
+    fn origins(&self, slot: SlotId) -> Origins {
+        let state = self.state();
         let ops = || {
-            self.state()
+            state
                 .blocks
                 .iter()
                 .flat_map(|block| &block.ops)
                 .map(|(op, _)| op)
         };
-
-        let mut slots = BTreeSet::from([slot]);
-        loop {
-            let sources = ops().filter_map(|op| match op {
-                Op::Move { from, to } if slots.contains(to) => Some(*from),
-                _ => None,
-            });
-            let more: Vec<SlotId> = sources.filter(|from| !slots.contains(from)).collect();
-            if more.is_empty() {
-                break;
+        let (mut slots, mut n_before) = (BTreeSet::from([slot]), 0);
+        let mut is_doubtful = false;
+        while slots.len() > n_before {
+            n_before = slots.len();
+            for op in ops().rev() {
+                if let Op::Move { from, to }
+                | Op::MoveElement { from, to }
+                | Op::HandBack { from, to, .. }
+                | Op::Share { from, to, .. } = op
+                    && slots.contains(to)
+                {
+                    slots.insert(*from);
+                    is_doubtful |= !matches!(op, Op::Move { .. });
+                }
             }
-            slots.extend(more);
         }
 
-        let mut acquired = ops().filter_map(|op| match op {
-            Op::Acquire {
-                resource,
-                slot: Some(slot),
+        let (mut guards, mut calls) = (Vec::new(), Vec::new());
+        for op in ops() {
+            match op {
+                Op::Acquire {
+                    resource,
+                    slot: Some(slot),
+                }
+                | Op::Make { resource, slot }
+                    if slots.contains(slot) =>
+                {
+                    guards.extend(
+                        Some(&state.resources[*resource as usize])
+                            .filter(|made| matches!(made, Resource::Guard { .. }))
+                            .cloned(),
+                    );
+                }
+                Op::Call {
+                    call,
+                    result: Some(slot),
+                } if slots.contains(slot) && call.targets.len() + call.given.yielding.len() > 0 => {
+                    calls.push(RawCall::clone(call))
+                }
+                _ => {}
             }
-            | Op::Make { resource, slot }
-                if slots.contains(slot) =>
-            {
-                Some(*resource)
-            }
-            _ => None,
+        }
+        is_doubtful |= state
+            .changed
+            .iter()
+            .chain(&state.with_fields)
+            .any(|slot| slots.contains(slot));
+        Origins {
+            slots,
+            guards,
+            calls,
+            is_doubtful,
+        }
+    }
+
+    fn move_in(&mut self, from: SlotId, into: BodyId, slot: SlotId) {
+        let origins = self.origins(from);
+        self.moved_in.push(MovedIn {
+            into,
+            slot,
+            from: self.state().id,
+            origins,
+            is_held: false,
         });
-        let only = acquired.next().filter(|_| acquired.next().is_none())?;
-        let resource = &self.state().resources[only as usize];
-        matches!(resource, Resource::Guard { .. }).then(|| resource.clone())
+    }
+
+    /// Moves the guards of `argument` into the parameter `at` of a closure, which then decides when
+    /// they are released. Returns `false` if the closure keeps them to its end, or returns them.
+    pub(super) fn pass_to_closure(
+        &mut self,
+        argument: &Value,
+        closure: &CallableTy,
+        at: usize,
+    ) -> bool {
+        let Some((into, &slot)) = closure
+            .body
+            .and_then(|body| Some((body, self.moved_params.get(&(body, at))?)))
+        else {
+            return false;
+        };
+        if self.carries_guard(&closure.ret) {
+            return false;
+        }
+        let n_before = self.moved_in.len();
+        argument
+            .slots()
+            .into_iter()
+            .for_each(|from| self.move_in(from, into, slot));
+        self.moved_in[n_before..]
+            .iter_mut()
+            .for_each(|moved| moved.is_held = true);
+        self.consume(argument);
+        true
     }
 
     /// Marks the guards that moved into the closure or async block `into` as held from its first
     /// statement. Used if `into` is spawned as a task or releases the guards itself.
     pub(super) fn hold_from_start(&mut self, into: BodyId) {
-        let (here, others) = std::mem::take(&mut self.moved_in)
-            .into_iter()
-            .partition(|moved| moved.into == into);
-        self.moved_in = others;
-        let Some(body) = self.done.iter_mut().find(|body| body.id == into) else {
-            return;
-        };
-        let here: Vec<MovedIn> = here;
-        for MovedIn { slot, guard, .. } in here {
-            body.resources.push(guard);
-            let resource = position(body.resources.len() - 1);
+        self.moved_in
+            .iter_mut()
+            .for_each(|moved| moved.is_held |= moved.into == into);
+    }
+
+    /// Adds the guards that they hold from their start to the finished closures and async blocks.
+    pub(super) fn add_moved_guards(&mut self) {
+        let mut all = std::mem::take(&mut self.moved_in);
+        all.retain(|moved| moved.is_held);
+        // An enclosing body has a lower number, so its own origins are complete first.
+        all.sort_by_key(|moved| moved.into);
+        for at in 0..all.len() {
+            let (
+                earlier,
+                [
+                    MovedIn {
+                        into,
+                        slot,
+                        from,
+                        origins,
+                        ..
+                    },
+                    ..,
+                ],
+            ) = all.split_at_mut(at)
+            else {
+                break;
+            };
+            for outer in earlier
+                .iter()
+                .filter(|outer| outer.into == *from && origins.slots.contains(&outer.slot))
+            {
+                origins.guards.extend(outer.origins.guards.iter().cloned());
+                origins.calls.extend(outer.origins.calls.iter().cloned());
+                origins.is_doubtful |= outer.origins.is_doubtful;
+            }
+
+            let (body, slot) = (&mut self.done[into.part as usize], *slot);
+            let mut ops = Vec::from_iter(origins.calls.iter().map(|call| Op::Inherit {
+                call: Box::new(call.clone()),
+                slot,
+            }));
+            if let [only] = &origins.guards[..] {
+                ops.push(Op::Make {
+                    resource: position(body.resources.len()),
+                    slot,
+                });
+                body.resources.push(only.clone());
+            }
+            ops.extend(origins.is_doubtful.then_some(Op::Doubt { slot }));
             body.blocks[0]
                 .ops
-                .insert(0, (Op::Make { resource, slot }, false));
+                .splice(..0, ops.into_iter().map(|op| (op, false)));
         }
     }
 

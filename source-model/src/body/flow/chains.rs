@@ -60,16 +60,7 @@ impl Builder<'_> {
     /// Returns a parallel iterator over `collection`, whose closures run on several threads at
     /// once.
     pub(super) fn in_parallel(&mut self, collection: &Value) -> Value {
-        let of_trait = self.index.well_known.iterator;
-        let item = ("Item".into(), self.index.iterated(&collection.ty));
-        let path = self.index.trait_data(of_trait).path;
-        let bound = Bound {
-            of_trait: Some(of_trait),
-            path,
-            args: Vec::new(),
-            bindings: vec![item],
-            call: None,
-        };
+        let ty = self.index.iterator_of(self.index.iterated(&collection.ty));
         let branch = self.many();
         let start = RawCall {
             targets: Vec::new(),
@@ -79,7 +70,7 @@ impl Builder<'_> {
         let place = element_of(&collection.place);
         Value {
             chain: vec![start],
-            ..Value::of(Ty::Dyn([bound].into())).at(place)
+            ..Value::of(ty).at(place)
         }
     }
 
@@ -117,9 +108,9 @@ impl Builder<'_> {
     }
 
     /// Returns the calls that run when the result of `call` is consumed, if a workspace function
-    /// returns it as an iterator.
+    /// returns it as an iterator or closure.
     pub(super) fn returned_chain(&self, call: &RawCall, ty: &Ty) -> Vec<RawCall> {
-        if call.targets.is_empty() || !self.is_iterator(ty) {
+        if call.targets.is_empty() || !(self.is_iterator(ty) || self.callable(ty).is_some()) {
             return Vec::new();
         }
         let targets = call
@@ -226,6 +217,18 @@ impl Builder<'_> {
 }
 
 impl Index {
+    pub(super) fn iterator_of(&self, item: Ty) -> Ty {
+        let of_trait = self.well_known.iterator;
+        let bound = Bound {
+            of_trait: Some(of_trait),
+            path: self.trait_data(of_trait).path,
+            args: Vec::new(),
+            bindings: vec![(self.well_known.names.item, item)],
+            call: None,
+        };
+        Ty::Dyn([bound].into())
+    }
+
     /// Returns `true` if the type's bounds or impls show that it is an iterator.
     pub(crate) fn is_iterator(&self, ty: &Ty) -> bool {
         let known = &self.well_known;

@@ -4,12 +4,15 @@ use crate::base::ids::position;
 use crate::base::locks::{BodyId, Projection, Root};
 use crate::base::names::Name;
 use crate::base::span::{Span, TextRange};
-use crate::body::facts::{BodyKind, Branch, Dispatch};
-use crate::body::flow::build::{Builder, Pending, Value};
+use crate::body::facts::{BodyKind, Branch, Construct, Dispatch};
+use crate::body::flow::build::{Builder, Pending, Value, is_moved_out};
+use crate::body::flow::callee::Callee;
+use crate::body::flow::calls::CallSite;
 use crate::body::flow::combinators::polled_by;
-use crate::body::flow::graph::{Op, ParamCall, ParamRef, Place, RESULT, RawCall, Runnable};
+use crate::body::flow::graph::{Op, ParamCall, ParamRef, Place, RESULT, RawCall, Runnable, SlotId};
 use crate::body::flow::value_facts::Given;
-use crate::syntax::ir::{Block, ClosureDef, TypeRef};
+use crate::body::typed::SyntaxPtr;
+use crate::syntax::ir::{Block, ClosureDef, Expr, ExprKind, Param, Pat, PathRef, Segment, TypeRef};
 use crate::types::{CallableTy, FutureTy, Ty};
 
 use std::sync::Arc;
@@ -34,6 +37,7 @@ impl Builder<'_> {
         let id = self.enter(kind, span);
         self.state_mut().takes = def.is_move;
 
+        let (mut params, mut guard_params) = (Vec::new(), Vec::new());
         for (at, param) in def.params.iter().enumerate() {
             let written = self.index.lower(&param.ty, &self.types);
             let known = expected
@@ -44,7 +48,22 @@ impl Builder<'_> {
                 known.unwrap_or(Ty::Unknown("closure parameter")),
             );
             let place = self.closure_param_place(id, at, param, place);
-            self.bind(&param.pat, Value::of(ty).at(place));
+            params.push(ty.clone());
+            let owner = self.carries_guard(&ty).then(|| self.new_slot(None));
+            self.bind(
+                &param.pat,
+                Value {
+                    owner,
+                    ..Value::of(ty).at(place)
+                },
+            );
+            guard_params.extend(owner.map(|slot| {
+                (
+                    at,
+                    slot,
+                    slot.0 + 1..position(self.state().slot_names.len()),
+                )
+            }));
         }
 
         let declared = self.index.lower(&def.ret, &self.types);
@@ -60,6 +79,11 @@ impl Builder<'_> {
         if let (Some(body), Some(callee)) = (polls, self.created_future()) {
             self.lazy_bodies.insert(body, callee);
         }
+        for (at, slot, mut variables) in guard_params {
+            if variables.any(|own| is_moved_out(SlotId(own), &self.state().blocks)) {
+                self.moved_params.insert((id, at), slot);
+            }
+        }
 
         let captures = self.leave();
         let owner = self.capture_into(id, &captures, def.is_move);
@@ -72,9 +96,6 @@ impl Builder<'_> {
             false => ret,
         };
 
-        let params = expected
-            .map(|callable| callable.params.clone())
-            .unwrap_or_default();
         Value {
             owner,
             ..Value::of(Ty::Callable(Arc::new(CallableTy {
@@ -83,6 +104,42 @@ impl Builder<'_> {
                 body: Some(id),
             })))
         }
+    }
+
+    /// Lowers an argument for a parameter of the type `expected`. A function that is passed by name
+    /// counts as a closure that calls it, if it acquires a lock or receives a guard.
+    pub(super) fn callable_argument(
+        &mut self,
+        arg: &Expr,
+        expected: &CallableTy,
+        place: &Place,
+        site: &CallSite<'_>,
+    ) -> Value {
+        if let ExprKind::Closure(def) = &arg.kind {
+            return self.evaluate(SyntaxPtr::Expr(arg), |builder| {
+                builder.closure(def, Some(expected), place)
+            });
+        }
+        let value = self.operand(arg, Construct::Argument, site.range);
+        let (Some(path), [param]) = (
+            arg.path()
+                .filter(|_| !value.may_own() && value.place == Place::default()),
+            &expected.params[..],
+        ) else {
+            return value;
+        };
+        let acquires = matches!(self.callee(path), Callee::Function(id, _) if self.index.fn_data(id).model.acquire.is_some());
+        if !(acquires
+            || self.index.fn_data(site.function).model.yields && self.carries_guard(param))
+        {
+            return value;
+        }
+
+        // The closure has no nodes in the typed body.
+        let inference = self.inference.take();
+        let closure = self.closure(&calling(arg), Some(expected), place);
+        self.inference = inference;
+        closure
     }
 
     fn closure_param_place(
@@ -193,7 +250,11 @@ impl Builder<'_> {
             let (call, poll) = (callable.body, body_of_future(&callable.ret));
             return match (call, poll) {
                 (None, None) => param_of(&value.place).map(Runnable::Param),
-                _ => Some(Runnable::Body { call, poll }),
+                _ => Some(Runnable::Body {
+                    // The call of an async closure runs nothing.
+                    call: call.filter(|_| call != poll),
+                    poll,
+                }),
             };
         }
         match (value.pending.as_deref(), &value.ty) {
@@ -374,5 +435,37 @@ pub(crate) fn run_through(through: ParamCall, span: Span, args: Vec<Place>) -> R
         passed: Vec::new(),
         through: Some(through),
         given: Given::default(),
+    }
+}
+
+/// Returns the closure `|argument| function(argument)`.
+fn calling(function: &Expr) -> ClosureDef {
+    let (name, range) = (Name::new("the argument"), function.range);
+    let kind = ExprKind::Path(PathRef {
+        segments: vec![Segment::plain(name)],
+        ..PathRef::default()
+    });
+    let kind = ExprKind::Call {
+        callee: Box::new(function.clone()),
+        args: vec![Expr { range, kind }],
+    };
+    let pat = Pat::Bind {
+        name,
+        by_ref: false,
+        mutable: false,
+        sub: None,
+        range,
+    };
+    ClosureDef {
+        range,
+        params: vec![Param {
+            pat,
+            ty: TypeRef::Infer,
+            is_unused: false,
+        }],
+        ret: TypeRef::Infer,
+        body: Expr { range, kind },
+        is_async: false,
+        is_move: false,
     }
 }

@@ -59,17 +59,17 @@ impl Builder<'_> {
         values: &[Value],
         result: &Ty,
     ) -> Vec<BodyId> {
-        if !data.is_model || self.guard_model(result).is_none() {
+        if !data.is_model || !self.carries_guard(result) {
             return Vec::new();
         }
         match values {
-            [iterator] if is_collect(data) => {
+            [iterator, ..] if !iterator.chain.is_empty() && !self.is_iterator(result) => {
                 let bodies = |call: &RawCall| call.targets.clone();
                 iterator.chain.iter().flat_map(bodies).collect()
             }
-            [.., last] if data.model.yields => {
+            [.., last] if data.model.yields || self.calls_argument(data, values.len() - 1) => {
                 let closure = self.callable(&last.ty);
-                let yields = closure.filter(|closure| self.guard_model(&closure.ret).is_some());
+                let yields = closure.filter(|closure| self.carries_guard(&closure.ret));
                 yields
                     .and_then(|closure| closure.body)
                     .into_iter()

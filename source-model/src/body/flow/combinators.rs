@@ -1,11 +1,12 @@
 //! Tracks future combinators such as `join_all` and `then`. Awaiting a combinator's result runs the
 //! futures and closures that were passed to the combinator.
 
+use crate::base::ids::TraitId;
 use crate::base::locks::{BodyId, Wait};
 use crate::base::span::Span;
 use crate::body::facts::{BodyKind, Branch};
 use crate::body::flow::build::{Builder, Pending, Value};
-use crate::body::flow::closures::{body_of_future, param_of, run_of, run_through};
+use crate::body::flow::closures::{body_of_future, call_of, param_of, run_of, run_through};
 use crate::body::flow::graph::{Op, ParamCall, Place, RawCall, SlotId};
 use crate::types::{CallableTy, FutureTy, Ty};
 
@@ -62,6 +63,7 @@ impl Builder<'_> {
         name: &str,
         receiver: Option<&Value>,
         args: &[Value],
+        runs_closures: bool,
     ) -> Vec<Pending> {
         let args = if stores_arguments(name) { &[] } else { args };
         // A closure that borrows nothing may be stored and run elsewhere.
@@ -72,12 +74,29 @@ impl Builder<'_> {
             .collect();
         let args = (0..)
             .zip(args)
-            .filter(|(at, _)| !kept.contains(at))
+            .filter(|(at, _)| runs_closures || !kept.contains(at))
             .map(|(_, value)| value);
+        let is_adapter =
+            runs_closures && receiver.is_some_and(|receiver| self.is_polled_type(receiver));
         let given: Vec<Vec<Pending>> = receiver
             .into_iter()
             .chain(args)
-            .map(|value| self.within(value))
+            .map(|value| match self.within(value) {
+                none if none.is_empty() && is_adapter => Vec::from_iter(
+                    self.runnable(value)
+                        .and_then(|closure| call_of(&closure, self.state().span))
+                        .filter(|_| self.callable(&value.ty).is_some())
+                        .map(Pending::Call),
+                ),
+                none if none.is_empty() && matches!(name, "pin" | "select") => Vec::from_iter(
+                    value
+                        .pending
+                        .as_deref()
+                        .filter(|pending| is_timer(pending))
+                        .cloned(),
+                ),
+                within => within,
+            })
             .collect();
         if given.iter().all(Vec::is_empty) {
             return Vec::new();
@@ -96,8 +115,30 @@ impl Builder<'_> {
             }));
         }
 
+        if name == "select" && all.iter().any(is_timer) {
+            all.iter_mut().for_each(race_timer);
+        }
         all.truncate(MAX_INNER_FUTURES);
         all
+    }
+
+    /// Returns `true` for a future or stream, whose adapters run their closures when it is polled.
+    pub(super) fn is_polled_type(&self, value: &Value) -> bool {
+        let is_stream = |id: Option<TraitId>| {
+            id.is_some_and(|id| self.index.trait_data(id).path == "futures::stream::Stream")
+        };
+        self.index.derefs(&value.ty).any(|ty| match ty {
+            Ty::Future(_) => true,
+            Ty::Unknown(_) => !value.within.is_empty(),
+            Ty::Dyn(bounds) | Ty::Param(_, bounds) => {
+                bounds.iter().any(|bound| is_stream(bound.of_trait))
+            }
+            Ty::Adt(id, _) => self
+                .index
+                .impls_of_type(id)
+                .any(|data| is_stream(data.of_trait)),
+            _ => false,
+        })
     }
 
     /// Returns the futures that `collect` gathers from an iterator. Polling the collection polls
@@ -343,4 +384,16 @@ pub(super) fn bounded(mut pending: Pending) -> Pending {
         Pending::Acquire { acquisition, .. } => acquisition.wait = Wait::Never,
     }
     pending
+}
+
+pub(super) fn is_timer(pending: &Pending) -> bool {
+    matches!(pending, Pending::Call(RawCall { path: Some(path), .. }) if matches!(path.as_str(), "tokio::time::sleep" | "tokio::time::sleep_until" | "async_std::task::sleep"))
+}
+
+/// Bounds an acquisition that races a timer, as a timeout does. A call stays unbounded, because
+/// there the timer is usually the tick of a loop.
+pub(super) fn race_timer(pending: &mut Pending) {
+    if let Pending::Acquire { acquisition, .. } = pending {
+        acquisition.wait = Wait::Never;
+    }
 }

@@ -6,7 +6,7 @@ use crate::body::flow::build::{Builder, Value};
 use crate::body::flow::callee::Callee;
 use crate::body::flow::exprs::position_name;
 use crate::body::flow::graph::Place;
-use crate::syntax::ir::{Expr, Name, PathRef, TypeRef};
+use crate::syntax::ir::{Name, PathRef, TypeRef};
 use crate::types::Ty;
 use crate::types::index::Shape;
 
@@ -30,16 +30,6 @@ impl Builder<'_> {
             (Callee::Unknown, [.., last]) => may_construct(&last.name),
             _ => false,
         }
-    }
-
-    /// Lowers the arguments of a constructor. Those that are borrows keep their temporaries until
-    /// the scope `extendable` ends.
-    pub(super) fn fields_given(&mut self, args: &[Expr], extendable: Option<usize>) -> Vec<Value> {
-        let lower = |arg| {
-            self.extendable = extendable;
-            self.expr(arg)
-        };
-        args.iter().map(lower).collect()
     }
 
     /// Lowers a constructor call such as `Some(x)` or `Wrapper(x)`. The result takes over the

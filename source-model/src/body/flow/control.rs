@@ -378,10 +378,16 @@ impl Builder<'_> {
         let over = kept_over(iter.range, body.range, body.range.end);
         let head_value = self.operand(iter, Construct::For, over);
         self.lend(&head_value);
+        let mut items = None;
         if !matches!(head_value.ty, Ty::Ref(_)) && head_value.may_own() {
             // The loop takes ownership of the iterated value.
             let head = self.new_temporary();
             self.move_to(&head_value, head);
+            items = Some(head).filter(|_| {
+                !self.is_iterator(&head_value.ty)
+                    && self.carries_guard(&head_value.ty)
+                    && !self.is_proving()
+            });
         }
 
         let iterator = self.workspace_iterator(&head_value, iter.range);
@@ -403,7 +409,12 @@ impl Builder<'_> {
         self.push_scope(true);
         self.env.push(HashMap::default());
         self.learn_non_empty(iter);
-        self.bind(pat, iterated);
+        let owner = items.map(|from| {
+            let to = self.new_slot(None);
+            self.op(Op::MoveElement { from, to });
+            to
+        });
+        self.bind(pat, Value { owner, ..iterated });
         self.in_scope(|builder| builder.block(body));
         self.env.pop();
         self.pop_scope();

@@ -57,6 +57,7 @@ impl Builder<'_> {
     /// Lowers an expression statement, in which the results of the chained method calls end.
     pub(super) fn expr_statement(&mut self, statement: &Expr) -> Value {
         let n_outer = self.short_lived.len();
+        self.short_lived.push(statement.range);
         let mut link = statement;
         loop {
             link = match &link.kind {
@@ -73,20 +74,21 @@ impl Builder<'_> {
             };
         }
 
-        let value = self.expr(statement);
+        let value = self.element(statement);
         self.short_lived.truncate(n_outer);
         value
     }
 
     /// Emits calls of the closure arguments that an external function probably runs before it
     /// returns. A closure qualifies if it borrows local variables, or if `name` suggests an
-    /// immediate call, as `for_each` does.
+    /// immediate call, as `for_each` does. A method that a library model lacks is taken to run any.
     pub(super) fn run_borrowing_closures(
         &mut self,
         name: Name,
         path: Option<Name>,
         args: &[Value],
         range: TextRange,
+        is_of_model: bool,
     ) {
         for value in args {
             let Some(closure) = self.callable(&value.ty) else {
@@ -98,7 +100,7 @@ impl Builder<'_> {
             else {
                 continue;
             };
-            let runs = self.bound.contains(&body) || self.index.runs_at_once(&name);
+            let runs = is_of_model || self.bound.contains(&body) || self.index.runs_at_once(&name);
             if !runs || defers_closure(&name) {
                 continue;
             }

@@ -1,12 +1,10 @@
 //! Lowers expressions other than paths, calls and control flow.
 
-use crate::base::span::{LineCol, TextRange};
-use crate::body::facts::Branch;
+use crate::base::span::TextRange;
 use crate::body::flow::blocks::is_place;
-use crate::body::flow::build::{Builder, Pending, Value};
+use crate::body::flow::build::{Builder, Value};
 use crate::body::flow::graph::{Op, Place, RESULT};
 use crate::body::flow::implicit::{binary_methods, unary_method};
-use crate::body::flow::polling::exact_poll_targets;
 use crate::syntax::ir::{BinaryOp, Expr, ExprKind, Literal, Name, PathRef, TypeRef, UnaryOp};
 use crate::types::Ty;
 use crate::types::index::Shape;
@@ -52,7 +50,11 @@ impl Builder<'_> {
             | ExprKind::Array(_)
             | ExprKind::Struct { .. }
             | ExprKind::Range(..)
-            | ExprKind::Cast { .. } => self.aggregate(expr, extendable),
+            | ExprKind::Cast { .. } => {
+                // The aggregate is dropped before the temporaries of its operands.
+                let value = self.aggregate(expr, extendable);
+                self.lift(value, self.state().scopes.len() - 1)
+            }
             ExprKind::Block { label, block } => {
                 self.extendable = extendable;
                 self.labelled_block(label.as_ref(), block)
@@ -63,6 +65,7 @@ impl Builder<'_> {
             }
             ExprKind::Path(path) => {
                 let value = self.path(path);
+                self.initialise(path, &value, expr.range);
                 self.extend_to = extend_to.filter(|_| self.is_unit_struct(&value));
                 match self.is_unit_struct(&value) {
                     true => self.made(value, expr.range),
@@ -92,11 +95,11 @@ impl Builder<'_> {
     fn aggregate(&mut self, expr: &Expr, extendable: Option<usize>) -> Value {
         match &expr.kind {
             ExprKind::Tuple(elems) => {
-                let mut parts = Vec::new();
-                for (at, elem) in elems.iter().enumerate() {
-                    self.extendable = extendable;
-                    parts.push((position_name(at), self.element(elem)));
-                }
+                let parts = Vec::from_iter(
+                    (0..)
+                        .map(position_name)
+                        .zip(self.elements(elems, extendable)),
+                );
                 let ty = Ty::Tuple(parts.iter().map(|(_, part)| part.ty.clone()).collect());
                 Value {
                     parts,
@@ -139,9 +142,18 @@ impl Builder<'_> {
         }
     }
 
+    /// Lowers the elements of an aggregate. Those that are borrows keep their temporaries until the scope
+    /// `extendable` ends.
+    pub(super) fn elements(&mut self, elems: &[Expr], extendable: Option<usize>) -> Vec<Value> {
+        self.each_compiled(elems, |builder, elem| {
+            builder.extendable = extendable;
+            builder.element(elem)
+        })
+    }
+
     /// Lowers an element of an aggregate. A variable used as an element is moved at this point,
     /// even if the aggregate is never used.
-    fn element(&mut self, elem: &Expr) -> Value {
+    pub(super) fn element(&mut self, elem: &Expr) -> Value {
         let value = self.expr(elem);
         if value.may_own() && is_place(elem) {
             let innermost = self.state().scopes.len() - 1;
@@ -218,15 +230,16 @@ impl Builder<'_> {
     }
 
     fn array(&mut self, elems: &[Expr], extendable: Option<usize>) -> Value {
-        let mut item = Ty::Unknown("empty array");
+        let (mut item, mut place) = (Ty::Unknown("empty array"), Place::default());
         let mut parts = Vec::new();
-        for (at, elem) in elems.iter().enumerate() {
-            self.extendable = extendable;
-            let value = self.element(elem);
+        for (at, value) in self.elements(elems, extendable).into_iter().enumerate() {
             // Assume that a future or handle stored in an array is polled or joined later.
             self.lend(&value);
             if item.is_unknown() {
                 item = value.ty.clone();
+            }
+            if elems.len() == 1 && matches!(item, Ty::Ref(_)) {
+                place = value.place.clone();
             }
             if value.may_own() && self.owns(&value.ty) {
                 parts.push((position_name(at), value));
@@ -234,6 +247,7 @@ impl Builder<'_> {
         }
         Value {
             parts,
+            place,
             ..Value::of(Ty::Slice(Arc::new(item)))
         }
     }
@@ -247,13 +261,18 @@ impl Builder<'_> {
         range: TextRange,
     ) -> Value {
         let mut values = Vec::new();
-        for (_, expr) in fields {
+        let fields = &Vec::from_iter(fields.iter().filter_map(|(name, expr)| {
+            let expr = self.compiled(expr)?;
             self.extendable = extendable;
             values.push(self.element(expr));
-        }
+            Some((*name, expr))
+        }));
 
         let rest = rest.map(|rest| self.expr(rest));
-        let ty = self.literal_type(path, fields, &values);
+        let mut ty = self.literal_type(path, fields, &values);
+        if let Some(rest) = &rest {
+            ty = merged(ty, rest.ty.clone());
+        }
         let named: Vec<(Name, &Value)> =
             fields.iter().map(|(name, _)| *name).zip(&values).collect();
         let shape = self.shape_of(path, &ty);
@@ -343,7 +362,7 @@ impl Builder<'_> {
 
     /// Returns the type of a struct literal. Omitted type arguments are inferred from the field
     /// values.
-    fn literal_type(&self, path: &PathRef, fields: &[(Name, Expr)], values: &[Value]) -> Ty {
+    fn literal_type(&self, path: &PathRef, fields: &[(Name, &Expr)], values: &[Value]) -> Ty {
         let written = self.index.lower(&TypeRef::Path(path.clone()), &self.types);
         let Ty::Adt(id, args) = &written else {
             return written;
@@ -369,92 +388,6 @@ impl Builder<'_> {
         });
         let given: Vec<(TypeRef, Ty)> = given.collect();
         merged(written.clone(), self.index.made_of(*id, &given))
-    }
-
-    // ---- await, `?` ----
-
-    fn await_expr(&mut self, expr: &Expr, base: &Expr, extend_to: Option<usize>) -> Value {
-        self.awaiting = true;
-        let value = self.expr(base);
-        self.awaiting = false;
-        self.note_finished(base);
-        self.extend_to = extend_to;
-        self.poll(value, expr.range, keyword_at_end(expr.range), None)
-    }
-
-    /// Lowers polling a future to completion. Emits the await, followed by the future's calls and
-    /// lock acquisitions. `at` is the location of the await within `range`.
-    pub(crate) fn poll(
-        &mut self,
-        value: Value,
-        range: TextRange,
-        at: TextRange,
-        branch: Option<Branch>,
-    ) -> Value {
-        let ty = self.index.awaited(&value.ty);
-        self.lend(&value);
-        self.consume_if_once(&value);
-        if matches!(value.pending.as_deref(), Some(Pending::Call(call)) if self.is_async_call(call))
-        {
-            // From here on the `async fn` decides when the guards among its arguments are released.
-            self.consume(&value);
-        }
-        let span = self.span(range);
-        self.op(Op::Await {
-            span,
-            at: self.span(at),
-            polls: exact_poll_targets(&value, range),
-        });
-
-        let owner = self.owns(&ty).then(|| self.new_temporary());
-        let by_type = || {
-            if value.within.is_empty() {
-                self.pending_of(&value.ty, span)
-            } else {
-                None
-            }
-        };
-        let pending = value.pending.clone().or_else(by_type);
-        let pending = pending.or_else(|| self.pending_param(&value, span));
-        let mut polled = pending
-            .map(|pending| (*pending, owner))
-            .into_iter()
-            .collect::<Vec<_>>();
-        polled.extend(value.within.iter().map(|within| (within.clone(), None)));
-
-        for (pending, owner) in polled {
-            match pending {
-                Pending::Call(mut call) => {
-                    // The future was created elsewhere, but its code runs at this await.
-                    if !range.contains(call.span.range) {
-                        call.span = span;
-                    }
-                    call.branch = branch.or(call.branch);
-                    self.op(Op::Call {
-                        call: Box::new(call),
-                        result: owner,
-                    });
-                }
-                Pending::Acquire {
-                    acquisition,
-                    fallible,
-                } => {
-                    let keeps = owner.filter(|_| !acquisition.momentary);
-                    self.acquire(acquisition, fallible, keeps);
-                }
-            }
-        }
-
-        // Awaiting consumes the future and drops it on completion.
-        self.consume(&value);
-        if let Some(slot) = owner {
-            self.track_awaited_future(&ty, slot, span);
-        }
-        Value {
-            owner,
-            place: value.place,
-            ..Value::of(ty)
-        }
     }
 
     fn try_expr(&mut self, base: &Expr, extend_to: Option<usize>) -> Value {
@@ -515,6 +448,13 @@ pub(crate) fn merged(written: Ty, inferred: Ty) -> Ty {
                     });
             Ty::Adt(a, filled.collect())
         }
+        (Ty::Tuple(parts), Ty::Tuple(others)) if parts.len() == others.len() => Ty::Tuple(
+            parts
+                .iter()
+                .zip(&*others)
+                .map(|(part, other)| merged(part.clone(), other.clone()))
+                .collect(),
+        ),
         // Prefer the inferred type of a future or closure: unlike the written bound, it identifies
         // the code that runs.
         (Ty::Future(_) | Ty::Callable(_), inferred @ (Ty::Future(_) | Ty::Callable(_))) => inferred,
@@ -527,25 +467,5 @@ fn literal_type(literal: Literal) -> Ty {
         Literal::Str(_) => Ty::reference(Ty::Str),
         Literal::Bytes(_) => Ty::reference(Ty::Slice(Arc::new(Ty::Scalar))),
         Literal::Bool(_) | Literal::One | Literal::Scalar(_) | Literal::Integer(_) => Ty::Scalar,
-    }
-}
-
-const AWAIT_LEN: u32 = "await".len() as u32;
-
-/// Returns the range of the `await` keyword at the end of an await expression. If the await comes
-/// from a macro, `range` covers only one token and is returned unchanged.
-fn keyword_at_end(range: TextRange) -> TextRange {
-    let is_first_token =
-        range.end.line == range.start.line && range.end.column <= range.start.column + AWAIT_LEN;
-    if is_first_token {
-        return range;
-    }
-    let start = LineCol {
-        column: range.end.column.saturating_sub(AWAIT_LEN),
-        ..range.end
-    };
-    TextRange {
-        start,
-        end: range.end,
     }
 }

@@ -78,7 +78,12 @@ impl Builder<'_> {
         let chain = self.body_of_chain(chain, data.span);
 
         self.done.sort_by_key(|body| body.id.part);
-        self.done[0].yields = self.future_in(&ty).or(chain);
+        self.add_moved_guards();
+        self.done[0].yields = self.future_in(&ty).or(chain).or_else(|| {
+            self.callable(&ty)
+                .filter(|closure| !data.def.is_async && self.future_in(&closure.ret).is_none())?
+                .body
+        });
         let declared = self.index.lower(&data.def.ret, &self.types);
         self.done[0].keeps_guards = !self.index.may_hold_guard(&declared);
     }

@@ -50,6 +50,8 @@ pub(crate) enum Resource {
     Queued { acquisition: Arc<Acquisition> },
     /// A guard that the function receives as a parameter.
     Given { param: u32 },
+    /// A value whose drop runs a closure.
+    Deferred { closure: BodyId, made: Span },
     /// The handle of a task.
     Handle { spawn: Spawn, spawned: Span },
     /// A value whose drop runs the `Drop` implementations in `glue`. An implementation that is not
@@ -152,6 +154,10 @@ pub(crate) enum Op {
     /// The future of `call` stays suspended. The locks that it holds or is queued for move to
     /// `slot`.
     Park { call: Box<RawCall>, slot: SlotId },
+    /// The guards that `call` has returned to an enclosing body move into this one.
+    Inherit { call: Box<RawCall>, slot: SlotId },
+    /// The slot may or may not own its content.
+    Doubt { slot: SlotId },
     /// Unanalysed code, which may suspend the task.
     Unread,
     /// A moment of an expression of the typed body. After it, `owners` lists the variables and
@@ -278,7 +284,7 @@ pub(crate) struct RawBody {
     pub(crate) extensions: Vec<Extension>,
     pub(crate) has_loop: bool,
     pub(crate) runs_forever: bool,
-    /// The body that runs when the returned future is polled.
+    /// The body that runs when the returned future is polled, or the closure called.
     pub(crate) yields: Option<BodyId>,
     /// `true` if the declared return type cannot hold a guard, so no guard escapes the body.
     pub(crate) keeps_guards: bool,

@@ -1,12 +1,13 @@
-//! Lowers implicit calls: operators, indexing, the `next` of a `for` loop and formatting. Only
-//! implementations in the workspace are followed, because other crates cannot name its locks.
+//! Lowers implicit calls: operators, indexing, formatting, and the traits behind `for` and `.await`.
+//! The implementations in the workspace are followed, and those of a library that acquire a lock.
 
 use crate::base::locks::BodyId;
 use crate::base::span::TextRange;
 use crate::body::accessors::dereferenced;
 use crate::body::facts::Dispatch;
 use crate::body::flow::build::{Builder, Value};
-use crate::body::flow::graph::{Op, RawCall};
+use crate::body::flow::calls::CallSite;
+use crate::body::flow::graph::{Op, Place, RawCall};
 use crate::body::flow::value_facts::Given;
 use crate::syntax::ir::{BinaryOp, UnaryOp};
 use crate::types::Ty;
@@ -33,6 +34,22 @@ impl Builder<'_> {
         let data = index.fn_data(function);
         let callee = BodyId::of(function.0);
         let ty = index.result_type(data, &index.fn_scope(data, Some(&self_ty)), Some(callee));
+        if let Some(model) = data.model.acquire.filter(|_| data.is_model) {
+            let lock = operands[0].clone().unowned();
+            let site = CallSite {
+                function,
+                through_trait: None,
+                name: data.name,
+                range,
+                receiver: None,
+                self_ty: Some(self_ty),
+                turbofish: &[],
+                args: &[],
+                awaiting: false,
+                extend_to: None,
+            };
+            return Some(self.run_acquire(&site, model, &[lock], ty, Place::default()));
+        }
         let takes_self = data
             .def
             .self_param
@@ -63,12 +80,14 @@ impl Builder<'_> {
         self.count(call.dispatch, call.span, "");
 
         let owner = self.owns(&ty).then(|| self.new_temporary());
+        let pending = self.returned_future(&call, &ty);
         self.op(Op::Call {
             call: Box::new(call),
             result: owner,
         });
         Some(Value {
             owner,
+            pending,
             ..Value::of(ty)
         })
     }
@@ -77,7 +96,7 @@ impl Builder<'_> {
     /// through pointers and guards.
     pub(super) fn show(&mut self, method: TraitMethod, value: &Value, range: TextRange) {
         let index = self.index;
-        let is_own = |at: &Ty| matches!(at, Ty::Adt(id, _) if !index.is_model_type(*id));
+        let is_own = |at: &Ty| matches!(at, Ty::Adt(id, _) if !index.is_model_type(*id) || index.is_lock(at));
         if let Some(ty) = index.derefs(&value.ty).find(is_own) {
             let place = dereferenced(index, &value.ty, value.place.clone(), 0, |at| *at == ty);
             self.run_implicit(method, &[&Value::of(ty).at(place)], range);
@@ -96,6 +115,18 @@ impl Builder<'_> {
         self.index
             .implemented_here(&iterator.ty, NEXT)
             .map(|_| iterator)
+    }
+
+    /// Returns the future that awaiting `value` polls, after a workspace's `into_future`.
+    pub(super) fn future_of(&mut self, value: Value, range: TextRange) -> Value {
+        self.run_implicit(("IntoFuture", "into_future"), &[&value], range)
+            .unwrap_or(value)
+    }
+
+    pub(super) fn run_own_poll(&mut self, future: &Value, range: TextRange) {
+        if self.index.is_future(future.ty.peeled()) && future.ty.peeled().head().is_some() {
+            self.run_implicit(("Future", "poll"), &[&future.clone().unowned()], range);
+        }
     }
 
     pub(super) fn run_next(&mut self, iterator: &Value, range: TextRange) {

@@ -120,6 +120,9 @@ impl Builder<'_> {
 
     /// Lowers an expression in evaluation order.
     pub(crate) fn expr(&mut self, expr: &Expr) -> Value {
+        let Some(expr) = self.compiled(expr) else {
+            return Value::unit();
+        };
         let is_awaited = self.awaiting;
         let value = self.evaluate(SyntaxPtr::Expr(expr), |builder| {
             if let (Some(_), ExprKind::Path(path)) = (&builder.inference, &expr.kind) {

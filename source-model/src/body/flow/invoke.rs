@@ -4,19 +4,15 @@
 use crate::base::ids::FnId;
 use crate::base::locks::BodyId;
 use crate::base::span::Span;
-use crate::body::facts::Construct;
 use crate::body::flow::build::{Builder, Pending, Value};
 use crate::body::flow::calls::CallSite;
 use crate::body::flow::collecting::is_collect;
 use crate::body::flow::combinators::{bounded, may_run};
-use crate::body::flow::exprs::merged;
-use crate::body::flow::graph::{Op, Place, RawCall, SlotId};
-use crate::body::places::{element_of, guarded};
-use crate::body::typed::{Called, SyntaxPtr};
-use crate::project::library_models::FnModel;
-use crate::syntax::ir::{ExprKind, Generics};
+use crate::body::flow::graph::{Op, Place, RawCall, Resource, SlotId};
+use crate::body::places::{element_of, guarded, static_named, unguarded};
+use crate::body::typed::Called;
 use crate::types::Ty;
-use crate::types::index::{FnData, Owner};
+use crate::types::index::FnData;
 use crate::types::infer::TypeScope;
 use crate::types::type_args::TypeArgs;
 
@@ -60,7 +56,13 @@ impl Builder<'_> {
                 .filter(changed)
                 .for_each(|(_, value)| self.replaced(value, None));
         }
+        if data.is_model {
+            self.close_unbound(&mut scope);
+        }
         self.fill_self(data, &mut scope);
+        if let (true, Some(own), [receiver, ..]) = (data.model.put, &scope.self_ty, &values[..]) {
+            self.refine_variable(receiver, own);
+        }
 
         let model = data.model;
         if model.spawn {
@@ -89,119 +91,24 @@ impl Builder<'_> {
             self.note_timeout(&site);
         }
         self.drop_ignored_future(&site, &values);
+        let deferred = values
+            .last()
+            .filter(|_| model.on_drop)
+            .and_then(|last| self.closure_in(last));
         let closures = self.wrapped_closure(&ty, &values);
         let value = Value {
             closures,
             ..self.run_plain(&site, &scope, values, ty, place)
         };
         self.track_joined_future(&site, &value);
+        if let (Some(closure), Some(slot)) = (deferred, value.owner) {
+            let resource = self.new_resource(Resource::Deferred {
+                closure,
+                made: self.span(site.range),
+            });
+            self.op(Op::Make { resource, slot });
+        }
         if model.ends { self.ends(value) } else { value }
-    }
-
-    /// Redirects the first argument of `mem::take(&mut m.lock())` to the guarded data. The guard
-    /// itself cannot be meant, because no other guard is passed to replace it.
-    fn reach_through_guard(&self, data: &FnData, values: &mut [Value], scope: &mut TypeScope) {
-        let [first, others @ ..] = values else { return };
-        let is_guard = |value: &Value| self.is_bare_guard(value.ty.peeled());
-        if let (true, false, [param]) = (
-            is_guard(first),
-            others.iter().any(is_guard),
-            &*data.def.generics.params,
-        ) && let Some(content) = self.index.deref_step(first.ty.peeled())
-        {
-            scope.bind(&param.name, content.clone());
-            *first = Value {
-                ty: Ty::reference(content),
-                lent: None,
-                ..first.clone()
-            };
-        }
-    }
-
-    /// Fills in the unknown type arguments of `Self` from the bindings inferred from the call's
-    /// arguments.
-    fn fill_self(&self, data: &FnData, scope: &mut TypeScope) {
-        if let (Owner::Impl(id), Some(own @ Ty::Adt(..))) = (data.owner, &scope.self_ty)
-            && own.args().iter().any(Ty::is_unknown)
-        {
-            let bound = self
-                .index
-                .lower(&self.index.impls[id as usize].def.self_ty, scope);
-            let is_open = |ty: &Ty| matches!(ty, Ty::Param(..));
-            if !bound.args().iter().any(is_open) {
-                scope.self_ty = Some(merged(own.clone(), bound));
-            }
-        }
-    }
-
-    /// Lowers the arguments in order, passing the expected parameter types down to closures.
-    fn arguments(
-        &mut self,
-        site: &CallSite<'_>,
-        scope: &mut TypeScope,
-        generics: &Generics,
-    ) -> Vec<Value> {
-        let index = self.index;
-        let data = index.fn_data(site.function);
-        let mut values: Vec<Value> = site.receiver.iter().cloned().collect();
-        let takes_self = data.def.self_param.is_some();
-        let given_place = if data.model.cyclic {
-            self.object_to_build(site.args.first())
-        } else {
-            self.closure_place(site, data.model)
-        };
-
-        for (at, arg) in site.args.iter().enumerate() {
-            // `Type::method(receiver, ..)`: the first argument is the receiver.
-            let param = match (takes_self, site.receiver.is_some()) {
-                (true, false) => at.checked_sub(1).and_then(|at| data.def.params.get(at)),
-                _ => data.def.params.get(at),
-            };
-            let value = match (&arg.kind, param) {
-                (ExprKind::Closure(def), Some(param)) => {
-                    let expected = index.lower(&param.ty, scope);
-                    let expected = match &expected {
-                        Ty::Callable(callable) => Some(&**callable),
-                        _ => None,
-                    };
-                    self.evaluate(SyntaxPtr::Expr(arg), |builder| {
-                        builder.closure(def, expected, &given_place)
-                    })
-                }
-                _ => self.operand(arg, Construct::Argument, site.range),
-            };
-            if let Some(param) = param {
-                index.unify(&param.ty, &value.ty, scope, generics);
-            } else if takes_self && site.receiver.is_none() && at == 0 {
-                let own = value.ty.peeled().clone();
-                *scope = index.fn_scope(
-                    data,
-                    site.self_ty
-                        .as_ref()
-                        .filter(|ty| has_known_args(ty))
-                        .or(Some(&own)),
-                );
-            }
-            values.push(value);
-        }
-
-        values
-    }
-
-    /// Returns the location that the first parameter of a closure argument refers to, such as an
-    /// element of the receiver for `for_each`.
-    fn closure_place(&self, site: &CallSite<'_>, model: FnModel) -> Place {
-        let Some(receiver) = &site.receiver else {
-            return Place::default();
-        };
-        if !self.index.fn_data(site.function).is_model {
-            return Place::default();
-        }
-        if model.element {
-            element_of(&receiver.place)
-        } else {
-            receiver.place.clone()
-        }
     }
 
     /// Returns the location that a call's result refers to. For a library function, its declared
@@ -235,6 +142,12 @@ impl Builder<'_> {
                 path: None,
                 ..taken
             };
+        }
+        if model.same && values.is_empty() {
+            return static_named(data.path);
+        }
+        if model.lock_of {
+            return unguarded(first);
         }
         if model.same {
             let makes_lock =
@@ -287,7 +200,10 @@ impl Builder<'_> {
         let data = self.index.fn_data(site.function);
         let model = data.model;
         let span = self.span(site.range);
+        let lent = self.pass_to_callbacks(data, &mut values);
+        let unused = self.take_unused(data, &mut values);
         let kept = match data.is_model {
+            true if self.run_in_other_mode(model, &values, span) => Vec::new(),
             true if self.run_alternative(&site.name, &values, span) => Vec::new(),
             true => self.run_closure_args(data, &values, span),
             false => Vec::new(),
@@ -342,6 +258,10 @@ impl Builder<'_> {
         call.targets
             .retain(|target| !is_later || !self.is_async(*target));
         self.call_with(call, owner, &apart, &moved);
+        self.consume_all(&lent);
+        for value in unused.iter().rev() {
+            self.drop_slots(value);
+        }
         if let (Some(makers), Some(slot)) = (makers, owner) {
             let is_closure = |body: &BodyId| body.part != 0;
             let callee = if makers.iter().any(is_closure) {
@@ -387,15 +307,23 @@ impl Builder<'_> {
     ) -> Value {
         let data = self.index.fn_data(site.function);
         self.tally.n_calls_resolved += 1;
+        if let Some(pending) = self.pending_upgrade(data.model, values, call.span) {
+            return Value {
+                pending: Some(pending),
+                ..Value::of(ty).at(place)
+            };
+        }
         let within = if data.is_model {
             self.futures_in_result(data, values, &ty)
         } else {
             Vec::new()
         };
-        let (guards, others): (Vec<Value>, Vec<Value>) = values
-            .iter()
-            .cloned()
-            .partition(|value| !data.is_model && self.is_bare_guard(&value.ty));
+        let (guards, others): (Vec<Value>, Vec<Value>) =
+            values.iter().cloned().partition(|value| {
+                !data.is_model
+                    && (self.is_bare_guard(&value.ty)
+                        || self.passes_guards_on(&ty) && self.carries_guard(&value.ty))
+            });
         self.consume_all(&others);
         let future = self.future(site, call, ty, place);
         self.move_guards_into_future(&guards, &future);
@@ -456,9 +384,12 @@ impl Builder<'_> {
         let changed = data
             .model
             .becomes
-            .and_then(|mode| self.convert_guard(values.first()?, mode, span));
+            .and_then(|change| self.convert_guard(values.first()?, change, span));
         if changed.is_some() {
             return changed;
+        }
+        if let Some(owner) = self.copy_or_swap(data, &values, ty) {
+            return owner;
         }
         if self.drains_into(data, &values) {
             self.consume_all(&values[1..]);
@@ -470,7 +401,7 @@ impl Builder<'_> {
 
         // A concurrent map's iterator holds a guard. After `collect`, the guard only survives if
         // the collection stores references into the map.
-        if is_collect(data) && self.guard_model(ty).is_none() {
+        if is_collect(data) && !self.carries_guard(ty) {
             self.consume_all(&values);
             return None;
         }
@@ -499,7 +430,7 @@ impl Builder<'_> {
 
     /// Returns the call that happens when the result of `call` is polled, if that result is a
     /// future.
-    fn returned_future(&self, call: &RawCall, ty: &Ty) -> Option<Box<Pending>> {
+    pub(super) fn returned_future(&self, call: &RawCall, ty: &Ty) -> Option<Box<Pending>> {
         let is_future =
             !call.targets.is_empty() && self.index.derefs(ty).any(|at| matches!(at, Ty::Future(_)));
         is_future.then(|| {
@@ -604,7 +535,12 @@ impl Builder<'_> {
             _ if self.is_iterator(ty) => Vec::new(),
             // The closures of the chain run now.
             Some(chain) if self.is_iterator(&chain.ty) => self.collected(&data.name, chain),
-            receiver => self.combined(&data.name, receiver, args),
+            receiver => self.combined(
+                &data.name,
+                receiver,
+                args,
+                self.calls_argument(data, values.len() - 1),
+            ),
         }
     }
 
@@ -628,7 +564,7 @@ impl Builder<'_> {
     fn future(&mut self, site: &CallSite<'_>, call: RawCall, ty: Ty, place: Place) -> Value {
         let pending = Some(Box::new(Pending::Call(call.clone())));
         let is_future = !self.index.fn_data(site.function).is_rewritten;
-        let owner = (is_future && !site.awaiting).then(|| {
+        let owner = (is_future && (!site.awaiting || self.passes_guards_on(&ty))).then(|| {
             self.extend_to = site.extend_to;
             let slot = self.new_temporary();
             let callee = call.path.clone().unwrap_or_else(|| site.name.clone());
@@ -669,8 +605,4 @@ impl Builder<'_> {
             given,
         }
     }
-}
-
-fn has_known_args(ty: &Ty) -> bool {
-    !ty.args().is_empty() && ty.args().iter().all(|arg| !arg.is_unknown())
 }

@@ -6,10 +6,11 @@ use crate::base::span::TextRange;
 use crate::body::facts::Branch;
 use crate::body::flow::blocks::is_place;
 use crate::body::flow::build::{Builder, Value};
-use crate::body::flow::combinators::may_run;
+use crate::body::flow::combinators::{is_timer, may_run, race_timer};
 use crate::body::flow::exprs::position_name;
 use crate::body::flow::graph::{Op, SlotId};
 use crate::body::flow::polling::{exact_poll_targets, is_format_call};
+use crate::body::flow::undeclared::dbgc;
 use crate::syntax::ir::{Arm, Expr, ExprKind, Literal, MacroArgs, MacroCall, Pat, SelectBranch};
 use crate::types::Ty;
 use crate::types::index::Def;
@@ -132,8 +133,11 @@ impl Builder<'_> {
             return Value::unit();
         }
 
-        if let ("pin", [pinned], Some(scope)) = (name, exprs, extendable) {
-            return self.pinned(pinned, scope);
+        // As a statement, `pin!(x)` is tokio's, which leaves `x` where it is.
+        if let ("pin", [pinned]) = (name, exprs)
+            && !self.short_lived.contains(&expr.range)
+        {
+            return self.pinned(pinned, extendable.unwrap_or(self.state().scopes.len() - 1));
         }
 
         let values = match scope_of_arguments(name) {
@@ -171,14 +175,16 @@ impl Builder<'_> {
         value
     }
 
-    /// Lowers `pin!(value)` in a `let`. The value moves to a temporary that lives until `scope`
+    /// Lowers `pin!(value)`. The value moves to a temporary that lives until `scope`
     /// ends, and the result only borrows it.
     fn pinned(&mut self, expr: &Expr, scope: usize) -> Value {
         self.extendable = Some(scope);
         let value = self.expr(expr);
         self.lend(&value);
         // A future stays with its `Pin`, through which it is polled to completion.
-        if (self.index.is_future(&value.ty) && !self.is_proving()) || !value.may_own() {
+        if (self.index.is_future(&value.ty) && !self.is_proving() && !self.carries_guard(&value.ty))
+            || !value.may_own()
+        {
             return value;
         }
 
@@ -264,6 +270,7 @@ impl Builder<'_> {
                     ..Value::of(ty)
                 }
             }
+            "json" => Value::of(Ty::Outside("serde_json::Value".into(), [].into())),
             "format" => Value::of(index.string()),
             "println" | "print" | "eprintln" | "eprint" | "info" | "debug" | "warn" | "error"
             | "trace" | "assert" | "assert_eq" | "assert_ne" | "debug_assert"
@@ -296,7 +303,7 @@ impl Builder<'_> {
                 }
             }
             "line" | "column" | "cfg" | "matches" => Value::of(Ty::Scalar),
-            _ => Value::unknown("value of a macro"),
+            _ => Value::unknown(dbgc("value of a macro", name, "!")),
         }
     }
 
@@ -446,7 +453,24 @@ impl Builder<'_> {
         let outer = self.state().scopes.len() - 1;
         self.push_scope(true);
 
-        let output = futures[running].clone().map(|future| {
+        let output = futures[running].clone().map(|mut future| {
+            let mut rivals = futures
+                .iter()
+                .zip(branches)
+                .filter(|(_, other)| other.cond.is_none());
+            if rivals.any(|(rival, _)| {
+                rival
+                    .as_ref()
+                    .and_then(|rival| rival.pending.as_deref())
+                    .is_some_and(is_timer)
+            }) && self.state().loop_depth == 0
+            {
+                future
+                    .pending
+                    .as_deref_mut()
+                    .into_iter()
+                    .for_each(race_timer);
+            }
             let range = branch
                 .future
                 .as_ref()

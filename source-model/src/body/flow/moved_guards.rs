@@ -5,7 +5,7 @@ use crate::body::flow::build::{Builder, Value};
 use crate::body::flow::graph::{Op, Resource, SlotId};
 use crate::syntax::ir::Name;
 use crate::types::Ty;
-use crate::types::index::FnData;
+use crate::types::index::{FnData, Owner};
 
 impl Builder<'_> {
     /// Returns `true` if a parameter of this type is treated as a guard that the function may
@@ -74,6 +74,73 @@ impl Builder<'_> {
             }
         }
         moved
+    }
+
+    /// Passes each guard argument to the closure argument that takes its type, as in `lock.map(f)`.
+    /// Returns those that stay held until a workspace function returns.
+    pub(super) fn pass_to_callbacks(&mut self, data: &FnData, values: &mut [Value]) -> Vec<Value> {
+        let mut kept = Vec::new();
+        let [
+            others @ ..,
+            last @ Value {
+                ty: Ty::Callable(_),
+                ..
+            },
+        ] = values
+        else {
+            return kept;
+        };
+        let Some(closure) = self
+            .callable(&last.ty)
+            .filter(|closure| closure.body.is_some_and(|body| body.part > 0) && !data.is_async)
+        else {
+            return kept;
+        };
+        for (at, param) in closure.params.iter().enumerate() {
+            let fits = |value: &&mut Value| {
+                if data.is_model {
+                    data.model.yields && value.ty.args().first() == Some(param)
+                } else {
+                    value.ty == *param
+                }
+            };
+            if self.carries_guard(param)
+                && let Some(value) = others.iter_mut().find(fits)
+                && !self.pass_to_closure(value, &closure, at)
+                && !data.is_model
+                && !self.carries_guard(&closure.ret)
+            {
+                kept.push(std::mem::replace(value, value.clone().unowned()));
+            }
+        }
+        // A closure that moves its captures holds their guards itself.
+        if !data.is_model
+            && self.carries_guard(&closure.ret)
+            && self.calls_argument(data, others.len())
+        {
+            self.consume_if_once(last);
+        }
+        kept
+    }
+
+    /// Takes the arguments that the callee does nothing with but drop.
+    pub(super) fn take_unused(&mut self, data: &FnData, values: &mut [Value]) -> Vec<Value> {
+        let unused = values
+            .iter_mut()
+            .skip(usize::from(data.def.self_param.is_some()))
+            .zip(&data.def.params)
+            .filter(|(_, param)| {
+                param.is_unused
+                    && !data.is_model
+                    && !data.is_async
+                    && !matches!(data.owner, Owner::Trait(_))
+            });
+        unused
+            .map(|(value, _)| {
+                self.lend(value);
+                std::mem::replace(value, value.clone().unowned())
+            })
+            .collect()
     }
 
     /// Moves the guards among the arguments of an `async fn` into its future, which holds them

@@ -173,7 +173,7 @@ impl Builder<'_> {
     pub(super) fn note_locks(
         &mut self,
         shape: Option<(TypeId, Option<u32>)>,
-        fields: &[(Name, Expr)],
+        fields: &[(Name, &Expr)],
         values: &[Value],
     ) {
         let Some((ty, None)) = shape.filter(|_| !self.is_test) else {

@@ -227,11 +227,12 @@ impl Builder<'_> {
     }
 
     pub(super) fn owns_at(&self, ty: &Ty, depth: u32) -> bool {
-        if depth > 4 {
+        if depth > 8 {
             return false;
         }
         match ty {
             Ty::Future(_) | Ty::Callable(_) | Ty::Dyn(_) => true,
+            Ty::Slice(item) => self.carries_guard(item),
             Ty::Tuple(parts) => parts.iter().any(|part| self.owns_at(part, depth + 1)),
             Ty::Adt(id, args) => {
                 let data = self.index.type_data(*id);
@@ -239,11 +240,14 @@ impl Builder<'_> {
                     return true;
                 }
                 if self.index.is_model_type(*id) {
-                    return data.model.family.is_none()
+                    return data
+                        .model
+                        .family
+                        .is_none_or(|family| family == LockFamily::Cell && self.carries_guard(ty))
                         && args.iter().any(|arg| self.owns_at(arg, depth + 1));
                 }
                 self.index.holds_guard(*id)
-                    || (self.guard_model(ty).is_some() && self.has_owning_field(*id, ty, depth))
+                    || (self.carries_guard(ty) && self.has_owning_field(*id, ty, depth))
             }
             Ty::Outside(_, args) => args.iter().any(|arg| self.owns_at(arg, depth + 1)),
             _ => false,
@@ -261,8 +265,7 @@ impl Builder<'_> {
         let mut fields = variants
             .into_iter()
             .flat_map(|variant| self.fields_of(id, variant, ty));
-        fields
-            .any(|(_, field)| self.guard_model(&field).is_some() && self.owns_at(&field, depth + 1))
+        fields.any(|(_, field)| self.carries_guard(&field) && self.owns_at(&field, depth + 1))
     }
 
     /// Returns `true` if a written type is or contains a guard.
@@ -319,7 +322,21 @@ impl Builder<'_> {
                 own.or_else(|| args.iter().find_map(|arg| self.guard_model(arg)))
             }
             Ty::Tuple(parts) => parts.iter().find_map(|part| self.guard_model(part)),
+            Ty::Slice(item) => self.guard_model(item),
             _ => None,
+        }
+    }
+
+    /// Returns `true` if the type has a guard in it, or in what it yields when it is called or polled.
+    pub(super) fn carries_guard(&self, ty: &Ty) -> bool {
+        match ty {
+            Ty::Adt(_, parts) | Ty::Tuple(parts) => {
+                self.is_bare_guard(ty) || parts.iter().any(|part| self.carries_guard(part))
+            }
+            Ty::Slice(item) => self.carries_guard(item),
+            Ty::Callable(callable) => self.carries_guard(&callable.ret),
+            Ty::Future(future) => self.carries_guard(&future.output),
+            _ => false,
         }
     }
 
@@ -459,6 +476,7 @@ impl Builder<'_> {
                 args.iter().all(|arg| self.guard_types(arg, into))
             }
             Ty::Tuple(parts) => parts.iter().all(|part| self.guard_types(part, into)),
+            Ty::Slice(item) => self.guard_types(item, into),
             // A foreign type is taken to hold only the guards that its arguments name.
             Ty::Outside(_, args) if !self.is_proving() => {
                 args.iter().for_each(|arg| _ = self.guard_types(arg, into));

@@ -3,9 +3,13 @@
 use std::sync::Arc;
 
 use crate::base::ids::TypeId;
+use crate::base::locks::{BodyId, LockClass};
+use crate::base::span::TextRange;
+use crate::body::facts::Dispatch;
 use crate::body::flow::build::{Builder, Value};
 use crate::body::flow::callee::Callee;
-use crate::body::flow::graph::Place;
+use crate::body::flow::closures::run_of;
+use crate::body::flow::graph::{Op, Place, RawCall};
 use crate::body::places::static_of;
 use crate::syntax::ir::{Name, PathRef};
 use crate::types::index::{Def, Shape};
@@ -40,6 +44,31 @@ impl Builder<'_> {
             return Value::unknown("unresolved path");
         };
         self.value_of(&resolved.def, resolved.n_used == names.len())
+    }
+
+    /// Emits an assumed call of the initialiser, if `path` names a lazy static. A proof examines the
+    /// static itself.
+    pub(super) fn initialise(&mut self, path: &PathRef, value: &Value, range: TextRange) {
+        if matches!(value.place.class, Some(LockClass::Static(_)))
+            && !self.is_proving()
+            && let Some(found) = self
+                .index
+                .resolve_path(self.types.module, path, Namespace::Values)
+            && let Def::Static(id) = found.def
+            && let Some(function) = self.index.statics[id as usize].initialiser
+        {
+            let data = self.index.fn_data(function);
+            let call = RawCall {
+                name: data.name,
+                path: Some(data.path),
+                dispatch: Dispatch::Trait,
+                ..run_of(BodyId::of(function.0), self.span(range), Vec::new())
+            };
+            self.op(Op::Call {
+                call: Box::new(call),
+                result: None,
+            });
+        }
     }
 
     /// Returns the value of a `Type::function` path, as used to pass a callback by name.

@@ -70,7 +70,11 @@ impl Builder<'_> {
                     let known = value
                         .part(&position_name(at))
                         .filter(|_| !parts[..at].iter().any(|part| matches!(part, Pat::Rest)));
-                    let known = known.cloned().unwrap_or_else(|| Value::of(item.clone()));
+                    let owner = value.owner.filter(|_| parts.len() == 1);
+                    let known = known.cloned().unwrap_or_else(|| Value {
+                        owner,
+                        ..Value::of(item.clone())
+                    });
                     self.bind(
                         part,
                         Value {
@@ -178,7 +182,7 @@ impl Builder<'_> {
             let ty = types
                 .get(at)
                 .cloned()
-                .unwrap_or_else(|| unknown_part(&value.ty));
+                .unwrap_or_else(|| self.unknown_part(&value.ty));
             let place = self.field_place(&value.place, None, &name);
             let bound = match whole {
                 // An element with no location of its own is located as a field of the tuple.
@@ -208,7 +212,10 @@ impl Builder<'_> {
         for (name, pat) in fields {
             let bound = match shape {
                 Some((ty, variant)) => self.payload(ty, variant, &name, value),
-                None => Value::of(unknown_part(&value.ty)),
+                None => Value::of(
+                    self.foreign_payload(path, &value.ty)
+                        .unwrap_or_else(|| self.unknown_part(&value.ty)),
+                ),
             };
             self.bind(pat, bound);
         }
@@ -249,7 +256,7 @@ impl Builder<'_> {
 
         let known = self.index.well_known;
         let declared = self.index.declared_field(ty, &args, name, variant);
-        let field_ty = declared.unwrap_or_else(|| unknown_part(&value.ty));
+        let field_ty = declared.unwrap_or_else(|| self.unknown_part(&value.ty));
         let by_ref = matches!(value.ty, Ty::Ref(_));
         let apart = value.part(name).filter(|_| !by_ref).cloned();
         let (owner, parts) = match apart {
@@ -279,6 +286,22 @@ impl Builder<'_> {
         }
     }
 
+    /// Returns the only field of an external variant that has a signature.
+    fn foreign_payload(&self, variant: &PathRef, whole: &Ty) -> Option<Ty> {
+        let signature = self.index.signature(whole.peeled(), variant.name())?;
+        let [only] = &signature.def.params[..] else {
+            return None;
+        };
+        Some(self.index.lower(&only.ty, &signature.scope))
+    }
+
+    fn unknown_part(&self, whole: &Ty) -> Ty {
+        Ty::Unknown(
+            self.index
+                .undeclared_in(whole.peeled(), "part of an unknown shape"),
+        )
+    }
+
     /// Returns `true` if the pattern can fail to match.
     pub(crate) fn is_refutable(&self, pat: &Pat) -> bool {
         match pat {
@@ -303,13 +326,6 @@ impl Builder<'_> {
                     crate::types::resolve::Namespace::Values,
                 )
                 .is_some()
-    }
-}
-
-fn unknown_part(whole: &Ty) -> Ty {
-    match whole.peeled() {
-        Ty::Unknown(cause) => Ty::Unknown(cause),
-        _ => Ty::Unknown("part of an unknown shape"),
     }
 }
 

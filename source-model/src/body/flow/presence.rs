@@ -266,7 +266,7 @@ impl Builder<'_> {
     /// on each branch whether the guard is present.
     pub(super) fn plain_condition(&mut self, cond: &Expr, failed: u32) {
         self.in_scope(|builder| builder.expr(cond));
-        match self.last_constant() {
+        match self.last_constant().or(self.configured(cond)) {
             Some(true) => return,
             Some(false) => return self.goto(failed),
             None => {}

@@ -107,7 +107,10 @@ impl Builder<'_> {
             return Value::of(Ty::Unknown(cause));
         }
         let Some((ty, owner)) = self.index.field(&base.ty, name) else {
-            return Value::unknown("field of an outside type");
+            return Value::unknown(
+                self.index
+                    .undeclared_in(&self.pointee(&base.ty, None), "field of an outside type"),
+            );
         };
 
         let at = dereferenced(self.index, &base.ty, base.place.clone(), 0, |at| {
@@ -150,6 +153,7 @@ impl Builder<'_> {
             return None;
         }
         let (body, whole) = self.uncaptured(base)?;
+        self.note_borrow(body, &whole.ty);
         let value = self.field(whole, name);
         Some(self.view(body, value))
     }

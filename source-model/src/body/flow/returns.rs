@@ -86,7 +86,7 @@ impl Builder<'_> {
     ) {
         // If the signature names a guard type, the function may acquire that guard itself.
         if data.is_model
-            || self.guard_model(result).is_none()
+            || !self.carries_guard(result)
             || self.names_guard(data.module, &data.def.ret, 0)
         {
             return;
@@ -107,7 +107,7 @@ impl Builder<'_> {
     /// Returns `true` if `inner` contains a guard, and `outer` is `inner` or contains it by value.
     fn wraps(&self, outer: &Ty, inner: &Ty) -> bool {
         let parts: &[Ty] = match outer {
-            _ if outer == inner => return self.guard_model(inner).is_some(),
+            _ if outer == inner => return self.carries_guard(inner),
             Ty::Tuple(parts) => parts,
             Ty::Adt(id, args) if !self.index.is_model_type(*id) && self.owns_at(outer, 0) => args,
             Ty::Adt(_, args) if self.is_optional(outer) || self.is_result(outer) => args,

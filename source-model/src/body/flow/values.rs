@@ -32,6 +32,7 @@ use crate::body::places::holder_of;
 use crate::project::library_models::FnModel;
 use crate::syntax::ir::Name;
 use crate::types::Ty;
+use crate::types::index::FnData;
 
 /// The owners that a variable consists of: one for the whole value, and one for each separately
 /// tracked field or element.
@@ -124,11 +125,15 @@ impl Builder<'_> {
         while let Some(outer) = self.state().scopes[scope].redirect {
             scope = outer;
         }
-        let parts = value
-            .parts
-            .iter()
-            .map(|(name, part)| (*name, self.lift(part.clone(), scope)))
-            .collect();
+        // Parts are dropped in order, but slots in reverse order.
+        let mut parts = Vec::from_iter(
+            value
+                .parts
+                .iter()
+                .rev()
+                .map(|(name, part)| (*name, self.lift(part.clone(), scope))),
+        );
+        parts.reverse();
         let Some(from) = value.owner else {
             return Value { parts, ..value };
         };
@@ -273,6 +278,9 @@ impl Builder<'_> {
             .lent
             .filter(|_| model.take || model.put || model.clear)?;
         let mut owner = None;
+        if model.take || model.clear {
+            self.state_mut().changed.push(content);
+        }
         if model.take {
             let to = self.new_temporary();
             self.op(if model.element {
@@ -296,11 +304,50 @@ impl Builder<'_> {
         Some(owner)
     }
 
+    /// Lowers the clone of a shared pointer to a guard, and the swap of two owners. Returns the owner
+    /// of the result, or `None` for any other call.
+    pub(super) fn copy_or_swap(
+        &mut self,
+        data: &FnData,
+        values: &[Value],
+        result: &Ty,
+    ) -> Option<Option<SlotId>> {
+        let from = values.first()?.lent?;
+        match values {
+            [pointer]
+                if data.is_model
+                    && pointer.ty.peeled() == result
+                    && self.index.well_known.shares(result.head()?)
+                    && self.carries_guard(result) =>
+            {
+                let to = self.new_temporary();
+                self.op(Op::Share {
+                    from,
+                    to,
+                    position: None,
+                });
+                Some(Some(to))
+            }
+            [first, second] if data.model.replaces && !data.model.put && !data.model.take => {
+                let (other, spare) = (second.lent?, self.new_temporary());
+                for (from, to) in [(from, spare), (other, from), (spare, other)] {
+                    self.op(Op::Move { from, to });
+                }
+                self.state_mut().changed.extend([from, other]);
+                self.refine_variable(first, &second.ty);
+                self.refine_variable(second, &first.ty);
+                Some(None)
+            }
+            _ => None,
+        }
+    }
+
     /// Moves the values into a slot that is never dropped, as `mem::forget` does.
     fn forget(&mut self, values: &[Value]) -> Option<SlotId> {
         let state = self.state_mut();
         state.slot_names.push(None);
         let slot = SlotId(position(state.slot_names.len() - 1));
+        state.forgotten.push(slot);
         for value in values {
             self.lend(value);
             self.move_to(value, slot);

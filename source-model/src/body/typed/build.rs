@@ -296,6 +296,9 @@ impl<'a> BodyBuilder<'a> {
         self.map_next(SyntaxPtr::Expr(expr));
         let (range, nameless) = (expr.range, Name::default());
         let id = match &expr.kind {
+            ExprKind::Cfg(predicate, base) => {
+                return self.under_cfg(Some(predicate), range, |tree| tree.expr(base));
+            }
             ExprKind::Ref(base) => self.of(NodeKind::Borrow, nameless, range, [&**base]),
             ExprKind::Deref(base) => self.of(NodeKind::Deref, nameless, range, [&**base]),
             ExprKind::Cast { expr, .. } => self.of(NodeKind::Cast, nameless, range, [&**expr]),

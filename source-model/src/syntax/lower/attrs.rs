@@ -7,7 +7,7 @@ use syn::parse::{Parse, ParseStream};
 use syn::{Attribute, Meta};
 
 use crate::base::cfg::CfgExpr;
-use crate::syntax::ir::{Attr, Name};
+use crate::syntax::ir::{Attr, Expr, ExprKind, Name};
 use crate::syntax::lower::types::name_of;
 
 /// Attributes that are irrelevant to the analysis.
@@ -22,14 +22,37 @@ const TOOLS: &[&str] = &["clippy", "diagnostic", "miri", "rust_analyzer", "rustf
 pub(crate) fn predicate(attrs: &[Attribute]) -> Option<CfgExpr> {
     let mut parts: Vec<CfgExpr> = attrs
         .iter()
-        .filter(|attr| attr.path().is_ident("cfg"))
-        .filter_map(|attr| attr.parse_args::<Predicate>().ok())
-        .map(|predicate| predicate.0)
+        .filter_map(|attr| predicate_of(&attr.meta))
         .collect();
     match parts.len() {
         0 => None,
         1 => parts.pop(),
         _ => Some(CfgExpr::All(parts)),
+    }
+}
+
+fn predicate_of(meta: &Meta) -> Option<CfgExpr> {
+    match meta {
+        Meta::List(list) if list.path.is_ident("cfg") => {
+            Some(list.parse_args::<Predicate>().ok()?.0)
+        }
+        Meta::List(list) if list.path.is_ident("cfg_attr") => {
+            let (applies, metas) = list.parse_args_with(conditional_metas).ok()?;
+            let inner = metas.iter().map(predicate_of).fold(None, both)?;
+            Some(CfgExpr::Any(vec![CfgExpr::Not(Box::new(applies)), inner]))
+        }
+        _ => None,
+    }
+}
+
+/// Puts an argument, element or field value under the predicate of its attributes.
+pub(super) fn conditional(attrs: &[Attribute], expr: Expr) -> Expr {
+    match predicate(attrs) {
+        Some(predicate) => Expr {
+            range: expr.range,
+            kind: ExprKind::Cfg(Box::new(predicate), Box::new(expr)),
+        },
+        None => expr,
     }
 }
 

@@ -5,7 +5,8 @@ use syn::parse::Parser;
 use crate::base::cfg::CfgExpr;
 use crate::base::span::TextRange;
 use crate::syntax::ir::{
-    Block, Expr, ExprKind, Item, ItemKind, LetStmt, Pat, Stmt, StmtKind, TypeRef, Visibility,
+    Block, ClosureDef, Expr, ExprKind, Item, ItemKind, LetStmt, Pat, PathRef, Segment, Stmt,
+    StmtKind, TypeRef, Visibility,
 };
 use crate::syntax::lower::expand::{Spliced, Within};
 use crate::syntax::lower::ranges::{attributes_start, end_of, macro_range, range_of, start_of};
@@ -200,6 +201,16 @@ impl Lowerer {
                     into,
                 );
             }
+            "defer" | "defer_on_success"
+                if let Ok(stmts) = syn::Block::parse_within.parse2(call.mac.tokens.clone()) =>
+            {
+                let range = macro_range(&call.mac);
+                return into.push(Stmt {
+                    range,
+                    cfg,
+                    kind: scope_guard(self.statements(&stmts, range)),
+                });
+            }
             "pin" if let Some(locals) = pinned_locals(&call.mac) => {
                 // `pin! { let a = ..; }` declares its variables in the enclosing block.
                 for stmt in &locals {
@@ -268,6 +279,44 @@ fn without_braces(block: Block) -> Vec<Stmt> {
     kinds.map(|kind| statement(Expr { range, kind })).collect()
 }
 
+/// Returns the statement that `defer!` stands for: a variable whose drop runs `block`.
+fn scope_guard(block: Block) -> StmtKind {
+    let range = block.range;
+    let expr = |kind| Expr { range, kind };
+    let closure = ClosureDef {
+        range,
+        params: Vec::new(),
+        ret: TypeRef::Infer,
+        body: expr(ExprKind::Block { label: None, block }),
+        is_async: false,
+        is_move: false,
+    };
+    let segments = ["scopeguard", "guard"]
+        .map(|name| Segment::plain(name.into()))
+        .into();
+    let callee = Box::new(expr(ExprKind::Path(PathRef {
+        segments,
+        qself: None,
+        absolute: true,
+    })));
+    let args = vec![
+        expr(ExprKind::Tuple(Vec::new())),
+        expr(ExprKind::Closure(closure.into())),
+    ];
+    StmtKind::Let(Box::new(LetStmt {
+        pat: Pat::Bind {
+            name: "defer!".into(),
+            by_ref: false,
+            mutable: false,
+            sub: None,
+            range,
+        },
+        ty: TypeRef::Infer,
+        init: Some(expr(ExprKind::Call { callee, args })),
+        otherwise: None,
+    }))
+}
+
 /// Returns the last segment of the macro's path.
 pub(crate) fn macro_name(call: &syn::Macro) -> String {
     call.path
@@ -282,7 +331,7 @@ fn declares_items(stmt: &syn::Stmt) -> bool {
         syn::Stmt::Item(_) => true,
         syn::Stmt::Macro(call) => matches!(
             macro_name(&call.mac).as_str(),
-            "lazy_static" | "thread_local"
+            "lazy_static" | "thread_local" | "task_local"
         ),
         _ => false,
     }
@@ -296,7 +345,7 @@ fn is_value(stmt: &syn::Stmt) -> bool {
         syn::Stmt::Macro(call) => {
             let is_special = matches!(
                 macro_name(&call.mac).as_str(),
-                "cfg_if" | "lazy_static" | "thread_local"
+                "cfg_if" | "defer" | "lazy_static" | "thread_local" | "task_local"
             );
             call.semi_token.is_none() && !is_special && attrs::predicate(&call.attrs).is_none()
         }
@@ -317,6 +366,8 @@ fn pinned_locals(call: &syn::Macro) -> Option<Vec<syn::Stmt>> {
 pub(super) fn leading_attrs(expr: &syn::Expr) -> &[syn::Attribute] {
     use syn::Expr as E;
     match expr {
+        E::Assign(e) if !e.attrs.is_empty() => &e.attrs,
+        E::Binary(e) if !e.attrs.is_empty() => &e.attrs,
         E::Assign(e) => leading_attrs(&e.left),
         E::Binary(e) => leading_attrs(&e.left),
         E::Cast(e) => leading_attrs(&e.expr),
@@ -340,6 +391,8 @@ pub(super) fn leading_attrs(expr: &syn::Expr) -> &[syn::Attribute] {
         E::MethodCall(e) => &e.attrs,
         E::Paren(e) => &e.attrs,
         E::Path(e) => &e.attrs,
+        E::Reference(e) => &e.attrs,
+        E::Repeat(e) => &e.attrs,
         E::Return(e) => &e.attrs,
         E::Struct(e) => &e.attrs,
         E::Try(e) => &e.attrs,

@@ -31,7 +31,7 @@ impl Lowerer {
     ) -> Vec<Expr> {
         let exprs = exprs.into_iter();
         let mut lowered = Vec::with_capacity(exprs.size_hint().0);
-        lowered.extend(exprs.map(|expr| self.expr(expr)));
+        lowered.extend(exprs.map(|expr| attrs::conditional(leading_attrs(expr), self.expr(expr))));
         lowered
     }
 
@@ -262,22 +262,27 @@ impl Lowerer {
     fn struct_literal(&mut self, literal: &syn::ExprStruct) -> ExprKind {
         ExprKind::Struct {
             path: lower_qualified(literal.qself.as_ref(), &literal.path),
-            fields: exact(
-                literal
-                    .fields
-                    .iter()
-                    .map(|field| (member(&field.member), self.expr(&field.expr))),
-            ),
+            fields: exact(literal.fields.iter().map(|field| {
+                (
+                    member(&field.member),
+                    attrs::conditional(&field.attrs, self.expr(&field.expr)),
+                )
+            })),
             rest: literal.rest.as_ref().map(|rest| self.boxed(rest)),
         }
     }
 
     fn closure(&mut self, closure: &syn::ExprClosure) -> Ranged {
         let params = closure.inputs.iter().map(|input| match self.pat(input) {
-            Pat::Typed(pat, ty) => Param { pat: *pat, ty },
+            Pat::Typed(pat, ty) => Param {
+                pat: *pat,
+                ty,
+                is_unused: false,
+            },
             pat => Param {
                 pat,
                 ty: TypeRef::Infer,
+                is_unused: false,
             },
         });
         let params = exact(params);

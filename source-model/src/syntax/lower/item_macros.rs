@@ -1,22 +1,19 @@
 //! Lowers macro calls in item position: those whose arguments are items, and those that declare
 //! statics.
 
-use std::sync::Arc;
-
 use syn::parse::{Parse, ParseStream, Parser};
 use syn::spanned::Spanned;
 
 use crate::base::cfg::CfgExpr;
 use crate::base::span::TextRange;
-use crate::syntax::ir::{
-    COMPILE_ERROR, Code, Item, ItemKind, PathRef, Segment, StaticDef, TypeRef,
-};
+use crate::syntax::ir::{COMPILE_ERROR, Item, ItemKind, PathRef, Segment, TypeRef};
 use crate::syntax::lower::blocks::macro_name;
 use crate::syntax::lower::expand::Position;
 use crate::syntax::lower::items::Head;
 use crate::syntax::lower::ranges::{
     attributes_start, end_of, macro_range, start_of, visibility_start,
 };
+use crate::syntax::lower::statics::add_static;
 use crate::syntax::lower::types::{self, name_of};
 use crate::syntax::lower::{Lowerer, attrs, cfg_if, includes};
 
@@ -40,6 +37,7 @@ impl Lowerer {
                 into.push(head.item(ItemKind::Use(Vec::new())));
             }
             "lazy_static" => self.statics(call, &["lazy_static", "LazyStatic"], into),
+            "task_local" => self.statics(call, &["tokio", "task", "LocalKey"], into),
             // Also matches the project's own wrappers of `thread_local!`.
             name if name.ends_with("thread_local") => {
                 self.statics(call, &["std", "thread", "LocalKey"], into)
@@ -167,20 +165,17 @@ impl Lowerer {
             return;
         };
         for declaration in declarations {
-            let init = Some(Code::of(&self.expr(&declaration.init)));
-            let ty = wrapped(wrapper, types::lower(&declaration.ty));
-            let kind = ItemKind::Static(Arc::new(StaticDef {
-                ty,
-                is_const: false,
+            let init = declaration.init.as_ref().map(|init| self.expr(init));
+            let head = Head::at(
+                name_of(&declaration.name),
+                &declaration.attrs,
+                declaration.range,
+            );
+            add_static(
+                head,
+                wrapped(wrapper, types::lower(&declaration.ty)),
                 init,
-            }));
-            into.push(
-                Head::at(
-                    name_of(&declaration.name),
-                    &declaration.attrs,
-                    declaration.range,
-                )
-                .item(kind),
+                into,
             );
         }
     }
@@ -245,12 +240,12 @@ fn named_predicate(name: &str) -> Option<CfgExpr> {
     }
 }
 
-/// A declaration of `lazy_static!` or `thread_local!`.
+/// A declaration of `lazy_static!`, `thread_local!` or `task_local!`.
 struct MacroStatic {
     attrs: Vec<syn::Attribute>,
     name: syn::Ident,
     ty: syn::Type,
-    init: syn::Expr,
+    init: Option<syn::Expr>,
     range: TextRange,
 }
 
@@ -262,16 +257,19 @@ impl Parse for MacroStatic {
         let _: Option<syn::Token![ref]> = input.parse()?;
         let name = input.parse()?;
         let _: syn::Token![:] = input.parse()?;
-        let ty = input.parse()?;
-        let _: syn::Token![=] = input.parse()?;
-        let init: syn::Expr = input.parse()?;
+        let ty: syn::Type = input.parse()?;
+        let equals: Option<syn::Token![=]> = input.parse()?;
+        let init: Option<syn::Expr> = equals.map(|_| input.parse()).transpose()?;
         let semi: Option<syn::Token![;]> = input.parse()?;
 
         let first = attributes_start(&attrs)
             .or(visibility_start(&visibility))
             .unwrap_or(keyword.span);
         // The last declaration may omit the semicolon.
-        let end = semi.map_or_else(|| end_of(init.span()), |semi| end_of(semi.span));
+        let end = semi.map_or_else(
+            || end_of(init.as_ref().map_or(ty.span(), Spanned::span)),
+            |semi| end_of(semi.span),
+        );
         let range = TextRange::from_to(start_of(first), end);
         Ok(MacroStatic {
             attrs,

@@ -16,8 +16,10 @@ use crate::syntax::lower::lists::exact;
 use crate::syntax::lower::ranges::{
     attributes_start, between, range_of, signature_start, tokens_range, visibility_start,
 };
+use crate::syntax::lower::statics::add_static;
 use crate::syntax::lower::types::{self, name_of};
 use crate::syntax::lower::{Lowerer, attrs};
+use crate::syntax::walk::is_unused;
 
 /// The fields that are common to all items.
 #[derive(Clone)]
@@ -112,7 +114,12 @@ impl Lowerer {
                     def.static_token.span,
                     def.semi_token.span,
                 );
-                into.push(head.item(self.static_kind(&def.ty, Some(&def.expr), false)));
+                add_static(
+                    head,
+                    types::lower(&def.ty),
+                    Some(self.expr(&def.expr)),
+                    into,
+                );
             }
             syn::Item::Const(def) => {
                 let words = [visibility_start(&def.vis)];
@@ -237,6 +244,7 @@ impl Lowerer {
                     def.params.push(Param {
                         pat,
                         ty: types::lower(&typed.ty),
+                        is_unused: false,
                     });
                 }
             }
@@ -244,7 +252,15 @@ impl Lowerer {
 
         if let Body::Block(block) = body {
             let n_outer = self.allowed_lints.len();
-            def.body = Some(Code::of(&self.block(block)));
+            let block = self.block(block);
+            for param in &mut def.params {
+                param.is_unused = param
+                    .ty
+                    .path()
+                    .is_some_and(|path| def.generics.declares(path))
+                    && is_unused(&param.pat, &block);
+            }
+            def.body = Some(Code::of(&block));
             def.allowed_lints
                 .extend(self.allowed_lints.drain(n_outer..));
         }

@@ -24,6 +24,7 @@ mod recovery;
 mod retry;
 mod rewrite;
 mod select;
+mod statics;
 mod types;
 
 use std::borrow::Cow;

@@ -3,6 +3,8 @@
 use std::cell::RefCell;
 use std::fmt::Write;
 
+use unicode_normalization::UnicodeNormalization;
+
 use syn::{
     GenericArgument, GenericParam as SynParam, PathArguments, ReturnType, TypeParamBound,
     WherePredicate,
@@ -19,6 +21,9 @@ pub(crate) fn name_of(ident: &syn::Ident) -> Name {
     BUFFER.with_borrow_mut(|text| {
         text.clear();
         let _ = write!(text, "{ident}");
+        if !text.is_ascii() {
+            *text = text.nfc().collect();
+        }
         text.strip_prefix("r#").unwrap_or(text).into()
     })
 }

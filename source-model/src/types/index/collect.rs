@@ -12,7 +12,7 @@ use crate::base::ids::{TraitId, TypeId};
 use crate::base::span::FileId;
 use crate::project::library_models::TypeModel;
 use crate::project::sources::{CrateSource, Sources};
-use crate::syntax::ir::{Item, ItemKind, Name, TraitDef, UseLeaf};
+use crate::syntax::ir::{INITIALISER, Item, ItemKind, Name, TraitDef, UseLeaf};
 
 /// A visitor that adds the items of a crate to the index.
 pub(super) struct Collector<'a, 'b> {
@@ -68,6 +68,7 @@ impl Collector<'_, '_> {
                 let id = position(self.index.statics.len());
                 let path = self.unique_path(module, &item.name);
                 self.index.statics.push(StaticData {
+                    initialiser: None,
                     path,
                     module,
                     def: Arc::clone(def),
@@ -75,6 +76,12 @@ impl Collector<'_, '_> {
                 self.define(module, &item.name, Def::Static(id));
             }
             ItemKind::Trait(def) => self.add_trait(module, item, def),
+            ItemKind::Impl(def)
+                if self.files.is_none()
+                    && item.attrs.iter().any(|attr| attr.name == "signatures") =>
+            {
+                self.index.signatures.add(module, def)
+            }
             ItemKind::Impl(def) => {
                 let is_exposed = item
                     .attrs
@@ -90,6 +97,11 @@ impl Collector<'_, '_> {
                     .index
                     .add_fn(module, Owner::Module, path, item, def, false);
                 self.define(module, &item.name, Def::Fn(id));
+                if item.name.ends_with(INITIALISER)
+                    && let Some(lazy) = self.index.statics.last_mut()
+                {
+                    lazy.initialiser = Some(id);
+                }
             }
             ItemKind::BlockScope { id, items } => self.block_scope(module, *id, items),
         }

@@ -149,7 +149,8 @@ impl Index {
             .filter(is_it)
             .filter(|data| self.impl_fits(data, ty));
         let function = impls.find_map(|data| data.fns.get(&Name::new(method)).copied())?;
-        (!self.fn_data(function).is_model).then(|| (function, ty.clone()))
+        let data = self.fn_data(function);
+        (!data.is_model || data.model.acquire.is_some()).then(|| (function, ty.clone()))
     }
 
     pub(crate) fn blanket_impls(&self) -> impl Iterator<Item = &ImplData> {

@@ -49,7 +49,18 @@ impl Prover<'_> {
         let returned = self
             .workspace
             .summaries
-            .run_by(crate::base::locks::BodyId::returned_by(root.function));
+            .run_by(crate::base::locks::BodyId::returned_by(root.function))
+            // A returned closure may never be called.
+            .filter(|_| {
+                let data = self.index.fn_data(FnId(root.function));
+                let result = self
+                    .index
+                    .lower(&data.def.ret, &self.index.fn_scope(data, None));
+                !self
+                    .index
+                    .derefs(&result)
+                    .any(|ty| matches!(ty, Ty::Callable(_)))
+            });
         let mut open: VecDeque<_> = [root]
             .into_iter()
             .chain(returned)

@@ -1,0 +1,63 @@
+//! Evaluates `cfg!`, and `cfg` attributes within expressions.
+
+use crate::base::cfg::CfgExpr;
+use crate::body::flow::build::{Builder, Value};
+use crate::body::typed::SyntaxPtr;
+use crate::syntax::ir::{Expr, ExprKind, MacroArgs, MacroCall, UnaryOp};
+
+impl Builder<'_> {
+    /// Returns an argument, element or field value without its `cfg`, unless that is false.
+    pub(super) fn compiled<'e>(&mut self, expr: &'e Expr) -> Option<&'e Expr> {
+        let ExprKind::Cfg(predicate, base) = &expr.kind else {
+            return Some(expr);
+        };
+        if self
+            .index
+            .predicate_holds(self.types.module, Some(predicate))
+        {
+            return Some(base);
+        }
+        self.evaluate(SyntaxPtr::Expr(expr), |_| Value::unit());
+        None
+    }
+
+    /// Lowers the elements of a list that are compiled.
+    pub(super) fn each_compiled(
+        &mut self,
+        exprs: &[Expr],
+        mut lower: impl FnMut(&mut Self, &Expr) -> Value,
+    ) -> Vec<Value> {
+        exprs
+            .iter()
+            .filter_map(|expr| self.compiled(expr).map(|expr| lower(self, expr)))
+            .collect()
+    }
+
+    /// Returns the value that a `cfg!` forces on a condition. A feature can be either, because the
+    /// lints read the code of all features, and a proof covers every build.
+    pub(super) fn configured(&self, cond: &Expr) -> Option<bool> {
+        match &cond.kind {
+            ExprKind::Macro(MacroCall {
+                args: MacroArgs::Cfg(predicate),
+                ..
+            }) if !self.is_proving() && !names_feature(predicate) => Some(
+                self.index
+                    .predicate_holds(self.types.module, Some(predicate)),
+            ),
+            ExprKind::Unary {
+                op: UnaryOp::Not,
+                base,
+            } => self.configured(base).map(|value| !value),
+            _ => None,
+        }
+    }
+}
+
+fn names_feature(predicate: &CfgExpr) -> bool {
+    match predicate {
+        CfgExpr::Flag(_) => false,
+        CfgExpr::KeyValue(key, _) => key == "feature",
+        CfgExpr::All(parts) | CfgExpr::Any(parts) => parts.iter().any(names_feature),
+        CfgExpr::Not(inner) => names_feature(inner),
+    }
+}
