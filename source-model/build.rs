@@ -3,6 +3,8 @@
 //!
 //! With only a version number, a build from different sources could reuse the cache entries of an
 //! earlier build.
+//!
+//! Also records the platform and its `cfg` options, so that an analysis need not start rustc.
 
 use std::collections::hash_map::DefaultHasher;
 use std::hash::Hasher;
@@ -21,6 +23,18 @@ fn main() {
         "cargo::rustc-env=INTERLOCK_SOURCE_DIGEST={:016x}",
         hasher.finish()
     );
+
+    // Cargo's `CARGO_CFG_*` variables would reflect this build's own profile and flags.
+    let [rustc, target] =
+        ["RUSTC", "TARGET"].map(|name| std::env::var(name).expect("cargo sets it"));
+    let output = std::process::Command::new(rustc)
+        .args(["--print=cfg", "--target", &target])
+        .output()
+        .expect("rustc has compiled this script");
+    assert!(output.status.success(), "{output:?}");
+    let cfgs = String::from_utf8_lossy(&output.stdout).replace('\n', " ");
+    println!("cargo::rustc-env=INTERLOCK_HOST={target}");
+    println!("cargo::rustc-env=INTERLOCK_HOST_CFGS={cfgs}");
 }
 
 fn files_below(folder: &Path) -> Vec<PathBuf> {

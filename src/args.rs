@@ -14,6 +14,7 @@ mod record;
 use std::path::PathBuf;
 
 use clap::{Args, Parser, Subcommand, ValueEnum};
+use interlock_source::internal::variable_cfg;
 use interlock_source::{Condition, LoadOptions};
 
 pub(crate) use self::audit::{AuditArgs, AuditCommand, AuditDiffArgs, AuditNewArgs, DecideArgs};
@@ -176,6 +177,9 @@ pub(crate) struct WorkspaceArgs {
     /// Enable a custom cfg, such as `loom` or `key="value"`
     #[arg(long = "cfg", value_name = "CFG")]
     pub(crate) cfgs: Vec<String>,
+    /// The reserved cfgs that name the members whose build decides the features.
+    #[arg(skip)]
+    pub(crate) members: Vec<String>,
     /// Analyse tests, benches and examples too
     #[arg(long)]
     pub(crate) all_targets: bool,
@@ -215,6 +219,11 @@ fn condition(name: &str) -> Result<Condition, String> {
 }
 
 impl WorkspaceArgs {
+    /// Returns `true` if the command line has a flag on features.
+    pub(crate) fn selects_features(&self) -> bool {
+        self.all_features || self.no_default_features || !self.features.is_empty()
+    }
+
     pub(crate) fn options(&self) -> LoadOptions {
         let split = |list: &[String]| {
             list.iter()
@@ -228,7 +237,14 @@ impl WorkspaceArgs {
             features: split(&self.features),
             all_features: self.all_features,
             no_default_features: self.no_default_features,
-            cfgs: [self.targets.cfgs(), self.build.cfgs(), self.cfgs.clone()].concat(),
+            cfgs: [
+                self.targets.cfgs(),
+                self.build.cfgs(),
+                self.members.clone(),
+                variables(),
+                self.cfgs.clone(),
+            ]
+            .concat(),
             all_targets: self.all_targets,
             locked: self.locked,
             offline: self.offline,
@@ -245,6 +261,13 @@ impl WorkspaceArgs {
                 .or_else(|| Some(std::env::home_dir()?.join(".cargo"))),
         }
     }
+}
+
+/// Returns the environment's part of cargo's configuration, as reserved cfgs.
+fn variables() -> Vec<String> {
+    std::env::vars_os()
+        .filter_map(|(name, value)| variable_cfg(name.to_str()?, value.to_str()?))
+        .collect()
 }
 
 /// Returns the compiler's flags that the environment sets, by cargo's rules.

@@ -33,7 +33,7 @@ pub(crate) use known::KnownFindings;
 
 /// Runs the lints and writes the requested documents.
 pub(crate) fn run(args: &CheckArgs, paths: &[PathBuf]) -> anyhow::Result<Outcome> {
-    let start = Instant::now();
+    let (start, args) = (Instant::now(), &scope::with_members(args.clone()));
     let targets = targets(&args.message_format, &FORMATS)?;
     let fail_on = args.fail_on.as_deref().map(parse_level).transpose()?;
     let (sources, settings, scope) = Scope::read(args, paths)?;

@@ -31,8 +31,7 @@ pub(crate) fn analyse(
 
 /// Returns `true` if the command line leaves the pass on.
 pub(crate) fn is_on(args: &WorkspaceArgs, extent: &ExtentArgs) -> bool {
-    let selects = args.all_features || args.no_default_features || !args.features.is_empty();
-    !selects && !extent.each_feature && !extent.no_second_pass
+    !args.selects_features() && !extent.each_feature && !extent.no_second_pass
 }
 
 /// Adds the findings of the pass to the report on `first`, which is not yet merged by cause.

@@ -4,7 +4,8 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use cargo_metadata::{Package, Target};
-use interlock_source::{CfgExpr, CfgSet};
+use interlock_source::internal::configuration_files;
+use interlock_source::{CfgExpr, CfgSet, LoadOptions};
 
 use crate::features;
 use crate::suite::{ModelWorkspace, Suite};
@@ -110,10 +111,13 @@ fn flags(root: &Path) -> String {
 
     let home = std::env::var_os("CARGO_HOME").map(PathBuf::from);
     let home = home.or_else(|| Some(std::env::home_dir()?.join(".cargo")));
-    let folders = root.ancestors().map(|above| above.join(".cargo"));
-    let files = folders
-        .chain(home)
-        .flat_map(|folder| ["config", "config.toml"].map(|name| folder.join(name)))
+    let options = LoadOptions {
+        cargo_home: home,
+        ..LoadOptions::default()
+    };
+    let files = configuration_files(root, &options)
+        .into_iter()
+        .filter(|file| file.is_file())
         .filter_map(|file| std::fs::read_to_string(file).ok());
     variables.chain(files).collect::<Vec<_>>().join("\n")
 }

@@ -93,12 +93,14 @@ pub mod internal {
     pub use crate::edit::test_code::{
         TestFunction, test_functions, test_modules, with_tests_of, without_other_tests,
     };
-    pub use crate::project::cargo_config::{configured_environment, configured_program};
+    pub use crate::project::cargo_config::{
+        configuration_files, configured_environment, configured_program,
+    };
     pub use crate::project::discover;
     pub use crate::project::platform::platform_cfgs;
     pub use crate::project::profiles::aborts_on_panic;
     pub use crate::project::selection::{
-        RELEASE_CFG, selects_package, targets_cfg, unmatched_target,
+        RELEASE_CFG, packages_cfgs, selects_package, targets_cfg, unmatched_target, variable_cfg,
     };
     pub use crate::project::sources::enabling::{
         LineState, Switches, TestedModule, compile_errors, line_states, tested_module,

@@ -117,11 +117,6 @@ impl BuildArgs {
         let mut cfgs = Vec::from_iter(self.platform.iter().flat_map(|own| own.cfgs.clone()));
         if self.release {
             cfgs.push(RELEASE_CFG.to_owned());
-            match std::env::var("CARGO_PROFILE_RELEASE_DEBUG_ASSERTIONS").as_deref() {
-                Ok("true") => cfgs.push("debug_assertions".to_owned()),
-                Ok("false") => cfgs.push("not(debug_assertions)".to_owned()),
-                _ => {}
-            }
         }
         cfgs
     }

@@ -6,6 +6,7 @@ use std::time::{Duration, SystemTime};
 
 use interlock_claims::{Audit, TargetSource, shell_word};
 use interlock_source::Workspace;
+use interlock_source::internal::configuration_files;
 
 use crate::args::{DecideArgs, ModelLimitArgs};
 use crate::git::{commit_of, git, repository_root};
@@ -185,9 +186,10 @@ fn uncommitted(builds: &[Workspace], executed: &[&String]) -> Option<String> {
             .map(|name| (*name).clone()),
     );
 
+    let configs = configuration_files(root, &Default::default());
     let settings = changed
         .iter()
-        .filter(|path| SETTINGS.iter().any(|name| path.ends_with(name)))
+        .filter(|path| configs.contains(path) || SETTINGS.iter().any(|name| path.ends_with(name)))
         .filter_map(|path| path.strip_prefix(root).ok());
     dirty.extend(settings.map(|path| path.to_string_lossy().replace('\\', "/")));
     for (_, folder) in builds.iter().flat_map(Workspace::packages) {

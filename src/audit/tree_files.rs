@@ -242,9 +242,10 @@ fn named_files<'f>((path, content): (&PathBuf, &'f Content)) -> Vec<&'f str> {
             .skip(1)
             .filter_map(|own| own.split(';').next())
     };
-    let places: Vec<&str> = match path.extension().is_some_and(|own| own == "toml") {
-        true if is_setting(path) => text.lines().collect(),
-        _ => after("include!")
+    let is_toml = path.extension().is_some_and(|own| own == "toml");
+    let places: Vec<&str> = match is_toml || path.ends_with(".cargo/config") {
+        true => text.lines().collect(),
+        false => after("include!")
             .chain(after("path = \"").filter_map(|own| own.split('"').next()))
             .collect(),
     };

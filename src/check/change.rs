@@ -9,6 +9,7 @@ use std::io::Read;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, ensure};
+use interlock_source::internal::configuration_files;
 use interlock_source::{LoadError, LoadOptions, Sources};
 
 use crate::exit_code::UsageError;
@@ -232,11 +233,9 @@ impl TreeCopy {
         files.extend(packages.filter_map(|package| package.workspace_manifest.clone()));
 
         let top = repository_root(root).unwrap_or(root);
-        // Cargo's configuration may change the release profile.
-        let folders = root.ancestors().take_while(|above| above.starts_with(top));
-        let configs = folders
-            .flat_map(|own| [".cargo/config", ".cargo/config.toml"].map(|name| own.join(name)));
-        files.extend(configs.filter(|file| file.is_file()));
+        // Cargo's configuration may change profiles and patch dependencies.
+        let configs = configuration_files(root, &LoadOptions::default()).into_iter();
+        files.extend(configs.filter(|file| file.starts_with(top) && file.is_file()));
 
         let from = top
             .ancestors()

@@ -6,7 +6,7 @@
 use std::path::{Path, PathBuf};
 
 use interlock_lints::{Finding, Report};
-use interlock_source::internal::SecondPass;
+use interlock_source::internal::{SecondPass, packages_cfgs};
 use interlock_source::{FileId, LoadError, LoadOptions, Sources, Workspace};
 
 use crate::args::CheckArgs;
@@ -27,6 +27,15 @@ pub(super) struct Scope<'a> {
     /// The names that `--package` selects.
     pub(super) packages: Vec<String>,
     excluded: Vec<String>,
+}
+
+/// Applies the flags on features to the selected packages, as cargo does. Without such a flag, a
+/// selection only narrows the report, so that it agrees with the workspace's report and baseline.
+pub(super) fn with_members(mut args: CheckArgs) -> CheckArgs {
+    if args.workspace.selects_features() {
+        args.workspace.members = packages_cfgs(&args.packages, &args.exclude);
+    }
+    args
 }
 
 impl<'a> Scope<'a> {

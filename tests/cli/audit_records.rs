@@ -223,7 +223,8 @@ fn a_record_covers_every_file_of_the_build() {
         ("dep/src/lib.rs", ""),
         (".shared/m.rs", ""),
         ("src/data.txt", ""),
-        (".cargo/config.toml", ""),
+        (".cargo/config.toml", "include = ['more.toml']\n"),
+        (".cargo/more.toml", ""),
     ];
     scratch.package(&format!("{SOURCE}{more}"));
     for (name, text) in files {

@@ -2,6 +2,7 @@
 
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
+mod against_cargo;
 mod audit_example;
 mod audit_fix_claims;
 mod audit_formats;

@@ -104,6 +104,23 @@ fn cargo_and_rustc_run_where_nobody_can_put_a_toolchain_file() {
 }
 
 #[test]
+fn rustc_gets_only_the_flags_about_the_processor() {
+    let scratch = Scratch::new("processor-flags");
+    let (named, rustc) = (program(&scratch, "named"), program(&scratch, "rustc"));
+    let flags = format!("-Clinker={named} -C target-cpu=x @more -Zcodegen-backend={named}");
+    scratch
+        .package(TWICE)
+        .write("rustc", "#!/bin/sh\necho \"$PWD $# $3\" >&2\nexit 1\n")
+        .write(
+            ".cargo/config.toml",
+            format!("[build]\nrustc-wrapper = '{named}'\nrustflags = '{flags}'"),
+        );
+    interlock_with(&scratch.0, &[("RUSTC", rustc.as_ref())], &["--format=json"])
+        .assert_exit(1, "rustc: / 3 -Ctarget-cpu=x;");
+    assert!(!scratch.0.join("ran").exists());
+}
+
+#[test]
 fn nothing_is_written_through_a_link_of_the_tree() {
     let (scratch, outside) = (Scratch::new("links"), Scratch::new("links-outside"));
     scratch.package(TWICE).write("audit.toml", AUDIT);

@@ -189,6 +189,12 @@ fn features_of_other_platforms_follow_the_resolver() {
         "Cargo.toml",
         "[workspace]\nmembers = ['app']\nresolver = '2'",
     );
+    check(&scratch, "", &[], &["here"]);
+    check(&scratch, "", &["--each-feature"], &["here", "there"]);
+    // The second pass reads the feature once something on this platform can enable it.
+    let manifest = format!("{manifest}\n[features]\nfull = ['pool/there']");
+    package(&scratch, "app", &manifest, "");
+    check(&scratch, "", &[], &["here", "there"]);
     check(&scratch, "", &["--no-second-pass"], &["here"]);
     scratch.write(
         "Cargo.toml",
@@ -244,6 +250,76 @@ fn cfgs_come_from_the_first_source_of_rustflags() {
 }
 
 #[test]
+fn included_configuration_may_be_cyclic_missing_or_broken() {
+    let scratch = Scratch::new("included-configuration");
+    let flags = "\u{feff}include = ['.cargo/config.toml']\r\nbuild.rustflags = '--cfg on'\r\n";
+    scratch
+        .package(&bug_if("on", "on"))
+        .write(
+            ".cargo/config.toml",
+            "include = ['../flags.toml', 'gone.toml', 'broken.toml']",
+        )
+        .write(".cargo/broken.toml", "[")
+        .write("flags.toml", flags);
+    check(&scratch, "", &[], &["on"])
+        .assert_exit(1, "`.cargo/gone.toml` is not read")
+        .assert_exit(1, "`.cargo/broken.toml` is not read");
+    check(scratch.write("flags.toml", ""), "", &[], &[]);
+}
+
+#[test]
+fn the_earlier_state_has_the_included_files() {
+    let scratch = Scratch::new("included-since");
+    package(&scratch, "app", "", "include!(\"../../beside.rs\");");
+    scratch
+        .write("beside.rs", bug_if("panic = \"abort\"", "old"))
+        .write(".cargo/config.toml", "include = ['more.toml']")
+        .write(".cargo/more.toml", "profile.dev.panic = 'abort'")
+        .commit();
+    check(&scratch, "app", &[], &["old"]);
+    check(&scratch, "app", &["--since", "HEAD"], &[]);
+}
+
+#[test]
+fn an_audit_doubts_the_code_that_flags_leave_out() {
+    let scratch = Scratch::new("audit-flags");
+    let audit = "[target]\npath = '.'\n[[claim]]\nid = 'once'\ntitle = 'Once'
+        check = [{ kind = 'lock-not-acquired-while', lock = 'Node::log', within = 'append' }]
+        control = [{ edit = 'append', insert_before = 'f()', with = 'let b = node.log.lock();' }]";
+    let text = "pub struct Node { log: std::sync::Mutex<u8> } fn f() {}
+        pub fn append(node: &Node) {
+            let _log = node.log.lock();
+            f();
+            #[cfg(any(panic = \"unwind\", target_feature = \"avx2\"))] let _b = node.log.lock();
+        }";
+    scratch.package(text).write("audit.toml", audit);
+    scratch.write(".cargo/config.toml", "include = ['more.toml']");
+    scratch.write(".cargo/more.toml", "").commit();
+    scratch.run(&["audit"]).assert_exit(3, "REFUTED");
+    scratch.write(".cargo/more.toml", "build.rustflags = '-Cpanic=abort'");
+    scratch
+        .run(&["audit"])
+        .assert_exit(4, "INCONCLUSIVE")
+        .assert_exit(4, "changes in `.cargo/more.toml`");
+}
+
+#[test]
+fn a_requested_feature_is_checked_if_its_package_is_read() {
+    let scratch = Scratch::new("dependency-features");
+    let manifest = "[dependencies]\nunread = '1'\nnear = { path = '../far', package = 'far' }";
+    package(&scratch, "app", manifest, "pub fn f() {}");
+    package(&scratch, "far", "", "");
+    run(&scratch, "app", &["-F", "unread/f"]).assert_exit(0, "");
+    for request in ["near/f", "near?/f", "other/f"] {
+        assert!(
+            run(&scratch, "app", &["-F", request])
+                .err
+                .contains("check --features")
+        );
+    }
+}
+
+#[test]
 fn cfgs_of_a_build_script_are_on_or_named() {
     let scratch = Scratch::new("build-script");
     let script = r#"fn main() {
@@ -284,17 +360,17 @@ fn an_include_that_is_not_followed_is_named() {
     let scratch = Scratch::new("bad-include");
     let text = r#"pub fn f() {}
         include!("lib.rs");
-        include!("../../outside.rs");
+        include!("../../outside.txt");
         include!(concat!(env!("OUT_DIR"), "/made.rs"));
         include!("gone.rs");
         include!("ring.rs");"#;
     package(&scratch, "app", "", text);
     scratch
-        .write("outside.rs", bug("outside"))
+        .write("outside.txt", bug("outside"))
         .write("app/src/ring.rs", "include!(\"lib.rs\");");
     check(&scratch, "app", &[], &[])
         .assert_exit(0, "`lib.rs` names its own file")
-        .assert_exit(0, "`../../outside.rs` leads out of the package")
+        .assert_exit(0, "`../../outside.txt` leads out of the package")
         .assert_exit(0, "is not read: src/lib.rs:4")
         .assert_exit(0, "src/gone.rs")
         .assert_exit(0, "part of itself");

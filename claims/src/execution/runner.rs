@@ -18,7 +18,8 @@ use crate::record::file_digests;
 use crate::{ControlMode, Method, Restoration, RestoredBug};
 
 /// The environment variables that change how code is built, or how much a test explores.
-const VARIABLES: [&str; 5] = [
+const VARIABLES: [&str; 6] = [
+    "CARGO_BUILD_RUSTFLAGS",
     "CARGO_BUILD_TARGET",
     "CARGO_ENCODED_RUSTFLAGS",
     "INTERLOCK_SCALE",

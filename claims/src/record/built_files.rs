@@ -6,7 +6,7 @@ use std::path::Path;
 use super::digests::{of_tokens, short};
 use crate::suggestions::tokens;
 
-/// The files in the workspace's root that affect every build.
+/// The files in the workspace's root that affect every build, cargo's configuration first.
 const SETTINGS: [&str; 6] = [
     ".cargo/config",
     ".cargo/config.toml",
@@ -40,6 +40,9 @@ pub(crate) fn file_digests(root: &Path, folders: &[String]) -> BTreeMap<String, 
         digests: BTreeMap::new(),
     };
     SETTINGS.iter().for_each(|name| search.add_file(name));
+    SETTINGS[..2]
+        .iter()
+        .for_each(|name| search.add_configuration(name));
     folders.iter().for_each(|folder| search.add_folder(folder));
     search.digests
 }
@@ -97,6 +100,24 @@ impl Search<'_> {
             }
         } else {
             self.digests.insert(name.to_owned(), short(&text));
+        }
+    }
+
+    /// Adds the patches of a file of cargo's configuration, and the files that it includes.
+    fn add_configuration(&mut self, name: &str) {
+        let path = Some(self.root.join(name)).filter(|path| path.is_file());
+        let text = path.and_then(|path| std::fs::read_to_string(path).ok());
+        let table: toml::Table = text.and_then(|text| text.parse().ok()).unwrap_or_default();
+        self.add_patches(&joined(name, "../.."), &table);
+
+        let entries = table.get("include").and_then(toml::Value::as_array);
+        let entries = entries.into_iter().flatten();
+        for path in entries.filter_map(|entry| entry.get("path").unwrap_or(entry).as_str()) {
+            let included = joined(&joined(name, ".."), path);
+            if !self.digests.contains_key(&included) {
+                self.add_file(&included);
+                self.add_configuration(&included);
+            }
         }
     }
 

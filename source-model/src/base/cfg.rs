@@ -73,46 +73,8 @@ impl CfgSet {
     /// flags are disabled.
     #[must_use]
     pub fn host() -> CfgSet {
-        let mut set = CfgSet::default();
-        set.flags.insert(std::env::consts::FAMILY.to_owned());
-        set.flags.insert("debug_assertions".to_owned());
-        set.flags.insert("panic_unwind".to_owned());
-
-        let width = usize::BITS.to_string();
-        let values = [
-            ("target_family", std::env::consts::FAMILY),
-            ("target_os", std::env::consts::OS),
-            ("target_arch", std::env::consts::ARCH),
-            ("target_pointer_width", width.as_str()),
-            (
-                "target_endian",
-                if cfg!(target_endian = "big") {
-                    "big"
-                } else {
-                    "little"
-                },
-            ),
-            (
-                "target_env",
-                if cfg!(target_env = "musl") {
-                    "musl"
-                } else {
-                    "gnu"
-                },
-            ),
-            ("target_vendor", "unknown"),
-            ("panic", "unwind"),
-            ("target_has_atomic", "8"),
-            ("target_has_atomic", "16"),
-            ("target_has_atomic", "32"),
-            ("target_has_atomic", "64"),
-            ("target_has_atomic", "ptr"),
-        ];
-
-        for (key, value) in values {
-            set.values.insert((key.to_owned(), value.to_owned()));
-        }
-        set
+        let printed = env!("INTERLOCK_HOST_CFGS").split_whitespace();
+        printed.fold(CfgSet::default(), CfgSet::with_flag)
     }
 
     /// Returns the `cfg` options for a package. They combine the host's options, the package's

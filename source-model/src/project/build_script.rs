@@ -9,7 +9,7 @@ use proc_macro2::{Delimiter, TokenStream, TokenTree};
 use syn::{BinOp, Expr, Lit, Pat, Stmt};
 
 use crate::base::cfg::{CfgExpr, CfgSet};
-use crate::project::{host_triple, platform};
+use crate::project::{LoadOptions, PackageDraft, host_triple, platform};
 use crate::syntax::lower::attrs::{self, Predicate};
 use crate::syntax::lower::blocks::macro_name;
 use crate::syntax::lower::{nesting, without_preamble};
@@ -53,6 +53,44 @@ struct Walk<'a> {
     has_returned: Truth,
     /// The options seen so far, each with whether it is set.
     options: BTreeMap<String, Truth>,
+}
+
+/// Returns the `cfg` options that a package's build script certainly sets. Options that it only may
+/// set are reported in `notes`.
+pub(super) fn build_script_cfgs(
+    package: &PackageDraft,
+    flag_cfgs: &[String],
+    options: &LoadOptions,
+    notes: &mut Vec<String>,
+) -> Vec<String> {
+    let Some(script) = package.build_script.as_ref().filter(|path| path.is_file()) else {
+        return Vec::new();
+    };
+    let cfg = CfgSet::of_package(&package.features_on, flag_cfgs, &options.cfgs);
+    let text = std::fs::read(script).unwrap_or_default();
+    let found = script_cfgs(&String::from_utf8_lossy(&text), &cfg);
+
+    let off = found.undecided.iter();
+    let mut flags: Vec<String> = off
+        .filter(|option| cfg.clone().with_flag(option) != cfg)
+        .map(|option| match option.contains('"') {
+            true => format!("`--cfg '{option}'`"),
+            false => format!("`--cfg {option}`"),
+        })
+        .collect();
+    flags.extend(
+        found
+            .has_unnamed
+            .then(|| "`--cfg` with a name that it computes".to_owned()),
+    );
+    if !flags.is_empty() {
+        notes.push(format!(
+            "the build script of `{}` may set cfgs that are off here; to turn them on: {}",
+            package.name,
+            flags.join(", ")
+        ));
+    }
+    found.on
 }
 
 /// Reads a build script that is compiled with the options `cfg`.

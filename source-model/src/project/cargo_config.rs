@@ -1,30 +1,46 @@
 //! Reads cargo's configuration files. Cargo itself runs elsewhere and does not see those of the tree.
+//!
+//! `cargo-config2` (0.1.45) cannot do this here: it reads neither `include`, `[patch]` nor
+//! `[profile]`, and by default runs the `rustc` and the wrappers that the tree names.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use toml::{Table, Value};
 
-use super::LoadOptions;
+use super::{LoadOptions, manifest};
 use crate::project::sources::relative;
 
-/// Cargo's configuration of a workspace.
-#[derive(Default)]
-pub(super) struct CargoConfig {
-    /// The files in and above the workspace and in cargo's home, nearest first.
-    pub(super) files: Vec<Table>,
-    /// `build.target-dir`, as an absolute path.
-    pub(super) target_directory: Option<PathBuf>,
+/// A file of cargo's configuration, or the root manifest.
+pub(super) struct SettingsFile {
+    /// The directory at which the file's relative paths start.
+    pub(super) base: PathBuf,
+    pub(super) table: Table,
+}
+
+impl SettingsFile {
+    /// Returns the value at a path of keys.
+    pub(super) fn get(&self, keys: &[&str]) -> Option<&Value> {
+        let (first, rest) = keys.split_first()?;
+        rest.iter().try_fold(self.table.get(*first)?, Value::get)
+    }
+}
+
+/// Returns the paths of cargo's files that hold in `directory`, with those that they include. An
+/// included file may be missing.
+#[must_use]
+pub fn configuration_files(directory: &Path, options: &LoadOptions) -> Vec<PathBuf> {
+    Vec::from_iter(files(directory, options).into_iter().map(|(path, _)| path))
 }
 
 /// Returns the program that cargo's files set for a key of the table `build`, such as `rustc-wrapper`.
 #[must_use]
 pub fn configured_program(options: &LoadOptions, key: &str) -> Option<PathBuf> {
-    files(&options.dir, options).find_map(|(folder, file)| {
-        let table = super::manifest::table_at(&file).ok()?;
+    let files = read(&options.dir, options, &mut Vec::new());
+    files.iter().find_map(|SettingsFile { base, table }| {
         let given = table.get("build")?.get(key)?.as_str()?;
         Some(if given.contains(['/', '\\']) {
-            folder.parent()?.join(given)
+            base.join(given)
         } else {
             given.into()
         })
@@ -40,8 +56,7 @@ pub fn configured_environment(
 ) -> BTreeMap<String, String> {
     // Cargo merges a variable's keys over all files, and a relative path starts at the nearest one.
     let mut variables: BTreeMap<String, (PathBuf, Table)> = BTreeMap::new();
-    for (folder, file) in files(&options.dir, options) {
-        let mut table = super::manifest::table_at(&file).unwrap_or_default();
+    for SettingsFile { base, mut table } in read(&options.dir, options, &mut Vec::new()) {
         let Some(Value::Table(env)) = table.remove("env") else {
             continue;
         };
@@ -52,53 +67,81 @@ pub fn configured_environment(
             };
             let (_, merged) = variables
                 .entry(name)
-                .or_insert((folder.clone(), Table::new()));
+                .or_insert((base.clone(), Table::new()));
             let nearer = std::mem::replace(merged, keys);
             merged.extend(nearer);
         }
     }
 
-    let set = variables.into_iter().filter_map(|(name, (folder, keys))| {
+    let set = variables.into_iter().filter_map(|(name, (base, keys))| {
         let is_on = |key: &str| keys.get(key) == Some(&Value::Boolean(true));
         let mut value = keys.get("value")?.as_str()?.to_owned();
         if is_on("relative") {
-            value = folder.parent()?.join(value).display().to_string();
+            value = base.join(value).display().to_string();
         }
         (is_on("force") || !is_inherited(&name)).then_some((name, value))
     });
     set.collect()
 }
 
-/// Returns the files that hold in a directory, nearest first, each after its folder.
-fn files(directory: &Path, options: &LoadOptions) -> impl Iterator<Item = (PathBuf, PathBuf)> {
-    let mut folders: Vec<_> = directory
-        .ancestors()
-        .map(|above| above.join(".cargo"))
-        .collect();
-    let home = options.cargo_home.clone();
-    folders.extend(home.filter(|home| !folders.contains(home)));
-    folders.into_iter().filter_map(|folder| {
-        let names = ["config", "config.toml"].map(|name| folder.join(name));
-        Some((folder, names.into_iter().find(|file| file.is_file())?))
-    })
-}
-
-pub(super) fn read(root: &Path, options: &LoadOptions, notes: &mut Vec<String>) -> CargoConfig {
-    let mut config = CargoConfig::default();
-    for (folder, file) in files(root, options) {
-        match super::manifest::table_at(&file) {
-            Ok(table) => {
-                config.target_directory = config.target_directory.or_else(|| {
-                    let given = table.get("build")?.get("target-dir")?.as_str()?;
-                    Some(folder.parent()?.join(given)).filter(|_| !given.is_empty())
-                });
-                config.files.push(table);
-            }
+/// Reads the files that hold in `root`, the one with the highest priority first.
+pub(super) fn read(
+    root: &Path,
+    options: &LoadOptions,
+    notes: &mut Vec<String>,
+) -> Vec<SettingsFile> {
+    let mut read = Vec::new();
+    for (file, table) in files(root, options) {
+        let base = manifest::joined(&file, "../..");
+        match table {
+            Ok(table) => read.push(SettingsFile { base, table }),
             Err(reason) => notes.push(format!(
                 "`{}` is not read, so its cfgs are off: {reason}",
                 relative(root, &file)
             )),
         }
     }
-    config
+    read
+}
+
+/// Returns `build.target-dir`, as an absolute path.
+pub(super) fn target_directory(files: &[SettingsFile]) -> Option<PathBuf> {
+    files.iter().find_map(|file| {
+        let given = file.table.get("build")?.get("target-dir")?.as_str()?;
+        (!given.is_empty()).then(|| file.base.join(given))
+    })
+}
+
+/// Returns the files that hold in a directory, nearest first. A file precedes those that it
+/// includes, and a later inclusion precedes an earlier one. Each file counts once.
+fn files(directory: &Path, options: &LoadOptions) -> Vec<(PathBuf, Result<Table, String>)> {
+    let folders = directory.ancestors().map(|above| above.join(".cargo"));
+    let mut open = Vec::from_iter(
+        folders
+            .chain(options.cargo_home.clone())
+            .filter_map(|folder| {
+                let names = ["config", "config.toml"].map(|name| folder.join(name));
+                Some((names.into_iter().find(|file| file.is_file())?, false))
+            }),
+    );
+    open.reverse();
+
+    let (mut files, mut seen) = (Vec::new(), BTreeSet::new());
+    while let Some((file, is_optional)) = open.pop() {
+        let table = match file.canonicalize().map(|real| seen.insert(real)) {
+            Ok(false) => continue,
+            Err(_) if is_optional => Ok(Table::new()),
+            _ => manifest::table_at(&file),
+        };
+        let lists = table
+            .iter()
+            .filter_map(|own| own.get("include")?.as_array());
+        open.extend(lists.flatten().filter_map(|entry| {
+            let path = entry.get("path").unwrap_or(entry).as_str()?;
+            let is_optional = entry.get("optional") == Some(&Value::Boolean(true));
+            Some((manifest::joined(file.parent()?, path), is_optional))
+        }));
+        files.push((file, table));
+    }
+    files
 }

@@ -4,6 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Component, Path, PathBuf};
 
+use cargo_metadata::DependencyKind;
 use toml::{Table, Value};
 
 use super::{DependencyDraft, Draft, Edition, PackageDraft, Target, TargetKind, crate_name};
@@ -296,14 +297,18 @@ fn dependencies(folder: &Path, table: &Table, inherited: &Inherited) -> Vec<Depe
     let platforms = platforms.filter_map(|(key, table)| Some((Some(key), table.as_table()?)));
     let mut all = Vec::new();
     for (platform, table) in std::iter::once((None, table)).chain(platforms) {
-        for (section, is_dev) in [("dependencies", false), ("dev-dependencies", true)] {
+        for (section, kind) in [
+            ("dependencies", DependencyKind::Normal),
+            ("dev-dependencies", DependencyKind::Development),
+            ("build-dependencies", DependencyKind::Build),
+        ] {
             let entries = table
                 .get(section)
                 .and_then(Value::as_table)
                 .into_iter()
                 .flatten();
             all.extend(entries.map(|(key, entry)| DependencyDraft {
-                is_dev,
+                kind,
                 platform: platform.cloned(),
                 ..dependency(folder, key, entry, inherited)
             }));
@@ -332,7 +337,7 @@ fn dependency(folder: &Path, key: &str, entry: &Value, inherited: &Inherited) ->
     DependencyDraft {
         package: package.to_owned(),
         rename: (package != key).then(|| key.to_owned()),
-        is_dev: false,
+        kind: DependencyKind::Normal,
         platform: None,
         requirement: requirement
             .and_then(|text| text.parse().ok())

@@ -2,9 +2,7 @@
 
 use std::path::Path;
 
-use cargo_metadata::{
-    CargoOpt, DependencyKind, Metadata, MetadataCommand, TargetKind as MetadataKind,
-};
+use cargo_metadata::{CargoOpt, Metadata, MetadataCommand, TargetKind as MetadataKind};
 
 use super::{
     DependencyDraft, Draft, Edition, LoadOptions, PackageDraft, Target, TargetKind, crate_name,
@@ -74,7 +72,7 @@ fn package(package: &cargo_metadata::Package) -> PackageDraft {
         name: package.name.to_string(),
         id: Some(package.id.repr.clone()),
         manifest: package.manifest_path.clone().into_std_path_buf(),
-        dependencies: package.dependencies.iter().filter_map(dependency).collect(),
+        dependencies: package.dependencies.iter().map(dependency).collect(),
         features: package
             .features
             .iter()
@@ -93,11 +91,11 @@ fn package(package: &cargo_metadata::Package) -> PackageDraft {
     }
 }
 
-fn dependency(dependency: &cargo_metadata::Dependency) -> Option<DependencyDraft> {
-    (dependency.kind != DependencyKind::Build).then(|| DependencyDraft {
+fn dependency(dependency: &cargo_metadata::Dependency) -> DependencyDraft {
+    DependencyDraft {
         package: dependency.name.clone(),
         rename: dependency.rename.clone(),
-        is_dev: dependency.kind == DependencyKind::Development,
+        kind: dependency.kind,
         optional: dependency.optional,
         default_features: dependency.uses_default_features,
         features: dependency.features.clone(),
@@ -109,7 +107,7 @@ fn dependency(dependency: &cargo_metadata::Dependency) -> Option<DependencyDraft
                 .as_ref()
                 .is_some_and(|source| !source.to_string().starts_with("git+")),
         platform: dependency.target.as_ref().map(ToString::to_string),
-    })
+    }
 }
 
 fn target(target: &cargo_metadata::Target) -> Option<(Target, Vec<String>)> {

@@ -26,10 +26,10 @@ use std::path::{Path, PathBuf};
 
 use semver::{Version, VersionReq};
 
-use crate::base::cfg::CfgSet;
-use crate::project::build_script::script_cfgs;
+use crate::project::build_script::build_script_cfgs;
 use crate::project::library_models::MODELS;
 use crate::syntax::ir::Name;
+use cargo_config::SettingsFile;
 use lock_file::LockFile;
 pub(crate) use platform::host_triple;
 
@@ -194,6 +194,8 @@ pub struct Package {
     pub membership: Membership,
     /// All features that the package declares.
     pub declared_features: BTreeSet<String>,
+    /// The features that the workspace enables only for other platforms.
+    pub(crate) foreign_features: BTreeSet<String>,
     /// The entries that the manifest lists for each feature.
     pub(crate) feature_lists: BTreeMap<String, Vec<String>>,
     /// The `cfg` options that the compiler's flags and the package's build script enable.
@@ -362,12 +364,22 @@ pub fn discover(options: &LoadOptions) -> Result<Project, LoadError> {
     let by_name =
         |a: &PackageDraft, b: &PackageDraft| (&a.name, &a.manifest).cmp(&(&b.name, &b.manifest));
     draft.packages.sort_by(by_name);
-    let config = cargo_config::read(&draft.root, options, &mut draft.notes);
-    draft.rustflags = rustflags::of(&config.files, options);
-    draft.target_directory = config.target_directory.or(draft.target_directory);
-    let root_table = manifest::table_at(&draft.root.join("Cargo.toml")).unwrap_or_default();
-    let resolver = features::Resolver::of(&root_table, &draft.rustflags, options);
-    let mut search = path_dependencies::Search::of(&draft, &root_table);
+    draft.settings = cargo_config::read(&draft.root, options, &mut draft.notes);
+    draft.target_directory =
+        cargo_config::target_directory(&draft.settings).or(draft.target_directory);
+    draft.rustflags = rustflags::of(&draft.settings, options);
+    draft.cfgs = rustflags::cfgs(&draft.rustflags);
+    match platform::processor_cfgs(&draft.rustflags, options) {
+        Ok(cfgs) => draft.cfgs.extend(cfgs),
+        Err(reason) => draft
+            .notes
+            .push(format!("target features are unknown: {reason}")),
+    }
+    let base = draft.root.clone();
+    let table = manifest::table_at(&base.join("Cargo.toml")).unwrap_or_default();
+    let resolver = features::Resolver::of(&table, &draft.cfgs, options);
+    draft.settings.push(SettingsFile { base, table });
+    let mut search = path_dependencies::Search::of(&draft);
 
     // Features enable dependencies, which in turn ask for features.
     let mut outcome = resolver.turn_on(&mut draft.packages);
@@ -375,10 +387,9 @@ pub fn discover(options: &LoadOptions) -> Result<Project, LoadError> {
         outcome = resolver.turn_on(&mut draft.packages);
     }
     outcome?;
+    resolver.mark_foreign(&mut draft.packages);
 
     draft.packages.sort_by(by_name);
-    draft.settings = config.files;
-    draft.settings.push(root_table);
     Ok(finish(draft, options))
 }
 
@@ -421,7 +432,9 @@ struct Draft {
     notes: Vec<String>,
     rustflags: Vec<String>,
     /// Cargo's configuration files, nearest first, and then the root manifest.
-    settings: Vec<toml::Table>,
+    settings: Vec<SettingsFile>,
+    /// The `cfg` options that `rustflags` set in every package.
+    cfgs: Vec<String>,
     unread: Vec<(PathBuf, String)>,
 }
 
@@ -436,6 +449,9 @@ struct PackageDraft {
     /// dependencies.
     features: std::collections::BTreeMap<String, Vec<String>>,
     features_on: BTreeSet<String>,
+    /// The enabled entries of feature lists, such as `dep:key` and `key/feature`.
+    entries_on: BTreeSet<String>,
+    foreign_features: BTreeSet<String>,
     targets: Vec<(Target, Vec<String>)>,
     build_script: Option<PathBuf>,
     is_internal: bool,
@@ -458,7 +474,7 @@ impl PackageDraft {
 struct DependencyDraft {
     package: String,
     rename: Option<String>,
-    is_dev: bool,
+    kind: cargo_metadata::DependencyKind,
     optional: bool,
     default_features: bool,
     features: Vec<String>,
@@ -507,11 +523,11 @@ fn finish(draft: Draft, options: &LoadOptions) -> Project {
         .collect();
 
     let mut packages = Vec::new();
-    for (mut package, dependencies) in draft.packages.into_iter().zip(dependencies) {
+    for (package, dependencies) in draft.packages.into_iter().zip(dependencies) {
         let targets = targets(&package, options, &mut notes);
-        let default_features = features::defaults(&mut package);
-        let mut cfgs = selection::profile_cfgs(options, &draft.settings, &package.name);
-        cfgs.extend_from_slice(&flag_cfgs);
+        let default_features = features::defaults(&package);
+        let mut cfgs = profiles::cfgs(options, &draft.settings, &draft.rustflags, &package);
+        cfgs.extend_from_slice(&draft.cfgs);
         cfgs.extend(build_script_cfgs(&package, &cfgs, options, &mut notes));
         let declared_features = package.features.keys().cloned().collect();
         let PackageDraft {
@@ -537,6 +553,7 @@ fn finish(draft: Draft, options: &LoadOptions) -> Project {
             membership,
             declared_features,
             feature_lists: package.features,
+            foreign_features: package.foreign_features,
             cfgs,
             workspace_manifest,
             version,
@@ -558,44 +575,6 @@ fn finish(draft: Draft, options: &LoadOptions) -> Project {
         lock_file,
         unread: draft.unread,
     }
-}
-
-/// Returns the `cfg` options that a package's build script certainly sets. Options that it only may
-/// set are reported in `notes`.
-fn build_script_cfgs(
-    package: &PackageDraft,
-    flag_cfgs: &[String],
-    options: &LoadOptions,
-    notes: &mut Vec<String>,
-) -> Vec<String> {
-    let Some(script) = package.build_script.as_ref().filter(|path| path.is_file()) else {
-        return Vec::new();
-    };
-    let cfg = CfgSet::of_package(&package.features_on, flag_cfgs, &options.cfgs);
-    let text = std::fs::read(script).unwrap_or_default();
-    let found = script_cfgs(&String::from_utf8_lossy(&text), &cfg);
-
-    let off = found.undecided.iter();
-    let mut flags: Vec<String> = off
-        .filter(|option| cfg.clone().with_flag(option) != cfg)
-        .map(|option| match option.contains('"') {
-            true => format!("`--cfg '{option}'`"),
-            false => format!("`--cfg {option}`"),
-        })
-        .collect();
-    flags.extend(
-        found
-            .has_unnamed
-            .then(|| "`--cfg` with a name that it computes".to_owned()),
-    );
-    if !flags.is_empty() {
-        notes.push(format!(
-            "the build script of `{}` may set cfgs that are off here; to turn them on: {}",
-            package.name,
-            flags.join(", ")
-        ));
-    }
-    found.on
 }
 
 fn modelled_dependencies(packages: &[Package], lock: &LockFile) -> BTreeSet<(String, Version)> {
@@ -640,7 +619,7 @@ fn dependencies(
     let used = package
         .dependencies
         .iter()
-        .filter(|dependency| !dependency.is_dev || selection::has_dev_dependencies(options));
+        .filter(|dependency| selection::uses(options, dependency));
     let named: BTreeSet<Dependency> = used
         .map(|dependency| {
             let member = members
@@ -674,7 +653,7 @@ fn targets(package: &PackageDraft, options: &LoadOptions, notes: &mut Vec<String
         }
         match required
             .iter()
-            .find(|feature| !package.features_on.contains(*feature))
+            .find(|feature| !package.entries_on.contains(*feature))
         {
             Some(feature) => notes.push(format!(
                 "target `{}` of package `{}` is not read: it requires the feature `{feature}`",

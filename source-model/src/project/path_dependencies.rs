@@ -3,8 +3,10 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-use toml::{Table, Value};
+use cargo_metadata::DependencyKind;
+use toml::Value;
 
+use super::cargo_config::SettingsFile;
 use super::features::Resolver;
 use super::{DependencyDraft, Draft, Membership, PackageDraft, manifest};
 
@@ -25,14 +27,14 @@ struct Patch {
 }
 
 impl Search {
-    /// Starts a search in a workspace whose root manifest is `root_table`.
-    pub(super) fn of(draft: &Draft, root_table: &Table) -> Search {
+    /// Starts a search with the patches of cargo's configuration and of the root manifest.
+    pub(super) fn of(draft: &Draft) -> Search {
         let root = draft.root.as_path();
         let checkout = root.ancestors().find(|above| above.join(".git").exists());
         let members = draft.packages.iter();
         Search {
             repository: checkout.or(root.parent()).unwrap_or(root).to_owned(),
-            patches: patches(root, root_table),
+            patches: draft.settings.iter().flat_map(patches).collect(),
             seen: members
                 .filter_map(|member| Some(real(member.manifest.parent()?)))
                 .collect(),
@@ -91,7 +93,9 @@ impl Search {
         package
             .targets
             .retain(|(target, _)| target.kind.is_library());
-        package.dependencies.retain(|dependency| !dependency.is_dev);
+        package
+            .dependencies
+            .retain(|own| own.kind != DependencyKind::Development);
 
         // Crates are resolved by name, so a second one would be mixed up with the first.
         let library = package.library().ok_or("it has no library")?;
@@ -110,8 +114,8 @@ impl Search {
     }
 }
 
-fn patches(root: &Path, root_table: &Table) -> Vec<Patch> {
-    let sources = root_table.get("patch").and_then(Value::as_table);
+fn patches(file: &SettingsFile) -> Vec<Patch> {
+    let sources = file.table.get("patch").and_then(Value::as_table);
     let mut patches = Vec::new();
     for (source, entries) in sources.into_iter().flatten() {
         for (key, entry) in entries.as_table().into_iter().flatten() {
@@ -119,7 +123,7 @@ fn patches(root: &Path, root_table: &Table) -> Vec<Patch> {
             patches.extend(field("path").map(|path| Patch {
                 package: field("package").unwrap_or(key).to_owned(),
                 is_of_crates_io: source == "crates-io" || source.contains("crates.io-index"),
-                folder: manifest::joined(root, path),
+                folder: manifest::joined(&file.base, path),
             }));
         }
     }

@@ -1,9 +1,9 @@
 //! The analysed platform: its `cfg` options, and the `[target.KEY]` tables that apply to it.
 
-use std::env::consts::{ARCH, OS};
 use std::process::Command;
 
 use super::metadata::NEUTRAL_FOLDER;
+use super::{LoadOptions, rustflags};
 use crate::base::cfg::CfgSet;
 use crate::syntax::lower::parse_predicate;
 
@@ -16,8 +16,31 @@ const TRIPLE_KEY: &str = "__interlock_triple";
 /// # Errors
 /// Rustc does not run, or does not know the platform.
 pub fn platform_cfgs(triple: &str) -> Result<Vec<String>, String> {
+    let cfg = ask_rustc(triple, &[])?;
+    Ok(CfgSet::host().changes_to(&cfg.with_flag(&format!("{TRIPLE_KEY}={triple}"))))
+}
+
+/// Returns the changes to `target_feature` that the compiler's flags make. Only rustc knows what a
+/// processor or a feature implies. It gets no other flag, because some make it load a program.
+pub(super) fn processor_cfgs(
+    flags: &[String],
+    options: &LoadOptions,
+) -> Result<Vec<String>, String> {
+    let named = |name| rustflags::codegen(flags, name).map(move |own| format!("-C{name}={own}"));
+    let flags = Vec::from_iter(named("target-cpu").chain(named("target-feature")));
+    if flags.is_empty() {
+        return Ok(Vec::new());
+    }
+    let cfg = CfgSet::host().with_flags(&options.cfgs);
+    let mut changes = cfg.changes_to(&ask_rustc(&triple(&cfg), &flags)?);
+    changes.retain(|change| change.contains("target_feature="));
+    Ok(changes)
+}
+
+fn ask_rustc(triple: &str, flags: &[String]) -> Result<CfgSet, String> {
     let output = Command::new(std::env::var_os("RUSTC").unwrap_or_else(|| "rustc".into()))
         .args(["--print=cfg", &format!("--target={triple}")])
+        .args(flags)
         .current_dir(NEUTRAL_FOLDER)
         .output()
         .map_err(|error| format!("failed to ask rustc for the platform's cfgs: {error}"))?;
@@ -32,8 +55,7 @@ pub fn platform_cfgs(triple: &str) -> Result<Vec<String>, String> {
     }
 
     let printed = String::from_utf8_lossy(&output.stdout);
-    let cfg = printed.lines().fold(CfgSet::default(), CfgSet::with_flag);
-    Ok(CfgSet::host().changes_to(&cfg.with_flag(&format!("{TRIPLE_KEY}={triple}"))))
+    Ok(printed.lines().fold(CfgSet::default(), CfgSet::with_flag))
 }
 
 /// Returns the target triple of the platform of `cfg`.
@@ -71,18 +93,5 @@ pub(super) fn applies(key: &str, cfg: &CfgSet) -> bool {
 
 /// Returns the target triple of the platform that this tool was built for.
 pub(crate) fn host_triple() -> String {
-    let arch = match ARCH {
-        "x86" => "i686",
-        "riscv64" => "riscv64gc",
-        other => other,
-    };
-    let rest = match OS {
-        "macos" => "apple-darwin",
-        "windows" if cfg!(target_env = "gnu") => "pc-windows-gnu",
-        "windows" => "pc-windows-msvc",
-        "linux" if cfg!(target_env = "musl") => "unknown-linux-musl",
-        "linux" => "unknown-linux-gnu",
-        other => return format!("{arch}-unknown-{other}"),
-    };
-    format!("{arch}-{rest}")
+    env!("INTERLOCK_HOST").to_owned()
 }

@@ -3,15 +3,37 @@
 //! `LoadOptions` is released and cannot gain fields, so a selection is stored among its `cfgs`, under
 //! reserved keys.
 
+use cargo_metadata::DependencyKind;
 use semver::{Version, VersionReq};
-use toml::{Table, Value};
 
-use super::{LoadOptions, Package, Project, Target, TargetKind, crate_name};
+use super::{
+    DependencyDraft, LoadOptions, Package, PackageDraft, Project, Target, TargetKind, crate_name,
+    features,
+};
 
 /// The reserved `cfg` option for `--release`.
 pub const RELEASE_CFG: &str = "__interlock_release";
 
 const TARGETS_PREFIX: &str = "__interlock_targets=";
+const PACKAGE_PREFIX: &str = "__interlock_package=";
+const EXCLUDE_PREFIX: &str = "__interlock_exclude=";
+const VARIABLE_PREFIX: &str = "__interlock_variable=";
+
+/// Returns the reserved `cfg` options for `--package` and `--exclude`.
+#[must_use]
+pub fn packages_cfgs(packages: &[String], excluded: &[String]) -> Vec<String> {
+    let packages = packages.iter().map(|own| format!("{PACKAGE_PREFIX}{own}"));
+    let excluded = excluded.iter().map(|own| format!("{EXCLUDE_PREFIX}{own}"));
+    packages.chain(excluded).collect()
+}
+
+/// Returns the reserved `cfg` option for an environment variable that sets flags or a profile.
+#[must_use]
+pub fn variable_cfg(name: &str, value: &str) -> Option<String> {
+    let key = name.strip_prefix("CARGO_")?;
+    (key.starts_with("PROFILE_") || key.ends_with("_RUSTFLAGS"))
+        .then(|| format!("{VARIABLE_PREFIX}{key}={value}"))
+}
 
 /// Returns the reserved `cfg` option for one of cargo's flags, such as `--lib` or `--bin=NAME`.
 #[must_use]
@@ -31,11 +53,34 @@ pub fn unmatched_target<'a>(project: &Project, options: &'a LoadOptions) -> Opti
 /// Returns `true` if `spec`, a name or pattern with an optional `@VERSION`, selects the package.
 #[must_use]
 pub fn selects_package(spec: &str, package: &Package) -> bool {
+    matches_spec(spec, &package.name, package.version.as_ref())
+}
+
+/// Returns the positions of the members that `--package` and `--exclude` select.
+pub(super) fn members(options: &LoadOptions, packages: &[PackageDraft]) -> Vec<usize> {
+    let is_open = reserved(options, PACKAGE_PREFIX).next().is_none();
+    let mut members = features::members(packages);
+    members.retain(|idx| {
+        let PackageDraft { name, version, .. } = &packages[*idx];
+        let selects = |spec| matches_spec(spec, name, version.as_ref());
+        (is_open || reserved(options, PACKAGE_PREFIX).any(selects))
+            && !reserved(options, EXCLUDE_PREFIX).any(selects)
+    });
+    members
+}
+
+/// Returns the environment's value for a path of keys in cargo's configuration.
+pub(super) fn variable<'a>(options: &'a LoadOptions, keys: &[&str]) -> Option<&'a str> {
+    let start = keys.join("_").to_uppercase().replace(['-', '.'], "_") + "=";
+    reserved(options, VARIABLE_PREFIX).find_map(|own| own.strip_prefix(&start))
+}
+
+fn matches_spec(spec: &str, package: &str, version: Option<&Version>) -> bool {
     let Some((name, wanted)) = spec.split_once('@') else {
-        return matches_pattern(spec, &package.name);
+        return matches_pattern(spec, package);
     };
-    let version = package.version.clone().unwrap_or(Version::new(0, 0, 0));
-    matches_pattern(name, &package.name)
+    let version = version.cloned().unwrap_or(Version::new(0, 0, 0));
+    matches_pattern(name, package)
         && VersionReq::parse(&format!("={wanted}"))
             .is_ok_and(|requirement| requirement.matches(&version))
 }
@@ -54,47 +99,25 @@ pub(crate) fn has_tests(options: &LoadOptions) -> bool {
         || flags(options).any(|flag| flag.starts_with("--test") || flag.starts_with("--bench"))
 }
 
-pub(super) fn has_dev_dependencies(options: &LoadOptions) -> bool {
-    has_tests(options) || flags(options).any(|flag| flag.starts_with("--example"))
-}
-
-/// Returns the `cfg` options by which `--release` changes a package. `settings` are the files that
-/// may have a `[profile.release]`, the one with the highest priority first.
-pub(super) fn profile_cfgs(
-    options: &LoadOptions,
-    settings: &[Table],
-    package: &str,
-) -> Vec<String> {
-    if !options.cfgs.iter().any(|cfg| cfg == RELEASE_CFG) {
-        return Vec::new();
+/// Returns `true` if the selected targets can name a dependency of this kind.
+pub(super) fn uses(options: &LoadOptions, dependency: &DependencyDraft) -> bool {
+    match dependency.kind {
+        DependencyKind::Development => {
+            has_tests(options) || flags(options).any(|flag| flag.starts_with("--example"))
+        }
+        kind => kind != DependencyKind::Build,
     }
-    let profiles = || {
-        settings
-            .iter()
-            .filter_map(|file| file.get("profile")?.get("release"))
-    };
-    let setting = |key: &str| {
-        let overrides = profiles().filter_map(|profile| profile.get("package")?.get(package));
-        overrides
-            .chain(profiles())
-            .find_map(|profile| profile.get(key))
-    };
-
-    let mut cfgs = Vec::new();
-    if setting("debug-assertions").and_then(Value::as_bool) != Some(true) {
-        cfgs.push("not(debug_assertions)");
-    }
-    if setting("panic").and_then(Value::as_str) == Some("abort") {
-        cfgs.extend(["not(panic=\"unwind\")", "panic=\"abort\""]);
-    }
-    cfgs.into_iter().map(str::to_owned).collect()
 }
 
 fn flags(options: &LoadOptions) -> impl Iterator<Item = &str> {
+    reserved(options, TARGETS_PREFIX)
+}
+
+fn reserved<'a>(options: &'a LoadOptions, prefix: &str) -> impl Iterator<Item = &'a str> {
     options
         .cfgs
         .iter()
-        .filter_map(|cfg| cfg.strip_prefix(TARGETS_PREFIX))
+        .filter_map(move |cfg| cfg.strip_prefix(prefix))
 }
 
 fn selects(flag: &str, target: &Target) -> bool {

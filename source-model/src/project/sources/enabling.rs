@@ -204,7 +204,9 @@ fn switches(build: (&Package, &CfgSet), predicate: &CfgExpr, wanted: bool) -> Op
         (CfgExpr::Flag(flag), true) if flag == "windows" => Some(system(cfg, "windows")),
         (CfgExpr::Flag(flag), true) if flag == "unix" => Some(system(cfg, "linux")),
         (CfgExpr::KeyValue(key, name), true) if key == "target_os" => Some(system(cfg, name)),
-        (CfgExpr::KeyValue(key, value), true) if key.starts_with("target_") => {
+        (CfgExpr::KeyValue(key, value), true)
+            if key.starts_with("target_") && key != "target_feature" =>
+        {
             Some(replaced(cfg, key, value))
         }
         (_, true) => Some(Switches::of_cfgs([predicate.to_string()])),

@@ -24,7 +24,7 @@ pub(super) enum Refusal {
 pub(crate) struct Unfollowed {
     /// The file and line of each call whose path depends on the build.
     pub(crate) generated: BTreeSet<(String, u32)>,
-    /// The `include!` calls that name a file outside the package, or their own file.
+    /// The `include!` calls that name their own file, or one outside the package that is not Rust.
     pub(crate) refused: BTreeSet<Unread>,
 }
 
@@ -62,7 +62,7 @@ impl Sources {
                             found.generated.insert((file.path.clone(), line));
                             continue;
                         }
-                        Err(Refusal::LeavesPackage) => "leads out of the package",
+                        Err(Refusal::LeavesPackage) => "leads out of the package, to no `.rs` file",
                         Err(Refusal::IncludesItself) => "names its own file",
                     };
                     found.refused.insert(Unread {
@@ -97,7 +97,10 @@ pub(super) fn target(file: &Path, written: Option<&str>) -> Result<PathBuf, Refu
     let path = base.join(rest);
     match std::fs::canonicalize(&path) {
         Ok(real) if real == file => Err(Refusal::IncludesItself),
-        Ok(real) if !real.starts_with(package) => Err(Refusal::LeavesPackage),
+        // A report quotes what is read, and any file of the machine could be named.
+        Ok(real) if !real.starts_with(package) && real.extension() != Some("rs".as_ref()) => {
+            Err(Refusal::LeavesPackage)
+        }
         _ => Ok(path),
     }
 }

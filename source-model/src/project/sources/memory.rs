@@ -89,6 +89,7 @@ fn project(name: &str, root: PathBuf, text: &str) -> Project {
         is_internal: false,
         membership: Membership::Member,
         declared_features: BTreeSet::new(),
+        foreign_features: BTreeSet::new(),
         feature_lists: BTreeMap::new(),
         cfgs: Vec::new(),
         workspace_manifest: None,

@@ -41,8 +41,9 @@ impl Added {
 }
 
 impl Sources {
-    /// Returns these sources with all features of the members, except those that match `skipped`.
-    /// New files follow the others, so that a [`FileId`] means the same in both builds.
+    /// Returns these sources with all features of the members, except those that match `skipped`
+    /// or belong to another platform. New files follow the others, so that a [`FileId`] means the
+    /// same in both builds.
     pub(crate) fn widened(&self, skipped: &[String]) -> (Sources, Added) {
         let mut wide = Sources {
             cache: Arc::new(self.cache.beside("features")),
@@ -104,6 +105,7 @@ impl Sources {
                 matches_pattern(pattern, if pattern.contains('/') { &full } else { name })
             };
             package.membership == Membership::Member
+                && !package.foreign_features.contains(*name)
                 && !skipped.iter().any(skips)
                 && !refused.contains(&(source.package, (*name).clone()))
         };
