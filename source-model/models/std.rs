@@ -36,7 +36,7 @@ pub mod option {
         pub fn and<U>(self, other: Option<U>) -> Option<U> {}
         #[same] pub fn or(self, other: Option<T>) -> Option<T> {}
         #[same] pub fn or_else<F: FnOnce() -> Option<T>>(self, f: F) -> Option<T> {}
-        #[same] pub fn filter<P: FnOnce(&T) -> bool>(self, predicate: P) -> Option<T> {}
+        #[same] #[optional] pub fn filter<P: FnOnce(&T) -> bool>(self, predicate: P) -> Option<T> {}
         #[same] pub fn inspect<F: FnOnce(&T)>(self, f: F) -> Option<T> {}
         #[same] #[passive] pub fn ok_or<E>(self, error: E) -> Result<T, E> {}
         #[same] #[passive] pub fn ok_or_else<E, F: FnOnce() -> E>(self, error: F) -> Result<T, E> {}
@@ -63,7 +63,7 @@ pub mod option {
         #[same] pub fn flatten(self) -> T {}
         #[same] pub fn clone(&self) -> Option<T> {}
         pub fn zip<U>(self, other: Option<U>) -> Option<(T, U)> {}
-        #[same] pub fn xor(self, other: Option<T>) -> Option<T> {}
+        #[same] #[optional] pub fn xor(self, other: Option<T>) -> Option<T> {}
         #[same] #[passive] pub fn unwrap_unchecked(self) -> T {}
         #[passive] pub fn as_slice(&self) -> &[T] {}
     }
@@ -178,6 +178,7 @@ pub mod boxed {
     pub struct Box<T>;
     impl<T> Box<T> {
         #[same] #[passive] pub fn new(value: T) -> Box<T> {}
+        #[same] pub fn from(value: T) -> Box<T> {}
         #[same] pub fn pin(value: T) -> std::pin::Pin<Box<T>> {}
         #[same] #[forget] pub fn leak(value: Box<T>) -> &mut T {}
         #[same] pub fn into_pin(value: Box<T>) -> std::pin::Pin<Box<T>> {}
@@ -925,7 +926,7 @@ pub mod string {
 pub mod primitive {
     // Stands for `bool` and the numbers.
     pub struct Scalar;
-    impl Scalar { #[yields] pub fn then<T, F: FnOnce() -> T>(self, f: F) -> Option<T> {} #[passive] pub fn then_some<T>(self, value: T) -> Option<T> {} }
+    impl Scalar { #[yields] pub fn then<T, F: FnOnce() -> T>(self, f: F) -> Option<T> {} #[passive] #[optional] pub fn then_some<T>(self, value: T) -> Option<T> {} }
 }
 pub mod str {
     pub struct Str;

@@ -7,9 +7,9 @@ use crate::program::{Program, TEMPLATES};
 /// Each run has a new mutex, because a program may leak its guard. The content is one more input.
 const RUNTIME: &str = r#"use std::sync::{Mutex, MutexGuard};
 static CURRENT: Mutex<Option<&Mutex<Option<u32>>>> = Mutex::new(None);
-static HANGS: Mutex<bool> = Mutex::new(false);
+static HANGS: Mutex<Option<bool>> = Mutex::new(None);
 fn current() -> &'static Mutex<Option<u32>> { CURRENT.lock().unwrap().unwrap() }
-fn again() -> Result<(), ()> { *HANGS.lock().unwrap() |= current().try_lock().is_err(); Ok(()) }
+fn again() -> Result<(), ()> { *HANGS.lock().unwrap().get_or_insert(false) |= current().try_lock().is_err(); Ok(()) }
 fn finish(future: &mut dyn std::future::Future<Output = ()>) {
     let mut context = std::task::Context::from_waker(std::task::Waker::noop());
     assert!(unsafe { std::pin::Pin::new_unchecked(future) }.poll(&mut context).is_ready());
@@ -20,13 +20,15 @@ fn explore(n_inputs: u32, run: fn(u32)) {
         *CURRENT.lock().unwrap() = Some(Box::leak(Box::new(mutex)));
         run(bits >> 1);
     }
-    println!("{}", std::mem::take(&mut *HANGS.lock().unwrap()));
+    println!("{:?}", HANGS.lock().unwrap().take());
 }
 "#;
 
-/// Returns for each program whether it hangs on some input. The programs have one edition.
+/// Returns for each program whether it hangs on some input, or `None` if no input reaches the
+/// probe. The programs have one edition.
+///
 /// The grammar knows no lifetimes, so the few programs that rustc rejects are printed and removed.
-pub(crate) fn hangs(programs: &mut Vec<Program>) -> io::Result<Vec<bool>> {
+pub(crate) fn hangs(programs: &mut Vec<Program>) -> io::Result<Vec<Option<bool>>> {
     let (mut text, mut main) = (RUNTIME.to_owned(), String::new());
     text.extend(
         TEMPLATES
@@ -77,7 +79,10 @@ pub(crate) fn hangs(programs: &mut Vec<Program>) -> io::Result<Vec<bool>> {
 
     let answers = stdout(&mut Command::new(binary), &[0])?;
     assert_eq!(answers.lines().count(), programs.len());
-    Ok(answers.lines().map(|line| line == "true").collect())
+    Ok(answers
+        .lines()
+        .map(|line| (line != "None").then(|| line == "Some(true)"))
+        .collect())
 }
 
 /// Returns the output of a command, which must exit with one of the codes.

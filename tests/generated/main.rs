@@ -24,7 +24,7 @@ const MIN_VERIFIED_PERCENT: usize = 10;
 
 struct Outcome {
     program: Program,
-    hangs: bool,
+    hangs: Option<bool>,
     answer: Answer,
 }
 
@@ -81,7 +81,14 @@ fn report(title: &str, outcomes: &[&Outcome], fails: fn(&Answer) -> bool) -> usi
 
 /// Returns the requirements that the outcomes violate.
 fn violations(outcomes: &[Outcome]) -> Vec<&'static str> {
-    let (hanging, free): (Vec<_>, Vec<_>) = outcomes.iter().partition(|it| it.hangs);
+    let (hanging, free): (Vec<_>, Vec<_>) = outcomes.iter().partition(|it| it.hangs == Some(true));
+    // Code that would hang is a finding even if nothing calls it, and the run cannot tell.
+    let (dormant, free): (Vec<_>, Vec<&Outcome>) = free
+        .into_iter()
+        .partition(|it| it.hangs.is_none() && it.program.may_lie_dormant);
+    report("deny without a run to judge it", &dormant, |it| {
+        it.level == Some("deny")
+    });
     let is_verified = |answer: &Answer| answer.verdict == "VERIFIED";
     let n_unsound = report("false VERIFIED", &hanging, is_verified);
     let n_denied = report("false deny", &free, |it| it.level == Some("deny"));

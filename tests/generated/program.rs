@@ -18,6 +18,8 @@ pub(crate) struct Program {
     pub(crate) seed: u64,
     pub(crate) edition: u32,
     pub(crate) body: String,
+    /// `true` if the guard may be in a closure, future or function that is never run.
+    pub(crate) may_lie_dormant: bool,
     pub(crate) templates: BTreeSet<&'static str>,
 }
 
@@ -49,12 +51,16 @@ impl Program {
         let guard = generator.leaf(start);
         let depth = generator.below(4);
         let body = generator.statements(guard, depth);
+        let may_lie_dormant = ["move || {", "async move {", "fn "]
+            .iter()
+            .any(|it| body.contains(it));
         let body = generator.place_probe(&body);
         let templates = generator.used.into_iter().collect();
         Program {
             seed,
             edition,
             body,
+            may_lie_dormant,
             templates,
         }
     }

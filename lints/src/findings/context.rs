@@ -8,8 +8,8 @@ use interlock_source::internal::{
 };
 use interlock_source::{
     Acquisition, Aliasing, Assumption, Body, BodyId, ChainStep, Effect, Held, KeyComparisons,
-    LockClass, LockFamily, Mode, Node, NodeKind, Point, Projection, Span, TextRange, Trees, Wait,
-    Workspace,
+    LockClass, LockFamily, Mode, Node, NodeKind, Point, Projection, Root, Span, TextRange, Trees,
+    Wait, Workspace,
 };
 
 use crate::{Certainty, Config, Finding, Level};
@@ -389,8 +389,12 @@ impl<'a> Reentry<'a> {
         let is_open = path.is_some_and(|path| !path.is_exact());
         let are_calls = !self.held.chain.is_empty() && !self.effect.chain.is_empty();
         let is_far = self.effect.assumed.is_some() && self.effect.chain.len() > MAX_ASSUMED_CHAIN;
-        if (is_far || is_dropped_by_callee(&self.effect)) && !self.drops_guarded_data
-            || self.n_assumptions > 1
+        // A static is the same lock, whichever value is dropped.
+        let drops_static = self.effect.assumed == Some(Assumption::Dropped)
+            && path.is_some_and(|path| matches!(path.root, Root::Static(_)) && path.is_exact());
+        if (is_far || is_dropped_by_callee(&self.effect) && !drops_static)
+            && !self.drops_guarded_data
+            || self.n_assumptions > 1 + usize::from(drops_static)
             || self.is_looked_up
             || (is_open && are_calls)
         {

@@ -346,6 +346,7 @@ const ATTRIBUTES: &[&str] = &[
     "unlocks",
     "lock_of",
     "on_drop",
+    "optional",
 ];
 /// The valid arguments of `#[lock(..)]`.
 const LOCK_WORDS: &[&str] = &[
@@ -494,6 +495,8 @@ pub(crate) struct FnModel {
     pub(crate) lock_of: bool,
     /// `#[on_drop]`: the closure runs when the result is dropped.
     pub(crate) on_drop: bool,
+    /// `#[optional]`: the arguments either move into the result or are dropped.
+    pub(crate) optional: bool,
     /// `#[yields]`: the result is the return value of the closure passed as the last argument.
     pub(crate) yields: bool,
     /// `#[replaces]`: the receiver or first argument, and any other mutably borrowed argument,
@@ -611,6 +614,7 @@ impl FnModel {
             becomes: find(attrs, "becomes").map(acquire),
             unlocks: find(attrs, "unlocks").is_some(),
             lock_of: find(attrs, "lock_of").is_some(),
+            optional: find(attrs, "optional").is_some(),
             on_drop: find(attrs, "on_drop").is_some(),
             lazy: find(attrs, "lazy").is_some(),
             yields: find(attrs, "yields").is_some(),

@@ -303,7 +303,7 @@ impl Index {
 
     /// Returns `true` for bounds such as `Send` and `Sized`, which say nothing about a type's
     /// methods.
-    fn is_marker(&self, bound: &Bound) -> bool {
+    pub(crate) fn is_marker(&self, bound: &Bound) -> bool {
         matches!(
             bound.path.rsplit("::").next(),
             Some("Send" | "Sync" | "Sized" | "Unpin" | "Copy" | "Clone" | "Debug")

@@ -102,7 +102,11 @@ impl Flow<'_> {
         };
 
         let gone: Vec<u32> = match op {
-            Op::Drop { slot } => state.by(*slot).map(|(resource, _)| resource).collect(),
+            Op::Drop { slot } => state
+                .holds(*slot)
+                .filter(|(_, hold)| !hold.is_manual)
+                .map(|(resource, _)| resource)
+                .collect(),
             Op::DropOld { resource, place } if !is_empty(place) => vec![*resource],
             _ => return,
         };

@@ -26,6 +26,8 @@ pub(crate) struct Ownership {
     /// `true` if the slot owns the resource on every path.
     pub(crate) must: bool,
     pub(crate) part: Part,
+    /// `true` if the resource is in a `ManuallyDrop`, so that it outlasts the drop of the slot.
+    pub(crate) is_manual: bool,
     /// The values that tracked `bool` variables have on the paths where this ownership exists.
     flags: Flags,
 }
@@ -53,6 +55,7 @@ impl Ownership {
         Ownership {
             must,
             part,
+            is_manual: self.is_manual && other.is_manual,
             flags: self.flags.common(other.flags),
         }
     }
@@ -90,6 +93,7 @@ impl Owned {
             Ownership {
                 must,
                 part,
+                is_manual: false,
                 flags: self.flags,
             },
         );
@@ -141,6 +145,12 @@ impl Owned {
             .collect();
         gone.into_iter()
             .for_each(|resource| self.remove(slot, resource));
+    }
+
+    pub(crate) fn drop_slot(&mut self, slot: SlotId) {
+        self.holds
+            .extract_if((slot, 0)..=(slot, u32::MAX), |_, hold| !hold.is_manual)
+            .for_each(drop);
     }
 
     /// Records an assignment to a tracked `bool` variable. `None` means an unknown value.

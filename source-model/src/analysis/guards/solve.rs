@@ -272,7 +272,11 @@ impl Flow<'_> {
             Op::LearnFlag { flag, value } if self.summaries.is_path_sensitive() => {
                 state.learn_flag(*flag, *value)
             }
-            Op::Drop { slot } | Op::Consume { slot } | Op::Absent { slot } | Op::Empty { slot } => {
+            Op::Manual { slot, is_manual } => {
+                state.change(*slot, |_, hold| hold.is_manual = *is_manual)
+            }
+            Op::Drop { slot } => state.drop_slot(*slot),
+            Op::Consume { slot } | Op::Absent { slot } | Op::Empty { slot } => {
                 state.keep(*slot, |_| false)
             }
             Op::Use { slot } => {
@@ -369,6 +373,12 @@ impl Flow<'_> {
                     };
                     callbacks::run(self.body, self.summaries, call, held, *in_loop, &mut solved);
                     orders::run(self.body, self.summaries, call, held, *in_loop, &mut solved);
+                }
+                for at in first..solved.points.len() {
+                    solved.given.extend(
+                        held::given(&self.tracked, &state, op)
+                            .map(|given| (crate::base::ids::position(at), given)),
+                    );
                 }
                 self.note_facts(&known, op, first, &mut solved);
                 orders::restrict_to_effect(first, &mut solved);
@@ -483,10 +493,6 @@ impl Flow<'_> {
             _ => return,
         };
 
-        let given = held::given(&self.tracked, state, op);
-        solved
-            .given
-            .extend(given.map(|given| (crate::base::ids::position(solved.points.len()), given)));
         let mut held = held::held(self.body, &self.tracked, state, span, Some(op));
         let locks = || self.summaries.locks_at(self.body.id, &kind, op);
         held.extend(held::parked(self.body, &self.tracked, state, locks));

@@ -74,7 +74,7 @@ impl Builder<'_> {
         self.store(value, slot);
     }
 
-    pub(super) fn drop_slots(&mut self, value: &Value) {
+    fn drop_slots(&mut self, value: &Value) {
         for slot in value.slots() {
             self.state_mut().changed.push(slot);
             self.op(Op::Drop { slot });
@@ -85,7 +85,8 @@ impl Builder<'_> {
         self.set_flag(name, None);
         self.note_use(*name);
         if old.body != self.state().id {
-            self.view(old.body, old.value);
+            let captured = self.view(old.body, old.value);
+            self.drop_slots(&captured);
             self.consume(&new);
             return;
         }

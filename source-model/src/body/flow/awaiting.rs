@@ -78,7 +78,7 @@ impl Builder<'_> {
             .map(|pending| (*pending, owner))
             .into_iter()
             .collect::<Vec<_>>();
-        let of_joined = owner.filter(|_| polled.is_empty() && self.guard_model(&ty).is_some());
+        let of_joined = owner.filter(|_| self.guard_model(&ty).is_some());
         polled.extend(
             value
                 .within

@@ -146,16 +146,18 @@ pub(crate) struct Capture {
     /// `true` if the closure moves the captured value out, which means that it captures by value
     /// and runs only once.
     pub(crate) moves_out: bool,
+    /// `true` if the closure replaces the value, or takes something out of it.
+    pub(crate) is_changed: bool,
 }
 
 impl Capture {
-    fn of(((body, slot), own): ((BodyId, SlotId), SlotId), blocks: &[BasicBlock]) -> Capture {
-        let moves_out = is_moved_out(own, blocks);
+    fn of(((body, slot), own): ((BodyId, SlotId), SlotId), state: &State) -> Capture {
         Capture {
             body,
             slot,
             own,
-            moves_out,
+            moves_out: is_moved_out(own, &state.blocks),
+            is_changed: state.changed.contains(&own),
         }
     }
 }
@@ -262,6 +264,8 @@ pub(crate) struct Builder<'a> {
     pub(crate) declared_result: Option<(TextRange, Ty)>,
     /// The ranges of the calls whose results do not outlive the statements being lowered.
     pub(crate) short_lived: Vec<TextRange>,
+    /// `true` within a branch that a `cfg!` rules out.
+    pub(crate) is_ruled_out: bool,
     /// The typed body to fill, if one is asked for.
     pub(crate) inference: Option<Inference>,
     /// The notes for the function's typed tree.
@@ -300,6 +304,7 @@ impl<'a> Builder<'a> {
             own_future: None,
             declared_result: None,
             short_lived: Vec::new(),
+            is_ruled_out: false,
             inference: None,
             notes: Vec::new(),
         }
@@ -349,6 +354,9 @@ impl<'a> Builder<'a> {
             timeouts: Vec::new(),
         });
         self.env.push(HashMap::default());
+        if self.is_ruled_out {
+            self.diverge();
+        }
         id
     }
 
@@ -367,7 +375,7 @@ impl<'a> Builder<'a> {
         let captures: Vec<Capture> = state
             .captures
             .iter()
-            .map(|capture| Capture::of(*capture, &state.blocks))
+            .map(|capture| Capture::of(*capture, &state))
             .collect();
         if captures.iter().any(|capture| capture.moves_out) {
             self.once.insert(state.id);

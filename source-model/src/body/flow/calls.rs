@@ -446,11 +446,14 @@ impl Builder<'_> {
             callable.body.is_some() && self.future_in(&callable.ret) == callable.body;
         let is_future =
             is_async_closure || call.through.is_some() && matches!(callable.ret, Ty::Future(_));
-        self.consume_if_once(callee);
         let owner = self.owns(&callable.ret).then(|| {
             self.extend_to = extend_to;
             self.new_temporary()
         });
+        match owner.filter(|_| is_async_closure && self.once.contains(&call.targets[0])) {
+            Some(future) => self.move_to(callee, future),
+            None => self.consume_if_once(callee),
+        }
         let (name, targets) = (call.name, call.targets.clone());
         if !is_async_closure {
             self.op(Op::Call {

@@ -45,6 +45,10 @@ impl Builder<'_> {
         for capture in captures {
             let slot = self.captured(capture.body, capture.slot);
             self.op(Op::Use { slot });
+            if capture.is_changed {
+                self.state_mut().changed.push(slot);
+                self.op(Op::Doubt { slot });
+            }
             if is_move || capture.moves_out {
                 self.move_in(slot, into, capture.own);
                 moved.push(slot);
@@ -133,6 +137,12 @@ impl Builder<'_> {
             calls,
             is_doubtful,
         }
+    }
+
+    pub(super) fn has_captured_guard(&self, closure: BodyId) -> bool {
+        self.moved_in
+            .iter()
+            .any(|moved| moved.into == closure && !moved.origins.guards.is_empty())
     }
 
     fn move_in(&mut self, from: SlotId, into: BodyId, slot: SlotId) {

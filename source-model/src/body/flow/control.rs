@@ -123,6 +123,8 @@ impl Builder<'_> {
             otherwise.map(|otherwise| otherwise.range),
         );
 
+        let was_ruled_out = self.is_ruled_out;
+        self.is_ruled_out |= self.configured(cond) == Some(false);
         let value = self.branch(extendable, |builder| {
             builder.park_if_timed_out(cond, true);
             builder.block(then)
@@ -134,6 +136,7 @@ impl Builder<'_> {
         self.edge(after);
 
         self.switch_to(failed);
+        self.is_ruled_out = was_ruled_out || self.configured(cond) == Some(true);
         match otherwise {
             Some(otherwise) => {
                 let value = self.branch(extendable, |builder| {
@@ -144,6 +147,7 @@ impl Builder<'_> {
             }
             None => self.join(&mut joined, Value::unit()),
         }
+        self.is_ruled_out = was_ruled_out;
 
         self.edge(after);
         self.switch_to(after);
@@ -385,7 +389,7 @@ impl Builder<'_> {
             self.move_to(&head_value, head);
             items = Some(head).filter(|_| {
                 !self.is_iterator(&head_value.ty)
-                    && self.carries_guard(&head_value.ty)
+                    && self.owns_at(&self.index.iterated(&head_value.ty), 0)
                     && !self.is_proving()
             });
         }

@@ -125,6 +125,10 @@ impl Builder<'_> {
                 self.extendable = extendable;
                 let value = self.expr(expr);
                 let ty = merged(self.index.lower(ty, &self.types), value.ty.clone());
+                // The type before unsizing shows the guard.
+                if self.owns(&ty) && self.carries_guard(&value.ty) {
+                    return self.lift(value, self.state().scopes.len() - 1);
+                }
                 if !self.owns(&ty) {
                     self.consume(&value);
                 }

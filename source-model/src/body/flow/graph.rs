@@ -156,6 +156,8 @@ pub(crate) enum Op {
     Park { call: Box<RawCall>, slot: SlotId },
     /// The guards that `call` has returned to an enclosing body move into this one.
     Inherit { call: Box<RawCall>, slot: SlotId },
+    /// The content of the slot enters or leaves a `ManuallyDrop`.
+    Manual { slot: SlotId, is_manual: bool },
     /// The slot may or may not own its content.
     Doubt { slot: SlotId },
     /// Unanalysed code, which may suspend the task.

@@ -81,6 +81,14 @@ impl Builder<'_> {
         if let (true, [iterator]) = (is_collect(data), values.as_slice()) {
             ty = self.collected_type(&site, iterator, ty);
         }
+        if let (Ty::Dyn(bounds), [given]) = (&ty, &values[..])
+            && given.may_own()
+            && self.carries_guard(&given.ty)
+            && bounds.iter().all(|bound| index.is_marker(bound))
+        {
+            // An `impl Sized` can only hide the guard that was passed in.
+            ty = given.ty.clone();
+        }
         let place = self.result_place(&site, &scope, &values, &ty);
 
         if let Some(acquire) = model.acquire {
@@ -260,7 +268,7 @@ impl Builder<'_> {
         self.call_with(call, owner, &apart, &moved);
         self.consume_all(&lent);
         for value in unused.iter().rev() {
-            self.drop_slots(value);
+            self.drop_argument(value);
         }
         if let (Some(makers), Some(slot)) = (makers, owner) {
             let is_closure = |body: &BodyId| body.part != 0;
@@ -341,11 +349,31 @@ impl Builder<'_> {
     ) -> Option<SlotId> {
         let data = self.index.fn_data(site.function);
         self.extend_to = site.extend_to;
+        if let ([value], true) = (
+            &values[..],
+            data.is_model
+                && site
+                    .self_ty
+                    .as_ref()
+                    .is_some_and(|own| self.is_never_dropped(own)),
+        ) {
+            self.set_manual(value, data.model.forget);
+            if data.model.forget {
+                self.lend(value);
+                return self.gather(&values, ty);
+            }
+        }
         self.emit_model_drops(site, &values, span);
+        if data.model.drops && values.len() == 1 && ty.is_unit() {
+            return None;
+        }
         let owner = self.move_args_to_result(data, values, ty, span);
         owner
             .into_iter()
             .for_each(|slot| self.rearrange(data, slot, ty));
+        if let (true, Some(slot)) = (data.model.optional, owner) {
+            self.op(Op::Doubt { slot });
+        }
         let call_result = (owner.is_none() && self.owns(ty)).then(|| {
             self.extend_to = site.extend_to;
             self.new_temporary()
@@ -359,10 +387,7 @@ impl Builder<'_> {
     fn emit_model_drops(&mut self, site: &CallSite<'_>, values: &[Value], span: Span) {
         let model = self.index.fn_data(site.function).model;
         if model.drops {
-            values
-                .iter()
-                .flat_map(Value::slots)
-                .for_each(|slot| self.op(Op::Drop { slot }));
+            values.iter().for_each(|value| self.drop_argument(value));
         }
         if model.clear || model.drops {
             self.drop_content(site, values, span);

@@ -55,6 +55,8 @@ impl Builder<'_> {
             return value;
         }
 
+        // A `Drop` implementation is there to drop such fields.
+        self.set_manual(&value, false);
         let mut value = value;
         let slot = value.owner.unwrap_or_else(|| self.new_temporary());
         if value.owner.is_none() {
@@ -334,7 +336,12 @@ impl Builder<'_> {
                 self.is_bare_guard(ty) || parts.iter().any(|part| self.carries_guard(part))
             }
             Ty::Slice(item) => self.carries_guard(item),
-            Ty::Callable(callable) => self.carries_guard(&callable.ret),
+            Ty::Callable(callable) => {
+                self.carries_guard(&callable.ret)
+                    || callable
+                        .body
+                        .is_some_and(|body| self.has_captured_guard(body))
+            }
             Ty::Future(future) => self.carries_guard(&future.output),
             _ => false,
         }

@@ -315,6 +315,9 @@ impl Builder<'_> {
         let owner = (is_of_model && ty.as_ref().is_none_or(|ty| self.index.may_hold_guard(ty)))
             .then(|| self.may_keep(&values))
             .flatten();
+        if let Some(slot) = owner.filter(|_| ty.as_ref().is_some_and(|ty| self.surely_owns(ty))) {
+            self.op(Op::Confirm { slot });
+        }
         values.iter().for_each(|value| self.consume(value));
         let escaping_args = self.escaping_args(&name, &values);
         self.note_call(

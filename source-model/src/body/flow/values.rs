@@ -104,6 +104,16 @@ impl Builder<'_> {
         }
     }
 
+    /// Drops a value that was passed to a function.
+    pub(super) fn drop_argument(&mut self, value: &Value) {
+        for slot in value.slots() {
+            self.op(Op::Drop { slot });
+            // Only the content of a `ManuallyDrop` is left.
+            let to = self.slot_in(0, None);
+            self.op(Op::Move { from: slot, to });
+        }
+    }
+
     /// Marks a value's futures and handles as used, because a borrower may poll or join them.
     pub(crate) fn lend(&mut self, value: &Value) {
         for slot in value.slots() {
@@ -181,9 +191,6 @@ impl Builder<'_> {
             || (value.owner.is_some() && is_open(ty));
         if !may_own || (value.owner.is_none() && matches!(ty, Ty::Ref(_))) {
             return (None, parts);
-        }
-        if self.is_never_dropped(ty) {
-            return (value.owner, parts);
         }
 
         let slot = self.new_slot(Some(*name));
@@ -302,6 +309,17 @@ impl Builder<'_> {
             }
         }
         Some(owner)
+    }
+
+    /// Records that what `value` owns or borrows enters or leaves a `ManuallyDrop`.
+    pub(super) fn set_manual(&mut self, value: &Value, is_manual: bool) {
+        for slot in value
+            .slots()
+            .into_iter()
+            .chain(value.lent.filter(|_| !is_manual))
+        {
+            self.op(Op::Manual { slot, is_manual });
+        }
     }
 
     /// Lowers the clone of a shared pointer to a guard, and the swap of two owners. Returns the owner

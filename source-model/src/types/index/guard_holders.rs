@@ -100,6 +100,14 @@ impl Index {
                 let is_guard = self.type_data(*id).model.guard.is_some();
                 is_guard || self.holds_guard(*id) || args.iter().any(|arg| self.may_hold_guard(arg))
             }
+            Ty::Dyn(bounds)
+                if bounds
+                    .iter()
+                    .flat_map(|bound| &bound.bindings)
+                    .any(|(_, item)| self.holds(item, &self.guard_holders.types)) =>
+            {
+                true
+            }
             Ty::Dyn(bounds) => bounds.iter().all(|bound| {
                 bound
                     .of_trait
