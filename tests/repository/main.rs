@@ -6,7 +6,6 @@ mod arrows;
 mod docs;
 mod house_rules;
 mod layers;
-mod library_models;
 mod locks;
 mod released_paths;
 mod static_mutations;
