@@ -1,6 +1,7 @@
 //! The outcome of a check: its status, the code locations examined, and the evidence.
 
 use interlock_lints::{Certainty, Finding};
+use interlock_source::internal::INITIALISER;
 use interlock_source::{ChainStep, Function, Subject, Workspace};
 
 use crate::context::CheckContext;
@@ -226,6 +227,14 @@ impl Search {
             doubts,
         } = self;
         counterexamples.retain(|found| !found.is_assumed() || !is_vouched_for(context, found));
+        // A lazy static may have its value already. The prover raises that as a doubt, with advice.
+        counterexamples.retain(|found| {
+            !found.is_assumed()
+                || !found
+                    .steps
+                    .iter()
+                    .any(|step| step.place.item.ends_with(INITIALISER))
+        });
         let doubts = merged(doubts);
         sites.sort();
         sites.dedup();

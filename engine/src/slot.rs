@@ -157,14 +157,11 @@ impl Slot {
     async fn wait_until_empty(&self) {
         let mut n_present = self.shared.n_present.subscribe();
         // The sender lives as long as this slot.
-        let _empty = if crate::mutant!(StopWaitsOnRunningFlag) {
-            n_present
-                .wait_for(|_| !self.shared.state.lock().is_running)
-                .await
-                .map(|_| ())
+        if crate::mutant!(StopWaitsOnRunningFlag) {
+            while self.shared.state.lock().is_running && n_present.changed().await.is_ok() {}
         } else {
-            n_present.wait_for(|count| *count == 0).await.map(|_| ())
-        };
+            let _empty = n_present.wait_for(|count| *count == 0).await.map(|_| ());
+        }
     }
 
     /// Marks the slot as closed and cancels the running task. Tasks that register later find their

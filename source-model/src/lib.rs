@@ -105,5 +105,6 @@ pub mod internal {
     pub use crate::project::sources::enabling::{
         LineState, Switches, TestedModule, compile_errors, line_states, tested_module,
     };
+    pub use crate::syntax::ir::INITIALISER;
     pub use crate::verify::prover::{Blind, Cause, Explanation, explain};
 }

@@ -114,6 +114,9 @@ fn a_guard_is_followed_through_the_macros_and_leaks_of_std() {
             "let x = pin!(LOCK); drop(x);",
             "Box::leak(Box::new(LOCK));",
             "vec![LOCK].leak();",
+            "let mut x = None; { let mut y = Some(LOCK); swap(&mut x, &mut y); }",
+            "let x = vec![LOCK].into_iter();",
+            "let x = in_array(state);",
             "cfg_select! { false => {} _ => { let x = LOCK; } }",
         ],
     );
@@ -153,11 +156,9 @@ fn a_guard_may_live_on_in_a_library() {
             "Box::into_raw(Box::new(LOCK));",
             "let x = std::cell::OnceCell::new(); x.set(LOCK);",
             "let mut x = std::collections::HashMap::new(); x.entry(1).or_insert(LOCK);",
-            "let mut x = None; { let mut y = Some(LOCK); swap(&mut x, &mut y); }",
             "let mut x = Vec::new(); { let mut y = vec![LOCK]; x.append(&mut y); }",
             "let mut x = vec![LOCK]; x.truncate(1);",
             "let mut x = vec![Some(LOCK), None]; x.pop();",
-            "let x = vec![LOCK].into_iter();",
             "let x: Box<_> = Some(LOCK).map(|guard| guard.into()).unwrap();",
             "state.mutex.lock().map(forget);",
             "state.mutex.lock().map(std::mem::ManuallyDrop::new);",
@@ -186,7 +187,6 @@ fn a_guard_may_live_on_in_a_workspace_function() {
             "let later = lose_later(LOCK); later.await;",
             "capture(LOCK);",
             "let x = LOCK.wrap();",
-            "let x = in_array(state);",
             "let x = in_error(state);",
         ],
     );
@@ -196,7 +196,7 @@ fn a_guard_may_live_on_in_a_workspace_function() {
 fn cloning_or_comparing_a_cell_borrows_it() {
     check(
         CELL,
-        "unresolved",
+        "fail",
         &[
             "{ let x = state.cell.borrow_mut(); state.cell.clone(); }",
             "{ let x = state.cell.borrow_mut(); state.cell == state.cell; }",

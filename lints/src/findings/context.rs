@@ -389,9 +389,7 @@ impl<'a> Reentry<'a> {
         let is_open = path.is_some_and(|path| !path.is_exact());
         let are_calls = !self.held.chain.is_empty() && !self.effect.chain.is_empty();
         let is_far = self.effect.assumed.is_some() && self.effect.chain.len() > MAX_ASSUMED_CHAIN;
-        // A static is the same lock, whichever value is dropped.
-        let drops_static = self.effect.assumed == Some(Assumption::Dropped)
-            && path.is_some_and(|path| matches!(path.root, Root::Static(_)) && path.is_exact());
+        let drops_static = drops_static_nearby(&self.effect);
         if (is_far || is_dropped_by_callee(&self.effect) && !drops_static)
             && !self.drops_guarded_data
             || self.n_assumptions > 1 + usize::from(drops_static)
@@ -439,4 +437,17 @@ impl<'a> Reentry<'a> {
 /// Returns `true` if `wanted` cannot succeed on the thread that holds `held`, for one lock.
 pub(crate) fn blocks(held: &Acquisition, wanted: &Acquisition) -> bool {
     exclusive_on_either_side(held, wanted) && wanted.wait != Wait::Never && !wanted.reentrant
+}
+
+/// Returns `true` if a `Drop` locks a static, which is the same for every value, and runs at most
+/// one function below the holder.
+fn drops_static_nearby(effect: &Effect) -> bool {
+    let path = effect.acquisition.lock.path.as_ref();
+    let calls = effect
+        .chain
+        .iter()
+        .take_while(|step| !step.callee.ends_with("::drop"));
+    effect.assumed == Some(Assumption::Dropped)
+        && path.is_some_and(|path| matches!(path.root, Root::Static(_)) && path.is_exact())
+        && calls.filter(|step| step.callee != step.item).count() <= 1
 }

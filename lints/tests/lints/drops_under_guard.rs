@@ -221,10 +221,10 @@ fn what_a_panic_drops_is_not_followed() {
 }
 
 #[test]
-fn a_drop_within_a_callee_is_a_note() {
+fn a_drop_within_a_callee_is_a_note_unless_it_locks_a_static() {
     let levels = |then: &str| {
         let text = format!(
-            "{SUPPORT} fn visit() {{ let _guest = Guest {{}}; }} pub fn f() {{ let live = LIVE.lock().unwrap(); {then} }}"
+            "{SUPPORT} fn visit() {{ let _guest = Guest {{}}; }} fn stay(hotel: &Arc<Hotel>) {{ lease(hotel); }} pub fn f(hotel: &Arc<Hotel>) {{ let live = LIVE.lock().unwrap(); {then} }}"
         );
         let workspace = Workspace::analyse(Sources::of_text("example", Edition::E2021, &text));
         let findings = run(
@@ -239,5 +239,9 @@ fn a_drop_within_a_callee_is_a_note() {
             .collect::<Vec<_>>()
     };
     assert_eq!(levels("let _guest = Guest {};"), [Level::Warn]);
-    assert_eq!(levels("visit();"), [Level::Note]);
+    assert_eq!(levels("visit();"), [Level::Warn]);
+    assert_eq!(
+        levels("let rooms = hotel.rooms.lock(); stay(hotel);"),
+        [Level::Note]
+    );
 }

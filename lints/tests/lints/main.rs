@@ -26,6 +26,7 @@ mod guard_held_over_blocking_wait;
 mod guard_held_over_io;
 mod handler_after_shutdown;
 mod harmful_handles;
+mod hidden_calls;
 mod holders;
 mod levels;
 mod lock_arguments;

@@ -380,8 +380,9 @@ impl Summaries {
                 assumed: assumed.or(entry.call_path.assumed),
                 ended: entry.call_path.ended,
             };
-            let is_never_waited =
-                call.is_bounded || (call.dispatch == Dispatch::Drop && self.is_own(target, entry));
+            // A timeout cannot interrupt a blocked thread.
+            let is_never_waited = (call.is_bounded && entry.acquisition.wait == Wait::Task)
+                || (call.dispatch == Dispatch::Drop && self.is_own(target, entry));
             let wait = if is_never_waited {
                 Wait::Never
             } else {

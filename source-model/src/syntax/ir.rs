@@ -180,7 +180,7 @@ pub(crate) enum Visibility {
 pub(crate) const INCLUDE: &str = "include!";
 
 /// The end of the name of the function that follows a lazy static, and computes its value.
-pub(crate) const INITIALISER: &str = "::{initialiser}";
+pub const INITIALISER: &str = "::{initialiser}";
 
 /// The name of the item for a `compile_error!`, which is lowered like an empty `use`.
 pub(crate) const COMPILE_ERROR: &str = "compile_error!";

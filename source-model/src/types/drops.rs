@@ -17,6 +17,7 @@
 //!
 //! If a `Drop` implementation takes a lock, dropping the value counts as an acquisition. A `Drop`
 //! that runs inside a callee gives only a `note`, because callees usually move or forget the value.
+//! A `Drop` that locks a static is also reported from a direct callee.
 //!
 //! Limits:
 //!

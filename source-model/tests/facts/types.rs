@@ -1269,7 +1269,7 @@ fn f() {
     CONTEXT.with(|c| { c.handle.borrow(); });
                               //^^^^^^ example::Context::handle
     LOST.with(|c| { c.handle.borrow(); });
-                           //^^^^^^ unknown: closure parameter
+                           //^^^^^^ unknown: unresolved path
 }",
     );
 }

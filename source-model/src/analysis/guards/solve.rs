@@ -211,12 +211,7 @@ impl Flow<'_> {
     /// Applies an operation to the state. Returns `false` if the path is infeasible.
     fn step(&mut self, state: &mut Owned, op: &Op, at: (u32, usize)) -> bool {
         if let Op::Absent { slot } = op
-            && state.by(*slot).any(|(resource, must)| {
-                must && matches!(
-                    self.tracked[resource as usize],
-                    TrackedResource::Guard { .. }
-                )
-            })
+            && self.surely_has_guard(state, *slot)
         {
             // The slot holds a guard on every path, so this branch is never taken.
             return false;
@@ -311,6 +306,15 @@ impl Flow<'_> {
         }
 
         true
+    }
+
+    fn surely_has_guard(&self, state: &Owned, slot: SlotId) -> bool {
+        state.by(slot).any(|(resource, must)| {
+            must && matches!(
+                self.tracked[resource as usize],
+                TrackedResource::Guard { .. }
+            )
+        })
     }
 
     /// Handles a branch in which `slot` is known not to be empty. An optional guard in the slot, or

@@ -12,7 +12,6 @@ use crate::body::flow::build::{Builder, Pending, Value};
 use crate::body::flow::callee::Callee;
 use crate::body::flow::closures::{run_of, run_through};
 use crate::body::flow::graph::{Op, Place, RawCall, Runnable};
-use crate::body::flow::undeclared::dbgc;
 use crate::body::flow::value_facts::Given;
 use crate::body::places::element_of;
 use crate::body::typed::{Called, SyntaxPtr};
@@ -172,7 +171,7 @@ impl Builder<'_> {
         let data = self.index.fn_data(found.function);
         let takes_item = data.owner == Owner::Trait(self.index.well_known.iterator)
             && data.model.same
-            && !is_place(written);
+            && !(is_place(written) && (self.is_bare_guard(&receiver.ty) || self.is_proving()));
         receiver.may_own()
             && (takes_item || data.name == "into_iter")
             && self.carries_guard(&self.index.iterated(&receiver.ty))
@@ -356,11 +355,7 @@ impl Builder<'_> {
             Callee::Unknown => self.outside_call(
                 name_range,
                 name,
-                Err(dbgc(
-                    "function that is not found",
-                    &crate::base::names::joined(&crate::types::segment_names(path)),
-                    "",
-                )),
+                Err("function that is not found"),
                 (turbofish, args),
                 extendable,
             ),
@@ -379,36 +374,17 @@ impl Builder<'_> {
             ExprKind::Field { name, .. } => Some(*name),
             _ => callee.ident(),
         };
+        let shown = name.unwrap_or_default();
         let (callee, values) = &self.callee_and_arguments(callee, args, range);
         self.record(|call| call.callee = Some(Called::Value));
         let callable = self.callable(&callee.ty);
-        let mut kept = Vec::new();
-        for (at, value) in values.iter().enumerate() {
-            let closure = callable.as_ref().filter(|closure| {
-                closure
-                    .params
-                    .get(at)
-                    .is_some_and(|ty| self.carries_guard(ty))
-                    && closure.body.is_some_and(|body| body.part > 0)
-            });
-            if closure.is_some_and(|closure| !self.pass_to_closure(value, closure, at)) {
-                kept.push(value);
-            } else {
-                self.consume(value);
-            }
-        }
+        let kept = self.pass_arguments(values, callable.as_deref());
         let places: Vec<Place> = values.iter().map(|value| value.place.clone()).collect();
 
         let Some(callable) = callable else {
             let cause = unknown_cause(&callee.ty)
                 .unwrap_or("call of a value that is not known to be a function");
-            self.note_call(
-                range,
-                name.unwrap_or_default(),
-                Err(cause),
-                places,
-                Vec::new(),
-            );
+            self.note_call(range, shown, Err(cause), places, Vec::new());
             return Value::unknown("result of calling a value");
         };
 
@@ -424,13 +400,7 @@ impl Builder<'_> {
             (None, Some(through)) => run_through(through, span, places),
             (None, None) => {
                 self.drive(callee.chain.clone(), span);
-                self.note_call(
-                    range,
-                    name.unwrap_or_default(),
-                    Err(CAUSE_PASSED_IN),
-                    places,
-                    Vec::new(),
-                );
+                self.note_call(range, shown, Err(CAUSE_PASSED_IN), places, Vec::new());
                 return Value::of(callable.ret.clone());
             }
         };
@@ -467,12 +437,12 @@ impl Builder<'_> {
                 None => self.consume(value),
             }
         }
-        if let Some(slot) = owner.filter(|_| is_future || self.is_plain_future(&callable.ret)) {
-            if is_future {
-                self.track_future(slot, name, span, Vec::new());
-            } else if !targets.is_empty() {
-                self.track_future(slot, name, span, targets);
+        match owner {
+            Some(slot) if is_future => self.track_future(slot, name, span, Vec::new()),
+            Some(slot) if self.is_plain_future(&callable.ret) && !targets.is_empty() => {
+                self.track_future(slot, name, span, targets)
             }
+            _ => {}
         }
         Value {
             pending: is_future.then(|| Box::new(polled)),

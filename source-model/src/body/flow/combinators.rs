@@ -88,13 +88,15 @@ impl Builder<'_> {
                         .filter(|_| self.callable(&value.ty).is_some())
                         .map(Pending::Call),
                 ),
-                none if none.is_empty() && matches!(name, "pin" | "select") => Vec::from_iter(
-                    value
-                        .pending
-                        .as_deref()
-                        .filter(|pending| is_timer(pending))
-                        .cloned(),
-                ),
+                none if none.is_empty() && matches!(name, "pin" | "select" | "race" | "or") => {
+                    Vec::from_iter(
+                        value
+                            .pending
+                            .as_deref()
+                            .filter(|pending| is_timer(pending))
+                            .cloned(),
+                    )
+                }
                 within => within,
             })
             .collect();
@@ -115,8 +117,8 @@ impl Builder<'_> {
             }));
         }
 
-        if name == "select" && all.iter().any(is_timer) {
-            all.iter_mut().for_each(race_timer);
+        if matches!(name, "select" | "race" | "or") && all.iter().any(is_timer) {
+            all = all.into_iter().map(bounded).collect();
         }
         all.truncate(MAX_INNER_FUTURES);
         all
@@ -388,12 +390,4 @@ pub(super) fn bounded(mut pending: Pending) -> Pending {
 
 pub(super) fn is_timer(pending: &Pending) -> bool {
     matches!(pending, Pending::Call(RawCall { path: Some(path), .. }) if matches!(path.as_str(), "tokio::time::sleep" | "tokio::time::sleep_until" | "async_std::task::sleep"))
-}
-
-/// Bounds an acquisition that races a timer, as a timeout does. A call stays unbounded, because
-/// there the timer is usually the tick of a loop.
-pub(super) fn race_timer(pending: &mut Pending) {
-    if let Pending::Acquire { acquisition, .. } = pending {
-        acquisition.wait = Wait::Never;
-    }
 }

@@ -395,7 +395,11 @@ impl Builder<'_> {
     }
 
     fn try_expr(&mut self, base: &Expr, extend_to: Option<usize>) -> Value {
-        let value = self.extended(base, extend_to);
+        let value = if is_place(base) && extend_to.is_none() {
+            self.element(base)
+        } else {
+            self.extended(base, extend_to)
+        };
         if self.has_live_slots() {
             let failed = self.new_block();
             let passed = self.new_block();

@@ -21,7 +21,14 @@ impl Builder<'_> {
         operation: Name,
         range: TextRange,
     ) {
-        let Some(slot) = file.owner.or_else(|| self.slot_to_fill(written)) else {
+        if model.acquire.is_none() && !model.unlocks {
+            return;
+        }
+        let Some(slot) = file
+            .owner
+            .or(file.lent)
+            .or_else(|| self.slot_to_fill(written))
+        else {
             return;
         };
         // Locking a file again replaces its lock.
@@ -34,11 +41,15 @@ impl Builder<'_> {
                 class,
                 path: file.place.path.clone(),
             },
-            lock_type: self.index.show(&file.ty).into(),
+            lock_type: self.index.show(file.ty.peeled()).into(),
             guarded: None,
             family: LockFamily::RwLock,
             mode: acquire.mode,
-            wait: Wait::Thread,
+            wait: if acquire.is_try {
+                Wait::Never
+            } else {
+                Wait::Thread
+            },
             blocking_guard: false,
             reentrant: acquire.mode == Mode::Shared,
             extent: Extent::Whole,

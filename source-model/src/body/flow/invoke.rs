@@ -3,6 +3,7 @@
 
 use crate::base::ids::FnId;
 use crate::base::locks::BodyId;
+use crate::base::names::Name;
 use crate::base::span::Span;
 use crate::body::flow::build::{Builder, Pending, Value};
 use crate::body::flow::calls::CallSite;
@@ -56,7 +57,7 @@ impl Builder<'_> {
                 .filter(changed)
                 .for_each(|(_, value)| self.replaced(value, None));
         }
-        if data.is_model {
+        if data.is_model && site.receiver.is_none() {
             self.close_unbound(&mut scope);
         }
         self.fill_self(data, &mut scope);
@@ -236,9 +237,7 @@ impl Builder<'_> {
         let is_lazy = self.index.is_future(&ty)
             || (pending.is_none() && (within.is_empty() || !model.in_place));
         self.note_yielding(data, &values, &ty, &mut call.given);
-        call.given
-            .yielding
-            .extend(self.guard_yielding_closures(data, &values, &ty));
+
         let makers = self.unpolled_result(site, &call, &values, &ty);
         let apart = self.split_guard_args(data, &mut values, &ty);
         let moved = self.move_guards_into_call(data, &mut values, &ty);
@@ -271,13 +270,7 @@ impl Builder<'_> {
             self.drop_argument(value);
         }
         if let (Some(makers), Some(slot)) = (makers, owner) {
-            let is_closure = |body: &BodyId| body.part != 0;
-            let callee = if makers.iter().any(is_closure) {
-                "closure".into()
-            } else {
-                data.path
-            };
-            self.track_future(slot, callee, span, makers);
+            self.track_future(slot, maker_name(data, &makers), span, makers);
         }
         if let (Some(resource), Some(slot)) = (made, owner) {
             self.make_resource(resource, slot);
@@ -388,6 +381,12 @@ impl Builder<'_> {
         let model = self.index.fn_data(site.function).model;
         if model.drops {
             values.iter().for_each(|value| self.drop_argument(value));
+        }
+        if let (true, Some(slot)) = (
+            model.drops && site.receiver.is_some(),
+            values.first().and_then(|first| first.lent),
+        ) {
+            self.op(Op::Doubt { slot });
         }
         if model.clear || model.drops {
             self.drop_content(site, values, span);
@@ -629,5 +628,14 @@ impl Builder<'_> {
             through: None,
             given,
         }
+    }
+}
+
+/// Returns the name by which reports refer to the maker of a future.
+fn maker_name(callee: &FnData, makers: &[BodyId]) -> Name {
+    if makers.iter().any(|body| body.part != 0) {
+        "closure".into()
+    } else {
+        callee.path
     }
 }

@@ -6,11 +6,10 @@ use crate::base::span::TextRange;
 use crate::body::facts::Branch;
 use crate::body::flow::blocks::is_place;
 use crate::body::flow::build::{Builder, Value};
-use crate::body::flow::combinators::{is_timer, may_run, race_timer};
+use crate::body::flow::combinators::{bounded, is_timer, may_run};
 use crate::body::flow::exprs::position_name;
 use crate::body::flow::graph::{Op, SlotId};
 use crate::body::flow::polling::{exact_poll_targets, is_format_call};
-use crate::body::flow::undeclared::dbgc;
 use crate::syntax::ir::{Arm, Expr, ExprKind, Literal, MacroArgs, MacroCall, Pat, SelectBranch};
 use crate::types::Ty;
 use crate::types::index::Def;
@@ -303,7 +302,7 @@ impl Builder<'_> {
                 }
             }
             "line" | "column" | "cfg" | "matches" => Value::of(Ty::Scalar),
-            _ => Value::unknown(dbgc("value of a macro", name, "!")),
+            _ => Value::unknown("value of a macro"),
         }
     }
 
@@ -465,11 +464,8 @@ impl Builder<'_> {
                     .is_some_and(is_timer)
             }) && self.state().loop_depth == 0
             {
-                future
-                    .pending
-                    .as_deref_mut()
-                    .into_iter()
-                    .for_each(race_timer);
+                // A timer bounds the wait as a timeout does. In a loop, the wait would start again.
+                future.pending = future.pending.map(|work| Box::new(bounded(*work)));
             }
             let range = branch
                 .future

@@ -4,8 +4,8 @@ use crate::base::ids::position;
 use crate::body::flow::build::{Builder, Value};
 use crate::body::flow::graph::{Op, Resource, SlotId};
 use crate::syntax::ir::Name;
-use crate::types::Ty;
 use crate::types::index::{FnData, Owner};
+use crate::types::{CallableTy, Ty};
 
 impl Builder<'_> {
     /// Returns `true` if a parameter of this type is treated as a guard that the function may
@@ -119,6 +119,30 @@ impl Builder<'_> {
             && self.calls_argument(data, others.len())
         {
             self.consume_if_once(last);
+        }
+        kept
+    }
+
+    /// Gives up the arguments of a call of a value. Returns those that a closure holds to its end.
+    pub(super) fn pass_arguments<'v>(
+        &mut self,
+        values: &'v [Value],
+        callee: Option<&CallableTy>,
+    ) -> Vec<&'v Value> {
+        let mut kept = Vec::new();
+        for (at, value) in values.iter().enumerate() {
+            match callee.filter(|closure| closure.body.is_some_and(|body| body.part > 0)) {
+                Some(closure)
+                    if closure
+                        .params
+                        .get(at)
+                        .is_some_and(|ty| self.carries_guard(ty))
+                        && !self.pass_to_closure(value, closure, at) =>
+                {
+                    kept.push(value)
+                }
+                _ => self.consume(value),
+            }
         }
         kept
     }

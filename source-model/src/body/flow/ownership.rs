@@ -332,6 +332,7 @@ impl Builder<'_> {
     /// Returns `true` if the type has a guard in it, or in what it yields when it is called or polled.
     pub(super) fn carries_guard(&self, ty: &Ty) -> bool {
         match ty {
+            Ty::Adt(id, _) if self.index.holds_guard(*id) => true,
             Ty::Adt(_, parts) | Ty::Tuple(parts) => {
                 self.is_bare_guard(ty) || parts.iter().any(|part| self.carries_guard(part))
             }

@@ -84,6 +84,7 @@ impl Builder<'_> {
         result: &Ty,
         given: &mut Given,
     ) {
+        given.yielding = self.guard_yielding_closures(data, values, result);
         // If the signature names a guard type, the function may acquire that guard itself.
         if data.is_model
             || !self.carries_guard(result)

@@ -29,12 +29,9 @@ impl Builder<'_> {
         extend_to: Option<usize>,
     ) -> Value {
         let owner = self.pointee(&receiver.ty, None);
-        let cause = dbgc(
-            self.index
-                .undeclared_in(&owner, "result of an unknown method"),
-            &self.index.show(&owner),
-            method,
-        );
+        let cause = self
+            .index
+            .undeclared_in(&owner, "result of an unknown method");
         let signature = self
             .index
             .derefs(&receiver.ty)
@@ -46,9 +43,7 @@ impl Builder<'_> {
         let is_of_model = owner.head().is_some_and(|id| self.index.is_model_type(id));
         let (values, ty) = self.external_arguments(signature, cause, args, range, None);
         values.iter().for_each(|value| self.consume(value));
-        if model.acquire.is_some() || model.unlocks {
-            self.lock_file(written, &receiver, model, *method, range);
-        }
+        self.lock_file(written, &receiver, model, *method, range);
         let places = std::iter::once(&receiver)
             .chain(&values)
             .map(|value| value.place.clone())
@@ -57,7 +52,8 @@ impl Builder<'_> {
         let path = self.outside_path(&receiver.ty, method);
         let escaping_args = self.escaping_args(method, &values);
         self.note_call(range, *method, path, places, escaping_args);
-        if !values.is_empty() && !self.is_kept_adapter(&receiver, method, range) {
+        let is_polled = !values.is_empty() && self.is_polled_type(&receiver);
+        if !values.is_empty() && !is_polled && !self.is_kept_adapter(&receiver, method, range) {
             self.run_borrowing_closures(*method, path.ok(), &values, range, is_of_model);
         }
         if method == "to_string" {
@@ -75,10 +71,11 @@ impl Builder<'_> {
             self.count(Dispatch::Unknown, self.span(range), cause);
         }
         let value = value.unwrap_or_else(|| {
-            let is_moved = is_of_model
-                && !is_place(written)
-                && owner == receiver.ty
-                && !self.is_bare_guard(&owner);
+            let may_move = is_of_model && owner == receiver.ty && !self.is_bare_guard(&owner);
+            if let Some(slot) = receiver.owner.filter(|_| may_move) {
+                self.op(Op::Doubt { slot });
+            }
+            let is_moved = may_move && !is_place(written);
             Value {
                 owner: is_moved
                     .then(|| self.may_keep(std::slice::from_ref(&receiver)))
@@ -93,7 +90,7 @@ impl Builder<'_> {
 
         // A method that only wraps a future has already passed that future's work on to `value`.
         let own = value.pending.is_none().then_some(&receiver);
-        let within = self.combined(method, own, &values, self.is_polled_type(&receiver));
+        let within = self.combined(method, own, &values, is_polled);
         self.put_into(&receiver.place, method, &values);
         let chain = if value.chain.is_empty() {
             chain
@@ -284,13 +281,9 @@ impl Builder<'_> {
         extendable: Option<usize>,
     ) -> Value {
         let cause = match path {
-            Ok(path) => dbgc(
-                self.index.undeclared_in(
-                    &Ty::Outside(path, [].into()),
-                    "result of an outside function",
-                ),
-                &path,
-                "",
+            Ok(path) => self.index.undeclared_in(
+                &Ty::Outside(path, [].into()),
+                "result of an outside function",
             ),
             Err(cause) => cause,
         };
@@ -307,6 +300,18 @@ impl Builder<'_> {
             .map(|signature| signature.model)
             .unwrap_or_default();
         let (values, ty) = self.external_arguments(signature, cause, args, range, extendable);
+        if let (
+            [
+                Expr {
+                    kind: ExprKind::Ref(written),
+                    ..
+                },
+            ],
+            [file],
+        ) = (args.1, &values[..])
+        {
+            self.lock_file(written, file, model, name, range);
+        }
         let is_of_model = path.is_ok_and(|path| {
             !self
                 .index
@@ -330,7 +335,7 @@ impl Builder<'_> {
 
         self.run_borrowing_closures(name, path.ok(), &values, range, false);
 
-        let within = self.combined(&name, None, &values, false);
+        let within = self.combined(&name, None, &values, name.ends_with("unfold"));
         Value {
             within,
             owner,
@@ -353,15 +358,6 @@ fn outside_bound(bounds: &[Bound]) -> Option<&Name> {
         .iter()
         .find(|bound| bound.of_trait.is_none())
         .map(|bound| &bound.path)
-}
-pub(crate) fn dbgc(c: &'static str, a: &str, b: &str) -> &'static str {
-    static ON: std::sync::LazyLock<bool> =
-        std::sync::LazyLock::new(|| std::env::var_os("RANK").is_some());
-    if *ON && a != "_" {
-        Name::from(format!("{a}.{b}")).as_str()
-    } else {
-        c
-    }
 }
 
 fn by_signature(ty: Ty, model: FnModel, args: &[Value]) -> Value {

@@ -201,14 +201,17 @@ impl Lowerer {
                     into,
                 );
             }
-            "defer" | "defer_on_success"
+            name @ ("defer" | "defer_on_success" | "defer_on_unwind")
                 if let Ok(stmts) = syn::Block::parse_within.parse2(call.mac.tokens.clone()) =>
             {
                 let range = macro_range(&call.mac);
                 return into.push(Stmt {
                     range,
                     cfg,
-                    kind: scope_guard(self.statements(&stmts, range)),
+                    kind: scope_guard(
+                        &name.replace("defer", "guard"),
+                        self.statements(&stmts, range),
+                    ),
                 });
             }
             "pin" if let Some(locals) = pinned_locals(&call.mac) => {
@@ -280,7 +283,7 @@ fn without_braces(block: Block) -> Vec<Stmt> {
 }
 
 /// Returns the statement that `defer!` stands for: a variable whose drop runs `block`.
-fn scope_guard(block: Block) -> StmtKind {
+fn scope_guard(function: &str, block: Block) -> StmtKind {
     let range = block.range;
     let expr = |kind| Expr { range, kind };
     let closure = ClosureDef {
@@ -291,7 +294,7 @@ fn scope_guard(block: Block) -> StmtKind {
         is_async: false,
         is_move: false,
     };
-    let segments = ["scopeguard", "guard"]
+    let segments = ["scopeguard", function]
         .map(|name| Segment::plain(name.into()))
         .into();
     let callee = Box::new(expr(ExprKind::Path(PathRef {
@@ -345,7 +348,13 @@ fn is_value(stmt: &syn::Stmt) -> bool {
         syn::Stmt::Macro(call) => {
             let is_special = matches!(
                 macro_name(&call.mac).as_str(),
-                "cfg_if" | "defer" | "lazy_static" | "thread_local" | "task_local"
+                "cfg_if"
+                    | "defer"
+                    | "defer_on_success"
+                    | "defer_on_unwind"
+                    | "lazy_static"
+                    | "thread_local"
+                    | "task_local"
             );
             call.semi_token.is_none() && !is_special && attrs::predicate(&call.attrs).is_none()
         }

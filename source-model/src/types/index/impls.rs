@@ -44,6 +44,9 @@ impl Index {
             let owner_path = self.impl_path(module, &def, self_type);
             self.impl_items(&mut data, id, &owner_path, is_exposed);
             match (self_type, of_trait) {
+                (Some(ty), _) if self.user_crates.contains(&self.module(module).krate) => {
+                    self.impls_of_type.entry(ty).or_default().insert(0, id)
+                }
                 (Some(ty), _) => self.impls_of_type.entry(ty).or_default().push(id),
                 (None, Some(_)) if is_blanket(&def) => self.blanket_impls.push(id),
                 _ => {}

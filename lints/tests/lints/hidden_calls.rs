@@ -1,0 +1,115 @@
+//! Tests of locks and closures that the language or a library runs without a visible call.
+//! `tests/generated` and `tests/libraries` take their answers from runs; these pin the mechanisms.
+
+use crate::objects::findings;
+
+const SUPPORT: &str = "
+use std::{cell::RefCell, fs::File, mem::ManuallyDrop, path::Path, sync::LazyLock};
+use parking_lot::{Mutex, MutexGuard};
+pub struct App { a: Mutex<u8>, b: Mutex<u8>, t: tokio::sync::Mutex<u8>, map: dashmap::DashMap<u8, u8>, db: redb::Database }
+static M: Mutex<u8> = Mutex::new(0);
+";
+
+/// Checks that the first of the choices in `«bug|fix»` locks again, and that the second does not.
+#[track_caller]
+fn check(code: &str) {
+    let [before, choices, after] = code.split(['«', '»']).collect::<Vec<_>>()[..] else { panic!("the code has one choice") };
+    let (bug, fix) = choices.rsplit_once('|').unwrap();
+    let n_found = [bug, fix].map(|choice| {
+        let text = format!("{SUPPORT} pub async fn f(s: &App, p: &Path) {{ {before}{choice}{after} }}");
+        let lints = ["reentrant-lock", "dashmap-guard-reentry", "dashmap-mutation-in-iteration"];
+        findings(&text).iter().filter(|found| lints.contains(&found.lint.id)).count()
+    });
+    assert_eq!(n_found, [1, 0]);
+}
+
+#[test]
+fn a_false_cfg_removes_an_argument_field_or_branch() {
+    check("let g = s.a.lock(); (0, #[cfg(«true|false»)] s.a.lock());");
+    check("let g = s.a.lock(); Row { #[cfg(«true|false»)] a: *s.a.lock() };");
+    check("let g = s.a.lock(); if cfg!(«feature = \"off\"|false») { s.a.lock(); }");
+}
+
+#[test]
+fn identifiers_are_compared_in_their_normal_form() {
+    check("let caf\u{e9} = s.a.lock(); drop(«cafe|cafe\u{301}»); s.a.lock();");
+}
+
+#[test]
+fn an_async_closure_runs_when_its_future_is_polled() {
+    check("let g = s.a.lock(); let f = (async || *s.a.lock())(); «|drop(g);» f.await;");
+}
+
+#[test]
+fn a_closure_holds_the_guard_that_it_is_given() {
+    check("Some(s.a.lock()).map(|g| { let mut h = Some(g); «|h = None;» s.a.lock(); });");
+}
+
+#[test]
+fn a_guard_outlasts_the_drop_of_a_manually_drop() {
+    check("«drop|ManuallyDrop::into_inner»(ManuallyDrop::new(s.a.lock())); s.a.lock();");
+}
+
+#[test]
+fn a_lazy_static_runs_its_initialiser() {
+    check("static L: LazyLock<u8> = LazyLock::new(|| *M.lock()); let g = M.lock(); «*L|0»;");
+}
+
+#[test]
+fn a_deferred_block_runs_at_the_end_of_its_scope() {
+    check("let g = s.a.lock(); scopeguard::defer! { s.a.lock(); } «|drop(g);»");
+    check("let g = s.a.lock(); let d = scopeguard::guard(0, |_| _ = s.a.lock()); «drop|scopeguard::ScopeGuard::into_inner»(d);");
+}
+
+#[test]
+fn unlocked_frees_only_its_own_guard() {
+    check("let a = s.a.lock(); let mut b = s.b.lock(); MutexGuard::unlocked(&mut b, || *s.«a|b».lock());");
+}
+
+#[test]
+fn a_library_trait_may_acquire() {
+    check("let g = s.map.«get_mut|get»(&1); format!(\"{:?}\", s.map);");
+}
+
+#[test]
+fn local_keys_lead_to_their_cells() {
+    check("thread_local! { static K: RefCell<u8> = RefCell::new(0); } K.«with_borrow_mut|with_borrow»(|_| K.with_borrow(|_| 0));");
+    check("tokio::task_local! { static K: Mutex<u8>; } K.with(|k| { let «g|_» = k.lock(); k.lock(); });");
+}
+
+#[test]
+fn an_item_keeps_the_guard_of_its_iterator() {
+    check("let found = s.map.iter().«find|any»(|_| true); s.map.remove(&1);");
+}
+
+#[test]
+fn an_unknown_collection_has_an_iterator() {
+    check("let g = M.lock(); let all = other::list().iter().map(|_| *M.lock())«.count()|»;");
+}
+
+#[test]
+fn an_undeclared_method_may_keep_a_guard() {
+    check("let g = Some(s.a.lock()).«newly_added|is_some»(); s.a.lock();");
+}
+
+#[test]
+fn a_timer_bounds_only_an_async_lock() {
+    check("let g = s.t.lock().await; tokio::select! { _ = s.t.lock() => {} _ = «other::event|tokio::time::sleep»(D) => {} }");
+    check("let g = (s.t.lock().await, s.a.lock()); tokio::time::timeout(D, async { «s.a.lock()|s.t.lock().await»; }).await;");
+}
+
+#[test]
+fn a_file_lock_belongs_to_the_path() {
+    check("let (x, y) = (File::open(p)?, File::open(p)?); x.lock(); «y|x».lock();");
+    check("let x = File::open(p)?; x.lock(); «|x.unlock();» let y = File::open(p)?; y.lock();");
+}
+
+#[test]
+fn a_write_transaction_is_a_guard() {
+    check("let txn = s.db.begin_write()?; «|txn.commit()?;» s.db.begin_write();");
+}
+
+#[test]
+fn a_signature_leads_to_managed_state() {
+    check("let app: tauri::AppHandle = h(); let s = app.state::<App>(); let g = s.a.lock(); s.«a|b».lock();");
+}
