@@ -108,7 +108,7 @@ impl<T> OnceCell<T> {
     #[same] pub fn get_or_init_blocking<F: FnOnce() -> T>(&self, f: F) -> &T {}
     #[same] pub fn get_or_try_init_blocking<E, F: FnOnce() -> Result<T, E>>(&self, f: F) -> Result<&T, E> {}
     #[same] pub async fn set(&self, value: T) -> Result<&T, T> {}
-    #[same] pub fn set_blocking(&self, value: T) -> Result<&T, T> {}
+    #[same] #[put] pub fn set_blocking(&self, value: T) -> Result<&T, T> {}
     #[same] pub fn get_unchecked(&self) -> &T {}
     #[same] #[take] #[passive] pub fn take(&mut self) -> Option<T> {}
     pub fn is_initialized(&self) -> bool {}

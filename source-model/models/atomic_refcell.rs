@@ -11,6 +11,8 @@ impl<T> AtomicRefCell<T> {
     #[same] pub fn get_mut(&mut self) -> &mut T {}
     #[same] pub fn into_inner(self) -> T {}
 }
+impl<T> Clone for AtomicRefCell<T> { #[acquire(shared)] fn clone(&self) -> AtomicRefCell<T> {} }
+impl<T> PartialEq for AtomicRefCell<T> { #[acquire(shared)] fn eq(&self, other: &Self) -> bool {} }
 pub struct BorrowError; pub struct BorrowMutError;
 #[guard(task)] pub struct AtomicRef<T>;
 impl<T> AtomicRef<T> {

@@ -1,4 +1,4 @@
-// Library model of `futures_lite` 2.6. Adapters are recognised by name, like those of `futures`.
+// Library model of `futures_lite` 2.7. Adapters are recognised by name, like those of `futures`.
 
 pub use futures::{Future, Stream};
 pub mod future {

@@ -8,4 +8,4 @@ impl RwTxn { pub fn commit(self) -> Result<()> {} pub fn abort(self) {} }
 #[signatures] impl heed::EnvOpenOptions {
     fn map_size() -> &mut Self {} fn max_dbs() -> &mut Self {} fn max_readers() -> &mut Self {} fn flags() -> &mut Self {} fn open() -> Result<Env> {}
 }
-#[signatures] impl heed::Env { fn read_txn() -> Result<heed::RoTxn> {} fn create_database() -> Result<heed::Database> {} }
+#[signatures] impl heed::Env { fn read_txn() -> Result<heed::RoTxn> {} }

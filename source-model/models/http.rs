@@ -1,4 +1,4 @@
-// Library model of `http` 1.3. It has only signatures.
+// Library model of `http` 1.6. It has only signatures.
 
 #[signatures] impl<B> http::Request<B> {
     fn builder() -> http::request::Builder {} fn get() -> http::request::Builder {} fn post() -> http::request::Builder {} fn uri() -> &http::Uri {}

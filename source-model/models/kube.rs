@@ -1,4 +1,4 @@
-// Library model of `kube` 2.0. It has only signatures.
+// Library model of `kube` 5.3. It has only signatures.
 
 pub type Result<T, E = kube::Error> = std::result::Result<T, E>;
 #[signatures] impl<K> kube::Api<K> {

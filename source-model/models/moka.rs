@@ -26,6 +26,8 @@ pub mod sync {
         #[same] pub fn or_try_insert_with<F: FnOnce() -> Result<V, E>, E>(self, f: F) -> Result<moka::Entry<K, V>, std::sync::Arc<E>> {}
         #[same] pub fn and_upsert_with<F: FnOnce(Option<moka::Entry<K, V>>) -> V>(self, f: F) -> moka::Entry<K, V> {}
         pub fn and_compute_with<R, F: FnOnce(Option<moka::Entry<K, V>>) -> R>(self, f: F) -> moka::ops::compute::CompResult<K, V> {}
+        pub fn and_try_compute_with<R, E, F: FnOnce(Option<moka::Entry<K, V>>) -> Result<R, E>>(self, f: F) -> Result<moka::ops::compute::CompResult<K, V>, E> {}
+        #[same] pub fn or_optionally_insert_with<F: FnOnce() -> Option<V>>(self, f: F) -> Option<moka::Entry<K, V>> {}
     }
 }
 pub mod future {
@@ -49,5 +51,9 @@ pub mod future {
         #[same] pub async fn or_default(self) -> moka::Entry<K, V> {} #[same] pub async fn or_insert(self, value: V) -> moka::Entry<K, V> {}
         #[same] #[in_place] pub fn or_insert_with<F: Future>(self, init: F) -> impl Future<Output = moka::Entry<K, V>> {}
         #[same] #[in_place] pub fn or_try_insert_with<F: Future, E>(self, init: F) -> impl Future<Output = Result<moka::Entry<K, V>, std::sync::Arc<E>>> {}
+        #[same] #[in_place] pub fn or_optionally_insert_with<F: Future>(self, init: F) -> impl Future<Output = Option<moka::Entry<K, V>>> {}
+        #[same] pub async fn and_upsert_with<F: FnOnce(Option<moka::Entry<K, V>>) -> U, U>(self, f: F) -> moka::Entry<K, V> {}
+        pub async fn and_compute_with<F: FnOnce(Option<moka::Entry<K, V>>) -> U, U>(self, f: F) -> moka::ops::compute::CompResult<K, V> {}
+        pub async fn and_try_compute_with<F: FnOnce(Option<moka::Entry<K, V>>) -> U, U, E>(self, f: F) -> Result<moka::ops::compute::CompResult<K, V>, E> {}
     }
 }

@@ -14,7 +14,7 @@ pub mod sync {
         #[same] pub fn get(&self) -> Option<&T> {}
         #[same] pub fn get_or_init<F: FnOnce() -> T>(&self, f: F) -> &T {}
         #[same] pub fn get_or_try_init<E, F: FnOnce() -> Result<T, E>>(&self, f: F) -> Result<&T, E> {}
-        pub fn set(&self, value: T) -> Result<(), T> {}
+        #[put] pub fn set(&self, value: T) -> Result<(), T> {}
         #[same] pub fn try_insert(&self, value: T) -> Result<&T, (&T, T)> {}
         #[same] pub fn wait(&self) -> &T {}
         #[same] pub fn get_unchecked(&self) -> &T {}

@@ -1,4 +1,4 @@
-// Library model of `ratatui` 0.29. It has only signatures.
+// Library model of `ratatui` 0.30. It has only signatures.
 
 #[signatures] impl ratatui::Block {
     fn bordered() -> Self {} fn borders() -> Self {} fn border_style() -> Self {} fn border_type() -> Self {} fn title() -> Self {}

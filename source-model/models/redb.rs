@@ -2,6 +2,7 @@
 
 #[lock(mutex)] pub struct Database;
 impl Database { #[acquire(exclusive)] pub fn begin_write(&self) -> Result<WriteTransaction, redb::TransactionError> {} }
+impl Database { #[acquire(exclusive, try)] pub fn try_begin_write(&self) -> Result<WriteTransaction, redb::TransactionError> {} }
 #[guard(blocking)] pub struct WriteTransaction;
 impl WriteTransaction { pub fn commit(self) -> Result<(), redb::CommitError> {} pub fn abort(self) -> Result<(), redb::StorageError> {} }
 #[signatures] impl redb::Database {

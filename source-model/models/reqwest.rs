@@ -1,4 +1,4 @@
-// Library model of `reqwest` 0.12. It has only signatures.
+// Library model of `reqwest` 0.13. It has only signatures.
 
 pub use http::{Method, StatusCode, header};
 pub use url::Url;

@@ -1,4 +1,5 @@
-// Library model of `rusqlite` 0.37. It has only signatures.
+// Library model of `rusqlite` 0.44. It has only signatures.
+// `Statement` also stands for `CachedStatement`, which dereferences to it.
 
 pub type Result<T, E = rusqlite::Error> = std::result::Result<T, E>;
 #[signatures] impl rusqlite::Connection {

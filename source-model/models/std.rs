@@ -266,7 +266,7 @@ pub mod cell {
         #[same] pub fn get_mut(&mut self) -> Option<&mut T> {}
         #[same] pub fn into_inner(self) -> Option<T> {}
         #[same] #[take] #[passive] pub fn take(&mut self) -> Option<T> {}
-        pub fn set(&self, value: T) -> Result<(), T> {}
+        #[put] pub fn set(&self, value: T) -> Result<(), T> {}
     }
     pub struct LazyCell<T, F>;
     impl<T, F> LazyCell<T, F> {
@@ -407,7 +407,7 @@ pub mod sync {
         #[same] pub fn wait(&self) -> &T {}
         #[same] pub fn into_inner(self) -> Option<T> {}
         #[same] #[take] #[passive] pub fn take(&mut self) -> Option<T> {}
-        pub fn set(&self, value: T) -> Result<(), T> {}
+        #[put] pub fn set(&self, value: T) -> Result<(), T> {}
     }
     pub struct LazyLock<T, F>;
     impl<T, F> LazyLock<T, F> {
@@ -728,7 +728,7 @@ pub mod vec {
         #[element] #[take] pub fn remove(&mut self, index: usize) -> T {}
         #[element] #[take] pub fn swap_remove(&mut self, index: usize) -> T {}
         #[element] #[take] #[passive] pub fn drain<R>(&mut self, range: R) -> impl Iterator<Item = T> {}
-        #[same] pub fn split_off(&mut self, at: usize) -> Vec<T> {}
+        #[same] #[take] pub fn split_off(&mut self, at: usize) -> Vec<T> {}
         #[element] #[drops] pub fn retain<F: FnMut(&T) -> bool>(&mut self, f: F) {}
         #[element] #[drops] pub fn retain_mut<F: FnMut(&mut T) -> bool>(&mut self, f: F) {}
         #[put] pub fn extend<I: IntoIterator<Item = T>>(&mut self, items: I) {}
@@ -978,7 +978,6 @@ pub mod path {
     impl Path { #[passive] pub fn new<T>(value: &T) -> &Path {} pub fn join<P>(&self, p: P) -> PathBuf {} pub fn exists(&self) -> bool {} pub fn is_dir(&self) -> bool {} pub fn is_file(&self) -> bool {} pub fn parent(&self) -> Option<&Path> {} pub fn to_path_buf(&self) -> PathBuf {} pub fn file_name(&self) -> Option<&std::ffi::OsStr> {} pub fn extension(&self) -> Option<&std::ffi::OsStr> {} pub fn to_str(&self) -> Option<&str> {} pub fn to_string_lossy(&self) -> std::borrow::Cow<str> {} }
 }
 
-// `File::lock_exclusive` is the name in the extension traits of `fs2` and `fs4`.
 #[signatures] impl std::process::Command {
     fn arg() -> &mut Self {} fn args() -> &mut Self {} fn env() -> &mut Self {} fn envs() -> &mut Self {} fn env_remove() -> &mut Self {}
     fn env_clear() -> &mut Self {} fn current_dir() -> &mut Self {} fn stdin() -> &mut Self {} fn stdout() -> &mut Self {} fn stderr() -> &mut Self {}
@@ -1021,6 +1020,7 @@ pub mod path {
     fn read() -> &mut Self {} fn write() -> &mut Self {} fn append() -> &mut Self {} fn truncate() -> &mut Self {} fn create() -> &mut Self {}
     fn create_new() -> &mut Self {} fn mode() -> &mut Self {} fn custom_flags() -> &mut Self {} #[same] fn open() -> std::io::Result<std::fs::File> {}
 }
+// `File::lock_exclusive` is the name in the extension traits of `fs2` and `fs4`.
 #[signatures] impl std::fs::File {
     #[same] fn open() -> std::io::Result<Self> {} #[same] fn create() -> std::io::Result<Self> {} fn options() -> std::fs::OpenOptions {}
     fn from_raw_fd() -> Self {} fn read() -> std::io::Result<usize> {} fn write() -> std::io::Result<usize> {}
@@ -1029,6 +1029,8 @@ pub mod path {
     fn metadata() -> std::io::Result<std::fs::Metadata> {} fn seek() -> std::io::Result<u64> {} fn sync_all() -> std::io::Result<()> {}
     fn sync_data() -> std::io::Result<()> {} fn set_len() -> std::io::Result<()> {} #[acquire(exclusive)] fn lock() -> std::io::Result<()> {}
     #[acquire(exclusive)] fn lock_exclusive() -> std::io::Result<()> {} #[acquire(shared)] fn lock_shared() -> std::io::Result<()> {}
+    #[acquire(exclusive, try)] fn try_lock() -> Result<(), std::fs::TryLockError> {} #[acquire(exclusive, try)] fn try_lock_exclusive() -> std::io::Result<()> {}
+    #[acquire(shared, try)] fn try_lock_shared() -> Result<(), std::fs::TryLockError> {}
     #[unlocks] fn unlock() -> std::io::Result<()> {}
 }
 #[signatures] impl std::fs::Metadata {

@@ -1,4 +1,4 @@
-// Library model of `tauri` 1.8, 2.9. The way to managed state, and to the async runtime.
+// Library model of `tauri` 2.13. The way to managed state, and to the async runtime.
 
 #[hollow] pub struct State<T>;
 impl<T> State<T> { #[same] #[passive] pub fn inner(&self) -> &T {} #[same] pub fn clone(&self) -> State<T> {} }
@@ -6,6 +6,7 @@ impl<T> Deref for State<T> { type Target = T; }
 pub mod async_runtime {
     pub use tokio::sync::mpsc::{Receiver, Sender, channel};
     pub use tokio::sync::{Mutex, RwLock};
+    // The real ones wrap these.
     pub use tokio::task::{JoinHandle, spawn, spawn_blocking};
     #[in_place] pub fn block_on<F: Future>(future: F) -> <F as Future>::Output {}
 }

@@ -274,7 +274,7 @@ pub mod sync {
     impl<T> OnceCell<T> {
         #[passive] pub fn new() -> OnceCell<T> {} pub const fn const_new() -> OnceCell<T> {}
         #[same] pub fn get(&self) -> Option<&T> {}
-        pub fn set(&self, value: T) -> Result<(), T> {}
+        #[put] pub fn set(&self, value: T) -> Result<(), T> {}
         #[same] pub async fn get_or_init<F: FnOnce() -> U, U>(&self, f: F) -> &T {}
         #[same] pub async fn get_or_try_init<E, F: FnOnce() -> U, U>(&self, f: F) -> Result<&T, E> {}
         pub fn new_with(value: Option<T>) -> OnceCell<T> {} pub fn const_new_with(value: T) -> OnceCell<T> {}
@@ -286,7 +286,7 @@ pub mod sync {
     impl<T> SetOnce<T> {
         #[passive] pub fn new() -> SetOnce<T> {} pub fn const_new() -> SetOnce<T> {}
         #[same] pub fn get(&self) -> Option<&T> {}
-        pub fn set(&self, value: T) -> Result<(), T> {}
+        #[put] pub fn set(&self, value: T) -> Result<(), T> {}
         #[same] pub async fn wait(&self) -> &T {}
         #[same] pub fn into_inner(self) -> Option<T> {}
     }
@@ -377,7 +377,7 @@ pub mod sync {
     async fn connect() -> std::io::Result<Self> {} fn local_addr() -> std::io::Result<std::net::SocketAddr> {}
     fn peer_addr() -> std::io::Result<std::net::SocketAddr> {} async fn read() -> std::io::Result<usize> {}
     async fn write() -> std::io::Result<usize> {} async fn read_to_end() -> std::io::Result<usize> {}
-    async fn read_to_string() -> std::io::Result<usize> {} async fn read_exact() -> std::io::Result<()> {}
+    async fn read_to_string() -> std::io::Result<usize> {} async fn read_exact() -> std::io::Result<usize> {}
     async fn write_all() -> std::io::Result<()> {} async fn flush() -> std::io::Result<()> {}
 }
 #[signatures] impl tokio::net::UdpSocket {
@@ -404,7 +404,7 @@ pub mod sync {
 #[signatures] impl tokio::fs::File {
     async fn open() -> std::io::Result<Self> {} async fn create() -> std::io::Result<Self> {} async fn read() -> std::io::Result<usize> {}
     async fn write() -> std::io::Result<usize> {} async fn read_to_end() -> std::io::Result<usize> {}
-    async fn read_to_string() -> std::io::Result<usize> {} async fn read_exact() -> std::io::Result<()> {}
+    async fn read_to_string() -> std::io::Result<usize> {} async fn read_exact() -> std::io::Result<usize> {}
     async fn write_all() -> std::io::Result<()> {} async fn flush() -> std::io::Result<()> {} async fn try_clone() -> std::io::Result<Self> {}
     async fn metadata() -> std::io::Result<std::fs::Metadata> {} async fn seek() -> std::io::Result<u64> {}
     async fn sync_all() -> std::io::Result<()> {} async fn sync_data() -> std::io::Result<()> {} async fn set_len() -> std::io::Result<()> {}

@@ -1,4 +1,4 @@
-// Library model of `toml_edit` 0.23. It has only signatures.
+// Library model of `toml_edit` 0.25. It has only signatures.
 
 #[signatures] impl toml_edit::DocumentMut {
     fn get() -> Option<&toml_edit::Item> {} fn get_mut() -> Option<&mut toml_edit::Item> {} fn index() -> &toml_edit::Item {}

@@ -1,4 +1,4 @@
-// Library model of `uuid` 1.18. It has only signatures.
+// Library model of `uuid` 1.30. It has only signatures.
 
 #[signatures] impl uuid::Uuid {
     fn new_v4() -> Self {} fn now_v7() -> Self {} fn nil() -> Self {} fn from_bytes() -> Self {} fn from_u128() -> Self {}

@@ -62,6 +62,12 @@ fn items(owner: &str, visibility: &str, tokens: &[TokenTree]) -> Vec<Declaration
         } else if let Some(name) = after("struct").or(after("enum")).or(after("trait")) {
             found.extend(items(&inner(name), "", &body));
             (inner(name), None)
+        } else if attributes.iter().any(|it| it == "signatures") {
+            // A signature without attributes states only a type.
+            let path = header[1..].concat();
+            let all = items(&path, "", &body).into_iter();
+            found.extend(all.filter(|it| !it.attributes.is_empty()));
+            continue;
         } else {
             let name = after("mod").or(implemented(&header));
             found.extend(items(&name.map_or(owner.to_owned(), inner), "pub ", &body));

@@ -80,8 +80,9 @@ fn each_statement_has_an_example() {
 #[test]
 fn a_statement_without_an_example_is_caught() {
     let model = "impl A { #[spawn] pub fn go() {} #[same] pub fn get() {} }
-        impl B { #[spawn] pub fn go() {} pub fn with(f: impl Fn()) {} }";
+        impl B { #[spawn] pub fn go() {} pub fn with(f: impl Fn()) {} }
+        #[signatures] impl m::C { #[unlocks] fn free() {} async fn send() {} }";
     let all = statements(&declarations::parse("m", model));
     let left = without_example(all, &tables::expand("[m::A]\ncode: x.go();"));
-    assert_eq!(left, ["m::B::go", "m::B::with"]);
+    assert_eq!(left, ["m::B::go", "m::B::with", "m::C::free"]);
 }

@@ -1,6 +1,7 @@
 //! Questions about the analysed code that the rules share.
 
 pub(crate) mod branches;
+pub(crate) mod cache_loads;
 pub(crate) mod calls;
 pub(crate) mod conditions;
 pub(crate) mod deadlock_cycles;

@@ -14,6 +14,13 @@ const PARALLEL: [&str; 6] = [
     "par_iter_mut",
 ];
 
+/// The ends of the paths of functions that start a thread in a scope.
+const SCOPED_SPAWNS: [&str; 3] = [
+    "thread::<Builder>::spawn_scoped",
+    "thread::<Scope>::spawn",
+    "thread::<ScopedThreadBuilder>::spawn",
+];
+
 /// A pool of threads.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Pool {
@@ -30,7 +37,8 @@ pub(crate) fn waits_for_rayon(point: &Point) -> bool {
     };
     let is_rayon = call.path.is_some_and(|path| path.starts_with("rayon::"));
     PARALLEL.contains(&call.name.as_str())
-        || (is_rayon && matches!(call.name.as_str(), "install" | "join" | "scope"))
+        || (is_rayon
+            && (matches!(call.name.as_str(), "install" | "join") || call.name.contains("scope")))
 }
 
 /// Returns the closures and functions that the workspace gives to a pool.
@@ -45,6 +53,7 @@ pub(crate) fn jobs<'t>(
             PointKind::Spawn(spawn) if pool_of(&spawn.function) == Some(pool) => {
                 found.extend(spawn.body)
             }
+            PointKind::Call(call) if call.name.starts_with("in_place_") => {}
             _ if pool == Pool::Rayon && waits_for_rayon(point) => {
                 let chain = std::iter::successors(trees.at(body.id, point), next_in_chain);
                 found.extend(chain.flat_map(Node::args).filter_map(Node::starts));
@@ -65,7 +74,13 @@ pub(crate) fn scoped_threads<'w>(workspace: &'w Workspace, point: &Point) -> Vec
         .into_iter()
         .flat_map(|closure| &workspace.body(closure).points);
     let threads = points.filter_map(|point| match &point.kind {
-        PointKind::Spawn(spawn) if spawn.function.ends_with("thread::<Scope>::spawn") => spawn.body,
+        PointKind::Spawn(spawn)
+            if SCOPED_SPAWNS
+                .iter()
+                .any(|end| spawn.function.ends_with(end)) =>
+        {
+            spawn.body
+        }
         _ => None,
     });
     threads.map(|thread| workspace.body(thread)).collect()

@@ -26,12 +26,14 @@ use crate::queries::looping_tasks::exits;
 use crate::queries::routes::Routes;
 
 /// Methods that take a message out of a channel, and wait until there is one.
-const RECEIVES: [&str; 12] = [
-    "into_iter",
+const RECEIVES: [&str; 14] = [
     "await",
     "blocking_recv",
+    "blocking_recv_many",
     "changed",
     "for",
+    "into_iter",
+    "into_recv_async",
     "iter",
     "next",
     "recv",
@@ -42,9 +44,11 @@ const RECEIVES: [&str; 12] = [
 ];
 
 /// Methods that put a message into a channel, and wait for room if the channel is bounded.
-const SENDS: [&str; 6] = [
+const SENDS: [&str; 8] = [
     "blocking_send",
+    "into_send_async",
     "reserve",
+    "reserve_many",
     "reserve_owned",
     "send",
     "send_async",
@@ -52,7 +56,17 @@ const SENDS: [&str; 6] = [
 ];
 
 /// Methods that wait for the end of tasks.
-const JOINS: [&str; 5] = ["await", "join", "join_all", "join_next", "wait"];
+const JOINS: [&str; 6] = [
+    "await",
+    "join",
+    "join_all",
+    "join_next",
+    "join_next_with_id",
+    "wait",
+];
+
+/// Methods that wait until other code has initialised a cell.
+pub(crate) const CELL_WAITS: [&str; 3] = ["wait", "wait_blocking", "wait_force"];
 
 /// The event that a wait needs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -63,7 +77,7 @@ pub(crate) enum Awaited {
     Message,
     /// The end of a task or thread.
     End,
-    /// The notification of a `Notify` or condition variable.
+    /// The notification of a `Notify` or condition variable, or the initialisation of a cell.
     Signal,
     /// The arrival of the other parties at a barrier.
     Arrival,
@@ -274,8 +288,11 @@ impl<'t> Waits<'t> {
         let provides = |other: &&Operation| match wait.awaited {
             Awaited::Room => is_receive(other),
             Awaited::Message => is_send(other),
+            Awaited::Signal if other.primitive == Primitive::Once => {
+                other.name != "get" && !CELL_WAITS.contains(&other.name.as_str())
+            }
             Awaited::Signal => other.name.starts_with("notify_"),
-            Awaited::Arrival => other.name == "wait" && other.body != wait.operation.body,
+            Awaited::Arrival => other.name.starts_with("wait") && other.body != wait.operation.body,
             Awaited::End => false,
         };
         let related = self
@@ -411,9 +428,10 @@ fn awaited_by(trees: &Trees<'_>, operation: &Operation) -> Option<Awaited> {
         Primitive::Sender if is_bounded(trees, operation) => (Awaited::Room, &SENDS),
         Primitive::Receiver => (Awaited::Message, &RECEIVES),
         Primitive::Task => (Awaited::End, &JOINS),
-        Primitive::Notify => (Awaited::Signal, &["notified"]),
+        Primitive::Notify => (Awaited::Signal, &["notified", "notified_owned"]),
+        Primitive::Once => (Awaited::Signal, &CELL_WAITS),
         Primitive::Condvar => (Awaited::Signal, &["wait", "wait_while"]),
-        Primitive::Barrier => (Awaited::Arrival, &["wait"]),
+        Primitive::Barrier => (Awaited::Arrival, &["wait", "wait_blocking"]),
         _ => return None,
     };
     names.contains(&name).then_some(awaited)

@@ -54,7 +54,7 @@ declare_lint! {
 }
 
 /// The libraries whose channels, handles, condvars and barriers block a thread.
-const BLOCKING_LIBRARIES: [&str; 4] = ["std", "crossbeam", "flume", "parking_lot"];
+const BLOCKING_LIBRARIES: [&str; 5] = ["std", "crossbeam", "flume", "parking_lot", "spin"];
 
 /// The harm of a blocking call that is repeated.
 const HOGS: &str = "in a loop keeps a thread of the runtime from its other tasks";
@@ -106,9 +106,10 @@ fn blocking_call(point: &Point) -> Option<(&'static str, Block)> {
         ("tokio", "block_on") => Block::Panic,
         ("tokio", _) if name.starts_with("blocking_") => Block::Panic,
         ("reqwest", "get" | "new") if path.contains("::blocking::") => Block::Executor,
-        ("futures" | "futures_lite" | "pollster" | "smol" | "async_std", "block_on") => {
-            Block::Executor
-        }
+        (
+            "futures" | "futures_lite" | "pollster" | "smol" | "async_io" | "async_std",
+            "block_on",
+        ) => Block::Executor,
         ("std", "sleep") => Block::Sleep,
         ("std", "accept" | "incoming") if path.contains("Listener") => Block::Accept,
         _ => return None,
@@ -202,15 +203,19 @@ fn of_wait(trees: &Trees<'_>, wait: &Operation) -> Option<Finding> {
 /// Returns the names of the operations that end a wait, or `None` if the operation does not block.
 fn wakers(wait: &Operation) -> Option<&'static [&'static str]> {
     let names: &[&str] = match (wait.primitive, wait.name.as_str()) {
-        (Primitive::Receiver, "recv" | "for" | "iter") => &["send", "try_send", "send_async"],
-        (Primitive::Sender, "send") => &["recv", "try_recv", "try_iter", "recv_async"],
+        (Primitive::Receiver, "recv" | "recv_blocking" | "for" | "iter" | "into_iter") => {
+            &["send", "try_send", "send_async"]
+        }
+        (Primitive::Sender, "send" | "send_blocking") => {
+            &["recv", "try_recv", "try_iter", "recv_async"]
+        }
         (Primitive::Condvar, "wait" | "wait_while") => &["notify_one", "notify_all"],
         (Primitive::Barrier, "wait") => &["wait"],
         (Primitive::Task, "join") => &[],
         _ => return None,
     };
     let library = wait.ty.as_str().split("::").next()?;
-    BLOCKING_LIBRARIES.contains(&library).then_some(names)
+    (BLOCKING_LIBRARIES.contains(&library) || wait.name.ends_with("_blocking")).then_some(names)
 }
 
 /// Returns `false` for a send that cannot find its channel full: the channel is unbounded, or

@@ -16,7 +16,7 @@ declare_lint! {
     /// ## What it finds
     /// A guard is held during a wait, and the party that would end the wait needs the same lock
     /// first. The waits are joins, receives, sends on a bounded channel, notifications, barriers,
-    /// condition variables of another mutex, scopes of threads and rayon's parallel calls.
+    /// condition variables of another mutex, cells, scopes of threads and rayon's parallel calls.
     ///
     /// ## Why it matters
     /// Each side waits for the other. A bounded channel hides the bug until it is full.

@@ -1,6 +1,7 @@
 //! `reentrant-init`: the initialiser of a `OnceLock`, `LazyLock` or similar cell uses that cell.
 
 use std::collections::{BTreeMap, VecDeque};
+use std::fmt::Display;
 
 use interlock_source::internal::CallBudget;
 use interlock_source::{
@@ -9,12 +10,17 @@ use interlock_source::{
 };
 
 use crate::findings::finding::{place, place_of};
+use crate::queries::cache_loads::{is_cache_path, repeated_load};
+use crate::queries::io_calls::library_call;
+use crate::queries::polled::bound_to;
+use crate::queries::waits::CELL_WAITS;
 use crate::{Certainty, Finding, Level, LintContext, Place, Subject, declare_lint};
 
 declare_lint! {
     /// ## What it finds
     /// The initialiser of a `OnceLock`, `OnceCell`, `Once` or lazy static reaches code that
-    /// initialises the same cell, directly or through calls.
+    /// initialises the same cell, directly or through calls. A key of a `moka` or `quick_cache`
+    /// cache counts as a cell.
     ///
     /// ## Why it matters
     /// The second call waits for the first, which is its own caller.
@@ -37,7 +43,8 @@ declare_lint! {
     ///
     /// ## Limits
     /// A cell in a field is followed only through calls on `self`. Conditions on the way are not
-    /// evaluated, and trait calls are not followed.
+    /// evaluated, and trait calls are not followed. A key must be an integer or a copy of one
+    /// variable, and a static cache is followed within one function.
     pub(crate) static LINT = {
         id: "reentrant-init",
         level: Level::Warn,
@@ -49,13 +56,16 @@ declare_lint! {
 /// The operations that run an initialiser, or wait for one that is running.
 const INITIALISES: [&str; 7] = [
     "call_once_force",
-    "wait",
+    "try_call_once",
     "get_or_init_blocking",
     "get_or_try_init_blocking",
     "call_once",
     "get_or_init",
     "get_or_try_init",
 ];
+
+/// The operations that store a value. Except in tokio, they wait for a running initialiser.
+const SETS: [&str; 3] = ["set", "set_blocking", "try_insert"];
 
 /// A call on the way from an initialiser to the second use of its cell.
 type Hop<'t> = (&'t Body, &'t Point);
@@ -69,6 +79,36 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
     findings.extend(cells.filter_map(|first| of_cell(&trees, first)));
     let statics = context.workspace.lazy_statics().iter();
     findings.extend(statics.filter_map(|lazy| of_static(&trees, lazy)));
+
+    for (body, point) in context.production_points() {
+        if library_call(point)
+            .and_then(|call| call.path)
+            .is_some_and(|path| is_cache_path(&path))
+        {
+            findings.extend(
+                trees
+                    .at(body.id, point)
+                    .and_then(|call| of_cache(&trees, call)),
+            );
+        }
+    }
+}
+
+fn needs_cell(operation: &Operation) -> bool {
+    let name = operation.name.as_str();
+    let waits =
+        CELL_WAITS.contains(&name) || SETS.contains(&name) && !operation.ty.starts_with("tokio::");
+    initialises(operation) || operation.primitive == Primitive::Once && waits
+}
+
+fn is_never_polled(call: Node<'_>) -> bool {
+    call.is_future()
+        && match bound_to(call) {
+            Some(binding) => binding.uses().next().is_none(),
+            None => call
+                .parent()
+                .is_some_and(|user| matches!(user.kind(), NodeKind::Let | NodeKind::Statement)),
+        }
 }
 
 fn initialises(operation: &Operation) -> bool {
@@ -76,14 +116,15 @@ fn initialises(operation: &Operation) -> bool {
 }
 
 fn of_cell<'t>(trees: &'t Trees<'t>, first: &Operation) -> Option<Finding> {
-    let call = trees.node(first.node);
+    let call = Some(trees.node(first.node)).filter(|call| !is_never_polled(*call))?;
     let class = trees.node(first.subject).stored_in()?;
     let is_static = matches!(class, LockClass::Static(_));
     let again = |body: BodyId| {
         let own = trees
             .operations_in(body)
             .iter()
-            .filter(|operation| operation.body == body && initialises(operation));
+            .filter(|operation| operation.body == body && needs_cell(operation))
+            .filter(|operation| !is_never_polled(trees.node(operation.node)));
         let mut cells = own.map(|operation| trees.node(operation.subject));
         let cell = cells.find(|cell| {
             cell.stored_in().as_ref() == Some(&class) && (is_static || is_on_self(*cell))
@@ -136,6 +177,22 @@ fn of_static<'t>(trees: &'t Trees<'t>, lazy: &LazyStatic) -> Option<Finding> {
     })
 }
 
+fn of_cache<'t>(trees: &'t Trees<'t>, call: Node<'t>) -> Option<Finding> {
+    let (cache, second) = repeated_load(trees, call)?;
+    let steps = second.frames().zip(second.frames().skip(1));
+    let chain = Vec::from_iter(steps.map(|(call, next)| ChainStep {
+        span: call.span(),
+        item: call.body().item,
+        callee: next.body().item,
+    }));
+    Some(finding(
+        &format!("{cache}[..]"),
+        place_of(call),
+        &chain,
+        second.node,
+    ))
+}
+
 /// Returns `true` if the node is `self`, a field of it, or a call whose first operand is `self`.
 fn is_on_self(node: Node<'_>) -> bool {
     let base = node.child(0).unwrap_or(node);
@@ -183,8 +240,8 @@ fn search<'t>(
     }
 }
 
-fn finding(class: &LockClass, first: Place, chain: &[ChainStep], second: Node<'_>) -> Finding {
-    let message = format!("`{class}` is needed while it is being initialised");
+fn finding(cell: &impl Display, first: Place, chain: &[ChainStep], second: Node<'_>) -> Finding {
+    let message = format!("`{cell}` is needed while it is being initialised");
     let certainty = Certainty::Assumed("the initialiser takes this path".to_owned());
     Finding::new(&LINT, certainty, first.clone(), message)
         .because(first, "the initialiser starts here")

@@ -70,3 +70,68 @@ fn a_lazy_static_may_use_another() {
         fn second() -> u8 { *SECOND }",
     );
 }
+
+#[test]
+fn a_future_that_is_never_polled_initialises_nothing() {
+    crate::marked::check_with_twin(
+        "reentrant-init",
+        "static CELL: tokio::sync::OnceCell<u8> = tokio::sync::OnceCell::const_new();
+        pub async fn load() {
+            let first = CELL.get_or_init(|| async { *CELL.get_or_init(|| async { 1 }).await }); //~ warn CELL
+            first.await;
+        }",
+        ("first.await;", ""),
+    );
+}
+
+#[test]
+fn set_waits_for_an_initialiser_but_runs_none() {
+    check(
+        "static CELL: OnceLock<u8> = OnceLock::new();
+        pub fn load() -> u8 { *CELL.get_or_init(|| { CELL.set(1); 1 }) } //~ warn CELL
+        pub fn store() { CELL.set(1 + load()); }",
+    );
+}
+
+#[test]
+fn a_cache_waits_only_for_the_same_key() {
+    let text = "pub struct Sizes { own: moka::sync::Cache<u8, u8>, other: moka::sync::Cache<u8, u8> }
+        impl Sizes {
+            pub fn size(&self, key: u8) -> u8 { self.own.get_with(key, || self.load(key)) } //~ warn `self.own[..]`
+            fn load(&self, mut id: u8) -> u8 { self.own.entry(id).or_insert_with(|| 1); 1 }
+        }";
+    for twin in [
+        ("load(key)", "load(key - 1)"),
+        ("self.own.entry", "id -= 1; self.own.entry"),
+        ("self.own.entry", "step(&mut id); self.own.entry"),
+        ("self.own.entry", "let later = || self.own.entry"),
+        ("own.entry", "other.entry"),
+        ("or_insert_with(||", "and_upsert_with(|_|"),
+        ("|| self.load(key)", "constant(self.load(key))"),
+    ] {
+        crate::marked::check_with_twin("reentrant-init", text, twin);
+    }
+}
+
+#[test]
+fn a_recursive_load_may_compute_another_key() {
+    crate::marked::check_with_twin(
+        "reentrant-init",
+        "pub fn depth(cache: &quick_cache::sync::Cache<String, u8>, path: &str) -> Result<u8, ()> {
+            let key = path.to_owned();
+            cache.get_or_insert_with(&key, || depth(cache, &key)) //~ warn `cache[..]`
+        }",
+        ("path.to_owned()", "parent(path)"),
+    );
+}
+
+#[test]
+fn a_future_initialises_an_entry() {
+    crate::marked::check_with_twin(
+        "reentrant-init",
+        "type Cache = moka::future::Cache<u8, u8>;
+        pub async fn size(cache: &Cache) -> u8 { cache.get_with(2, load(cache)).await } //~ warn `cache[..]`
+        async fn load(cache: &Cache) -> u8 { cache.get_with(2, async { 1 }).await }",
+        ("2, async", "3, async"),
+    );
+}

@@ -50,6 +50,8 @@ pub(crate) const MODELS: &[(&str, &str)] = curated![
     event_listener,
     fd_lock,
     flume,
+    fs2,
+    fs4,
     futures,
     futures_channel,
     futures_core,

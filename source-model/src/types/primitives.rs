@@ -50,7 +50,7 @@ impl Primitive {
             "Condvar" => Primitive::Condvar,
             "Barrier" | "WaitGroup" => Primitive::Barrier,
             "CancellationToken" => Primitive::Token,
-            "OnceLock" | "OnceCell" | "Once" | "LazyLock" | "Lazy" | "LazyStatic" => {
+            "OnceLock" | "OnceCell" | "Once" | "SetOnce" | "LazyLock" | "Lazy" | "LazyStatic" => {
                 Primitive::Once
             }
             "Semaphore" | "Pool" => Primitive::Permits,
