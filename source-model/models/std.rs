@@ -178,7 +178,6 @@ pub mod boxed {
     pub struct Box<T>;
     impl<T> Box<T> {
         #[same] #[passive] pub fn new(value: T) -> Box<T> {}
-        #[same] pub fn from(value: T) -> Box<T> {}
         #[same] pub fn pin(value: T) -> std::pin::Pin<Box<T>> {}
         #[same] #[forget] pub fn leak(value: Box<T>) -> &mut T {}
         #[same] pub fn into_pin(value: Box<T>) -> std::pin::Pin<Box<T>> {}
@@ -720,7 +719,6 @@ pub mod vec {
     impl<T> Vec<T> {
         #[passive] pub fn new() -> Vec<T> {}
         pub fn with_capacity(n: usize) -> Vec<T> {}
-        pub fn from<I: IntoIterator<Item = T>>(items: I) -> Vec<T> {}
         #[same] #[forget] pub fn leak(self) -> &mut [T] {}
         #[put] #[passive] pub fn push(&mut self, value: T) {}
         #[element] #[take] #[passive] pub fn pop(&mut self) -> Option<T> {}
@@ -963,8 +961,11 @@ pub mod io {
     #[lock(mutex, reentrant)] pub struct Stdout; #[lock(mutex, reentrant)] pub struct Stderr; #[lock(mutex)] pub struct Stdin;
     impl Stdout { #[acquire(exclusive)] pub fn lock(&self) -> StdoutLock {} pub fn flush(&mut self) -> Result<()> {} }
     impl Stderr { #[acquire(exclusive)] pub fn lock(&self) -> StderrLock {} pub fn flush(&mut self) -> Result<()> {} }
-    impl Stdin { #[acquire(exclusive)] pub fn lines(self) -> StdinLock {} #[acquire(exclusive)] pub fn lock(&self) -> StdinLock {} #[acquire(exclusive)] pub fn read_line(&self, line: &mut String) -> Result<usize> {} }
+    impl Stdin { #[acquire(exclusive)] pub fn lines(self) -> StdinItems<String> {} #[acquire(exclusive)] pub fn lock(&self) -> StdinLock {} #[acquire(exclusive)] pub fn read_line(&self, line: &mut String) -> Result<usize> {} }
     #[guard(blocking)] pub struct StdoutLock; #[guard(blocking)] pub struct StderrLock; #[guard(blocking)] pub struct StdinLock;
+    impl StdinLock { pub fn lines(self) -> StdinItems<String> {} pub fn bytes(self) -> StdinItems<u8> {} pub fn split(self, byte: u8) -> StdinItems<Vec<u8>> {} }
+    #[guard(blocking)] pub struct StdinItems<T>;
+    impl<T> Iterator for StdinItems<T> { type Item = Result<T>; }
     pub trait Read { fn read(&mut self, buffer: &mut [u8]) -> Result<usize>; fn read_exact(&mut self, buffer: &mut [u8]) -> Result<()>; fn read_to_end(&mut self, buffer: &mut Vec<u8>) -> Result<usize>; fn read_to_string(&mut self, buffer: &mut String) -> Result<usize>; }
     pub trait Write { fn write(&mut self, buffer: &[u8]) -> Result<usize>; fn write_all(&mut self, buffer: &[u8]) -> Result<()>; fn flush(&mut self) -> Result<()>; }
     pub trait Seek { fn seek(&mut self, to: SeekFrom) -> Result<u64>; }
@@ -1123,3 +1124,6 @@ pub mod path {
     fn compare_exchange_weak() -> Result<isize, isize> {}
 }
 #[signatures] impl std::mem { fn transmute<T, U>() -> U {} }
+// As inherent functions, these would hide the workspace's impls of `From`.
+#[signatures] impl std::boxed::Box { fn from<T>(value: T) -> Box<T> {} }
+#[signatures] impl std::vec::Vec { fn from<T>(items: impl IntoIterator<Item = T>) -> Vec<T> {} }

@@ -33,7 +33,12 @@ pub(super) struct Scope<'a> {
 /// selection only narrows the report, so that it agrees with the workspace's report and baseline.
 pub(super) fn with_members(mut args: CheckArgs) -> CheckArgs {
     if args.workspace.selects_features() {
-        args.workspace.members = packages_cfgs(&args.packages, &args.exclude);
+        let packages = if args.whole_workspace {
+            &[]
+        } else {
+            &args.packages[..]
+        };
+        args.workspace.members = packages_cfgs(packages, &args.exclude);
     }
     args
 }

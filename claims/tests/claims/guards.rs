@@ -154,7 +154,7 @@ fn a_guard_may_live_on_in_a_library() {
             "let x = flag.then_some(LOCK);",
             "let x = std::io::Cursor::new(LOCK);",
             "Box::into_raw(Box::new(LOCK));",
-            "let x = std::cell::OnceCell::new(); x.set(LOCK);",
+            "let x: &std::cell::OnceCell<Guard> = other::cell(); x.set(LOCK);",
             "let mut x = std::collections::HashMap::new(); x.entry(1).or_insert(LOCK);",
             "let mut x = Vec::new(); { let mut y = vec![LOCK]; x.append(&mut y); }",
             "let mut x = vec![LOCK]; x.truncate(1);",
@@ -232,6 +232,17 @@ fn ordinary_uses_of_a_guard_leave_no_doubt() {
             "let x = state.map.iter().map(|row| row.name()).max();",
             "let mut x = Vec::new(); x.extend(state.map.iter().map(|row| row.name()));",
             "state.map.entry(1).or_insert(other::row());",
+        ],
+    );
+}
+
+#[test]
+fn a_scope_guard_may_run_while_a_panic_unwinds() {
+    check(
+        MUTEX,
+        "unresolved",
+        &[
+            "{ let x; let y = scopeguard::guard_on_unwind((), |_| drop(LOCK)); x = LOCK; assert!(flag); }",
         ],
     );
 }

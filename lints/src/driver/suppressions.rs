@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use interlock_source::{FileId, Span, Workspace};
+use interlock_source::{FileId, LineGap, Span, Workspace};
 
 use crate::findings::allow_comments::{Suppression, covers, holder_spans, in_file};
 use crate::findings::finding::{Certainty, Finding, Level, Place};
@@ -59,7 +59,12 @@ pub(crate) fn apply(workspace: &Workspace, config: &Config, findings: Vec<Findin
         }
     }
     for (at, mut suppression) in suppressions.into_iter().enumerate() {
-        suppression.used = used.contains(&at);
+        // Another build may need a comment on code that this one leaves out.
+        suppression.used = used.contains(&at)
+            || matches!(
+                workspace.gaps_at(suppression.file, suppression.directive.line)[..],
+                [LineGap::Disabled(_)]
+            );
         report_faults(&suppression, config, &mut report.findings);
     }
     report

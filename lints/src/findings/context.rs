@@ -56,6 +56,8 @@ pub(crate) struct Reentry<'a> {
     pub(crate) is_looked_up: bool,
     /// `true` if a method of the guarded data itself drops the value that locks again.
     pub(crate) drops_guarded_data: bool,
+    /// `true` if a nearby `Drop` locks a static.
+    pub(crate) drops_static: bool,
     /// `true` if a run has shown the two acquisitions.
     pub(crate) is_recorded: bool,
 }
@@ -338,7 +340,11 @@ impl<'a> Reentry<'a> {
             Feasibility::Impossible => return None,
             Feasibility::Unbuilt(variant) => unbuilt = Some(variant),
             Feasibility::Undecided(condition) => doubts.push(condition),
-            Feasibility::Possible => {}
+            Feasibility::Possible => doubts.extend(
+                node_at(trees, &path.item, path.acquisition.span)
+                    .and_then(initialised_by)
+                    .map(|cell| format!("`{}` has no value yet", cell.name())),
+            ),
         }
 
         let last = path
@@ -371,6 +377,7 @@ impl<'a> Reentry<'a> {
             unbuilt,
             is_looked_up: matches!(last, Some(Projection::Call(name)) if !has_no_key(name)),
             drops_guarded_data: drops_guarded_data(held, &path),
+            drops_static: drops_static_nearby(workspace, &path),
             is_recorded: false,
             effect: path,
         })
@@ -389,7 +396,7 @@ impl<'a> Reentry<'a> {
         let is_open = path.is_some_and(|path| !path.is_exact());
         let are_calls = !self.held.chain.is_empty() && !self.effect.chain.is_empty();
         let is_far = self.effect.assumed.is_some() && self.effect.chain.len() > MAX_ASSUMED_CHAIN;
-        let drops_static = drops_static_nearby(&self.effect);
+        let drops_static = self.drops_static;
         if (is_far || is_dropped_by_callee(&self.effect) && !drops_static)
             && !self.drops_guarded_data
             || self.n_assumptions > 1 + usize::from(drops_static)
@@ -440,14 +447,40 @@ pub(crate) fn blocks(held: &Acquisition, wanted: &Acquisition) -> bool {
 }
 
 /// Returns `true` if a `Drop` locks a static, which is the same for every value, and runs at most
-/// one function below the holder.
-fn drops_static_nearby(effect: &Effect) -> bool {
+/// one function below the holder. A parameter does not count, because it is often a shared pointer.
+fn drops_static_nearby(workspace: &Workspace, effect: &Effect) -> bool {
     let path = effect.acquisition.lock.path.as_ref();
-    let calls = effect
+    let mut calls = effect
         .chain
         .iter()
-        .take_while(|step| !step.callee.ends_with("::drop"));
+        .filter(|step| step.callee != step.item)
+        .take(2);
     effect.assumed == Some(Assumption::Dropped)
         && path.is_some_and(|path| matches!(path.root, Root::Static(_)) && path.is_exact())
-        && calls.filter(|step| step.callee != step.item).count() <= 1
+        && calls.any(|step| {
+            step.callee.ends_with("::drop")
+                && workspace.bodies().iter().all(|body| body.span != step.span)
+        })
+}
+
+/// Returns the static that is tested before an acquisition and assigned after it. Such code runs
+/// only once, and callers may know that it has.
+fn initialised_by(acquisition: Node<'_>) -> Option<Node<'_>> {
+    let mut choices = acquisition
+        .enclosing()
+        .filter(|outer| matches!(outer.kind(), NodeKind::If | NodeKind::Match));
+    choices.find_map(|choice| {
+        let assigned = choice
+            .descendants()
+            .filter(|node| node.kind() == NodeKind::Assign);
+        let tested = choice.child(0)?;
+        assigned
+            .filter_map(|assignment| assignment.child(1))
+            .find(|target| {
+                target.kind() == NodeKind::Path
+                    && tested
+                        .descendants()
+                        .any(|node| node.kind() == NodeKind::Path && node.name() == target.name())
+            })
+    })
 }

@@ -70,6 +70,7 @@ fn reentry(joined: &Joined<'_>, opponents: &Opponents<'_>, edge: &Edge<'_>) -> O
         n_assumptions: 0,
         reads_first: false,
         drops_guarded_data: false,
+        drops_static: false,
         unbuilt: None,
         is_looked_up: false,
         is_recorded: true,

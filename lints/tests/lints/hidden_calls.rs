@@ -1,6 +1,8 @@
 //! Tests of locks and closures that the language or a library runs without a visible call.
 //! `tests/generated` and `tests/libraries` take their answers from runs; these pin the mechanisms.
 
+use interlock_lints::Certainty;
+
 use crate::objects::findings;
 
 const SUPPORT: &str = "
@@ -13,12 +15,22 @@ static M: Mutex<u8> = Mutex::new(0);
 /// Checks that the first of the choices in `«bug|fix»` locks again, and that the second does not.
 #[track_caller]
 fn check(code: &str) {
-    let [before, choices, after] = code.split(['«', '»']).collect::<Vec<_>>()[..] else { panic!("the code has one choice") };
+    let [before, choices, after] = code.split(['«', '»']).collect::<Vec<_>>()[..] else {
+        panic!("the code has one choice")
+    };
     let (bug, fix) = choices.rsplit_once('|').unwrap();
     let n_found = [bug, fix].map(|choice| {
-        let text = format!("{SUPPORT} pub async fn f(s: &App, p: &Path) {{ {before}{choice}{after} }}");
-        let lints = ["reentrant-lock", "dashmap-guard-reentry", "dashmap-mutation-in-iteration"];
-        findings(&text).iter().filter(|found| lints.contains(&found.lint.id)).count()
+        let text =
+            format!("{SUPPORT} pub async fn f(s: &App, p: &Path) {{ {before}{choice}{after} }}");
+        let lints = [
+            "reentrant-lock",
+            "dashmap-guard-reentry",
+            "dashmap-mutation-in-iteration",
+        ];
+        findings(&text)
+            .iter()
+            .filter(|found| lints.contains(&found.lint.id))
+            .count()
     });
     assert_eq!(n_found, [1, 0]);
 }
@@ -42,6 +54,9 @@ fn an_async_closure_runs_when_its_future_is_polled() {
 
 #[test]
 fn a_closure_holds_the_guard_that_it_is_given() {
+    check(
+        "fn h(g: MutexGuard<u8>, f: impl FnOnce(MutexGuard<u8>)) { «M.lock(); f(g)|f(g)» } h(M.lock(), |g| drop(g));",
+    );
     check("Some(s.a.lock()).map(|g| { let mut h = Some(g); «|h = None;» s.a.lock(); });");
 }
 
@@ -52,33 +67,47 @@ fn a_guard_outlasts_the_drop_of_a_manually_drop() {
 
 #[test]
 fn a_lazy_static_runs_its_initialiser() {
+    check("static L: LazyLock<u8> = LazyLock::new(|| *M.lock()); «|*L;» let g = M.lock(); *L;");
     check("static L: LazyLock<u8> = LazyLock::new(|| *M.lock()); let g = M.lock(); «*L|0»;");
 }
 
 #[test]
 fn a_deferred_block_runs_at_the_end_of_its_scope() {
+    check("let g = s.a.lock(); defer! { «let _ = &g|drop(g)»; s.a.lock(); }");
     check("let g = s.a.lock(); scopeguard::defer! { s.a.lock(); } «|drop(g);»");
-    check("let g = s.a.lock(); let d = scopeguard::guard(0, |_| _ = s.a.lock()); «drop|scopeguard::ScopeGuard::into_inner»(d);");
+    check(
+        "let g = s.a.lock(); let d = scopeguard::guard(0, |_| _ = s.a.lock()); «drop|scopeguard::ScopeGuard::into_inner»(d);",
+    );
 }
 
 #[test]
 fn unlocked_frees_only_its_own_guard() {
-    check("let a = s.a.lock(); let mut b = s.b.lock(); MutexGuard::unlocked(&mut b, || *s.«a|b».lock());");
+    check(
+        "let a = s.a.lock(); let mut b = s.b.lock(); MutexGuard::unlocked(&mut b, || *s.«a|b».lock());",
+    );
 }
 
 #[test]
 fn a_library_trait_may_acquire() {
+    check(
+        "impl From<&App> for Vec<u8> { fn from(s: &App) -> Self { vec![*s.a.lock()] } } let g = s.«a|b».lock(); Vec::from(s);",
+    );
     check("let g = s.map.«get_mut|get»(&1); format!(\"{:?}\", s.map);");
 }
 
 #[test]
 fn local_keys_lead_to_their_cells() {
-    check("thread_local! { static K: RefCell<u8> = RefCell::new(0); } K.«with_borrow_mut|with_borrow»(|_| K.with_borrow(|_| 0));");
-    check("tokio::task_local! { static K: Mutex<u8>; } K.with(|k| { let «g|_» = k.lock(); k.lock(); });");
+    check(
+        "thread_local! { static K: RefCell<u8> = RefCell::new(0); } K.«with_borrow_mut|with_borrow»(|_| K.with_borrow(|_| 0));",
+    );
+    check(
+        "tokio::task_local! { static K: Mutex<u8>; } K.with(|k| { let «g|_» = k.lock(); k.lock(); });",
+    );
 }
 
 #[test]
 fn an_item_keeps_the_guard_of_its_iterator() {
+    check("let h = std::io::stdin().lock(); «|for _ in h.lines() {}» std::io::stdin().lock();");
     check("let found = s.map.iter().«find|any»(|_| true); s.map.remove(&1);");
 }
 
@@ -94,8 +123,12 @@ fn an_undeclared_method_may_keep_a_guard() {
 
 #[test]
 fn a_timer_bounds_only_an_async_lock() {
-    check("let g = s.t.lock().await; tokio::select! { _ = s.t.lock() => {} _ = «other::event|tokio::time::sleep»(D) => {} }");
-    check("let g = (s.t.lock().await, s.a.lock()); tokio::time::timeout(D, async { «s.a.lock()|s.t.lock().await»; }).await;");
+    check(
+        "let g = s.t.lock().await; tokio::select! { _ = s.t.lock() => {} _ = «other::event|tokio::time::sleep»(D) => {} }",
+    );
+    check(
+        "let g = (s.t.lock().await, s.a.lock()); tokio::time::timeout(D, async { «s.a.lock()|s.t.lock().await»; }).await;",
+    );
 }
 
 #[test]
@@ -111,5 +144,29 @@ fn a_write_transaction_is_a_guard() {
 
 #[test]
 fn a_signature_leads_to_managed_state() {
-    check("let app: tauri::AppHandle = h(); let s = app.state::<App>(); let g = s.a.lock(); s.«a|b».lock();");
+    check(
+        "let app: tauri::AppHandle = h(); let s = app.state::<App>(); let g = s.a.lock(); s.«a|b».lock();",
+    );
+}
+
+#[test]
+fn code_that_a_cfg_rules_out_keeps_its_suppressions_and_its_futures() {
+    let text = "async fn work() {} pub async fn f(m: &std::sync::Mutex<u8>) { let x = work();
+        if cfg!(false) { x.await; let g = m.lock();
+            m.lock(); // interlock: allow(reentrant-lock): it is meant
+        } }";
+    assert_eq!(findings(text), []);
+}
+
+#[test]
+fn code_that_fills_a_static_may_have_run_already() {
+    let certainty = |fill: &str| {
+        findings(&format!("{SUPPORT} static mut ID: Option<u8> = None;
+        fn id() {{ unsafe {{ if ID.is_none() {{ {fill} Some(*M.lock()); }} }} }} pub fn f() {{ let g = M.lock(); id(); }}")).remove(0).certainty
+    };
+    assert_eq!(certainty(""), Certainty::Derived);
+    assert_eq!(
+        certainty("ID ="),
+        Certainty::Assumed("`ID` has no value yet".to_owned())
+    );
 }

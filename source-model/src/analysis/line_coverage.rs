@@ -7,9 +7,10 @@ use crate::base::ids::FnId;
 use crate::base::locks::BodyId;
 use crate::base::pool::in_pool;
 use crate::base::span::{FileId, Span, TextRange};
+use crate::body::flow::conditional::is_chosen;
 use crate::body::flow::function::build_function;
 use crate::body::flow::inference::{Purpose, infer_function};
-use crate::body::typed::NodeKind;
+use crate::body::typed::{ExprRef, NodeKind};
 use crate::syntax::ir::{Item, Name};
 use crate::types::Ty;
 use crate::types::index::Index;
@@ -67,6 +68,10 @@ impl Workspace {
             for expr in typed.evaluated().filter(|expr| is_here(expr.span())) {
                 if let Some(predicate) = expr.cfg_of(NodeKind::Disabled) {
                     return vec![LineGap::Disabled(predicate.clone())];
+                }
+                let cfg = &index.crate_of(index.fn_data(function).module).cfg;
+                if let Some(predicate) = ruled_out(expr, cfg, &is_here) {
+                    return vec![LineGap::Disabled(predicate)];
                 }
                 let gap = match (expr.macro_name(), expr.child(0)) {
                     (Some(name), Some(_)) => LineGap::UnexpandedMacro(name),
@@ -163,5 +168,23 @@ fn false_predicate<'a>(
             .filter(|predicate| !cfg.matches(predicate));
         let own = own.map(|predicate| (predicate, item.range));
         own.or_else(|| false_predicate(item.members(), cfg, has_line))
+    })
+}
+
+/// Returns the false predicate of the branch that `is_here` selects, if `choice` tests a `cfg!`.
+fn ruled_out(choice: ExprRef<'_>, cfg: &CfgSet, is_here: &dyn Fn(Span) -> bool) -> Option<CfgExpr> {
+    let cond = choice.child(0).filter(|_| choice.kind() == NodeKind::If)?;
+    let test = if cond.is_not() { cond.child(0)? } else { cond };
+    let predicate = test
+        .cfg_of(NodeKind::Macro)
+        .filter(|predicate| !is_chosen(predicate))?;
+    let holds = cfg.matches(predicate);
+    let skipped = choice.child(if holds == cond.is_not() { 1 } else { 2 })?;
+    is_here(skipped.span()).then(|| {
+        if holds {
+            CfgExpr::Not(Box::new(predicate.clone()))
+        } else {
+            predicate.clone()
+        }
     })
 }

@@ -124,7 +124,14 @@ impl<'a> Resolver<'a> {
         for (idx, package) in packages.iter().enumerate() {
             let is_root = roots.contains(&idx);
             let mut entries = Vec::from_iter(requests(self.options).filter_map(|request| {
-                let (name, feature) = split(request)?;
+                let Some((name, feature)) = split(request) else {
+                    // Cargo rejects a feature that only unselected members have, but 09bd164 enabled it.
+                    let has = |package: &PackageDraft| package.features.contains_key(request);
+                    return (has(package)
+                        && package.membership == Membership::Member
+                        && !roots.iter().any(|root| has(&packages[*root])))
+                    .then_some(request);
+                };
                 (name == package.name && (is_root || !request.contains('?'))).then_some(feature)
             }));
             if is_root {

@@ -146,7 +146,11 @@ pub(crate) fn used_models(sources: &Sources) -> BTreeSet<usize> {
     names.extend(sources.crates.iter().map(|source| source.name.as_str()));
     names.extend(sources.models.iter().map(|model| model.krate.as_str()));
     let aliased = ALIASES.iter().filter(|(alias, _)| names.contains(alias));
-    let aliased: Vec<&str> = aliased.map(|(_, name)| *name).chain(["std"]).collect();
+    // The `defer!` of any crate is lowered to scopeguard's.
+    let aliased: Vec<&str> = aliased
+        .map(|(_, name)| *name)
+        .chain(["std", "scopeguard"])
+        .collect();
     names.extend(aliased);
 
     let all = || MODELS.iter().enumerate();
@@ -451,6 +455,8 @@ pub(crate) struct TypeModel {
     pub(crate) handle: bool,
     /// `#[hollow]`: a value of the type does not contain values of its type arguments.
     pub(crate) hollow: bool,
+    /// `#[on_drop]`: a drop may run the closure among the type arguments.
+    pub(crate) on_drop: bool,
 }
 
 /// The kind of a guard type, according to a library model.
@@ -583,6 +589,7 @@ impl TypeModel {
                 }
             }),
             handle: find(attrs, "handle").is_some(),
+            on_drop: find(attrs, "on_drop").is_some(),
             hollow: find(attrs, "hollow").is_some(),
         }
     }

@@ -44,8 +44,14 @@ pub(super) fn cfgs(
             .map(str::to_owned)
             .or(written.map(ToString::to_string))
     };
+    let overrides = settings
+        .iter()
+        .filter_map(|file| file.get(&["profile", profile, "package"])?.as_table());
+    let spec = overrides
+        .flat_map(toml::Table::keys)
+        .find(|spec| spec.split(['@', ':']).next() == Some(&package.name));
     let setting = |key| {
-        at(&["package", &package.name, key])
+        at(&["package", spec.unwrap_or(&package.name), key])
             .or(at(&["package", "*", key]).filter(|_| package.membership != Membership::Member))
             .or(at(&[key]))
     };
@@ -61,7 +67,9 @@ pub(super) fn cfgs(
     };
 
     let mut cfgs = Vec::from_iter((!asserts).then_some("not(debug_assertions)"));
-    if flag("panic").or(at(&["panic"]).as_deref()) == Some("abort") {
+    // Tests ignore the profile's strategy.
+    let strategy = at(&["panic"]).filter(|_| !selection::has_tests(options));
+    if flag("panic").or(strategy.as_deref()) == Some("abort") {
         cfgs.extend(["not(panic=\"unwind\")", "panic=\"abort\""]);
     }
     cfgs.into_iter().map(str::to_owned).collect()

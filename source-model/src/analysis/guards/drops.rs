@@ -112,12 +112,22 @@ impl Flow<'_> {
         };
 
         for resource in gone {
-            if let TrackedResource::Deferred { closure, made } = self.tracked[resource as usize] {
+            if let (
+                &TrackedResource::Deferred {
+                    closure,
+                    made,
+                    takes_guards,
+                },
+                Op::Drop { slot },
+            ) = (&self.tracked[resource as usize], op)
+            {
+                let mut state = state.clone();
+                state.keep(*slot, |_| !takes_guards);
                 callbacks::push(
                     solved,
                     self.summaries,
                     &run_of(closure, made, Vec::new()),
-                    self.held(state, made),
+                    self.held(&state, made),
                     in_loop,
                 );
             }

@@ -47,6 +47,7 @@ pub(super) enum TrackedResource {
     Deferred {
         closure: BodyId,
         made: Span,
+        takes_guards: bool,
     },
     /// A lock that a suspended future holds or is queued for.
     Parked {
@@ -151,7 +152,15 @@ fn own_resources(body: &RawBody, summaries: &Summaries) -> Vec<TrackedResource> 
             Resource::Handle { .. } => TrackedResource::Handle {
                 resource: crate::base::ids::position(at),
             },
-            &Resource::Deferred { closure, made } => TrackedResource::Deferred { closure, made },
+            &Resource::Deferred {
+                closure,
+                made,
+                takes_guards,
+            } => TrackedResource::Deferred {
+                closure,
+                made,
+                takes_guards,
+            },
             Resource::Given { param } => TrackedResource::Given { param: *param },
             Resource::Value { glue, out_of, made } => {
                 let is_there =

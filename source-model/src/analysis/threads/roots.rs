@@ -11,7 +11,7 @@ use crate::analysis::workspace::Workspace;
 use crate::base::locks::BodyId;
 use crate::body::facts::{Body, BodyKind, PointKind};
 use crate::project::TargetKind;
-use crate::syntax::ir::Name;
+use crate::syntax::ir::{INITIALISER, Name};
 
 /// The maximum number of thread entry points stored for one body. For further ones, only the
 /// programs in which they run are recorded.
@@ -316,13 +316,16 @@ fn repeated(workspace: &Workspace, callees: &[Vec<usize>]) -> HashSet<BodyId> {
         .flat_map(|point| Follow::ThroughSpawns.targets(point));
 
     let mut repeated = HashSet::default();
-    close_over(&mut repeated, in_loops, |body| {
+    let can_repeat =
+        |body: &BodyId| body.part > 0 || !workspace.body(*body).item.ends_with(INITIALISER);
+    close_over(&mut repeated, in_loops.filter(can_repeat), |body| {
         let at = workspace.position(body);
         let called = callees
             .get(at)
             .into_iter()
             .flatten()
-            .map(|callee| bodies[*callee].id);
+            .map(|callee| bodies[*callee].id)
+            .filter(can_repeat);
         let points = bodies.get(at).into_iter().flat_map(|body| &body.points);
         called.chain(points.flat_map(|point| Follow::Spawns.targets(point)))
     });

@@ -107,6 +107,7 @@ pub(crate) struct Local {
     pub(crate) flag: Option<u32>,
     /// `true` if earlier code awaits the variable's future through a reference.
     pub(crate) is_finished: bool,
+    pub(crate) is_mutable: bool,
     /// The slot for what the variable receives later, which has its place in the drop order.
     pub(crate) reserved: Option<SlotId>,
     /// The function that the variable names.
@@ -266,6 +267,8 @@ pub(crate) struct Builder<'a> {
     pub(crate) short_lived: Vec<TextRange>,
     /// `true` within a branch that a `cfg!` rules out.
     pub(crate) is_ruled_out: bool,
+    /// The lazy statics that earlier code has used.
+    pub(crate) initialised: BTreeSet<u32>,
     /// The typed body to fill, if one is asked for.
     pub(crate) inference: Option<Inference>,
     /// The notes for the function's typed tree.
@@ -305,6 +308,7 @@ impl<'a> Builder<'a> {
             declared_result: None,
             short_lived: Vec::new(),
             is_ruled_out: false,
+            initialised: BTreeSet::new(),
             inference: None,
             notes: Vec::new(),
         }
@@ -564,6 +568,7 @@ impl<'a> Builder<'a> {
                 scope,
                 flag: None,
                 is_finished: false,
+                is_mutable: false,
                 reserved: None,
                 function: None,
             },

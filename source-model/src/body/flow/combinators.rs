@@ -118,7 +118,7 @@ impl Builder<'_> {
         }
 
         if matches!(name, "select" | "race" | "or") && all.iter().any(is_timer) {
-            all = all.into_iter().map(bounded).collect();
+            all = all.into_iter().map(against_timer).collect();
         }
         all.truncate(MAX_INNER_FUTURES);
         all
@@ -390,4 +390,13 @@ pub(super) fn bounded(mut pending: Pending) -> Pending {
 
 pub(super) fn is_timer(pending: &Pending) -> bool {
     matches!(pending, Pending::Call(RawCall { path: Some(path), .. }) if matches!(path.as_str(), "tokio::time::sleep" | "tokio::time::sleep_until" | "async_std::task::sleep"))
+}
+
+/// Bounds an acquisition that races a timer, as a timeout does. A call may block its thread, so it
+/// is left to the search for a witness.
+pub(super) fn against_timer(pending: Pending) -> Pending {
+    match pending {
+        Pending::Acquire { .. } => bounded(pending),
+        call => call,
+    }
 }

@@ -33,14 +33,13 @@ impl Builder<'_> {
             .collect()
     }
 
-    /// Returns the value that a `cfg!` forces on a condition. A feature can be either, because the
-    /// lints read the code of all features, and a proof covers every build.
+    /// Returns the value that a `cfg!` forces on a condition. A proof covers every build instead.
     pub(super) fn configured(&self, cond: &Expr) -> Option<bool> {
         match &cond.kind {
             ExprKind::Macro(MacroCall {
                 args: MacroArgs::Cfg(predicate),
                 ..
-            }) if !self.is_proving() && !names_feature(predicate) => Some(
+            }) if !self.is_proving() && !is_chosen(predicate) => Some(
                 self.index
                     .predicate_holds(self.types.module, Some(predicate)),
             ),
@@ -53,11 +52,13 @@ impl Builder<'_> {
     }
 }
 
-fn names_feature(predicate: &CfgExpr) -> bool {
+/// Returns `true` if a predicate depends on the features or the profile, which differ between the
+/// builds for one platform.
+pub(crate) fn is_chosen(predicate: &CfgExpr) -> bool {
     match predicate {
-        CfgExpr::Flag(_) => false,
+        CfgExpr::Flag(flag) => flag == "debug_assertions",
         CfgExpr::KeyValue(key, _) => key == "feature",
-        CfgExpr::All(parts) | CfgExpr::Any(parts) => parts.iter().any(names_feature),
-        CfgExpr::Not(inner) => names_feature(inner),
+        CfgExpr::All(parts) | CfgExpr::Any(parts) => parts.iter().any(is_chosen),
+        CfgExpr::Not(inner) => is_chosen(inner),
     }
 }

@@ -56,6 +56,7 @@ impl Builder<'_> {
         let Some(local) = self.env.last_mut().and_then(|scope| scope.get_mut(name)) else {
             return;
         };
+        local.is_mutable = is_mutable;
         if matches!(local.value.ty, Ty::Scalar | Ty::Unknown(_)) {
             let flag = position(self.flags.len());
             local.flag = Some(flag);

@@ -50,8 +50,12 @@ pub(crate) enum Resource {
     Queued { acquisition: Arc<Acquisition> },
     /// A guard that the function receives as a parameter.
     Given { param: u32 },
-    /// A value whose drop runs a closure.
-    Deferred { closure: BodyId, made: Span },
+    /// A value whose drop runs a closure. If that `takes_guards`, it releases those in the value.
+    Deferred {
+        closure: BodyId,
+        made: Span,
+        takes_guards: bool,
+    },
     /// The handle of a task.
     Handle { spawn: Spawn, spawned: Span },
     /// A value whose drop runs the `Drop` implementations in `glue`. An implementation that is not

@@ -113,6 +113,8 @@ impl Builder<'_> {
         if let (Some(closure), Some(slot)) = (deferred, value.owner) {
             let resource = self.new_resource(Resource::Deferred {
                 closure,
+                takes_guards: self.once.contains(&closure)
+                    || self.moved_params.contains_key(&(closure, 0)),
                 made: self.span(site.range),
             });
             self.op(Op::Make { resource, slot });

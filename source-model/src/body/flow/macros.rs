@@ -6,7 +6,7 @@ use crate::base::span::TextRange;
 use crate::body::facts::Branch;
 use crate::body::flow::blocks::is_place;
 use crate::body::flow::build::{Builder, Value};
-use crate::body::flow::combinators::{bounded, is_timer, may_run};
+use crate::body::flow::combinators::{against_timer, is_timer, may_run};
 use crate::body::flow::exprs::position_name;
 use crate::body::flow::graph::{Op, SlotId};
 use crate::body::flow::polling::{exact_poll_targets, is_format_call};
@@ -464,8 +464,8 @@ impl Builder<'_> {
                     .is_some_and(is_timer)
             }) && self.state().loop_depth == 0
             {
-                // A timer bounds the wait as a timeout does. In a loop, the wait would start again.
-                future.pending = future.pending.map(|work| Box::new(bounded(*work)));
+                // In a loop, the wait would start again.
+                future.pending = future.pending.map(|work| Box::new(against_timer(*work)));
             }
             let range = branch
                 .future

@@ -20,8 +20,9 @@
 //!
 //! The analysis follows a guard through variables, fields, tuples, collections, wrappers, closures
 //! and return values. `drop(guard)` releases it. A workspace function that takes the guard by value
-//! holds it until that function drops it, or first uses the `Option` around it. Any other function
-//! is assumed to release it at once. After `mem::forget`, `ManuallyDrop::new` or a `leak`, the lock
+//! holds it until that function drops it, or first uses the `Option` around it. So does a closure.
+//! The result of a function that a library model lacks *may* keep it, and any other function is
+//! assumed to release it at once. After `mem::forget`, `ManuallyDrop::new` or a `leak`, the lock
 //! stays held.
 //!
 //! A guard dropped in only one branch *may* be held afterwards, so a finding that depends on it is
@@ -76,7 +77,7 @@ mod chains;
 pub(crate) mod closures;
 mod collecting;
 mod combinators;
-mod conditional;
+pub(crate) mod conditional;
 mod constructors;
 pub(crate) mod control;
 mod discards;

@@ -102,6 +102,11 @@ impl Builder<'_> {
                     data.model.yields && value.ty.args().first() == Some(param)
                 } else {
                     value.ty == *param
+                        && !data
+                            .def
+                            .params
+                            .iter()
+                            .any(|own| self.names_guard(data.module, &own.ty, 0))
                 }
             };
             if self.carries_guard(param)

@@ -56,6 +56,7 @@ impl Builder<'_> {
                 .resolve_path(self.types.module, path, Namespace::Values)
             && let Def::Static(id) = found.def
             && let Some(function) = self.index.statics[id as usize].initialiser
+            && self.initialised.insert(id)
         {
             let data = self.index.fn_data(function);
             let call = RawCall {

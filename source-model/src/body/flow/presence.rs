@@ -1,5 +1,6 @@
 //! Tracks whether an optional guard is present on each path, based on patterns and conditions.
 
+use crate::base::ids::position;
 use crate::base::span::Span;
 use crate::body::facts::Branch;
 use crate::body::flow::build::{Builder, Value};
@@ -266,6 +267,11 @@ impl Builder<'_> {
     /// on each branch whether the guard is present.
     pub(super) fn plain_condition(&mut self, cond: &Expr, failed: u32) {
         self.in_scope(|builder| builder.expr(cond));
+        if self.configured(cond).is_some() {
+            // The code that is left out may be the user of a future or handle.
+            (0..position(self.state().slot_names.len()))
+                .for_each(|slot| self.op(Op::Use { slot: SlotId(slot) }));
+        }
         match self.last_constant().or(self.configured(cond)) {
             Some(true) => return,
             Some(false) => return self.goto(failed),

@@ -52,9 +52,10 @@ impl Builder<'_> {
         let path = self.outside_path(&receiver.ty, method);
         let escaping_args = self.escaping_args(method, &values);
         self.note_call(range, *method, path, places, escaping_args);
+        let runs_any = is_of_model && path.is_ok_and(|path| !self.may_call_back(&path));
         let is_polled = !values.is_empty() && self.is_polled_type(&receiver);
         if !values.is_empty() && !is_polled && !self.is_kept_adapter(&receiver, method, range) {
-            self.run_borrowing_closures(*method, path.ok(), &values, range, is_of_model);
+            self.run_borrowing_closures(*method, path.ok(), &values, range, runs_any);
         }
         if method == "to_string" {
             self.show(DISPLAY, &receiver, range);
@@ -75,7 +76,9 @@ impl Builder<'_> {
             if let Some(slot) = receiver.owner.filter(|_| may_move) {
                 self.op(Op::Doubt { slot });
             }
-            let is_moved = may_move && !is_place(written);
+            let is_moved = may_move
+                && !is_place(written)
+                && values.iter().all(|value| self.closure_in(value).is_none());
             Value {
                 owner: is_moved
                     .then(|| self.may_keep(std::slice::from_ref(&receiver)))
@@ -152,7 +155,23 @@ impl Builder<'_> {
             if let Some((ty, Signature { def, scope, .. })) = param {
                 index.unify(ty, &value.ty, scope, &def.generics);
             }
-            values.push(value);
+            // A path in a mutable variable may name another file each time.
+            let variable = if let ExprKind::Ref(base) = &arg.kind {
+                base.ident()
+            } else {
+                arg.ident()
+            };
+            let may_change = signature
+                .as_ref()
+                .is_some_and(|signature| signature.model.same)
+                && variable
+                    .and_then(|name| self.peek(&name))
+                    .is_some_and(|local| local.is_mutable);
+            values.push(if may_change {
+                value.at(Place::default())
+            } else {
+                value
+            });
         }
 
         let result =
@@ -163,6 +182,11 @@ impl Builder<'_> {
                 },
             );
         (values, result)
+    }
+
+    fn may_call_back(&self, path: &str) -> bool {
+        self.index
+            .may_call_back(path.split(':').next().unwrap_or_default())
     }
 
     /// Returns a temporary that may own the guards of `values`, for the result of a function that a
@@ -312,17 +336,12 @@ impl Builder<'_> {
         {
             self.lock_file(written, file, model, name, range);
         }
-        let is_of_model = path.is_ok_and(|path| {
-            !self
-                .index
-                .may_call_back(path.split(':').next().unwrap_or_default())
-        });
-        let owner = (is_of_model && ty.as_ref().is_none_or(|ty| self.index.may_hold_guard(ty)))
-            .then(|| self.may_keep(&values))
-            .flatten();
-        if let Some(slot) = owner.filter(|_| ty.as_ref().is_some_and(|ty| self.surely_owns(ty))) {
-            self.op(Op::Confirm { slot });
-        }
+        let is_of_model = path.is_ok_and(|path| !self.may_call_back(&path));
+        let owner = match &ty {
+            Some(ty) if self.carries_guard(ty) => self.gather(&values, ty),
+            Some(ty) if !self.index.may_hold_guard(ty) => None,
+            _ => is_of_model.then(|| self.may_keep(&values)).flatten(),
+        };
         values.iter().for_each(|value| self.consume(value));
         let escaping_args = self.escaping_args(&name, &values);
         self.note_call(

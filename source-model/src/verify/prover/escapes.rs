@@ -299,7 +299,9 @@ impl Cursor<'_> {
         };
         let is_returned =
             data.model.same && !receiver.by_ref && !matches!(self.value.ty, Ty::Ref(_));
-        let is_followed = data.model.put || is_returned;
+        // The result of a `set` or `insert` has room for the guard, which would seem to end with it.
+        let is_followed =
+            (data.model.put && (data.model.take || self.guards().owned.is_empty())) || is_returned;
         !is_followed
             && !self.is_first_operand(operand)
             && self

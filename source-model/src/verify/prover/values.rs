@@ -40,8 +40,12 @@ pub(super) struct Walk<'a> {
 
 impl Walk<'_> {
     pub(super) fn through(self, ty: &Ty, effects: &mut Vec<Effect>) {
-        if self.used == Use::Format && self.may_wrap_error(ty) {
-            effects.push(Effect::May(Node::AnyError(Use::Format)));
+        if (self.used == Use::Format
+            || self.used == Use::Drop
+                && matches!(ty, Ty::Outside(path, _) if path == "anyhow::Error"))
+            && self.may_wrap_error(ty)
+        {
+            effects.push(Effect::May(Node::AnyError(self.used)));
         }
         match ty {
             Ty::Ref(_) if self.used == Use::Drop => {}
@@ -157,6 +161,15 @@ impl Walk<'_> {
         };
         effects.extend(is_locked.then(|| Effect::Exposes(self.class.cloned(), ty.clone())));
         effects.extend((self.runs() && is_receiver_or_handle(data)).then_some(Effect::Waits));
+
+        if data.model.on_drop && self.used == Use::Drop {
+            let run = Walk {
+                used: Use::Run,
+                origin: Origin::Stored,
+                ..self
+            };
+            ty.args().iter().for_each(|arg| run.through(arg, effects));
+        }
 
         let ends = match self.used {
             Use::Drop => data.model.guard.is_some() || data.model.hollow || known.lends(id),
