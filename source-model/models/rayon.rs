@@ -55,3 +55,7 @@ impl<I: Iterator> Parallel for I {
     fn find_map_first<R, F: Fn(Self::Item) -> Option<R>>(self, f: F) -> Option<R> {}
     fn collect_into_vec(self, target: &mut Vec<Self::Item>) {}
 }
+trait ParallelExtend {}
+impl<T> ParallelExtend for Vec<T> { fn par_extend<I: IntoIterator>(&mut self, items: I) {} }
+impl<T> ParallelExtend for std::collections::HashSet<T> { fn par_extend<I: IntoIterator>(&mut self, items: I) {} }
+impl<K, V> ParallelExtend for std::collections::HashMap<K, V> { fn par_extend<I: IntoIterator>(&mut self, items: I) {} }

@@ -1,4 +1,4 @@
-// Library model of `scc` 3.9. An entry locks its bucket exclusively, and may live across an await.
+// Library model of `scc` 2.4, 3.9. An entry locks its bucket exclusively, and may live across an await.
 
 pub use scc::hash_map::HashMap;
 pub use scc::hash_set::HashSet;
@@ -40,6 +40,17 @@ pub mod hash_map {
         #[acquire(exclusive, shard)] #[element] pub async fn replace_async(&self, key: K) -> ReplaceResult<K, V> {}
         #[acquire(exclusive, shard, try)] #[element] pub fn try_entry(&self, key: K) -> Option<Entry<K, V>> {}
         #[acquire(shared, iterate)] pub fn clone(&self) -> HashMap<K, V, H> {}
+        #[version("<3")] #[acquire(exclusive, shard)] #[element] pub fn entry(&self, key: K) -> Entry<K, V> {}
+        #[version("<3")] #[acquire(exclusive, shard)] #[element] pub fn get<Q>(&self, key: &Q) -> Option<OccupiedEntry<K, V>> {}
+        #[version("<3")] #[acquire(exclusive, shard)] pub fn insert(&self, key: K, value: V) -> Result<(), (K, V)> {}
+        #[version("<3")] #[acquire(exclusive, shard)] pub fn upsert(&self, key: K, value: V) -> Option<V> {}
+        #[version("<3")] #[acquire(exclusive, shard)] pub fn update<Q, F: FnOnce(&K, &mut V) -> R, R>(&self, key: &Q, f: F) -> Option<R> {}
+        #[version("<3")] #[acquire(exclusive, shard)] pub fn remove<Q>(&self, key: &Q) -> Option<(K, V)> {}
+        #[version("<3")] #[acquire(exclusive, shard)] pub fn remove_if<Q, F: FnOnce(&mut V) -> bool>(&self, key: &Q, f: F) -> Option<(K, V)> {}
+        #[version("<3")] #[acquire(shared, shard)] pub fn read<Q, R, F: FnOnce(&K, &V) -> R>(&self, key: &Q, f: F) -> Option<R> {}
+        #[version("<3")] #[acquire(shared, shard)] pub fn contains<Q>(&self, key: &Q) -> bool {}
+        #[version("<3")] #[acquire(exclusive, iterate)] pub fn retain<F: FnMut(&K, &mut V) -> bool>(&self, f: F) {}
+        #[version("<3")] #[acquire(exclusive, iterate)] pub fn clear(&self) {}
     }
     impl<K, V, H> Debug for HashMap<K, V, H> { #[acquire(shared, iterate)] fn fmt(&self, f: &mut std::fmt::Formatter) -> std::fmt::Result {} }
     #[guard(task)] pub enum ReplaceResult<K, V> { Replaced(OccupiedEntry<K, V>, K), NotReplaced(VacantEntry<K, V>) }
@@ -88,6 +99,13 @@ pub mod hash_set {
         #[acquire(exclusive, iterate)] #[element] pub async fn any_async<F: FnMut(&K) -> bool>(&self, f: F) -> Option<OccupiedEntry<K>> {}
         #[acquire(exclusive, iterate)] pub fn iter_mut_sync<F: FnMut(scc::hash_set::ConsumableEntry<K>) -> bool>(&self, f: F) -> bool {}
         #[acquire(exclusive, iterate)] pub async fn iter_mut_async<F: FnMut(scc::hash_set::ConsumableEntry<K>) -> bool>(&self, f: F) -> bool {}
+        #[version("<3")] #[acquire(exclusive, shard)] pub fn insert(&self, key: K) -> Result<(), K> {}
+        #[version("<3")] #[acquire(exclusive, shard)] pub fn remove<Q>(&self, key: &Q) -> Option<K> {}
+        #[version("<3")] #[acquire(exclusive, shard)] pub fn remove_if<Q, F: FnOnce() -> bool>(&self, key: &Q, f: F) -> Option<K> {}
+        #[version("<3")] #[acquire(shared, shard)] pub fn read<Q, R, F: FnOnce(&K) -> R>(&self, key: &Q, f: F) -> Option<R> {}
+        #[version("<3")] #[acquire(shared, shard)] pub fn contains<Q>(&self, key: &Q) -> bool {}
+        #[version("<3")] #[acquire(exclusive, iterate)] pub fn retain<F: FnMut(&K) -> bool>(&self, f: F) {}
+        #[version("<3")] #[acquire(exclusive, iterate)] pub fn clear(&self) {}
     }
     #[guard(task)] pub struct OccupiedEntry<K>;
     impl<K> OccupiedEntry<K> {

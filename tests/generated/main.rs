@@ -20,7 +20,7 @@ const PROGRAMS_PER_BUILD: usize = 500;
 /// Each control analyses the whole package again, so a large one takes quadratic time.
 const PROGRAMS_PER_PACKAGE: usize = 50;
 const MIN_FOUND_PERCENT: usize = 98;
-const MIN_VERIFIED_PERCENT: usize = 10;
+const MIN_VERIFIED_PERCENT: usize = 18;
 
 struct Outcome {
     program: Program,

@@ -131,8 +131,12 @@ fn of_cell<'t>(trees: &'t Trees<'t>, first: &Operation) -> Option<Finding> {
         });
         cell?.parent()
     };
-    let follows =
-        |(body, point): Hop<'t>| is_static || trees.at(body.id, point).is_some_and(is_on_self);
+    let follows = |(body, point): Hop<'t>| {
+        let is_own_closure = point
+            .certain_target()
+            .is_some_and(|target| target.part > 0 && target.function == body.id.function);
+        is_static || is_own_closure || trees.at(body.id, point).is_some_and(is_on_self)
+    };
 
     // A named function has no node that runs it, but its call shares the span of the cell's method.
     let named = call
@@ -169,12 +173,23 @@ fn of_static<'t>(trees: &'t Trees<'t>, lazy: &LazyStatic) -> Option<Finding> {
     let class = LockClass::Static(lazy.path);
     let again = |body: BodyId| {
         let mut nodes = trees.of(body)?.own_descendants();
-        nodes.find(|node| node.stored_in().as_ref() == Some(&class))
+        nodes.find(|node| node.stored_in().as_ref() == Some(&class) && !is_peeked(*node))
     };
     lazy.calls.iter().find_map(|(span, callee)| {
         let (second, chain) = search(trees, [*callee], |_| true, again)?;
         Some(finding(&class, place(*span, &lazy.path), &chain, second))
     })
+}
+
+/// Returns `true` for the argument of `LazyLock::get`, which does not initialise it.
+fn is_peeked(lazy: Node<'_>) -> bool {
+    let call = lazy
+        .ancestors()
+        .take(2)
+        .find(|user| user.kind() == NodeKind::Call);
+    call.and_then(Node::path)
+        .is_some_and(|path| path.starts_with("std::sync::") || path.starts_with("once_cell::"))
+        && call.is_some_and(|call| call.name() == "get")
 }
 
 fn of_cache<'t>(trees: &'t Trees<'t>, call: Node<'t>) -> Option<Finding> {

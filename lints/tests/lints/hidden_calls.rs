@@ -170,3 +170,79 @@ fn code_that_fills_a_static_may_have_run_already() {
         Certainty::Assumed("`ID` has no value yet".to_owned())
     );
 }
+
+#[test]
+fn a_statement_that_names_a_guard_drops_it() {
+    check("let g = M.lock(); «&g|g»; M.lock();");
+    check(
+        "fn len(s: &App) -> Option<u8> { let g = s.map.get(&1); «g.as_ref()|g»?.count_ones(); s.map.insert(1, 1) }",
+    );
+}
+
+#[test]
+fn calling_a_returned_closure_consumes_it_if_it_is_fn_once() {
+    check(
+        "fn prepare() -> Box<dyn «FnMut|FnOnce»()> { let mut g = M.lock(); Box::new(move || *g = 1) }
+         let mut commit = prepare(); commit(); M.lock();",
+    );
+}
+
+#[test]
+fn the_question_mark_converts_its_error_under_the_guard() {
+    check(
+        "struct Loud; struct Quiet; struct Error;
+         impl From<Quiet> for Error { fn from(_: Quiet) -> Error { Error } }
+         impl From<Loud> for Error { fn from(_: Loud) -> Error { *M.lock() += 1; Error } }
+         fn store(read: Result<u8, «Loud|Quiet»>) -> Result<(), Error> {
+             let mut g = M.lock(); *g = read?; Ok(())
+         }
+         store(todo!());",
+    );
+}
+
+#[test]
+fn a_callee_releases_a_guard_through_a_reference() {
+    for release in [
+        "self.guard = None",
+        "self.guard.take()",
+        "std::mem::take(&mut self.guard)",
+        "clear(&mut self.guard)",
+    ] {
+        check(&format!(
+            "struct Edit<'a> {{ guard: Option<MutexGuard<'a, u8>>, n: Option<u8> }}
+             fn clear(guard: &mut Option<MutexGuard<u8>>) {{ *guard = None }}
+             impl Edit<'_> {{ fn close(&mut self) {{ «self.n.take()|{release}»; }} }}
+             let mut edit = Edit {{ guard: Some(M.lock()), n: None }}; edit.close(); M.lock();"
+        ));
+    }
+    check(
+        "fn clear(all: &mut Vec<MutexGuard<u8>>) { «if all.len() > 1 { all.clear() }|all.clear()» }
+         let mut all = vec![M.lock()]; clear(&mut all); M.lock();",
+    );
+}
+
+#[test]
+fn the_braces_of_cfg_select_are_no_block() {
+    check("let g = M.lock(); drop(&(«cfg_select! { _ => { g } }|{ g }»)); M.lock();");
+    check(
+        "cfg_select! { _ => { «cfg_select! { _ => { let g = M.lock(); } }|{ let g = M.lock(); }» } } M.lock();",
+    );
+}
+
+#[test]
+fn a_closure_drops_or_forgets_what_it_takes() {
+    check("Some(M.lock()).map(|g| { std::mem::«forget|drop»(g); }); M.lock();");
+    check(
+        "struct Entry; impl Drop for Entry { fn drop(&mut self) { M.lock(); } }
+         let entry = Entry; (|| { let g = M.lock(); «|drop(g);» drop(entry); })();",
+    );
+}
+
+#[test]
+fn an_assignment_drops_the_old_field() {
+    check(
+        "struct Entry; impl Drop for Entry { fn drop(&mut self) { M.lock(); } }
+         struct Client { entry: Entry }
+         fn renew(c: &mut Client) { let g = M.lock(); «|drop(g);» c.entry = Entry; }",
+    );
+}

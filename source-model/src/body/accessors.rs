@@ -28,6 +28,15 @@ const MAX_DEPTH: u32 = 5;
 thread_local! {
     /// The files with a function whose body this thread has looked into, for the cache.
     pub(super) static FILES_READ: RefCell<BTreeSet<FileId>> = RefCell::default();
+    /// The files in which it has read a function that need not be an accessor.
+    pub(super) static WHOLE_FILES_READ: RefCell<BTreeSet<FileId>> = RefCell::default();
+}
+
+/// Returns any function's code. The reader's cached graphs then depend on the whole of its file.
+pub(super) fn read_any_body(index: &Index, data: &FnData) -> Option<Block> {
+    let body = data.def.body.as_ref().filter(|_| !data.is_model)?;
+    WHOLE_FILES_READ.with_borrow_mut(|files| files.insert(index.module(data.module).file));
+    Some(body.decode())
 }
 
 fn read_body<'a>(index: &Index, data: &'a FnData, depth: u32) -> Option<&'a Code<Block>> {

@@ -3,7 +3,8 @@
 //!
 //! The cache stores the encoded graphs. They depend on the file itself, on the declarations of all
 //! files, and on the accessors of the files that they call into. So an edit inside a function
-//! renews its own file's entry and, for an accessor, those of that file's callers.
+//! renews its own file's entry and, for an accessor, those of that file's callers. A file that
+//! lends guards to a function depends on all of that function's file.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -15,7 +16,7 @@ use crate::base::cache::Key;
 use crate::base::ids::{FnId, position};
 use crate::base::locks::BodyId;
 use crate::base::span::{FileId, Span, TextRange};
-use crate::body::accessors::FILES_READ;
+use crate::body::accessors::{FILES_READ, WHOLE_FILES_READ};
 use crate::body::constructions::Construction;
 use crate::body::facts::BodyKind;
 use crate::body::flow::function::{build_empty_function, build_function};
@@ -57,6 +58,8 @@ struct BuiltFile {
     tally: Tally,
     /// The files whose accessors were read, each with the digest of those.
     accessors: Vec<(FileId, Key)>,
+    /// The files whose other functions were read, each with the digest of its text.
+    whole_files: Vec<(FileId, Option<Key>)>,
     notes: Vec<(u32, Box<[Noted]>)>,
 }
 
@@ -198,17 +201,29 @@ fn file_built(
             .flat_map(|(id, is_read)| (id.0 * 2 + u32::from(*is_read)).to_le_bytes()),
     );
     let key = digest.map(|digest| sources.built_key(digest, file, &chosen));
+    let whole = |read| {
+        (
+            read,
+            digest.map(|digest| sources.built_key(digest, read, &[])),
+        )
+    };
     if let Some(bytes) = key.and_then(|key| sources.cache.get(&key)) {
         let bytes: Arc<[u8]> = bytes.into();
         let is_current =
             |(read, digest): &(_, Key)| sources.file(*read).outline.accessors == *digest;
         if let Some(file) = decode_part::<BuiltFile>(&bytes)
             && file.accessors.iter().all(is_current)
+            && file.whole_files.iter().all(|read| *read == whole(read.0))
         {
             return (key, bytes, file);
         }
     }
-    let bytes = encode_part(|| lowered(index, sources, fns));
+    let bytes = encode_part(|| {
+        WHOLE_FILES_READ.take();
+        let mut file = lowered(index, sources, fns);
+        file.whole_files = WHOLE_FILES_READ.take().into_iter().map(whole).collect();
+        file
+    });
     let file = decode_part(&bytes);
     debug_assert!(file.is_some(), "what was encoded can be decoded");
     (key, bytes, file.unwrap_or_default())

@@ -444,6 +444,8 @@ pub enum TypeRef {
         params: Vec<TypeRef>,
         /// Return type.
         ret: Box<TypeRef>,
+        /// `true` for `FnOnce`.
+        is_once: bool,
     },
     /// `<T as Trait>::Name`.
     Projection {

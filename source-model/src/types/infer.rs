@@ -82,10 +82,15 @@ impl Index {
             TypeRef::Dyn(bounds) | TypeRef::ImplTrait(bounds) => {
                 self.bounded(bounds, scope, depth, None)
             }
-            TypeRef::Fn { params, ret } => Ty::Callable(Arc::new(CallableTy {
+            TypeRef::Fn {
+                params,
+                ret,
+                is_once,
+            } => Ty::Callable(Arc::new(CallableTy {
                 params: lower_all(params),
                 ret: self.lower_at(ret, scope, depth + 1),
                 body: None,
+                is_once: *is_once,
             })),
             TypeRef::Projection { base, name, .. } => {
                 let base = self.lower_at(base, scope, depth + 1);
@@ -257,7 +262,11 @@ impl Index {
 
     fn lower_bound(&self, bound: &TypeRef, scope: &TypeScope, depth: u32) -> Option<Bound> {
         match bound {
-            TypeRef::Fn { params, ret } => {
+            TypeRef::Fn {
+                params,
+                ret,
+                is_once,
+            } => {
                 let params = params
                     .iter()
                     .map(|ty| self.lower_at(ty, scope, depth))
@@ -267,6 +276,7 @@ impl Index {
                     params,
                     ret,
                     body: None,
+                    is_once: *is_once,
                 }));
                 Some(Bound {
                     of_trait: None,

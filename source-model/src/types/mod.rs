@@ -69,6 +69,8 @@ pub(crate) struct CallableTy {
     pub(crate) ret: Ty,
     /// The body of a closure.
     pub(crate) body: Option<BodyId>,
+    /// `true` if the type is declared as `FnOnce`, so that a call consumes the value.
+    pub(crate) is_once: bool,
 }
 
 /// A trait bound.

@@ -317,3 +317,30 @@ fn runs_side_by_side_do_not_harm_each_other() {
     assert_eq!(folder.run(true).n_cached(), 3);
     assert_eq!(files_below(&folder.0.join("target")), [folder.pack()]);
 }
+
+#[test]
+fn editing_a_function_that_borrows_a_guard_renews_its_callers() {
+    let folder = TempDir::new("lent");
+    folder.write(
+        "src/lib.rs",
+        "mod store; fn f(m: &std::sync::Mutex<u8>) {
+             let mut g = m.lock().ok(); store::close(&mut g); m.lock();
+         }",
+    );
+    for (call, is_held) in [("is_some", true), ("take", false)] {
+        folder.write(
+            "src/store.rs",
+            format!("pub fn close(g: &mut Option<std::sync::MutexGuard<u8>>) {{ g.{call}(); }}"),
+        );
+        let Run(workspace) = folder.run(true);
+        let caller = workspace
+            .bodies()
+            .iter()
+            .find(|body| body.item == "kept::f")
+            .unwrap();
+        assert_eq!(
+            caller.points.last().unwrap().held.len(),
+            usize::from(is_held)
+        );
+    }
+}

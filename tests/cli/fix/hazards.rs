@@ -160,17 +160,6 @@ pub async fn partly_moved(m: &Mutex<String>) {
     pair.1.into_bytes();
     pause().await; //~ more than the guard
 }
-pub async fn moved(m: &Mutex<String>) {
-    let all = m.lock().unwrap();
-    all;
-    pause().await; //~ may move the guard
-}
-pub async fn tried(map: &dashmap::DashMap<u8, String>) -> Option<usize> {
-    let found = map.get(&1);
-    let length = found?.len();
-    pause().await; //~ may move the guard
-    Some(length)
-}
 pub async fn pinned(m: &Mutex<String>) {
     let mut all = m.lock().unwrap();
     all.clear();

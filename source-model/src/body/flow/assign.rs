@@ -59,7 +59,11 @@ impl Builder<'_> {
         self.note_put(&place.place, value);
         let Some(slot) = place.owner.or(place.lent).filter(|_| self.owns(&place.ty)) else {
             self.consume(value);
-            if clears || place.place.path.as_ref().is_some_and(is_guarded) {
+            let glue = self.index.drops.of_type(self.index, &place.ty);
+            if clears
+                || glue.iter().all(|glue| glue.present) && !matches!(place.ty, Ty::Ref(_))
+                || place.place.path.as_ref().is_some_and(is_guarded)
+            {
                 let span = self.span(left.range);
                 self.drop_old(&place, span);
             }

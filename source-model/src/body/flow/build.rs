@@ -226,6 +226,8 @@ pub(crate) struct Builder<'a> {
     pub(crate) env: Vec<HashMap<Name, Local>>,
     pub(crate) states: Vec<State>,
     pub(crate) done: Vec<RawBody>,
+    /// The slots of finished closures whose content may be forgotten.
+    pub(crate) leaked: Vec<(BodyId, SlotId)>,
     pub(crate) n_parts: u32,
     pub(crate) n_bindings: u32,
     pub(crate) tally: Tally,
@@ -306,6 +308,7 @@ impl<'a> Builder<'a> {
             lazy_bodies: HashMap::default(),
             own_future: None,
             declared_result: None,
+            leaked: Vec::new(),
             short_lived: Vec::new(),
             is_ruled_out: false,
             initialised: BTreeSet::new(),
@@ -372,6 +375,7 @@ impl<'a> Builder<'a> {
         let exit = self.state().exit;
         self.goto(exit);
         self.env.pop();
+        self.note_leaks();
 
         let mut state = self.states.pop().expect("a body was entered");
         self.keep_flags(&mut state.blocks);

@@ -125,6 +125,7 @@ impl Builder<'_> {
             let is_own = same_head(&found.self_ty, receiver.ty.peeled());
             Value {
                 lent: receiver.owner.or(receiver.lent).filter(|_| is_own),
+                parts: self.lent_fields(&receiver),
                 ..receiver.unowned()
             }
         };
@@ -346,6 +347,10 @@ impl Builder<'_> {
             Callee::Made(ty) => {
                 let path = self.index.show(&ty).into();
                 let made = self.outside_call(name_range, name, Ok(path), (turbofish, args), None);
+                let made = match extend_to {
+                    Some(scope) => self.lift(made, scope),
+                    None => made,
+                };
                 if made.ty.is_unknown() {
                     Value { ty, ..made }
                 } else {
@@ -387,6 +392,10 @@ impl Builder<'_> {
             self.note_call(range, shown, Err(cause), places, Vec::new());
             return Value::unknown("result of calling a value");
         };
+
+        if callable.is_once && callable.body.is_none() && !self.is_proving() {
+            self.consume(callee);
+        }
 
         let span = self.span(range);
         let in_field = || {
@@ -469,6 +478,7 @@ impl Builder<'_> {
             params: values.iter().map(|value| value.ty.clone()).collect(),
             ret: Ty::Never,
             body: None,
+            is_once: false,
         };
         (
             self.evaluate(SyntaxPtr::Expr(callee), |builder| {

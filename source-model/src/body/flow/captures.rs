@@ -27,6 +27,8 @@ struct Origins {
     /// The slots that the guards may have passed through.
     slots: BTreeSet<SlotId>,
     guards: Vec<Resource>,
+    /// The guard parameters, and the values with a `Drop` implementation.
+    others: Vec<Resource>,
     calls: Vec<RawCall>,
     /// `true` if a guard may have been taken out or replaced on the way.
     is_doubtful: bool,
@@ -47,7 +49,18 @@ impl Builder<'_> {
             self.op(Op::Use { slot });
             if capture.is_changed {
                 self.state_mut().changed.push(slot);
-                self.op(Op::Doubt { slot });
+                // A caller only learns whether its guard is still there, and nothing of a doubt.
+                let is_given = !self.is_proving()
+                    && self
+                        .origins(slot)
+                        .others
+                        .iter()
+                        .any(|made| matches!(made, Resource::Given { .. }));
+                self.op(if is_given {
+                    Op::Empty { slot }
+                } else {
+                    Op::Doubt { slot }
+                });
             }
             if is_move || capture.moves_out {
                 self.move_in(slot, into, capture.own);
@@ -101,7 +114,7 @@ impl Builder<'_> {
             }
         }
 
-        let (mut guards, mut calls) = (Vec::new(), Vec::new());
+        let (mut guards, mut others, mut calls) = (Vec::new(), Vec::new(), Vec::new());
         for op in ops() {
             match op {
                 Op::Acquire {
@@ -111,11 +124,13 @@ impl Builder<'_> {
                 | Op::Make { resource, slot }
                     if slots.contains(slot) =>
                 {
-                    guards.extend(
-                        Some(&state.resources[*resource as usize])
-                            .filter(|made| matches!(made, Resource::Guard { .. }))
-                            .cloned(),
-                    );
+                    match &state.resources[*resource as usize] {
+                        made @ Resource::Guard { .. } => guards.push(made.clone()),
+                        made @ (Resource::Given { .. } | Resource::Value { .. }) => {
+                            others.push(made.clone())
+                        }
+                        _ => {}
+                    }
                 }
                 Op::Call {
                     call,
@@ -134,6 +149,7 @@ impl Builder<'_> {
         Origins {
             slots,
             guards,
+            others,
             calls,
             is_doubtful,
         }
@@ -181,7 +197,7 @@ impl Builder<'_> {
         self.moved_in[n_before..]
             .iter_mut()
             .for_each(|moved| moved.is_held = true);
-        self.consume(argument);
+        self.give_to(into, argument);
         true
     }
 
@@ -195,6 +211,7 @@ impl Builder<'_> {
 
     /// Adds the guards that they hold from their start to the finished closures and async blocks.
     pub(super) fn add_moved_guards(&mut self) {
+        let follows_values = !self.is_proving();
         let mut all = std::mem::take(&mut self.moved_in);
         all.retain(|moved| moved.is_held);
         // An enclosing body has a lower number, so its own origins are complete first.
@@ -230,7 +247,15 @@ impl Builder<'_> {
                 call: Box::new(call.clone()),
                 slot,
             }));
-            if let [only] = &origins.guards[..] {
+            let is_sole_owner = |made: &&Resource| {
+                follows_values
+                    && !origins.is_doubtful
+                    && matches!(made, Resource::Value { glue, .. } if glue.iter().all(|glue| !glue.shared))
+            };
+            for only in only(&origins.guards)
+                .into_iter()
+                .chain(only(&origins.others).filter(is_sole_owner))
+            {
                 ops.push(Op::Make {
                     resource: position(body.resources.len()),
                     slot,
@@ -256,8 +281,44 @@ impl Builder<'_> {
             Ty::Future(future) => future.runs.or(of_call),
             _ => of_call,
         };
-        if body.is_some_and(|body| self.once.contains(&body)) {
+        if let Some(body) = body.filter(|body| self.once.contains(body)) {
+            self.give_to(body, value);
+        }
+    }
+
+    /// Gives up a value that the closure `into` takes. If the closure forgets what it takes, the
+    /// guards may stay held.
+    fn give_to(&mut self, into: BodyId, value: &Value) {
+        let leaks = |moved: &MovedIn| self.leaked.contains(&(into, moved.slot));
+        let mut taken = self
+            .moved_in
+            .iter()
+            .filter(|moved| moved.into == into)
+            .peekable();
+        if taken.peek().is_some()
+            && taken.all(leaks)
+            && let Some(slot) = self.forget(std::slice::from_ref(value))
+        {
+            self.op(Op::Doubt { slot });
+        } else {
             self.consume(value);
         }
     }
+
+    /// Records the slots of the current closure whose content may be forgotten.
+    pub(super) fn note_leaks(&mut self) {
+        let state = self.state();
+        let leaked = Vec::from_iter(
+            state
+                .forgotten
+                .iter()
+                .flat_map(|slot| self.origins(*slot).slots)
+                .map(|slot| (state.id, slot)),
+        );
+        self.leaked.extend(leaked);
+    }
+}
+
+fn only(resources: &[Resource]) -> Option<&Resource> {
+    resources.first().filter(|_| resources.len() == 1)
 }

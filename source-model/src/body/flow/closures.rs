@@ -102,6 +102,7 @@ impl Builder<'_> {
                 params,
                 ret,
                 body: Some(id),
+                is_once: false,
             })))
         }
     }

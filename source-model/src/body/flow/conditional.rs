@@ -1,9 +1,9 @@
-//! Evaluates `cfg!`, and `cfg` attributes within expressions.
+//! Evaluates `cfg!`, `cfg_select!`, and `cfg` attributes within expressions.
 
 use crate::base::cfg::CfgExpr;
 use crate::body::flow::build::{Builder, Value};
 use crate::body::typed::SyntaxPtr;
-use crate::syntax::ir::{Expr, ExprKind, MacroArgs, MacroCall, UnaryOp};
+use crate::syntax::ir::{Arm, Expr, ExprKind, MacroArgs, MacroCall, UnaryOp};
 
 impl Builder<'_> {
     /// Returns an argument, element or field value without its `cfg`, unless that is false.
@@ -31,6 +31,30 @@ impl Builder<'_> {
             .iter()
             .filter_map(|expr| self.compiled(expr).map(|expr| lower(self, expr)))
             .collect()
+    }
+
+    /// Lowers `cfg_select!`. Unlike an arm, its branch moves nothing and ends no temporary.
+    pub(super) fn selected(
+        &mut self,
+        unit: &Expr,
+        branches: &[Arm],
+        extendable: Option<usize>,
+        extend_to: Option<usize>,
+    ) -> Value {
+        let mut value = self.expr(unit);
+        for branch in branches {
+            if self
+                .index
+                .predicate_holds(self.types.module, branch.cfg.as_ref())
+            {
+                self.bind(&branch.pat, Value::unit());
+                self.extendable = extendable;
+                value = self.extended(&branch.body, extend_to);
+            } else {
+                self.evaluate(SyntaxPtr::Arm(branch), |_| Value::unit());
+            }
+        }
+        value
     }
 
     /// Returns the value that a `cfg!` forces on a condition. A proof covers every build instead.

@@ -149,7 +149,12 @@ impl Builder<'_> {
             .map(|param| self.index.lower(&param.ty, &scope));
         let params = own.into_iter().chain(rest).collect();
         let body = runs.filter(|_| !data.is_model && !data.is_async);
-        Value::of(Ty::Callable(Arc::new(CallableTy { params, ret, body })))
+        Value::of(Ty::Callable(Arc::new(CallableTy {
+            params,
+            ret,
+            body,
+            is_once: false,
+        })))
     }
 
     /// Returns the arguments that an external function may store and run at any time, with their

@@ -59,6 +59,9 @@ impl Builder<'_> {
                 self.extendable = extendable;
                 self.labelled_block(label.as_ref(), block)
             }
+            ExprKind::Match { scrutinee, arms } if let ExprKind::Cfg(_, unit) = &scrutinee.kind => {
+                self.selected(unit, arms, extendable, extend_to)
+            }
             ExprKind::If { .. } | ExprKind::Match { .. } => {
                 self.extendable = extendable;
                 self.control(expr)
@@ -411,6 +414,15 @@ impl Builder<'_> {
                 .owner
                 .into_iter()
                 .for_each(|slot| self.op(Op::Empty { slot }));
+            if let Some((from, target)) = self.error_conversion(&value.ty) {
+                let error = self.run_implementation(
+                    from,
+                    target,
+                    &[&Value::of(value.ty.arg(1))],
+                    base.range,
+                );
+                self.consume(&error);
+            }
             self.drop_down_to(0);
             let exit = self.state().exit;
             self.edge(exit);

@@ -1,6 +1,7 @@
-//! Lowers implicit calls: operators, indexing, formatting, and the traits behind `for` and `.await`.
-//! The implementations in the workspace are followed, and those of a library that acquire a lock.
+//! Lowers implicit calls: operators, indexing, formatting, and the traits behind `for`, `?` and
+//! `.await`. The workspace's implementations are followed, and those of a library that lock.
 
+use crate::base::ids::FnId;
 use crate::base::locks::BodyId;
 use crate::base::span::TextRange;
 use crate::body::accessors::dereferenced;
@@ -29,8 +30,46 @@ impl Builder<'_> {
         operands: &[&Value],
         range: TextRange,
     ) -> Option<Value> {
+        let (function, self_ty) = self.index.implemented_here(&operands.first()?.ty, method)?;
+        Some(self.run_implementation(function, self_ty, operands, range))
+    }
+
+    /// Returns the workspace's `from` with which `?` converts the error of `result`, and its self type.
+    pub(super) fn error_conversion(&self, result: &Ty) -> Option<(FnId, Ty)> {
         let index = self.index;
-        let (function, self_ty) = index.implemented_here(&operands.first()?.ty, method)?;
+        if self.state().id.part > 0 || !self.is_result(result) || self.is_proving() {
+            return None;
+        }
+        let source = result.arg(1);
+        let target = index
+            .lower(&index.fn_data(FnId(self.function)).def.ret, &self.types)
+            .arg(1);
+        let own = target
+            .head()
+            .filter(|id| !index.is_model_type(*id) && !source.is_unknown() && source != target)?;
+        let takes_source = |function: &FnId| {
+            let data = index.fn_data(*function);
+            data.def
+                .params
+                .first()
+                .is_some_and(|param| index.lower(&param.ty, &index.fn_scope(data, None)) == source)
+        };
+        index
+            .impls_of_type(own)
+            .filter(|data| data.trait_name().is_some_and(|name| name == "From"))
+            .flat_map(|data| data.fns.values().copied())
+            .find(takes_source)
+            .map(|function| (function, target))
+    }
+
+    pub(super) fn run_implementation(
+        &mut self,
+        function: FnId,
+        self_ty: Ty,
+        operands: &[&Value],
+        range: TextRange,
+    ) -> Value {
+        let index = self.index;
         let data = index.fn_data(function);
         let callee = BodyId::of(function.0);
         let ty = index.result_type(data, &index.fn_scope(data, Some(&self_ty)), Some(callee));
@@ -48,7 +87,7 @@ impl Builder<'_> {
                 awaiting: false,
                 extend_to: None,
             };
-            return Some(self.run_acquire(&site, model, &[lock], ty, Place::default()));
+            return self.run_acquire(&site, model, &[lock], ty, Place::default());
         }
         let takes_self = data
             .def
@@ -85,11 +124,11 @@ impl Builder<'_> {
             call: Box::new(call),
             result: owner,
         });
-        Some(Value {
+        Value {
             owner,
             pending,
             ..Value::of(ty)
-        })
+        }
     }
 
     /// Emits a call of the workspace's `Display` or `Debug` implementation for a value, looking

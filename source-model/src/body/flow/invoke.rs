@@ -211,6 +211,7 @@ impl Builder<'_> {
         let data = self.index.fn_data(site.function);
         let model = data.model;
         let span = self.span(site.range);
+        self.release_lent_guards(data, &values);
         let lent = self.pass_to_callbacks(data, &mut values);
         let unused = self.take_unused(data, &mut values);
         let kept = match data.is_model {

@@ -91,6 +91,7 @@ pub(crate) mod graph;
 mod implicit;
 pub(crate) mod inference;
 mod invoke;
+mod lent_guards;
 pub(crate) mod macros;
 mod modes;
 mod moved_guards;

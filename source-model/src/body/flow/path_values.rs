@@ -151,6 +151,7 @@ impl Builder<'_> {
             params,
             ret: made,
             body: None,
+            is_once: false,
         })))
     }
 

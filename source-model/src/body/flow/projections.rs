@@ -79,6 +79,7 @@ impl Builder<'_> {
         Value {
             ty: Ty::reference(value.ty.clone()),
             lent,
+            parts: self.lent_fields(&value),
             ..value.unowned()
         }
     }

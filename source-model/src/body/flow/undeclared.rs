@@ -140,6 +140,7 @@ impl Builder<'_> {
                     params: vec![Ty::Unknown(cause); def.params.len()],
                     ret: Ty::Unknown(cause),
                     body: None,
+                    is_once: false,
                 };
                 self.evaluate(SyntaxPtr::Expr(arg), |builder| {
                     builder.closure(

@@ -361,7 +361,7 @@ impl Builder<'_> {
     }
 
     /// Moves the values into a slot that is never dropped, as `mem::forget` does.
-    fn forget(&mut self, values: &[Value]) -> Option<SlotId> {
+    pub(super) fn forget(&mut self, values: &[Value]) -> Option<SlotId> {
         let state = self.state_mut();
         state.slot_names.push(None);
         let slot = SlotId(position(state.slot_names.len() - 1));

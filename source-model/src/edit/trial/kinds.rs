@@ -136,7 +136,7 @@ impl Host<'_> {
             TypeRef::Tuple(parts) => Kind::Tuple(self.kinds(scope, parts)),
             TypeRef::Dyn(bounds) => Kind::Dyn(Box::new(self.kind_within(scope, bounds))),
             TypeRef::ImplTrait(bounds) => self.kind_within(scope, bounds),
-            TypeRef::Fn { params, ret } => Kind::Callable(params.len(), boxed(ret)),
+            TypeRef::Fn { params, ret, .. } => Kind::Callable(params.len(), boxed(ret)),
             TypeRef::Projection { name, .. } => Kind::Unknown(format!("`{name}`")),
             TypeRef::Never | TypeRef::Infer => Kind::Unknown("an unknown type".to_owned()),
         }

@@ -1,5 +1,6 @@
 //! Lowers blocks, statements and the items declared in blocks.
 
+use proc_macro2::{Punct, Spacing, TokenTree};
 use syn::parse::Parser;
 
 use crate::base::cfg::CfgExpr;
@@ -195,11 +196,14 @@ impl Lowerer {
                 );
             }
             "cfg_select" => {
-                return self.branches_under_cfg(
-                    cfg_if::selected(call.mac.tokens.clone()),
-                    cfg,
-                    into,
-                );
+                let mut branches = cfg_if::selected(call.mac.tokens.clone());
+                // The branches have no value here, so a `cfg_select!` at their end is a statement too.
+                for branch in &mut branches {
+                    branch
+                        .tokens
+                        .extend([TokenTree::from(Punct::new(';', Spacing::Alone))]);
+                }
+                return self.branches_under_cfg(branches, cfg, into);
             }
             name @ ("defer" | "defer_on_success" | "defer_on_unwind")
                 if let Ok(stmts) = syn::Block::parse_within.parse2(call.mac.tokens.clone()) =>

@@ -26,8 +26,9 @@ use proc_macro2::{Spacing, TokenStream, TokenTree};
 use syn::parse::{ParseStream, Parser};
 use syn::punctuated::Punctuated;
 
+use crate::base::cfg::CfgExpr;
 use crate::base::span::TextRange;
-use crate::syntax::ir::{Arm, Expr, ExprKind, MacroArgs, MacroCall, Pat, SelectBranch};
+use crate::syntax::ir::{Arm, Block, Expr, ExprKind, MacroArgs, MacroCall, Pat, SelectBranch};
 use crate::syntax::lower::attrs::Predicate;
 use crate::syntax::lower::expand::Position;
 use crate::syntax::lower::formats::{formatted_by_sigil, mark_formatted, mark_formatted_in_pieces};
@@ -103,7 +104,7 @@ impl Lowerer {
     }
 
     /// Lowers `cfg_select!` in expression position to a `match` with one arm per branch, each under
-    /// its predicate.
+    /// its predicate. The scrutinee is `#[cfg(all())] ()`, which no written `match` can have.
     fn selected(&mut self, call: &syn::Macro, range: TextRange) -> Expr {
         let mut arms = Vec::new();
         for branch in cfg_if::selected(call.tokens.clone()) {
@@ -112,9 +113,18 @@ impl Lowerer {
                 continue;
             };
             let block = self.statements(&stmts, branch.range);
-            let body = Expr {
-                range: branch.range,
-                kind: ExprKind::Block { label: None, block },
+            // The braces of a branch are no block.
+            let body = match block {
+                Block {
+                    tail: Some(tail),
+                    scope: None,
+                    ref stmts,
+                    ..
+                } if stmts.is_empty() => *tail,
+                block => Expr {
+                    range: branch.range,
+                    kind: ExprKind::Block { label: None, block },
+                },
             };
             arms.push(Arm {
                 pat: Pat::Wild,
@@ -124,10 +134,11 @@ impl Lowerer {
             });
         }
 
-        let scrutinee = Box::new(Expr {
-            range,
-            kind: ExprKind::Tuple(Vec::new()),
-        });
+        let boxed = |kind| Box::new(Expr { range, kind });
+        let scrutinee = boxed(ExprKind::Cfg(
+            CfgExpr::All(Vec::new()).into(),
+            boxed(ExprKind::Tuple(Vec::new())),
+        ));
         Expr {
             range,
             kind: ExprKind::Match { scrutinee, arms },

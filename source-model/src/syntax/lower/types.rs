@@ -48,6 +48,7 @@ pub(crate) fn lower(ty: &syn::Type) -> TypeRef {
         syn::Type::FnPtr(function) => TypeRef::Fn {
             params: exact(function.inputs.iter().map(|arg| lower(&arg.ty))),
             ret: Box::new(return_type(&function.output)),
+            is_once: false,
         },
         syn::Type::Never(_) => TypeRef::Never,
         _ => TypeRef::Infer,
@@ -134,6 +135,10 @@ fn call_bound(path: &syn::Path, args: &syn::ParenthesizedGenericArguments) -> Ty
     TypeRef::Fn {
         params: exact(args.inputs.iter().map(|arg| lower(&arg.ty))),
         ret: Box::new(ret),
+        is_once: path
+            .segments
+            .last()
+            .is_some_and(|last| last.ident == "FnOnce"),
     }
 }
 
