@@ -246,3 +246,32 @@ fn an_assignment_drops_the_old_field() {
          fn renew(c: &mut Client) { let g = M.lock(); «|drop(g);» c.entry = Entry; }",
     );
 }
+
+#[test]
+fn a_guard_goes_where_its_owner_sends_it() {
+    check("Some(vec![M.lock()]).map(|mut all| { all.«len|clear»(); M.lock(); });");
+    check(
+        "struct Sum(u8); let g = M.lock(); let to: «Option<MutexGuard<u8>>|Sum» = g.into(); M.lock();",
+    );
+    check(
+        "struct Pair<'a> { g: MutexGuard<'a, u8>, n: u8 }
+         let base = std::convert::identity(Pair { g: M.lock(), n: 0 });
+         let Pair { «g|n», .. } = Pair { n: 1, ..std::convert::identity(base) }; M.lock();",
+    );
+}
+
+#[test]
+fn a_clone_of_what_a_pointer_refers_to_is_another_cell() {
+    check(
+        "fn copy(saved: std::rc::Rc<RefCell<u8>>) {
+             let draft = saved«|.as_ref()».clone(); let g = saved.borrow(); draft.borrow_mut();
+         }",
+    );
+}
+
+#[test]
+fn a_finished_loop_has_taken_every_element() {
+    check(
+        "for g in vec![ManuallyDrop::new(M.lock())] { «drop|ManuallyDrop::into_inner»(g); } M.lock();",
+    );
+}

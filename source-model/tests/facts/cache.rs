@@ -344,3 +344,20 @@ fn editing_a_function_that_borrows_a_guard_renews_its_callers() {
         );
     }
 }
+
+#[test]
+fn the_crate_behind_unknown_calls_is_named_with_and_without_the_cache() {
+    let folder = TempDir::new("crates");
+    folder.write(
+        "src/lib.rs",
+        "fn f(m: &std::sync::Mutex<u8>) { m.undeclared(); }",
+    );
+    for _ in 0..2 {
+        let Run(workspace) = folder.run(true);
+        let causes = workspace.coverage().unknown_calls.iter();
+        assert_eq!(
+            Vec::from_iter(causes.map(|cause| (cause.library(), cause.count))),
+            [(Some("std"), 1)]
+        );
+    }
+}

@@ -80,7 +80,10 @@ impl Builder<'_> {
             self.lazy_bodies.insert(body, callee);
         }
         for (at, slot, mut variables) in guard_params {
-            if variables.any(|own| is_moved_out(SlotId(own), &self.state().blocks)) {
+            let state = self.state();
+            if variables.any(|own| {
+                is_moved_out(SlotId(own), &state.blocks) || state.changed.contains(&SlotId(own))
+            }) {
                 self.moved_params.insert((id, at), slot);
             }
         }

@@ -407,7 +407,13 @@ impl Builder<'_> {
             self.run_next(&iterator, iter.range);
         }
         self.drive(chain, self.span(iter.range));
+        let asked = self.state().current;
+        if let Some(slot) = items {
+            self.continue_in_new();
+            self.op(Op::Empty { slot });
+        }
         self.edge(after);
+        self.switch_to(asked);
         self.continue_in_new();
 
         self.push_scope(true);

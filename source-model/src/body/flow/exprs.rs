@@ -1,5 +1,6 @@
 //! Lowers expressions other than paths, calls and control flow.
 
+use crate::base::ids::TypeId;
 use crate::base::span::TextRange;
 use crate::body::flow::blocks::is_place;
 use crate::body::flow::build::{Builder, Value};
@@ -307,19 +308,10 @@ impl Builder<'_> {
                 .map_or_else(|| value.ty.clone(), |(ty, _)| ty);
             parts.extend(self.literal_part(name, value, declared));
         }
-        self.in_declared_order(&ty, &mut parts);
         if let Some(rest) = rest {
-            parts.extend(
-                rest.parts
-                    .into_iter()
-                    .filter(|(name, _)| !fields.iter().any(|(written, _)| written == name)),
-            );
-            let rest = Value {
-                owner: rest.owner,
-                ..Value::of(rest.ty)
-            };
-            parts.extend(rest.owner.is_some().then(|| ("..".into(), rest)));
+            parts.extend(self.parts_from_base(&rest, shape, &ty, fields));
         }
+        self.in_declared_order(&ty, &mut parts);
 
         // If the struct's type cannot own guards, futures or handles, its fields count as consumed.
         // Only fields that run a `Drop` implementation stay tracked.
@@ -339,6 +331,43 @@ impl Builder<'_> {
             ..Value::of(ty)
         }
         .at(place)
+    }
+
+    /// Returns the owning fields that a struct literal takes from `..rest`.
+    fn parts_from_base(
+        &mut self,
+        rest: &Value,
+        shape: Option<(TypeId, Option<u32>)>,
+        ty: &Ty,
+        fields: &[(Name, &Expr)],
+    ) -> Vec<(Name, Value)> {
+        let is_taken = |name: &Name| fields.iter().all(|(written, _)| written != name);
+        let declared = shape
+            .map(|(id, variant)| self.fields_of(id, variant, ty))
+            .unwrap_or_default();
+        let owning = declared
+            .iter()
+            .find(|(name, ty)| is_taken(name) && self.owns(ty))
+            .cloned();
+        let (base, rest) = (rest.owner, self.split_into_parts(rest, declared));
+        // A field that the literal names stays in the base.
+        for (_, part) in rest.parts.iter().filter(|(name, _)| !is_taken(name)) {
+            if let (Some(base), None) = (base, rest.owner) {
+                self.move_to(part, base);
+            }
+        }
+        let mut parts = Vec::from_iter(rest.parts.into_iter().filter(|(name, _)| is_taken(name)));
+        let (name, ty) = owning.unwrap_or(("..".into(), rest.ty));
+        parts.extend(rest.owner.map(|slot| {
+            (
+                name,
+                Value {
+                    owner: Some(slot),
+                    ..Value::of(ty)
+                },
+            )
+        }));
+        parts
     }
 
     /// Sorts fields into declaration order, which is also their drop order.
