@@ -519,7 +519,7 @@ mod tests {
     fn items_of_a_block_stand_in_a_scope_beside_the_function() {
         let (block, names) =
             body("fn f() { struct A; use b::c; lazy_static! { static ref D: u8 = 1; } d() }");
-        assert_eq!(names, ["A", "", "D"]);
+        assert_eq!(names, ["A", "", "D", "D::{initialiser}"]);
         assert_eq!((block.scope, block.stmts.len()), (Some(0), 0));
     }
 

@@ -364,7 +364,7 @@ mod tests {
     fn statics_of_macros_have_their_wrapper_as_type() {
         check(
             "lazy_static! { pub static ref A: Map<u8, Box<dyn Fn() -> u8>> = f(); #[cfg(loom)] static ref B: u8 = 1; }",
-            &["A"],
+            &["A", "A::{initialiser}"],
         );
         let ir = parse_file("thread_local! { static A: RefCell<u8> = const { RefCell::new(1) } }");
         let ItemKind::Static(def) = &ir.items[0].kind else {
