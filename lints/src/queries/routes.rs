@@ -165,7 +165,10 @@ pub(crate) fn under_guards<'w>(
 pub(crate) fn guarded_points<'w>(
     context: &'w LintContext<'_>,
 ) -> impl Iterator<Item = (&'w Body, &'w Point, &'w Held)> {
-    context.production_points().flat_map(|(body, point)| {
+    let guarded = context.points().filter(|(body, point)| {
+        !point.held.is_empty() && !context.workspace.is_non_production(body)
+    });
+    guarded.flat_map(|(body, point)| {
         point
             .held
             .iter()

@@ -136,11 +136,15 @@ impl Lexer<'_> {
     }
 
     fn next_token(&mut self) -> Option<Token> {
-        self.at += self.rest().len()
-            - self
+        while self.byte(0).is_ascii_whitespace() {
+            self.at += 1;
+        }
+        if !self.byte(0).is_ascii_graphic() {
+            let code = self
                 .rest()
-                .trim_start_matches(|c: char| c.is_whitespace() || c == '\u{feff}')
-                .len();
+                .trim_start_matches(|c: char| c.is_whitespace() || c == '\u{feff}');
+            self.at = self.text.len() - code.len();
+        }
         let start = self.at;
         let first = self.rest().chars().next()?;
 
@@ -174,7 +178,11 @@ pub(crate) fn is_word(c: char) -> bool {
 }
 
 fn word_length(text: &str) -> usize {
-    text.find(|c| !is_word(c)).unwrap_or(text.len())
+    let is_plain = |byte: u8| byte == b'_' || byte.is_ascii_alphanumeric();
+    match text.bytes().position(|byte| !is_plain(byte)) {
+        Some(end) if text.as_bytes()[end].is_ascii() => end,
+        _ => text.find(|c| !is_word(c)).unwrap_or(text.len()),
+    }
 }
 
 /// Returns the length of an identifier, or of a literal whose prefix looks like one: `r"`, `br#"`,

@@ -304,7 +304,7 @@ impl Code<Block> {
 
     /// Returns `false` if no `cfg` predicate in the body names a feature. It decodes nothing.
     pub(crate) fn may_mention_feature(&self) -> bool {
-        self.bytes().windows(7).any(|bytes| bytes == b"feature")
+        memchr::memmem::find(self.bytes(), b"feature").is_some()
     }
 
     pub(crate) fn is_shown(&self) -> bool {

@@ -334,11 +334,19 @@ impl Index {
     pub(crate) fn deref_step(&self, ty: &Ty) -> Option<Ty> {
         match ty {
             Ty::Ref(inner) => Some((**inner).clone()),
-            Ty::Adt(id, _) => {
+            Ty::Adt(id, args) => {
                 let found = self
                     .impls_of_type(*id)
                     .find(|data| data.of_trait == Some(self.well_known.deref))?;
                 let target = found.assoc.get(&self.well_known.names.target)?;
+                // Most pointers lead to their only argument, which needs no unification.
+                if let ([param], [arg @ Ty::Adt(..)]) = (found.def.self_ty.args(), &args[..])
+                    && let Some(name) = target.path().and_then(PathRef::ident)
+                    && param.path().and_then(PathRef::ident) == Some(name)
+                    && self.is_model_type(*id)
+                {
+                    return Some(arg.clone());
+                }
                 Some(self.lower(target, &self.impl_scope(found, ty)))
             }
             Ty::Param(_, bounds) | Ty::Dyn(bounds) => bounds

@@ -24,43 +24,41 @@ const N_SHARDS: usize = 64;
 /// Memoized name lookups. With glob imports, repeating a lookup is expensive.
 #[derive(Debug)]
 pub(crate) struct ResolveMemo {
-    shards: [Mutex<Answers>; N_SHARDS],
+    names: [Mutex<Answers<(Namespace, Name)>>; N_SHARDS],
+    /// The source of each glob import, by its module, its position and the depth of the lookup.
+    globs: [Mutex<Answers<(usize, u32)>>; N_SHARDS],
 }
 
 impl Default for ResolveMemo {
     fn default() -> ResolveMemo {
         ResolveMemo {
-            shards: std::array::from_fn(|_| Mutex::default()),
+            names: std::array::from_fn(|_| Mutex::default()),
+            globs: std::array::from_fn(|_| Mutex::default()),
         }
     }
 }
 
-type Answers = HashMap<(ModuleId, Namespace, Name), Option<Def>>;
+type Answers<Q> = HashMap<(ModuleId, Q), Option<Def>>;
 
-impl ResolveMemo {
-    fn answer(
-        &self,
-        module: ModuleId,
-        namespace: Namespace,
-        name: &Name,
-        ask: impl FnOnce() -> Option<Def>,
-    ) -> Option<Def> {
-        let shard = &self.shards[module.0 as usize % N_SHARDS];
-        let key = (module, namespace, name.clone());
-        let known = shard
+fn memoized<Q: Eq + std::hash::Hash>(
+    shards: &[Mutex<Answers<Q>>; N_SHARDS],
+    key: (ModuleId, Q),
+    ask: impl FnOnce() -> Option<Def>,
+) -> Option<Def> {
+    let shard = &shards[key.0.0 as usize % N_SHARDS];
+    let known = shard
+        .lock()
+        .unwrap_or_else(PoisonError::into_inner)
+        .get(&key)
+        .cloned();
+    known.unwrap_or_else(|| {
+        let answer = ask();
+        shard
             .lock()
             .unwrap_or_else(PoisonError::into_inner)
-            .get(&key)
-            .cloned();
-        known.unwrap_or_else(|| {
-            let answer = ask();
-            shard
-                .lock()
-                .unwrap_or_else(PoisonError::into_inner)
-                .insert(key, answer.clone());
-            answer
-        })
-    }
+            .insert(key, answer.clone());
+        answer
+    })
 }
 
 /// The namespace in which a name is looked up.
@@ -152,7 +150,9 @@ impl Index {
                 // Only top-level lookups are memoized, because the result of a nested lookup also
                 // depends on the depth.
                 let def = match &self.memo {
-                    Some(memo) if depth == 0 => memo.answer(module, here, first, ask),
+                    Some(memo) if depth == 0 => {
+                        memoized(&memo.names, (module, (here, *first)), ask)
+                    }
                     _ => ask(),
                 };
                 if let Some(def) = def {
@@ -371,9 +371,8 @@ impl Index {
                 return Some(def);
             }
         }
-        data.globs
-            .iter()
-            .find_map(|leaf| self.through_glob(module, leaf, name, namespace, depth + 1))
+        (0..data.globs.len())
+            .find_map(|glob_idx| self.through_glob(module, glob_idx, name, namespace, depth + 1))
     }
 
     fn import(
@@ -433,20 +432,22 @@ impl Index {
     fn through_glob(
         &self,
         module: ModuleId,
-        leaf: &UseLeaf,
+        glob_idx: usize,
         name: &Name,
         namespace: Namespace,
         depth: u32,
     ) -> Option<Def> {
-        if leaf.path.is_empty() {
-            return None;
-        }
-        // Modules that glob-import each other would recurse forever. The depth limit stops that.
-        let resolved = self.resolve_use(module, leaf, Namespace::Types, depth + 3)?;
-        if resolved.n_used != leaf.path.len() {
-            return None;
-        }
-        match resolved.def {
+        let leaf = &self.module(module).globs[glob_idx];
+        let ask = || {
+            // Modules that glob-import each other recurse up to the depth limit.
+            let resolved = self.resolve_use(module, leaf, Namespace::Types, depth + 3)?;
+            (resolved.n_used == leaf.path.len()).then_some(resolved.def)
+        };
+        let source = match &self.memo {
+            Some(memo) => memoized(&memo.globs, (module, (glob_idx, depth)), ask),
+            None => ask(),
+        };
+        match source? {
             Def::Module(target) if target != module => {
                 self.lookup_in(target, name, namespace, depth + 3)
             }

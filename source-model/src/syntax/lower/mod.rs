@@ -1,6 +1,7 @@
 //! Lowers Rust source to the IR. Each file is parsed and lowered at once, and no syntax tree is
 //! kept. This is the only module that uses `syn`.
 
+mod abridge;
 pub(crate) mod attrs;
 pub(crate) mod blocks;
 mod cfg_if;
@@ -105,7 +106,7 @@ pub(crate) fn syntax_tree(text: &str) -> Result<syn::File, (usize, String)> {
 fn lower_text(text: &str, macros: FileMacros) -> FileIr {
     let mut text = without_preamble(text);
     if !macros.may_match_docs() {
-        text = with_short_docs(&text).into();
+        text = abridge::abridged(&text).into();
     }
     let text = &*text;
     let (shallow, removed) = nesting::without_deep_code(text).unzip();
@@ -175,26 +176,6 @@ pub(crate) fn without_preamble(text: &str) -> Cow<'_, str> {
     }
     let (first, rest) = text.split_at(text.find('\n').unwrap_or(text.len()));
     Cow::Owned(" ".repeat(first.chars().count()) + rest)
-}
-
-/// Turns each line of a doc comment after the first into a plain comment, which costs no tokens.
-/// The first line keeps the start of its item where it is.
-fn with_short_docs(text: &str) -> String {
-    let (mut short, mut previous) = (String::with_capacity(text.len()), None);
-    for line in text.split_inclusive('\n') {
-        let code = line.trim_ascii_start();
-        let marker = match code.as_bytes() {
-            [b'/', b'/', marker @ (b'/' | b'!'), b' ' | b'\r' | b'\n', ..] => Some(*marker),
-            _ => None,
-        };
-        if marker.is_some() && marker == previous {
-            short.extend([&line[..line.len() - code.len()], "// ", &code[3..]]);
-        } else {
-            short.push_str(line);
-        }
-        previous = marker;
-    }
-    short
 }
 
 fn n_lines(text: &str) -> u32 {

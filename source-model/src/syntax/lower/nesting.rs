@@ -117,13 +117,15 @@ fn excesses(text: &str) -> Vec<Excess> {
     let mut closed_brace = false;
 
     for token in code_tokens(text) {
-        let written = &text[token.bytes()];
+        let written = &text.as_bytes()[token.bytes()];
         // `}` ends an item or statement unless the expression continues.
-        if matches!(written, "," | ";") || closed_brace && !matches!(written, "else" | "." | "?") {
+        if matches!(written, b"," | b";")
+            || closed_brace && !matches!(written, b"else" | b"." | b"?")
+        {
             level.run.end(&mut found);
         }
 
-        level.n_commas += usize::from(written == "," && !outer.is_empty());
+        level.n_commas += usize::from(written == b"," && !outer.is_empty());
         if token.kind != TokenKind::Close {
             level.run.add(text, token, closed_brace);
         } else if let Some(parent) = outer.pop() {
@@ -136,7 +138,7 @@ fn excesses(text: &str) -> Vec<Excess> {
                 outer[N_KEPT].is_too_deep = true;
             }
         }
-        closed_brace = written == "}";
+        closed_brace = written == b"}";
     }
 
     for level in std::iter::once(level).chain(outer.into_iter().rev()) {
@@ -173,8 +175,8 @@ impl Run {
         }
         self.last = token.start;
         self.n_operators += usize::from(can_nest(text, token));
-        self.n_prefixes = match &text[token.bytes()] {
-            "&" | "*" | "!" | "-" => self.n_prefixes + 1,
+        self.n_prefixes = match text.as_bytes()[token.start] {
+            b'&' | b'*' | b'!' | b'-' => self.n_prefixes + 1,
             _ => 0,
         };
 
@@ -199,12 +201,14 @@ impl Run {
 
 /// Returns `true` if the token can add a level to the syntax tree. `==`, `..` and `..=` count once.
 fn can_nest(text: &str, token: Token) -> bool {
-    let before = &text[..token.start];
-    match &text[token.bytes()] {
-        word if token.kind == TokenKind::Word => NESTING_WORDS.contains(&word),
-        ":" => false,
-        "." => !before.ends_with('.') || before.ends_with(".."),
-        "=" => !before.ends_with(['.', '=']),
+    let before = &text.as_bytes()[..token.start];
+    match &text.as_bytes()[token.bytes()] {
+        word if token.kind == TokenKind::Word => {
+            NESTING_WORDS.iter().any(|known| known.as_bytes() == word)
+        }
+        b":" => false,
+        b"." => !before.ends_with(b".") || before.ends_with(b".."),
+        b"=" => !matches!(before, [.., b'.' | b'=']),
         _ => true,
     }
 }
