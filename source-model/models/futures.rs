@@ -46,7 +46,8 @@ pub mod channel {
     pub mod oneshot {
         pub fn channel<T>() -> (Sender<T>, Receiver<T>) {}
         #[hollow] pub struct Sender<T>; pub struct Receiver<T>; pub struct Canceled;
-        impl<T> Sender<T> { #[passive] pub fn send(self, value: T) -> Result<(), T> {} }
+        // If the receiver goes away during the call, the sender drops the value.
+        impl<T> Sender<T> { #[passive] #[optional] pub fn send(self, value: T) -> Result<(), T> {} }
         impl<T> Receiver<T> { pub fn try_recv(&mut self) -> Result<Option<T>, Canceled> {} }
         impl<T> Future for Receiver<T> { type Output = Result<T, Canceled>; }
     }

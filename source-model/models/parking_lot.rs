@@ -4,7 +4,7 @@
 use std::time::{Duration, Instant};
 pub use lock_api;
 pub use lock_api::{ArcMutexGuard, ArcReentrantMutexGuard, ArcRwLockReadGuard, ArcRwLockUpgradableReadGuard, ArcRwLockWriteGuard};
-pub struct RawMutex; pub struct RawFairMutex; pub struct RawRwLock; pub struct RawRwLockRecursive; pub struct RawThreadId;
+#[lock(mutex)] pub struct RawMutex; pub struct RawFairMutex; pub struct RawRwLock; pub struct RawRwLockRecursive; pub struct RawThreadId;
 #[same] pub fn const_mutex<T>(value: T) -> Mutex<T> {}
 #[same] pub fn const_fair_mutex<T>(value: T) -> FairMutex<T> {}
 #[same] pub fn const_reentrant_mutex<T>(value: T) -> ReentrantMutex<T> {}
@@ -243,3 +243,4 @@ impl Once {
 pub enum OnceState { New, Poisoned, InProgress, Done }
 impl<T> Mutex<T> { #[unlocks] pub fn force_unlock(&self) {} #[unlocks] pub fn force_unlock_fair(&self) {} }
 impl<T> RwLock<T> { #[unlocks] pub fn force_unlock_read(&self) {} #[unlocks] pub fn force_unlock_write(&self) {} }
+impl RawMutex { #[acquire(exclusive)] #[forget] pub fn lock(&self) {} #[unlocks] pub fn unlock(&self) {} #[unlocks] pub fn unlock_fair(&self) {} }

@@ -28,7 +28,7 @@ pub mod option {
         #[same] #[passive] pub fn expect(self, message: &str) -> T {}
         #[same] #[passive] pub fn unwrap_or(self, default: T) -> T {}
         #[same] #[passive] pub fn unwrap_or_else<F: FnOnce() -> T>(self, f: F) -> T {}
-        #[same] pub fn unwrap_or_default(self) -> T {}
+        #[same] #[calls(Default)] pub fn unwrap_or_default(self) -> T {}
         #[same] #[yields] #[passive] pub fn map<U, F: FnOnce(T) -> U>(self, f: F) -> Option<U> {}
         pub fn map_or<U, F: FnOnce(T) -> U>(self, default: U, f: F) -> U {}
         pub fn map_or_else<U, D: FnOnce() -> U, F: FnOnce(T) -> U>(self, default: D, f: F) -> U {}
@@ -53,15 +53,15 @@ pub mod option {
         #[same] #[put] #[replaces] pub fn insert(&mut self, value: T) -> &mut T {}
         #[same] #[put] pub fn get_or_insert(&mut self, value: T) -> &mut T {}
         #[same] pub fn get_or_insert_with<F: FnOnce() -> T>(&mut self, f: F) -> &mut T {}
-        #[same] pub fn get_or_insert_default(&mut self) -> &mut T {}
+        #[same] #[calls(Default)] pub fn get_or_insert_default(&mut self) -> &mut T {}
         #[same] #[take] #[replaces] pub fn take_if<P: FnOnce(&mut T) -> bool>(&mut self, predicate: P) -> Option<T> {}
         #[same] #[passive] pub fn iter(&self) -> impl Iterator<Item = &T> {}
         #[same] #[passive] pub fn iter_mut(&mut self) -> impl Iterator<Item = &mut T> {}
         #[same] pub fn into_iter(self) -> impl Iterator<Item = T> {}
-        #[same] pub fn cloned(self) -> Option<<T as Deref>::Target> {}
+        #[same] #[calls(Clone)] pub fn cloned(self) -> Option<<T as Deref>::Target> {}
         #[same] pub fn copied(self) -> Option<<T as Deref>::Target> {}
         #[same] pub fn flatten(self) -> T {}
-        #[same] pub fn clone(&self) -> Option<T> {}
+        #[same] #[calls(Clone)] pub fn clone(&self) -> Option<T> {}
         pub fn zip<U>(self, other: Option<U>) -> Option<(T, U)> {}
         #[same] #[optional] pub fn xor(self, other: Option<T>) -> Option<T> {}
         #[same] #[passive] pub fn unwrap_unchecked(self) -> T {}
@@ -80,7 +80,7 @@ pub mod result {
         pub fn expect_err(self, message: &str) -> E {}
         #[same] #[passive] pub fn unwrap_or(self, default: T) -> T {}
         #[same] #[passive] pub fn unwrap_or_else<F: FnOnce(E) -> T>(self, f: F) -> T {}
-        #[same] pub fn unwrap_or_default(self) -> T {}
+        #[same] #[calls(Default)] pub fn unwrap_or_default(self) -> T {}
         #[same] #[yields] #[passive] pub fn map<U, F: FnOnce(T) -> U>(self, f: F) -> Result<U, E> {}
         #[same] #[passive] pub fn map_err<O, F: FnOnce(E) -> O>(self, f: F) -> Result<T, O> {}
         pub fn map_or<U, F: FnOnce(T) -> U>(self, default: U, f: F) -> U {}
@@ -159,7 +159,7 @@ pub mod borrow {
 
 pub mod mem {
     #[drops] #[passive] pub fn drop<T>(value: T) {}
-    #[same] #[take] #[replaces] #[passive] pub fn take<T>(place: &mut T) -> T {}
+    #[same] #[take] #[replaces] #[passive] #[calls(Default)] pub fn take<T>(place: &mut T) -> T {}
     #[same] #[take] #[put] #[replaces] #[passive] pub fn replace<T>(place: &mut T, value: T) -> T {}
     #[replaces] pub fn swap<T>(a: &mut T, b: &mut T) {}
     #[forget] pub fn forget<T>(value: T) {}
@@ -678,11 +678,11 @@ pub mod slice {
         pub fn split_last(&self) -> Option<(&T, &[T])> {}
         #[passive] pub fn len(&self) -> usize {}
         #[passive] pub fn is_empty(&self) -> bool {}
-        pub fn contains(&self, value: &T) -> bool {}
-        pub fn to_vec(&self) -> Vec<T> {}
+        #[calls(PartialEq)] pub fn contains(&self, value: &T) -> bool {}
+        #[calls(Clone)] pub fn to_vec(&self) -> Vec<T> {}
         pub fn into_vec(self) -> Vec<T> {}
-        pub fn sort(&mut self) {}
-        pub fn sort_unstable(&mut self) {}
+        #[calls(PartialOrd)] pub fn sort(&mut self) {}
+        #[calls(PartialOrd)] pub fn sort_unstable(&mut self) {}
         pub fn reverse(&mut self) {}
         pub fn swap(&mut self, a: usize, b: usize) {}
         pub fn sort_by<F: FnMut(&T, &T) -> std::cmp::Ordering>(&mut self, f: F) {}
@@ -738,7 +738,7 @@ pub mod vec {
         #[clear] #[passive] pub fn clear(&mut self) {}
         pub fn reserve(&mut self, n: usize) {}
         pub fn capacity(&self) -> usize {}
-        pub fn dedup(&mut self) {}
+        #[calls(PartialEq)] pub fn dedup(&mut self) {}
         #[element] pub fn dedup_by<F: FnMut(&mut T, &mut T) -> bool>(&mut self, f: F) {}
         #[element] pub fn dedup_by_key<K, F: FnMut(&mut T) -> K>(&mut self, f: F) {}
         #[element] #[take] pub fn pop_if<F: FnOnce(&mut T) -> bool>(&mut self, f: F) -> Option<T> {}
@@ -746,7 +746,7 @@ pub mod vec {
         #[same] pub fn into_boxed_slice(self) -> Box<[T]> {}
         #[same] #[passive] pub fn as_slice(&self) -> &[T] {}
         #[same] pub fn as_mut_slice(&mut self) -> &mut [T] {}
-        #[same] pub fn clone(&self) -> Vec<T> {}
+        #[same] #[calls(Clone)] pub fn clone(&self) -> Vec<T> {}
     }
     impl<T> Deref for Vec<T> { type Target = [T]; }
     impl<T> IntoIterator for Vec<T> { type Item = T; }
@@ -763,10 +763,10 @@ pub mod collections {
             #[element] #[by_key] pub fn get<Q>(&self, key: &Q) -> Option<&V> {}
             #[element] #[by_key] pub fn get_mut<Q>(&mut self, key: &Q) -> Option<&mut V> {}
             #[element] pub fn get_key_value<Q>(&self, key: &Q) -> Option<(&K, &V)> {}
-            #[put] #[element] #[by_key] pub fn insert(&mut self, key: K, value: V) -> Option<V> {}
+            #[put] #[element] #[by_key] #[calls(Hash)] pub fn insert(&mut self, key: K, value: V) -> Option<V> {}
             #[take] #[element] #[by_key] pub fn remove<Q>(&mut self, key: &Q) -> Option<V> {}
             #[take] #[element] pub fn remove_entry<Q>(&mut self, key: &Q) -> Option<(K, V)> {}
-            #[element] #[by_key] pub fn entry(&mut self, key: K) -> Entry<K, V> {}
+            #[element] #[by_key] #[calls(Hash)] pub fn entry(&mut self, key: K) -> Entry<K, V> {}
             #[by_key] pub fn contains_key<Q>(&self, key: &Q) -> bool {}
             #[element] #[passive] pub fn iter(&self) -> impl Iterator<Item = (&K, &V)> {}
             #[element] #[passive] pub fn iter_mut(&mut self) -> impl Iterator<Item = (&K, &mut V)> {}
@@ -784,7 +784,7 @@ pub mod collections {
             #[passive] pub fn is_empty(&self) -> bool {}
             #[clear] #[passive] pub fn clear(&mut self) {}
             pub fn reserve(&mut self, n: usize) {}
-            #[same] pub fn clone(&self) -> HashMap<K, V, S> {}
+            #[same] #[calls(Clone)] pub fn clone(&self) -> HashMap<K, V, S> {}
         }
         impl<K, V, S> IntoIterator for HashMap<K, V, S> { type Item = (K, V); }
         impl<K, V, S> FromIterator<(K, V)> for HashMap<K, V, S> {}
@@ -793,7 +793,7 @@ pub mod collections {
             #[same] pub fn or_insert(self, value: V) -> &mut V {}
             #[same] pub fn or_insert_with<F: FnOnce() -> V>(self, f: F) -> &mut V {}
             #[same] pub fn or_insert_with_key<F: FnOnce(&K) -> V>(self, f: F) -> &mut V {}
-            #[same] pub fn or_default(self) -> &mut V {}
+            #[same] #[calls(Default)] pub fn or_default(self) -> &mut V {}
             #[same] pub fn and_modify<F: FnOnce(&mut V)>(self, f: F) -> Entry<K, V> {}
             pub fn key(&self) -> &K {}
         }
@@ -809,9 +809,9 @@ pub mod collections {
             #[passive] pub fn new() -> BTreeMap<K, V> {}
             #[element] #[by_key] pub fn get<Q>(&self, key: &Q) -> Option<&V> {}
             #[element] #[by_key] pub fn get_mut<Q>(&mut self, key: &Q) -> Option<&mut V> {}
-            #[put] #[element] #[by_key] pub fn insert(&mut self, key: K, value: V) -> Option<V> {}
+            #[put] #[element] #[by_key] #[calls(Ord)] pub fn insert(&mut self, key: K, value: V) -> Option<V> {}
             #[take] #[element] #[by_key] pub fn remove<Q>(&mut self, key: &Q) -> Option<V> {}
-            #[element] #[by_key] pub fn entry(&mut self, key: K) -> std::collections::hash_map::Entry<K, V> {}
+            #[element] #[by_key] #[calls(Ord)] pub fn entry(&mut self, key: K) -> std::collections::hash_map::Entry<K, V> {}
             #[by_key] pub fn contains_key<Q>(&self, key: &Q) -> bool {}
             #[element] pub fn first_key_value(&self) -> Option<(&K, &V)> {}
             #[element] pub fn last_key_value(&self) -> Option<(&K, &V)> {}
@@ -833,7 +833,7 @@ pub mod collections {
             #[passive] pub fn len(&self) -> usize {}
             #[passive] pub fn is_empty(&self) -> bool {}
             #[clear] #[passive] pub fn clear(&mut self) {}
-            #[same] pub fn clone(&self) -> BTreeMap<K, V> {}
+            #[same] #[calls(Clone)] pub fn clone(&self) -> BTreeMap<K, V> {}
         }
         impl<K, V> IntoIterator for BTreeMap<K, V> { type Item = (K, V); }
         impl<K, V> FromIterator<(K, V)> for BTreeMap<K, V> {}
@@ -842,7 +842,7 @@ pub mod collections {
     impl<T, S> HashSet<T, S> {
         #[passive] pub fn new() -> HashSet<T, S> {}
         pub fn with_capacity(n: usize) -> HashSet<T, S> {}
-        pub fn insert(&mut self, value: T) -> bool {}
+        #[calls(Hash)] pub fn insert(&mut self, value: T) -> bool {}
         pub fn remove<Q>(&mut self, value: &Q) -> bool {}
         pub fn contains<Q>(&self, value: &Q) -> bool {}
         #[element] pub fn get<Q>(&self, value: &Q) -> Option<&T> {}
@@ -858,12 +858,12 @@ pub mod collections {
         #[passive] pub fn is_empty(&self) -> bool {}
         #[clear] #[passive] pub fn clear(&mut self) {}
         pub fn extend<I: IntoIterator>(&mut self, items: I) {}
-        #[same] pub fn clone(&self) -> HashSet<T, S> {}
+        #[same] #[calls(Clone)] pub fn clone(&self) -> HashSet<T, S> {}
     }
     impl<T, S> IntoIterator for HashSet<T, S> { type Item = T; }
     impl<T, S> FromIterator<T> for HashSet<T, S> {}
     pub struct BTreeSet<T>;
-    impl<T> BTreeSet<T> { #[passive] pub fn new() -> BTreeSet<T> {} pub fn insert(&mut self, value: T) -> bool {} pub fn remove<Q>(&mut self, value: &Q) -> bool {} pub fn contains<Q>(&self, value: &Q) -> bool {} #[element] #[passive] pub fn iter(&self) -> impl Iterator<Item = &T> {} #[element] pub fn into_iter(self) -> impl Iterator<Item = T> {} #[passive] pub fn len(&self) -> usize {} #[passive] pub fn is_empty(&self) -> bool {} #[element] #[passive] pub fn first(&self) -> Option<&T> {} #[element] #[passive] pub fn last(&self) -> Option<&T> {} #[element] pub fn pop_first(&mut self) -> Option<T> {} pub fn extend<I: IntoIterator>(&mut self, items: I) {} #[clear] #[passive] pub fn clear(&mut self) {} #[element] pub fn range<R>(&self, range: R) -> impl Iterator<Item = &T> {} #[same] pub fn clone(&self) -> BTreeSet<T> {} }
+    impl<T> BTreeSet<T> { #[passive] pub fn new() -> BTreeSet<T> {} #[calls(Ord)] pub fn insert(&mut self, value: T) -> bool {} pub fn remove<Q>(&mut self, value: &Q) -> bool {} pub fn contains<Q>(&self, value: &Q) -> bool {} #[element] #[passive] pub fn iter(&self) -> impl Iterator<Item = &T> {} #[element] pub fn into_iter(self) -> impl Iterator<Item = T> {} #[passive] pub fn len(&self) -> usize {} #[passive] pub fn is_empty(&self) -> bool {} #[element] #[passive] pub fn first(&self) -> Option<&T> {} #[element] #[passive] pub fn last(&self) -> Option<&T> {} #[element] pub fn pop_first(&mut self) -> Option<T> {} pub fn extend<I: IntoIterator>(&mut self, items: I) {} #[clear] #[passive] pub fn clear(&mut self) {} #[element] pub fn range<R>(&self, range: R) -> impl Iterator<Item = &T> {} #[same] pub fn clone(&self) -> BTreeSet<T> {} }
     impl<T> BTreeSet<T> {
         #[element] #[drops] pub fn retain<F: FnMut(&T) -> bool>(&mut self, f: F) {}
         #[element] #[take] pub fn extract_if<R, F: FnMut(&T) -> bool>(&mut self, range: R, f: F) -> impl Iterator<Item = T> {}
@@ -904,12 +904,12 @@ pub mod collections {
         #[passive] pub fn len(&self) -> usize {}
         #[passive] pub fn is_empty(&self) -> bool {}
         #[clear] #[passive] pub fn clear(&mut self) {}
-        #[same] pub fn clone(&self) -> VecDeque<T> {}
+        #[same] #[calls(Clone)] pub fn clone(&self) -> VecDeque<T> {}
     }
     impl<T> IntoIterator for VecDeque<T> { type Item = T; }
     impl<T> FromIterator<T> for VecDeque<T> {}
     pub struct BinaryHeap<T>;
-    impl<T> BinaryHeap<T> { pub fn new() -> BinaryHeap<T> {} #[put] pub fn push(&mut self, value: T) {} #[element] #[take] pub fn pop(&mut self) -> Option<T> {} #[element] pub fn peek(&self) -> Option<&T> {} pub fn len(&self) -> usize {} pub fn is_empty(&self) -> bool {} #[clear] pub fn clear(&mut self) {} #[element] pub fn iter(&self) -> impl Iterator<Item = &T> {} #[element] pub fn into_iter(self) -> impl Iterator<Item = T> {} }
+    impl<T> BinaryHeap<T> { pub fn new() -> BinaryHeap<T> {} #[put] #[calls(PartialOrd)] pub fn push(&mut self, value: T) {} #[element] #[take] #[calls(PartialOrd)] pub fn pop(&mut self) -> Option<T> {} #[element] pub fn peek(&self) -> Option<&T> {} pub fn len(&self) -> usize {} pub fn is_empty(&self) -> bool {} #[clear] pub fn clear(&mut self) {} #[element] pub fn iter(&self) -> impl Iterator<Item = &T> {} #[element] pub fn into_iter(self) -> impl Iterator<Item = T> {} }
     impl<T> BinaryHeap<T> { #[element] #[drops] pub fn retain<F: FnMut(&T) -> bool>(&mut self, f: F) {} }
     impl<T> IntoIterator for BinaryHeap<T> { type Item = T; }
     impl<T> FromIterator<T> for BinaryHeap<T> {}

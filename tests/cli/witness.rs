@@ -45,13 +45,15 @@ fn witnesses_are_counted_and_follow_the_schema() {
 fn a_finding_that_cannot_get_stuck_no_longer_fails_the_run() {
     let scratch = Scratch::new("witness-lowers");
     scratch.package(TIMED);
-    let plain = scratch.run(&["check", "--message-format", "json"]);
+    let plain = scratch.run(&["check", "--fail-on=warn", "--message-format", "json"]);
     plain.assert_exit(1, "reentrant-lock");
 
-    scratch.run(&["check", "--witness"]).assert_exit(
-        0,
-        "witness: cannot get stuck: the wait of `run` has a time limit",
-    );
+    scratch
+        .run(&["check", "--fail-on=warn", "--witness"])
+        .assert_exit(
+            0,
+            "witness: cannot get stuck: the wait of `run` has a time limit",
+        );
     let lowered = findings(&scratch.run(&["check", "--witness", "--message-format", "json"]));
     assert_eq!(lowered[0]["level"], "note");
     assert_eq!(

@@ -9,7 +9,7 @@ use std::mem::{forget, swap};
 use std::pin::pin;
 use std::sync::{Mutex, MutexGuard};
 type Guard<'a> = MutexGuard<'a, Option<u32>>;
-pub struct State { mutex: Mutex<Option<u32>>, map: dashmap::DashMap<u32, other::Row>, cell: RefCell<u32> }
+pub struct State { mutex: Mutex<Option<u32>>, map: dashmap::DashMap<u32, other::Row>, cell: RefCell<u32>, raw: parking_lot::RawMutex }
 struct Wrapper<T>(T);
 struct Holder<'a> { guard: Guard<'a> }
 impl<T> Wrapper<T> { fn lose(self) { forget(self) } }
@@ -245,4 +245,19 @@ fn a_scope_guard_may_run_while_a_panic_unwinds() {
             "{ let x; let y = scopeguard::guard_on_unwind((), |_| drop(LOCK)); x = LOCK; assert!(flag); }",
         ],
     );
+}
+
+#[test]
+fn a_raw_lock_may_outlive_the_function_that_takes_it() {
+    let body = "fn take(state: &State) { state.raw.lock(); } take(state); take(state);";
+    let raw = ("raw", "state.raw.lock(); unsafe { state.raw.unlock() };");
+    check(raw, "unresolved", &[body]);
+}
+
+#[test]
+fn the_definition_of_a_macro_that_is_off_leaves_a_doubt() {
+    let body = "#[cfg(feature = \"off\")] macro_rules! again { () => { drop(LOCK) } }
+        #[cfg(not(feature = \"off\"))] macro_rules! again { () => { () } }
+        { let guard = LOCK; again!(); }";
+    check(MUTEX, "unresolved", &[body]);
 }

@@ -175,7 +175,6 @@ pub fn run_witnesses(workspace: &Workspace, report: &mut Report) -> FindingWitne
     let (facts, all_waits) = (Facts::of(&trees), OnceCell::new());
     let all_waits = || all_waits.get_or_init(|| Waits::of(&trees));
     let reentries = [
-        &reentrant_lock::LINT,
         &recursive_read::LINT,
         &dashmap_guard_reentry::LINT,
         &dashmap_mutation_in_iteration::LINT,
@@ -184,6 +183,9 @@ pub fn run_witnesses(workspace: &Workspace, report: &mut Report) -> FindingWitne
     let mut witnesses = FindingWitnesses::new();
     for finding in &mut report.findings {
         let mut staged = match finding.lint {
+            // A joined task has a third step: the join.
+            lint if *lint == reentrant_lock::LINT => locks::reentry(&facts, finding)
+                .or_else(|reason| waits::under_guard(&facts, all_waits(), finding).or(Err(reason))),
             lint if reentries.contains(&lint) => locks::reentry(&facts, finding),
             lint if *lint == lock_order_inversion::LINT => locks::cycle(&facts, finding),
             lint if *lint == guard_across_await::LINT => locks::across_await(&facts, finding),

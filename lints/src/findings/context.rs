@@ -8,8 +8,8 @@ use interlock_source::internal::{
 };
 use interlock_source::{
     Acquisition, Aliasing, Assumption, Body, BodyId, ChainStep, Effect, Held, KeyComparisons,
-    LockClass, LockFamily, Mode, Node, NodeKind, Point, Projection, Root, Span, TextRange, Trees,
-    Wait, Workspace,
+    LockClass, LockFamily, Mode, Node, NodeKind, Point, PointKind, Projection, Root, Span,
+    TextRange, Trees, Wait, Workspace,
 };
 
 use crate::{Certainty, Config, Finding, Level};
@@ -194,7 +194,7 @@ impl LintContext<'_> {
         // only a strong hint.
         if effect.assumed == Some(Assumption::Dropped)
             && matches!(first.class, LockClass::Field { .. })
-            && !self.workspace.is_wrapper(&first.class)
+            && (!self.workspace.is_wrapper(&first.class) || drops_guarded_data(held, effect))
         {
             return Some(vec![Assumption::Dropped.text().to_owned()]);
         }
@@ -237,6 +237,25 @@ impl LintContext<'_> {
         }
         Some(doubts)
     }
+}
+
+/// Returns `true` if the wait at a point is a branch of a `select!` that runs once, or is joined
+/// with a future that may own the guard.
+fn has_rival(trees: &Trees<'_>, (body, point): (&Body, &Point), held: &Held) -> bool {
+    let Some(node) = node_at(trees, &body.item, point.span) else {
+        return false;
+    };
+    let is_joined = matches!(&point.kind, PointKind::Call(call) if call.branch.is_some());
+    let is_raced = |arm: Node<'_>| {
+        arm.kind() == NodeKind::SelectArm
+            && arm
+                .child(1)
+                .and(arm.child(0))
+                .is_some_and(|future| future.contains(node))
+            && arm.parent().is_some_and(|select| select.child(1).is_some())
+    };
+    is_joined && held.variable.is_none() && held.chain.is_empty() && held.kept_by.is_none()
+        || !point.in_loop && node.ancestors().any(is_raced)
 }
 
 /// Returns `true` if `held` guards an element of a collection, and the body makes both acquisitions
@@ -345,6 +364,13 @@ impl<'a> Reentry<'a> {
                     .and_then(initialised_by)
                     .map(|cell| format!("`{}` has no value yet", cell.name())),
             ),
+        }
+
+        if doubts.is_empty()
+            && path.acquisition.wait == Wait::Task
+            && has_rival(trees, (body, point), held)
+        {
+            doubts.push("no other future of the task ends this wait".to_owned());
         }
 
         let last = path

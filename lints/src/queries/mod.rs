@@ -9,6 +9,7 @@ pub(crate) mod gates;
 pub(crate) mod handle_uses;
 pub(crate) mod holders;
 pub(crate) mod io_calls;
+pub(crate) mod joined_tasks;
 pub(crate) mod late_tasks;
 pub(crate) mod lock_order;
 pub(crate) mod looping_tasks;

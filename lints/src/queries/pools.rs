@@ -15,7 +15,9 @@ const PARALLEL: [&str; 6] = [
 ];
 
 /// The ends of the paths of functions that start a thread in a scope.
-const SCOPED_SPAWNS: [&str; 3] = [
+const SCOPED_SPAWNS: [&str; 5] = [
+    "rayon::<Scope>::spawn",
+    "rayon::<ScopeFifo>::spawn_fifo",
     "thread::<Builder>::spawn_scoped",
     "thread::<Scope>::spawn",
     "thread::<ScopedThreadBuilder>::spawn",
@@ -68,7 +70,11 @@ pub(crate) fn jobs<'t>(
 }
 
 /// Returns the threads that the closure of a `thread::scope` starts, if `point` runs one.
-pub(crate) fn scoped_threads<'w>(workspace: &'w Workspace, point: &Point) -> Vec<&'w Body> {
+pub(crate) fn scoped_threads<'w>(
+    workspace: &'w Workspace,
+    body: &Body,
+    point: &Point,
+) -> Vec<&'w Body> {
     let closure = point.certain_target().filter(|target| target.part > 0);
     let points = closure
         .into_iter()
@@ -83,7 +89,15 @@ pub(crate) fn scoped_threads<'w>(workspace: &'w Workspace, point: &Point) -> Vec
         }
         _ => None,
     });
-    threads.map(|thread| workspace.body(thread)).collect()
+    // The closure of a `for_each` inside a scope starts threads too, but nothing joins them there.
+    let opens_scope = |other: &Point| {
+        other.span == point.span
+            && matches!(&other.kind, PointKind::Call(call) if call.targets.is_empty() && call.name.contains("scope"))
+    };
+    threads
+        .filter(|_| body.points.iter().any(opens_scope))
+        .map(|thread| workspace.body(thread))
+        .collect()
 }
 
 /// Returns the pool that a spawning function uses.

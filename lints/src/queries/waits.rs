@@ -25,6 +25,9 @@ use crate::queries::holders::owner;
 use crate::queries::looping_tasks::exits;
 use crate::queries::routes::Routes;
 
+/// The most parties between a wait and the acquisition that holds it up.
+const MAX_RELAYS: u32 = 1;
+
 /// Methods that take a message out of a channel, and wait until there is one.
 const RECEIVES: [&str; 14] = [
     "await",
@@ -236,16 +239,40 @@ impl<'t> Waits<'t> {
         waiter: &Body,
         is_blocked: impl Fn(&Acquisition) -> bool,
     ) -> Option<Effect> {
+        self.blocked_within(wait, waiter, &is_blocked, MAX_RELAYS)
+    }
+
+    /// Like [`Self::blocked_by`]. Up to `n_relays` parties in between may wait in turn.
+    fn blocked_within(
+        &self,
+        wait: &Wait<'t>,
+        waiter: &Body,
+        is_blocked: &dyn Fn(&Acquisition) -> bool,
+        n_relays: u32,
+    ) -> Option<Effect> {
         let workspace = self.trees.workspace();
-        let in_body = |body: &Body| first_effect(workspace, body, &body.points, &is_blocked);
+        let in_body = |body: &Body| first_effect(workspace, body, &body.points, is_blocked);
         let before = |later: Node<'t>| {
-            let earlier = neighbours(later).filter(|node| node.precedes(later));
-            first_effect(
-                workspace,
-                later.body(),
-                earlier.filter_map(Node::point),
-                &is_blocked,
-            )
+            let earlier = Vec::from_iter(neighbours(later).filter(|node| node.precedes(later)));
+            // The run of a closure is a further point at the call that takes it.
+            let points = earlier
+                .iter()
+                .filter_map(|node| node.point())
+                .flat_map(|call| {
+                    later
+                        .body()
+                        .points
+                        .iter()
+                        .filter(|point| point.span == call.span)
+                });
+            first_effect(workspace, later.body(), points, is_blocked).or_else(|| {
+                let n_relays = n_relays.checked_sub(1)?;
+                let mut relays = self.all.iter().filter(|relay| {
+                    matches!(relay.awaited, Awaited::Message | Awaited::End)
+                        && earlier.contains(&relay.node)
+                });
+                relays.find_map(|relay| self.blocked_within(relay, waiter, is_blocked, n_relays))
+            })
         };
         if wait.awaited == Awaited::End {
             return self
@@ -264,7 +291,7 @@ impl<'t> Waits<'t> {
                     let points = provider.body().points.iter().filter(|point| {
                         turn.is_some_and(|turn| turn.extent().range.contains(point.span.range))
                     });
-                    first_effect(workspace, provider.body(), points, &is_blocked).or_else(|| {
+                    first_effect(workspace, provider.body(), points, is_blocked).or_else(|| {
                         // The channel only closes after the `Drop` of the receiver's owner has
                         // returned.
                         let field = provider.child(0)?.stored_in()?;

@@ -89,8 +89,8 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
 
     // These calls wait for jobs without a handle. A waiting worker of rayon runs any other job.
     let pooled = jobs(context, &trees, Pool::Rayon);
-    let forks = context.production_points().filter(|(_, point)| {
-        waits_for_rayon(point) || !scoped_threads(workspace, point).is_empty()
+    let forks = context.production_points().filter(|(body, point)| {
+        waits_for_rayon(point) || !scoped_threads(workspace, body, point).is_empty()
     });
     let forks = Vec::from_iter(forks.map(|(body, point)| (body, Some(point))));
     for site in under_guards(context, &forks, |_| true) {
@@ -114,7 +114,7 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
             (
                 "the threads of a scope",
                 "one of them",
-                scoped_threads(workspace, fork),
+                scoped_threads(workspace, body, fork),
             )
         };
         let need = others.into_iter().find_map(|job| {

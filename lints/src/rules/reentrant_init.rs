@@ -117,7 +117,15 @@ fn initialises(operation: &Operation) -> bool {
 
 fn of_cell<'t>(trees: &'t Trees<'t>, first: &Operation) -> Option<Finding> {
     let call = Some(trees.node(first.node)).filter(|call| !is_never_polled(*call))?;
-    let class = trees.node(first.subject).stored_in()?;
+    let subject = trees.node(first.subject);
+    let variable = subject.binding().filter(|_| subject.stored_in().is_none());
+    let class = match variable {
+        Some(variable) => LockClass::Local {
+            function: call.body().item,
+            name: variable.name().into(),
+        },
+        None => subject.stored_in()?,
+    };
     let is_static = matches!(class, LockClass::Static(_));
     let again = |body: BodyId| {
         let own = trees
@@ -127,7 +135,8 @@ fn of_cell<'t>(trees: &'t Trees<'t>, first: &Operation) -> Option<Finding> {
             .filter(|operation| !is_never_polled(trees.node(operation.node)));
         let mut cells = own.map(|operation| trees.node(operation.subject));
         let cell = cells.find(|cell| {
-            cell.stored_in().as_ref() == Some(&class) && (is_static || is_on_self(*cell))
+            variable.is_some() && cell.binding() == variable
+                || cell.stored_in().as_ref() == Some(&class) && (is_static || is_on_self(*cell))
         });
         cell?.parent()
     };

@@ -4,14 +4,17 @@ use interlock_source::{Acquisition, LockFamily, Mode, Wait};
 
 use crate::findings::context::{Reentry, exclusive_on_either_side};
 use crate::findings::finding::{from_guard, place};
-use crate::{Finding, Level, LintContext, Subject, declare_lint};
+use crate::queries::joined_tasks::{JoinedTask, joined_tasks};
+use crate::{Certainty, Finding, Level, LintContext, Subject, declare_lint};
 
 declare_lint! {
     /// ## What it finds
     /// A thread or task acquires a mutex or reader-writer lock that it already holds, directly or
     /// through calls, and either access is exclusive or both are upgradable reads. The holder may
     /// also be a future that `select!` or `timeout` borrows and has stopped polling. A second,
-    /// conflicting `RefCell` borrow panics, and is reported if it needs no assumption.
+    /// conflicting `RefCell` borrow panics, and is reported if it needs no assumption. A task that
+    /// is started and joined under one guard counts as a call, unless
+    /// `guard-held-over-blocking-wait` is on and reports it.
     ///
     /// ## Why it matters
     /// The thread waits forever for its own guard, blocking everyone who needs the lock.
@@ -94,6 +97,13 @@ declare_lint! {
 
 pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
     findings.extend(context.reentries(deadlocks).iter().map(finding));
+    if context
+        .config
+        .level(&super::guard_held_over_blocking_wait::LINT)
+        < Level::Warn
+    {
+        findings.extend(joined_tasks(context, deadlocks).iter().map(of_joined_task));
+    }
 
     // Programs usually have many small `RefCell`s, so an assumption that two borrows use the same
     // cell is usually wrong.
@@ -157,6 +167,30 @@ pub(crate) fn finding(reentry: &Reentry<'_>) -> Finding {
             },
             "the first call has made the value that the second would write",
         )
+}
+
+fn of_joined_task(task: &JoinedTask<'_>) -> Finding {
+    let JoinedTask {
+        holder,
+        held,
+        join,
+        effect,
+    } = task;
+    let class = &held.acquisition.lock.class;
+    let primary = place(effect.acquisition.span, &effect.item);
+    let message = format!("`{class}` is locked by a task that its holder waits for");
+    let certainty = Certainty::Assumed("the task reaches this lock before it ends".to_owned());
+    Finding::new(&LINT, certainty, primary.clone(), message)
+        .because(
+            place(held.acquisition.span, &holder.item),
+            format!("`{class}` is locked here"),
+        )
+        .through_held(held)
+        .because(place(*join, &holder.item), "waits for the end of the task")
+        .through(&effect.chain)
+        .because(primary, "the task waits for the lock here")
+        .about([class])
+        .with_help("release the guard before waiting for the task")
 }
 
 /// Returns `true` if a function like `get_or_init` is called again while its returned read guard is

@@ -289,3 +289,22 @@ fn an_earlier_phase_is_done_with_a_local_lock() {
         }",
     );
 }
+
+#[test]
+fn the_sender_may_itself_wait_for_the_party_that_needs_the_lock() {
+    let program = |lock: &str, mark: &str| {
+        format!(
+            "static HELD: Mutex<u8> = Mutex::new(0); static FREE: Mutex<u8> = Mutex::new(0);
+            pub fn run() {{
+                let (sum_tx, sum_rx) = mpsc::channel::<u8>();
+                let (done_tx, done_rx) = mpsc::channel::<u8>();
+                thread::spawn(move || {{ drop({lock}.lock()); sum_tx.send(1); }});
+                thread::spawn(move || {{ sum_rx.recv(); done_tx.send(1); }});
+                let _held = HELD.lock();
+                done_rx.recv(); {mark}
+            }}"
+        )
+    };
+    check(&program("HELD", "//~ warn a message from `done_rx`"));
+    check(&program("FREE", ""));
+}

@@ -275,3 +275,181 @@ fn a_finished_loop_has_taken_every_element() {
         "for g in vec![ManuallyDrop::new(M.lock())] { «drop|ManuallyDrop::into_inner»(g); } M.lock();",
     );
 }
+
+#[test]
+fn a_cfg_chooses_among_the_definitions_of_a_macro() {
+    check(
+        "#[cfg(true)] macro_rules! note { ($value:expr) => { «drop($value)|» } }
+         #[cfg(not(true))] macro_rules! note { ($value:expr) => { $value } }
+         let g = M.lock(); note!(*M.lock());",
+    );
+}
+
+#[test]
+fn a_callee_stores_a_guard_through_a_reference() {
+    check(
+        "fn add(all: &mut Vec<MutexGuard<'static, u8>>) { all.push(M.lock()); }
+         let mut all = Vec::new(); add(&mut all); «|all.clear();» M.lock();",
+    );
+    check(
+        "struct Batch { g: Option<MutexGuard<'static, u8>> }
+         impl Batch { fn begin(&mut self) { self.g = Some(M.lock()); } }
+         let mut batch = Batch { g: None }; batch.begin(); «|drop(batch);» M.lock();",
+    );
+    check(
+        "let mut g = None; for _ in 0..2 { g.get_or_insert_with(|| M.lock()); } «|g.take();» M.lock();",
+    );
+}
+
+#[test]
+fn a_callee_holds_the_owner_of_a_guard_until_it_releases_it() {
+    check(
+        "struct Batch<'a> { g: MutexGuard<'a, u8> }
+         impl Batch<'_> { fn commit(self) { «|drop(self.g);» M.lock(); } }
+         Batch { g: M.lock() }.commit();",
+    );
+    check("fn end(all: Vec<MutexGuard<u8>>) { «|drop(all);» M.lock(); } end(vec![M.lock()]);");
+    check("async fn end(g: tokio::sync::MutexGuard<'_, u8>, s: &App) { «|drop(g);» s.t.lock().await; }
+         end(s.t.lock().await, s).await;");
+    check(
+        "struct Batch<'a> { g: Option<MutexGuard<'a, u8>> }
+         impl Drop for Batch<'_> { fn drop(&mut self) { «|self.g.take();» M.lock(); } }
+         let batch = Batch { g: Some(M.lock()) };",
+    );
+}
+
+#[test]
+fn a_box_gives_up_its_guard() {
+    check(
+        "let g = M.lock(); let end: Box<dyn FnOnce()> = Box::new(move || drop(g)); «|end();» M.lock();",
+    );
+    check(
+        "struct Batch<'a>(MutexGuard<'a, u8>); impl Batch<'_> { fn end(self: Box<Self>) {} }
+         let batch = Box::new(Batch(M.lock())); «|batch.end();» M.lock();",
+    );
+    check(
+        "fn read(g: MutexGuard<u8>) -> Result<u8, Box<dyn std::error::Error>> { Ok(*g) }
+         let g = M.lock(); «|let result = read(g);» M.lock();",
+    );
+}
+
+#[test]
+fn an_exhausted_owner_has_no_guard() {
+    check(
+        "let mut all = vec![M.lock(), s.b.lock()]; «if|while» let Some(g) = all.pop() {} M.lock();",
+    );
+    check("let mut all = vec![M.lock(), s.b.lock()]; all.drain(«1|»..); M.lock();");
+    check(
+        "let mut g = p.exists().then(|| M.lock()); match g.as_deref_mut() { «Some(_)|None» => { M.lock(); } _ => {} }",
+    );
+}
+
+#[test]
+fn derives_and_containers_call_the_methods_of_their_parts() {
+    check(
+        "#[derive(Clone)] struct Draft { text: RefCell<u8> }
+         fn copy(draft: &Draft) { let g = draft.text.«borrow_mut|borrow»(); draft.clone(); }",
+    );
+    check("struct Id; impl std::fmt::Debug for Id { fn fmt(&self, _: &mut F) -> R { M.lock(); Ok(()) } }
+         #[derive(Debug)] struct Row { «|#[debug(skip)]» ids: Vec<Id> }
+         fn show(row: Option<Row>) { let g = M.lock(); println!(\"{row:?}\"); }");
+    check(
+        "struct Id; impl Clone for Id { fn clone(&self) -> Id { M.lock(); Id } }
+         fn copy(ids: Vec<«Box|std::rc::Rc»<Id>>) { let g = M.lock(); ids.clone(); }",
+    );
+    check("struct Ids; impl Iterator for Ids { type Item = u8; fn next(&mut self) -> Option<u8> { M.lock(); None } }
+         let g = M.lock(); Ids.take(2)«.count()|»;");
+    check("struct Log; impl std::fmt::Write for Log { fn write_str(&mut self, _: &str) -> R { M.lock(); Ok(()) } }
+         let g = «M|s.a».lock(); write!(Log, \"text\");");
+}
+
+#[test]
+fn a_callee_may_test_for_one_object_in_two_arguments() {
+    check("fn both(a: &App, b: &App) { if «!|»std::ptr::eq(a, b) { return; } let g = a.a.lock(); b.a.lock(); }
+         both(s, s);");
+}
+
+#[test]
+fn a_task_that_is_joined_under_a_guard_runs_under_it() {
+    check(
+        "let g = M.lock(); let task = std::thread::spawn(|| { M.lock(); }); «|drop(g);» task.join();",
+    );
+    check(
+        "let mut g = M.lock(); let task = std::thread::spawn(|| { M.lock(); });
+         «|parking_lot::Condvar::new().wait(&mut g);» task.join();",
+    );
+    check("«let g = M.lock();|» std::thread::scope(|scope| { scope.spawn(|| { M.lock(); }); });");
+    check("std::thread::scope(|scope| {
+         let g = M.lock(); (0..2).for_each(|_| { scope.spawn(|| { M.lock(); }); }); «M.lock();|» });");
+}
+
+#[test]
+fn a_raw_lock_is_held_until_it_is_unlocked() {
+    check(
+        "fn twice(raw: &parking_lot::RawMutex) { raw.lock(); «|unsafe { raw.unlock() };» raw.lock(); }",
+    );
+}
+
+#[test]
+fn a_send_may_drop_its_value() {
+    check("struct Loan; impl Drop for Loan { fn drop(&mut self) { M.lock(); } }
+         fn lend(to: «futures::channel::oneshot|std::sync::mpsc»::Sender<Loan>) -> impl Sized { let g = M.lock(); to.send(Loan) }");
+}
+
+#[test]
+fn a_release_that_is_not_followed_leaves_a_doubt() {
+    for code in [
+        "let mut all = vec![Some(M.lock())]; all[0] = None; M.lock();",
+        "let mut all = vec![Some(M.lock())]; for g in &mut all { *g = None; } M.lock();",
+        "let mut all = vec![Some(M.lock())]; all.last_mut().unwrap().take(); M.lock();",
+        "let cell = RefCell::new(Some(M.lock())); cell.borrow_mut().take(); M.lock();",
+        "fn keep(g: MutexGuard<u8>) -> Option<MutexGuard<u8>> { None } let g = keep(M.lock()); M.lock();",
+        "let g = M.lock(); let mut undo = scopeguard::guard(true, |on| if on { M.lock(); }); *undo = false;",
+        "let g = s.t.lock().await; tokio::select! { _ = stop() => {} _ = s.t.lock() => {} }",
+    ] {
+        let found = findings(&format!("{SUPPORT} pub async fn f(s: &App) {{ {code} }}"));
+        let again = found.iter().find(|found| found.lint.id == "reentrant-lock");
+        assert!(
+            matches!(again.unwrap().certainty, Certainty::Assumed(_)),
+            "{code}"
+        );
+    }
+}
+
+#[test]
+fn a_cell_in_a_variable_is_needed_by_its_initialiser() {
+    let n_found = ["one", "other"].map(|inner| {
+        let text = format!("use std::sync::OnceLock;
+            pub fn f() {{ let (one, other) = (OnceLock::new(), OnceLock::new()); one.get_or_init(|| *{inner}.get_or_init(|| 1)); }}");
+        findings(&text).iter().filter(|found| found.lint.id == "reentrant-init").count()
+    });
+    assert_eq!(n_found, [1, 0]);
+}
+
+#[test]
+fn a_lent_guard_is_held_up_to_its_release() {
+    check(
+        "fn end(g: &mut Option<MutexGuard<u8>>) { «M.lock();|» *g = None; }
+         let mut g = Some(M.lock()); end(&mut g); M.lock();",
+    );
+    check(
+        "fn ensure(g: &mut Option<MutexGuard<'static, u8>>) { g.get_or_insert_with(|| M.lock()); }
+         let mut g = None; ensure(&mut g); «let held = M.lock();|» ensure(&mut g);",
+    );
+}
+
+#[test]
+fn an_old_and_a_new_value_are_not_one_object() {
+    check(
+        "fn notify(old: u8, new: u8) { if old != new { M.lock(); } }
+         let mut g = «M|s.a».lock(); let old = *g; *g += 1; notify(old, *g);",
+    );
+}
+
+#[test]
+fn a_clone_of_a_reference_copies_nothing() {
+    check(
+        "#[derive(Clone)] struct Draft { text: RefCell<u8> }
+         fn copy(draft: «&|&&»Draft) { let g = draft.text.borrow_mut(); draft.clone(); }",
+    );
+}

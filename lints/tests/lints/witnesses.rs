@@ -299,7 +299,8 @@ fn a_helper_that_locks_its_parameter_is_shown_by_its_callers() {
 
 #[test]
 fn a_finding_with_further_places_is_not_lowered_by_its_first() {
-    let text = relocking(&format!("{AGAINST_TIMER}\ns.get().await;"));
+    let endless = "tokio::select! { _ = s.get() => {} _ = std::future::pending::<()>() => {} }";
+    let text = relocking(&format!("{AGAINST_TIMER}\n{endless}"));
     let (before, after, witness) = searched("reentrant-lock", &text);
     assert!(
         matches!(witness.verdict, WitnessVerdict::NotSearched(_)),

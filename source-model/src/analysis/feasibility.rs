@@ -5,6 +5,7 @@
 //! follows a tested value back through the calls of the path, and into the functions that make it.
 
 mod conditions;
+mod identity;
 mod keys;
 mod unbuilt;
 mod variants;
@@ -126,8 +127,9 @@ pub fn feasibility(
             return Feasibility::Impossible;
         }
         for condition in path_conditions(frame) {
-            let of_key = keys::lookup_can_miss(trees, held, &condition, calls);
-            verdict = verdict.min(of_key.unwrap_or_else(|| decide(trees, &condition, calls)));
+            let special = keys::lookup_can_miss(trees, held, &condition, calls)
+                .or_else(|| identity::test_of_identity(trees, held, &condition, calls));
+            verdict = verdict.min(special.unwrap_or_else(|| decide(trees, &condition, calls)));
         }
     }
 

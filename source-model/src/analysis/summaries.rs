@@ -40,6 +40,8 @@ const BATCH_SIZE: usize = 512;
 /// A guard that a body returns.
 #[derive(Clone, Debug)]
 pub(crate) struct Returned {
+    /// The `&mut` parameter that receives the guard, or `None` for the result.
+    pub(crate) stored_in: Option<u32>,
     pub(crate) acquisition: Arc<Acquisition>,
     pub(crate) fallible: bool,
     pub(crate) must: bool,

@@ -3,6 +3,7 @@
 pub(crate) mod cache;
 pub(crate) mod cfg;
 pub(crate) mod coverage;
+pub(crate) mod derivable;
 pub(crate) mod ids;
 pub(crate) mod locks;
 pub(crate) mod memo;

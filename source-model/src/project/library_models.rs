@@ -8,6 +8,7 @@ use std::sync::OnceLock;
 use semver::{Version, VersionReq};
 
 use crate::base::cache::{Cache, Key, key_of};
+use crate::base::derivable::Derivable;
 use crate::base::ids::{TraitId, TypeId};
 use crate::base::locks::{Extent, LockFamily, Mode};
 use crate::base::pool::in_pool;
@@ -353,6 +354,7 @@ const ATTRIBUTES: &[&str] = &[
     "lock_of",
     "on_drop",
     "optional",
+    "calls",
 ];
 /// The valid arguments of `#[lock(..)]`.
 const LOCK_WORDS: &[&str] = &[
@@ -387,6 +389,7 @@ fn attribute_problem(attr: &Attr) -> Option<(String, Option<Unknown>)> {
         "guard" => GUARD_WORDS,
         "acquire" => ACQUIRE_WORDS,
         "becomes" => MODE_WORDS,
+        "calls" => &Derivable::NAMES,
         "version" => {
             let wrong = requirement(&attr.args).is_none();
             let problem = || {
@@ -520,6 +523,8 @@ pub(crate) struct FnModel {
     pub(crate) passive: bool,
     /// `#[by_key]`: a method of a map compares or hashes its key, and never a value.
     pub(crate) by_key: bool,
+    /// `#[calls(..)]`: the function calls the method of this trait.
+    pub(crate) calls: Option<Derivable>,
 }
 
 /// The arguments of `#[acquire(..)]`, which describe how a function acquires a lock.
@@ -631,6 +636,7 @@ impl FnModel {
             ends: find(attrs, "ends").is_some(),
             passive: find(attrs, "passive").is_some(),
             by_key: find(attrs, "by_key").is_some(),
+            calls: find(attrs, "calls").and_then(|args| Derivable::named(args.first()?)),
             cyclic: find(attrs, "cyclic").is_some(),
         }
     }

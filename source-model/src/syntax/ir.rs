@@ -294,6 +294,8 @@ pub struct GenericParam {
 /// A struct's declaration.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct StructDef {
+    /// `true` if a field has an option such as `#[debug(skip)]`, for a library's derive.
+    pub(crate) has_derive_options: bool,
     /// The arguments of each attribute, on the type or within it, that a derive may read.
     pub(crate) helper_args: ThinVec<Name>,
     /// Generic parameters.

@@ -16,7 +16,7 @@ mod well_known;
 mod wrapped_methods;
 mod wrappers;
 
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use thin_vec::ThinVec;
 
@@ -32,6 +32,7 @@ use crate::syntax::ir::{
     AliasDef, EnumDef, Field, FnDef, Generics, ImplDef, Item, Name, StaticDef, StructDef, TraitDef,
     TypeRef, UseLeaf, Visibility,
 };
+use crate::types::derived::Derives;
 use crate::types::drops::DropGlue;
 use crate::types::signatures::Signatures;
 pub(crate) use mentions::{Mentions, names_in};
@@ -130,6 +131,9 @@ pub(crate) struct TypeData {
     pub(crate) model: TypeModel,
     /// The last path segment of each trait that the type derives.
     pub(crate) derives: Box<[Name]>,
+    pub(crate) derived: Derives,
+    /// `true` if a value may contain a reference. Computed on first use.
+    pub(crate) borrows: OnceLock<bool>,
     pub(crate) visibility: Visibility,
     /// The range of the declaration, including attributes, in its module's file.
     pub(crate) range: crate::base::span::TextRange,
@@ -265,7 +269,7 @@ pub(crate) struct Index {
     n_declared: HashMap<Name, u32>,
     pub(crate) expansions: Arc<Expansions>,
     pub(crate) well_known: WellKnown,
-    crates_by_name: HashMap<Name, Vec<u32>>,
+    crates_by_name: HashMap<&'static str, Vec<u32>>,
     /// The root modules of the library models for older library versions. The key is the root
     /// module for the newest version, and the older version.
     model_versions: HashMap<(ModuleId, Version), ModuleId>,
@@ -515,7 +519,7 @@ impl Index {
     fn new_crate(&mut self, data: CrateData) -> u32 {
         let id = position(self.crates.len());
         self.crates_by_name
-            .entry(data.name.clone())
+            .entry(data.name.as_str())
             .or_default()
             .push(id);
         self.crates.push(data);

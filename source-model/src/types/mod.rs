@@ -3,6 +3,7 @@
 
 pub(crate) mod associated;
 pub(crate) mod budget;
+pub(crate) mod derived;
 pub(crate) mod drops;
 pub(crate) mod index;
 pub(crate) mod infer;

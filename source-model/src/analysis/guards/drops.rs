@@ -121,25 +121,36 @@ impl Flow<'_> {
                 Op::Drop { slot },
             ) = (&self.tracked[resource as usize], op)
             {
+                let is_armed = state.by(*slot).any(|held| held == (resource, true));
                 let mut state = state.clone();
                 state.keep(*slot, |_| !takes_guards);
+                let mut held = self.held(&state, made);
+                held.iter_mut().for_each(|held| held.must &= is_armed);
                 callbacks::push(
                     solved,
                     self.summaries,
                     &run_of(closure, made, Vec::new()),
-                    self.held(&state, made),
+                    held,
                     in_loop,
                 );
             }
             let TrackedResource::Value { glue, made, .. } = &self.tracked[resource as usize] else {
                 continue;
             };
+            let mut held = self.held(state, *made);
+            if let Op::Drop { slot } = op {
+                // The `drop` may release the guards in the value itself.
+                let variable = self.body.slot_names[slot.0 as usize];
+                held.iter_mut()
+                    .filter(|held| variable.is_some() && held.variable == variable)
+                    .for_each(|held| held.argument = Some(0));
+            }
             for glue in glue {
                 callbacks::push(
                     solved,
                     self.summaries,
                     &drop_of(*glue, *made),
-                    self.held(state, *made),
+                    held.clone(),
                     in_loop,
                 );
             }

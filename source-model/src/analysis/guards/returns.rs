@@ -17,8 +17,26 @@ use crate::body::flow::tuples::Part;
 pub(super) type ReturnedGuard = (u32, bool, Part);
 
 impl Flow<'_> {
-    /// Returns the guards that a call returns, and starts tracking them in the caller.
-    pub(super) fn returned_by(&mut self, call: &RawCall, at: (u32, usize)) -> Vec<ReturnedGuard> {
+    /// Gives `slot` the guards that a call returns, or those that it may store in an argument.
+    pub(super) fn receive(
+        &mut self,
+        state: &mut Owned,
+        (call, stored_in): (&RawCall, Option<u32>),
+        at: (u32, usize),
+        slot: SlotId,
+    ) {
+        for (resource, must, part) in self.returned_by(call, stored_in, at) {
+            state.put(slot, resource, must && stored_in.is_none(), part);
+        }
+    }
+
+    /// Returns the guards that a call yields, and starts tracking them in the caller.
+    fn returned_by(
+        &mut self,
+        call: &RawCall,
+        stored_in: Option<u32>,
+        at: (u32, usize),
+    ) -> Vec<ReturnedGuard> {
         if let Some(resources) = self.from_calls.get(&at) {
             return resources.clone();
         }
@@ -28,12 +46,18 @@ impl Flow<'_> {
             .iter()
             .filter_map(|target| self.summaries.run_by(*target))
         {
-            resources.extend(self.returned_from(target, call, &call.args, call.targets.len()));
+            resources.extend(self.returned_from(
+                (target, stored_in),
+                call,
+                &call.args,
+                call.targets.len(),
+            ));
         }
 
         for closure in &call.given.yielding {
             // If the result has a different type, the guard may be absent or at any position.
-            let yielded = self.returned_from(*closure, call, &[], call.given.yielding.len());
+            let yielded =
+                self.returned_from((*closure, stored_in), call, &[], call.given.yielding.len());
             let is_all = |must: bool| must && call.given.yields_as_is;
             let part = |part: Part| {
                 if call.given.yields_as_is {
@@ -55,13 +79,18 @@ impl Flow<'_> {
 
     fn returned_from(
         &mut self,
-        target: BodyId,
+        (target, stored_in): (BodyId, Option<u32>),
         call: &RawCall,
         args: &[Place],
         n_choices: usize,
     ) -> Vec<ReturnedGuard> {
         let mut resources = Vec::new();
-        for returned in self.summaries.returned(target) {
+        for returned in self
+            .summaries
+            .returned(target)
+            .iter()
+            .filter(|guard| guard.stored_in == stored_in)
+        {
             let acquisition =
                 substitute(&returned.acquisition, args, as_called(self.body.id, target));
             // For a guard that a closure returns, reports name the function that the closure was
@@ -85,7 +114,7 @@ impl Flow<'_> {
             ));
             self.tracked.push(TrackedResource::Guard {
                 acquisition,
-                fallible: returned.fallible,
+                fallible: returned.fallible || stored_in.is_some(),
                 by_choice,
                 chain,
             });
@@ -104,14 +133,18 @@ impl Flow<'_> {
     ) {
         let back =
             given.and_then(|(callee, argument)| self.summaries.returned_params(callee, argument));
-        let is_replaced =
-            given.is_some_and(|(callee, _)| !self.summaries.returned(callee).is_empty());
+        let is_replaced = given.is_some_and(|(callee, _)| {
+            self.summaries
+                .returned(callee)
+                .iter()
+                .any(|guard| guard.stored_in.is_none())
+        });
         for (resource, hold) in state.take(from) {
             match back {
                 Some((true, part)) => state.add(to, resource, hold.at(part)),
                 Some((false, part)) => state.add(to, resource, hold.unsure().at(part)),
                 None if is_replaced => {}
-                None => state.add(to, resource, hold.at(Part::UNKNOWN)),
+                None => state.add(to, resource, hold.unsure().at(Part::UNKNOWN)),
             }
         }
     }
@@ -122,7 +155,22 @@ impl Flow<'_> {
         solved: &mut Solved,
         used: &mut BTreeSet<u32>,
     ) {
-        for (resource, hold) in state.holds(RESULT) {
+        let stored = self
+            .body
+            .lent_params
+            .iter()
+            .flat_map(|(param, slot)| state.holds(*slot).map(|held| (Some(*param), held)));
+        // A store under a condition usually depends on whether there is a guard already.
+        let stored = stored.filter(|(_, (resource, hold))| {
+            hold.must
+                && matches!(
+                    self.tracked[*resource as usize],
+                    TrackedResource::Guard { .. }
+                )
+        });
+        for (stored_in, (resource, hold)) in
+            state.holds(RESULT).map(|held| (None, held)).chain(stored)
+        {
             used.insert(resource);
             let (must, part) = (hold.must, hold.part);
             match &self.tracked[resource as usize] {
@@ -137,15 +185,17 @@ impl Flow<'_> {
                     fallible,
                     chain,
                     ..
-                } if !self.body.keeps_guards => {
+                } if !self.body.keeps_guards || stored_in.is_some() => {
                     let is_same = |known: &&mut Returned| {
-                        known.acquisition.span == acquisition.span && known.part == part
+                        known.acquisition.span == acquisition.span
+                            && (known.part, known.stored_in) == (part, stored_in)
                     };
                     match solved.returned.iter_mut().find(is_same) {
                         Some(known) => known.must &= must,
                         None => {
                             let (acquisition, chain) = (acquisition.clone(), chain.clone());
                             solved.returned.push(Returned {
+                                stored_in,
                                 acquisition,
                                 fallible: *fallible,
                                 must,

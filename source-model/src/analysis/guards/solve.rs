@@ -244,11 +244,12 @@ impl Flow<'_> {
                 call,
                 result: Some(slot),
             }
-            | Op::Inherit { call, slot } => {
-                for (resource, must, part) in self.returned_by(call, at) {
-                    state.put(*slot, resource, must, part);
-                }
-            }
+            | Op::Inherit { call, slot } => self.receive(state, (call, None), at, *slot),
+            Op::Stored {
+                call,
+                argument,
+                slot,
+            } => self.receive(state, (call, Some(*argument)), at, *slot),
             Op::Park { call, slot } => {
                 for resource in self.parked_by(call, at) {
                     state.put(*slot, resource, false, Part::UNKNOWN);

@@ -61,7 +61,7 @@ pub fn polls_arguments(name: &str) -> bool {
 }
 
 /// Returns `true` for a method whose result is the same handle or key as its receiver.
-pub(super) fn is_copy(name: &str) -> bool {
+pub(crate) fn is_copy(name: &str) -> bool {
     matches!(name, "clone" | "into" | "to_owned" | "to_string")
 }
 

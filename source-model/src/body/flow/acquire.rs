@@ -73,6 +73,11 @@ impl Builder<'_> {
             };
         }
 
+        if data.model.forget {
+            self.lock_raw(acquisition);
+            return Value::of(ty);
+        }
+
         self.extend_to = site.extend_to;
         let owner = self.owns(&output).then(|| self.new_temporary());
         self.extend_to = None;

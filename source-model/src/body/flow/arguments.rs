@@ -7,20 +7,32 @@ use crate::body::flow::exprs::merged;
 use crate::body::flow::graph::Place;
 use crate::body::places::element_of;
 use crate::project::library_models::FnModel;
-use crate::syntax::ir::{ExprKind, Generics, PathRef, TypeRef};
+use crate::syntax::ir::{ExprKind, Generics, PathRef, Pointer, TypeRef};
 use crate::types::Ty;
 use crate::types::index::{FnData, Owner};
 use crate::types::infer::TypeScope;
 
 impl Builder<'_> {
-    /// Redirects the first argument of `mem::take(&mut m.lock())` to the guarded data. The guard
-    /// itself cannot be meant, because no other guard is passed to replace it.
-    pub(super) fn reach_through_guard(
-        &self,
+    /// Records that a function such as `mem::swap` gives new values to its borrowed arguments.
+    pub(super) fn replace_arguments(
+        &mut self,
         data: &FnData,
         values: &mut [Value],
         scope: &mut TypeScope,
     ) {
+        if data.def.self_param.is_none() {
+            self.reach_through_guard(data, values, scope);
+        }
+        for (at, value) in values.iter().enumerate() {
+            if at == 0 || matches!(value.ty, Ty::Ref(_)) {
+                self.replaced(value, None);
+            }
+        }
+    }
+
+    /// Redirects the first argument of `mem::take(&mut m.lock())` to the guarded data. The guard
+    /// itself cannot be meant, because no other guard is passed to replace it.
+    fn reach_through_guard(&self, data: &FnData, values: &mut [Value], scope: &mut TypeScope) {
         let [first, others @ ..] = values else { return };
         let is_guard = |value: &Value| self.is_bare_guard(value.ty.peeled());
         if let (true, false, [param]) = (
@@ -95,7 +107,7 @@ impl Builder<'_> {
                 }
                 other => matches!(other, ExprKind::Closure(_)),
             };
-            let value = match param
+            let mut value = match param
                 .filter(|_| is_function)
                 .map(|param| index.lower(bound_of(&param.ty, generics), scope))
             {
@@ -106,6 +118,12 @@ impl Builder<'_> {
             };
             if let Some(param) = param {
                 index.unify(&param.ty, &value.ty, scope, generics);
+                if matches!(param.ty, TypeRef::Ref(_, Pointer::Mutable))
+                    && !data.is_model
+                    && value.ty.peeled().args().iter().any(Ty::is_unknown)
+                {
+                    self.prepare_to_fill(arg, &mut value, &index.lower(&param.ty, scope));
+                }
             } else if takes_self && site.receiver.is_none() && at == 0 {
                 let own = value.ty.peeled().clone();
                 *scope = index.fn_scope(

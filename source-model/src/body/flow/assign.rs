@@ -55,6 +55,9 @@ impl Builder<'_> {
     /// `None` is assigned, which suggests that there is an old value to drop.
     fn assign_place(&mut self, left: &Expr, value: &Value, clears: bool) {
         let place = self.expr(left);
+        if let ExprKind::Deref(base) | ExprKind::Field { base, .. } = &left.kind {
+            self.may_disarm(base);
+        }
         self.replaced(&place, Some(&value.place));
         self.note_put(&place.place, value);
         let Some(slot) = place.owner.or(place.lent).filter(|_| self.owns(&place.ty)) else {
@@ -69,13 +72,31 @@ impl Builder<'_> {
             }
             return;
         };
-        if !matches!(left.kind, ExprKind::Index { .. }) {
+        if matches!(left.kind, ExprKind::Index { .. }) {
+            self.op(Op::Doubt { slot });
+        } else {
             self.drop_slots(&Value {
                 owner: Some(slot),
                 ..place
             });
         }
         self.store(value, slot);
+    }
+
+    /// Records that a new state may keep the closure of a scope guard from doing its work.
+    fn may_disarm(&mut self, variable: &Expr) {
+        if let Some(local) = variable
+            .ident()
+            .and_then(|name| self.env.iter().rev().find_map(|scope| scope.get(&name)))
+            && let Some(slot) = local.value.owner.filter(|_| local.body == self.state().id)
+            && local
+                .value
+                .ty
+                .head()
+                .is_some_and(|id| self.index.type_data(id).model.on_drop)
+        {
+            self.op(Op::Doubt { slot });
+        }
     }
 
     fn drop_slots(&mut self, value: &Value) {

@@ -4,7 +4,7 @@ use crate::base::ids::FnId;
 use crate::base::span::{LineCol, TextRange};
 use crate::body::facts::Branch;
 use crate::body::flow::build::{Builder, Pending, Value};
-use crate::body::flow::graph::Op;
+use crate::body::flow::graph::{Op, SlotId};
 use crate::body::flow::polling::exact_poll_targets;
 use crate::syntax::ir::Expr;
 use crate::types::Ty;
@@ -58,11 +58,22 @@ impl Builder<'_> {
             self.consume(&value);
         }
         let span = self.span(range);
-        self.op(Op::Await {
+        let suspension = Op::Await {
             span,
             at: self.span(at),
             polls: exact_poll_targets(&value, range),
-        });
+        };
+        let moved = match value.pending.as_deref() {
+            Some(Pending::Call(call)) if self.is_async_call(call) => call.given.guards.clone(),
+            _ => Vec::new(),
+        };
+        // The callee may release the guards that it takes before it suspends.
+        let late_suspension = if moved.is_empty() {
+            self.op(suspension);
+            None
+        } else {
+            Some(suspension)
+        };
 
         let owner = self.owns(&ty).then(|| self.new_temporary());
         let by_type = || {
@@ -85,15 +96,42 @@ impl Builder<'_> {
                 .iter()
                 .map(|within| (within.clone(), of_joined)),
         );
+        self.run_polled(&value, polled, range, branch);
+        self.release_moved_guards(&moved);
+        late_suspension.into_iter().for_each(|op| self.op(op));
+        if let Some(slot) = owner.filter(|_| passes_guards) {
+            self.move_to(&value, slot);
+        }
+
+        // Awaiting consumes the future and drops it on completion.
+        self.consume(&value);
+        if let Some(slot) = owner {
+            self.track_awaited_future(&ty, slot, span);
+        }
+        Value {
+            owner,
+            place: value.place,
+            ..Value::of(ty)
+        }
+    }
+
+    /// Emits the calls and acquisitions of the future `value`, each with the owner of its result.
+    fn run_polled(
+        &mut self,
+        value: &Value,
+        polled: Vec<(Pending, Option<SlotId>)>,
+        range: TextRange,
+        branch: Option<Branch>,
+    ) {
         self.push_scope(false);
-        self.run_own_poll(&value, range);
+        self.run_own_poll(value, range);
 
         for (pending, owner) in polled {
             match pending {
                 Pending::Call(mut call) => {
                     // The future was created elsewhere, but its code runs at this await.
                     if !range.contains(call.span.range) {
-                        call.span = span;
+                        call.span = self.span(range);
                     }
                     call.branch = branch.or(call.branch);
                     self.op(Op::Call {
@@ -118,20 +156,6 @@ impl Builder<'_> {
             }
         }
         self.pop_scope();
-        if let Some(slot) = owner.filter(|_| passes_guards) {
-            self.move_to(&value, slot);
-        }
-
-        // Awaiting consumes the future and drops it on completion.
-        self.consume(&value);
-        if let Some(slot) = owner {
-            self.track_awaited_future(&ty, slot, span);
-        }
-        Value {
-            owner,
-            place: value.place,
-            ..Value::of(ty)
-        }
     }
 }
 

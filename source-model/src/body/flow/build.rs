@@ -20,6 +20,7 @@ use crate::body::flow::extensions::Extension;
 use crate::body::flow::flags::Candidate;
 use crate::body::flow::graph::{BasicBlock, Op, Place, RawBody, RawCall, Resource, SlotId};
 use crate::body::flow::inference::Inference;
+use crate::body::flow::lent_guards::Releases;
 use crate::body::flow::objects::CyclicObject;
 use crate::body::flow::tally::Tally;
 use crate::body::flow::value_facts::Fact;
@@ -201,6 +202,12 @@ pub(crate) struct State {
     pub(crate) changed: Vec<SlotId>,
     /// The slots that are never dropped.
     pub(crate) forgotten: Vec<SlotId>,
+    /// The slots of the locks that have no guard.
+    pub(crate) raw_locks: Vec<SlotId>,
+    /// The results of calls such as `pop`, each with the collection that `None` shows empty.
+    pub(crate) popped: Vec<(SlotId, SlotId)>,
+    /// The slots of the guards that are stored through `&mut` parameters, by parameter.
+    pub(crate) lent_params: Vec<(u32, SlotId)>,
     /// `true` for a `move` closure or `async move` block.
     pub(crate) takes: bool,
     /// `true` if the body calls a macro that was not expanded, and so may have any effect.
@@ -271,6 +278,7 @@ pub(crate) struct Builder<'a> {
     pub(crate) is_ruled_out: bool,
     /// The lazy statics that earlier code has used.
     pub(crate) initialised: BTreeSet<u32>,
+    pub(crate) releases: Releases,
     /// The typed body to fill, if one is asked for.
     pub(crate) inference: Option<Inference>,
     /// The notes for the function's typed tree.
@@ -312,6 +320,7 @@ impl<'a> Builder<'a> {
             short_lived: Vec::new(),
             is_ruled_out: false,
             initialised: BTreeSet::new(),
+            releases: Releases::default(),
             inference: None,
             notes: Vec::new(),
         }
@@ -331,6 +340,9 @@ impl<'a> Builder<'a> {
             with_fields: Vec::new(),
             changed: Vec::new(),
             forgotten: Vec::new(),
+            raw_locks: Vec::new(),
+            popped: Vec::new(),
+            lent_params: Vec::new(),
             kind,
             span,
             blocks: vec![BasicBlock::default(), BasicBlock::default()],
@@ -405,6 +417,7 @@ impl<'a> Builder<'a> {
             runs_forever: state.runs_forever,
             yields: None,
             keeps_guards: false,
+            lent_params: state.lent_params,
             only_creates_future: state.only_creates_future,
             made: state.made,
         });
@@ -541,11 +554,16 @@ impl<'a> Builder<'a> {
     }
 
     pub(crate) fn slot_in(&mut self, scope: usize, name: Option<Name>) -> SlotId {
-        let state = self.state_mut();
-        let slot = SlotId(position(state.slot_names.len()));
-        state.slot_names.push(name.map(Name::as_written));
-        state.scopes[scope].slots.push(slot);
+        let slot = self.undropped_slot(name);
+        self.state_mut().scopes[scope].slots.push(slot);
         slot
+    }
+
+    /// Creates a slot that belongs to no scope.
+    pub(crate) fn undropped_slot(&mut self, name: Option<Name>) -> SlotId {
+        let names = &mut self.state_mut().slot_names;
+        names.push(name.map(Name::as_written));
+        SlotId(position(names.len() - 1))
     }
 
     pub(crate) fn new_resource(&mut self, resource: Resource) -> u32 {

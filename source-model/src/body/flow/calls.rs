@@ -106,10 +106,13 @@ impl Builder<'_> {
             );
         };
 
-        let by_value =
-            self.takes_self(&found) || self.gives_up_guards(&found, &receiver, receiver_expr);
+        let by_value = self.takes_self(&found, &receiver.ty)
+            || self.gives_up_guards(&found, &receiver, receiver_expr);
         if !by_value {
             self.lend(&receiver);
+            if receiver.may_own() && self.may_release_unseen(&found, &receiver) {
+                self.doubt_borrowed(receiver_expr, &receiver);
+            }
         }
         let fills = self.index.fn_data(found.function).model.put;
         let receiver = if by_value {
@@ -122,7 +125,12 @@ impl Builder<'_> {
         } else {
             // The method borrows the receiver's owner only if it is not called through `Deref`. A
             // guard is distinct from the data that it guards.
-            let is_own = same_head(&found.self_ty, receiver.ty.peeled());
+            let own = receiver.ty.peeled();
+            let is_own = same_head(&found.self_ty, own)
+                || receiver.may_own()
+                    && self.is_box(own)
+                    && same_head(&found.self_ty, &own.arg(0))
+                    && !self.is_proving();
             Value {
                 lent: receiver.owner.or(receiver.lent).filter(|_| is_own),
                 parts: self.lent_fields(&receiver),
@@ -156,9 +164,9 @@ impl Builder<'_> {
         receiver.at(place)
     }
 
-    fn takes_self(&self, found: &MethodMatch) -> bool {
+    fn takes_self(&self, found: &MethodMatch, receiver: &Ty) -> bool {
         let data = self.index.fn_data(found.function);
-        found.n_derefs == 0
+        (found.n_derefs == 0 || found.n_derefs == 1 && self.is_box(receiver) && !self.is_proving())
             && data
                 .def
                 .self_param
@@ -338,6 +346,7 @@ impl Builder<'_> {
             }),
             Callee::Constructor(ty, variant) => {
                 let values = self.elements(args, extendable);
+                values.iter().for_each(|value| self.doubt_lent(value));
                 let value = self.construct(range, (ty, variant), &values, extend_to);
                 self.made(value, range)
             }
@@ -383,6 +392,7 @@ impl Builder<'_> {
         let (callee, values) = &self.callee_and_arguments(callee, args, range);
         self.record(|call| call.callee = Some(Called::Value));
         let callable = self.callable(&callee.ty);
+        values.iter().for_each(|value| self.doubt_lent(value));
         let kept = self.pass_arguments(values, callable.as_deref());
         let places: Vec<Place> = values.iter().map(|value| value.place.clone()).collect();
 
@@ -499,6 +509,9 @@ impl Builder<'_> {
     /// calls `iter`, which locks a shard.
     pub(crate) fn iterate(&mut self, value: Value, head: &Expr) -> Value {
         let item = self.index.iterated(&value.ty);
+        if self.can_be_emptied(item.peeled()) {
+            self.doubt_lent(&value);
+        }
         let peeled = value.ty.peeled().clone();
         let is_map =
             matches!(&peeled, Ty::Adt(id, _) if self.index.type_data(*id).model.family.is_some());

@@ -279,6 +279,7 @@ impl Builder<'_> {
         let body = match &value.ty {
             Ty::Callable(callable) => callable.body,
             Ty::Future(future) => future.runs.or(of_call),
+            boxed if self.is_box(boxed) => self.closure_in(value).or(of_call),
             _ => of_call,
         };
         if let Some(body) = body.filter(|body| self.once.contains(body)) {

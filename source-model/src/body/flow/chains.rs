@@ -22,8 +22,7 @@ impl Builder<'_> {
         values: &[Value],
         span: Span,
     ) -> Vec<RawCall> {
-        let keeps = self.keeps_closures(data);
-        let mut kept = Vec::new();
+        let (mut kept, mut keeps) = (Vec::new(), None);
         let parallel = values
             .first()
             .and_then(|value| value.chain.first())
@@ -31,14 +30,31 @@ impl Builder<'_> {
         let branches = self.branches_of(&data.name, values.len());
 
         for (at, value) in values.iter().enumerate() {
-            let chain = self.chain_of(value);
+            let mut chain = self.chain_of(value);
+            if value
+                .ty
+                .peeled()
+                .head()
+                .is_some_and(|id| !self.index.is_model_type(id))
+                && let Some(next) = self.own_next(value)
+                && self.drives_argument(data, value, at)
+                && data.name != "size_hint"
+            {
+                chain.push(next);
+            }
+            let runnable = self.runnable(value);
+            if chain.is_empty() && runnable.is_none() {
+                continue;
+            }
+
+            let keeps = *keeps.get_or_insert_with(|| self.keeps_closures(data));
             // An `async fn` consumes the iterator only when its future is polled.
             if !keeps && !data.is_async && self.drives_argument(data, value, at) {
                 self.drive(chain, span);
             } else if keeps || data.model.same {
                 kept.extend(chain);
             }
-            if let Some(runnable) = self.runnable(value)
+            if let Some(runnable) = runnable
                 && self.calls_argument(data, at)
             {
                 if keeps {

@@ -248,7 +248,10 @@ impl Builder<'_> {
             Ty::Tuple(parts) => all(parts),
             Ty::Slice(item) => self.is_detached(item, depth + 1),
             Ty::Outside(_, args) => all(args),
-            Ty::Adt(id, args) => !self.borrows(*id, 0) && all(args),
+            Ty::Adt(id, args) => {
+                let borrows = &self.index.type_data(*id).borrows;
+                !borrows.get_or_init(|| self.borrows(*id, 0)) && all(args)
+            }
             // `Box<dyn Job>` owns its content, but a bare `impl Iterator` is likely to borrow.
             Ty::Dyn(_) => depth > 0,
             Ty::Unknown(_) | Ty::Ref(_) | Ty::Str | Ty::Future(_) | Ty::Callable(_) => false,

@@ -103,7 +103,22 @@ impl Builder<'_> {
                 None => own,
             };
             let place = self.param_place(body, 0, &"self".into());
-            self.declare("self".into(), Value::of(ty).at(place), None);
+            let name = "self".into();
+            let owner = self.is_guard_holder(&ty).then(|| self.new_slot(Some(name)));
+            if let Some(slot) = owner {
+                let resource = self.new_resource(Resource::Given { param: 0 });
+                self.op(Op::Make { resource, slot });
+            }
+            let lent = self.lent_param(data, 0, name, &ty);
+            self.declare(
+                name,
+                Value {
+                    owner,
+                    lent,
+                    ..Value::of(ty).at(place)
+                },
+                None,
+            );
             index = 1;
         }
         debug_assert!(matches!(data.owner, Owner::Module) || self.types.self_ty.is_some());
@@ -125,6 +140,7 @@ impl Builder<'_> {
             self.track_optional_guard(data, index, name, &ty);
             let value = Value {
                 owner: slot,
+                lent: self.lent_param(data, index, name, &ty),
                 ..Value::of(ty).at(place)
             };
             self.bind(&param.pat, value);

@@ -160,6 +160,12 @@ pub(crate) enum Op {
     Park { call: Box<RawCall>, slot: SlotId },
     /// The guards that `call` has returned to an enclosing body move into this one.
     Inherit { call: Box<RawCall>, slot: SlotId },
+    /// The guards that `call` has stored through its `&mut` argument move to `slot`.
+    Stored {
+        call: Box<RawCall>,
+        argument: u32,
+        slot: SlotId,
+    },
     /// The content of the slot enters or leaves a `ManuallyDrop`.
     Manual { slot: SlotId, is_manual: bool },
     /// The slot may or may not own its content.
@@ -294,6 +300,8 @@ pub(crate) struct RawBody {
     pub(crate) yields: Option<BodyId>,
     /// `true` if the declared return type cannot hold a guard, so no guard escapes the body.
     pub(crate) keeps_guards: bool,
+    /// The slots of the guards that are stored through `&mut` parameters, by parameter.
+    pub(crate) lent_params: Vec<(u32, SlotId)>,
     /// `true` if the body does nothing but create the future that it returns.
     pub(crate) only_creates_future: bool,
     /// The objects that the body constructs.

@@ -1,6 +1,7 @@
 //! Lowers implicit calls: operators, indexing, formatting, and the traits behind `for`, `?` and
 //! `.await`. The workspace's implementations are followed, and those of a library that lock.
 
+use crate::base::derivable::Derivable;
 use crate::base::ids::FnId;
 use crate::base::locks::BodyId;
 use crate::base::span::TextRange;
@@ -8,10 +9,13 @@ use crate::body::accessors::dereferenced;
 use crate::body::facts::Dispatch;
 use crate::body::flow::build::{Builder, Value};
 use crate::body::flow::calls::CallSite;
+use crate::body::flow::closures::run_of;
 use crate::body::flow::graph::{Op, Place, RawCall};
 use crate::body::flow::value_facts::Given;
+use crate::body::places::element_of;
 use crate::syntax::ir::{BinaryOp, UnaryOp};
 use crate::types::Ty;
+use crate::types::derived::Step;
 
 /// A trait of the standard library and its method.
 pub(crate) type TraitMethod = (&'static str, &'static str);
@@ -19,7 +23,7 @@ pub(crate) type TraitMethod = (&'static str, &'static str);
 pub(super) const INDEX: TraitMethod = ("Index", "index");
 const INTO_ITER: TraitMethod = ("IntoIterator", "into_iter");
 const NEXT: TraitMethod = ("Iterator", "next");
-pub(super) const DISPLAY: TraitMethod = ("Display", "fmt");
+const DISPLAY: TraitMethod = ("Display", "fmt");
 
 impl Builder<'_> {
     /// Emits a call of a trait method on the first operand and returns its result, if the workspace
@@ -30,8 +34,57 @@ impl Builder<'_> {
         operands: &[&Value],
         range: TextRange,
     ) -> Option<Value> {
-        let (function, self_ty) = self.index.implemented_here(&operands.first()?.ty, method)?;
+        let first = operands.first()?;
+        let Some((function, self_ty)) = self.index.implemented_here(&first.ty, method) else {
+            self.run_on_parts(Derivable::named(method.0)?, &first.ty, &first.place, range);
+            return None;
+        };
         Some(self.run_implementation(function, self_ty, operands, range))
+    }
+
+    /// Emits the calls that a library function makes by its `#[calls(..)]`.
+    pub(super) fn run_trait_methods(&mut self, site: &CallSite<'_>, values: &[Value], result: &Ty) {
+        let Some(called) = self.index.fn_data(site.function).model.calls else {
+            return;
+        };
+        let place = values.first().map(|first| &first.place);
+        match (called, &site.self_ty, place) {
+            (Derivable::Default, ..) => {
+                self.run_on_parts(called, result.peeled(), &Place::default(), site.range)
+            }
+            (Derivable::Clone, _, Some(place)) => {
+                self.run_on_parts(called, result, place, site.range)
+            }
+            (_, Some(own), Some(place)) => {
+                let item = match own.peeled() {
+                    Ty::Slice(item) => Ty::clone(item),
+                    own => own.arg(0),
+                };
+                self.run_on_parts(called, &item, &element_of(place), site.range);
+            }
+            _ => {}
+        }
+    }
+
+    /// Emits the calls that the method of `called` makes on the parts of a value.
+    fn run_on_parts(&mut self, called: Derivable, ty: &Ty, place: &Place, range: TextRange) {
+        if self.is_proving() {
+            return;
+        }
+        // These calls are not in the source, so neither the coverage nor the typed body has them.
+        let (n_calls, inference) = (self.tally.n_calls_resolved, self.inference.take());
+        for reached in self.index.reached_by(called, ty) {
+            let place = reached
+                .path
+                .iter()
+                .fold(place.clone(), |place, step| match step {
+                    Step::Field(owner, name) => self.field_place(&place, Some(*owner), name),
+                    Step::Element => element_of(&place),
+                });
+            let part = Value::of(reached.self_ty.clone()).at(place);
+            self.run_implementation(reached.function, reached.self_ty, &[&part], range);
+        }
+        (self.tally.n_calls_resolved, self.inference) = (n_calls, inference);
     }
 
     /// Returns the workspace's `from` with which `?` converts the error of `result`, and its self type.
@@ -139,7 +192,32 @@ impl Builder<'_> {
         if let Some(ty) = index.derefs(&value.ty).find(is_own) {
             let place = dereferenced(index, &value.ty, value.place.clone(), 0, |at| *at == ty);
             self.run_implicit(method, &[&Value::of(ty).at(place)], range);
+        } else if method != DISPLAY {
+            self.run_on_parts(Derivable::Debug, &value.ty, &value.place, range);
         }
+    }
+
+    /// Emits the calls behind a method that a derive or a blanket implementation provides.
+    pub(super) fn run_provided(&mut self, receiver: &Value, method: &str, range: TextRange) {
+        match method {
+            "to_string" => self.show(DISPLAY, receiver, range),
+            // The clone of a reference is the same reference.
+            "clone" if matches!(&receiver.ty, Ty::Ref(inner) if matches!(**inner, Ty::Ref(_))) => {}
+            "clone" => self.run_on_parts(
+                Derivable::Clone,
+                receiver.ty.peeled(),
+                &receiver.place,
+                range,
+            ),
+            _ => {}
+        }
+    }
+
+    /// Emits the call with which `write!` passes its text to a writer of the workspace.
+    pub(super) fn write_to(&mut self, writer: &Value, range: TextRange) {
+        ["write_fmt", "write_all", "write", "write_str"]
+            .into_iter()
+            .find_map(|method| self.run_implicit(("Write", method), &[writer], range));
     }
 
     /// Returns the iterator of a `for` loop, after `into_iter`, if the workspace implements its
@@ -166,6 +244,24 @@ impl Builder<'_> {
         if self.index.is_future(future.ty.peeled()) && future.ty.peeled().head().is_some() {
             self.run_implicit(("Future", "poll"), &[&future.clone().unowned()], range);
         }
+    }
+
+    /// Returns the call of an iterator's `next`, if the workspace implements it.
+    pub(super) fn own_next(&self, iterator: &Value) -> Option<RawCall> {
+        let (function, _) = self
+            .index
+            .implemented_here(&iterator.ty, NEXT)
+            .filter(|_| !self.is_proving())?;
+        let data = self.index.fn_data(function);
+        Some(RawCall {
+            name: data.name,
+            path: Some(data.path),
+            ..run_of(
+                BodyId::of(function.0),
+                self.state().span,
+                vec![iterator.place.clone()],
+            )
+        })
     }
 
     pub(super) fn run_next(&mut self, iterator: &Value, range: TextRange) {

@@ -45,17 +45,8 @@ impl Builder<'_> {
         }
 
         let mut values = self.arguments(&site, &mut scope, &generics);
-        if data.model.replaces && data.def.self_param.is_none() {
-            self.reach_through_guard(data, &mut values, &mut scope);
-        }
         if data.model.replaces {
-            let changed =
-                |(at, value): &(usize, &Value)| *at == 0 || matches!(value.ty, Ty::Ref(_));
-            values
-                .iter()
-                .enumerate()
-                .filter(changed)
-                .for_each(|(_, value)| self.replaced(value, None));
+            self.replace_arguments(data, &mut values, &mut scope);
         }
         if data.is_model && site.receiver.is_none() {
             self.close_unbound(&mut scope);
@@ -105,11 +96,16 @@ impl Builder<'_> {
             .filter(|_| model.on_drop)
             .and_then(|last| self.closure_in(last));
         let closures = self.wrapped_closure(&ty, &values);
+        self.run_trait_methods(&site, &values, &ty);
         let value = Value {
             closures,
+            lent: self.viewed_option(model, &values, &ty),
             ..self.run_plain(&site, &scope, values, ty, place)
         };
         self.track_joined_future(&site, &value);
+        if !data.is_model || model.drops {
+            self.give_up_raw_locks();
+        }
         if let (Some(closure), Some(slot)) = (deferred, value.owner) {
             let resource = self.new_resource(Resource::Deferred {
                 closure,
@@ -211,7 +207,7 @@ impl Builder<'_> {
         let data = self.index.fn_data(site.function);
         let model = data.model;
         let span = self.span(site.range);
-        self.release_lent_guards(data, &values);
+        let mut moved = self.release_lent_guards(data, &values);
         let lent = self.pass_to_callbacks(data, &mut values);
         let unused = self.take_unused(data, &mut values);
         let kept = match data.is_model {
@@ -227,7 +223,7 @@ impl Builder<'_> {
         self.note_clone(site, &values);
 
         if data.is_async {
-            return self.run_async(site, call, &values, ty, place);
+            return self.run_async(site, call, &mut values, ty, place);
         }
 
         let (pending, within) = self.deferred_polls(data, &values, &ty);
@@ -243,8 +239,9 @@ impl Builder<'_> {
 
         let makers = self.unpolled_result(site, &call, &values, &ty);
         let apart = self.split_guard_args(data, &mut values, &ty);
-        let moved = self.move_guards_into_call(data, &mut values, &ty);
+        moved.extend(self.move_guards_into_call(data, &mut values, &ty));
 
+        let stores = self.stores_of(data, &call, &values);
         let owner = self.result_owner(site, values, &ty, span);
         let owner = owner.or_else(|| makers.is_some().then(|| self.new_temporary()));
 
@@ -268,10 +265,9 @@ impl Builder<'_> {
         call.targets
             .retain(|target| !is_later || !self.is_async(*target));
         self.call_with(call, owner, &apart, &moved);
+        stores.into_iter().for_each(|store| self.op(store));
         self.consume_all(&lent);
-        for value in unused.iter().rev() {
-            self.drop_argument(value);
-        }
+        unused.iter().rev().for_each(|arg| self.drop_argument(arg));
         if let (Some(makers), Some(slot)) = (makers, owner) {
             self.track_future(slot, maker_name(data, &makers), span, makers);
         }
@@ -304,13 +300,16 @@ impl Builder<'_> {
     fn run_async(
         &mut self,
         site: &CallSite<'_>,
-        call: RawCall,
-        values: &[Value],
+        mut call: RawCall,
+        values: &mut [Value],
         ty: Ty,
         place: Place,
     ) -> Value {
         let data = self.index.fn_data(site.function);
         self.tally.n_calls_resolved += 1;
+        if site.awaiting && !self.is_proving() && values.iter().any(Value::may_own) {
+            call.given.guards = self.move_guards_into_call(data, values, &self.index.awaited(&ty));
+        }
         if let Some(pending) = self.pending_upgrade(data.model, values, call.span) {
             return Value {
                 pending: Some(pending),
@@ -363,7 +362,14 @@ impl Builder<'_> {
         if data.model.drops && values.len() == 1 && ty.is_unit() {
             return None;
         }
+        let collection = values
+            .first()
+            .and_then(|first| first.lent)
+            .filter(|_| data.model.take && data.model.element);
         let owner = self.move_args_to_result(data, values, ty, span);
+        if let Some((collection, taken)) = collection.zip(owner) {
+            self.note_exhausted(site.args, ty, collection, taken);
+        }
         owner
             .into_iter()
             .for_each(|slot| self.rearrange(data, slot, ty));
@@ -390,6 +396,13 @@ impl Builder<'_> {
             values.first().and_then(|first| first.lent),
         ) {
             self.op(Op::Doubt { slot });
+        }
+        if model.optional {
+            values
+                .iter()
+                .skip(1)
+                .filter(|value| value.may_own())
+                .for_each(|value| self.drop_old(value, span));
         }
         if model.clear || model.drops {
             self.drop_content(site, values, span);

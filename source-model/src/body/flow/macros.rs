@@ -86,7 +86,7 @@ impl Builder<'_> {
                 let value = self.in_scope(|builder| builder.block(block));
                 self.consume(&value);
                 self.note_unread();
-                self.macro_value(&name, Vec::new())
+                self.macro_value(&name, Vec::new(), expr.range)
             }
             MacroArgs::Select(branches) if self.is_futures_macro(call) => {
                 self.select(expr.range, branches)
@@ -161,7 +161,7 @@ impl Builder<'_> {
         }
 
         let is_plain = is_format_call(name, exprs) && !values.iter().any(may_run);
-        let value = self.macro_value(name, values);
+        let value = self.macro_value(name, values, expr.range);
         if value.ty.is_unknown()
             && !is_plain
             && matches!(
@@ -251,7 +251,7 @@ impl Builder<'_> {
     }
 
     /// Returns the value of a call of a well-known macro.
-    fn macro_value(&mut self, name: &str, mut values: Vec<Value>) -> Value {
+    fn macro_value(&mut self, name: &str, mut values: Vec<Value>, range: TextRange) -> Value {
         let index = self.index;
         match name {
             "vec" | "smallvec" => {
@@ -275,6 +275,9 @@ impl Builder<'_> {
             | "trace" | "assert" | "assert_eq" | "assert_ne" | "debug_assert"
             | "debug_assert_eq" | "debug_assert_ne" => Value::unit(),
             "write" | "writeln" => {
+                if let Some(writer) = values.first().filter(|_| !self.is_proving()) {
+                    self.write_to(writer, range);
+                }
                 Value::of(index.result_of(Ty::unit(), Ty::Unknown("error of write!")))
             }
             "dbg" | "pin" | "ready" if values.len() == 1 => values.remove(0),

@@ -84,8 +84,29 @@ impl Builder<'_> {
         true
     }
 
+    /// Acquires a lock without a guard. Any callee or `Drop` of the workspace may unlock it, so it
+    /// is followed only to the next such call, or to the end of the block.
+    pub(super) fn lock_raw(&mut self, acquisition: Acquisition) {
+        let slot = self.new_slot(None);
+        self.state_mut().raw_locks.push(slot);
+        self.acquire(
+            Acquisition {
+                momentary: false,
+                ..acquisition
+            },
+            true,
+            Some(slot),
+        );
+    }
+
+    pub(super) fn give_up_raw_locks(&mut self) {
+        for slot in self.state().raw_locks.clone() {
+            self.op(Op::Empty { slot });
+        }
+    }
+
     fn release_forgotten(&mut self, lock: &Value) {
-        for slot in self.state().forgotten.clone() {
+        for slot in [&self.state().forgotten[..], &self.state().raw_locks].concat() {
             let is_other = matches!(self.only_guard_in(slot), Some(Resource::Guard { acquisition, .. }) if lock.place.class.as_ref().is_some_and(|class| *class != acquisition.lock.class));
             if !is_other {
                 self.op(Op::Consume { slot });

@@ -9,8 +9,8 @@ use crate::types::{CallableTy, Ty};
 
 impl Builder<'_> {
     /// Returns `true` if a parameter of this type is treated as a guard that the function may
-    /// release. The type must be a guard, a tuple with one guard, or a generic type with no bounds
-    /// other than `Deref` and `DerefMut`.
+    /// release. The type must be a guard, a tuple or struct with one guard, or a generic type with
+    /// no bounds other than `Deref` and `DerefMut`.
     pub(super) fn tracks_as_guard(&self, ty: &Ty) -> bool {
         match ty {
             Ty::Param(_, bounds) | Ty::Dyn(bounds) => bounds.iter().all(|bound| {
@@ -21,7 +21,7 @@ impl Builder<'_> {
         }
     }
 
-    /// Tracks the guard in a parameter of type `Option<Guard>`, up to the parameter's first use.
+    /// Tracks the guards in a parameter that is an `Option` or list of them, up to its first use.
     /// Later code may know that the `Option` is empty, as in `held.unwrap_or_else(|| m.lock())`.
     pub(super) fn track_optional_guard(&mut self, data: &FnData, param: u32, name: Name, ty: &Ty) {
         if self.is_optional_guard(ty) && !data.is_async {
@@ -32,14 +32,30 @@ impl Builder<'_> {
     }
 
     fn is_optional_guard(&self, ty: &Ty) -> bool {
-        self.is_optional(ty) && self.is_bare_guard(&ty.arg(0))
+        ty.args()
+            .first()
+            .is_some_and(|content| self.is_bare_guard(content))
+            && (self.is_optional(ty)
+                || !self.is_proving() && self.owns_at(ty, 0) && self.index.element(ty) == ty.arg(0))
+    }
+
+    /// Returns `true` for a struct of the workspace that owns one guard and nothing else to track.
+    pub(super) fn is_guard_holder(&self, ty: &Ty) -> bool {
+        let Ty::Adt(id, _) = ty else { return false };
+        self.index.holds_guard(*id)
+            && !self.is_proving()
+            && self.has_one_guard(self.fields_of(*id, None, ty).iter().map(|(_, field)| field))
     }
 
     fn is_one_guard(&self, ty: &Ty) -> bool {
-        let Ty::Tuple(parts) = ty else {
-            return self.is_bare_guard(ty);
-        };
-        let mut owners = parts.iter().filter(|part| self.owns(part));
+        match ty {
+            Ty::Tuple(parts) => self.has_one_guard(parts.iter()),
+            _ => self.is_bare_guard(ty) || self.is_guard_holder(ty),
+        }
+    }
+
+    fn has_one_guard<'t>(&self, parts: impl Iterator<Item = &'t Ty>) -> bool {
+        let mut owners = parts.filter(|part| self.owns(part));
         owners.next().is_some_and(|only| self.is_bare_guard(only)) && owners.next().is_none()
     }
 
@@ -58,15 +74,30 @@ impl Builder<'_> {
 
         let mut moved = Vec::new();
         let first = usize::from(data.def.self_param.is_some());
-        for (at, value) in values.iter_mut().enumerate().skip(first) {
-            let is_guard = self.is_one_guard(&value.ty) || self.is_optional_guard(&value.ty);
-            if !value.may_own() || !is_guard {
+        for (at, value) in values.iter_mut().enumerate() {
+            if !value.may_own()
+                || !(self.is_one_guard(&value.ty)
+                    || self.is_optional_guard(&value.ty) && !data.is_async)
+            {
                 continue;
             }
             let scope = self.index.fn_scope(data, None);
-            let declared = data.def.params.get(at - first);
+            let declared = at.checked_sub(first).and_then(|at| data.def.params.get(at));
             let declared = declared.map(|param| self.index.lower(&param.ty, &scope));
-            if declared.is_some_and(|ty| self.tracks_as_guard(&ty) || self.is_optional_guard(&ty)) {
+            let is_own_receiver = at < first
+                && data
+                    .def
+                    .self_param
+                    .as_ref()
+                    .is_some_and(|param| !param.by_ref)
+                && scope
+                    .self_ty
+                    .as_ref()
+                    .is_some_and(|own| self.is_guard_holder(own));
+            if is_own_receiver
+                || declared
+                    .is_some_and(|ty| self.tracks_as_guard(&ty) || self.is_optional_guard(&ty))
+            {
                 let slot = self.new_temporary();
                 self.move_to(value, slot);
                 *value = value.clone().unowned();

@@ -490,6 +490,9 @@ impl Builder<'_> {
                 args.iter().for_each(|arg| _ = self.guard_types(arg, into));
                 true
             }
+            Ty::Dyn(bounds) if !self.is_proving() => {
+                bounds.iter().any(|bound| bound.path == "std::error::Error")
+            }
             Ty::Scalar | Ty::Str | Ty::Ref(_) | Ty::Never => true,
             _ => false,
         }

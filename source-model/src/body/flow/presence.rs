@@ -4,9 +4,11 @@ use crate::base::ids::position;
 use crate::base::span::Span;
 use crate::body::facts::Branch;
 use crate::body::flow::build::{Builder, Value};
+use crate::body::flow::closures::run_of;
 use crate::body::flow::exprs::position_name;
 use crate::body::flow::graph::{Op, Runnable, SlotId};
 use crate::body::flow::value_facts::{Claim, Fact, plain_place};
+use crate::project::library_models::FnModel;
 use crate::syntax::ir::{Arm, Expr, ExprKind, Pat, UnaryOp};
 use crate::types::Ty;
 use crate::types::index::FnData;
@@ -88,6 +90,9 @@ impl Builder<'_> {
     }
 
     fn empty_slot(&mut self, slot: SlotId, ty: &Ty) {
+        if let Some(&(_, collection)) = self.state().popped.iter().find(|(item, _)| *item == slot) {
+            self.op(Op::Empty { slot: collection });
+        }
         // An `Option` that is certain to hold a guard cannot be `None`, so that path is impossible.
         // A `Result` is never assumed to be infallible.
         self.op(if self.is_optional(ty) {
@@ -168,16 +173,21 @@ impl Builder<'_> {
         }
     }
 
-    /// Lowers `guard.unwrap_or_else(f)`, `or_else` and `map_or_else`. The first closure only runs
-    /// if the guard is absent, and the second only if it is present. Returns `false` for other
-    /// methods, or if the receiver owns no guard.
+    /// Lowers `guard.unwrap_or_else(f)` and similar methods. The first closure only runs if the
+    /// guard is absent, and a second only if it is present. Returns `false` for other methods, or
+    /// if the receiver owns no guard.
     pub(super) fn run_alternative(&mut self, name: &str, values: &[Value], span: Span) -> bool {
         let [asked, otherwise, rest @ ..] = values else {
             return false;
         };
-        if !matches!(name, "unwrap_or_else" | "or_else" | "map_or_else")
-            || !self.owns_optional_resource(asked)
-        {
+        let filler = (name == "get_or_insert_with"
+            && !self.is_proving()
+            && self.carries_guard(&otherwise.ty))
+        .then(|| asked.lent.zip(self.closure_in(otherwise)))
+        .flatten();
+        let is_alternative = matches!(name, "unwrap_or_else" | "or_else" | "map_or_else")
+            && self.owns_optional_resource(asked);
+        if !is_alternative && filler.is_none() {
             return false;
         }
 
@@ -188,6 +198,10 @@ impl Builder<'_> {
         self.switch_to(absent);
         self.empty(asked);
         self.run_if_callable(otherwise, span);
+        if let Some((slot, closure)) = filler {
+            let call = Box::new(run_of(closure, span, Vec::new()));
+            self.op(Op::Inherit { call, slot });
+        }
         self.edge(after);
 
         self.switch_to(present);
@@ -197,6 +211,24 @@ impl Builder<'_> {
 
         self.switch_to(after);
         true
+    }
+
+    /// Returns the owner of the `Option` that a call such as `as_deref` only looks into.
+    pub(super) fn viewed_option(
+        &self,
+        model: FnModel,
+        values: &[Value],
+        result: &Ty,
+    ) -> Option<SlotId> {
+        let [option] = values else { return None };
+        option.lent.filter(|_| {
+            model.same
+                && !model.take
+                && self.is_optional(option.ty.peeled())
+                && self.is_optional(result)
+                && matches!(result.arg(0), Ty::Ref(_))
+                && !self.is_proving()
+        })
     }
 
     /// Returns `true` if the value is an `Option` or `Result` that may own a guard, future or task

@@ -75,6 +75,11 @@ impl Builder<'_> {
         let value = self.extended(base, extend_to);
         self.lend(&value);
         self.lend_flag(base);
+        // A reference does not keep track of the elements of a tuple.
+        if matches!(value.ty, Ty::Tuple(_)) || value.may_own() && self.has_guard_in_cell(&value.ty)
+        {
+            self.doubt_borrowed(base, &value);
+        }
         let lent = value.owner.or(value.lent);
         Value {
             ty: Ty::reference(value.ty.clone()),

@@ -9,23 +9,27 @@ use crate::types::Ty;
 use crate::types::index::FnData;
 
 impl Builder<'_> {
-    /// Moves each guard argument into its own temporary during a call, if several arguments own
-    /// tracked values. This keeps the guards apart, because the callee may release one and return
-    /// another.
+    /// Moves each guard argument into its own temporary during a call, if the callee may release it
+    /// and return something else.
     pub(super) fn split_guard_args(
         &mut self,
         data: &FnData,
         values: &mut [Value],
         result: &Ty,
     ) -> Vec<(u32, SlotId)> {
-        if data.is_model
-            || values
+        let n_owners = values
+            .iter()
+            .filter(|value| !value.slots().is_empty())
+            .count();
+        let may_be_dropped = n_owners == 1
+            && !self.is_proving()
+            && !self.surely_owns(result)
+            && data
+                .def
+                .params
                 .iter()
-                .filter(|value| !value.slots().is_empty())
-                .count()
-                < 2
-            || !self.owns(result)
-        {
+                .any(|param| self.names_guard(data.module, &param.ty, 0));
+        if data.is_model || n_owners < 2 && !may_be_dropped || !self.owns(result) {
             return Vec::new();
         }
 
@@ -60,7 +64,7 @@ impl Builder<'_> {
             .filter(|_| call.targets.len() == 1);
         let mut call = Box::new(call.yielding(result, apart));
         if !moved.is_empty() {
-            call.given.guards = moved.to_vec();
+            call.given.guards = [apart, moved].concat();
         }
         self.op(Op::Call { call, result });
         self.release_moved_guards(moved);

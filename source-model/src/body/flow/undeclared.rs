@@ -5,7 +5,6 @@ use crate::body::facts::{Construct, Dispatch};
 use crate::body::flow::blocks::is_place;
 use crate::body::flow::build::{Builder, Value};
 use crate::body::flow::graph::{Op, Place, SlotId};
-use crate::body::flow::implicit::DISPLAY;
 use crate::body::places::element_of;
 use crate::body::typed::SyntaxPtr;
 use crate::project::library_models::FnModel;
@@ -44,6 +43,9 @@ impl Builder<'_> {
         let (values, ty) = self.external_arguments(signature, cause, args, range, None);
         values.iter().for_each(|value| self.consume(value));
         self.lock_file(written, &receiver, model, *method, range);
+        if owner != receiver.ty && !values.is_empty() {
+            self.doubt_borrowed(written, &receiver);
+        }
         let places = std::iter::once(&receiver)
             .chain(&values)
             .map(|value| value.place.clone())
@@ -57,9 +59,7 @@ impl Builder<'_> {
         if !values.is_empty() && !is_polled && !self.is_kept_adapter(&receiver, method, range) {
             self.run_borrowing_closures(*method, path.ok(), &values, range, runs_any);
         }
-        if method == "to_string" {
-            self.show(DISPLAY, &receiver, range);
-        }
+        self.run_provided(&receiver, method, range);
 
         self.extend_to = extend_to;
         let value = ty
@@ -261,7 +261,7 @@ impl Builder<'_> {
             {
                 Value::of(Ty::reference(peeled.arg(0))).at(receiver.place.clone())
             }
-            "into" | "try_into" if self.is_bare_guard(&receiver.ty) && !self.is_proving() => {
+            "into" | "try_into" if self.carries_guard(&receiver.ty) && !self.is_proving() => {
                 self.consume(receiver);
                 return None;
             }

@@ -232,7 +232,7 @@ impl RawCall {
     /// their own temporary in `apart`.
     pub(super) fn yielding(mut self, result: Option<SlotId>, apart: &[(u32, SlotId)]) -> RawCall {
         self.given.guards = match (self.given.guards.as_slice(), result) {
-            ([(argument, _)], Some(slot)) => vec![(*argument, slot)],
+            ([(argument, _)], Some(slot)) if apart.is_empty() => vec![(*argument, slot)],
             _ => apart.to_vec(),
         };
         self

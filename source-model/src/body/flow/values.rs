@@ -30,7 +30,7 @@ use crate::body::flow::build::{Builder, Value};
 use crate::body::flow::graph::{Op, Place, SlotId};
 use crate::body::places::holder_of;
 use crate::project::library_models::FnModel;
-use crate::syntax::ir::Name;
+use crate::syntax::ir::{Expr, ExprKind, Name};
 use crate::types::Ty;
 use crate::types::index::FnData;
 
@@ -311,6 +311,26 @@ impl Builder<'_> {
         Some(owner)
     }
 
+    /// Records that `drain(..)` leaves a collection empty, and that `pop()` only fails if it is.
+    pub(super) fn note_exhausted(
+        &mut self,
+        args: &[Expr],
+        result: &Ty,
+        collection: SlotId,
+        taken: SlotId,
+    ) {
+        let is_unbounded =
+            |arg: &Expr| matches!(&arg.kind, ExprKind::Range(ends, _) if ends.is_empty());
+        if self.is_proving() || !args.iter().all(is_unbounded) {
+            return;
+        }
+        if self.is_optional(result) {
+            self.state_mut().popped.push((taken, collection));
+        } else if self.is_iterator(result) {
+            self.op(Op::Empty { slot: collection });
+        }
+    }
+
     /// Records that what `value` owns or borrows enters or leaves a `ManuallyDrop`.
     pub(super) fn set_manual(&mut self, value: &Value, is_manual: bool) {
         for slot in value
@@ -362,10 +382,8 @@ impl Builder<'_> {
 
     /// Moves the values into a slot that is never dropped, as `mem::forget` does.
     pub(super) fn forget(&mut self, values: &[Value]) -> Option<SlotId> {
-        let state = self.state_mut();
-        state.slot_names.push(None);
-        let slot = SlotId(position(state.slot_names.len() - 1));
-        state.forgotten.push(slot);
+        let slot = self.undropped_slot(None);
+        self.state_mut().forgotten.push(slot);
         for value in values {
             self.lend(value);
             self.move_to(value, slot);

@@ -571,6 +571,11 @@ fn struct_kind(
 ) -> ItemKind {
     let inner = members.clone().flat_map(|field| &field.attrs);
     ItemKind::Struct(Arc::new(StructDef {
+        has_derive_options: inner.clone().any(|attr| {
+            ["debug", "eq", "hash", "partial_eq"]
+                .iter()
+                .any(|name| attr.path().is_ident(name))
+        }),
         helper_args: attrs::helper_args(written.iter().chain(inner)),
         generics: types::generics(generics),
         fields: fields(members),

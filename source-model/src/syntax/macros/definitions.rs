@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use crate::base::span::{LineCol, TextRange};
-use crate::base::tokens::{Token, TokenKind, code_tokens, is_word, position_of};
+use crate::base::tokens::{Token, TokenKind, code_tokens, is_word, joined_tokens, position_of};
 use crate::syntax::ir::Name;
 
 /// A `macro_rules!` item.
@@ -25,8 +25,20 @@ pub(crate) struct Definition {
     pub(crate) is_reexported: bool,
     /// `true` if no enclosing block or module in the file limits the macro's scope.
     pub(crate) is_file_scoped: bool,
-    /// `true` if the definition has a `cfg` attribute.
-    pub(crate) is_conditional: bool,
+    /// The predicates of the definition's `cfg` attributes.
+    pub(crate) predicates: Vec<String>,
+}
+
+impl Definition {
+    /// Returns `true` if the two are neighbours under `cfg(a)` and `cfg(not(a))`.
+    pub(crate) fn complements(&self, other: &Definition) -> bool {
+        let ([own], [others]) = (&self.predicates[..], &other.predicates[..]) else {
+            return false;
+        };
+        let negates = |a: &str, b: &str| joined_tokens(a) == joined_tokens(&format!("not({b})"));
+        (&self.file, self.scope.end) == (&other.file, other.scope.end)
+            && (negates(own, others) || negates(others, own))
+    }
 }
 
 const KEYWORD: &str = "macro_rules";
@@ -181,10 +193,19 @@ impl<'a> Scan<'a> {
             is_exported: has("macro_export"),
             is_reexported: false,
             is_file_scoped: self.open.iter().all(|(_, ends_scope)| !ends_scope),
-            is_conditional: self
+            predicates: self
                 .attributes
                 .iter()
-                .any(|attribute| attribute.trim().starts_with("cfg(")),
+                .filter_map(|attribute| {
+                    Some(
+                        attribute
+                            .trim()
+                            .strip_prefix("cfg(")?
+                            .strip_suffix(')')?
+                            .to_owned(),
+                    )
+                })
+                .collect(),
         };
 
         let position = self.found.len();

@@ -167,6 +167,8 @@ impl Collector<'_, '_> {
             shape,
             model,
             derives,
+            derived: Default::default(),
+            borrows: Default::default(),
             range: item.range,
             visibility: item.visibility,
             is_public: item.is_public,

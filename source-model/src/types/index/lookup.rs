@@ -169,7 +169,7 @@ impl Index {
             .iter()
             .find(|alias| alias.0 == name)
             .map_or(name, |alias| alias.1);
-        let known = Name::find(name).and_then(|name| self.crates_by_name.get(&name));
+        let known = self.crates_by_name.get(name);
         known
             .into_iter()
             .flatten()

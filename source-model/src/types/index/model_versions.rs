@@ -36,7 +36,10 @@ impl Index {
             let root = known.map(|(_, root)| *root).unwrap_or_else(|| {
                 let root = self.add_model_of(name, Some(version.clone()), file, items, sources);
                 // Hide this copy from lookups by name, so that only `root_for` finds it.
-                self.crates_by_name.entry(name.into()).or_default().pop();
+                self.crates_by_name
+                    .entry(Name::new(name).as_str())
+                    .or_default()
+                    .pop();
                 root
             });
             added.push((selected, root));

@@ -31,7 +31,7 @@ impl Index {
     pub(super) fn put_user_models_first(&mut self) {
         for krate in std::mem::take(&mut self.user_crates) {
             let name = self.crates[krate as usize].name;
-            let known = self.crates_by_name.entry(name).or_default();
+            let known = self.crates_by_name.entry(name.as_str()).or_default();
             known.retain(|id| *id != krate);
             known.insert(0, krate);
             for at in 0..self.modules.len() {

@@ -38,6 +38,12 @@ impl Cursor<'_> {
     /// Adds to `effects` each guard that this expression moves to where the flow analysis cannot
     /// track its release.
     pub(super) fn escapes(self, effects: &mut Vec<Effect>) {
+        if let Some((acquisition, _)) = &self.acquires
+            && self.declaration().is_some_and(|data| data.model.forget)
+        {
+            effects.push(escaped(&Arc::new(acquisition.clone())));
+        }
+
         if self.around().next().is_none_or(|outer| outer.is_jump()) {
             // The flow analysis does not track a guard returned to a call made by the compiler or a
             // library.

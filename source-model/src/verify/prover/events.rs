@@ -463,10 +463,7 @@ impl Cursor<'_> {
         if INERT.contains(&name.as_str()) {
             return;
         }
-        if self.kind() == NodeKind::Other
-            || name == "include"
-            || self.prover.workspace.sources.macros.defines(name)
-        {
+        if self.kind() == NodeKind::Other || name == "include" || self.prover.is_own_macro(name) {
             let reason = "stands for code that was not read".into();
             effects.push(Effect::Unread(reason, self.gap()));
         }

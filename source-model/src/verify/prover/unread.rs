@@ -19,6 +19,7 @@ use crate::base::tokens::{byte_range, code_tokens, is_word, position_of};
 use crate::project::sources::CrateSource;
 use crate::syntax::ir::{Item, ItemKind, Name, PathRef, TypeRef};
 use crate::syntax::lower::parse_file;
+use crate::syntax::macros::definitions;
 use crate::types::index::Owner;
 use crate::verify::prover::effects::{Effect, Event, Gap, Use};
 use crate::verify::prover::lowered::{Cursor, Lowered, first_segment, last_segment};
@@ -45,6 +46,8 @@ pub(super) struct Unread {
     aliases: BTreeMap<Name, Vec<Name>>,
     /// The names that follow `fn` somewhere, and whose function was not analysed.
     functions: BTreeSet<Name>,
+    /// The macros of the files that were read, including those outside every package.
+    macros: BTreeSet<Name>,
 }
 
 /// A name declared by an item whose `cfg` predicate is false.
@@ -76,6 +79,12 @@ impl Unread {
     pub(super) fn of(workspace: &Workspace) -> Unread {
         let mut unread = Unread {
             function_constants: function_constants(workspace),
+            macros: workspace
+                .files()
+                .iter()
+                .flat_map(|file| definitions(file.text(), &file.absolute))
+                .map(|definition| definition.name)
+                .collect(),
             ..Unread::default()
         };
         for source in &workspace.sources.crates {
@@ -360,7 +369,7 @@ impl Prover<'_> {
             for token in words {
                 let word = Name::new(&text[token.bytes()]);
                 let is_macro = text[token.end..].starts_with('!')
-                    && (word == "include" || self.workspace.sources.macros.defines(word));
+                    && (word == "include" || self.is_own_macro(word));
                 if is_macro || matters(word) {
                     return true;
                 }
@@ -381,6 +390,10 @@ impl Prover<'_> {
             let reason = "holds a function that was not read";
             unread(step.clone(), reason, Gap::Text(Arc::clone(text)))
         })
+    }
+
+    pub(super) fn is_own_macro(&self, name: Name) -> bool {
+        self.workspace.sources.macros.defines(name) || self.unread().macros.contains(&name)
     }
 
     pub(super) fn is_function_constant(&self, name: Name) -> bool {

@@ -73,6 +73,8 @@ pub(super) struct Found {
     pub(super) krate: Option<Name>,
     /// `true` if the definition is in the calling file.
     pub(super) is_own: bool,
+    /// The definition that applies where the `cfg` of this one is false.
+    pub(super) otherwise: Option<Arc<Definition>>,
 }
 
 impl Expander {
@@ -123,12 +125,19 @@ impl Expander {
             })
             .collect();
         if let Some(last) = in_scope.last() {
-            let is_sure =
-                in_scope.len() == 1 || !in_scope.iter().any(|definition| definition.is_conditional);
+            let otherwise = Some(in_scope[0])
+                .filter(|first| in_scope.len() == 2 && first.complements(last))
+                .cloned();
+            let is_sure = in_scope.len() == 1
+                || otherwise.is_some()
+                || in_scope
+                    .iter()
+                    .all(|definition| definition.predicates.is_empty());
             return is_sure.then(|| Found {
                 definition: Arc::clone(last),
                 krate: None,
                 is_own: true,
+                otherwise,
             });
         }
         if WELL_KNOWN.contains(&name.as_str()) {
@@ -178,6 +187,7 @@ impl Expander {
             definition: Arc::clone(definition),
             krate: None,
             is_own: true,
+            otherwise: None,
         });
         let others = self
             .others(name)
@@ -220,12 +230,26 @@ fn found(other: &Reachable) -> Found {
         definition: Arc::clone(&other.definition),
         krate: other.krate,
         is_own: false,
+        otherwise: None,
     }
 }
 
-/// Returns the only definition, or the first if all have the same text.
+/// Returns the only definition, or the first if all have the same text. Two of the calling crate
+/// may differ, if a `cfg` chooses between them.
 fn only(mut all: impl Iterator<Item = Found>) -> Option<Found> {
     let first = all.next()?;
-    all.all(|other| other.definition.text == first.definition.text)
-        .then_some(first)
+    match &Vec::from_iter(all.map(|other| other.definition))[..] {
+        others
+            if others
+                .iter()
+                .all(|other| other.text == first.definition.text) =>
+        {
+            Some(first)
+        }
+        [other] if first.krate.is_none() && other.complements(&first.definition) => Some(Found {
+            otherwise: Some(Arc::clone(other)),
+            ..first
+        }),
+        _ => None,
+    }
 }

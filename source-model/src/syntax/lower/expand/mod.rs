@@ -24,7 +24,7 @@ mod transcribe;
 use std::rc::Rc;
 use std::sync::Arc;
 
-use proc_macro2::{TokenStream, TokenTree};
+use proc_macro2::{Delimiter, Group, Ident, Punct, Spacing, TokenStream, TokenTree};
 use rustc_hash::FxHashMap;
 
 use crate::base::span::{MAX_CALL, MAX_ORIGIN, TextRange};
@@ -173,13 +173,53 @@ impl Expander {
         Rules::parse(tokens)
     }
 
+    /// Returns the tokens for a call. Two definitions become the branches of a `cfg_select!`.
     fn make(
         &mut self,
         call: &syn::Macro,
         found: &Found,
         position: Position,
     ) -> Result<TokenStream, Option<String>> {
-        let rules = self.rules(&found.definition, found.is_own).ok_or(None)?;
+        let Some(otherwise) = &found.otherwise else {
+            return self.apply(call, &found.definition, found, position);
+        };
+        if position == Position::Items {
+            return Err(None);
+        }
+
+        // An audit reads the text of the branch that is off, which must therefore name the macro.
+        let name = call.path.segments[0].ident.span();
+        let whole = name.join(call.delimiter.span().close()).ok_or(None)?;
+        let braced = |tokens| {
+            let mut group = Group::new(Delimiter::Brace, tokens);
+            group.set_span(whole);
+            TokenTree::from(group)
+        };
+        let mut branches = TokenStream::new();
+        for definition in [&found.definition, otherwise] {
+            let head = format!("all({}) =>", definition.predicates.join(","));
+            if nesting::too_deep(&head).is_some() {
+                return Err(None);
+            }
+            branches.extend(head.parse::<TokenStream>().or(Err(None))?);
+            branches.extend([braced(self.apply(call, definition, found, position)?)]);
+        }
+        let name = Ident::new("cfg_select", name);
+        Ok(TokenStream::from_iter([
+            name.into(),
+            Punct::new('!', Spacing::Alone).into(),
+            braced(branches),
+        ]))
+    }
+
+    fn apply(
+        &mut self,
+        call: &syn::Macro,
+        definition: &Arc<Definition>,
+        found: &Found,
+        position: Position,
+    ) -> Result<TokenStream, Option<String>> {
+        let rules = self.rules(definition, found.is_own).ok_or(None)?;
         let (rule, bindings) = matching::first_match(&rules, call.tokens.clone()).ok_or(None)?;
 
         self.n_expansions += 1;
