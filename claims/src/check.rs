@@ -3,10 +3,12 @@
 use interlock_source::{Acquisition, DeclaredOrder, Function};
 
 use crate::checks::{
-    acquired_before, call_absent_under_lock, call_present, graph_acyclic, lint_absent,
+    acquired_before, call_absent_under_lock, call_present, events, graph_acyclic, lint_absent,
     lock_not_acquired_while, lock_not_reachable, order,
 };
 use crate::context::CheckContext;
+use crate::events::ON;
+use crate::events::paths::Order;
 use crate::manifest::{MUST_BE, UNKNOWN_KEY};
 use crate::outcome::{Outcome, Status};
 use crate::{CheckKind, Method, OrderRule, Symbol, subject};
@@ -18,6 +20,12 @@ pub(crate) fn run(context: &CheckContext<'_, '_>, method: &Method) -> Outcome {
     match method {
         Method::Function(kind) => run_in_functions(context, kind),
         Method::Order { within, order } => run_order(context, within, order),
+        Method::Events { within, rules } => {
+            match subject::functions(context.analysis.workspace, within) {
+                Ok(functions) => events::check(context, rules, &functions),
+                Err(why) => unresolved(why),
+            }
+        }
         Method::GraphAcyclic { module } => graph_acyclic::check(context, module.as_deref()),
         Method::AcquiredBefore {
             first,
@@ -78,7 +86,17 @@ fn run_order(context: &CheckContext<'_, '_>, within: &Symbol, rule: &OrderRule) 
         }),
     };
     match (order, subject::functions(workspace, within)) {
-        (Ok(order), Ok(functions)) => order::check(context, &order, &functions),
+        (Ok(order), Ok(functions)) => {
+            let named = Order {
+                after: order.after.as_deref(),
+                require: &order.require,
+                before: order.before.as_deref(),
+            };
+            match named.events().any(|event| event.contains(ON)) {
+                true => events::check_order(context, named, &functions),
+                false => order::check(context, &order, &functions),
+            }
+        }
         (Err(why), _) | (_, Err(why)) => Outcome::without_sites(Status::Unresolved(why)),
     }
 }

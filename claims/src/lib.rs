@@ -39,6 +39,7 @@ mod control;
 mod copies;
 mod doubts;
 mod draft;
+mod events;
 mod execution;
 mod listing;
 mod manifest;
@@ -64,9 +65,9 @@ pub use copies::{ChangedCopy, Copies, TreeChange};
 pub use draft::{Draft, DraftClaim, DraftControl, FixCommit, Head};
 pub use execution::{Environment, Execution, Runner, RunnerOptions, shell_word};
 pub use manifest::{
-    Assume, Assumed, Build, Change, Check, CheckKind, Claim, Control, ControlEdit, Manifest,
-    ManifestError, Method, ModelCheck, OrderRule, Override, Preface, Problem, Restoration,
-    RestoredBug, Symbol, Target, TargetSource, TestCheck,
+    Assume, Assumed, Bound, Build, Change, Check, CheckKind, Claim, Control, ControlEdit,
+    EventRule, Manifest, ManifestError, Method, ModelCheck, OrderRule, Override, Preface, Problem,
+    Qualifier, QualifierKey, Restoration, RestoredBug, Symbol, Target, TargetSource, TestCheck,
 };
 pub use outcome::{Evidence, EvidenceStep, Outcome, Status};
 pub use place::{Excerpt, Place, Site};
@@ -83,6 +84,7 @@ pub use verdict::{Confidence, Grounds, Verdict, recorded_verdict};
 pub mod internal {
     pub use crate::audit::run_with_listings;
     pub use crate::draft::added_tests::offer_tests;
+    pub use crate::events::Role;
     pub use crate::execution::{Recorder, Recording};
     pub use crate::listing::{ListedLine, Listing};
 }

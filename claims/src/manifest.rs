@@ -2,6 +2,7 @@
 //! by line.
 
 mod build_flags;
+mod event_rule;
 mod method;
 mod read;
 mod read_method;
@@ -11,6 +12,8 @@ use std::fmt;
 
 use sha2::{Digest, Sha256};
 
+pub(crate) use event_rule::quoted_event;
+pub use event_rule::{Bound, EventRule, Qualifier, QualifierKey};
 pub use method::{Method, ModelCheck, OrderRule, Restoration, RestoredBug, TestCheck};
 
 /// The words with which a problem reports a key that its table does not have.

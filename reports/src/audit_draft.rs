@@ -1,7 +1,7 @@
 //! A drafted audit manifest, as TOML.
 
 use interlock_claims::{
-    Assumed, Build, CheckKind, Draft, DraftClaim, DraftControl, Method, OrderRule,
+    Assumed, Bound, Build, CheckKind, Draft, DraftClaim, DraftControl, EventRule, Method, OrderRule,
 };
 
 use crate::visible::visible_line;
@@ -114,6 +114,9 @@ fn check(method: &Method) -> String {
                 },
             ..
         } => optional("after", after) + &list("require", require) + &optional("before", before),
+        Method::Events { rules, .. } => {
+            return key("kind", method.word()) + &function(method) + &event_rules(rules);
+        }
         Method::LintAbsentFor { lint, lock, .. } => key("lint", lint) + &key("lock", lock),
         Method::GraphAcyclic { module } => optional("module", module),
         Method::OverlaidTest(test) => {
@@ -148,6 +151,35 @@ fn function(method: &Method) -> String {
         1 if !symbol.pattern.contains('*') => key(name, &symbol.pattern),
         matches => key(name, &symbol.pattern) + &format!("matches = {matches}\n"),
     }
+}
+
+fn event_rules(rules: &[EventRule]) -> String {
+    let (mut required, mut forbidden) = (String::new(), String::new());
+    for rule in rules {
+        let mut entry = format!("event = \"{}\"", escaped(&rule.event));
+        for qualifier in &rule.qualifiers {
+            entry += &format!(
+                ", {} = \"{}\"",
+                qualifier.key.word(),
+                escaped(&qualifier.value)
+            );
+        }
+        match rule.bound {
+            Bound::AtLeast(n_places @ 2..) => entry += &format!(", places = {n_places}"),
+            Bound::AtMost(n_places @ 1..) => entry += &format!(", more_than = {n_places}"),
+            _ => {}
+        }
+        let list = match rule.bound {
+            Bound::AtLeast(_) => &mut required,
+            _ => &mut forbidden,
+        };
+        *list += &format!("    {{ {entry} }},\n");
+    }
+    let lists = [("require", required), ("forbid", forbidden)].into_iter();
+    let lists = lists.filter(|(_, entries)| !entries.is_empty());
+    lists
+        .map(|(name, entries)| format!("{name} = [\n{entries}]\n"))
+        .collect()
 }
 
 fn recorded_doubts(doubts: &[String]) -> String {

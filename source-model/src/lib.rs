@@ -83,7 +83,7 @@ pub mod internal {
     pub use crate::analysis::second_pass::SecondPass;
     pub use crate::analysis::suspended_conditions::query_without;
     pub use crate::analysis::threads::{activity, is_near_root};
-    pub use crate::analysis::typed::facts::{NodeFacts, Type};
+    pub use crate::analysis::typed::facts::{NodeFacts, Type, has_field};
     pub use crate::analysis::typed::node_around;
     pub use crate::analysis::value_flow::library::{is_store, is_unwrap, is_view, polls_arguments};
     pub use crate::analysis::value_flow::origins::{creation, creations};

@@ -4,7 +4,7 @@ use std::fmt;
 
 use interlock_model_runner::TestTarget;
 
-use super::{CheckKind, Symbol};
+use super::{CheckKind, EventRule, Symbol};
 
 /// The way in which a check is decided, with its arguments.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -65,6 +65,13 @@ pub enum Method {
     },
     /// A test passes in a recorded build, and its record supports no finding.
     RecordedTest(TestCheck),
+    /// A function has some events, and lacks others.
+    Events {
+        /// The function.
+        within: Symbol,
+        /// The rules. There is at least one.
+        rules: Vec<EventRule>,
+    },
 }
 
 /// The order that a check of kind `order` requires.
@@ -153,6 +160,7 @@ impl Method {
         match self {
             Method::Function(kind) => kind.word(),
             Method::Order { .. } => "order",
+            Method::Events { .. } => "events",
             Method::GraphAcyclic { .. } => "graph-acyclic",
             Method::AcquiredBefore { .. } => "acquired-before",
             Method::LintAbsentFor { .. } => "lint-absent",
@@ -169,6 +177,7 @@ impl Method {
         match self {
             Method::Function(kind) => kind.symbol(),
             Method::Order { within, .. }
+            | Method::Events { within, .. }
             | Method::LintAbsentFor { within, .. }
             | Method::AcquiredBefore { within, .. } => Some(within),
             Method::Guarded { check, .. } => check.symbol(),
@@ -233,6 +242,10 @@ impl fmt::Display for Method {
             Method::Function(kind) => kind.fmt(f),
             Method::Order { within, order } => {
                 write!(f, "on every path through `{}`, {order}", within.pattern)
+            }
+            Method::Events { within, rules } => {
+                let rules = Vec::from_iter(rules.iter().map(ToString::to_string));
+                write!(f, "`{}` has {}", within.pattern, rules.join("; "))
             }
             Method::GraphAcyclic { module: None } => {
                 f.write_str("the lock-order graph has no cycle")

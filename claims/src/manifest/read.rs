@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
+use super::event_rule::read_rules;
 use super::read_method::{Defaults, method, restored_bug};
 use super::table::{Document, Located, Table};
 use super::{
@@ -15,13 +16,14 @@ use super::{
 use crate::nearest::{did_you_mean, nearest};
 
 /// The check kinds.
-const KINDS: [&str; 10] = [
+const KINDS: [&str; 11] = [
     "lint-absent",
     "lock-not-acquired-while",
     "lock-not-reachable",
     "call-absent-under-lock",
     "call-present",
     "acquired-before",
+    "events",
     "order",
     "graph-acyclic",
     "model",
@@ -328,6 +330,10 @@ fn unguarded(table: &Table<'_>, defaults: &Defaults) -> Method {
             first: lock(table, "first"),
             second: lock(table, "second"),
             within: symbol(table, "within"),
+        },
+        "events" => Method::Events {
+            within: symbol(table, "within"),
+            rules: read_rules(table),
         },
         "lint-absent" if table.has("lock") => Method::LintAbsentFor {
             lint: lint(table),

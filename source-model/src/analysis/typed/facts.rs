@@ -1,11 +1,16 @@
 //! The type of a node, and the facts about its syntax that a rule would otherwise read from text.
 
 use super::{Node, NodeKind};
+use crate::analysis::workspace::Workspace;
 use crate::base::ids::FnId;
 use crate::base::pool::in_pool;
+use crate::base::symbols::SymbolPattern;
 use crate::body::flow::inference::{Purpose, infer_function};
+use crate::body::flow::polling::is_format_macro_name;
 use crate::body::typed::Detail;
-use crate::syntax::ir::BinaryOp;
+use crate::syntax::exits::is_diverging_macro;
+use crate::syntax::ir::{BinaryOp, Literal, Name};
+use crate::syntax::lower::literals::hash;
 use crate::types::Ty;
 use crate::types::index::Index;
 use crate::types::infer::TypeScope;
@@ -43,6 +48,20 @@ pub trait NodeFacts<'t>: Copy {
     fn is_same_expression(self, other: Node<'_>) -> bool;
     /// Returns the function, closure or async block that evaluates the node.
     fn scope(self) -> Node<'t>;
+    /// Returns the symbol of a binary operator. That of `+=` is `+`.
+    fn operator(self) -> Option<&'static str>;
+    /// Returns the value of `true` or `false`, in an expression or pattern.
+    fn boolean(self) -> Option<bool>;
+    /// Returns the path of the type that declares the field of a field access.
+    fn field_owner(self) -> Option<&'static str>;
+    /// Returns the written path of an item, callee, struct expression or pattern.
+    fn segments(self) -> &'t [Name];
+    /// Returns `true` for a macro that formats its arguments, as logging and assertions do.
+    fn is_format_macro(self) -> bool;
+    /// Returns `true` for a macro that never returns, such as `panic!`.
+    fn is_diverging_macro(self) -> bool;
+    /// Returns `true` for a `select!` that polls its branches in the written order.
+    fn is_biased(self) -> bool;
 }
 
 impl<'w> Type<'w> {
@@ -62,6 +81,33 @@ impl<'w> Type<'w> {
         self.path()
             .and_then(|path| path.rsplit("::").next())
             .unwrap_or_default()
+    }
+
+    /// Returns `true` for a struct or enum that the workspace declares.
+    #[must_use]
+    pub fn is_own(&self) -> bool {
+        matches!(self.ty, Ty::Adt(id, _) if !self.index.is_model_type(id))
+    }
+
+    /// Returns `true` for the guard of a lock.
+    #[must_use]
+    pub fn is_guard(&self) -> bool {
+        self.index.is_guard(&self.ty)
+    }
+
+    /// Returns the type that smart pointers and guards of libraries lead to.
+    #[must_use]
+    pub fn pointee(&self) -> Type<'w> {
+        let mut target = self.clone();
+        for ty in self.index.derefs(&self.ty) {
+            if target.is_own() {
+                break;
+            }
+            if matches!(ty, Ty::Adt(..) | Ty::Outside(..)) {
+                target.ty = ty;
+            }
+        }
+        target
     }
 
     /// Returns `true` for `dyn Trait` and `impl Trait`.
@@ -181,6 +227,80 @@ impl<'t> NodeFacts<'t> for Node<'t> {
             .find(|outer| outer.starts().is_some())
             .unwrap_or(self)
     }
+
+    fn operator(self) -> Option<&'static str> {
+        let Detail::Binary(operator) = self.expr().detail() else {
+            return None;
+        };
+        Some(match operator {
+            BinaryOp::And => "&&",
+            BinaryOp::Or => "||",
+            BinaryOp::Eq => "==",
+            BinaryOp::Ne => "!=",
+            BinaryOp::Lt => "<",
+            BinaryOp::Le => "<=",
+            BinaryOp::Gt => ">",
+            BinaryOp::Ge => ">=",
+            BinaryOp::Add => "+",
+            BinaryOp::Sub => "-",
+            BinaryOp::Mul => "*",
+            BinaryOp::Div => "/",
+            BinaryOp::Rem => "%",
+            BinaryOp::BitAnd => "&",
+            BinaryOp::BitOr => "|",
+            BinaryOp::BitXor => "^",
+            BinaryOp::Shl => "<<",
+            BinaryOp::Shr => ">>",
+        })
+    }
+
+    fn boolean(self) -> Option<bool> {
+        match *self.expr().detail() {
+            Detail::Literal(Literal::Bool(value)) => Some(value),
+            // A pattern keeps only the hash of its literal.
+            Detail::Literal(Literal::Scalar(pattern)) => [true, false]
+                .into_iter()
+                .find(|value| hash(Literal::Bool(*value)) == pattern),
+            _ => None,
+        }
+    }
+
+    fn field_owner(self) -> Option<&'static str> {
+        let Type { index, ty } = self.child(0)?.ty();
+        let (_, owner) = index.field(&ty, &self.expr().ident())?;
+        Some(index.type_data(owner?).path.as_str())
+    }
+
+    fn segments(self) -> &'t [Name] {
+        self.expr().segments()
+    }
+
+    fn is_format_macro(self) -> bool {
+        matches!(self.kind(), NodeKind::Macro | NodeKind::Other)
+            && is_format_macro_name(self.name())
+    }
+
+    fn is_diverging_macro(self) -> bool {
+        self.kind() == NodeKind::Macro && is_diverging_macro(self.name())
+    }
+
+    fn is_biased(self) -> bool {
+        matches!(
+            self.expr().detail(),
+            Detail::Macro {
+                is_biased: true,
+                ..
+            }
+        )
+    }
+}
+
+/// Returns `true` if a type whose path ends in `owner` has this field.
+#[must_use]
+pub fn has_field(workspace: &Workspace, owner: &str, field: &str) -> bool {
+    let pattern = SymbolPattern::new(owner);
+    let mut types = workspace.definitions().types.iter();
+    types.any(|data| pattern.matches(&data.path) && data.fields().any(|own| *own.name == *field))
 }
 
 /// Returns the references, dereferences and casts around a node, innermost first.

@@ -1,0 +1,194 @@
+//! `events`, and `order` with events that name their objects: a function has the required events,
+//! and lacks the forbidden ones.
+//!
+//! Such a check shows that a fix is in place. It does not show that the fix is enough.
+
+use interlock_lints::Certainty;
+use interlock_source::internal::has_field;
+use interlock_source::{Function, Workspace};
+
+use crate::context::CheckContext;
+use crate::doubts::Doubt;
+use crate::events::paths::{Order, breach};
+use crate::events::{Event, ON, Trace};
+use crate::manifest::quoted_event;
+use crate::nearest::last_two_segments;
+use crate::outcome::{Evidence, Outcome, Search, Status};
+use crate::subject::counted;
+use crate::{Bound, EventRule, Place, QualifierKey, Site};
+
+/// Runs an `events` check. If the symbol matches several functions, each must keep the rules.
+pub(crate) fn check(
+    context: &CheckContext<'_, '_>,
+    rules: &[EventRule],
+    functions: &[&Function],
+) -> Outcome {
+    in_each(context, functions, |trace, function, search| {
+        let mut gone = None;
+        for rule in rules {
+            let events = trace.fitting(rule);
+            search
+                .sites
+                .extend(events.iter().map(|event| site(context, *event)));
+            if rule.bound.allows(events.len()) {
+                continue;
+            }
+            let names = rule
+                .qualifiers
+                .iter()
+                .filter(|own| own.key != QualifierKey::With)
+                .map(|own| own.value.as_str());
+            match missing_field(context, names.chain([rule.event.as_str()])) {
+                Some(why) => gone = Some(why),
+                None => search
+                    .counterexamples
+                    .push(broken_rule(trace, function, rule)),
+            }
+        }
+        gone
+    })
+}
+
+/// Runs an `order` check of named events.
+pub(crate) fn check_order(
+    context: &CheckContext<'_, '_>,
+    order: Order<'_>,
+    functions: &[&Function],
+) -> Outcome {
+    in_each(context, functions, |trace, function, search| {
+        let workspace = trace.workspace;
+        let events = order.events().flat_map(|name| trace.named(name));
+        search
+            .sites
+            .extend(events.map(|event| site(context, event)));
+        if let Some(why) = missing_field(context, order.events()) {
+            return Some(why);
+        }
+
+        let within = last_two_segments(&function.path);
+        let mut bounds = order.after.into_iter().chain(order.before);
+        if let Some(absent) = bounds.find(|name| trace.named(name).is_empty()) {
+            let why = format!(
+                "`{within}` has no {}, so the order says nothing",
+                quoted_event(absent)
+            );
+            let certainty = Certainty::Assumed("the event has another form".to_owned());
+            let evidence = Evidence::new(certainty, Place::of_function(workspace, function), why);
+            search.doubts.push(Doubt::new(absent, evidence, None));
+        }
+
+        let found = breach(trace, order)?;
+        let missing = quoted_event(&order.require[found.missing]);
+        let end = order.before.map_or("its end".to_owned(), quoted_event);
+        let place = Place::new(workspace, found.at.span(), &found.at.body().item);
+        let mut evidence = Evidence::new(
+            Certainty::Derived,
+            place.clone(),
+            format!("`{within}` can reach {end} without {missing}"),
+        );
+        for start in order
+            .after
+            .into_iter()
+            .flat_map(|name| trace.named(name))
+            .take(1)
+        {
+            evidence = evidence.because(start.place(), quoted_event(start.name()));
+        }
+        search
+            .counterexamples
+            .push(evidence.because(place, format!("a path gets here without {missing}")));
+        None
+    })
+}
+
+/// Calls `examine` with each function's trace. It returns the reason if the check's subject is gone.
+fn in_each(
+    context: &CheckContext<'_, '_>,
+    functions: &[&Function],
+    examine: impl Fn(&Trace<'_>, &Function, &mut Search) -> Option<String>,
+) -> Outcome {
+    let workspace: &Workspace = context.analysis.workspace;
+    let (trees, mut search, mut gone) = (workspace.trees(), Search::default(), None);
+    for function in functions {
+        if function.is_test {
+            return Outcome::without_sites(Status::Vacuous("test code has no events".to_owned()));
+        }
+        let trace = Trace::of(&trees, function);
+        let cut = if trace.is_cut {
+            ", and no more for the budget"
+        } else {
+            ""
+        };
+        let what = format!(
+            "its events, through {}{cut}",
+            counted(trace.functions().skip(1).count(), "call")
+        );
+        search
+            .sites
+            .push(Site::new(workspace, function.span, &function.path, what));
+        context.trail.borrow_mut().followed.insert(function.path);
+        gone = examine(&trace, function, &mut search).or(gone);
+    }
+    search.absence(context, gone)
+}
+
+fn site(context: &CheckContext<'_, '_>, event: Event<'_, '_>) -> Site {
+    let chain = event.callers().chain([event]);
+    context
+        .trail
+        .borrow_mut()
+        .followed
+        .extend(chain.map(|step| step.node().body().item));
+    Site {
+        place: event.place(),
+        what: quoted_event(event.name()),
+    }
+}
+
+/// Describes a field among the objects of `names` that the workspace lacks. The code before a fix
+/// may well lack it, so that is no excuse under a control.
+fn missing_field<'a>(
+    context: &CheckContext<'_, '_>,
+    names: impl Iterator<Item = &'a str>,
+) -> Option<String> {
+    let objects = names.filter_map(|name| name.split_once(ON)?.1.split_once("::"));
+    let mut fields = objects.filter(|(owner, _)| *owner != "_" && !context.is_control());
+    let (owner, field) =
+        fields.find(|(owner, field)| !has_field(context.analysis.workspace, owner, field))?;
+    Some(format!("the workspace has no field `{owner}::{field}`"))
+}
+
+fn broken_rule(trace: &Trace<'_>, function: &Function, rule: &EventRule) -> Evidence {
+    let (within, subject) = (last_two_segments(&function.path), rule.subject());
+    let fitting = trace.fitting(rule);
+    let places = counted(fitting.len(), "place");
+    let (message, shown) = match rule.bound {
+        Bound::AtLeast(_) if fitting.is_empty() => (
+            format!("`{within}` has no {subject}"),
+            trace.named(&rule.event),
+        ),
+        Bound::AtMost(0) => (format!("`{within}` has {subject}"), fitting),
+        Bound::AtLeast(n_places) | Bound::AtMost(n_places) => (
+            format!("`{within}` has {subject} in {places}, not {n_places}"),
+            fitting,
+        ),
+    };
+
+    let Some(first) = shown.first() else {
+        return Evidence::new(
+            Certainty::Derived,
+            Place::of_function(trace.workspace, function),
+            message,
+        );
+    };
+    let calls = Vec::from_iter(first.callers());
+    let mut evidence = Evidence::new(
+        Certainty::Derived,
+        calls.last().unwrap_or(first).place(),
+        message,
+    );
+    for call in calls.iter().rev() {
+        evidence = evidence.because(call.place(), format!("calls `{}`", call.name()));
+    }
+    evidence.because(first.place(), quoted_event(first.name()))
+}

@@ -1,0 +1,26 @@
+//! The events of a function, and what a change did to them.
+//!
+//! An *event* is an operation on an object, such as `notify_waiters on Inn::free`. A [`Trace`] lists
+//! the events of a function and its callees. Each has *qualifiers*: the guards that it runs under,
+//! its conditions, and so on. Names contain no variable and no line, so that they outlast edits.
+//!
+//! The check `events` counts the events that fit a rule, and `paths` decides their order. `difference`
+//! compares two traces of a function. Drafts and reviews are both made from its result.
+
+mod alignment;
+mod conditions;
+pub(crate) mod difference;
+mod functions;
+mod naming;
+pub(crate) mod paths;
+mod pins;
+mod qualifiers;
+mod remainder;
+mod roles;
+mod trace;
+
+pub use roles::Role;
+pub(crate) use trace::{Event, Trace};
+
+/// The word between the operation and the object in the name of an event.
+pub(crate) const ON: &str = " on ";

@@ -1,0 +1,303 @@
+//! What a change did to synchronisation, function by function.
+
+use std::cmp::Reverse;
+use std::collections::BTreeSet;
+
+use interlock_source::{Function, Name, Span, Trees, Workspace};
+
+use super::alignment::{Alignment, Edit};
+use super::functions::ChangedFunctions;
+use super::naming::Renames;
+use super::pins::Pins;
+use super::{Event, Role, Trace};
+use crate::manifest::quoted_event;
+use crate::{Method, Place, Qualifier, QualifierKey, Symbol};
+
+/// The number of edits with one cause for which a rule is sought.
+const N_EDITS_MAX: usize = 8;
+
+/// The difference between two versions of a function outside tests.
+pub(crate) struct FunctionChange<'w> {
+    /// The old version, unless the function is new.
+    pub(crate) before: Option<&'w Function>,
+    /// The new version, unless the function is gone.
+    pub(crate) after: Option<&'w Function>,
+    /// The added and removed functions that it calls. Their events count as its own.
+    pub(crate) helpers: BTreeSet<Name>,
+    /// The changes of synchronisation, the most telling first, and then those that go with them.
+    /// It is empty if the function synchronises as before.
+    pub(crate) changes: Vec<EventChange>,
+    /// The changed code that the checks of `changes` do not keep in place.
+    pub(crate) remainder: Vec<ChangedPlace>,
+    /// The old version's events that are gone or run in other circumstances.
+    pub(crate) touched: Vec<Span>,
+}
+
+/// One change of a function's events.
+#[derive(Clone, Debug)]
+pub(crate) struct EventChange {
+    pub(crate) kind: ChangeKind,
+    /// The name of the event.
+    pub(crate) event: String,
+    /// The name of the most telling event behind it, if it is a call.
+    pub(crate) effect: Option<String>,
+    /// The highest role of the event and its effects.
+    pub(crate) role: Role,
+    pub(crate) at: ChangedPlace,
+    /// `false` for a change of state or control flow that only accompanies one of synchronisation.
+    pub(crate) is_synchronisation: bool,
+    pins: Option<Pins>,
+}
+
+/// The way in which an event has changed.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum ChangeKind {
+    Added,
+    Removed,
+    Gained(Qualifier),
+    Lost(Qualifier),
+    /// The event now comes before the one of this name.
+    MovedBefore(String),
+}
+
+/// A location in one version of the code.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum ChangedPlace {
+    New(Place),
+    /// Code that the change removes, located in the old version.
+    Old(Place),
+}
+
+/// Compares every function that differs between two versions of a workspace.
+pub(crate) fn differences<'w>(
+    before: &'w Workspace,
+    after: &'w Workspace,
+) -> Vec<FunctionChange<'w>> {
+    let trees = (before.trees(), after.trees());
+    let mut functions = ChangedFunctions::between(before, after);
+    functions.find_renamed_fields(&trees.0, &trees.1);
+    let helpers = functions.helpers();
+    let compare =
+        |versions| FunctionChange::of((&trees.0, &trees.1), versions, &helpers, &functions.renames);
+
+    let mut changes = Vec::from_iter(
+        functions
+            .edited
+            .iter()
+            .map(|(old, new)| compare((Some(*old), Some(*new)))),
+    );
+    let mut inlined = BTreeSet::from_iter(changes.iter().flat_map(|change| change.helpers.clone()));
+    let added = functions
+        .added
+        .iter()
+        .map(|new| (new.path, (None, Some(*new))));
+    let removed = functions
+        .removed
+        .iter()
+        .map(|old| (old.path, (Some(*old), None)));
+    for (path, versions) in added.chain(removed) {
+        if !inlined.contains(&path) {
+            let change = compare(versions);
+            changes.retain(|other| !change.helpers.contains(&other.function().path));
+            inlined.extend(&change.helpers);
+            changes.push(change);
+        }
+    }
+    changes
+}
+
+impl ChangedPlace {
+    pub(crate) fn place(&self) -> &Place {
+        let (ChangedPlace::New(place) | ChangedPlace::Old(place)) = self;
+        place
+    }
+
+    fn of<'t>(alignment: &Alignment<'_, 't>, event: Event<'_, 't>) -> ChangedPlace {
+        match std::ptr::eq(event.trace, alignment.after) {
+            true => ChangedPlace::New(event.place()),
+            false => ChangedPlace::Old(event.place()),
+        }
+    }
+}
+
+impl<'w> FunctionChange<'w> {
+    /// Returns the newest version.
+    pub(crate) fn function(&self) -> &'w Function {
+        self.after.or(self.before).expect("a change has a version")
+    }
+
+    fn of<'t>(
+        trees: (&'t Trees<'t>, &'t Trees<'t>),
+        (before, after): (Option<&'w Function>, Option<&'w Function>),
+        helpers: &BTreeSet<Name>,
+        renames: &Renames,
+    ) -> FunctionChange<'w> {
+        let old = Trace::with_renames(trees.0, before, renames.clone());
+        let new = Trace::with_renames(trees.1, after, Renames::new());
+        let alignment = Alignment::of(&old, &new, helpers);
+        let groups = alignment.edits();
+        let telling = Vec::from_iter(groups.iter().map(|group| {
+            group
+                .iter()
+                .copied()
+                .find(|edit| alignment.changes_synchronisation(*edit))
+        }));
+        let is_piece = telling.iter().any(Option::is_some);
+
+        let (mut changes, mut pinned, mut loose) = (Vec::new(), Vec::new(), Vec::new());
+        for (group, telling) in groups.iter().zip(telling) {
+            let is_wanted = |edit: &Edit<'_, 't>| {
+                after.is_some() && is_piece && (telling.is_some() || accompanies(*edit))
+            };
+            let tried = telling
+                .into_iter()
+                .chain(group.iter().copied())
+                .take(N_EDITS_MAX);
+            let found = tried
+                .filter(is_wanted)
+                .find_map(|edit| Some((edit, alignment.pins(edit)?)));
+            match &found {
+                Some((edit, _)) => pinned.push(*edit),
+                None => loose.push(telling.unwrap_or(group[0])),
+            }
+            let (edit, pins) = found.unzip();
+            changes.extend(
+                telling
+                    .or(edit)
+                    .map(|edit| EventChange::of(&alignment, edit, pins)),
+            );
+        }
+        changes.sort_by_key(|change| {
+            Reverse((
+                change.is_synchronisation,
+                change.role,
+                change.kind != ChangeKind::Removed,
+            ))
+        });
+
+        let remainder = alignment.remainder(&pinned, &loose).into_iter();
+        let remainder =
+            BTreeSet::from_iter(remainder.map(|event| ChangedPlace::of(&alignment, event)));
+        let edited = alignment
+            .pairs
+            .iter()
+            .filter(|(_, new)| groups.iter().flatten().any(|edit| edit.event() == *new));
+        let touched = edited.map(|(old, _)| old).chain(&alignment.removed);
+        let calls = old.events().chain(new.events()).filter(|event| {
+            event.callers().chain([*event]).all(|call| {
+                call.callee()
+                    .is_some_and(|callee| helpers.contains(&callee))
+            })
+        });
+        FunctionChange {
+            before,
+            after,
+            helpers: calls.filter_map(Event::callee).collect(),
+            changes,
+            remainder: remainder.into_iter().collect(),
+            touched: touched.map(|old| old.node().span()).collect(),
+        }
+    }
+}
+
+/// Returns `true` for an edit of the state or the exits that synchronising code relies on.
+fn accompanies(edit: Edit<'_, '_>) -> bool {
+    let role = edit.event().strength();
+    match edit {
+        Edit::Added(_) | Edit::Removed(_) => {
+            role.changes_state() || role.synchronises() || role == Role::Exit
+        }
+        Edit::Gained(_, changed) | Edit::Lost(_, changed) => {
+            role >= Role::Exit || role == Role::Call && changed.condition.is_some()
+        }
+        Edit::Swapped(..) => false,
+    }
+}
+
+impl EventChange {
+    fn of<'a, 't>(
+        alignment: &Alignment<'a, 't>,
+        edit: Edit<'a, 't>,
+        pins: Option<Pins>,
+    ) -> EventChange {
+        let event = edit.event();
+        let effect = event.effects().into_iter().find(|effect| *effect != event);
+        EventChange {
+            kind: match edit {
+                Edit::Added(_) => ChangeKind::Added,
+                Edit::Removed(_) => ChangeKind::Removed,
+                Edit::Gained(_, gained) => ChangeKind::Gained(gained.qualifier.clone()),
+                Edit::Lost(_, lost) => ChangeKind::Lost(lost.qualifier.clone()),
+                Edit::Swapped(_, second) => ChangeKind::MovedBefore(second.name().to_owned()),
+            },
+            event: event.name().to_owned(),
+            effect: effect.map(|effect| effect.name().to_owned()),
+            role: event.strength(),
+            at: ChangedPlace::of(alignment, event),
+            is_synchronisation: alignment.changes_synchronisation(edit),
+            pins,
+        }
+    }
+
+    /// Returns `true` if a check can keep the change in place.
+    pub(crate) fn is_pinned(&self) -> bool {
+        self.pins.is_some()
+    }
+
+    /// Returns `true` if the change is only about where locks are taken and held.
+    pub(crate) fn is_about_guards(&self) -> bool {
+        matches!(&self.kind, ChangeKind::Gained(qualifier) | ChangeKind::Lost(qualifier) if qualifier.key == QualifierKey::Under)
+            || (Role::Read..=Role::Acquire).contains(&self.role)
+    }
+
+    /// Describes the change as the rest of a sentence about its function.
+    pub(crate) fn predicate(&self) -> String {
+        let event = match &self.effect {
+            Some(effect) => format!("{} ({})", quoted_event(&self.event), quoted_event(effect)),
+            None => quoted_event(&self.event),
+        };
+        match &self.kind {
+            ChangeKind::Added => format!("now has {event}"),
+            ChangeKind::Removed => format!("no longer has {event}"),
+            ChangeKind::Gained(qualifier) => format!("now has {event} {qualifier}"),
+            ChangeKind::Lost(qualifier)
+                if matches!(qualifier.key, QualifierKey::When | QualifierKey::OnlyWhen) =>
+            {
+                format!("no longer needs `{}` for {event}", qualifier.value)
+            }
+            ChangeKind::Lost(qualifier) => format!("no longer has {event} {qualifier}"),
+            ChangeKind::MovedBefore(later) => {
+                format!("now has {event} before {}", quoted_event(later))
+            }
+        }
+    }
+}
+
+/// Returns the checks that keep `changes` of one function in place. Each holds after the change, and
+/// fails before it.
+pub(crate) fn checks<'a>(
+    within: &Symbol,
+    changes: impl IntoIterator<Item = &'a EventChange>,
+) -> Vec<Method> {
+    let (mut rules, mut orders) = (Vec::new(), Vec::new());
+    for pins in changes
+        .into_iter()
+        .filter_map(|change| change.pins.as_ref())
+    {
+        for rule in &pins.rules {
+            rules.extend((!rules.contains(rule)).then(|| rule.clone()));
+        }
+        orders.extend(pins.order.clone().filter(|order| !orders.contains(order)));
+    }
+    // A manifest lists the required events first.
+    rules.sort_by_key(|rule| matches!(rule.bound, crate::Bound::AtMost(_)));
+    let events = (!rules.is_empty()).then(|| Method::Events {
+        within: within.clone(),
+        rules,
+    });
+    let orders = orders.into_iter().map(|order| Method::Order {
+        within: within.clone(),
+        order,
+    });
+    events.into_iter().chain(orders).collect()
+}

@@ -1,0 +1,228 @@
+//! Finds the rules that hold after an edit and fail if it is undone.
+//!
+//! A rule should outlast other edits, so it is the one that counts the fewest unrelated events with
+//! the fewest qualifiers.
+
+use super::alignment::{Alignment, Edit};
+use super::naming::function_name;
+use super::paths::{Order, breach};
+use super::qualifiers::{LOOP, PASSED_ON};
+use super::roles::{Role, UPDATE, is_tried};
+use super::{Event, ON, Trace};
+use crate::{Bound, EventRule, OrderRule, Qualifier, QualifierKey};
+
+/// The number of effects, qualifiers or neighbours of an event that are tried.
+const N_CHOICES_MAX: usize = 6;
+
+/// The checks that keep one edit in place.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Pins {
+    pub(crate) rules: Vec<EventRule>,
+    pub(crate) order: Option<OrderRule>,
+}
+
+/// The direction in which an edit changes the number of some events.
+#[derive(Clone, Copy)]
+enum Trend {
+    Rises,
+    Falls,
+}
+
+impl<'a, 't> Alignment<'a, 't> {
+    /// Returns `None` if no rule tells the versions apart by this edit.
+    pub(super) fn pins(&self, edit: Edit<'a, 't>) -> Option<Pins> {
+        let event = Some(edit.event()).filter(|event| event.role() != Role::Value)?;
+        let rules = match edit {
+            Edit::Added(_) => return self.pins_of_added(event),
+            Edit::Removed(_) if event.strength() <= Role::Call => return None,
+            Edit::Removed(_) => vec![self.rule(Trend::Falls, event, &[])?],
+            Edit::Gained(_, gained) => {
+                vec![self.rule(Trend::Rises, event, std::slice::from_ref(&gained.qualifier))?]
+            }
+            Edit::Lost(_, lost) => {
+                let (old, _) = self.pairs.iter().find(|(_, new)| *new == event)?;
+                vec![self.rule(Trend::Falls, *old, std::slice::from_ref(&lost.qualifier))?]
+            }
+            Edit::Swapped(_, second) => {
+                if let Some(order) = self.order(None, event.name(), Some(second.name())) {
+                    return Some(Pins {
+                        rules: Vec::new(),
+                        order: Some(order),
+                    });
+                }
+                let old_order = self.rule(
+                    Trend::Falls,
+                    event,
+                    &[QualifierKey::After.of(second.name())],
+                );
+                vec![old_order.or_else(|| {
+                    self.rule(
+                        Trend::Rises,
+                        second,
+                        &[QualifierKey::After.of(event.name())],
+                    )
+                })?]
+            }
+        };
+        Some(Pins { rules, order: None })
+    }
+
+    /// Pins an event with its guard and its neighbours. A call is pinned by what it does.
+    fn pins_of_added(&self, added: Event<'a, 't>) -> Option<Pins> {
+        let effects = if added.role() > Role::Call {
+            vec![added]
+        } else {
+            added.effects()
+        };
+        let mut effects = effects.into_iter().take(N_CHOICES_MAX);
+        let (event, rule) = effects.find_map(|event| {
+            let rule = self.rule(Trend::Rises, event, &essentials(event));
+            Some((event, rule.or_else(|| self.rule(Trend::Rises, event, &[]))?))
+        })?;
+        let mut pins = Pins {
+            rules: vec![rule],
+            order: None,
+        };
+        if !added.strength().synchronises() {
+            return Some(pins);
+        }
+
+        let matters = |other: &&Event<'a, 't>| {
+            (other.strength().synchronises() || other.role().changes_state())
+                && other.name() != added.name()
+                && !added.node().contains(other.node())
+                && !other.node().contains(added.node())
+        };
+        let neighbours = || self.current.iter().filter(matters).copied();
+        let earlier = Vec::from_iter(
+            neighbours()
+                .rev()
+                .filter(|other| other.precedes(added))
+                .take(N_CHOICES_MAX),
+        );
+        if event.role() >= Role::Send || event.role() == Role::Flush {
+            pins.order = earlier
+                .iter()
+                .filter_map(|cause| trigger(*cause))
+                .find_map(|cause| self.order(Some(&cause), event.name(), None));
+        }
+
+        let previous = earlier
+            .first()
+            .filter(|_| pins.order.is_none())
+            .map(|previous| (*previous, event));
+        let next = neighbours()
+            .find(|other| added.precedes(*other))
+            .map(|next| (event, next));
+        for (first, second) in previous.into_iter().chain(next) {
+            let rule = EventRule {
+                event: second.name().to_owned(),
+                qualifiers: vec![QualifierKey::After.of(first.name())],
+                bound: Bound::AtLeast(1),
+            };
+            pins.rules.extend(
+                (first.role().synchronises()
+                    && second.role().synchronises()
+                    && self.after.keeps(&rule))
+                .then_some(rule),
+            );
+        }
+        Some(pins)
+    }
+
+    /// Returns the best rule about events like `event` that have the qualifiers `given`.
+    fn rule(&self, trend: Trend, event: Event<'a, 't>, given: &[Qualifier]) -> Option<EventRule> {
+        let via = event
+            .callers()
+            .map(|call| QualifierKey::Via.of(call.name()));
+        let own = event
+            .qualifiers()
+            .filter(|own| !matches!(own.key, QualifierKey::OnlyWhen | QualifierKey::Result))
+            .take(N_CHOICES_MAX)
+            .cloned();
+        let by = QualifierKey::By.of(function_name(&event.node().body().item));
+        let further = via
+            .chain([by])
+            .chain(own)
+            .filter(|further| given.iter().all(|known| known.key != further.key));
+
+        let rules = [None]
+            .into_iter()
+            .chain(further.map(Some))
+            .filter_map(|further| {
+                let mut qualifiers = Vec::from_iter(given.iter().cloned().chain(further));
+                qualifiers.sort();
+                let bound = match trend {
+                    Trend::Rises => Bound::AtLeast,
+                    Trend::Falls => Bound::AtMost,
+                };
+                let mut rule = EventRule {
+                    event: event.name().to_owned(),
+                    qualifiers,
+                    bound: bound(0),
+                };
+                let [n_before, n_after] =
+                    [self.before, self.after].map(|trace| trace.fitting(&rule).len());
+                rule.bound = bound(n_after);
+                (!rule.bound.allows(n_before)).then_some((n_before.min(n_after), rule))
+            });
+        rules
+            .min_by_key(|(n_unrelated, _)| *n_unrelated)
+            .map(|(_, rule)| rule)
+    }
+
+    /// Returns the order if only the new version keeps it.
+    fn order(
+        &self,
+        after: Option<&str>,
+        required: &str,
+        before: Option<&str>,
+    ) -> Option<OrderRule> {
+        let require = vec![required.to_owned()];
+        let order = Order {
+            after,
+            require: &require,
+            before,
+        };
+        let is_kept = |trace: &Trace<'t>| breach(trace, order).is_none();
+        // Without an object, a manifest means the order of calls.
+        let names_object = order.events().any(|name| name.contains(ON));
+        (names_object && is_kept(self.after) && !is_kept(self.before)).then(|| OrderRule::Stated {
+            after: after.map(str::to_owned),
+            require: require.clone(),
+            before: before.map(str::to_owned),
+        })
+    }
+}
+
+/// Returns the qualifiers without which a new event would not do its work.
+fn essentials(event: Event<'_, '_>) -> Vec<Qualifier> {
+    let is_essential = |qualifier: &&Qualifier| match qualifier.key {
+        QualifierKey::With => {
+            matches!(&*qualifier.value, "true" | "false") || event.role() == Role::Send
+        }
+        QualifierKey::Under => matches!(event.role(), Role::Load | Role::Atomic),
+        QualifierKey::Inside => {
+            qualifier.value != LOOP && matches!(event.role(), Role::Wait | Role::Receive)
+        }
+        QualifierKey::Result => {
+            qualifier.value == PASSED_ON && event.role() == Role::Flush && is_tried(event.node())
+        }
+        _ => false,
+    };
+    let mut qualifiers = Vec::from_iter(event.qualifiers().filter(is_essential).cloned());
+    qualifiers.sort_by_key(|qualifier| qualifier.key);
+    qualifiers.dedup_by_key(|qualifier| qualifier.key);
+    qualifiers
+}
+
+/// Returns the name of an event that can oblige a function to signal or join.
+fn trigger(event: Event<'_, '_>) -> Option<String> {
+    match event.role() {
+        role if role.changes_state() => Some(format!("{UPDATE}{ON}{}", event.object()?)),
+        role if role >= Role::Send || role == Role::Spawn || role == Role::Call => {
+            Some(event.name().to_owned())
+        }
+        _ => None,
+    }
+}

@@ -1,0 +1,271 @@
+//! The circumstances of an event, and the events that fit a rule.
+
+use interlock_source::internal::NodeFacts;
+use interlock_source::{Held, Node, NodeKind, Span};
+
+use super::conditions::{Condition, EarlyExit, of_branch};
+use super::naming::{function_name, literal};
+use super::roles::{Role, is_dropped, is_tried, is_workspace_call, operation, result_of};
+use super::{Event, Trace};
+use crate::{Bound, EventRule, Qualifier, QualifierKey};
+
+pub(super) const TASK: &str = "task";
+pub(super) const LOOP: &str = "loop";
+pub(super) const SELECT: &str = "select";
+pub(super) const PASSED_ON: &str = "passed on";
+
+/// A qualifier of one event, with the code that causes it.
+#[derive(Clone)]
+pub(super) struct Circumstance<'t> {
+    pub(super) qualifier: Qualifier,
+    /// The acquisition, test or construct. Events that share it change together.
+    pub(super) cause: Span,
+    pub(super) condition: Option<Condition<'t>>,
+    /// `false` for a guard that only some paths hold.
+    is_certain: bool,
+}
+
+impl<'t> Circumstance<'t> {
+    fn new(qualifier: Qualifier, cause: Span) -> Circumstance<'t> {
+        Circumstance {
+            qualifier,
+            cause,
+            condition: None,
+            is_certain: true,
+        }
+    }
+}
+
+impl<'t> Trace<'t> {
+    /// Returns the events that a rule counts.
+    pub(crate) fn fitting(&self, rule: &EventRule) -> Vec<Event<'_, 't>> {
+        let mut events = self.named(&rule.event);
+        for qualifier in &rule.qualifiers {
+            let value = qualifier.value.as_str();
+            match qualifier.key {
+                QualifierKey::After => {
+                    let earlier = self.named(value);
+                    events.retain(|event| earlier.iter().any(|first| first.precedes(*event)));
+                }
+                QualifierKey::Via => {
+                    events.retain(|event| event.callers().any(|call| call.name() == value))
+                }
+                QualifierKey::By => {
+                    events.retain(|event| function_name(&event.node().body().item) == value)
+                }
+                _ => events.retain(|event| {
+                    let mut same = event
+                        .circumstances()
+                        .iter()
+                        .filter(|own| own.qualifier == *qualifier);
+                    same.any(|own| own.is_certain || matches!(rule.bound, Bound::AtMost(_)))
+                }),
+            }
+        }
+        events
+    }
+
+    pub(super) fn keeps(&self, rule: &EventRule) -> bool {
+        rule.bound.allows(self.fitting(rule).len())
+    }
+}
+
+impl<'a, 't> Event<'a, 't> {
+    /// Returns the event's circumstances, the innermost first.
+    pub(super) fn circumstances(self) -> &'a [Circumstance<'t>] {
+        self.data().circumstances.get_or_init(|| {
+            let own = self.constants().into_iter().chain(self.result());
+            let mut all = Vec::from_iter(
+                own.map(|qualifier| Circumstance::new(qualifier, self.node().span())),
+            );
+            all.extend(self.surroundings());
+            all.extend(self.conditions());
+
+            let is_spawned = all
+                .iter()
+                .any(|own| own.qualifier == QualifierKey::Inside.of(TASK));
+            let of_caller = self.callers().take(1).flat_map(Event::circumstances);
+            let inherited = of_caller.filter(|outer| match outer.qualifier.key {
+                QualifierKey::With | QualifierKey::Result => false,
+                QualifierKey::Under => !is_spawned,
+                _ => true,
+            });
+            all.extend(inherited.cloned());
+            all
+        })
+    }
+
+    pub(crate) fn qualifiers(self) -> impl Iterator<Item = &'a Qualifier> {
+        self.circumstances().iter().map(|own| &own.qualifier)
+    }
+
+    pub(crate) fn has(self, qualifier: &Qualifier) -> bool {
+        self.qualifiers().any(|own| own == qualifier)
+    }
+
+    /// Returns the expressions that the event takes, besides its object.
+    pub(super) fn operands(self) -> Vec<Node<'t>> {
+        let node = self.node();
+        match node.kind() {
+            NodeKind::Assign | NodeKind::Update => node.children().take(1).collect(),
+            NodeKind::Field | NodeKind::Await => Vec::new(),
+            _ => node.args().collect(),
+        }
+    }
+
+    /// Returns the literals, constants and variants among the operands.
+    fn constants(self) -> Vec<Qualifier> {
+        let mut names = Vec::from_iter(
+            self.node()
+                .operator()
+                .map(|operator| format!("{operator}=")),
+        );
+        for operand in self.operands() {
+            let (_, value) = self.naming().resolved(operand);
+            let is_constant = matches!(
+                value.kind(),
+                NodeKind::Path | NodeKind::Call | NodeKind::Struct
+            ) && value.name().starts_with(char::is_uppercase);
+            names.extend(if is_constant {
+                Some(value.name().to_owned())
+            } else {
+                literal(value)
+            });
+        }
+        names
+            .into_iter()
+            .map(|name| QualifierKey::With.of(name))
+            .collect()
+    }
+
+    fn result(self) -> Option<Qualifier> {
+        let mut result = result_of(self.node());
+        if self.role() == Role::Spawn {
+            // The result that matters is the handle, which a builder wraps in a `Result`.
+            let unwraps = |user: &Node<'_>| {
+                user.kind() == NodeKind::Try || matches!(user.name(), "unwrap" | "expect")
+            };
+            result = result.parent().filter(unwraps).unwrap_or(result);
+            return is_dropped(result).then(|| QualifierKey::Result.of("dropped"));
+        }
+        (is_tried(self.node()) || is_returned(result)).then(|| QualifierKey::Result.of(PASSED_ON))
+    }
+
+    /// Returns the guards and constructs around the event in its function, up to a spawn.
+    fn surroundings(self) -> Vec<Circumstance<'t>> {
+        let mut found = self.guards(self.node());
+        let mut inner = self.node();
+        for outer in self.node().ancestors() {
+            let is_argument = matches!(outer.kind(), NodeKind::Call | NodeKind::MethodCall)
+                && outer.receiver() != Some(inner);
+            let is_deferred = self.node().body().id != outer.body().id || inner == self.node();
+            let construct = match outer.kind() {
+                NodeKind::For if outer.child(0) == Some(inner) => None,
+                _ if outer.is_loop() => Some(LOOP),
+                NodeKind::SelectArm if outer.child(0) == Some(inner) => Some(SELECT),
+                NodeKind::Select if outer.is_biased() => Some("biased select"),
+                _ if is_spawn(outer) && is_argument && is_deferred || is_spawned_later(outer) => {
+                    Some(TASK)
+                }
+                NodeKind::Call
+                    if outer.name().starts_with("timeout") && outer.last_child() == Some(inner) =>
+                {
+                    Some("timeout")
+                }
+                _ if is_argument && inner.starts().is_some() && is_workspace_call(outer) => {
+                    outer.path().map(function_name)
+                }
+                _ => None,
+            };
+            found.extend(
+                construct
+                    .map(|name| Circumstance::new(QualifierKey::Inside.of(name), outer.span())),
+            );
+            if construct == Some(TASK) {
+                break;
+            }
+            if inner.starts().is_some() {
+                found.extend(self.guards(outer));
+            }
+            inner = outer;
+        }
+        found
+    }
+
+    fn guards(self, node: Node<'t>) -> Vec<Circumstance<'t>> {
+        // A future has its guards where it is polled.
+        let users = node
+            .enclosing()
+            .take_while(|user| user.kind() != NodeKind::Block);
+        let point = [node].into_iter().chain(users).find_map(Node::point);
+        let circumstance = |held: &Held| Circumstance {
+            is_certain: held.must,
+            ..Circumstance::new(
+                QualifierKey::Under.of(self.naming().lock(&held.acquisition)),
+                held.chain
+                    .first()
+                    .map_or(held.acquisition.span, |call| call.span),
+            )
+        };
+        point
+            .into_iter()
+            .flat_map(|point| point.held.iter().rev())
+            .map(circumstance)
+            .collect()
+    }
+
+    fn conditions(self) -> Vec<Circumstance<'t>> {
+        let (frame, naming, node) = (self.frame(), self.naming(), self.node());
+        let mut conditions = Vec::new();
+        for branch in [node].into_iter().chain(node.ancestors()) {
+            let mut known = frame.branches.borrow_mut();
+            conditions.extend_from_slice(
+                known
+                    .entry(branch.id())
+                    .or_insert_with(|| of_branch(naming, branch)),
+            );
+        }
+        let exits = frame
+            .exits
+            .get_or_init(|| EarlyExit::all_in(naming, frame.root));
+        for exit in exits.iter().rev().filter(|exit| exit.skips(node)) {
+            conditions.extend_from_slice(&exit.otherwise);
+        }
+
+        let mut found = Vec::new();
+        for condition in conditions {
+            let keys = [QualifierKey::When]
+                .into_iter()
+                .chain(condition.is_necessary.then_some(QualifierKey::OnlyWhen));
+            found.extend(keys.map(|key| Circumstance {
+                condition: Some(condition.clone()),
+                ..Circumstance::new(key.of(&condition.text), condition.node.span())
+            }));
+        }
+        found
+    }
+}
+
+pub(super) fn is_spawn(node: Node<'_>) -> bool {
+    matches!(node.kind(), NodeKind::Call | NodeKind::MethodCall)
+        && operation(node).is_some_and(|operation| operation.role == Role::Spawn)
+}
+
+/// Returns `true` for the `let` of a closure or future that a spawn takes.
+fn is_spawned_later(node: Node<'_>) -> bool {
+    let (NodeKind::Let, Some(value), Some(binding)) = (node.kind(), node.child(0), node.child(1))
+    else {
+        return false;
+    };
+    (value.starts().is_some() || value.is_future())
+        && binding.uses().filter_map(Node::parent).any(is_spawn)
+}
+
+fn is_returned(value: Node<'_>) -> bool {
+    value.parent().is_some_and(|user| match user.kind() {
+        NodeKind::Return | NodeKind::Function | NodeKind::Closure | NodeKind::Async => true,
+        NodeKind::Block | NodeKind::Arm => user.last_child() == Some(value) && is_returned(user),
+        NodeKind::If | NodeKind::Match => user.child(0) != Some(value) && is_returned(user),
+        _ => false,
+    })
+}

@@ -1,0 +1,378 @@
+//! Decides which nodes are events, and what part each plays in synchronisation.
+
+use interlock_source::internal::{
+    NodeFacts, derivation, is_store, is_unwrap, is_view, polls_arguments,
+};
+use interlock_source::{LockFamily, Mode, Node, NodeKind, PointKind, Primitive};
+
+/// The part that an event plays. Later variants say more about how threads meet.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[non_exhaustive]
+pub enum Role {
+    /// A computed value, or a change of a variable. No rule names one.
+    Value,
+    /// A call of a library that is not known to synchronise.
+    Library,
+    /// A call of a function of the workspace, or of a callback.
+    Call,
+    /// A `return`, `break` or `continue`.
+    Exit,
+    /// The creation of a channel or another primitive.
+    Create,
+    /// An awaited call of a library.
+    Suspend,
+    /// A change of a field that no guard protects.
+    Store,
+    /// A use of data through its guard.
+    Read,
+    /// The explicit end of a guard.
+    Release,
+    /// A change of data through its guard.
+    Write,
+    /// The acquisition of a lock.
+    Acquire,
+    /// A read of an atomic, or of the state of another primitive.
+    Load,
+    /// A change of an atomic, a concurrent map or a reference count.
+    Atomic,
+    /// A poll of a future, or a result of `Pending`.
+    Poll,
+    /// A flush or sync of a writer.
+    Flush,
+    /// The start of a thread or task.
+    Spawn,
+    /// A wait for a signal, a permit or some time.
+    Wait,
+    /// The receipt of a message.
+    Receive,
+    /// The sending of a message.
+    Send,
+    /// The closing of a channel or connection.
+    Close,
+    /// A wake-up.
+    Notify,
+    /// The cancellation of a task.
+    Abort,
+    /// A wait for the end of a thread or task.
+    Join,
+}
+
+/// The syntax of an event.
+#[derive(Clone, Copy)]
+pub(super) struct Operation<'t> {
+    pub(super) name: &'static str,
+    /// The expression that yields the object.
+    pub(super) subject: Option<Node<'t>>,
+    pub(super) role: Role,
+}
+
+/// The operation of an assignment. In a rule, it stands for any change of its object.
+pub(super) const UPDATE: &str = "update";
+
+impl Role {
+    /// Returns `true` if the event itself synchronises.
+    #[must_use]
+    pub fn synchronises(self) -> bool {
+        self >= Role::Acquire
+    }
+
+    /// Returns `true` if the event starts, waits for or wakes other code, or flushes.
+    #[must_use]
+    pub fn is_signal(self) -> bool {
+        self >= Role::Poll
+    }
+
+    pub(super) fn changes_state(self) -> bool {
+        matches!(self, Role::Store | Role::Write | Role::Atomic)
+    }
+}
+
+/// Returns the operation that a node performs, if it is an event.
+pub(super) fn operation(node: Node<'_>) -> Option<Operation<'_>> {
+    let (name, subject, role) = match node.kind() {
+        NodeKind::Call | NodeKind::MethodCall => return call(node),
+        NodeKind::ValueCall => ("call", node.child(0), Role::Call),
+        NodeKind::Assign | NodeKind::Update => {
+            (UPDATE, node.last_child(), change_of(node.last_child()?))
+        }
+        NodeKind::Return | NodeKind::Break => ("exit", None, Role::Exit),
+        NodeKind::Continue => ("continue", None, Role::Exit),
+        NodeKind::Path if is_pending(node) => ("pending", None, Role::Poll),
+        NodeKind::Macro if matches!(node.name(), "ready" | "try_ready") => {
+            ("pending", None, Role::Poll)
+        }
+        NodeKind::Macro | NodeKind::Other if !node.is_format_macro() => {
+            (node.name(), None, Role::Value)
+        }
+        NodeKind::FieldValue => (node.name(), None, Role::Value),
+        NodeKind::Variable | NodeKind::Field if is_polled(node) => {
+            ("await", Some(node), wait_for(node))
+        }
+        NodeKind::Await
+            if node.child(0)?.primitive().is_some()
+                && !matches!(node.child(0)?.kind(), NodeKind::Variable | NodeKind::Field) =>
+        {
+            ("await", node.child(0), wait_for(node.child(0)?))
+        }
+        NodeKind::Variable | NodeKind::Field
+            if node.primitive() == Some(Primitive::Receiver)
+                && node.parent()?.kind() == NodeKind::For =>
+        {
+            ("recv", Some(node), Role::Receive)
+        }
+        NodeKind::Operator | NodeKind::Literal | NodeKind::Path if is_computed_value(node) => {
+            ("value", None, Role::Value)
+        }
+        _ => return None,
+    };
+    Some(Operation {
+        name,
+        subject,
+        role,
+    })
+}
+
+fn call(node: Node<'_>) -> Option<Operation<'_>> {
+    let (name, mut subject) = (node.name(), node.receiver());
+    let role = if node.is_future() && is_dropped(node) {
+        return Some(Operation {
+            name: "unawaited",
+            subject: None,
+            role: Role::Value,
+        });
+    } else if let Some(acquisition) = node.acquisition() {
+        match (acquisition.family, acquisition.mode) {
+            (LockFamily::Map, Mode::Exclusive) => Role::Atomic,
+            _ => by_name(node).unwrap_or(Role::Acquire),
+        }
+    } else if node
+        .point()
+        .is_some_and(|point| matches!(point.kind, PointKind::Spawn(_)))
+    {
+        subject = None;
+        Role::Spawn
+    } else if is_workspace_call(node) {
+        Role::Call
+    } else if is_view(name) || matches!(name, "clone" | "into" | "to_owned" | "to_string") {
+        return None;
+    } else if name.starts_with(char::is_uppercase) {
+        Role::Value
+    } else if node.kind() == NodeKind::Call
+        && matches!(name, "drop" | "take" | "replace" | "forget")
+    {
+        subject = node.child(0);
+        match subject? {
+            value if name == "drop" && value.ty().is_guard() => Role::Release,
+            value if value.content().is_some() && is_dropped(node) => Role::Close,
+            value => change_of(value).max(Role::Store),
+        }
+    } else {
+        by_name(node).unwrap_or_else(|| by_receiver(node))
+    };
+    Some(Operation {
+        name,
+        subject,
+        role,
+    })
+}
+
+/// Returns `true` if a call names a function of the workspace. The targets of a library call are
+/// the closures that it runs.
+pub(super) fn is_workspace_call(node: Node<'_>) -> bool {
+    node.targets().iter().any(|target| target.part == 0)
+        && !matches!(node.name(), "clone" | "drop" | "into")
+}
+
+/// Returns the role of a library function by the names that libraries share. The number of
+/// arguments tells `join` of a thread from that of a path, and `send` of a channel from that of a
+/// request.
+fn by_name(call: Node<'_>) -> Option<Role> {
+    let name = call.name();
+    let stem = ["try_", "blocking_", "unbounded_", "start_"]
+        .iter()
+        .find_map(|prefix| name.strip_prefix(prefix))
+        .unwrap_or(name);
+    let is_method = call.kind() == NodeKind::MethodCall;
+    if call.args().any(is_memory_ordering) {
+        return Some(if name == "load" {
+            Role::Load
+        } else {
+            Role::Atomic
+        });
+    }
+    Some(match (stem.split('_').next()?, call.args().count()) {
+        ("join", 0) => Role::Join,
+        ("abort" | "cancel" | "detach", 0) if is_method => Role::Abort,
+        ("notify" | "wake" | "unpark", _) => Role::Notify,
+        ("close" | "shutdown" | "disconnect", 0 | 1) if is_method => Role::Close,
+        ("send" | "broadcast", 1..) => Role::Send,
+        ("recv", _) => Role::Receive,
+        ("wait" | "notified" | "cancelled" | "park" | "sleep" | "yield" | "acquire", _) => {
+            Role::Wait
+        }
+        ("spawn", 1..) => Role::Spawn,
+        ("flush", 0) => Role::Flush,
+        ("poll", _) | ("waker", 0) => Role::Poll,
+        ("lock" | "read" | "write", 0) if is_method && !stem.contains('_') => Role::Acquire,
+        ("downgrade", _) | ("upgrade", 0) => Role::Atomic,
+        _ if matches!(name, "sync_all" | "sync_data" | "fsync" | "fdatasync") => Role::Flush,
+        _ if name == "strong_count" => Role::Load,
+        _ if name == "block_on" || !is_method && polls_arguments(name) => Role::Wait,
+        _ => return None,
+    })
+}
+
+fn by_receiver(call: Node<'_>) -> Role {
+    let other = if is_polled(call) {
+        Role::Suspend
+    } else {
+        Role::Library
+    };
+    let Some(receiver) = call.receiver() else {
+        let takes_primitive = call.args().any(|argument| argument.content().is_some());
+        return if call.content().is_some() && !takes_primitive {
+            Role::Create
+        } else {
+            other
+        };
+    };
+    let changes = is_mutation(call.name()) || is_dropped(call);
+    match receiver.primitive() {
+        Some(Primitive::Receiver) if is_polled(call) => Role::Receive,
+        Some(Primitive::Threads) if changes => Role::Spawn,
+        Some(_) if is_polled(call) => Role::Wait,
+        Some(_) if changes => Role::Atomic,
+        Some(_) => Role::Load,
+        None if is_polled(call) => other,
+        None if receiver.content().is_some()
+            && is_dropped(call)
+            && matches!(call.name(), "take" | "clear" | "remove") =>
+        {
+            Role::Close
+        }
+        None if changes => change_of(receiver).max(other),
+        None if is_guarded(receiver) => Role::Read,
+        None => other,
+    }
+}
+
+fn is_mutation(method: &str) -> bool {
+    is_store(method)
+        || matches!(
+            method.split('_').next(),
+            Some("pop" | "remove" | "take" | "clear" | "drain" | "retain")
+        )
+}
+
+/// Returns the role of a change of `place`.
+fn change_of(place: Node<'_>) -> Role {
+    if place.kind() == NodeKind::Variable
+        && !place.is_dereferenced()
+        && place
+            .parent()
+            .is_some_and(|user| matches!(user.kind(), NodeKind::Assign | NodeKind::Update))
+    {
+        Role::Value
+    } else if is_guarded(place) {
+        Role::Write
+    } else if derivation(place).any(|part| part.kind() == NodeKind::Field) {
+        Role::Store
+    } else {
+        Role::Value
+    }
+}
+
+/// Returns `true` if a value is reached through a guard.
+pub(super) fn is_guarded(value: Node<'_>) -> bool {
+    derivation(value).any(|part| part.acquisition().is_some() || part.ty().is_guard())
+}
+
+fn wait_for(future: Node<'_>) -> Role {
+    match future.content() {
+        Some(Primitive::Task) => Role::Join,
+        Some(Primitive::Receiver) => Role::Receive,
+        _ => Role::Suspend,
+    }
+}
+
+fn is_polled(future: Node<'_>) -> bool {
+    future.parent().is_some_and(|user| match user.kind() {
+        NodeKind::Await => true,
+        NodeKind::SelectArm => user.child(0) == Some(future),
+        NodeKind::Call | NodeKind::Macro if user.name().starts_with("timeout") => {
+            user.last_child() == Some(future)
+        }
+        NodeKind::Call | NodeKind::Macro => polls_arguments(user.name()),
+        _ => user.name() == "block_on" && user.last_child() == Some(future),
+    })
+}
+
+fn is_pending(path: Node<'_>) -> bool {
+    match path.segments() {
+        [.., ty, variant] => matches!(
+            (ty.as_str(), variant.as_str()),
+            ("Poll", "Pending") | ("Async", "NotReady")
+        ),
+        _ => false,
+    }
+}
+
+pub(super) fn is_memory_ordering(node: Node<'_>) -> bool {
+    node.kind() == NodeKind::Path
+        && matches!(
+            node.name(),
+            "Relaxed" | "Acquire" | "Release" | "AcqRel" | "SeqCst"
+        )
+}
+
+/// Returns `true` for an initialiser, and for the value of a block, arm or closure.
+fn is_computed_value(node: Node<'_>) -> bool {
+    node.parent().is_some_and(|user| match user.kind() {
+        NodeKind::Let => true,
+        NodeKind::Block | NodeKind::Arm | NodeKind::Closure => user.last_child() == Some(node),
+        _ => false,
+    })
+}
+
+/// Returns `true` if nothing uses the value of an expression.
+pub(super) fn is_dropped(value: Node<'_>) -> bool {
+    value.parent().is_some_and(|user| match user.kind() {
+        NodeKind::Statement => true,
+        NodeKind::Call => user.name() == "drop",
+        NodeKind::Let => user.child(1).is_some_and(|pattern| match pattern.kind() {
+            NodeKind::Binding => pattern.uses().next().is_none(),
+            kind => kind == NodeKind::Wildcard,
+        }),
+        _ => false,
+    })
+}
+
+/// Returns the outermost expression that has the result of `call`, awaited or with another error.
+pub(super) fn result_of(call: Node<'_>) -> Node<'_> {
+    let mut result = call;
+    while let Some(user) = result.parent() {
+        let converts = user.receiver() == Some(result)
+            && is_unwrap(user.name())
+            && !matches!(user.name(), "unwrap" | "expect");
+        if user.kind() != NodeKind::Await && !converts {
+            break;
+        }
+        result = user;
+    }
+    result
+}
+
+/// Returns `true` if `?` is applied to the result of `call`.
+pub(super) fn is_tried(call: Node<'_>) -> bool {
+    result_of(call)
+        .parent()
+        .is_some_and(|user| user.kind() == NodeKind::Try)
+}
+
+/// Returns `true` for `return Err(..)` and `bail!`.
+pub(super) fn is_error_exit(exit: Node<'_>) -> bool {
+    let mut values = std::iter::successors(exit.child(0), |value| value.child(0))
+        .take_while(|value| value.kind() == NodeKind::Call);
+    exit.name() == "bail"
+        || exit.kind() == NodeKind::Return && values.any(|value| value.name() == "Err")
+}

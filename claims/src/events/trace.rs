@@ -1,0 +1,349 @@
+//! Lists the events of a function, and of the functions that it calls or spawns.
+
+use std::cell::{OnceCell, RefCell};
+use std::collections::BTreeMap;
+
+use interlock_source::internal::{NodeFacts, may_go_on};
+use interlock_source::{Function, Name, Node, NodeId, NodeKind, Trees, Workspace};
+
+use super::ON;
+use super::conditions::{Condition, EarlyExit, constant, is_jump};
+use super::naming::{Naming, Renames, UNKNOWN, function_name};
+use super::qualifiers::Circumstance;
+use super::roles::{Operation, Role, UPDATE, is_dropped, is_workspace_call, operation};
+use crate::Place;
+use crate::callee::bare_name;
+
+/// The most calls in a row that a trace follows. A function's events end there by definition.
+pub(super) const DEPTH_MAX: usize = 4;
+
+/// The most calls that a trace follows in all, nearest first.
+const N_FRAMES_MAX: usize = 400;
+
+/// The events of one function.
+pub(crate) struct Trace<'t> {
+    pub(crate) workspace: &'t Workspace,
+    /// The function itself, and then one frame for each call that is followed.
+    pub(super) frames: Vec<Frame<'t>>,
+    /// The events by frame, each frame's in the order of evaluation.
+    events: Vec<EventData<'t>>,
+    renames: Renames,
+    /// `true` if calls were left out for the budget.
+    pub(crate) is_cut: bool,
+}
+
+/// A function as one call runs it.
+pub(super) struct Frame<'t> {
+    pub(super) root: Node<'t>,
+    /// The calls that lead here, outermost first.
+    pub(super) calls: Vec<Node<'t>>,
+    /// The index of the last call's event.
+    caller: Option<usize>,
+    pub(super) exits: OnceCell<Vec<EarlyExit<'t>>>,
+    pub(super) branches: RefCell<BTreeMap<NodeId, Vec<Condition<'t>>>>,
+}
+
+pub(super) struct EventData<'t> {
+    node: Node<'t>,
+    pub(super) frame: usize,
+    pub(super) operation: Operation<'t>,
+    /// The frame of the function that the event calls.
+    pub(super) callee: Option<usize>,
+    name: OnceCell<String>,
+    pub(super) circumstances: OnceCell<Vec<Circumstance<'t>>>,
+}
+
+/// An event of a [`Trace`].
+#[derive(Clone, Copy)]
+pub(crate) struct Event<'a, 't> {
+    pub(super) trace: &'a Trace<'t>,
+    pub(super) idx: usize,
+}
+
+impl<'t> Trace<'t> {
+    /// Returns the events of a function. Test code has none.
+    pub(crate) fn of(trees: &'t Trees<'t>, function: &Function) -> Trace<'t> {
+        Trace::with_renames(trees, Some(function), Renames::new())
+    }
+
+    pub(super) fn with_renames(
+        trees: &'t Trees<'t>,
+        function: Option<&Function>,
+        renames: Renames,
+    ) -> Trace<'t> {
+        let root = function.and_then(|function| trees.of(*function.bodies.first()?));
+        let mut trace = Trace {
+            workspace: trees.workspace(),
+            frames: Vec::from_iter(root.map(|root| Frame::new(root, Vec::new(), None))),
+            events: Vec::new(),
+            renames,
+            is_cut: false,
+        };
+        let mut frame = 0;
+        while frame < trace.frames.len() {
+            let first = trace.events.len();
+            trace.add_events(frame, trace.frames[frame].root);
+            for idx in first..trace.events.len() {
+                trace.events[idx].callee = trace.add_callee(trees, idx);
+            }
+            frame += 1;
+        }
+        trace
+    }
+
+    pub(crate) fn events(&self) -> impl Iterator<Item = Event<'_, 't>> {
+        (0..self.events.len()).map(|idx| Event { trace: self, idx })
+    }
+
+    /// Returns the events that a manifest means by `name`.
+    pub(crate) fn named(&self, name: &str) -> Vec<Event<'_, 't>> {
+        let (operation, object) = name.split_once(ON).unwrap_or((bare_name(name), ""));
+        let fits = |event: &Event<'_, 't>| match operation {
+            UPDATE => event.role().changes_state() && event.object() == Some(object),
+            _ => {
+                event.role() != Role::Value
+                    && (event.data().operation.name == operation || event.role() == Role::Call)
+                    && event.name() == name
+            }
+        };
+        self.events().filter(fits).collect()
+    }
+
+    /// Returns the paths of the functions that were read.
+    pub(crate) fn functions(&self) -> impl Iterator<Item = Name> {
+        self.frames.iter().map(|frame| frame.root.body().item)
+    }
+
+    pub(super) fn naming(&self, frame: usize) -> Naming<'_, 't> {
+        Naming {
+            calls: &self.frames[frame].calls,
+            renames: &self.renames,
+        }
+    }
+
+    /// Adds the events below `node`, except in code that cannot run.
+    fn add_events(&mut self, frame: usize, node: Node<'t>) {
+        if node.starts().is_some() && is_dropped(node) {
+            return;
+        }
+        let test = node
+            .child(0)
+            .filter(|_| matches!(node.kind(), NodeKind::If | NodeKind::While));
+        let dead_branch = test
+            .and_then(|test| constant(self.naming(frame), test))
+            .map(|holds| if holds { 2 } else { 1 });
+        for (position, child) in node.children().enumerate() {
+            if Some(position) != dead_branch {
+                self.add_events(frame, child);
+            }
+            if child.kind() == NodeKind::Statement && child.child(0).is_some_and(is_jump) {
+                break;
+            }
+        }
+
+        let is_logged = |role| {
+            role != Role::Acquire
+                && role < Role::Atomic
+                && node.ancestors().any(NodeFacts::is_format_macro)
+        };
+        if let Some(operation) = operation(node).filter(|operation| !is_logged(operation.role)) {
+            self.events.push(EventData {
+                node,
+                frame,
+                operation,
+                callee: None,
+                name: OnceCell::new(),
+                circumstances: OnceCell::new(),
+            });
+        }
+    }
+
+    /// Adds a frame for the only function that an event can call, and returns its index.
+    fn add_callee(&mut self, trees: &'t Trees<'t>, idx: usize) -> Option<usize> {
+        let event = Some(&self.events[idx]).filter(|event| event.operation.role == Role::Call)?;
+        let [target] = event.node.targets()[..] else {
+            return None;
+        };
+        let calls = [&self.frames[event.frame].calls[..], &[event.node]].concat();
+        let is_recursive = calls
+            .iter()
+            .any(|call| call.body().id.function == target.function);
+        if target.part != 0 || is_recursive || calls.len() > DEPTH_MAX {
+            return None;
+        }
+        if !may_go_on(
+            self.workspace,
+            (self.frames.len(), N_FRAMES_MAX),
+            "events",
+            self.frames[0].root.span(),
+        ) {
+            self.is_cut = true;
+            return None;
+        }
+        self.frames
+            .push(Frame::new(trees.of(target)?, calls, Some(idx)));
+        Some(self.frames.len() - 1)
+    }
+}
+
+impl<'t> Frame<'t> {
+    fn new(root: Node<'t>, calls: Vec<Node<'t>>, caller: Option<usize>) -> Frame<'t> {
+        Frame {
+            root,
+            calls,
+            caller,
+            exits: OnceCell::new(),
+            branches: RefCell::default(),
+        }
+    }
+}
+
+impl PartialEq for Event<'_, '_> {
+    fn eq(&self, other: &Self) -> bool {
+        self.idx == other.idx && std::ptr::eq(self.trace, other.trace)
+    }
+}
+
+impl<'a, 't> Event<'a, 't> {
+    pub(super) fn data(self) -> &'a EventData<'t> {
+        &self.trace.events[self.idx]
+    }
+
+    pub(super) fn frame(self) -> &'a Frame<'t> {
+        &self.trace.frames[self.data().frame]
+    }
+
+    pub(super) fn naming(self) -> Naming<'a, 't> {
+        self.trace.naming(self.data().frame)
+    }
+
+    pub(crate) fn node(self) -> Node<'t> {
+        self.data().node
+    }
+
+    pub(crate) fn role(self) -> Role {
+        self.data().operation.role
+    }
+
+    /// Returns the number of calls between the traced function and the event.
+    pub(crate) fn depth(self) -> usize {
+        self.frame().calls.len()
+    }
+
+    pub(crate) fn place(self) -> Place {
+        Place::new(
+            self.trace.workspace,
+            self.node().span(),
+            &self.node().body().item,
+        )
+    }
+
+    /// Returns `OPERATION on OBJECT`, or the name of the called function.
+    pub(crate) fn name(self) -> &'a str {
+        self.data().name.get_or_init(|| {
+            let (
+                node,
+                naming,
+                Operation {
+                    name,
+                    subject,
+                    role,
+                },
+            ) = (self.node(), self.naming(), self.data().operation);
+            match (node.acquisition(), subject) {
+                (Some(acquisition), _) => format!("{name}{ON}{}", naming.lock(acquisition)),
+                _ if role == Role::Call
+                    && node.kind() != NodeKind::ValueCall
+                    && is_workspace_call(node) =>
+                {
+                    naming.renamed(function_name(node.path().unwrap_or(name)).to_owned())
+                }
+                (None, Some(subject)) => format!("{name}{ON}{}", naming.object(subject)),
+                (None, None) => match node.segments() {
+                    [.., ty, _]
+                        if matches!(role, Role::Library | Role::Create | Role::Suspend)
+                            && ty.starts_with(char::is_uppercase) =>
+                    {
+                        format!("{ty}::{name}")
+                    }
+                    _ => name.to_owned(),
+                },
+            }
+        })
+    }
+
+    /// Returns the name of the object, if the event has a known one.
+    pub(crate) fn object(self) -> Option<&'a str> {
+        Some(self.name().split_once(ON)?.1).filter(|object| *object != UNKNOWN)
+    }
+
+    /// Returns the calls that lead to the event, innermost first.
+    pub(crate) fn callers(self) -> impl Iterator<Item = Event<'a, 't>> {
+        let caller = |event: &Event<'a, 't>| {
+            Some(Event {
+                idx: event.frame().caller?,
+                ..*event
+            })
+        };
+        std::iter::successors(caller(&self), caller)
+    }
+
+    /// Returns the path of the function that the event calls, if the trace follows it.
+    pub(crate) fn callee(self) -> Option<Name> {
+        Some(self.trace.frames[self.data().callee?].root.body().item)
+    }
+
+    /// Returns the events in the own code of the function that this event calls.
+    pub(crate) fn callee_events(self) -> impl Iterator<Item = Event<'a, 't>> {
+        let start_of = |frame| {
+            self.trace
+                .events
+                .partition_point(|event| event.frame < frame)
+        };
+        let range = self
+            .data()
+            .callee
+            .map_or(0..0, |frame| start_of(frame)..start_of(frame + 1));
+        range.map(move |idx| Event { idx, ..self })
+    }
+
+    /// Returns the synchronising events for which this one stands, the most telling first: itself,
+    /// or those near the top of its callee. Almost any call leads to a lock or counter in the end.
+    pub(crate) fn effects(self) -> Vec<Event<'a, 't>> {
+        let near = self
+            .callee_events()
+            .filter(|event| event.role() >= Role::Write);
+        let far = self
+            .callee_events()
+            .flat_map(Event::callee_events)
+            .filter(|event| event.role().is_signal());
+        let mut effects = Vec::from_iter(near.chain(far));
+        effects.extend(self.role().synchronises().then_some(self));
+        effects.sort_by_key(|event| {
+            (
+                !event.role().is_signal(),
+                event.depth(),
+                !event.role().changes_state(),
+                std::cmp::Reverse(event.role()),
+            )
+        });
+        effects
+    }
+
+    /// Returns the highest role of the event and its [effects](Self::effects).
+    pub(crate) fn strength(self) -> Role {
+        self.effects()
+            .into_iter()
+            .map(Event::role)
+            .fold(self.role(), Role::max)
+    }
+
+    /// Returns `true` if some path has this event before `later`, without repeating a loop.
+    pub(crate) fn precedes(self, later: Event<'_, 't>) -> bool {
+        let chain = |event: Event<'_, 't>| [&event.frame().calls[..], &[event.node()]].concat();
+        let mut pairs = chain(self).into_iter().zip(chain(later));
+        pairs
+            .find(|(first, second)| first != second)
+            .is_some_and(|(first, second)| first.precedes(second))
+    }
+}
