@@ -34,7 +34,7 @@ pub struct Draft {
     pub remarks: Vec<String>,
 }
 
-/// A proposed claim, with one check and at most one control.
+/// A proposed claim.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct DraftClaim {
@@ -52,8 +52,10 @@ pub struct DraftClaim {
     pub origin: Option<String>,
     /// Free-form notes.
     pub notes: Option<String>,
-    /// The check.
+    /// The first check.
     pub check: Method,
+    /// The checks after the first.
+    pub further_checks: Vec<Method>,
     /// The control, if one is known.
     pub control: Option<DraftControl>,
     /// An assumption that the claim is likely to need. Only a person can make it.
@@ -177,6 +179,11 @@ impl Draft {
 }
 
 impl DraftClaim {
+    /// Returns all checks, in the order of the manifest.
+    pub fn checks(&self) -> impl Iterator<Item = &Method> {
+        std::iter::once(&self.check).chain(&self.further_checks)
+    }
+
     /// Creates a claim whose title states its check, and whose id joins the words of `parts`.
     fn new(parts: &[&str], check: Method) -> DraftClaim {
         let words = parts
@@ -192,6 +199,7 @@ impl DraftClaim {
             origin: None,
             notes: None,
             check,
+            further_checks: Vec::new(),
             control: None,
             assumption: None,
             advice: Vec::new(),
