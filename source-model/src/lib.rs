@@ -92,7 +92,8 @@ pub mod internal {
     pub use crate::base::pool::limit_threads;
     pub use crate::base::real_path::RealPath;
     pub use crate::edit::test_code::{
-        TestFunction, test_functions, test_modules, with_tests_of, without_other_tests,
+        TestFunction, WrittenItem, test_functions, test_modules, with_tests_of,
+        without_other_tests, written_items,
     };
     pub use crate::project::cargo_config::{
         configuration_files, configured_environment, configured_program, configured_runner,

@@ -3,11 +3,11 @@
 //! Items are told apart by their tokens alone, so any text can be read, and all else in it stays.
 
 use std::collections::BTreeMap;
-use std::ops::Range;
+use std::ops::{Range, RangeInclusive};
 
 use crate::base::cfg::CfgExpr;
 use crate::base::pool::in_pool;
-use crate::base::tokens::{Token, TokenKind, code_tokens, position_of, tokens};
+use crate::base::tokens::{Token, TokenKind, code_tokens, line_starts, position_of, tokens};
 use crate::syntax::lower::parse_predicate;
 
 /// The depth of modules below which no items are looked for.
@@ -22,6 +22,22 @@ pub struct TestFunction {
     pub line: u32,
     /// `true` if the function has `#[ignore]`.
     pub is_ignored: bool,
+}
+
+/// An item as it is written, whatever a build makes of it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct WrittenItem<'t> {
+    /// The headers of the modules and `impl` blocks around the item, outermost first.
+    pub owners: Vec<String>,
+    /// The text between the brackets of each attribute.
+    pub attributes: Vec<&'t str>,
+    /// The tokens after the attributes.
+    pub tokens: Vec<&'t str>,
+    /// The lines of those tokens.
+    pub lines: RangeInclusive<u32>,
+    /// `true` if the item is only compiled for tests.
+    pub is_for_tests: bool,
 }
 
 /// An item, with its attributes and documentation.
@@ -52,6 +68,40 @@ pub fn test_functions(text: &str) -> Vec<TestFunction> {
         }
     });
     found
+}
+
+/// Returns the items of a file. A module or `impl` block that has members is replaced by them.
+#[must_use]
+pub fn written_items(text: &str) -> Vec<WrittenItem<'_>> {
+    let (parts, starts) = (parts(text), Vec::from_iter(line_starts(text)));
+    let line = |at| u32::try_from(starts.partition_point(|start| *start <= at)).unwrap_or(u32::MAX);
+    let mut open = Vec::from_iter(parts.iter().rev().map(|part| (part, Vec::new(), false)));
+    let mut items = Vec::new();
+    while let Some((part, mut owners, is_in_tests)) = open.pop() {
+        let is_for_tests = is_in_tests || in_pool(|| part.is_for_tests());
+        if !part.members().is_empty() {
+            owners.push(part.header.join(" "));
+            let members = part.members().iter().rev();
+            open.extend(members.map(|member| (member, owners.clone(), is_for_tests)));
+            continue;
+        }
+
+        let code = &text[part.bytes.clone()];
+        let tokens = Vec::from_iter(code_tokens(code));
+        let mut rest = &tokens[..];
+        while rest.first().is_some_and(|own| &code[own.bytes()] == "#") {
+            rest = &rest[1 + tree_length(&rest[1..])..];
+        }
+        let start = part.bytes.start + rest.first().map_or(0, |first| first.start);
+        items.push(WrittenItem {
+            owners,
+            attributes: part.attributes.clone(),
+            tokens: rest.iter().map(|token| &code[token.bytes()]).collect(),
+            lines: line(start)..=line(part.bytes.end),
+            is_for_tests,
+        });
+    }
+    items
 }
 
 /// Returns the modules that a file declares only for tests, and that have files of their own. Each
