@@ -5,6 +5,7 @@ pub(crate) mod change;
 mod fix;
 mod formats;
 mod known;
+mod review;
 mod scope;
 
 use std::path::PathBuf;
@@ -18,7 +19,7 @@ use interlock_source::Workspace;
 
 use crate::args::CheckArgs;
 use crate::config::{Settings, parse_level};
-use crate::documents::{Target, targets};
+use crate::documents::Target;
 use crate::each_feature::Builds;
 use crate::exit_code::Outcome;
 use crate::levels::Levels;
@@ -26,7 +27,7 @@ use crate::output::print_stderr;
 use crate::prove::records::Records;
 use crate::second_pass::{self, add_findings, features_of, join_places};
 use fix::Fixer;
-use formats::{Checked, FORMATS, Format};
+use formats::{Checked, Format, asks_for_review, targets_of};
 use scope::Scope;
 
 pub(crate) use known::KnownFindings;
@@ -34,7 +35,7 @@ pub(crate) use known::KnownFindings;
 /// Runs the lints and writes the requested documents.
 pub(crate) fn run(args: &CheckArgs, paths: &[PathBuf]) -> anyhow::Result<Outcome> {
     let (start, args) = (Instant::now(), &scope::with_members(args.clone()));
-    let targets = targets(&args.message_format, &FORMATS)?;
+    let targets = targets_of(args)?;
     let fail_on = args.fail_on.as_deref().map(parse_level).transpose()?;
     let (sources, settings, scope) = Scope::read(args, paths)?;
     if args.propose {
@@ -47,7 +48,7 @@ pub(crate) fn run(args: &CheckArgs, paths: &[PathBuf]) -> anyhow::Result<Outcome
     let has_hung = builds.record.as_ref().is_some_and(|own| own.has_hung);
     let levels = Levels::of(&builds.first, &settings, &args.levels)?
         .reporting(&args.extent, &scope.packages);
-    let known = KnownFindings::of(&builds.first, &settings, &levels, args)?;
+    let mut known = KnownFindings::of(&builds.first, &settings, &levels, args)?;
     let proofs = Records::of(&builds.first, &args.workspace);
 
     let (mut workspace, mut by_place, mut remarks) =
@@ -66,6 +67,9 @@ pub(crate) fn run(args: &CheckArgs, paths: &[PathBuf]) -> anyhow::Result<Outcome
         by_place = levels.run_by_place(&workspace);
         remarks = Vec::from_iter(levels.remove_external(&mut by_place, &workspace));
     }
+    let with_features = asks_for_review(args)
+        .then(|| review::with_features(&workspace, &settings, args))
+        .flatten();
     if !args.only_recorded
         && let Some(pass) =
             second_pass::analyse(&workspace, &settings, &args.workspace, &args.extent)
@@ -75,6 +79,7 @@ pub(crate) fn run(args: &CheckArgs, paths: &[PathBuf]) -> anyhow::Result<Outcome
     }
     remarks.extend(args.workspace.targets.remark());
     remarks.extend(known.report_later_holders(&mut by_place, &workspace));
+    let earlier = known.take_reviewed(&by_place.findings, &workspace);
     remarks.extend(known.remove_from(&mut by_place.findings, &workspace, &levels));
     if args.only_recorded {
         remarks.extend(keep_recorded(&mut by_place));
@@ -106,6 +111,7 @@ pub(crate) fn run(args: &CheckArgs, paths: &[PathBuf]) -> anyhow::Result<Outcome
     if !args.fix.fix && !args.only_recorded {
         advice.extend(fix_advice(&report, &workspace));
     }
+    advice.extend(review_advice(args));
     let cargo_lines = compiled.map(|compiled| compiled.lines).unwrap_or_default();
     let checked = Checked {
         worth_of_silence: worth_of_silence(&report, levels.common())
@@ -118,24 +124,35 @@ pub(crate) fn run(args: &CheckArgs, paths: &[PathBuf]) -> anyhow::Result<Outcome
         remarks,
         advice,
         cargo_lines,
+        review: earlier.map(|it| it.review(&scope, (&workspace, with_features.as_ref()), &report)),
     };
-    for target in &targets {
-        target.write(&checked.render(target, args.color))?;
-    }
-    let mut printed = targets.iter().filter(|target| target.path.is_none());
-    if !printed.any(|target| target.format.has_coverage()) {
-        crate::run::note_gaps(&workspace);
-    }
-    if args.stats && !args.only_recorded {
-        print_stderr(stats(&report.coverage, &workspace).trim_end());
-    }
+    write(&checked, &targets, args)?;
     Ok(outcome)
 }
 
 /// Checks the formats and the level, for a command that does long work before it reports.
 pub(crate) fn validate(args: &CheckArgs) -> anyhow::Result<()> {
-    targets(&args.message_format, &FORMATS)?;
+    targets_of(args)?;
     args.fail_on.as_deref().map(parse_level).transpose()?;
+    Ok(())
+}
+
+/// Writes the documents, and prints to stderr what they lack.
+fn write(
+    checked: &Checked<'_>,
+    targets: &[Target<Format>],
+    args: &CheckArgs,
+) -> anyhow::Result<()> {
+    for target in targets {
+        target.write(&checked.render(target, args.color))?;
+    }
+    let mut printed = targets.iter().filter(|target| target.path.is_none());
+    if !printed.any(|target| target.format.has_coverage()) {
+        crate::run::note_gaps(checked.workspace);
+    }
+    if args.stats && !args.only_recorded {
+        print_stderr(stats(&checked.report.coverage, checked.workspace).trim_end());
+    }
     Ok(())
 }
 
@@ -178,6 +195,13 @@ fn outcome(report: &Report, fail_on: Level, args: &CheckArgs) -> Outcome {
     } else {
         Outcome::Clean
     }
+}
+
+/// Returns a hint at the review, if the run has a change and does not review it.
+fn review_advice(args: &CheckArgs) -> Option<String> {
+    let has_change = args.since.is_some() || args.in_diff.is_some();
+    (has_change && !asks_for_review(args))
+        .then(|| "see what changed in joins, signals and guards: --format review".to_owned())
 }
 
 /// Returns a hint that counts the findings for which `--fix` has a rewrite to try.

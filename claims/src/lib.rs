@@ -50,6 +50,7 @@ mod place;
 mod points;
 mod reading;
 mod record;
+mod review;
 mod subject;
 mod suggestions;
 mod symbol_record;
@@ -87,6 +88,9 @@ pub mod internal {
     pub use crate::events::Role;
     pub use crate::execution::{Recorder, Recording};
     pub use crate::listing::{ListedLine, Listing};
+    pub use crate::review::{
+        Review, ReviewItem, ReviewTopic, ReviewVerdict, ReviewedVersion, Siblings,
+    };
 }
 
 /// The former path of the crate `interlock-model-runner`.

@@ -42,6 +42,7 @@ mod page;
 mod place;
 mod proof_report;
 mod proposals;
+mod review;
 mod rustc_json;
 #[cfg(test)]
 mod sample;
@@ -110,6 +111,7 @@ pub mod internal {
     pub use crate::coverage_text::{counted, worth_of_silence};
     pub use crate::model_words::STEPS_SHOWN;
     pub use crate::overview::first_screen;
+    pub use crate::review::review_markdown;
     pub use crate::visible::{visible_line, without_commands};
     pub use crate::why_text::{why_second_pass_text, why_text_with};
 }

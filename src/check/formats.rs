@@ -1,15 +1,16 @@
 //! The output formats of `check`.
 
+use interlock_claims::internal::Review;
 use interlock_lints::internal::sort_by_harm;
 use interlock_lints::{FindingWitnesses, Level, Report};
 use interlock_lockgraph::LockGraph;
-use interlock_reports::internal::{first_screen, visible_line, without_commands};
+use interlock_reports::internal::{first_screen, review_markdown, visible_line, without_commands};
 use interlock_reports::{self as reports, Heading, HumanStyle, RepositoryFiles};
 use interlock_source::Workspace;
 
-use crate::args::Color;
-use crate::documents::Target;
-use crate::exit_code::Outcome;
+use crate::args::{CheckArgs, Color};
+use crate::documents::{Target, targets};
+use crate::exit_code::{Outcome, UsageError};
 use crate::git::repository_root;
 use crate::output::{wants_color, width};
 
@@ -27,9 +28,10 @@ pub(super) enum Format {
     Junit,
     Markdown,
     Html,
+    Review,
 }
 
-pub(super) const FORMATS: [(&str, Format); 12] = [
+const FORMATS: [(&str, Format); 13] = [
     ("human", Format::Human),
     ("full", Format::Full),
     ("short", Format::Short),
@@ -42,14 +44,37 @@ pub(super) const FORMATS: [(&str, Format); 12] = [
     ("junit", Format::Junit),
     ("markdown", Format::Markdown),
     ("html", Format::Html),
+    ("review", Format::Review),
 ];
+
+/// Parses the requested documents.
+pub(super) fn targets_of(args: &CheckArgs) -> Result<Vec<Target<Format>>, UsageError> {
+    if asks_for_review(args) && args.since.is_none() && args.in_diff.is_none() {
+        return Err(UsageError(
+            "a review needs a change: use `check --since REV` or `check --in-diff FILE`".to_owned(),
+        ));
+    }
+    targets(&args.message_format, &FORMATS)
+}
+
+pub(super) fn asks_for_review(args: &CheckArgs) -> bool {
+    let mut asked = targets(&args.message_format, &FORMATS)
+        .into_iter()
+        .flatten();
+    asked.any(|target| target.format == Format::Review)
+}
 
 impl Format {
     /// Returns `true` if the format reports the code that could not be read.
     pub(super) fn has_coverage(self) -> bool {
         !matches!(
             self,
-            Format::Short | Format::Steps | Format::RustcJson | Format::Github | Format::Gitlab
+            Format::Short
+                | Format::Steps
+                | Format::RustcJson
+                | Format::Github
+                | Format::Gitlab
+                | Format::Review
         )
     }
 }
@@ -68,6 +93,8 @@ pub(super) struct Checked<'a> {
     pub(super) worth_of_silence: Option<String>,
     /// The JSON lines of `--also-check`.
     pub(super) cargo_lines: String,
+    /// The review, if that format is requested.
+    pub(super) review: Option<Review>,
 }
 
 impl Checked<'_> {
@@ -149,6 +176,7 @@ impl Checked<'_> {
                 heading,
                 workspace,
             ),
+            Format::Review => self.review.iter().map(review_markdown).collect(),
             Format::RustcJson => {
                 let findings = reports::rustc_json(
                     report,

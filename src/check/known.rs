@@ -8,6 +8,8 @@ use interlock_lints::{Baseline, BaselineEntry, Finding, Level, Report};
 use interlock_source::{Sources, Workspace};
 
 use super::change::Change;
+use super::formats::asks_for_review;
+use super::review::{Earlier, with_features};
 use crate::args::CheckArgs;
 use crate::baseline::{self, places};
 use crate::config::Settings;
@@ -25,6 +27,8 @@ pub(crate) struct KnownFindings {
     earlier: Option<(Baseline, String)>,
     /// The holders that comments in callees covered, in the baseline and before the change.
     holders: Vec<AcceptedHolders>,
+    /// The analysis behind `earlier`, which is kept only for a review.
+    reviewed: Option<Earlier>,
 }
 
 impl KnownFindings {
@@ -55,17 +59,20 @@ impl KnownFindings {
                 return Ok(KnownFindings {
                     accepted,
                     earlier: None,
+                    reviewed: None,
                     holders,
                 });
             }
         };
 
-        let earlier =
+        let is_reviewed = asks_for_review(args);
+        let (earlier, reviewed) =
             change.with_earlier_sources(sources, &args.workspace.options(), |before| {
                 let mut before =
                     Workspace::analyse(settings.apply_to(before).ignoring(&args.workspace.without));
                 let mut report = levels.run_by_place(&before);
                 levels.remove_external(&mut report, &before);
+                let with_features = is_reviewed.then(|| with_features(&before, settings, args));
                 if let Some(pass) =
                     second_pass::analyse(&before, settings, &args.workspace, &args.extent)
                 {
@@ -75,17 +82,41 @@ impl KnownFindings {
                 if accepted.is_some() {
                     holders[0].report_later_ones(&before, &mut report);
                 }
-                Baseline::of(&before, &report.findings)
+                let baseline = Baseline::of(&before, &report.findings);
+                let reviewed = with_features.map(|with_features| Earlier {
+                    workspace: before,
+                    with_features,
+                    findings: report.findings,
+                });
+                (baseline, reviewed)
             })?;
         Ok(KnownFindings {
             accepted,
             earlier: Some((earlier, change.before)),
+            reviewed,
             holders,
         })
     }
 
     pub(crate) fn is_empty(&self) -> bool {
         self.accepted.is_none() && self.earlier.is_none()
+    }
+
+    /// Takes the version that was kept for a review, with those of its findings that are not among
+    /// today's `findings`.
+    pub(super) fn take_reviewed(
+        &mut self,
+        findings: &[Finding],
+        workspace: &Workspace,
+    ) -> Option<Earlier> {
+        let (mut reviewed, (earlier, _)) = self.reviewed.take().zip(self.earlier.as_ref())?;
+        let today = Baseline::of(workspace, findings);
+        let left = remaining(earlier, &today, earlier.positions_of(&today), workspace);
+        let gone = (0..)
+            .zip(reviewed.findings)
+            .filter(|(at, _)| !left.contains(at));
+        reviewed.findings = gone.map(|(_, finding)| finding).collect();
+        Some(reviewed)
     }
 
     /// Reports the holders that are newer than the suppression in their callee. If nothing tells
@@ -127,16 +158,9 @@ impl KnownFindings {
                 places(old.len())
             ));
 
-            // A missing function may be in code that could not be parsed.
-            let is_unread =
-                |entry| !workspace.coverage().unparsed.is_empty() && !today.has_functions_of(entry);
-            let stays = |at: &usize| {
-                today.has_cycle(&earlier.entries[*at]) || is_unread(&earlier.entries[*at])
-            };
-            let staying = (0..earlier.entries.len()).filter(stays);
             remarks.extend(gone(
                 earlier,
-                &positions.into_iter().flatten().chain(staying).collect(),
+                &remaining(earlier, &today, positions, workspace),
             ));
         }
 
@@ -218,6 +242,23 @@ fn covered_by(
                 && !grown.contains(&statement(*at))
         })
         .collect()
+}
+
+/// Returns the indices of the `earlier` findings that may still exist. `positions` has the earlier
+/// index of each of today's.
+fn remaining(
+    earlier: &Baseline,
+    today: &Baseline,
+    positions: Vec<Option<usize>>,
+    workspace: &Workspace,
+) -> BTreeSet<usize> {
+    // A missing function may be in code that could not be parsed.
+    let is_unread =
+        |entry| !workspace.coverage().unparsed.is_empty() && !today.has_functions_of(entry);
+    let stays =
+        |at: &usize| today.has_cycle(&earlier.entries[*at]) || is_unread(&earlier.entries[*at]);
+    let staying = (0..earlier.entries.len()).filter(stays);
+    positions.into_iter().flatten().chain(staying).collect()
 }
 
 /// Returns remarks on the findings that the change removed, most severe first.

@@ -1,0 +1,327 @@
+//! The review of a change: its findings, its lock orders, and what it did to synchronisation.
+
+mod changes;
+mod outline;
+mod plans;
+mod siblings;
+
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
+
+use interlock_lints::{Finding, Level};
+use interlock_lockgraph::{GraphChange, LockGraph, Nesting, Revision};
+use interlock_source::{LineCol, TextRange, Workspace};
+
+use crate::Place;
+use crate::events::difference::{ChangedPlace, differences};
+use crate::nearest::last_two_segments;
+
+/// One side of a change.
+#[derive(Clone, Copy)]
+pub struct ReviewedVersion<'a> {
+    /// The selected build. Its files include those of `with_features`.
+    pub workspace: &'a Workspace,
+    /// The build with the other features on, if they add code.
+    pub with_features: Option<&'a Workspace>,
+    /// The findings that only this side has, the most harmful first.
+    pub findings: &'a [Finding],
+}
+
+/// Everything that a reader of a change should know about its concurrency.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct Review {
+    /// The items by topic, each topic's riskiest first.
+    pub items: Vec<ReviewItem>,
+    /// `true` if a search for siblings has spent its budget.
+    pub is_cut: bool,
+    has_code: bool,
+}
+
+/// One statement about one location.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct ReviewItem {
+    /// The section that lists the item.
+    pub topic: ReviewTopic,
+    /// The location.
+    pub place: Place,
+    /// `true` if the location is one of the old version.
+    pub is_old: bool,
+    /// The statement, with names in backticks and without a full stop.
+    pub text: String,
+    /// The other places that do the same thing.
+    pub siblings: Option<Siblings>,
+    risk: changes::Risk,
+}
+
+/// The kind of a [`ReviewItem`], the most urgent first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum ReviewTopic {
+    /// A new finding of level `warn` or `deny`.
+    NewWarning,
+    /// A part of a changed file that could not be parsed.
+    Unread,
+    /// A change of a kind that often brings a hang or race.
+    Risk,
+    /// A warning that is gone, and whose code has changed.
+    RemovedWarning,
+    /// A lock that is acquired under another for the first time.
+    LockOrder,
+    /// Any other change of synchronisation.
+    Change,
+    /// Any other finding that is new or gone.
+    Note,
+}
+
+/// The places that are like a changed one, with and without its step.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Siblings {
+    /// The quoted event that they share, unless they share only the step.
+    pub anchor: Option<String>,
+    /// The places that have the step.
+    pub having: Vec<Place>,
+    /// The places that lack the step.
+    pub lacking: Vec<Place>,
+}
+
+/// The conclusion of a review. The first variant that applies is taken.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ReviewVerdict {
+    /// The change brings a warning.
+    NewWarnings,
+    /// Changed code could not be read, or there is no code.
+    Incomplete,
+    /// The change removes a warning.
+    FewerWarnings,
+    /// The change has a [risk](ReviewTopic::Risk).
+    ReadClosely,
+    /// The review has some other item.
+    Changed,
+    /// The review has no item.
+    Unchanged,
+}
+
+impl Review {
+    /// Reviews a change. Of the `excluded` files, only the given findings are reported.
+    #[must_use]
+    pub fn of(
+        before: ReviewedVersion<'_>,
+        after: ReviewedVersion<'_>,
+        excluded: &BTreeSet<&str>,
+    ) -> Review {
+        let mut builds = vec![(before.workspace, after.workspace)];
+        if before.with_features.or(after.with_features).is_some() {
+            builds.push((
+                before.with_features.unwrap_or(before.workspace),
+                after.with_features.unwrap_or(after.workspace),
+            ));
+        }
+
+        let (mut review, mut edited) = (Review::default(), BTreeSet::new());
+        for (old, new) in builds {
+            let mut functions = differences(old, new);
+            let mut items = unread(old, new);
+            // A function that no longer parses is not gone.
+            functions.retain(|own| {
+                own.after.is_some()
+                    || !items
+                        .iter()
+                        .any(|gap| gap.place.file == old.file(own.function().span.file).path)
+            });
+            for function in &functions {
+                let paths = function
+                    .before
+                    .map(|old| old.path)
+                    .into_iter()
+                    .chain(function.helpers.iter().copied());
+                edited.extend(paths.map(|path| path.to_string()));
+            }
+
+            let trees = (old.trees(), new.trees());
+            let versions = (
+                outline::Outlines::of(&trees.0),
+                outline::Outlines::of(&trees.1),
+            );
+            items.extend(changes::items(&versions.0, &versions.1, &functions));
+            items.extend(lock_orders(old, new));
+
+            let known = BTreeSet::from_iter(review.items.iter().map(|own| &own.place));
+            items.retain(|own| {
+                !known.contains(&own.place) && !excluded.contains(own.place.file.as_str())
+            });
+            review.items.extend(items);
+            review.is_cut |= versions.0.is_cut() || versions.1.is_cut();
+            review.has_code |= new.coverage().n_bodies > 0;
+        }
+
+        review.items.extend(
+            after
+                .findings
+                .iter()
+                .map(|own| new_finding(after.workspace, own)),
+        );
+        review.items.extend(
+            before
+                .findings
+                .iter()
+                .map(|own| removed_finding(before.workspace, &edited, own)),
+        );
+        review
+            .items
+            .sort_by_key(|own| (own.topic, Reverse(own.risk)));
+        review
+    }
+
+    /// Returns the number of items of a topic.
+    #[must_use]
+    pub fn count(&self, topic: ReviewTopic) -> usize {
+        self.items.iter().filter(|own| own.topic == topic).count()
+    }
+
+    /// Returns the conclusion.
+    #[must_use]
+    pub fn verdict(&self) -> ReviewVerdict {
+        match self.items.first().map(|own| own.topic) {
+            Some(ReviewTopic::NewWarning) => ReviewVerdict::NewWarnings,
+            Some(ReviewTopic::Unread) => ReviewVerdict::Incomplete,
+            _ if !self.has_code => ReviewVerdict::Incomplete,
+            _ if self.count(ReviewTopic::RemovedWarning) > 0 => ReviewVerdict::FewerWarnings,
+            Some(ReviewTopic::Risk) => ReviewVerdict::ReadClosely,
+            Some(_) => ReviewVerdict::Changed,
+            None => ReviewVerdict::Unchanged,
+        }
+    }
+}
+
+impl ReviewItem {
+    fn new(topic: ReviewTopic, at: &ChangedPlace, text: String) -> ReviewItem {
+        ReviewItem {
+            topic,
+            place: at.place().clone(),
+            is_old: matches!(at, ChangedPlace::Old(_)),
+            text,
+            siblings: None,
+            risk: changes::Risk::Slight,
+        }
+    }
+}
+
+fn new_finding(workspace: &Workspace, finding: &Finding) -> ReviewItem {
+    let topic = match finding.level >= Level::Warn {
+        true => ReviewTopic::NewWarning,
+        false => ReviewTopic::Note,
+    };
+    let place = Place::new(workspace, finding.primary.span, &finding.primary.item);
+    let text = format!(
+        "{} `{}`: {}",
+        finding.level, finding.lint.id, finding.message
+    );
+    ReviewItem::new(topic, &ChangedPlace::New(place), text)
+}
+
+/// Describes a finding that is gone. `edited` has the old paths of the changed functions.
+fn removed_finding(
+    workspace: &Workspace,
+    edited: &BTreeSet<String>,
+    finding: &Finding,
+) -> ReviewItem {
+    let mut places = finding
+        .steps
+        .iter()
+        .map(|step| &step.place)
+        .chain([&finding.primary]);
+    let (topic, fate) = match places.any(|place| edited.contains(&place.item)) {
+        true if finding.level >= Level::Warn => (ReviewTopic::RemovedWarning, "is gone"),
+        true => (ReviewTopic::Note, "is gone"),
+        false => (
+            ReviewTopic::Note,
+            "is no longer reported, but its functions are unchanged",
+        ),
+    };
+    let place = Place::new(workspace, finding.primary.span, &finding.primary.item);
+    let text = format!(
+        "{} `{}` in `{}` {fate}",
+        finding.level,
+        finding.lint.id,
+        last_two_segments(&place.item)
+    );
+    ReviewItem::new(topic, &ChangedPlace::Old(place), text)
+}
+
+/// Returns the gaps in the files that differ, and those of files that cannot be read any more.
+fn unread(before: &Workspace, after: &Workspace) -> Vec<ReviewItem> {
+    let files = [before, after]
+        .map(|own| BTreeMap::from_iter(own.files().iter().map(|file| (&file.path, file))));
+    let mut items = Vec::new();
+    for gap in &after.coverage().unparsed {
+        let [old, new] = files
+            .each_ref()
+            .map(|files| files.get(&gap.file).map_or("", |file| file.text()));
+        if old.lines().ne(new.lines())
+            || !before
+                .coverage()
+                .unparsed
+                .iter()
+                .any(|old| old.file == gap.file)
+        {
+            let start = LineCol {
+                line: gap.line,
+                column: 1,
+            };
+            let place = Place {
+                file: gap.file.clone(),
+                range: TextRange { start, end: start },
+                item: String::new(),
+                line_text: String::new(),
+            };
+            items.push(ReviewItem::new(
+                ReviewTopic::Unread,
+                &ChangedPlace::New(place),
+                gap.reason.clone(),
+            ));
+        }
+    }
+    items
+}
+
+/// Returns the new edges of the lock graph. One that closes a cycle is a risk.
+fn lock_orders(before: &Workspace, after: &Workspace) -> Vec<ReviewItem> {
+    let (graphs, confirmed) = ([before, after].map(LockGraph::build), &BTreeSet::new());
+    let revision = |workspace, graph| Revision {
+        workspace,
+        graph,
+        confirmed,
+    };
+    let mut change =
+        GraphChange::between(&revision(before, &graphs[0]), &revision(after, &graphs[1]));
+    change.added.sort_by_key(|own| {
+        own.places
+            .first()
+            .map(|witness| witness.acquired.chain.len())
+    });
+    let cycles = change.new_cycles.iter().filter(|cycle| cycle.can_block);
+    let in_cycles = BTreeSet::from_iter(
+        cycles
+            .flat_map(|cycle| &cycle.edges)
+            .map(|(edge, _)| edge.nodes),
+    );
+
+    let item = |nesting: &Nesting| {
+        let witness = nesting.places.first()?;
+        let [held, acquired] = [&nesting.held, &nesting.acquired]
+            .map(|class| last_two_segments(&class.to_string()).to_owned());
+        let (topic, cycle) = match in_cycles.contains(&nesting.nodes) {
+            true => (ReviewTopic::Risk, ", which closes a cycle"),
+            false => (ReviewTopic::LockOrder, ""),
+        };
+        let place = Place::new(after, witness.acquired.begins_at(), &witness.item);
+        let text = format!(
+            "`{}` locks `{acquired}` under `{held}`{cycle}",
+            last_two_segments(&witness.item)
+        );
+        Some(ReviewItem::new(topic, &ChangedPlace::New(place), text))
+    };
+    change.added.iter().filter_map(item).collect()
+}

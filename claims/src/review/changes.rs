@@ -1,0 +1,336 @@
+//! Turns the differences of functions into the items of a review, and ranks them.
+
+use std::cmp::Reverse;
+use std::collections::BTreeSet;
+use std::rc::Rc;
+
+use interlock_source::Function;
+use interlock_source::internal::NodeFacts;
+use similar::{Algorithm, DiffTag, capture_diff_slices};
+
+use super::outline::{Action, Outline, Outlines, is_action, own_node};
+use super::siblings::{self, N_NEIGHBOURS, Step};
+use super::{ReviewItem, ReviewTopic, Siblings, plans};
+use crate::QualifierKey;
+use crate::events::difference::{ChangeKind, ChangedPlace, EventChange, FunctionChange};
+use crate::events::{Event, Role};
+use crate::manifest::quoted_event;
+use crate::nearest::last_two_segments;
+
+/// The reason to read a change, the weakest first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Risk {
+    /// A removed function, or another argument, test or loop around a lock or atomic.
+    Slight,
+    /// A new or removed use of a lock or atomic, or a longer guard.
+    State,
+    /// A new or changed signal, spawn or wait.
+    Signal,
+    /// A signal that has moved, has a new condition, or whose result is now ignored.
+    Weakened,
+    /// A new step that siblings lack.
+    Uneven,
+    WaitUnderGuard,
+    LostGuard,
+    LostSignal,
+    /// A place without the step that its siblings have.
+    Outlier,
+}
+
+/// An action with the outline that it belongs to.
+type Placed<'t> = (Rc<Outline<'t>>, Action<'t>);
+
+/// Returns the riskiest item for each changed line.
+pub(super) fn items<'t>(
+    before: &Outlines<'t>,
+    after: &Outlines<'t>,
+    functions: &[FunctionChange<'_>],
+) -> Vec<ReviewItem> {
+    let mut items = Vec::new();
+    for function in functions {
+        let changes = function.changes.iter().filter(|own| own.is_synchronisation);
+        items.extend(changes.map(|change| of_event((before, after), function, change)));
+    }
+    // These come second, so that the changes of synchronisation get the budget first.
+    for function in functions {
+        items.extend(of_actions((before, after), function));
+    }
+
+    items.sort_by_key(|own| Reverse(own.risk));
+    let mut seen = BTreeSet::new();
+    items.retain(|own| {
+        seen.insert((
+            own.place.file.clone(),
+            own.place.range.start.line,
+            own.is_old,
+        ))
+    });
+    items
+}
+
+fn item(
+    function: &Function,
+    at: &ChangedPlace,
+    predicate: &str,
+    risk: Risk,
+    siblings: Option<Siblings>,
+) -> ReviewItem {
+    let topic = if risk >= Risk::Weakened {
+        ReviewTopic::Risk
+    } else {
+        ReviewTopic::Change
+    };
+    let text = format!("`{}` {predicate}", last_two_segments(&function.path));
+    ReviewItem {
+        risk,
+        siblings,
+        ..ReviewItem::new(topic, at, text)
+    }
+}
+
+fn of_event<'t>(
+    (before, after): (&Outlines<'t>, &Outlines<'t>),
+    function: &FunctionChange<'_>,
+    change: &EventChange,
+) -> ReviewItem {
+    let (newest, mut predicate) = (function.function(), change.predicate());
+    // The callers of a removed function show what they have lost, but nothing calls a `drop`.
+    if function.after.is_none() && !newest.path.ends_with("::drop") {
+        let predicate = format!("is gone, with its {}", quoted_event(&change.event));
+        return item(newest, &change.at, &predicate, Risk::Slight, None);
+    }
+
+    let outline = match change.at {
+        ChangedPlace::Old(_) => function.before.and_then(|old| before.get(old)),
+        ChangedPlace::New(_) => after.get(newest),
+    };
+    let place = change.at.place();
+    let is_changed =
+        |event: &Event<'_, 't>| event.node().span().range == place.range && event.place() == *place;
+    let (mut risk, mut siblings) = (risk_of(change), None);
+    if let Some(outline) = &outline
+        && let Some(event) = outline.trace.events().find(is_changed)
+    {
+        let guard = event
+            .qualifiers()
+            .find(|own| own.key == QualifierKey::Under);
+        match (&change.kind, guard) {
+            (ChangeKind::Added, Some(guard)) => {
+                predicate += &format!(" {guard}");
+                risk = if waits(event) {
+                    Risk::WaitUnderGuard
+                } else {
+                    risk
+                };
+            }
+            (ChangeKind::Gained(own), _) if own.key == QualifierKey::Under && waits(event) => {
+                risk = Risk::WaitUnderGuard
+            }
+            _ => {}
+        }
+        if function.before.is_some() {
+            siblings = siblings_of(after, newest, outline, event, &change.kind);
+        }
+    }
+    item(
+        newest,
+        &change.at,
+        &predicate,
+        raised(risk, &change.kind, siblings.as_ref()),
+        siblings,
+    )
+}
+
+fn risk_of(change: &EventChange) -> Risk {
+    use QualifierKey::{Inside, OnlyWhen, Result, Under, When};
+
+    let is_signal = change.role > Role::Poll;
+    match &change.kind {
+        ChangeKind::Removed if is_signal => Risk::LostSignal,
+        ChangeKind::Lost(own) if own.key == Under && change.role >= Role::Call => Risk::LostGuard,
+        ChangeKind::Lost(own) if own.key == Result && change.role != Role::Spawn => Risk::Weakened,
+        ChangeKind::Gained(own) if own.key == Result && change.role == Role::Spawn => {
+            Risk::Weakened
+        }
+        ChangeKind::Gained(own) if is_signal && matches!(own.key, When | OnlyWhen | Inside) => {
+            Risk::Weakened
+        }
+        ChangeKind::MovedBefore(_) => Risk::Weakened,
+        _ if change.role.is_signal() => Risk::Signal,
+        ChangeKind::Gained(own) | ChangeKind::Lost(own) if own.key != Under => Risk::Slight,
+        _ => Risk::State,
+    }
+}
+
+/// Raises the risk of a change after which siblings differ.
+fn raised(risk: Risk, kind: &ChangeKind, siblings: Option<&Siblings>) -> Risk {
+    match (kind, siblings) {
+        (ChangeKind::Removed | ChangeKind::Lost(_), Some(own)) if own.anchor.is_some() => {
+            Risk::Outlier
+        }
+        (_, Some(own)) if !own.lacking.is_empty() => risk.max(Risk::Uneven),
+        _ => risk,
+    }
+}
+
+/// Returns `true` if an event can wait for another thread or task without giving up its guard.
+fn waits(event: Event<'_, '_>) -> bool {
+    event.effects().into_iter().chain([event]).any(|own| {
+        matches!(
+            own.role(),
+            Role::Wait | Role::Receive | Role::Join | Role::Suspend
+        ) && !own.node().name().starts_with("try_")
+            && !own.node().args().any(|argument| argument.ty().is_guard())
+    })
+}
+
+/// Returns the siblings of a changed event of `outline`, which is one of either version.
+fn siblings_of<'t>(
+    after: &Outlines<'t>,
+    function: &Function,
+    outline: &Outline<'t>,
+    event: Event<'_, 't>,
+    kind: &ChangeKind,
+) -> Option<Siblings> {
+    let action = Action::of(event);
+    let is_step = event.strength() > Role::Poll || event.role() == Role::Atomic;
+    let anchors = |n_each| {
+        let mut near = outline.around(own_node(event), n_each);
+        near.retain(|own| own.name != action.name);
+        near
+    };
+    match kind {
+        ChangeKind::Added if is_step => {
+            siblings::of_added(after, &anchors(1), Step::Named(&action.name))
+        }
+        ChangeKind::Removed if is_step => siblings::of_removed(
+            after,
+            function,
+            &anchors(N_NEIGHBOURS),
+            Step::Named(&action.name),
+        )
+        .or_else(|| is_action(event).then(|| siblings::namesakes(after, &action))?),
+        ChangeKind::Gained(guard) if guard.key == QualifierKey::Under => {
+            siblings::of_added(after, &[&action], Step::Guard(guard))
+        }
+        ChangeKind::Lost(guard) if guard.key == QualifierKey::Under => {
+            siblings::of_removed(after, function, &[&action], Step::Guard(guard))
+        }
+        _ => None,
+    }
+}
+
+/// Returns the items that no event shows: changed plans, and new places without the usual step.
+fn of_actions<'t>(
+    (before, after): (&Outlines<'t>, &Outlines<'t>),
+    change: &FunctionChange<'_>,
+) -> Vec<ReviewItem> {
+    let (Some(function), Some(old), Some(new)) = (
+        change.after,
+        actions(before, change.before, change),
+        actions(after, change.after, change),
+    ) else {
+        return Vec::new();
+    };
+    let planned = |code: &Outlines<'t>, entry: &Action<'t>| {
+        let effect = entry.role.is_none().then(|| plans::effect(code, entry))??;
+        Some(format!("`{}` ({})", entry.name, quoted_event(&effect)))
+    };
+
+    let mut items = Vec::new();
+    for (outline, action) in surplus(&old, &new) {
+        if let Some(entry) = planned(after, action) {
+            let anchors = outline.around(action.node, N_NEIGHBOURS);
+            let siblings =
+                siblings::of_removed(after, function, &anchors, Step::Named(&action.name))
+                    .or_else(|| siblings::namesakes(after, action));
+            let risk = raised(Risk::LostSignal, &ChangeKind::Removed, siblings.as_ref());
+            let at = ChangedPlace::Old(before.place(action.node));
+            items.push(item(
+                function,
+                &at,
+                &format!("no longer lists {entry}"),
+                risk,
+                siblings,
+            ));
+        }
+    }
+    for (outline, action) in surplus(&new, &old) {
+        let at = ChangedPlace::New(after.place(action.node));
+        if let Some(entry) = planned(before, action) {
+            let siblings = siblings::of_added(
+                after,
+                &outline.around(action.node, 1),
+                Step::Named(&action.name),
+            );
+            let risk = raised(Risk::Signal, &ChangeKind::Added, siblings.as_ref());
+            items.push(item(
+                function,
+                &at,
+                &format!("now lists {entry}"),
+                risk,
+                siblings,
+            ));
+        }
+        // A name that the old version lacks has no custom yet, or is only a rename.
+        if !before.users(action).is_empty()
+            && let Some((step, siblings)) = siblings::missing_step(after, outline, action)
+        {
+            let predicate = format!(
+                "now has {} without {}",
+                quoted_event(&action.name),
+                quoted_event(&step)
+            );
+            items.push(item(
+                function,
+                &at,
+                &predicate,
+                Risk::Outlier,
+                Some(siblings),
+            ));
+        }
+    }
+    items
+}
+
+/// Returns the actions of one version of a function and of its helpers, unless the budget is spent.
+fn actions<'t>(
+    code: &Outlines<'t>,
+    function: Option<&Function>,
+    change: &FunctionChange<'_>,
+) -> Option<Vec<Placed<'t>>> {
+    let helpers = change
+        .helpers
+        .iter()
+        .filter_map(|path| code.function(*path));
+    let mut all = Vec::new();
+    for outline in function
+        .map(|own| code.get(own))
+        .into_iter()
+        .chain(helpers.map(|own| code.get(own)))
+    {
+        let outline = outline?;
+        all.extend(
+            outline
+                .actions
+                .iter()
+                .map(|own| (Rc::clone(&outline), own.clone())),
+        );
+    }
+    Some(all)
+}
+
+/// Returns the actions that `own` has more often than `other`.
+fn surplus<'a, 't>(own: &'a [Placed<'t>], other: &'a [Placed<'t>]) -> Vec<&'a Placed<'t>> {
+    let names =
+        [own, other].map(|all| Vec::from_iter(all.iter().map(|(_, action)| action.name.as_str())));
+    let count = |side: usize, name: &str| names[side].iter().filter(|own| **own == name).count();
+    let edits = capture_diff_slices(Algorithm::Myers, &names[0], &names[1]);
+    let unpaired = edits
+        .iter()
+        .filter(|edit| edit.tag() != DiffTag::Equal)
+        .flat_map(|edit| &own[edit.old_range()]);
+    unpaired
+        .filter(|(_, action)| count(0, &action.name) > count(1, &action.name))
+        .collect()
+}

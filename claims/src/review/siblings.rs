@@ -1,0 +1,190 @@
+//! Finds the places that do the same thing as a changed one, with or without its step.
+//!
+//! A *step* is a wait, signal or guard. Its *anchor* is an action next to it, such as the removal of
+//! a node. The siblings are the anchor's other places.
+
+use std::cmp::Reverse;
+use std::collections::BTreeSet;
+use std::rc::Rc;
+
+use interlock_source::{Function, Node};
+
+use super::Siblings;
+use super::outline::{Action, Outline, Outlines, own_node};
+use super::plans;
+use crate::Qualifier;
+use crate::events::Role;
+use crate::manifest::quoted_event;
+
+/// The number of actions on each side of a step that may be its anchor.
+pub(super) const N_NEIGHBOURS: usize = 3;
+
+/// An action that more functions have is too common to define siblings.
+const N_USERS_MAX: usize = 30;
+
+/// The most siblings without a new step, for each place with it, that still suggest an omission.
+const N_LACKING_EACH_MAX: usize = 3;
+
+/// Something that accompanies an anchor.
+#[derive(Clone, Copy)]
+pub(super) enum Step<'a> {
+    /// An event or planned variant of this name on a path through the anchor.
+    Named(&'a str),
+    /// A guard that is held at the anchor.
+    Guard(&'a Qualifier),
+}
+
+/// A place of an anchor.
+type Site<'t> = (Rc<Outline<'t>>, Node<'t>);
+
+/// Returns the siblings of a place in `function` that has lost a step, if most of them have it.
+pub(super) fn of_removed(
+    code: &Outlines<'_>,
+    function: &Function,
+    anchors: &[&Action<'_>],
+    step: Step<'_>,
+) -> Option<Siblings> {
+    let candidates = anchors.iter().filter_map(|anchor| {
+        let mut siblings = compare(code, anchor, step);
+        let own = siblings
+            .lacking
+            .iter()
+            .position(|place| place.item == *function.path)?;
+        siblings.lacking.remove(own);
+        (siblings.having.len() > siblings.lacking.len()).then_some(siblings)
+    });
+    candidates.min_by_key(|own| Reverse(own.having.len() - own.lacking.len()))
+}
+
+/// Returns the siblings of a place that has gained a step. `anchors` are those of the new version.
+pub(super) fn of_added(
+    code: &Outlines<'_>,
+    anchors: &[&Action<'_>],
+    step: Step<'_>,
+) -> Option<Siblings> {
+    let candidates = anchors.iter().filter_map(|anchor| {
+        let (mut siblings, own) = (compare(code, anchor, step), code.place(anchor.node));
+        let is_pattern = siblings.lacking.len() <= siblings.having.len() * N_LACKING_EACH_MAX;
+        siblings.having.retain(|place| *place != own);
+        (is_pattern && siblings.having.len() + siblings.lacking.len() > 0).then_some(siblings)
+    });
+    candidates.min_by_key(|own| Reverse(own.having.len()))
+}
+
+/// Returns a step that a new place of an anchor lacks, while two thirds of the others have it.
+pub(super) fn missing_step<'t>(
+    code: &Outlines<'t>,
+    outline: &Outline<'t>,
+    anchor: &Action<'t>,
+) -> Option<(String, Siblings)> {
+    let sites = sites(code, anchor);
+    let near = sites
+        .iter()
+        .flat_map(|(other, node)| other.around(*node, N_NEIGHBOURS));
+    let mut seen = BTreeSet::new();
+    let steps = near
+        .filter(|own| seen.insert(&own.name))
+        .filter(|own| match own.role {
+            Some(role) => role > Role::Poll,
+            None => plans::effect(code, own).is_some(),
+        });
+    let missing =
+        steps.filter(|own| !is_accompanied(code, outline, anchor.node, Step::Named(&own.name)));
+    let candidates = missing.filter_map(|step| {
+        let mut siblings = compare(code, anchor, Step::Named(&step.name));
+        siblings
+            .lacking
+            .retain(|place| *place != code.place(anchor.node));
+        let functions = BTreeSet::from_iter(siblings.having.iter().map(|place| &place.item));
+        (functions.len() >= 2 * siblings.lacking.len().max(1))
+            .then(|| (step.name.clone(), siblings))
+    });
+    candidates.min_by_key(|(_, own)| Reverse(own.having.len()))
+}
+
+/// Returns the remaining places of a step that has no anchor.
+pub(super) fn namesakes(code: &Outlines<'_>, step: &Action<'_>) -> Option<Siblings> {
+    let having = Vec::from_iter(sites(code, step).iter().map(|(_, node)| code.place(*node)));
+    (!having.is_empty()).then_some(Siblings {
+        anchor: None,
+        having,
+        lacking: Vec::new(),
+    })
+}
+
+/// Sorts all places of an anchor by whether they have a step.
+fn compare(code: &Outlines<'_>, anchor: &Action<'_>, step: Step<'_>) -> Siblings {
+    let (mut having, mut lacking) = (Vec::new(), Vec::new());
+    for (outline, node) in sites(code, anchor) {
+        match is_accompanied(code, &outline, node, step) {
+            true => having.push(code.place(node)),
+            false => lacking.push(code.place(node)),
+        }
+    }
+    Siblings {
+        anchor: Some(quoted_event(&anchor.name)),
+        having,
+        lacking,
+    }
+}
+
+fn sites<'t>(code: &Outlines<'t>, anchor: &Action<'_>) -> Vec<Site<'t>> {
+    let users = Some(code.users(anchor)).filter(|users| users.len() <= N_USERS_MAX);
+    let mut sites = Vec::new();
+    for outline in users
+        .into_iter()
+        .flatten()
+        .filter_map(|user| code.get(user))
+    {
+        sites.extend(
+            outline
+                .named(&anchor.name)
+                .map(|own| (Rc::clone(&outline), own.node)),
+        );
+    }
+    sites
+}
+
+/// Returns `true` if a place has a step, or every call of its function has.
+fn is_accompanied<'t>(
+    code: &Outlines<'t>,
+    outline: &Outline<'t>,
+    node: Node<'t>,
+    step: Step<'_>,
+) -> bool {
+    let has_it_at_calls = |caller: &&Function| {
+        code.get(caller).is_some_and(|outer| {
+            let own = outer.trace.events().take_while(|event| event.depth() == 0);
+            let calls =
+                Vec::from_iter(own.filter(|event| event.callee() == Some(node.body().item)));
+            !calls.is_empty() && calls.iter().all(|call| has_step(&outer, call.node(), step))
+        })
+    };
+    let callers = || {
+        code.owner(node)
+            .map(|own| code.callers(own))
+            .filter(|all| !all.is_empty())
+    };
+    has_step(outline, node, step) || callers().is_some_and(|all| all.iter().all(has_it_at_calls))
+}
+
+fn has_step<'t>(outline: &Outline<'t>, node: Node<'t>, step: Step<'_>) -> bool {
+    match step {
+        Step::Guard(guard) => outline
+            .trace
+            .events()
+            .any(|event| event.node() == node && event.has(guard)),
+        Step::Named(name) => {
+            // Far enough down, most calls lead to most steps.
+            let events = outline
+                .trace
+                .named(name)
+                .into_iter()
+                .filter(|event| event.depth() <= 1);
+            let mut places = events
+                .map(own_node)
+                .chain(outline.named(name).map(|own| own.node));
+            places.any(|other| other.precedes(node) || node.precedes(other))
+        }
+    }
+}
