@@ -17,6 +17,9 @@ mod pins;
 mod qualifiers;
 mod remainder;
 mod roles;
+mod selection;
+#[cfg(test)]
+mod tests;
 mod trace;
 
 pub use roles::Role;

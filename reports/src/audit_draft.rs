@@ -1,10 +1,19 @@
 //! A drafted audit manifest, as TOML.
 
+use std::collections::BTreeMap;
+
 use interlock_claims::{
-    Assumed, Bound, Build, CheckKind, Draft, DraftClaim, DraftControl, EventRule, Method, OrderRule,
+    Assumed, Bound, Build, CheckKind, Draft, DraftClaim, DraftControl, EventRule, FixOutline,
+    Method, OrderRule, Undo,
 };
 
 use crate::visible::visible_line;
+
+const LENIENT: &str = "\
+[audit]
+# With `true`, a new doubt or a control that is no longer noticed fails the audit.
+strict = false
+";
 
 /// Renders a manifest for the workspace at `path`. Offered tests and assumptions are commented out.
 #[must_use]
@@ -24,10 +33,12 @@ pub fn audit_draft(draft: &Draft, path: &str, build: &Build) -> String {
         target += "default_features = false\n";
     }
 
-    let mut parts = vec![target];
+    let mut parts = vec![target, LENIENT.to_owned()];
+    parts.extend(draft.fix.iter().map(outline));
     parts.extend(draft.claims.iter().map(|own| claim(own, build)));
     parts.push(offered_tests(draft, build));
     parts.push(comment(&draft.remarks.join("\n")));
+    parts.extend(old_code(draft));
     parts.retain(|part| !part.is_empty());
     parts.join("\n")
 }
@@ -60,18 +71,24 @@ fn claim(claim: &DraftClaim, build: &Build) -> String {
         text += &paragraph(name, value.as_deref().unwrap_or_default());
     }
 
-    text += &format!("\n[[claim.check]]\n{}", check(&claim.check));
-    let test = claim.check.test();
-    match test.map(|own| &own.target.features) {
-        Some(features) if *features == build.features => {}
-        Some(features) if features.is_empty() => text += "features = []\n",
-        features => text.extend(features.map(|own| list("features", own))),
+    for method in claim.checks() {
+        text += &format!("\n[[claim.check]]\n{}", check(method));
+        match method.test().map(|own| &own.target.features) {
+            Some(features) if *features == build.features => {}
+            Some(features) if features.is_empty() => text += "features = []\n",
+            features => text.extend(features.map(|own| list("features", own))),
+        }
     }
+    text.extend(claim.undos.iter().map(undo_control));
+    let has_test = claim.checks().any(|method| method.test().is_some());
     if let Some(own) = &claim.control {
         text += &format!("\n[[claim.control]]\n{}", control(own));
         // The whole commit would take the test away.
-        if test.is_some() && matches!(own, DraftControl::Commit { files, .. } if files.is_empty()) {
+        if has_test && matches!(own, DraftControl::Commit { files, .. } if files.is_empty()) {
             text += "keep_tests = true\n";
+            if !claim.further_checks.is_empty() {
+                text += &check_numbers(0..claim.checks().count());
+            }
         }
     }
     if let Some(assumed) = &claim.assumption {
@@ -154,7 +171,7 @@ fn function(method: &Method) -> String {
 }
 
 fn event_rules(rules: &[EventRule]) -> String {
-    let (mut required, mut forbidden) = (String::new(), String::new());
+    let [mut required, mut forbidden, mut kept]: [String; 3] = Default::default();
     for rule in rules {
         let mut entry = format!("event = \"{}\"", escaped(&rule.event));
         for qualifier in &rule.qualifiers {
@@ -165,17 +182,20 @@ fn event_rules(rules: &[EventRule]) -> String {
             );
         }
         match rule.bound {
-            Bound::AtLeast(n_places @ 2..) => entry += &format!(", places = {n_places}"),
+            Bound::AtLeast(n_places @ 2..) | Bound::Kept(n_places @ 2..) => {
+                entry += &format!(", places = {n_places}")
+            }
             Bound::AtMost(n_places @ 1..) => entry += &format!(", more_than = {n_places}"),
             _ => {}
         }
         let list = match rule.bound {
             Bound::AtLeast(_) => &mut required,
+            Bound::Kept(_) => &mut kept,
             _ => &mut forbidden,
         };
         *list += &format!("    {{ {entry} }},\n");
     }
-    let lists = [("require", required), ("forbid", forbidden)].into_iter();
+    let lists = [("require", required), ("forbid", forbidden), ("keep", kept)].into_iter();
     let lists = lists.filter(|(_, entries)| !entries.is_empty());
     lists
         .map(|(name, entries)| format!("{name} = [\n{entries}]\n"))
@@ -183,7 +203,7 @@ fn event_rules(rules: &[EventRule]) -> String {
 }
 
 fn recorded_doubts(doubts: &[String]) -> String {
-    let intro = "Code that the audit could not follow. A doubt that is not listed fails the claim.";
+    let intro = "Code that the audit could not follow. It reports a doubt that is not listed.";
     let line = |doubt: &String| format!("    \"{}\",\n", escaped(doubt));
     let lines: String = doubts.iter().map(line).collect();
     format!("{}doubts = [\n{lines}]\n", comment(intro))
@@ -197,6 +217,93 @@ fn control(control: &DraftControl) -> String {
             function,
             code,
         } => key("title", title) + &key("edit", function) + &key("insert_at_start", code),
+    }
+}
+
+fn outline(fix: &FixOutline) -> String {
+    let mut text = "[fix]\n".to_owned() + &list("pieces", &fix.pieces);
+    let entries = String::from_iter(fix.unguarded.iter().map(|code| {
+        let keys = key("within", &code.within) + &key("code", &code.code) + &key("why", &code.why);
+        format!("    {{ {} }},\n", Vec::from_iter(keys.lines()).join(", "))
+    }));
+    if !entries.is_empty() {
+        text += &comment(
+            "Changed code that nothing guards. Remove an entry if it is no part of the fix.",
+        );
+        text += &format!("unguarded = [\n{entries}]\n");
+    }
+    text
+}
+
+fn undo_control((undo, checks): &(Undo, Vec<usize>)) -> String {
+    let mut text = "\n[[claim.control]]\n".to_owned() + &key("undo", &undo.id);
+    match undo.pieces.as_slice() {
+        [only] if *only == undo.id => {}
+        [] if undo.edits_functions() && undo.commit.is_some() => text += "pieces = []\n",
+        pieces => text += &list("pieces", pieces),
+    }
+    text + &check_numbers(checks.iter().copied())
+}
+
+fn check_numbers(indices: impl Iterator<Item = usize>) -> String {
+    match Vec::from_iter(indices.map(|idx| idx + 1)) {
+        numbers if numbers.is_empty() => String::new(),
+        numbers => format!("checks = {numbers:?}\n"),
+    }
+}
+
+/// Renders the `[[undo]]` tables of all controls, each once.
+fn old_code(draft: &Draft) -> Vec<String> {
+    let controls = draft
+        .claims
+        .iter()
+        .chain(&draft.tests)
+        .flat_map(|claim| &claim.undos);
+    let undos: BTreeMap<&str, &Undo> = controls.map(|(undo, _)| (undo.id.as_str(), undo)).collect();
+
+    let mut tables = Vec::new();
+    for (id, undo) in undos {
+        for (idx, edit) in undo.edits.iter().enumerate() {
+            let keys = [
+                (
+                    "id",
+                    Some(id).filter(|id| edit.function.as_deref() != Some(id)),
+                ),
+                ("function", edit.function.as_deref()),
+                ("file", edit.file.as_deref()),
+                ("from_commit", undo.commit.as_deref().filter(|_| idx == 0)),
+            ];
+            let keys = keys
+                .map(|(name, value)| key(name, value.unwrap_or_default()))
+                .concat();
+            tables.push(format!(
+                "[[undo]]\n{keys}{}",
+                source(edit.code.key(), &edit.code.text())
+            ));
+        }
+    }
+    if let Some(first) = tables.first_mut() {
+        first.insert_str(
+            0,
+            &comment(
+                "The code that the controls put back. In a diff, `+` marks the lines with the bug.",
+            ),
+        );
+    }
+    tables
+}
+
+/// Renders a key whose value is source code, without escapes if TOML allows that.
+fn source(name: &str, code: &str) -> String {
+    let is_plain = code
+        .split(['\n', '\t'])
+        .all(|part| visible_line(part) == part);
+    match is_plain && !code.contains("'''") {
+        true => format!("{name} = '''\n{code}'''\n"),
+        false => format!(
+            "{name} = \"\"\"\n{}\"\"\"\n",
+            Vec::from_iter(code.split('\n').map(escaped)).join("\n")
+        ),
     }
 }
 

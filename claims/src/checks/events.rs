@@ -4,7 +4,7 @@
 //! Such a check shows that a fix is in place. It does not show that the fix is enough.
 
 use interlock_lints::Certainty;
-use interlock_source::internal::has_field;
+use interlock_source::internal::{CallGraph, has_field};
 use interlock_source::{Function, Workspace};
 
 use crate::context::CheckContext;
@@ -15,7 +15,7 @@ use crate::manifest::quoted_event;
 use crate::nearest::last_two_segments;
 use crate::outcome::{Evidence, Outcome, Search, Status};
 use crate::subject::counted;
-use crate::{Bound, EventRule, Place, QualifierKey, Site};
+use crate::{Bound, EventRule, Place, Site};
 
 /// Runs an `events` check. If the symbol matches several functions, each must keep the rules.
 pub(crate) fn check(
@@ -24,28 +24,38 @@ pub(crate) fn check(
     functions: &[&Function],
 ) -> Outcome {
     in_each(context, functions, |trace, function, search| {
-        let mut gone = None;
+        let mut broken = Vec::new();
         for rule in rules {
-            let events = trace.fitting(rule);
-            search
-                .sites
-                .extend(events.iter().map(|event| site(context, *event)));
-            if rule.bound.allows(events.len()) {
-                continue;
+            search.sites.extend(
+                trace
+                    .fitting(rule)
+                    .into_iter()
+                    .map(|event| site(context, event)),
+            );
+            let is_idle =
+                matches!(rule.bound, Bound::Kept(_)) && trace.named(&rule.event).is_empty();
+            if is_idle {
+                search.doubts.push(absence(trace, function, &rule.event));
             }
-            let names = rule
-                .qualifiers
-                .iter()
-                .filter(|own| own.key != QualifierKey::With)
-                .map(|own| own.value.as_str());
-            match missing_field(context, names.chain([rule.event.as_str()])) {
-                Some(why) => gone = Some(why),
-                None => search
-                    .counterexamples
-                    .push(broken_rule(trace, function, rule)),
+            let names = rule.qualifiers.iter().map(|own| own.value.as_str());
+            let missing = trace
+                .fitting(rule)
+                .is_empty()
+                .then(|| missing_item(context, names.chain([rule.event.as_str()])));
+            match (missing.flatten(), rule.bound) {
+                // A fix may remove what it forbids, but so may a rename.
+                (Some(why), Bound::AtMost(_)) => {
+                    search.doubts.push(doubt(trace, function, &rule.event, why))
+                }
+                // One renamed item breaks other rules too, so it is the only result.
+                (Some(why), _) => return Some(why),
+                (None, _) => {
+                    broken.extend((!trace.keeps(rule)).then(|| broken_rule(trace, function, rule)))
+                }
             }
         }
-        gone
+        search.counterexamples.extend(broken);
+        None
     })
 }
 
@@ -61,20 +71,15 @@ pub(crate) fn check_order(
         search
             .sites
             .extend(events.map(|event| site(context, event)));
-        if let Some(why) = missing_field(context, order.events()) {
+        let absent = order.events().filter(|name| trace.named(name).is_empty());
+        if let Some(why) = missing_item(context, absent) {
             return Some(why);
         }
 
         let within = last_two_segments(&function.path);
         let mut bounds = order.after.into_iter().chain(order.before);
         if let Some(absent) = bounds.find(|name| trace.named(name).is_empty()) {
-            let why = format!(
-                "`{within}` has no {}, so the order says nothing",
-                quoted_event(absent)
-            );
-            let certainty = Certainty::Assumed("the event has another form".to_owned());
-            let evidence = Evidence::new(certainty, Place::of_function(workspace, function), why);
-            search.doubts.push(Doubt::new(absent, evidence, None));
+            search.doubts.push(absence(trace, function, absent));
         }
 
         let found = breach(trace, order)?;
@@ -145,17 +150,53 @@ fn site(context: &CheckContext<'_, '_>, event: Event<'_, '_>) -> Site {
     }
 }
 
-/// Describes a field among the objects of `names` that the workspace lacks. The code before a fix
-/// may well lack it, so that is no excuse under a control.
-fn missing_field<'a>(
+/// Returns the doubt that a rule about an event says nothing, because the function lacks the event.
+fn absence(trace: &Trace<'_>, function: &Function, event: &str) -> Doubt {
+    let why = format!(
+        "`{}` has no {}, so a rule about it says nothing",
+        last_two_segments(&function.path),
+        quoted_event(event)
+    );
+    doubt(trace, function, event, why)
+}
+
+fn doubt(trace: &Trace<'_>, function: &Function, event: &str, why: String) -> Doubt {
+    let certainty = Certainty::Assumed("the event has another form".to_owned());
+    Doubt::new(
+        event,
+        Evidence::new(
+            certainty,
+            Place::of_function(trace.workspace, function),
+            why,
+        ),
+        None,
+    )
+}
+
+/// Describes a `Type::field` or `Type::method` in `names` that the workspace lacks. The code before a
+/// fix may well lack it, so that is no excuse under a control.
+fn missing_item<'a>(
     context: &CheckContext<'_, '_>,
     names: impl Iterator<Item = &'a str>,
 ) -> Option<String> {
-    let objects = names.filter_map(|name| name.split_once(ON)?.1.split_once("::"));
-    let mut fields = objects.filter(|(owner, _)| *owner != "_" && !context.is_control());
-    let (owner, field) =
-        fields.find(|(owner, field)| !has_field(context.analysis.workspace, owner, field))?;
-    Some(format!("the workspace has no field `{owner}::{field}`"))
+    let workspace = context.analysis.workspace;
+    let is_missing = |item: &&str| match item.split_once("::") {
+        Some((owner, name)) if !matches!(owner, "" | "_") => {
+            !has_field(workspace, owner, name)
+                && workspace.find_functions(item).is_empty()
+                && CallGraph::of(workspace).external_calls(name).all(|site| {
+                    !site
+                        .call()
+                        .and_then(|call| call.path)
+                        .is_some_and(|path| path.contains(owner))
+                })
+        }
+        _ => false,
+    };
+    let words =
+        names.flat_map(|name| name.split(|c: char| !c.is_alphanumeric() && !"_:".contains(c)));
+    let item = words.filter(|_| !context.is_control()).find(is_missing)?;
+    Some(format!("the workspace has no field or function `{item}`"))
 }
 
 fn broken_rule(trace: &Trace<'_>, function: &Function, rule: &EventRule) -> Evidence {
@@ -163,12 +204,12 @@ fn broken_rule(trace: &Trace<'_>, function: &Function, rule: &EventRule) -> Evid
     let fitting = trace.fitting(rule);
     let places = counted(fitting.len(), "place");
     let (message, shown) = match rule.bound {
-        Bound::AtLeast(_) if fitting.is_empty() => (
+        Bound::AtLeast(_) | Bound::Kept(_) if fitting.is_empty() => (
             format!("`{within}` has no {subject}"),
             trace.named(&rule.event),
         ),
         Bound::AtMost(0) => (format!("`{within}` has {subject}"), fitting),
-        Bound::AtLeast(n_places) | Bound::AtMost(n_places) => (
+        Bound::AtLeast(n_places) | Bound::AtMost(n_places) | Bound::Kept(n_places) => (
             format!("`{within}` has {subject} in {places}, not {n_places}"),
             fitting,
         ),

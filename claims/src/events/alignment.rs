@@ -7,8 +7,8 @@ use interlock_source::internal::{inputs, may_go_on};
 use interlock_source::{Name, Node, NodeKind};
 
 use super::qualifiers::{Circumstance, LOOP};
-use super::roles::{Role, is_error_exit, is_guarded, is_tried, result_of};
-use super::{Event, Trace};
+use super::roles::{Role, is_error_exit, is_guarded, passes_error_on, result_of};
+use super::{Event, ON, Trace};
 use crate::{Qualifier, QualifierKey};
 
 /// The most events of one name that are compared with each other, and the most whose order is.
@@ -63,21 +63,35 @@ impl<'a, 't> Alignment<'a, 't> {
 
         let mut by_name: BTreeMap<&str, Vec<usize>> = BTreeMap::new();
         for (idx, old) in removed.iter().enumerate() {
-            by_name.entry(old.name()).or_default().push(idx);
+            by_name.entry(operation_of(*old)).or_default().push(idx);
         }
         let (old_features, new_features) = (features(&removed), features(&current));
         let (mut candidates, mut n_seen) = (Vec::new(), BTreeMap::<&str, usize>::new());
         for (new_idx, new) in current.iter().enumerate() {
-            let rank = n_seen.entry(new.name()).or_default();
-            let namesakes = by_name.get(new.name()).into_iter().flatten().enumerate();
+            let rank = n_seen.entry(operation_of(*new)).or_default();
+            let namesakes = by_name
+                .get(operation_of(*new))
+                .into_iter()
+                .flatten()
+                .enumerate();
             for (old_rank, old_idx) in namesakes
                 .skip(rank.saturating_sub(N_COMPARED_MAX / 2))
                 .take(N_COMPARED_MAX)
             {
+                let is_same = removed[*old_idx].name() == new.name();
+                if !is_same && !removed[*old_idx].is_named(new.name()) {
+                    continue;
+                }
                 let distance = old_features[*old_idx]
                     .symmetric_difference(&new_features[new_idx])
                     .count();
-                candidates.push((distance, old_rank.abs_diff(*rank), new_idx, *old_idx));
+                candidates.push((
+                    !is_same,
+                    distance,
+                    old_rank.abs_diff(*rank),
+                    new_idx,
+                    *old_idx,
+                ));
             }
             *rank += 1;
         }
@@ -267,6 +281,13 @@ impl<'a, 't> Alignment<'a, 't> {
     }
 }
 
+fn operation_of<'a>(event: Event<'a, '_>) -> &'a str {
+    event
+        .name()
+        .split_once(ON)
+        .map_or(event.name(), |(operation, _)| operation)
+}
+
 /// Returns the events with those of each helper in the place of its call.
 fn inlined<'a, 't>(
     events: impl Iterator<Item = Event<'a, 't>>,
@@ -319,8 +340,8 @@ fn lacking_in<'a, 't>(
         .filter(move |own| !other.has(&own.qualifier));
     lacking.filter(move |own| match own.qualifier.key {
         QualifierKey::OnlyWhen => other.has(&QualifierKey::When.of(&own.qualifier.value)),
-        // The value of a block may be `()`, so only `?` shows that there is an error to pass on.
-        QualifierKey::Result => event.role() == Role::Spawn || is_tried(event.node()),
+        // The value of a block may be `()`, so returning it does not show that there is an error.
+        QualifierKey::Result => event.role() == Role::Spawn || passes_error_on(event.node()),
         // Only calls have guards of their own.
         QualifierKey::Under => event.role() != Role::Value,
         _ => true,
@@ -357,7 +378,7 @@ fn is_decided_by_others(event: Event<'_, '_>) -> bool {
 }
 
 /// Returns `true` if a test reads guarded data, or the result of an event that synchronises.
-fn is_shared_state<'t>(trace: &Trace<'t>, test: Node<'t>) -> bool {
+pub(super) fn is_shared_state<'t>(trace: &Trace<'t>, test: Node<'t>) -> bool {
     let parts = inputs(test);
     test.descendants().any(is_guarded)
         || trace

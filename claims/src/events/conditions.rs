@@ -208,10 +208,16 @@ fn of_pattern<'t>(
 
 /// Returns the variants and literals of a pattern, or `None` if it matches anything.
 fn pattern_name(pattern: Node<'_>) -> Option<String> {
-    let parts = Vec::from_iter(pattern.children().filter_map(pattern_name)).join(", ");
+    let mut parts = Vec::from_iter(pattern.children().map(pattern_name));
+    while parts.last() == Some(&None) {
+        parts.pop();
+    }
+    let parts =
+        Vec::from_iter(parts.iter().map(|part| part.as_deref().unwrap_or(UNKNOWN))).join(", ");
     match (pattern.kind(), pattern.name()) {
         (NodeKind::Literal, _) => literal(pattern).or(Some(UNKNOWN.to_owned())),
-        (NodeKind::Binding, _) | (_, "" | "|") => Some(parts).filter(|parts| !parts.is_empty()),
+        (NodeKind::Binding, _) | (_, "" | "|") if parts.is_empty() => None,
+        (NodeKind::Binding, _) | (_, "|") => Some(parts),
         (_, name) if parts.is_empty() => Some(name.to_owned()),
         (_, name) => Some(format!("{name}({parts})")),
     }

@@ -11,10 +11,7 @@ use super::naming::Renames;
 use super::pins::Pins;
 use super::{Event, Role, Trace};
 use crate::manifest::quoted_event;
-use crate::{Method, Place, Qualifier, QualifierKey, Symbol};
-
-/// The number of edits with one cause for which a rule is sought.
-const N_EDITS_MAX: usize = 8;
+use crate::{Bound, Method, Place, Qualifier, QualifierKey, Symbol};
 
 /// The difference between two versions of a function outside tests.
 pub(crate) struct FunctionChange<'w> {
@@ -136,36 +133,20 @@ impl<'w> FunctionChange<'w> {
         let new = Trace::with_renames(trees.1, after, Renames::new());
         let alignment = Alignment::of(&old, &new, helpers);
         let groups = alignment.edits();
-        let telling = Vec::from_iter(groups.iter().map(|group| {
-            group
-                .iter()
-                .copied()
-                .find(|edit| alignment.changes_synchronisation(*edit))
-        }));
-        let is_piece = telling.iter().any(Option::is_some);
 
         let (mut changes, mut pinned, mut loose) = (Vec::new(), Vec::new(), Vec::new());
-        for (group, telling) in groups.iter().zip(telling) {
-            let is_wanted = |edit: &Edit<'_, 't>| {
-                after.is_some() && is_piece && (telling.is_some() || accompanies(*edit))
-            };
-            let tried = telling
-                .into_iter()
-                .chain(group.iter().copied())
-                .take(N_EDITS_MAX);
-            let found = tried
-                .filter(is_wanted)
-                .find_map(|edit| Some((edit, alignment.pins(edit)?)));
-            match &found {
-                Some((edit, _)) => pinned.push(*edit),
-                None => loose.push(telling.unwrap_or(group[0])),
+        for choice in alignment.choose(&groups) {
+            match choice.pins {
+                Some(_) => pinned.push(choice.edit),
+                None => loose.push(choice.edit),
             }
-            let (edit, pins) = found.unzip();
-            changes.extend(
-                telling
-                    .or(edit)
-                    .map(|edit| EventChange::of(&alignment, edit, pins)),
-            );
+            let is_told = choice
+                .pins
+                .as_ref()
+                .map_or(choice.is_synchronisation, |pins| {
+                    !pins.rules.is_empty() || pins.order.is_some()
+                });
+            changes.extend(is_told.then(|| EventChange::of(&alignment, choice.edit, choice.pins)));
         }
         changes.sort_by_key(|change| {
             Reverse((
@@ -197,20 +178,6 @@ impl<'w> FunctionChange<'w> {
             remainder: remainder.into_iter().collect(),
             touched: touched.map(|old| old.node().span()).collect(),
         }
-    }
-}
-
-/// Returns `true` for an edit of the state or the exits that synchronising code relies on.
-fn accompanies(edit: Edit<'_, '_>) -> bool {
-    let role = edit.event().strength();
-    match edit {
-        Edit::Added(_) | Edit::Removed(_) => {
-            role.changes_state() || role.synchronises() || role == Role::Exit
-        }
-        Edit::Gained(_, changed) | Edit::Lost(_, changed) => {
-            role >= Role::Exit || role == Role::Call && changed.condition.is_some()
-        }
-        Edit::Swapped(..) => false,
     }
 }
 
@@ -289,8 +256,13 @@ pub(crate) fn checks<'a>(
         }
         orders.extend(pins.order.clone().filter(|order| !orders.contains(order)));
     }
-    // A manifest lists the required events first.
-    rules.sort_by_key(|rule| matches!(rule.bound, crate::Bound::AtMost(_)));
+    // This is the order of a manifest's lists.
+    rules.sort_by_key(|rule| {
+        (
+            matches!(rule.bound, Bound::Kept(_)),
+            matches!(rule.bound, Bound::AtMost(_)),
+        )
+    });
     let events = (!rules.is_empty()).then(|| Method::Events {
         within: within.clone(),
         rules,

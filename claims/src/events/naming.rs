@@ -162,6 +162,12 @@ pub(super) fn function_name(path: &str) -> &str {
     }
 }
 
+/// Returns `true` if two names differ at most in a type that inference has not found.
+pub(super) fn may_be_one_object(one: &str, other: &str) -> bool {
+    let [one, other] = [one, other].map(|name| name.split_once("::").unwrap_or((name, "")));
+    one.1 == other.1 && (one.0 == other.0 || one.0 == UNKNOWN || other.0 == UNKNOWN)
+}
+
 pub(super) fn literal(node: Node<'_>) -> Option<String> {
     let boolean = node.boolean().map(|value| value.to_string());
     boolean.or_else(|| Some(node.integer()?.to_string()))

@@ -21,12 +21,8 @@ pub(crate) struct Pins {
     pub(crate) order: Option<OrderRule>,
 }
 
-/// The direction in which an edit changes the number of some events.
-#[derive(Clone, Copy)]
-enum Trend {
-    Rises,
-    Falls,
-}
+/// The constructor of a bound from the number of events after the change.
+type Limit = fn(usize) -> Bound;
 
 impl<'a, 't> Alignment<'a, 't> {
     /// Returns `None` if no rule tells the versions apart by this edit.
@@ -35,36 +31,49 @@ impl<'a, 't> Alignment<'a, 't> {
         let rules = match edit {
             Edit::Added(_) => return self.pins_of_added(event),
             Edit::Removed(_) if event.strength() <= Role::Call => return None,
-            Edit::Removed(_) => vec![self.rule(Trend::Falls, event, &[])?],
+            Edit::Removed(_) => vec![self.rule(Bound::AtMost, event, &[])?],
             Edit::Gained(_, gained) => {
-                vec![self.rule(Trend::Rises, event, std::slice::from_ref(&gained.qualifier))?]
+                vec![self.rule_of_gained(event, &gained.qualifier)?]
             }
             Edit::Lost(_, lost) => {
                 let (old, _) = self.pairs.iter().find(|(_, new)| *new == event)?;
-                vec![self.rule(Trend::Falls, *old, std::slice::from_ref(&lost.qualifier))?]
+                vec![self.rule(Bound::AtMost, *old, std::slice::from_ref(&lost.qualifier))?]
             }
             Edit::Swapped(_, second) => {
-                if let Some(order) = self.order(None, event.name(), Some(second.name())) {
+                // A test or poll may also come earlier, as a fast path. A change may not.
+                let is_change = second.role().changes_state() || second.role() >= Role::Flush;
+                if is_change
+                    && let Some(order) = self.order(None, event.name(), Some(second.name()))
+                {
                     return Some(Pins {
                         rules: Vec::new(),
                         order: Some(order),
                     });
                 }
-                let old_order = self.rule(
-                    Trend::Falls,
-                    event,
-                    &[QualifierKey::After.of(second.name())],
-                );
-                vec![old_order.or_else(|| {
+                let new_order =
+                    self.rule(Bound::Kept, second, &[QualifierKey::After.of(event.name())]);
+                vec![new_order.or_else(|| {
                     self.rule(
-                        Trend::Rises,
-                        second,
-                        &[QualifierKey::After.of(event.name())],
+                        Bound::AtMost,
+                        event,
+                        &[QualifierKey::After.of(second.name())],
                     )
                 })?]
             }
         };
         Some(Pins { rules, order: None })
+    }
+
+    fn rule_of_gained(&self, event: Event<'a, 't>, gained: &Qualifier) -> Option<EventRule> {
+        let necessary = QualifierKey::OnlyWhen.of(&gained.value);
+        match gained.key {
+            QualifierKey::When if event.has(&necessary) => {
+                self.rule(Bound::Kept, event, &[necessary])
+            }
+            // An operation that is gone reports no error either.
+            QualifierKey::Result => self.rule(Bound::AtLeast, event, std::slice::from_ref(gained)),
+            _ => self.rule(Bound::Kept, event, std::slice::from_ref(gained)),
+        }
     }
 
     /// Pins an event with its guard and its neighbours. A call is pinned by what it does.
@@ -76,8 +85,11 @@ impl<'a, 't> Alignment<'a, 't> {
         };
         let mut effects = effects.into_iter().take(N_CHOICES_MAX);
         let (event, rule) = effects.find_map(|event| {
-            let rule = self.rule(Trend::Rises, event, &essentials(event));
-            Some((event, rule.or_else(|| self.rule(Trend::Rises, event, &[]))?))
+            let rule = self.rule(Bound::AtLeast, event, &essentials(event));
+            Some((
+                event,
+                rule.or_else(|| self.rule(Bound::AtLeast, event, &[]))?,
+            ))
         })?;
         let mut pins = Pins {
             rules: vec![rule],
@@ -116,13 +128,14 @@ impl<'a, 't> Alignment<'a, 't> {
             .map(|next| (event, next));
         for (first, second) in previous.into_iter().chain(next) {
             let rule = EventRule {
-                event: second.name().to_owned(),
-                qualifiers: vec![QualifierKey::After.of(first.name())],
-                bound: Bound::AtLeast(1),
+                event: first.name().to_owned(),
+                qualifiers: vec![QualifierKey::After.of(second.name())],
+                bound: Bound::AtMost(0),
             };
             pins.rules.extend(
-                (first.role().synchronises()
-                    && second.role().synchronises()
+                (first.role() >= Role::Write
+                    && second.role() >= Role::Write
+                    && first.object().and(second.object()).is_some()
                     && self.after.keeps(&rule))
                 .then_some(rule),
             );
@@ -131,7 +144,7 @@ impl<'a, 't> Alignment<'a, 't> {
     }
 
     /// Returns the best rule about events like `event` that have the qualifiers `given`.
-    fn rule(&self, trend: Trend, event: Event<'a, 't>, given: &[Qualifier]) -> Option<EventRule> {
+    fn rule(&self, bound: Limit, event: Event<'a, 't>, given: &[Qualifier]) -> Option<EventRule> {
         let via = event
             .callers()
             .map(|call| QualifierKey::Via.of(call.name()));
@@ -152,10 +165,7 @@ impl<'a, 't> Alignment<'a, 't> {
             .filter_map(|further| {
                 let mut qualifiers = Vec::from_iter(given.iter().cloned().chain(further));
                 qualifiers.sort();
-                let bound = match trend {
-                    Trend::Rises => Bound::AtLeast,
-                    Trend::Falls => Bound::AtMost,
-                };
+
                 let mut rule = EventRule {
                     event: event.name().to_owned(),
                     qualifiers,
@@ -164,11 +174,36 @@ impl<'a, 't> Alignment<'a, 't> {
                 let [n_before, n_after] =
                     [self.before, self.after].map(|trace| trace.fitting(&rule).len());
                 rule.bound = bound(n_after);
-                (!rule.bound.allows(n_before)).then_some((n_before.min(n_after), rule))
+                // A condition is reworded more often than an event is added.
+                let is_conditional = rule
+                    .qualifiers
+                    .iter()
+                    .any(|own| own.key == QualifierKey::When);
+                let n_places = if n_after > n_before { n_after } else { 0 };
+                (!self.before.keeps(&rule)).then_some((
+                    (
+                        n_before.min(n_after),
+                        is_conditional,
+                        n_places > self.n_own(&rule),
+                    ),
+                    rule,
+                ))
             });
         rules
-            .min_by_key(|(n_unrelated, _)| *n_unrelated)
+            .min_by_key(|(frailty, _)| *frailty)
             .map(|(_, rule)| rule)
+    }
+
+    /// Returns the number of the function's own events and new calls in which a rule counts something.
+    fn n_own(&self, rule: &EventRule) -> usize {
+        let fitting = self.after.fitting(rule);
+        let has_one = |own: &&Event<'a, 't>| {
+            fitting.iter().any(|event| {
+                event == *own
+                    || self.added.contains(own) && event.callers().any(|call| call == **own)
+            })
+        };
+        self.current.iter().filter(has_one).count()
     }
 
     /// Returns the order if only the new version keeps it.
@@ -220,7 +255,10 @@ fn essentials(event: Event<'_, '_>) -> Vec<Qualifier> {
 fn trigger(event: Event<'_, '_>) -> Option<String> {
     match event.role() {
         role if role.changes_state() => Some(format!("{UPDATE}{ON}{}", event.object()?)),
-        role if role >= Role::Send || role == Role::Spawn || role == Role::Call => {
+        role if role >= Role::Send
+            || role == Role::Spawn
+            || role == Role::Call && event.strength().is_signal() =>
+        {
             Some(event.name().to_owned())
         }
         _ => None,

@@ -5,7 +5,9 @@ use interlock_source::{Held, Node, NodeKind, Span};
 
 use super::conditions::{Condition, EarlyExit, of_branch};
 use super::naming::{function_name, literal};
-use super::roles::{Role, is_dropped, is_tried, is_workspace_call, operation, result_of};
+use super::roles::{
+    Role, is_cell, is_dropped, is_workspace_call, operation, passes_error_on, result_of,
+};
 use super::{Event, Trace};
 use crate::{Bound, EventRule, Qualifier, QualifierKey};
 
@@ -50,6 +52,14 @@ impl<'t> Trace<'t> {
                 QualifierKey::Via => {
                     events.retain(|event| event.callers().any(|call| call.name() == value))
                 }
+                QualifierKey::With if !matches!(rule.bound, Bound::AtMost(_)) => {
+                    let stronger = stronger_orderings(value)
+                        .iter()
+                        .map(|ordering| QualifierKey::With.of(*ordering));
+                    events.retain(|event| {
+                        event.has(qualifier) || stronger.clone().any(|other| event.has(&other))
+                    });
+                }
                 QualifierKey::By => {
                     events.retain(|event| function_name(&event.node().body().item) == value)
                 }
@@ -65,8 +75,9 @@ impl<'t> Trace<'t> {
         events
     }
 
-    pub(super) fn keeps(&self, rule: &EventRule) -> bool {
-        rule.bound.allows(self.fitting(rule).len())
+    pub(crate) fn keeps(&self, rule: &EventRule) -> bool {
+        rule.bound
+            .allows(self.fitting(rule).len(), self.named(&rule.event).len())
     }
 }
 
@@ -148,7 +159,8 @@ impl<'a, 't> Event<'a, 't> {
             result = result.parent().filter(unwraps).unwrap_or(result);
             return is_dropped(result).then(|| QualifierKey::Result.of("dropped"));
         }
-        (is_tried(self.node()) || is_returned(result)).then(|| QualifierKey::Result.of(PASSED_ON))
+        (passes_error_on(self.node()) || is_returned(result))
+            .then(|| QualifierKey::Result.of(PASSED_ON))
     }
 
     /// Returns the guards and constructs around the event in its function, up to a spawn.
@@ -210,6 +222,7 @@ impl<'a, 't> Event<'a, 't> {
         point
             .into_iter()
             .flat_map(|point| point.held.iter().rev())
+            .filter(|held| !is_cell(&held.acquisition))
             .map(circumstance)
             .collect()
     }
@@ -259,6 +272,13 @@ fn is_spawned_later(node: Node<'_>) -> bool {
     };
     (value.starts().is_some() || value.is_future())
         && binding.uses().filter_map(Node::parent).any(is_spawn)
+}
+
+fn stronger_orderings(ordering: &str) -> &'static [&'static str] {
+    match ordering {
+        "Acquire" | "Release" | "AcqRel" => &["AcqRel", "SeqCst"],
+        _ => &[],
+    }
 }
 
 fn is_returned(value: Node<'_>) -> bool {

@@ -21,12 +21,17 @@ impl<'a, 't> Alignment<'a, 't> {
             match edit {
                 Edit::Added(event) => new_parts.extend(parts(*event)),
                 Edit::Removed(event) => old_parts.extend(parts(*event)),
-                Edit::Gained(_, gained) => {
-                    new_parts.extend(gained.condition.iter().flat_map(|test| inputs(test.node)))
-                }
-                Edit::Lost(_, lost) => {
-                    old_parts.extend(lost.condition.iter().flat_map(|test| inputs(test.node)))
-                }
+                Edit::Gained(_, gained) => new_parts.extend(
+                    gained
+                        .condition
+                        .iter()
+                        .flat_map(|test| inputs(statement_of(test.node))),
+                ),
+                Edit::Lost(_, lost) => old_parts.extend(
+                    lost.condition
+                        .iter()
+                        .flat_map(|test| inputs(statement_of(test.node))),
+                ),
                 Edit::Swapped(..) => {}
             }
         }
@@ -85,7 +90,7 @@ fn parts<'t>(event: Event<'_, 't>) -> Vec<Node<'t>> {
     let test = event
         .circumstances()
         .iter()
-        .find_map(|own| Some(own.condition.as_ref()?.node));
+        .find_map(|own| Some(statement_of(own.condition.as_ref()?.node)));
     statements.chain(test).flat_map(inputs).collect()
 }
 
@@ -102,7 +107,7 @@ fn is_inert(event: Event<'_, '_>) -> bool {
                 && node.args().all(|value| value.boolean().is_none())
                 || is_assertion(node)
         }
-        Role::Create | Role::Release => true,
+        Role::Create | Role::Release | Role::Acquire => true,
         Role::Library => {
             matches!(
                 node.name(),

@@ -3,7 +3,7 @@
 use interlock_source::internal::{
     NodeFacts, derivation, is_store, is_unwrap, is_view, polls_arguments,
 };
-use interlock_source::{LockFamily, Mode, Node, NodeKind, PointKind, Primitive};
+use interlock_source::{Acquisition, LockFamily, Mode, Node, NodeKind, PointKind, Primitive};
 
 /// The part that an event plays. Later variants say more about how threads meet.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -68,6 +68,8 @@ pub(super) struct Operation<'t> {
 
 /// The operation of an assignment. In a rule, it stands for any change of its object.
 pub(super) const UPDATE: &str = "update";
+
+const CELLS: &str = "std::cell::";
 
 impl Role {
     /// Returns `true` if the event itself synchronises.
@@ -134,7 +136,8 @@ pub(super) fn operation(node: Node<'_>) -> Option<Operation<'_>> {
 
 fn call(node: Node<'_>) -> Option<Operation<'_>> {
     let (name, mut subject) = (node.name(), node.receiver());
-    let role = if node.is_future() && is_dropped(node) {
+    let role = if (node.is_future() || matches!(name, "notified" | "cancelled")) && is_dropped(node)
+    {
         return Some(Operation {
             name: "unawaited",
             subject: None,
@@ -142,6 +145,7 @@ fn call(node: Node<'_>) -> Option<Operation<'_>> {
         });
     } else if let Some(acquisition) = node.acquisition() {
         match (acquisition.family, acquisition.mode) {
+            _ if is_cell(acquisition) => return None,
             (LockFamily::Map, Mode::Exclusive) => Role::Atomic,
             _ => by_name(node).unwrap_or(Role::Acquire),
         }
@@ -162,7 +166,7 @@ fn call(node: Node<'_>) -> Option<Operation<'_>> {
     {
         subject = node.child(0);
         match subject? {
-            value if name == "drop" && value.ty().is_guard() => Role::Release,
+            value if name == "drop" && is_guard(value) => Role::Release,
             value if value.content().is_some() && is_dropped(node) => Role::Close,
             value => change_of(value).max(Role::Store),
         }
@@ -238,10 +242,18 @@ fn by_receiver(call: Node<'_>) -> Role {
     };
     let changes = is_mutation(call.name()) || is_dropped(call);
     match receiver.primitive() {
-        Some(Primitive::Receiver) if is_polled(call) => Role::Receive,
+        Some(Primitive::Once) if !changes => other,
+        Some(Primitive::Receiver)
+            if is_polled(call)
+                || call.name().ends_with("next")
+                || call.name().ends_with("iter") =>
+        {
+            Role::Receive
+        }
         Some(Primitive::Threads) if changes => Role::Spawn,
         Some(_) if is_polled(call) => Role::Wait,
         Some(_) if changes => Role::Atomic,
+        Some(_) if matches!(call.name(), "fuse" | "map" | "boxed" | "fmt") => other,
         Some(_) => Role::Load,
         None if is_polled(call) => other,
         None if receiver.content().is_some()
@@ -284,7 +296,20 @@ fn change_of(place: Node<'_>) -> Role {
 
 /// Returns `true` if a value is reached through a guard.
 pub(super) fn is_guarded(value: Node<'_>) -> bool {
-    derivation(value).any(|part| part.acquisition().is_some() || part.ty().is_guard())
+    derivation(value).any(|part| match part.acquisition() {
+        Some(acquisition) => !is_cell(acquisition),
+        None => is_guard(part),
+    })
+}
+
+fn is_guard(value: Node<'_>) -> bool {
+    let ty = value.ty();
+    ty.is_guard() && !ty.path().is_some_and(|path| path.starts_with(CELLS))
+}
+
+/// Returns `true` for the borrow of a `RefCell`, which no other thread can reach.
+pub(super) fn is_cell(acquisition: &Acquisition) -> bool {
+    acquisition.lock_type.starts_with(CELLS)
 }
 
 fn wait_for(future: Node<'_>) -> Role {
@@ -367,6 +392,32 @@ pub(super) fn is_tried(call: Node<'_>) -> bool {
     result_of(call)
         .parent()
         .is_some_and(|user| user.kind() == NodeKind::Try)
+}
+
+/// Returns `true` if the function fails where `call` does: by `?`, or in a branch on the result.
+pub(super) fn passes_error_on(call: Node<'_>) -> bool {
+    let result = result_of(call);
+    result.parent().is_some_and(|user| match user.kind() {
+        NodeKind::Try => true,
+        NodeKind::Let => user
+            .child(1)
+            .is_some_and(|binding| binding.uses().any(passes_error_on)),
+        NodeKind::Match | NodeKind::Matches => {
+            let branching = if user.kind() == NodeKind::Match {
+                Some(user)
+            } else {
+                user.parent()
+            };
+            let exits = branching
+                .into_iter()
+                .flat_map(Node::own_descendants)
+                .filter(|node| is_error_exit(*node));
+            exits
+                .flat_map(Node::descendants)
+                .any(|used| used.definition() == Some(result))
+        }
+        _ => false,
+    })
 }
 
 /// Returns `true` for `return Err(..)` and `bail!`.

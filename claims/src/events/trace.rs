@@ -8,7 +8,7 @@ use interlock_source::{Function, Name, Node, NodeId, NodeKind, Trees, Workspace}
 
 use super::ON;
 use super::conditions::{Condition, EarlyExit, constant, is_jump};
-use super::naming::{Naming, Renames, UNKNOWN, function_name};
+use super::naming::{Naming, Renames, UNKNOWN, function_name, may_be_one_object};
 use super::qualifiers::Circumstance;
 use super::roles::{Operation, Role, UPDATE, is_dropped, is_workspace_call, operation};
 use crate::Place;
@@ -97,16 +97,9 @@ impl<'t> Trace<'t> {
 
     /// Returns the events that a manifest means by `name`.
     pub(crate) fn named(&self, name: &str) -> Vec<Event<'_, 't>> {
-        let (operation, object) = name.split_once(ON).unwrap_or((bare_name(name), ""));
-        let fits = |event: &Event<'_, 't>| match operation {
-            UPDATE => event.role().changes_state() && event.object() == Some(object),
-            _ => {
-                event.role() != Role::Value
-                    && (event.data().operation.name == operation || event.role() == Role::Call)
-                    && event.name() == name
-            }
-        };
-        self.events().filter(fits).collect()
+        self.events()
+            .filter(|event| event.role() != Role::Value && event.is_named(name))
+            .collect()
     }
 
     /// Returns the paths of the functions that were read.
@@ -270,6 +263,19 @@ impl<'a, 't> Event<'a, 't> {
                 },
             }
         })
+    }
+
+    /// Returns `true` if the event may be the one that `name` means.
+    pub(super) fn is_named(self, name: &str) -> bool {
+        let own = self.data().operation.name;
+        let Some((operation, object)) = name.split_once(ON) else {
+            return (own == bare_name(name) || self.role() == Role::Call) && self.name() == name;
+        };
+        (own == operation || operation == UPDATE && self.role().changes_state())
+            && self
+                .name()
+                .split_once(ON)
+                .is_some_and(|(_, own)| may_be_one_object(own, object))
     }
 
     /// Returns the name of the object, if the event has a known one.

@@ -24,6 +24,8 @@ pub enum Bound {
     AtLeast(usize),
     /// An entry of `forbid`.
     AtMost(usize),
+    /// An entry of `keep`: this many events have the qualifiers, or all if there are fewer.
+    Kept(usize),
 }
 
 /// One circumstance of an event.
@@ -98,10 +100,12 @@ impl QualifierKey {
 }
 
 impl Bound {
-    pub(crate) fn allows(self, n_events: usize) -> bool {
+    /// Returns `true` if `n_events` may have the qualifiers, of the `n_named` with the rule's name.
+    pub(crate) fn allows(self, n_events: usize, n_named: usize) -> bool {
         match self {
             Bound::AtLeast(n_wanted) => n_events >= n_wanted,
             Bound::AtMost(n_allowed) => n_events <= n_allowed,
+            Bound::Kept(n_wanted) => n_events >= n_wanted.min(n_named),
         }
     }
 }
@@ -139,8 +143,10 @@ impl fmt::Display for EventRule {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let subject = self.subject();
         match self.bound {
-            Bound::AtLeast(1) => f.write_str(&subject),
-            Bound::AtLeast(n_places) => write!(f, "{subject} in {n_places} places"),
+            Bound::AtLeast(1) | Bound::Kept(1) => f.write_str(&subject),
+            Bound::AtLeast(n_places) | Bound::Kept(n_places) => {
+                write!(f, "{subject} in {n_places} places")
+            }
             Bound::AtMost(0) => write!(f, "no {subject}"),
             Bound::AtMost(1) => write!(f, "{subject} in at most one place"),
             Bound::AtMost(n_places) => write!(f, "{subject} in at most {n_places} places"),
@@ -148,7 +154,7 @@ impl fmt::Display for EventRule {
     }
 }
 
-/// Parses the keys `require` and `forbid` of a check.
+/// Parses the keys `require`, `forbid` and `keep` of a check.
 pub(super) fn read_rules(check: &Table<'_>) -> Vec<EventRule> {
     let mut rules = Vec::new();
     for entry in check.tables("require", "an entry of `require`") {
@@ -163,10 +169,16 @@ pub(super) fn read_rules(check: &Table<'_>) -> Vec<EventRule> {
             Bound::AtMost(entry.count("more_than").unwrap_or(0)),
         ));
     }
+    for entry in check.tables("keep", "an entry of `keep`") {
+        rules.push(read_rule(
+            &entry,
+            Bound::Kept(entry.count("places").unwrap_or(1)),
+        ));
+    }
     if rules.is_empty() {
         check.document.problem(
             check.line,
-            "an `events` check needs an entry in `require` or `forbid`",
+            "an `events` check needs an entry in `require`, `forbid` or `keep`",
         );
     }
     rules

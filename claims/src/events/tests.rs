@@ -1,0 +1,325 @@
+//! Tests the difference of two versions of a function, and its checks on later versions.
+
+use interlock_source::{Edition, Sources, Workspace};
+
+use super::difference::{checks, differences};
+use crate::analysis::Analysis;
+use crate::context::CheckContext;
+use crate::{Manifest, Method, Status, Symbol, check};
+
+const ITEMS: &str = "
+use std::io::Write;
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering::*};
+use std::sync::{Condvar, Mutex, mpsc::Sender};
+use tokio::sync::Notify;
+pub struct Mill {
+    sacks: Mutex<Vec<u8>>, filled: Condvar, idle: Notify, gone: Notify, quit: AtomicBool,
+    open: AtomicUsize, jobs: Sender<u8>, miller: Option<std::thread::JoinHandle<()>>,
+    file: std::fs::File, hook: Box<dyn Fn()>, tally: std::cell::RefCell<u8>,
+}
+impl Mill {
+    fn ring(&self) { self.filled.notify_all(); }
+    fn plain(&self, _: u8) {}
+";
+
+/// Analyses `Mill::work` with this body. Text after `@` has further methods.
+fn version(code: &str) -> Workspace {
+    let (body, methods) = code.split_once('@').unwrap_or((code, ""));
+    let text = format!(
+        "{ITEMS}{methods}\npub async fn work(&mut self, n: u8) -> std::io::Result<()> {{\n{body}\nOk(()) }} }}"
+    );
+    let workspace = Workspace::analyse(Sources::of_text("mill", Edition::E2024, &text));
+    assert_eq!(workspace.coverage().unparsed, []);
+    workspace
+}
+
+fn statuses(workspace: &Workspace, methods: &[Method]) -> Vec<Status> {
+    let (analysis, trail) = (Analysis::of(workspace, None), Default::default());
+    methods
+        .iter()
+        .map(|method| check::run(&CheckContext::bare(&analysis, &trail), method).status)
+        .collect()
+}
+
+/// Checks the first change of a fix, and that its checks tell the `harmless` versions from the `buggy`.
+#[track_caller]
+fn check_fix([bug, fix]: [&str; 2], expected: &str, harmless: &[&str], buggy: &[&str]) {
+    let (before, after) = (version(bug), version(fix));
+    let piece = differences(&before, &after).remove(0);
+    assert_eq!(piece.changes[0].predicate().replace('`', ""), expected);
+    assert_eq!(piece.remainder, []);
+
+    let methods = checks(
+        &Symbol {
+            pattern: "work".to_owned(),
+            matches: 1,
+        },
+        &piece.changes,
+    );
+    let stated = Vec::from_iter(methods.iter().map(ToString::to_string));
+    assert!(
+        statuses(&before, &methods)
+            .iter()
+            .all(|status| *status == Status::Fail),
+        "{stated:?}"
+    );
+    for body in harmless.iter().chain([&fix]) {
+        assert!(
+            statuses(&version(body), &methods)
+                .iter()
+                .all(|status| *status == Status::Pass),
+            "{body}: {stated:?}"
+        );
+    }
+    for body in buggy {
+        assert!(
+            statuses(&version(body), &methods).contains(&Status::Fail),
+            "{body}: {stated:?}"
+        );
+    }
+}
+
+#[test]
+fn a_signal_follows_every_change_of_the_state() {
+    let push = "self.sacks.lock().unwrap().push(n);";
+    check_fix(
+        [push, &format!("{push} self.filled.notify_all();")],
+        "now has notify_all on Mill::filled",
+        &[
+            &format!("if n == 0 {{ return Ok(()); }} {push} self.ring();"),
+            "let mut all = self.sacks.lock().unwrap(); all.insert(0, n); if n > 1 { self.ring() } else { self.ring() }",
+            &format!(
+                "{push} Self::wake(&self.filled); @ fn wake(bell: &Condvar) {{ bell.notify_all() }}"
+            ),
+        ],
+        &[
+            &format!("{push} if n > 1 {{ self.ring(); }}"),
+            &format!("{push} self.file.flush()?; self.ring();"),
+            &format!("{push} for _ in 0..n {{ self.ring(); }}"),
+            &format!("self.ring(); {push}"),
+            &format!("{push} self.filled.notify_one();"),
+        ],
+    );
+}
+
+#[test]
+fn a_join_is_excused_only_without_a_handle() {
+    let stop = "self.quit.store(true, SeqCst);";
+    check_fix(
+        [
+            stop,
+            &format!(
+                "{stop} if let Some(miller) = self.miller.take() {{ miller.join().unwrap(); }}"
+            ),
+        ],
+        "now has join on Mill::miller",
+        &[&format!(
+            "{stop} let Some(it) = self.miller.take() else {{ return Ok(()) }}; let _ = it.join();"
+        )],
+        &[
+            &format!("{stop} drop(self.miller.take());"),
+            &format!(
+                "{stop} if let Some(it) = self.miller.take() {{ if it.is_finished() {{ it.join(); }} }}"
+            ),
+            &format!(
+                "{stop} if let Some(it) = self.miller.take() {{ std::thread::spawn(move || it.join()); }}"
+            ),
+        ],
+    );
+}
+
+#[test]
+fn code_that_does_not_run_has_no_event() {
+    check_fix(
+        ["", "self.idle.notified().await;"],
+        "now has notified on Mill::idle",
+        &["let woken = self.idle.notified(); woken.await;"],
+        &[
+            "self.gone.notified().await;",
+            "self.idle.notified();",
+            "if false { self.idle.notified().await; }",
+            "return Ok(()); self.idle.notified().await;",
+            "let _later = async { self.idle.notified().await };",
+            "self.rest(); @ async fn rest(&self) { self.idle.notified().await }",
+        ],
+    );
+}
+
+#[test]
+fn two_events_change_order() {
+    let (count, send) = (
+        "self.open.fetch_add(1, SeqCst);",
+        "self.jobs.send(n).unwrap();",
+    );
+    check_fix(
+        [&format!("{send}{count}"), &format!("{count}{send}")],
+        "now has fetch_add on Mill::open before send on Mill::jobs",
+        &[&format!("{count} self.plain(n); {send}")],
+        &[send, &format!("if n > 0 {{ {count} }} {send}")],
+    );
+}
+
+#[test]
+fn a_guard_covers_more_or_less() {
+    let (lock, stop) = (
+        "let all = self.sacks.lock().unwrap();",
+        "self.quit.store(true, SeqCst);",
+    );
+    check_fix(
+        [
+            &format!("{lock} drop(all); {stop} self.plain(n);"),
+            &format!("{lock} {stop} self.plain(n);"),
+        ],
+        "now has store on Mill::quit under Mill::sacks",
+        &[],
+        &[
+            &format!("{{ {lock} {stop} }} self.plain(n);"),
+            &format!("{lock} if n > 0 {{ std::mem::drop(all); }} {stop} self.plain(n);"),
+        ],
+    );
+    check_fix(
+        [
+            &format!("{lock} (self.hook)();"),
+            &format!("{lock} drop(all); (self.hook)();"),
+        ],
+        "no longer has call on Mill::hook under Mill::sacks",
+        &[&format!("{{ {lock} }} (self.hook)();")],
+        &[&format!("{lock} if n > 0 {{ drop(all); }} (self.hook)();")],
+    );
+}
+
+#[test]
+fn a_condition_is_the_same_in_any_form() {
+    let wait = "self.idle.notified().await;";
+    check_fix(
+        [
+            wait,
+            &format!("if self.quit.load(SeqCst) {{ return Ok(()); }} {wait}"),
+        ],
+        "now has notified on Mill::idle when !Mill::quit.load()",
+        &[
+            &format!("let goes_on = !self.quit.load(Acquire); if goes_on {{ {wait} }}"),
+            &format!("match self.quit.load(SeqCst) {{ true => {{}} false => {{ {wait} }} }}"),
+        ],
+        &[
+            &format!("if self.quit.load(SeqCst) {{ {wait} }}"),
+            &format!("if self.quit.load(SeqCst) {{ }} {wait}"),
+            &format!("if self.quit.load(SeqCst) && n > 0 {{ return Ok(()); }} {wait}"),
+        ],
+    );
+}
+
+#[test]
+fn an_error_is_passed_on() {
+    check_fix(
+        ["let _ = self.file.flush();", "self.file.flush()?;"],
+        "now has flush on Mill::file with its result passed on",
+        &[
+            "return self.file.flush();",
+            "self.file.flush().map_err(std::io::Error::other)?;",
+            "if let Err(error) = self.file.flush() { return Err(error); }",
+            "let done = self.file.flush(); done?;",
+        ],
+        &[
+            "self.file.flush().ok();",
+            "",
+            "if let Err(error) = self.file.flush() { println!(\"{error}\"); }",
+        ],
+    );
+}
+
+#[test]
+fn a_memory_ordering_gets_stronger() {
+    check_fix(
+        [
+            "self.quit.store(true, Relaxed);",
+            "self.quit.store(true, Release);",
+        ],
+        "now has store on Mill::quit with Release",
+        &["self.quit.store(true, SeqCst);"],
+        &[],
+    );
+}
+
+#[test]
+fn a_refactoring_changes_no_synchronisation() {
+    let before = version(
+        "let mut all = self.sacks.lock().unwrap(); if n > 0 { all.push(n); self.filled.notify_all(); }",
+    );
+    for body in [
+        "let mut sacks = self.sacks.lock().unwrap(); if n <= 0 { return Ok(()); } sacks.push(n); self.ring();",
+        "self.put(n); @ fn put(&self, sack: u8) { let mut all = self.sacks.lock().unwrap(); if 0 < sack { all.push(sack); self.filled.notify_all(); } }",
+        "let mut all = self.sacks.lock().unwrap(); if n > 0 { all.push(n); self.plain(n); self.filled.notify_all(); } *self.tally.borrow_mut() += 1; println!(\"{}\", self.open.load(Relaxed));",
+    ] {
+        let after = version(body);
+        let changes = differences(&before, &after)
+            .into_iter()
+            .flat_map(|function| function.changes);
+        assert_eq!(
+            Vec::from_iter(changes.map(|change| change.predicate())),
+            [""; 0],
+            "{body}"
+        );
+    }
+}
+
+#[test]
+fn other_changed_code_is_the_remainder() {
+    let (before, after) = (
+        version("self.plain(1);"),
+        version("self.plain(2);\nself.ring();"),
+    );
+    let piece = differences(&before, &after).remove(0);
+    let lines = Vec::from_iter(
+        piece
+            .remainder
+            .iter()
+            .map(|at| at.place().line_text.as_str()),
+    );
+    assert_eq!(lines, ["self.plain(2);"]);
+}
+
+#[test]
+fn a_manifest_names_events() {
+    let workspace = version("let all = self.sacks.lock().unwrap(); self.ring(); self.ring();");
+    for (expected, rule) in [
+        (
+            "pass",
+            "require = [{ event = 'notify_all on Mill::filled', via = 'Mill::ring', places = 2 }]",
+        ),
+        (
+            "fail",
+            "require = [{ event = 'notify_all on Mill::filled', by = 'Mill::work' }]",
+        ),
+        (
+            "fail",
+            "forbid = [{ event = 'Mill::ring', under = 'Mill::sacks', more_than = 1 }]",
+        ),
+        (
+            "pass",
+            "keep = [{ event = 'Mill::ring', after = 'lock on Mill::sacks', places = 3 }]",
+        ),
+        (
+            "unresolved",
+            "keep = [{ event = 'Mill::plain', under = 'Mill::sacks' }]",
+        ),
+        (
+            "vacuous",
+            "require = [{ event = 'notify_all on Mill::full' }]",
+        ),
+        (
+            "unresolved",
+            "forbid = [{ event = 'notify_all on Mill::full' }]",
+        ),
+    ] {
+        let text = format!(
+            "[target]\npath = '.'\n[[claim]]\nid = 'c'\ntitle = 't'\n[[claim.check]]\nkind = 'events'\nwithin = 'work'\n{rule}"
+        );
+        let manifest = Manifest::parse("audit.toml", &text).unwrap();
+        assert_eq!(
+            statuses(&workspace, &manifest.claims[0].methods)[0].word(),
+            expected,
+            "{rule}"
+        );
+    }
+}
