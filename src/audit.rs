@@ -17,9 +17,10 @@ mod tree_files;
 mod vendored;
 mod write;
 
+use interlock_claims::internal::{FixCoverage, Terms};
 use interlock_claims::{Audit, NotRunPolicy, Record, Verdict};
 use interlock_reports::claim_override;
-use interlock_reports::internal::counted;
+use interlock_reports::internal::{ONLY_PINS, counted, fix_lines, only_pins};
 
 use crate::args::{AuditArgs, AuditCommand};
 use crate::exit_code::{Outcome, UsageError};
@@ -57,13 +58,14 @@ pub(crate) fn run(args: &AuditArgs) -> anyhow::Result<Outcome> {
             Some(record) => RecordUse::Consult(record),
             None => RecordUse::None,
         };
+        let terms = loaded.terms.clone();
         let Some(audit) = decider.decide(loaded, record)? else {
             return Ok(Outcome::NothingAnalysed);
         };
         if selection.folder.is_some() {
             print_stderr(&format!("audit {}:", audit.name));
         }
-        summarise(&audit.audit, &audit.whole_command);
+        summarise(&audit.audit, &terms, &audit.whole_command);
         decided.push(audit);
     }
     if decided.is_empty() {
@@ -101,13 +103,19 @@ fn record_of(loaded: &Loaded, args: &AuditArgs) -> anyhow::Result<Option<Record>
 }
 
 /// Prints one line per claim to stderr, so that a log shows the verdicts without the report.
-fn summarise(audit: &Audit, command: &str) {
+fn summarise(audit: &Audit, terms: &Terms, command: &str) {
     let recalled = audit.recalled.iter();
     let recalled =
         recalled.map(|own| format!("controls, models and tests are those recorded on {own}"));
     for note in audit.reading.differences.iter().cloned().chain(recalled) {
         print_stderr(&format!("note: {note}"));
     }
+
+    let coverage = terms.fix.as_ref().map(|fix| FixCoverage::of(fix, audit));
+    coverage
+        .iter()
+        .flat_map(fix_lines)
+        .for_each(|line| print_stderr(&line));
 
     for result in &audit.claims {
         let sites = result.checks.iter().map(|check| check.outcome.sites.len());
@@ -135,6 +143,9 @@ fn summarise(audit: &Audit, command: &str) {
         print_stderr(&format!(
             "{word:<12} {id} ({sites} examined, {controls}{runs}){why}"
         ));
+        if coverage.is_some() && result.confidence.is_some() && only_pins(result) {
+            print_stderr(&format!("  note: {ONLY_PINS}"));
+        }
         for note in result.remarks.iter().chain(&claim_override(result)) {
             print_stderr(&format!("  note: {note}"));
         }

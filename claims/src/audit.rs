@@ -11,15 +11,17 @@ use interlock_source::{Coverage, Workspace};
 
 use crate::analysis::Analysis;
 use crate::listing::Listing;
+use crate::manifest::Terms;
 use crate::outcome::Outcome;
 use crate::record::{Recall, definition, moved_symbols};
+use crate::rename::relocation::{Relocation, relocate};
 use crate::symbol_record::{SymbolDigest, SymbolRecord};
 use crate::verdict::{Confidence, Grounds, Verdict};
 use crate::{
     Assume, Check, Claim, ControlResult, Copies, Environment, Execution, Manifest, Method, Preface,
     Reading, Record, Restoration, Runner, Target,
 };
-use checked::{Checked, NearbyBugPolicy};
+use checked::{Checked, Policy};
 
 /// The resources that an audit may use besides the analysed source.
 #[derive(Default)]
@@ -218,7 +220,7 @@ pub fn run(
     decide(
         manifest,
         &[workspace],
-        (means, NearbyBugPolicy::Remark),
+        (means, Policy::MentionNearbyBugs),
         progress,
     )
     .0
@@ -254,26 +256,30 @@ pub fn run_with(
     means: Means<'_>,
     progress: &mut dyn FnMut(Progress<'_>),
 ) -> Audit {
-    run_with_listings(manifest, builds, means, progress).0
+    run_with_listings((manifest, &Terms::default()), builds, means, progress).0
 }
 
-/// Decides every claim like [`run_with`], and also returns the code of each.
+/// Decides every claim like [`run_with`] but on the given terms, and also returns the code of each.
 ///
 /// # Panics
 /// Panics if `builds` is empty.
 pub fn run_with_listings(
-    manifest: &Manifest,
+    (manifest, terms): (&Manifest, &Terms),
     builds: &[&Workspace],
     means: Means<'_>,
     progress: &mut dyn FnMut(Progress<'_>),
 ) -> (Audit, Vec<Listing>) {
-    decide(manifest, builds, (means, NearbyBugPolicy::Doubt), progress)
+    let policy = match terms.is_lenient {
+        true => Policy::Lenient,
+        false => Policy::Strict,
+    };
+    decide(manifest, builds, (means, policy), progress)
 }
 
 fn decide(
     manifest: &Manifest,
     builds: &[&Workspace],
-    (mut means, nearby_bugs): (Means<'_>, NearbyBugPolicy),
+    (mut means, policy): (Means<'_>, Policy),
     progress: &mut dyn FnMut(Progress<'_>),
 ) -> (Audit, Vec<Listing>) {
     let (workspace, n_claims) = (builds[0], manifest.claims.len());
@@ -281,6 +287,13 @@ fn decide(
         .iter()
         .map(|build| Analysis::of(build, None))
         .collect();
+    let mut manifest = manifest.clone();
+    let lenient = manifest
+        .claims
+        .iter_mut()
+        .filter(|_| policy == Policy::Lenient);
+    let relocations = Vec::from_iter(lenient.map(|claim| relocate(&analyses[0], claim)));
+    let manifest = &manifest;
     let mut report_progress = |at: usize, activity| {
         progress(Progress {
             claim: &manifest.claims[at].id,
@@ -291,11 +304,16 @@ fn decide(
     };
 
     let check = |(at, claim)| {
-        Checked::of(&analyses, manifest, claim, nearby_bugs, &mut |check| {
+        Checked::of(&analyses, manifest, claim, policy, &mut |check| {
             report_progress(at, Activity::Check(check + 1))
         })
     };
     let mut checked: Vec<Checked<'_>> = manifest.claims.iter().enumerate().map(check).collect();
+    for (claim, relocations) in checked.iter_mut().zip(relocations) {
+        let remark =
+            |Relocation { written, found }| format!("`{written}` is taken to mean `{found}`");
+        claim.remarks.extend(relocations.into_iter().map(remark));
+    }
 
     let recalled = means.record.filter(|_| means.is_recalled);
     let recall = recalled.map(|record| Recall::of(record, workspace));

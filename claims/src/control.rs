@@ -60,6 +60,24 @@ impl ControlVerdict {
         }
     }
 
+    /// Returns the verdict as the rest of a sentence about its control.
+    #[must_use]
+    pub fn predicate(&self) -> String {
+        match self {
+            ControlVerdict::CouldNotApply(_) => self.word().to_owned(),
+            _ => format!("was {}", self.word()),
+        }
+    }
+
+    /// Returns `true` if the control was tried, and did not apply or was not noticed.
+    #[must_use]
+    pub fn has_lapsed(&self) -> bool {
+        matches!(
+            self,
+            ControlVerdict::DidNotFail(_) | ControlVerdict::CouldNotApply(_)
+        )
+    }
+
     /// Returns the reason why the control was not noticed.
     #[must_use]
     pub fn reason(&self) -> Option<&str> {

@@ -52,6 +52,19 @@ pub trait Copies {
     ) -> Result<ChangedCopy, String> {
         Err("these copies cannot keep tests".to_owned())
     }
+
+    /// Returns a copy of the target with new texts for `files`, in which only `tests` need to build.
+    ///
+    /// # Errors
+    /// The copy cannot be made.
+    #[doc(hidden)]
+    fn files_with_tests(
+        &mut self,
+        files: &[(PathBuf, String)],
+        _tests: &[&TestCheck],
+    ) -> Result<ChangedCopy, String> {
+        self.change(TreeChange::Files(files))
+    }
 }
 
 /// A change to a copy of the target.

@@ -162,6 +162,13 @@ impl Doubt {
         self.bearing != Bearing::Found && self.sources.are_among(&known)
     }
 
+    /// Returns `true` if the doubt is likely the claim's own bug in another form: a lint finds that
+    /// bug, or a call that `recorded` lacks leads to the lock without a guess.
+    pub(crate) fn is_own_bug(&self, recorded: &[String]) -> bool {
+        let is_this_call = |line: &String| line.split(THROUGH).next() == Some(&self.call);
+        self.bearing == Bearing::Found || self.reaches_lock && !recorded.iter().any(is_this_call)
+    }
+
     /// Returns the narrowest assumptions that together resolve the doubt.
     fn suggested(&self) -> &[Assumed] {
         let is_about_call =

@@ -18,7 +18,7 @@ use interlock_source::{SourceFile, Workspace};
 use crate::analysis::Analysis;
 use crate::outcome::Status;
 use crate::subject::counted;
-use crate::{Assumed, Method};
+use crate::{Assumed, FixOutline, Method, Undo};
 use candidates::Candidate;
 use names::Names;
 
@@ -32,6 +32,8 @@ pub struct Draft {
     pub tests: Vec<DraftClaim>,
     /// Remarks on the parts that are left out.
     pub remarks: Vec<String>,
+    /// The changed code, if the draft is about a fix.
+    pub fix: Option<FixOutline>,
 }
 
 /// A proposed claim.
@@ -58,6 +60,8 @@ pub struct DraftClaim {
     pub further_checks: Vec<Method>,
     /// The control, if one is known.
     pub control: Option<DraftControl>,
+    /// The controls that keep their old code, each with the indices of the checks that must fail.
+    pub undos: Vec<(Undo, Vec<usize>)>,
     /// An assumption that the claim is likely to need. Only a person can make it.
     pub assumption: Option<Assumed>,
     /// Advice for the person who completes the claim.
@@ -201,6 +205,7 @@ impl DraftClaim {
             check,
             further_checks: Vec::new(),
             control: None,
+            undos: Vec::new(),
             assumption: None,
             advice: Vec::new(),
         }

@@ -41,6 +41,7 @@ mod doubts;
 mod draft;
 mod events;
 mod execution;
+mod fix_coverage;
 mod listing;
 mod manifest;
 mod nearest;
@@ -50,11 +51,13 @@ mod place;
 mod points;
 mod reading;
 mod record;
+mod rename;
 mod review;
 mod subject;
 mod suggestions;
 mod symbol_record;
 mod traversal;
+mod undo;
 mod verdict;
 
 pub use audit::{
@@ -67,8 +70,9 @@ pub use draft::{Draft, DraftClaim, DraftControl, FixCommit, Head};
 pub use execution::{Environment, Execution, Runner, RunnerOptions, shell_word};
 pub use manifest::{
     Assume, Assumed, Bound, Build, Change, Check, CheckKind, Claim, Control, ControlEdit,
-    EventRule, Manifest, ManifestError, Method, ModelCheck, OrderRule, Override, Preface, Problem,
-    Qualifier, QualifierKey, Restoration, RestoredBug, Symbol, Target, TargetSource, TestCheck,
+    EventRule, FixOutline, Manifest, ManifestError, Method, ModelCheck, OrderRule, Override,
+    Preface, Problem, Qualifier, QualifierKey, Restoration, RestoredBug, Symbol, Target,
+    TargetSource, TestCheck, Unguarded,
 };
 pub use outcome::{Evidence, EvidenceStep, Outcome, Status};
 pub use place::{Excerpt, Place, Site};
@@ -78,6 +82,7 @@ pub use record::{
     RecordedControl, Trend,
 };
 pub use symbol_record::{SymbolDigest, SymbolRecord};
+pub use undo::{Diff, OldCode, Undo, UndoEdit};
 pub use verdict::{Confidence, Grounds, Verdict, recorded_verdict};
 
 /// Items that only this project's crates share. They may change in any release.
@@ -87,7 +92,9 @@ pub mod internal {
     pub use crate::draft::added_tests::offer_tests;
     pub use crate::events::Role;
     pub use crate::execution::{Recorder, Recording};
+    pub use crate::fix_coverage::{FixCoverage, Piece};
     pub use crate::listing::{ListedLine, Listing};
+    pub use crate::manifest::{Terms, parse_with_terms};
     pub use crate::review::{
         Review, ReviewItem, ReviewTopic, ReviewVerdict, ReviewedVersion, Siblings,
     };

@@ -9,7 +9,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use interlock_source::{FileId, Function, Held, HeldAtError, Workspace};
 
 use crate::points::points;
-use crate::{ClaimResult, ControlResult, ControlVerdict, Evidence, Method, Place, Status};
+use crate::{
+    ClaimResult, ControlResult, ControlVerdict, Evidence, Method, Place, QualifierKey, Status,
+};
 pub(crate) use changes::callees;
 use changes::{Changes, Relevance};
 
@@ -206,6 +208,11 @@ fn locks(methods: &[Method], versions: &mut [&mut Selection<'_>]) -> Vec<String>
     let names = methods.iter().flat_map(|method| match method.unguarded() {
         Method::Function(kind) => Vec::from_iter(kind.lock()),
         Method::AcquiredBefore { first, second, .. } => vec![&**first, &**second],
+        Method::Events { rules, .. } => {
+            let qualifiers = rules.iter().flat_map(|rule| &rule.qualifiers);
+            let guards = qualifiers.filter(|qualifier| qualifier.key == QualifierKey::Under);
+            guards.map(|guard| guard.value.as_str()).collect()
+        }
         _ => Vec::new(),
     });
     let named = names.flat_map(|name| versions[0].workspace.find_locks(name));

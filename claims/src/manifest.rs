@@ -7,6 +7,7 @@ mod method;
 mod read;
 mod read_method;
 mod table;
+mod terms;
 
 use std::fmt;
 
@@ -15,6 +16,7 @@ use sha2::{Digest, Sha256};
 pub(crate) use event_rule::quoted_event;
 pub use event_rule::{Bound, EventRule, Qualifier, QualifierKey};
 pub use method::{Method, ModelCheck, OrderRule, Restoration, RestoredBug, TestCheck};
+pub use terms::{FixOutline, Terms, Unguarded, parse_with_terms};
 
 /// The words with which a problem reports a key that its table does not have.
 pub(crate) const UNKNOWN_KEY: &str = "unknown key";
@@ -53,9 +55,10 @@ pub struct Preface {
 }
 
 impl Manifest {
-    /// Parses a manifest. `file` is the name shown in errors.
+    /// Parses a manifest. `file` is the name shown in errors. The keys `strict` and `[fix]` are
+    /// checked, but only the `audit` command acts on them.
     pub fn parse(file: &str, text: &str) -> Result<Manifest, ManifestError> {
-        read::manifest(file, text)
+        read::manifest(file, text).map(|(manifest, _)| manifest)
     }
 
     /// Reads the patch of each control that has one. `read` receives the path as the manifest

@@ -15,9 +15,11 @@ use crate::checks::call_absent_under_lock::may_be_callee;
 use crate::checks::lint_absent::{REENTRIES, locks_of, touches};
 use crate::context::CheckContext;
 use crate::doubts::{Bearing, Doubt};
+use crate::events::ON;
 use crate::nearest::last_two_segments;
 use crate::outcome::{Evidence, Status};
 use crate::points::points;
+use crate::rename::words::paths;
 use crate::traversal::bodies_within;
 use crate::{Assumed, Change, CheckKind, Claim, Method, Place, check, subject};
 
@@ -48,6 +50,14 @@ impl Neighbours {
             self.add_reversals(context, &named);
         }
         let kind = &method.kind();
+        // A function that certainly hangs never gets to its events.
+        if let Method::Events { within, .. } = method.unguarded() {
+            self.add_findings(
+                context,
+                kind,
+                &context.analysis.workspace.find_functions(&within.pattern),
+            );
+        }
         let Some(Ok(functions)) = kind
             .symbol()
             .map(|symbol| subject::functions(context.analysis.workspace, symbol))
@@ -223,6 +233,15 @@ impl Neighbours {
                     .flat_map(|name| subject::locks(analysis, name))
                     .map(|lock| lock.lock.class.to_string()),
             );
+            // A condition is an expression, with names inside.
+            if let Method::Events { rules, .. } = method.unguarded() {
+                let qualifiers = rules.iter().flat_map(|rule| &rule.qualifiers);
+                named.extend(
+                    qualifiers
+                        .flat_map(|qualifier| paths(&qualifier.value))
+                        .map(|path| path.text.to_owned()),
+                );
+            }
             if let CheckKind::LintAbsent { within, .. } = kind {
                 named.extend(locks_of(
                     analysis.workspace,
@@ -230,6 +249,11 @@ impl Neighbours {
                 ));
             }
         }
+
+        let objects = named
+            .iter()
+            .filter_map(|event| Some(event.split_once(ON)?.1.to_owned()));
+        named.extend(Vec::from_iter(objects));
 
         // The lock `Pool::slots[]` is in an element of the field that a title names.
         let named = Vec::from_iter(named.iter().map(|own| without_suffix(own).to_owned()));
@@ -491,7 +515,7 @@ pub(crate) fn duplicate_claim_doubt(claim: &Claim, all: &[Claim]) -> Option<Stri
 
 /// Returns the pattern that finds items of the same name: `Type::method` for a method, the bare
 /// name for a function.
-fn namesake_pattern(path: &str) -> &str {
+pub(crate) fn namesake_pattern(path: &str) -> &str {
     let two = last_two_segments(path);
     if two.starts_with(|own: char| own.is_uppercase() || own == '<') {
         two

@@ -49,9 +49,14 @@ pub(crate) fn named_symbols(workspace: &Workspace, claim: &Claim) -> Vec<SymbolR
 pub(crate) fn patterns(claim: &Claim) -> impl Iterator<Item = &String> {
     let checked = claim.methods.iter().filter_map(Method::symbol);
     let edits = claim.controls.iter().flat_map(|control| &control.edits);
+    let undos = claim.bugs.iter().filter_map(|bug| bug.by.undo());
+    let undone = undos
+        .flat_map(|undo| &undo.edits)
+        .flat_map(|edit| &edit.function);
     checked
         .map(|symbol| &symbol.pattern)
         .chain(edits.map(|edit| &edit.symbol))
+        .chain(undone)
         .chain(claim.scope.iter().map(|symbol| &symbol.pattern))
 }
 

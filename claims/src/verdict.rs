@@ -3,7 +3,7 @@
 //! | verdict | when |
 //! | --- | --- |
 //! | VERIFIED | every check passes, and each static one looked at one site or more; every check but `call-present` was made to fail by a control; every control made the checks that it names, or else one check at least, fail |
-//! | GUARDED | the same, except that a check has doubts, all of which the manifest records |
+//! | GUARDED | the same, except that a check has doubts, all of which the manifest records; with `strict = false`, also if a doubt is new or a control has lapsed |
 //! | REFUTED | a check fails |
 //! | INCONCLUSIVE | a check looked at nothing or rests on unresolved facts, or a control did not make its checks fail, could not be applied, or was not run |
 //! | NOT RUN | nothing of the above, and a check was not run |
@@ -23,6 +23,10 @@ pub(crate) const WAITS_FOR_EXECUTION: &str = "no model or test passes without it
 /// The reason that makes an inconclusive verdict GUARDED.
 const GUARDED: &str = "the code that was followed has no counterexample and every control is \
                        noticed, but some calls were not followed";
+
+/// The reason that makes a verdict GUARDED in an audit that is not strict.
+const LOWERED: &str =
+    "no check fails, but the claim has a new doubt or a control that is no longer noticed";
 
 /// The verdict of an audit on one claim.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -51,7 +55,18 @@ impl Verdict {
     /// Returns `true` for the verdict [GUARDED](Verdict::guarded).
     #[must_use]
     pub fn is_guarded(&self) -> bool {
-        matches!(self, Verdict::Inconclusive(why) if why == GUARDED)
+        matches!(self, Verdict::Inconclusive(why) if why == GUARDED) || self.is_lowered()
+    }
+
+    pub(crate) fn lowered() -> Verdict {
+        Verdict::Inconclusive(LOWERED.to_owned())
+    }
+
+    /// Returns `true` if the verdict is GUARDED only because the audit is not strict. The claim's
+    /// remarks say what a strict audit would object to.
+    #[must_use]
+    pub fn is_lowered(&self) -> bool {
+        matches!(self, Verdict::Inconclusive(why) if why == LOWERED)
     }
 
     /// Returns the reason for a GUARDED, INCONCLUSIVE or NOT RUN verdict.
@@ -214,6 +229,26 @@ pub(crate) fn verdict(checks: &[CheckResult], controls: &[ControlResult]) -> Ver
     } else {
         Verdict::NotRun(not_run.join("; "))
     }
+}
+
+/// Computes the verdict as if every control that was tried had been noticed by every check. Also
+/// returns the objections that this passes over.
+pub(crate) fn lenient_verdict(
+    checks: &[CheckResult],
+    controls: &[ControlResult],
+) -> (Verdict, Vec<String>) {
+    let mut excused = controls.to_vec();
+    for control in &mut excused {
+        if !matches!(control.verdict, ControlVerdict::NotRun(_)) {
+            control.verdict = ControlVerdict::MadeFail;
+            control.failed_checks = (0..checks.len()).collect();
+        }
+    }
+    let mut objections = control_doubts(controls, |control| !control.verdict.has_lapsed());
+    if objections.is_empty() && unchallenged(checks, &excused).is_empty() {
+        objections = unchallenged(checks, controls);
+    }
+    (verdict(checks, &excused), objections)
 }
 
 fn check_doubts(checks: &[CheckResult]) -> Vec<String> {

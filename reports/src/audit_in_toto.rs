@@ -3,18 +3,26 @@
 use interlock_claims::{ClaimResult, Verdict};
 use serde_json::{Value, json};
 
-use crate::audit_report::AuditReport;
+use crate::audit_fix::{fix_json, pinning_claims};
+use crate::audit_report::{AuditPage, AuditReport};
 use crate::visible::json_text;
 
 /// Renders each audit as one line with an in-toto statement. The commit is a subject only if the
 /// audited source was exactly that commit's. A GUARDED claim is not proven, so it counts as warned.
 #[must_use]
 pub fn audit_in_toto(reports: &[AuditReport<'_>]) -> String {
-    let line = |report| json_text(&statement(report).to_string());
-    reports.iter().map(line).collect()
+    pages_in_toto(&AuditPage::without_code(reports))
 }
 
-fn statement(report: &AuditReport<'_>) -> Value {
+/// Renders [`audit_in_toto`] with the pieces of each fix.
+#[must_use]
+pub fn pages_in_toto(pages: &[AuditPage<'_>]) -> String {
+    let line = |page| json_text(&statement(page).to_string());
+    pages.iter().map(line).collect()
+}
+
+fn statement(page: &AuditPage<'_>) -> Value {
+    let report = &page.report;
     let audit = report.audit;
     let commit = report.provenance.commit.filter(|_| !report.is_dirty);
     let name = report.repository.unwrap_or(&audit.target.name);
@@ -29,12 +37,13 @@ fn statement(report: &AuditReport<'_>) -> Value {
     let passed = ids(|own| *own == Verdict::Verified);
     let failed = ids(|own| *own == Verdict::Refuted);
     let warned = ids(|own| !matches!(own, Verdict::Verified | Verdict::Refuted));
-    let result = match (failed.is_empty(), warned.is_empty()) {
+    let is_whole = page.fix.is_none_or(|fix| fix.is_whole);
+    let result = match (failed.is_empty(), warned.is_empty() && is_whole) {
         (false, _) => "FAILED",
         (true, false) => "WARNED",
         (true, true) => "PASSED",
     };
-    json!({
+    let mut statement = json!({
         "_type": "https://in-toto.io/Statement/v1",
         "subject": commit.into_iter().chain([source]).collect::<Value>(),
         "predicateType": "https://in-toto.io/attestation/test-result/v0.1",
@@ -53,5 +62,11 @@ fn statement(report: &AuditReport<'_>) -> Value {
             "warnedTests": warned,
             "failedTests": failed,
         },
-    })
+    });
+    if let Some(fix) = page.fix {
+        let annotations = &mut statement["predicate"]["configuration"][0]["annotations"];
+        annotations["fix"] = fix_json(fix);
+        annotations["onlyPins"] = json!(pinning_claims(page));
+    }
+    statement
 }

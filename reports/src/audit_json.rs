@@ -9,7 +9,8 @@ use interlock_claims::{
 };
 use serde_json::{Value, json};
 
-use crate::audit_report::{AuditReport, claim_reason};
+use crate::audit_fix::{fix_json, ground_names, only_pins};
+use crate::audit_report::{AuditPage, AuditReport, claim_reason};
 use crate::visible::json_text;
 
 /// Renders the record of an audit (`verdicts.json`), indented so that git shows its changes. There
@@ -67,8 +68,14 @@ fn functions(report: &AuditReport<'_>) -> impl Iterator<Item = Value> {
 /// Renders each audit as one line of JSON.
 #[must_use]
 pub fn audit_json(reports: &[AuditReport<'_>]) -> String {
-    let line = |report| json_text(&full(report).to_string());
-    reports.iter().map(line).collect()
+    pages_json(&AuditPage::without_code(reports))
+}
+
+/// Renders [`audit_json`] with the pieces of each fix.
+#[must_use]
+pub fn pages_json(pages: &[AuditPage<'_>]) -> String {
+    let line = |page| json_text(&full(page).to_string());
+    pages.iter().map(line).collect()
 }
 
 fn record(report: &AuditReport<'_>) -> Value {
@@ -173,7 +180,7 @@ fn extend(object: &mut Value, more: Value) {
     }
 }
 
-fn full(report: &AuditReport<'_>) -> Value {
+fn full(AuditPage { report, fix, .. }: &AuditPage<'_>) -> Value {
     let (audit, mut document) = (report.audit, record(report));
     let builds = audit.reading.builds.iter().map(ToString::to_string);
     let more = json!({
@@ -194,6 +201,12 @@ fn full(report: &AuditReport<'_>) -> Value {
     extend(&mut document, more);
     for (idx, result) in audit.claims.iter().enumerate() {
         add_evidence(&mut document["claims"][idx], result);
+        if fix.is_some() {
+            document["claims"][idx]["grounds"] = json!(ground_names(result));
+        }
+    }
+    if let Some(fix) = fix {
+        document["fix"] = fix_json(fix);
     }
     document
 }
@@ -214,6 +227,7 @@ fn add_evidence(object: &mut Value, result: &ClaimResult) {
         "limits": claim.limits,
         "notes": claim.notes,
         "grounds": result.grounds.names(),
+        "only_pins": only_pins(result),
         "scope": symbols.collect::<Value>(),
         "assumptions": assumed.collect::<Value>(),
         "unread": result.unread,
@@ -260,6 +274,7 @@ fn restoration(by: &Restoration) -> &'static str {
         Restoration::Patch { .. } => "patch",
         Restoration::Commit { .. } | Restoration::CommitWithTests { .. } => "commit",
         Restoration::Switch { .. } => "bug",
+        Restoration::Undo(_) => "undo",
         _ => "edit",
     }
 }

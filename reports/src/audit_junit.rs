@@ -2,7 +2,8 @@
 
 use interlock_claims::{ClaimResult, Verdict};
 
-use crate::audit_report::{AuditReport, claim_outcome, claim_override, unfollowed};
+use crate::audit_fix::fix_notes;
+use crate::audit_report::{AuditPage, AuditReport, claim_outcome, claim_override, unfollowed};
 use crate::model_junit::escaped;
 
 /// Renders audits as JUnit XML. A REFUTED claim is a failure, and an INCONCLUSIVE or STALE one an
@@ -10,10 +11,16 @@ use crate::model_junit::escaped;
 /// and its output lists the calls that were not followed.
 #[must_use]
 pub fn audit_junit(reports: &[AuditReport<'_>]) -> String {
-    let all = || reports.iter().flat_map(|report| &report.audit.claims);
+    pages_junit(&AuditPage::without_code(reports))
+}
+
+/// Renders [`audit_junit`] with the pieces of each fix.
+#[must_use]
+pub fn pages_junit(pages: &[AuditPage<'_>]) -> String {
+    let all = || pages.iter().flat_map(|page| &page.report.audit.claims);
     let mut text = String::from("<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n");
     text += &format!("<testsuites name=\"audits\" {}>\n", counts(all()));
-    for report in reports {
+    for page @ AuditPage { report, .. } in pages {
         let (name, claims) = (escaped(report.name), report.audit.claims.iter());
         let environment = report.audit.environment.as_ref();
         let time = environment.map_or(0, |own| own.duration_s);
@@ -26,6 +33,10 @@ pub fn audit_junit(reports: &[AuditReport<'_>]) -> String {
             "  <testsuite name=\"{name}\" {counts} skipped=\"{n_skipped}\" time=\"{time}\">\n"
         );
         text.extend(claims.map(|result| case(&name, result)));
+        if page.fix.is_some() {
+            let notes = escaped(&fix_notes(page).join("\n"));
+            text += &format!("    <system-out>{notes}</system-out>\n");
+        }
         text += "  </testsuite>\n";
     }
     text + "</testsuites>\n"

@@ -9,7 +9,7 @@
 //! | Symptom | the claim's `symptom`, and the failure of its test at a control's commit |
 //! | Root cause | `root_cause`, whose lines of the form `file.rs:LINE: text` become steps; without such lines, the steps of the counterexample that a control produced |
 //! | In the audited code | the counterexample of a REFUTED claim |
-//! | Before, After | the first `commit` or `patch` control that was noticed, or else the first such `edit`; without one, only the audited code is shown |
+//! | Before, After | the first `commit` or `patch` control that was noticed, or else the first such `edit` or `undo`; without one, only the audited code is shown |
 //! | Why the fix works | `fix` |
 //! | Evidence | the checks and controls |
 //! | Not shown | `limits`, calls not followed, assumptions, disabled code, and whether anything ran |
@@ -49,8 +49,9 @@ mod symbol;
 mod words;
 
 use interlock_claims::internal::Listing;
-use interlock_claims::{Audit, ControlMode, Environment, TargetInfo, TargetSource};
+use interlock_claims::{Audit, ControlMode, Environment, TargetInfo, TargetSource, Verdict};
 
+use crate::audit_fix::headline;
 use crate::audit_report::{AuditPage, AuditReport};
 use crate::coverage_text::counted;
 use crate::markdown_text::{code, prose};
@@ -136,7 +137,7 @@ pub(crate) fn parts(page: &AuditPage<'_>) -> Vec<Part> {
     let links = Links::of(&page.report);
     let about = audit.preface.about.iter().flat_map(|own| own.split("\n\n"));
     let about: String = about.map(|own| format!("\n{}\n", one_line(own))).collect();
-    let mut opening = opening(&links, audit, provenance) + &about;
+    let mut opening = opening(&links, page) + &about;
     summary::push_table(&mut opening, audit);
     let limits = footer::standing_limits(audit);
 
@@ -158,6 +159,7 @@ pub(crate) fn parts(page: &AuditPage<'_>) -> Vec<Part> {
     }
 
     let mut text = String::new();
+    text.extend(page.fix.map(summary::all_pieces));
     extent::push_extent(&mut text, audit);
     footer::push_methodology(&mut text, audit);
     footer::push_not_analysed(&mut text, audit);
@@ -173,11 +175,20 @@ pub(crate) fn parts(page: &AuditPage<'_>) -> Vec<Part> {
     parts.into_iter().map(part).collect()
 }
 
-fn opening(links: &Links, audit: &Audit, provenance: Provenance<'_>) -> String {
+fn opening(links: &Links, page: &AuditPage<'_>) -> String {
+    let (audit, provenance) = (page.report.audit, page.report.provenance);
     let mut text = match audit.preface.title.as_deref().map(one_line) {
-        Some(title) => format!("# Audit: {title}\n\n"),
-        None => format!("# Audit of {}\n\n", code(&audit.target.name)),
+        Some(title) => format!("# Audit: {title}"),
+        None => format!("# Audit of {}", code(&audit.target.name)),
     };
+    // A bug that is back matters more than a gap.
+    let is_refuted = audit
+        .claims
+        .iter()
+        .any(|own| own.verdict == Verdict::Refuted);
+    let partial = page.fix.filter(|fix| !fix.is_whole && !is_refuted);
+    text.extend(partial.map(|fix| format!(": {}", one_line(&headline(fix)))));
+    text += "\n\n";
     let header = [
         ("Status", summary::status(audit)),
         ("Date", provenance.date.unwrap_or("not stated").to_owned()),
@@ -185,6 +196,7 @@ fn opening(links: &Links, audit: &Audit, provenance: Provenance<'_>) -> String {
     ];
     push_fields(&mut text, header);
     summary::push_meanings(&mut text, links, audit);
+    text.extend(page.fix.map(summary::pieces));
     text
 }
 
@@ -345,7 +357,11 @@ mod tests {
             repository: Some("https://example.org/o/r.git"),
             ..sample_audit::report(audit)
         };
-        page_markdown(&AuditPage { report, listings })
+        page_markdown(&AuditPage {
+            report,
+            listings,
+            fix: None,
+        })
     }
 
     #[test]

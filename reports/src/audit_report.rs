@@ -1,6 +1,6 @@
 //! The input of the audit formats, and the wording that they share.
 
-use interlock_claims::internal::Listing;
+use interlock_claims::internal::{FixCoverage, Listing};
 use interlock_claims::{Audit, ClaimResult, Evidence, Place, Status, Verdict};
 
 use crate::Provenance;
@@ -34,13 +34,15 @@ pub struct AuditReport<'a> {
     pub manifest_path: &'a str,
 }
 
-/// An audit with the code of its claims, which the formats for people show.
+/// An audit with the code of its claims and the pieces of its fix.
 #[derive(Clone, Copy, Debug)]
 pub struct AuditPage<'a> {
     /// The audit.
     pub report: AuditReport<'a>,
     /// The code of each claim.
     pub listings: &'a [Listing],
+    /// The guarded and unguarded pieces, if the audit is about a fix.
+    pub fix: Option<&'a FixCoverage>,
 }
 
 impl<'a> AuditPage<'a> {
@@ -48,6 +50,7 @@ impl<'a> AuditPage<'a> {
         let page = |report: &AuditReport<'a>| AuditPage {
             report: *report,
             listings: &[],
+            fix: None,
         };
         reports.iter().map(page).collect()
     }

@@ -7,7 +7,10 @@ use interlock_claims::{ClaimResult, Place, Status, Verdict};
 use percent_encoding::utf8_percent_encode;
 use serde_json::{Value, json};
 
-use crate::audit_report::{AuditReport, claim_outcome, claim_override, first_place, holds};
+use crate::audit_fix::fix_notes;
+use crate::audit_report::{
+    AuditPage, AuditReport, claim_outcome, claim_override, first_place, holds,
+};
 use crate::sarif::{N_LOCATIONS_MAX, NOT_IN_PATHS, SCHEMA, message};
 use crate::visible::{json_text, visible_line};
 
@@ -19,6 +22,13 @@ const N_DESCRIPTION_CHARS_MAX: usize = 1024;
 /// shows every result as an open alert.
 #[must_use]
 pub fn audit_sarif(reports: &[AuditReport<'_>]) -> String {
+    pages_sarif(&AuditPage::without_code(reports))
+}
+
+/// Renders [`audit_sarif`] with the pieces of each fix.
+#[must_use]
+pub fn pages_sarif(pages: &[AuditPage<'_>]) -> String {
+    let reports = &Vec::from_iter(pages.iter().map(|page| page.report))[..];
     let claims = reports.iter().flat_map(|report| {
         let claims = report.audit.claims.iter();
         claims.map(move |own| (report, own, rule_id(reports, report, own)))
@@ -39,7 +49,7 @@ pub fn audit_sarif(reports: &[AuditReport<'_>]) -> String {
         "tool": { "driver": { "name": "cargo-interlock", "semanticVersion": version, "rules": rules } },
         "automationDetails": { "id": category },
         "columnKind": "unicodeCodePoints",
-        "invocations": reports.iter().map(invocation).collect::<Value>(),
+        "invocations": pages.iter().map(invocation).collect::<Value>(),
         "results": results,
     });
 
@@ -68,12 +78,16 @@ fn rule_id(all: &[AuditReport<'_>], report: &AuditReport<'_>, result: &ClaimResu
     }
 }
 
-fn invocation(report: &AuditReport<'_>) -> Value {
+fn invocation(page: &AuditPage<'_>) -> Value {
+    let report = &page.report;
     let audit = report.audit;
     let notes = audit.reading.differences.iter().chain(&audit.blind_spots);
     let guarded = audit.claims.iter().filter(|own| own.verdict.is_guarded());
     let guarded = guarded.map(|own| format!("{}: {}", own.claim.id, claim_outcome(own)));
-    let notes = guarded.chain(notes.cloned());
+    let notes = fix_notes(page)
+        .into_iter()
+        .chain(guarded)
+        .chain(notes.cloned());
     let notes = notes.map(|note| json!({ "level": "note", "message": message(&note) }));
     json!({
         "executionSuccessful": true,

@@ -5,6 +5,7 @@
 //! its input in the given order, and the same input always produces the same bytes.
 
 mod audit_draft;
+mod audit_fix;
 mod audit_html;
 mod audit_in_toto;
 mod audit_json;
@@ -103,10 +104,14 @@ pub use why_text::{LevelSetting, why_text, why_unloaded_text};
 /// Items that only this project's crates share. They may change in any release.
 #[doc(hidden)]
 pub mod internal {
+    pub use crate::audit_fix::{ONLY_PINS, fix_lines, fixes_markdown, only_pins};
     pub use crate::audit_html::pages_html;
-    pub use crate::audit_json::records_agree;
+    pub use crate::audit_in_toto::pages_in_toto;
+    pub use crate::audit_json::{pages_json, records_agree};
+    pub use crate::audit_junit::pages_junit;
     pub use crate::audit_markdown::page_markdown;
     pub use crate::audit_report::AuditPage;
+    pub use crate::audit_sarif::pages_sarif;
     pub use crate::audit_summary::pages_github_summary;
     pub use crate::coverage_text::{counted, worth_of_silence};
     pub use crate::model_words::STEPS_SHOWN;

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::time::Instant;
 
 use anyhow::Context;
-use interlock_claims::internal::{Listing, run_with_listings};
+use interlock_claims::internal::{FixCoverage, Listing, Terms, run_with_listings};
 use interlock_claims::{
     Activity, Audit, Build, ControlMode, Manifest, Means, Progress, Record, Restoration, Runner,
     RunnerOptions,
@@ -45,6 +45,7 @@ pub(super) struct Decided {
     pub(super) audit: Audit,
     /// The code of each claim.
     pub(super) listings: Vec<Listing>,
+    pub(super) fix: Option<FixCoverage>,
     /// The command that decides the audit again.
     pub(super) command: String,
     /// The same without `--claim`, because only a whole audit can be recorded.
@@ -123,7 +124,12 @@ impl<'a> Decider<'a> {
             _ => runner_for(&mut self.runner, manifest, builds[0].root(), args)?,
         };
         let mut copies = TreeCopy::of_workspace(&builds[0], &manifest.builds[0]);
-        let (mut audit, listings) = run(manifest, builds, (runner, &mut copies, record), args);
+        let (mut audit, listings) = run(
+            (manifest, &loaded.terms),
+            builds,
+            (runner, &mut copies, record),
+            args,
+        );
         start.stamp(&mut audit);
 
         let checkout = Checkout::of(builds, &audit);
@@ -164,7 +170,7 @@ impl<'a> Decider<'a> {
         let mut runner = runner.map(|own| own.for_copy(&snapshot.root()));
         let mut copies = TreeCopy::of_snapshot(&snapshot, &manifest.builds[0]);
         let means = (runner.as_mut(), &mut copies, RecordUse::None);
-        let (mut audit, listings) = run(manifest, &builds, means, args);
+        let (mut audit, listings) = run((manifest, &loaded.terms), &builds, means, args);
         start.stamp(&mut audit);
 
         let checkout = Checkout {
@@ -191,7 +197,7 @@ impl Start {
 }
 
 pub(super) fn run(
-    manifest: &Manifest,
+    manifest: (&Manifest, &Terms),
     builds: &[Workspace],
     (runner, copies, record): (Option<&mut Runner>, &mut TreeCopy, RecordUse<'_>),
     args: &DecideArgs,
@@ -225,6 +231,11 @@ pub(super) fn finish(
     Decided {
         name: loaded.name.clone(),
         file: loaded.file.clone(),
+        fix: loaded
+            .terms
+            .fix
+            .as_ref()
+            .map(|fix| FixCoverage::of(fix, &audit)),
         audit,
         listings,
         command: provenance::command_line(&loaded.argument, &args.claims, args),

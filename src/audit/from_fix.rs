@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::Context;
-use interlock_claims::internal::Listing;
+use interlock_claims::internal::{Listing, Terms, parse_with_terms};
 use interlock_claims::{
     Audit, ClaimResult, Draft, DraftClaim, Manifest, Method, Runner, Verdict, shell_word,
 };
@@ -80,7 +80,7 @@ pub(super) fn run(args: &AuditArgs, revision: &str, outputs: &Outputs) -> anyhow
         files: vec![(loaded.file, loaded.argument)],
     };
     outputs.write(&selection, &decided, &Vec::new())?;
-    super::summarise(&decided[0].audit, &decided[0].whole_command);
+    super::summarise(&decided[0].audit, &loaded.terms, &decided[0].whole_command);
     Ok(super::outcome_of(&decided, args))
 }
 
@@ -132,7 +132,7 @@ impl<'a> Trial<'a> {
     fn decide(&mut self, manifest: &Manifest) -> (Audit, Vec<Listing>) {
         let means = (self.runner.as_mut(), &mut self.fix.copies, RecordUse::None);
         decide::run(
-            manifest,
+            (manifest, &Terms::default()),
             std::slice::from_ref(&self.fix.after),
             means,
             self.args,
@@ -277,9 +277,12 @@ fn manifest(fix: &FixDraft, out: Option<&Path>) -> anyhow::Result<Loaded> {
             "wrote {file}: commit it, and `cargo interlock audit {folder}` guards the fix"
         ));
     }
+    let (manifest, terms) = parse_with_terms(&file.display().to_string(), &text)
+        .context("failed to draft a manifest")?;
     Ok(Loaded {
         name,
-        manifest: parsed(&file.display().to_string(), &text)?,
+        manifest,
+        terms,
         file,
         argument: folder.to_owned(),
     })

@@ -18,7 +18,9 @@ use std::path::{Path, PathBuf};
 
 use anyhow::ensure;
 use interlock_claims::TestCheck;
-use interlock_source::internal::{test_modules, with_tests_of, without_other_tests};
+use interlock_source::internal::{
+    test_functions, test_modules, with_tests_of, without_other_tests,
+};
 use toml::{Table, Value};
 
 use super::tree_files::{Content, Files, is_rust, is_setting, normalised};
@@ -88,6 +90,63 @@ pub(super) fn keep_tests(
             );
         }
     })
+}
+
+/// Removes the other tests from the packages of `tests`, because they may need the fix to build.
+pub(super) fn keep_only_tests(files: &mut Files, tests: &[&TestCheck]) {
+    let is_tested = |package: &&Package<'_>| {
+        tests.iter().any(|test| {
+            test.target
+                .package
+                .as_ref()
+                .is_none_or(|name| *name == package.name)
+        })
+    };
+    let mut trimmed = Files::new();
+    for package in packages(files).iter().filter(is_tested) {
+        let places = test_places(files, package);
+        let sources = files
+            .iter()
+            .filter(|(path, _)| path.starts_with(package.folder) && is_rust(path));
+        for (path, text) in sources.filter_map(|(path, content)| Some((path, content.text()?))) {
+            let declared = test_functions(text);
+            if declared.is_empty() {
+                continue;
+            }
+            // A test may call another, or run it in a process of its own.
+            let is_used = |name: &&str| {
+                text.contains(&format!("{name}\"")) || text.contains(&format!(" {name}();"))
+            };
+            let used = declared
+                .iter()
+                .filter_map(|test| test.path.rsplit("::").next())
+                .filter(is_used);
+            let kept = Vec::from_iter(
+                tests
+                    .iter()
+                    .flat_map(|test| test.name.split("::"))
+                    .chain(used),
+            );
+            // Other modules may use what only the tests of this file seem to need.
+            let shipped = match places.iter().any(|place| path.starts_with(place)) {
+                true => String::new(),
+                false => with_tests_of(text, ""),
+            };
+            trimmed.insert(
+                path.clone(),
+                Content::of_text(&without_other_tests(text, &shipped, &kept)),
+            );
+        }
+    }
+    files.extend(trimmed);
+}
+
+/// Lets a source file build although old code leaves items unused or without documentation.
+pub(super) fn with_warnings_allowed(text: &str) -> String {
+    let text = text
+        .trim_start_matches('\u{feff}')
+        .replace("#![deny(", "#![warn(");
+    format!("#![allow(unused, missing_docs)] {text}")
 }
 
 impl Package<'_> {

@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, bail};
+use interlock_claims::internal::{Terms, parse_with_terms};
 use interlock_claims::{Manifest, Method, Record, TargetSource};
 use interlock_source::internal::RealPath;
 
@@ -30,6 +31,7 @@ pub(super) struct Loaded {
     /// The path by which a command names the manifest.
     pub(super) argument: PathBuf,
     pub(super) manifest: Manifest,
+    pub(super) terms: Terms,
 }
 
 /// The audits that cannot be run, each by name and with the reason.
@@ -114,8 +116,9 @@ fn select_claims(audits: &mut Vec<Loaded>, ids: &[String]) -> Result<(), UsageEr
 
 impl Loaded {
     fn read(file: &Path, argument: &Path, args: &DecideArgs) -> anyhow::Result<Loaded> {
-        let mut manifest = Manifest::parse(&file.display().to_string(), &read_text(file)?)
-            .map_err(|error| UsageError(error.to_string()))?;
+        let (mut manifest, terms) =
+            parse_with_terms(&file.display().to_string(), &read_text(file)?)
+                .map_err(|error| UsageError(error.to_string()))?;
         manifest.read_patches(|patch| {
             read_text(&file.with_file_name(patch))
                 .map_err(|error| UsageError(format!("{}: {error:#}", file.display())))
@@ -137,6 +140,7 @@ impl Loaded {
             file: file.to_owned(),
             argument: argument.to_owned(),
             manifest,
+            terms,
         };
         if let Ok(root) = loaded.root(args) {
             for build in &mut loaded.manifest.builds {

@@ -4,6 +4,7 @@ use std::io::Write;
 use std::path::Path;
 
 use anyhow::Context;
+use interlock_claims::internal::{Terms, parse_with_terms, run_with_listings};
 use interlock_claims::{Build, Draft, Head, Manifest, Means};
 use interlock_lints::join_places;
 use interlock_reports::audit_draft;
@@ -112,10 +113,10 @@ fn write(
     args: &AuditNewArgs,
     draft: &Draft,
     (root, build): (&Path, &Build),
-) -> anyhow::Result<Manifest> {
+) -> anyhow::Result<(Manifest, Terms)> {
     let folder = args.out.as_deref().unwrap_or(Path::new("."));
     let text = audit_draft(draft, &path_to(folder, root)?, build);
-    let manifest = Manifest::parse(MANIFEST, &text).context("failed to draft a manifest")?;
+    let manifest = parse_with_terms(MANIFEST, &text).context("failed to draft a manifest")?;
     if args.out.is_none() {
         return print(&text).map(|()| manifest);
     }
@@ -159,12 +160,12 @@ fn first_draft(today: &Workspace, levels: &Levels, limit: usize) -> Draft {
 }
 
 /// Prints the verdict of each claim in the working tree, with the audit's advice.
-fn show_verdicts(manifest: &Manifest, today: &Workspace, mut copies: TreeCopy) {
+fn show_verdicts((manifest, terms): &(Manifest, Terms), today: &Workspace, mut copies: TreeCopy) {
     print_stderr("verdicts in today's tree:");
     let means = Means {
         copies: Some(&mut copies),
         ..Means::default()
     };
-    let audit = interlock_claims::run_with(manifest, &[today], means, &mut |_| ());
-    super::summarise(&audit, "cargo interlock audit");
+    let (audit, _) = run_with_listings((manifest, terms), &[today], means, &mut |_| ());
+    super::summarise(&audit, terms, "cargo interlock audit");
 }

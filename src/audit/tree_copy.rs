@@ -11,7 +11,7 @@ use interlock_source::internal::RealPath;
 use tempfile::TempDir;
 
 use super::decide::{analyse, analyse_without_unknown_features};
-use super::kept_tests::keep_tests;
+use super::kept_tests::{keep_only_tests, keep_tests, with_warnings_allowed};
 use super::tree_files::{
     Committed, Content, Extent, Files, content_of, files_at, is_rust, is_setting, normalised,
     working_files,
@@ -319,14 +319,7 @@ impl TreeCopy {
     fn changed(&mut self, change: TreeChange<'_>) -> anyhow::Result<ChangedCopy> {
         let (mut files, mut commit) = (self.original()?, None);
         match change {
-            TreeChange::Files(edited) => {
-                for (path, text) in edited {
-                    let name = path.strip_prefix(&self.audited).ok();
-                    let file = name.and_then(|name| files.get_mut(name));
-                    let file = file.with_context(|| format!("{} is not copied", path.display()))?;
-                    file.bytes = text.as_bytes().into();
-                }
-            }
+            TreeChange::Files(edited) => self.replace(&mut files, edited)?,
             TreeChange::Commit {
                 revision,
                 files: names,
@@ -344,6 +337,33 @@ impl TreeCopy {
             folder.apply(patch, &root)?;
         }
         Ok(ChangedCopy { root, commit })
+    }
+
+    fn replace(&self, files: &mut Files, edited: &[(PathBuf, String)]) -> anyhow::Result<()> {
+        for (path, text) in edited {
+            let name = path.strip_prefix(&self.audited).ok();
+            let file = name.and_then(|name| files.get_mut(name));
+            let file = file.with_context(|| format!("{} is not copied", path.display()))?;
+            file.bytes = text.as_bytes().into();
+        }
+        Ok(())
+    }
+
+    fn with_old_code(
+        &mut self,
+        edited: &[(PathBuf, String)],
+        tests: &[&TestCheck],
+    ) -> anyhow::Result<ChangedCopy> {
+        let (mut files, mut edited) = (self.original()?, edited.to_vec());
+        for (_, text) in edited.iter_mut().filter(|(path, _)| is_rust(path)) {
+            *text = with_warnings_allowed(text);
+        }
+        self.replace(&mut files, &edited)?;
+        keep_only_tests(&mut files, tests);
+        Ok(ChangedCopy {
+            root: self.write(&files)?,
+            commit: None,
+        })
     }
 
     fn with_tests_at(
@@ -394,6 +414,15 @@ impl Copies for TreeCopy {
         files: &[String],
     ) -> Result<Rc<Workspace>, String> {
         self.analysed_at(revision, files)
+            .map_err(|error| format!("{error:#}"))
+    }
+
+    fn files_with_tests(
+        &mut self,
+        files: &[(PathBuf, String)],
+        tests: &[&TestCheck],
+    ) -> Result<ChangedCopy, String> {
+        self.with_old_code(files, tests)
             .map_err(|error| format!("{error:#}"))
     }
 

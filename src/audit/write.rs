@@ -4,11 +4,10 @@ use std::path::{Path, PathBuf};
 
 use interlock_claims::Record;
 use interlock_reports::internal::{
-    AuditPage, page_markdown, pages_github_summary, pages_html, records_agree,
+    AuditPage, fixes_markdown, page_markdown, pages_github_summary, pages_html, pages_in_toto,
+    pages_json, pages_junit, pages_sarif, records_agree,
 };
-use interlock_reports::{
-    AuditReport, audit_in_toto, audit_json, audit_junit, audit_overview, audit_record, audit_sarif,
-};
+use interlock_reports::{AuditReport, audit_overview, audit_record};
 use interlock_source::internal::RealPath;
 
 use super::decide::Decided;
@@ -29,17 +28,16 @@ enum Renderer {
     /// Markdown shows several audits as a table.
     Markdown,
     Pages(fn(&[AuditPage<'_>]) -> String),
-    Data(fn(&[AuditReport<'_>]) -> String),
 }
 
 const FORMATS: [(&str, Renderer); 7] = [
     ("markdown", Renderer::Markdown),
     ("html", Renderer::Pages(pages_html)),
-    ("json", Renderer::Data(audit_json)),
-    ("sarif", Renderer::Data(audit_sarif)),
-    ("junit", Renderer::Data(audit_junit)),
+    ("json", Renderer::Pages(pages_json)),
+    ("sarif", Renderer::Pages(pages_sarif)),
+    ("junit", Renderer::Pages(pages_junit)),
     ("github-summary", Renderer::Pages(pages_github_summary)),
-    ("in-toto", Renderer::Data(audit_in_toto)),
+    ("in-toto", Renderer::Pages(pages_in_toto)),
 ];
 
 /// The documents that the command line asks for.
@@ -79,9 +77,8 @@ impl Outputs {
 
         for target in &self.targets {
             target.write(&match (target.format, &selection.folder) {
-                (Renderer::Data(render), _) => render(&reports),
                 (Renderer::Pages(render), _) => render(&pages),
-                (Renderer::Markdown, Some(_)) => overview(&reports, skipped),
+                (Renderer::Markdown, Some(_)) => overview(&pages, skipped),
                 (Renderer::Markdown, None) => markdown(&decided[0], target.path.as_deref()),
             })?;
         }
@@ -97,7 +94,7 @@ impl Outputs {
             crate::output::print_stderr(&format!("wrote {} and report.html", file.display()));
         }
         match selection.folder {
-            Some(_) => write_file(&out.join("verdicts.md"), &overview(&reports, skipped)),
+            Some(_) => write_file(&out.join("verdicts.md"), &overview(&pages, skipped)),
             None => Ok(()),
         }
     }
@@ -115,6 +112,7 @@ fn page(decided: &Decided) -> AuditPage<'_> {
     AuditPage {
         report: decided.report(),
         listings: &decided.listings,
+        fix: decided.fix.as_ref(),
     }
 }
 
@@ -126,8 +124,8 @@ fn markdown(decided: &Decided, file: Option<&Path>) -> String {
     page_markdown(&page)
 }
 
-fn overview(reports: &[AuditReport<'_>], skipped: &Skipped) -> String {
-    let decided = reports.iter().map(|report| {
+fn overview(pages: &[AuditPage<'_>], skipped: &Skipped) -> String {
+    let decided = pages.iter().map(|AuditPage { report, .. }| {
         let mut record = Record::parse(&audit_record(report));
         if let (Ok(record), Some(origin)) = (&mut record, &report.audit.recalled) {
             // Today's date would suggest that models and tests ran today.
@@ -139,7 +137,7 @@ fn overview(reports: &[AuditReport<'_>], skipped: &Skipped) -> String {
         )
     });
     let skipped = skipped.iter().cloned().map(|(name, why)| (name, Err(why)));
-    audit_overview(&decided.chain(skipped).collect::<Vec<_>>())
+    audit_overview(&decided.chain(skipped).collect::<Vec<_>>()) + &fixes_markdown(pages)
 }
 
 /// Writes the table of all records into the `README.md` of the audits' directory. Text outside the

@@ -14,7 +14,7 @@ use crate::outcome::{Outcome, Status, doubtful_reason};
 use crate::record::{definition, function_digests};
 use crate::subject::counted;
 use crate::symbol_record::{named_symbols, rests_on};
-use crate::verdict::{Grounds, Verdict, confidence, verdict};
+use crate::verdict::{Grounds, Verdict, confidence, lenient_verdict, verdict};
 use crate::{
     Assume, Assumed, Build, CheckResult, Claim, ClaimResult, ControlResult, ControlVerdict,
     Execution, Manifest, Method, RecordedClaim, Runner, check, control, subject, suggestions,
@@ -23,12 +23,27 @@ use crate::{
 /// The maximum number of locations listed per `cfg` predicate. The rest are only counted.
 const N_PLACES_MAX: usize = 8;
 
-/// The effect of finding a similar bug near the checked code: `Remark` only mentions it, and
-/// `Doubt` prevents a VERIFIED verdict.
+/// The effect of doubts and lapsed controls on a verdict.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum NearbyBugPolicy {
-    Remark,
-    Doubt,
+pub(crate) enum Policy {
+    /// Like `Strict`, except that a similar bug near the checked code is only mentioned.
+    MentionNearbyBugs,
+    /// They make a claim INCONCLUSIVE, unless the manifest records the doubts.
+    Strict,
+    /// They lower VERIFIED to GUARDED, unless a doubt is the claim's own bug.
+    Lenient,
+}
+
+/// The doubts of a claim's checks, sorted by their effect.
+#[derive(Default)]
+struct SortedDoubts {
+    /// The indices of the checks that pass in spite of their doubts.
+    guarded: Vec<usize>,
+    /// The indices of those among them that have a doubt which the manifest does not record.
+    excused: Vec<usize>,
+    /// The doubts that need an assumption.
+    open: Vec<Doubt>,
+    remarks: Vec<String>,
 }
 
 /// A claim whose checks have run.
@@ -45,8 +60,53 @@ pub(super) struct Checked<'m> {
     doubts: Vec<String>,
     /// The assumptions that the checks rely on.
     pub(super) assumed: Vec<Assume>,
-    /// The indices of the checks that pass only because the manifest records their doubts.
+    /// The indices of the checks that pass in spite of their doubts.
     guarded: Vec<usize>,
+    /// The indices of the checks that pass only because the audit is not strict.
+    excused: Vec<usize>,
+    /// The objections that only lower the verdict. It is `None` in a strict audit.
+    objections: Option<Vec<String>>,
+}
+
+impl SortedDoubts {
+    /// Sorts the doubts of the check with the index `idx`, and makes it pass if `policy` accepts them.
+    fn add(
+        &mut self,
+        policy: Policy,
+        (idx, method): (usize, &Method),
+        outcome: &mut Outcome,
+        doubts: Vec<Doubt>,
+    ) {
+        let recorded = match method {
+            _ if doubts.is_empty() => return,
+            Method::Guarded { doubts, .. } => doubts.as_slice(),
+            _ if policy == Policy::Lenient => &[],
+            _ => return self.open.extend(doubts),
+        };
+        match accept(outcome, idx + 1, &doubts, recorded) {
+            Ok(()) => {
+                self.guarded
+                    .extend((!outcome.evidence.is_empty()).then_some(idx));
+                let others = doubts
+                    .iter()
+                    .filter(|doubt| doubt.bearing == Bearing::Elsewhere);
+                self.remarks
+                    .extend(others.map(|doubt| {
+                        format!("outside the claim, at {}", doubt.evidence.located())
+                    }));
+            }
+            Err(block) => {
+                self.remarks.extend(block);
+                if policy == Policy::Lenient
+                    && !doubts.iter().any(|doubt| doubt.is_own_bug(recorded))
+                {
+                    outcome.status = Status::Pass;
+                    self.guarded.push(idx);
+                    self.excused.push(idx);
+                }
+            }
+        }
+    }
 }
 
 impl<'m> Checked<'m> {
@@ -55,7 +115,7 @@ impl<'m> Checked<'m> {
         builds: &[Analysis<'_>],
         manifest: &Manifest,
         claim: &'m Claim,
-        nearby_bugs: NearbyBugPolicy,
+        policy: Policy,
         report_progress: &mut dyn FnMut(usize),
     ) -> Checked<'m> {
         let (trail, mut neighbours) = (RefCell::default(), Neighbours::default());
@@ -69,31 +129,18 @@ impl<'m> Checked<'m> {
             seeks_doubts: true,
         };
 
-        let (mut checks, mut guarded, mut blocks, mut open) = (vec![], vec![], vec![], vec![]);
+        let is_lenient = policy == Policy::Lenient;
+        let (mut checks, mut sorted) = (Vec::new(), SortedDoubts::default());
         for (idx, (check, method)) in claim.checks.iter().zip(&claim.methods).enumerate() {
             report_progress(idx);
             let (mut outcome, doubts) =
                 in_builds(context, builds, (claim, method), &mut neighbours);
-            match (method, doubts) {
-                (
-                    Method::Guarded {
-                        doubts: recorded, ..
-                    },
-                    Some(doubts),
-                ) if !doubts.is_empty() => match accept(&mut outcome, idx + 1, &doubts, recorded) {
-                    Ok(()) => {
-                        guarded.extend((!outcome.evidence.is_empty()).then_some(idx));
-                        let others = doubts
-                            .iter()
-                            .filter(|own| own.bearing == Bearing::Elsewhere);
-                        blocks.extend(others.map(|own| {
-                            format!("outside the claim, at {}", own.evidence.located())
-                        }));
-                    }
-                    Err(block) => blocks.extend(block),
-                },
-                (_, doubts) => open.extend(doubts.into_iter().flatten()),
-            }
+            sorted.add(
+                policy,
+                (idx, method),
+                &mut outcome,
+                doubts.unwrap_or_default(),
+            );
             let check = check.clone();
             checks.push(CheckResult { check, outcome });
         }
@@ -125,11 +172,20 @@ impl<'m> Checked<'m> {
                 ));
             }
         }
-        match nearby_bugs {
-            NearbyBugPolicy::Remark => remarks.append(&mut doubts),
-            NearbyBugPolicy::Doubt => open.extend(neighbours.bugs),
+        let mut objections = Vec::new();
+        match policy {
+            Policy::MentionNearbyBugs => remarks.append(&mut doubts),
+            Policy::Lenient if !neighbours.bugs.iter().any(|bug| bug.is_own_bug(&[])) => {
+                objections.append(&mut doubts)
+            }
+            Policy::Strict | Policy::Lenient => sorted.open.extend(neighbours.bugs),
         }
-        remarks.extend(blocks.into_iter().chain(assuming_block(&open)));
+        remarks.extend(
+            sorted
+                .remarks
+                .into_iter()
+                .chain(assuming_block(&sorted.open)),
+        );
 
         Checked {
             claim,
@@ -142,7 +198,9 @@ impl<'m> Checked<'m> {
             remarks,
             doubts,
             assumed,
-            guarded,
+            guarded: sorted.guarded,
+            excused: sorted.excused,
+            objections: is_lenient.then_some(objections),
         }
     }
 
@@ -197,15 +255,23 @@ impl<'m> Checked<'m> {
             controls,
             control_digests,
             executions,
-            remarks,
+            mut remarks,
             doubts,
             assumed,
+            excused,
+            objections,
             ..
         } = self;
         let workspaces: Vec<&Workspace> = builds.iter().map(|build| build.workspace).collect();
 
-        let verdict = match scope_verdict(workspaces[0], claim, verdict(&checks, &controls)) {
+        let (verdict, mut lapses) = match objections {
+            Some(_) => lenient_verdict(&checks, &controls),
+            None => (verdict(&checks, &controls), Vec::new()),
+        };
+        lapses.extend(objections.into_iter().flatten());
+        let verdict = match scope_verdict(workspaces[0], claim, verdict) {
             Verdict::Verified if !doubts.is_empty() => Verdict::Inconclusive(doubts.join("; ")),
+            Verdict::Verified if !lapses.is_empty() || !excused.is_empty() => Verdict::lowered(),
             Verdict::Verified if !guarded.is_empty() => Verdict::guarded(),
             Verdict::Inconclusive(why) => {
                 let advice = suggestions::for_names(&builds[0], claim);
@@ -221,11 +287,16 @@ impl<'m> Checked<'m> {
             verdict => verdict,
         };
 
+        remarks.extend(lapses);
+
         // Recorded doubts let the controls run, but they are no proof.
         for idx in guarded {
             let outcome = &mut checks[idx].outcome;
             let doubts = counted(outcome.evidence.len(), "doubt");
-            outcome.status = Status::Unresolved(format!("{doubts}, which the manifest records"));
+            outcome.status = Status::Unresolved(match excused.contains(&idx) {
+                true => format!("{doubts}, which the manifest does not record in full"),
+                false => format!("{doubts}, which the manifest records"),
+            });
         }
         let assumes_a_call = |own: &Assume| matches!(own.about, Assumed::Call(_));
         let is_lowered = assumed.iter().any(assumes_a_call);

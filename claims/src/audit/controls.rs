@@ -58,12 +58,13 @@ pub(super) fn run(
     }
     run_edits(analysis, claims, &positions, report_progress);
 
+    run_whole_undos(analysis, claims, &positions, report_progress);
     run_commits(analysis, claims, &positions, means, report_progress);
 
     for (at, idx, halves) in &positions {
         let claim = &mut claims[*at];
         let by = &claim.claim.bugs[*idx].by;
-        let is_analysed = *by == Restoration::Edits || by.commit().is_some();
+        let is_analysed = *by == Restoration::Edits || by.commit().is_some() || by.undo().is_some();
         if !is_analysed || !halves.to_run.is_empty() {
             report_progress(*at, Activity::Control(idx + 1));
             if let Err(verdict) = run_rest(analysis, claim, (*idx, halves), means) {
@@ -161,6 +162,7 @@ fn why_not_run(claim: &Checked<'_>, idx: usize, mode: ControlMode) -> Option<&'s
 fn digest(claim: &Checked<'_>, idx: usize) -> Option<String> {
     match &claim.claim.bugs[idx].by {
         Restoration::Edits => Some(sha256(&control::described(&claim.claim.controls[idx]))),
+        Restoration::Undo(undo) => Some(sha256(&undo.described())),
         Restoration::Patch { text, .. } => text.as_deref().map(sha256),
         Restoration::Commit { .. }
         | Restoration::CommitWithTests { .. }
@@ -196,11 +198,17 @@ fn run_edits(
     let (mut trials, mut tried, mut results) = (Vec::new(), Vec::new(), Vec::new());
     for (at, idx, halves) in positions {
         let claim = &claims[*at];
-        let is_edit = claim.claim.bugs[*idx].by == Restoration::Edits;
-        let Some(control) = halves.analysed.as_ref().filter(|_| is_edit) else {
+        let Some(control) = &halves.analysed else {
             continue;
         };
-        match Plan::of(analysis, control, &claim.trail.followed) {
+        let plan = match &claim.claim.bugs[*idx].by {
+            Restoration::Edits => Plan::of(analysis, control, &claim.trail.followed),
+            Restoration::Undo(undo) if undo.edits_functions() => {
+                Plan::of_undo(analysis.workspace, undo)
+            }
+            _ => continue,
+        };
+        match plan {
             Ok(plan) => {
                 tried.push((*at, *idx, plan.moved.clone()));
                 trials.push(claim.trial(control, plan));
@@ -227,6 +235,47 @@ fn run_edits(
         let remark = moved.map(|moved| format!("control {}: {moved}", idx + 1));
         claims[at].remarks.extend(remark);
         claims[at].controls[idx] = result;
+    }
+}
+
+/// Runs the static half of the undos that `run_edits` leaves: those of whole files, and those that
+/// only a test must notice. Controls with the same edits share one analysis.
+fn run_whole_undos(
+    analysis: &Analysis<'_>,
+    claims: &mut [Checked<'_>],
+    positions: &[(usize, usize, Halves)],
+    report_progress: &mut dyn FnMut(usize, Activity),
+) {
+    let mut undos = BTreeMap::new();
+    for position @ (at, idx, halves) in positions {
+        let undo = claims[*at].claim.bugs[*idx].by.undo();
+        if let Some(undo) = undo.filter(|undo| !undo.edits_functions() || halves.analysed.is_none())
+        {
+            undos
+                .entry(&undo.id)
+                .or_insert((undo, Vec::new()))
+                .1
+                .push(position);
+        }
+    }
+
+    for (undo, positions) in undos.into_values() {
+        let workspace = undo.applied_to(analysis.workspace);
+        let changed = workspace
+            .as_ref()
+            .map(|changed| Analysis::of(changed, Some(analysis.workspace)));
+        for (at, idx, halves) in positions {
+            if halves.to_run.is_empty() {
+                report_progress(*at, Activity::Control(idx + 1));
+            }
+            let claim = &mut claims[*at];
+            match &changed {
+                Ok(changed) => run_static_half((analysis, changed), claim, (*idx, halves)),
+                Err(why) => {
+                    claim.controls[*idx].verdict = ControlVerdict::CouldNotApply((*why).clone())
+                }
+            }
+        }
     }
 }
 
@@ -310,12 +359,12 @@ fn run_rest(
         return Err(ControlVerdict::NotRun(WAITS_FOR_EXECUTION.to_owned()));
     };
     let methods: Vec<&Method> = to_run.iter().map(|at| &methods[*at]).collect();
-    let observed = match (copy, bug.by.commit()) {
-        (Some(root), _) => runner.observe_in_copy(&methods, Some(bug), || Ok(root)),
-        (None, Some((revision, files))) => {
+    let tests = Vec::from_iter(methods.iter().filter_map(|own| own.test()));
+    let observed = match (copy, bug.by.commit(), bug.by.undo()) {
+        (Some(root), ..) => runner.observe_in_copy(&methods, Some(bug), || Ok(root)),
+        (None, Some((revision, files)), _) => {
             let copies = means.copies.as_deref_mut().ok_or_else(no_copy)?;
             runner.observe_in_copy(&methods, Some(bug), || {
-                let tests = Vec::from_iter(methods.iter().filter_map(|own| own.test()));
                 let copy = match bug.by.keeps_tests() {
                     true => copies.commit_with_tests(revision, &tests),
                     false => copies.change(TreeChange::Commit { revision, files }),
@@ -323,7 +372,14 @@ fn run_rest(
                 Ok(copy?.root)
             })
         }
-        (None, None) => Ok(methods
+        (None, None, Some(undo)) => {
+            let copies = means.copies.as_deref_mut().ok_or_else(no_copy)?;
+            runner.observe_in_copy(&methods, Some(bug), || {
+                let files = undo.undone(analysis.workspace)?.files(analysis.workspace);
+                Ok(copies.files_with_tests(&files, &tests)?.root)
+            })
+        }
+        (None, None, None) => Ok(methods
             .iter()
             .map(|own| runner.observed(own, Some(bug)))
             .collect()),

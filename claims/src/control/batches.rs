@@ -11,7 +11,8 @@ use crate::analysis::Analysis;
 use crate::{Assume, CheckResult, Control, ControlResult, ControlVerdict, Method};
 
 /// The number of controls up to which each gets its own analysis. Batching is avoided for small
-/// audits, because other edits would shift the line numbers in the evidence.
+/// audits, because other edits would shift the line numbers in the evidence. The pieces of a fix
+/// are always batched.
 const MAX_UNBATCHED: usize = 16;
 
 /// The number of edited functions at which a batch is full. Each control's listing compares all the
@@ -50,9 +51,12 @@ pub(crate) fn run_all(
 ) -> Vec<ControlResult> {
     let mut batches: Vec<Batch> = Vec::new();
     for (at, trial) in trials.iter().enumerate() {
+        let may_share = |batch: &Batch| {
+            trials.len() > MAX_UNBATCHED || trial.is_undo() && trials[batch.trials[0]].is_undo()
+        };
         match batches
             .iter_mut()
-            .find(|batch| trials.len() > MAX_UNBATCHED && batch.admits(trial))
+            .find(|batch| may_share(batch) && batch.admits(trial))
         {
             Some(batch) => batch.add(at, trial),
             None => batches.push(Batch::of(at, trial)),
@@ -69,10 +73,11 @@ pub(crate) fn run_all(
         for (at, trial) in batch.trials.iter().map(|at| (*at, &trials[*at])) {
             announce(at);
             let result = edited.as_ref().map(|edited| run(original, edited, trial));
-            if batch.trials.len() > 1
-                && result
-                    .as_ref()
-                    .is_none_or(|result| batch.depends_on_other_edit(trial, result))
+            if batch.texts != trial.plan.texts
+                && result.as_ref().is_none_or(|result| {
+                    batch.depends_on_other_edit(trial, result)
+                        || trial.is_undo() && result.verdict.has_lapsed()
+                })
             {
                 batches.push(Batch::of(at, trial));
                 continue;
@@ -93,6 +98,10 @@ pub(crate) fn run_all(
 }
 
 impl Trial<'_> {
+    fn is_undo(&self) -> bool {
+        self.control.edits.is_empty()
+    }
+
     fn edited(&self) -> impl Iterator<Item = Name> {
         self.plan
             .edits

@@ -5,7 +5,7 @@ use interlock_source::{PointKind, Subject, Workspace};
 
 use crate::callee::Callee;
 use crate::context::covers;
-use crate::{Assume, CheckKind, Evidence, Method, Place};
+use crate::{Assume, Evidence, Method, Place};
 
 /// Returns the first of `assumed` that covers a function or a call on the path of a counterexample
 /// in `workspace`.
@@ -15,10 +15,7 @@ pub(super) fn hiding<'a>(
     assumed: &'a [Assume],
 ) -> Option<&'a Assume> {
     // The events of an order count even where their code is assumed, and a missing call has no path.
-    let is_about_events = matches!(
-        method.unguarded(),
-        Method::Order { .. } | Method::Function(CheckKind::CallPresent { .. })
-    );
+    let is_about_events = method.is_pin();
     let places = counterexamples.iter().flat_map(|found| {
         let steps = found.steps.iter().map(|step| &step.place);
         steps.chain([&found.primary])

@@ -11,7 +11,7 @@ use crate::listing::callees;
 use crate::place::changed_lines;
 use crate::subject::{counted, no_function};
 use crate::suggestions::{for_pattern, renamed_in, tokens, with_text};
-use crate::{AppliedEdit, Change, Control, ControlEdit, Excerpt, Place};
+use crate::{AppliedEdit, Change, Control, ControlEdit, Excerpt, Place, Undo};
 
 /// The reason why edits with overlapping spans cannot be applied.
 pub(super) const OVERLAP: &str = "it edits a function and one within that";
@@ -69,19 +69,9 @@ impl Plan {
                         made => made.map_err(|error| error.to_string())?,
                     };
 
-                let lines = Excerpt::of(workspace, function.span);
-                let with = |text: &str| Excerpt {
-                    text: lines.text.replacen(original, text, 1),
-                    ..lines.clone()
-                };
-                let (old, new) = changed_lines(&with(before), &with(&after));
-                let place = Place::of_function(workspace, function);
                 plan.edits.push(AppliedEdit {
-                    symbol: edit.symbol.clone(),
-                    place,
                     matches,
-                    before: old,
-                    after: new,
+                    ..applied(workspace, (&edit.symbol, function), [before, &after])
                 });
                 plan.texts.insert(function.span, after);
                 n_matches += matches;
@@ -94,6 +84,23 @@ impl Plan {
         } else {
             Ok(plan)
         }
+    }
+
+    /// Sets functions back to the code that the manifest keeps.
+    pub(crate) fn of_undo(workspace: &Workspace, undo: &Undo) -> Result<Plan, String> {
+        let undone = undo.undone(workspace)?;
+        let edits = undone.functions.iter().map(|(span, (symbol, function))| {
+            applied(
+                workspace,
+                (symbol, function),
+                [workspace.text(*span), &undone.texts[span]],
+            )
+        });
+        Ok(Plan {
+            edits: edits.collect(),
+            texts: undone.texts,
+            moved: None,
+        })
     }
 
     /// Describes a changed copy of the workspace by the functions that differ in it: those at `paths`
@@ -140,6 +147,27 @@ impl Plan {
         Ok(files
             .map(|file| (file.absolute.clone(), file.text().to_owned()))
             .collect())
+    }
+}
+
+/// Describes the change of a function from one text to another.
+fn applied(
+    workspace: &Workspace,
+    (symbol, function): (&str, &Function),
+    texts: [&str; 2],
+) -> AppliedEdit {
+    let lines = Excerpt::of(workspace, function.span);
+    let [before, after] = texts.map(|text| Excerpt {
+        text: lines.text.replacen(workspace.text(function.span), text, 1),
+        ..lines.clone()
+    });
+    let (before, after) = changed_lines(&before, &after);
+    AppliedEdit {
+        symbol: symbol.to_owned(),
+        place: Place::of_function(workspace, function),
+        matches: 1,
+        before,
+        after,
     }
 }
 

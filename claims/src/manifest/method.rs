@@ -5,6 +5,7 @@ use std::fmt;
 use interlock_model_runner::TestTarget;
 
 use super::{CheckKind, EventRule, Symbol};
+use crate::Undo;
 
 /// The way in which a check is decided, with its arguments.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -142,6 +143,8 @@ pub enum Restoration {
         /// The git revision.
         revision: String,
     },
+    /// Old code that the manifest keeps is put back. A hang of a test then counts as its failure.
+    Undo(Undo),
 }
 
 /// The part of a control that [`Control`](super::Control) has no field for.
@@ -209,6 +212,18 @@ impl Method {
         matches!(self, Method::Model(_)) || self.test().is_some()
     }
 
+    /// Returns `true` if the check only keeps events in place. It shows that a fix is there, and not
+    /// that the fix is enough.
+    #[must_use]
+    pub fn is_pin(&self) -> bool {
+        matches!(
+            self.unguarded(),
+            Method::Events { .. }
+                | Method::Order { .. }
+                | Method::Function(CheckKind::CallPresent { .. })
+        )
+    }
+
     /// Returns the test that the check runs, in whichever build.
     #[must_use]
     pub fn test(&self) -> Option<&TestCheck> {
@@ -232,7 +247,19 @@ impl Restoration {
     }
 
     pub(crate) fn keeps_tests(&self) -> bool {
-        matches!(self, Restoration::CommitWithTests { .. })
+        matches!(
+            self,
+            Restoration::CommitWithTests { .. } | Restoration::Undo(_)
+        )
+    }
+
+    /// Returns the old code, if the manifest keeps it.
+    #[must_use]
+    pub fn undo(&self) -> Option<&Undo> {
+        match self {
+            Restoration::Undo(undo) => Some(undo),
+            _ => None,
+        }
     }
 }
 

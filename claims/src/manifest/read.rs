@@ -8,6 +8,7 @@ use toml::de::{DeTable, DeValue};
 use super::event_rule::read_rules;
 use super::read_method::{Defaults, method, restored_bug};
 use super::table::{Document, Located, Table};
+use super::terms::{Terms, read_fix, read_undos};
 use super::{
     Assume, Assumed, Build, Change, Check, CheckKind, Claim, Control, ControlEdit, Manifest,
     ManifestError, Method, Override, Preface, Problem, Restoration, RestoredBug, Symbol, Target,
@@ -33,7 +34,7 @@ const KINDS: [&str; 11] = [
 /// The verdicts that an override can accept.
 const OVERRIDABLE: [&str; 4] = ["REFUTED", "INCONCLUSIVE", "STALE", "NOT RUN"];
 
-pub(super) fn manifest(file: &str, text: &str) -> Result<Manifest, ManifestError> {
+pub(super) fn manifest(file: &str, text: &str) -> Result<(Manifest, Terms), ManifestError> {
     let failed = |problems| ManifestError {
         file: file.to_owned(),
         problems,
@@ -42,9 +43,13 @@ pub(super) fn manifest(file: &str, text: &str) -> Result<Manifest, ManifestError
     let document = Document::new(text);
     let root =
         DeTable::parse(text).map_err(|error| failed(vec![syntax_problem(&document, &error)]))?;
+    let mut terms = Terms::default();
     let (target, preface, assumes, claims) = {
         let table = Table::new("the manifest", 1, &document, root.get_ref());
-        let mut defaults = Defaults::default();
+        let mut defaults = Defaults {
+            undos: read_undos(&table),
+            ..Defaults::default()
+        };
         let target = target(&table, &mut defaults);
         let assumes = table.tables("assume", "`[[assume]]`");
         let assumes: Vec<Assume> = assumes.iter().filter_map(assume).collect();
@@ -52,22 +57,26 @@ pub(super) fn manifest(file: &str, text: &str) -> Result<Manifest, ManifestError
         for claim in &mut claims {
             claim.assumes.extend(assumes.iter().cloned());
         }
-        let preface = preface(&table).unwrap_or_default();
+        let preface = preface(&table, &mut terms).unwrap_or_default();
+        terms.fix = read_fix(&table);
         table.reject_unknown_keys();
         (target, preface, assumes, claims)
     };
 
     let problems = document.into_problems();
     match target {
-        Some((target, builds)) if problems.is_empty() => Ok(Manifest {
-            file: file.to_owned(),
-            digest: sha256(text),
-            target,
-            builds,
-            claims,
-            preface,
-            assumes,
-        }),
+        Some((target, builds)) if problems.is_empty() => Ok((
+            Manifest {
+                file: file.to_owned(),
+                digest: sha256(text),
+                target,
+                builds,
+                claims,
+                preface,
+                assumes,
+            },
+            terms,
+        )),
         _ => Err(failed(problems)),
     }
 }
@@ -80,8 +89,9 @@ fn syntax_problem(document: &Document, error: &toml::de::Error) -> Problem {
     }
 }
 
-fn preface(root: &Table<'_>) -> Option<Preface> {
+fn preface(root: &Table<'_>, terms: &mut Terms) -> Option<Preface> {
     let table = root.optional_table("audit", "`[audit]`")?;
+    terms.is_lenient = table.flag("strict") == Some(false);
     let preface = Preface {
         title: table.optional("title"),
         about: table.optional("about"),

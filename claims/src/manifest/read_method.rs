@@ -1,20 +1,26 @@
 //! Parses the checks of kind `order`, `graph-acyclic`, `model` and `test`, and the controls that
 //! are not edits.
 
+use std::collections::BTreeMap;
+
 use interlock_model_runner::TestTarget;
 
 use super::read::symbol;
 use super::table::Table;
+use super::terms::read_undo_control;
 use super::{Build, Method, ModelCheck, OrderRule, Restoration, RestoredBug, TestCheck};
+use crate::Undo;
 
 /// The keys that select a control's way of putting the bug back, other than edits.
-const RESTORATIONS: [&str; 3] = ["patch", "commit", "bug"];
+const RESTORATIONS: [&str; 4] = ["patch", "commit", "bug", "undo"];
 
-/// The settings of `[target]` that apply to checks and controls.
+/// The parts of a manifest that apply to checks and controls.
 #[derive(Default)]
 pub(super) struct Defaults {
     pub(super) build: Build,
     pub(super) bug_variable: Option<String>,
+    /// The `[[undo]]` tables, by id.
+    pub(super) undos: BTreeMap<String, Undo>,
 }
 
 /// Parses a check of the given kind. Manifests have always been allowed to give these kinds any
@@ -110,6 +116,7 @@ pub(super) fn restored_bug(table: &Table<'_>, defaults: &Defaults) -> RestoredBu
             text: None,
         },
         Some("commit") => commit(table),
+        Some("undo") => Restoration::Undo(read_undo_control(table, &defaults.undos)),
         Some(_) => Restoration::Switch {
             bug: table.required("bug").value,
             variable: defaults.bug_variable.clone(),

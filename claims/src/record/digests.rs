@@ -48,6 +48,7 @@ pub(crate) fn definition(claim: &Claim, builds: &[Build], workspace: &Workspace)
             Restoration::Patch { text, .. } => text.clone().unwrap_or_default(),
             Restoration::Commit { revision, files } => format!("{revision} {files:?}"),
             Restoration::CommitWithTests { revision } => format!("{revision} with tests"),
+            Restoration::Undo(undo) => undo.described(),
             Restoration::Switch { bug, variable } => format!("{bug} {variable:?}"),
         });
     }

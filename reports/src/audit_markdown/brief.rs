@@ -9,6 +9,7 @@ use super::execution::outcome;
 use super::link::Links;
 use super::words::{clipped, n_words, sentence, short_commit, with_short_paths};
 use super::{listing, one_line, steps};
+use crate::audit_fix::only_pins;
 use crate::audit_report::{claim_override, claim_reason, counterexample, unfollowed};
 use crate::coverage_text::counted;
 use crate::markdown_text::code;
@@ -82,7 +83,7 @@ impl Section<'_> {
         let fix = claim.fix.as_deref();
         let fix = fix.filter(|_| self.result.verdict != Verdict::Refuted);
         let holds = self.result.verdict == Verdict::Verified || self.result.verdict.is_guarded();
-        let about_fix = if holds {
+        let about_fix = if holds && !only_pins(self.result) {
             "Why the fix works"
         } else {
             "How the fix is meant to work"
@@ -115,11 +116,18 @@ impl Section<'_> {
             false => room.prose(&paragraphs.join(" ")),
         };
         if let Some(run) = self.failed_test() {
-            let how = run
-                .failure
-                .as_ref()
-                .map_or_else(|| ".".to_owned(), |own| format!(": {}", room.prose(own)));
-            text += &format!(" Without the fix, the test {}{how}", outcome(run));
+            let how = match &run.failure {
+                // The message of a hang is a predicate already.
+                Some(failure)
+                    if failure.starts_with(&format!("{}:", run.summary))
+                        || *failure == run.summary =>
+                {
+                    room.prose(failure)
+                }
+                Some(failure) => format!("{}: {}", outcome(run), room.prose(failure)),
+                None => format!("{}.", outcome(run)),
+            };
+            text += &format!(" Without the fix, the test {how}");
         }
         Some(format!("**Symptom**: {text}\n"))
     }
@@ -131,7 +139,7 @@ impl Section<'_> {
                 && matches!(&*own.result, "failed" | "hung")
                 && own
                     .control
-                    .is_some_and(|number| self.commit_of(number - 1).is_some())
+                    .is_some_and(|number| self.source_of(number - 1).is_some())
         })
     }
 
@@ -165,6 +173,7 @@ impl Section<'_> {
     fn lacking(self) -> &'static str {
         let grounds = self.result.grounds;
         match (grounds.static_proof, grounds.execution) {
+            (true, false) if only_pins(self.result) => " (in place, not shown to be enough)",
             (true, false) => " (analysed, not run)",
             (false, true) => " (run, not proven)",
             _ => "",
@@ -175,7 +184,7 @@ impl Section<'_> {
     fn root_cause(self, room: Room) -> Option<String> {
         let (claim, controls) = (&self.result.claim, &self.result.controls);
         let (mut prose, mut found) = steps::split(claim.root_cause.as_deref().unwrap_or_default());
-        let mut control = (0..claim.bugs.len()).find(|idx| self.commit_of(*idx).is_some());
+        let mut control = (0..claim.bugs.len()).find(|idx| self.source_of(*idx).is_some());
         let caught = self.listing.control;
         let caught = caught.and_then(|idx| controls.get(idx)?.evidence.first());
         let is_from_control = caught.is_some() && found.is_empty();
@@ -186,7 +195,12 @@ impl Section<'_> {
             }
         }
 
-        let links = control.map_or_else(Links::none, |idx| self.links_of(idx));
+        let links = match control.map(|idx| (idx, self.commit_of(idx), self.source_of(idx))) {
+            // The author's steps have the lines of the commit, and an undo's own steps do not.
+            Some((_, None, Some(commit))) if !is_from_control => self.links.at_commit(commit, &[]),
+            Some((idx, ..)) => self.links_of(idx),
+            None => Links::none(),
+        };
         let prose = match prose.trim() {
             "" if found.is_empty() => return None,
             "" => String::new(),
@@ -218,6 +232,12 @@ impl Section<'_> {
         Some(id.and_then(Option::as_deref).unwrap_or(revision))
     }
 
+    /// Returns the commit whose code a control puts back, from git or from the manifest.
+    fn source_of(&self, control: usize) -> Option<&str> {
+        let undo = self.result.claim.bugs.get(control)?.by.undo();
+        self.commit_of(control).or_else(|| undo?.commit.as_deref())
+    }
+
     /// Returns the links to the code that a control makes. Only a commit has an address.
     fn links_of(self, control: usize) -> Links {
         match (self.commit_of(control), self.result.claim.bugs.get(control)) {
@@ -244,7 +264,11 @@ impl Section<'_> {
             return first.map(|_| format!("**The code**{place}.{legend}\n{after}"));
         };
 
-        let (then, now) = match self.commit_of(control).map(short_commit) {
+        let (then, now) = match self.source_of(control).map(short_commit) {
+            Some(id) if self.commit_of(control).is_none() => (
+                format!("**Before**, as in commit {}", code(id)),
+                "**After**",
+            ),
             Some(id) => (format!("**Before**, in commit {}", code(id)), "**After**"),
             None => ("**With the bug put back**".to_owned(), "**As audited**"),
         };
@@ -343,12 +367,9 @@ impl Section<'_> {
         }
 
         let methods = &result.claim.methods;
-        if methods
-            .iter()
-            .all(|own| matches!(own.word(), "call-present" | "order"))
-        {
+        if only_pins(result) {
             lines.push(
-                "The checks keep calls in place, and do not show that a bug depends on them."
+                "The checks only pin events: they show that the fix is in place, not that it is enough."
                     .to_owned(),
             );
         }

@@ -10,6 +10,7 @@ use super::execution::{outcome, push_execution};
 use super::link::Links;
 use super::one_line;
 use super::symbol::push_symbols;
+use crate::audit_fix::ground_names;
 use crate::audit_report::{claim_override, claim_reason};
 use crate::coverage_text::counted;
 use crate::markdown_text::{cell, code, fenced};
@@ -259,7 +260,7 @@ fn confidence(result: &ClaimResult) -> String {
     match result.confidence {
         Some(confidence) => format!(
             "{confidence} ({}){}",
-            result.grounds.names().join(", "),
+            ground_names(result).join(", "),
             on_assumptions(result)
         ),
         None => "none, only a VERIFIED has one".to_owned(),

@@ -108,6 +108,10 @@ fn restoration(bug: &RestoredBug) -> Option<String> {
             "The code keeps this bug behind a switch for tests. The switch {} is turned on.",
             code(bug)
         ),
+        Restoration::Undo(undo) => format!(
+            "The old code that the manifest keeps as {} is put back.",
+            code(&undo.id)
+        ),
         _ => return None,
     })
 }

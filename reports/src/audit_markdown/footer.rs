@@ -13,7 +13,7 @@ const VERDICT_RULES: &str = "\
 | REFUTED | a check fails |
 | INCONCLUSIVE | a check looked at nothing or rests on something unresolved, no control made it fail (only `call-present` needs none), \
 or a control went unnoticed, did not apply or was not run |
-| GUARDED | as VERIFIED, but for calls that were not followed, all of which the manifest records; a new one fails the claim |
+| GUARDED | as VERIFIED, but for calls that were not followed, all of which the manifest records; a new one fails the claim, unless `strict = false`, which also excuses a control |
 | NOT RUN | nothing of the above, and a check was not run |
 | VERIFIED | every check passes, and every control was noticed |
 | STALE | the verdict is a recorded one, and a function or file that it rests on has changed since |

@@ -1,20 +1,63 @@
 //! The opening of a report: the overall verdict and its meaning, the calls that were not followed,
 //! and a table of the claims.
 
+use interlock_claims::internal::FixCoverage;
 use interlock_claims::{Audit, ControlMode};
 
 use super::claim::on_assumptions;
 use super::link::Links;
 use super::one_line;
 use super::words::{clipped, with_short_paths};
+use crate::audit_fix::entries;
 use crate::audit_report::{VERDICTS, unfollowed};
 use crate::coverage_text::counted;
-use crate::markdown_text::cell;
+use crate::markdown_text::{cell, code};
 
 /// The maximum number of unfollowed calls that the opening lists.
 const N_CALLS_MAX: usize = 3;
 /// The maximum number of words that say why a call was not followed.
 const N_CAUSE_WORDS_MAX: usize = 22;
+
+/// The maximum number of a fix's pieces and gaps that the opening lists.
+const N_PIECES_MAX: usize = 4;
+
+/// Lists the first pieces of a fix, each as guarded or not.
+pub(super) fn pieces(fix: &FixCoverage) -> String {
+    let entries = entries(fix);
+    let mut text = match fix.is_whole {
+        true => "\n**The fix** is wholly guarded.\n",
+        false => "\n**The fix** is not wholly guarded.\n",
+    }
+    .to_owned();
+    text.extend(entries.first().map(|_| "\n"));
+    for entry in entries.iter().take(N_PIECES_MAX) {
+        text += &format!("- {}\n", one_line(&clipped(entry, N_CAUSE_WORDS_MAX)));
+    }
+    if let n_more @ 1.. = entries.len().saturating_sub(N_PIECES_MAX) {
+        text += &format!("- and {n_more} more, in the details\n");
+    }
+    text
+}
+
+/// Lists all pieces of a fix, and all of its unguarded lines.
+pub(super) fn all_pieces(fix: &FixCoverage) -> String {
+    let entries = entries(fix)
+        .into_iter()
+        .map(|entry| format!("- {}\n", one_line(&entry)));
+    let lines = fix.unguarded.iter().filter(|line| !line.code.is_empty());
+    let lines = lines.map(|line| {
+        format!(
+            "- {} in {}: {}\n",
+            code(&line.code),
+            code(&line.within),
+            one_line(&line.why)
+        )
+    });
+    match String::from_iter(entries.chain(lines)) {
+        items if items.is_empty() => items,
+        items => format!("\n### The pieces of the fix\n\n{items}"),
+    }
+}
 
 /// Returns the worst verdict, followed by the number of claims per verdict.
 pub(super) fn status(audit: &Audit) -> String {
@@ -58,6 +101,10 @@ fn meaning(verdict: &str) -> &'static str {
 /// Appends the meaning of each verdict that occurs, and what limits the whole run.
 pub(super) fn push_meanings(text: &mut String, links: &Links, audit: &Audit) {
     for (word, _) in present(audit) {
+        if word == "GUARDED" && audit.claims.iter().any(|own| own.verdict.is_lowered()) {
+            push_lowered(text, links, audit);
+            continue;
+        }
         text.push_str(&format!("\n{word} means that {}\n", meaning(word)));
         if word == "GUARDED" {
             push_unfollowed(text, links, audit);
@@ -79,6 +126,26 @@ pub(super) fn push_meanings(text: &mut String, links: &Links, audit: &Audit) {
             "\n**Only the static checks ran today.** The other results are those recorded on {}.\n",
             one_line(origin)
         ));
+    }
+}
+
+/// Explains GUARDED in an audit that would fail if it were strict.
+fn push_lowered(text: &mut String, links: &Links, audit: &Audit) {
+    text.push_str("\nGUARDED means that no check finds the bug. That is no proof, and with `strict = true` the \
+         remarks in the details would fail the audit:\n");
+    push_unfollowed(text, links, audit);
+    for (position, result) in (1..)
+        .zip(&audit.claims)
+        .filter(|(_, own)| own.verdict.is_lowered())
+    {
+        let lapsed = (1..)
+            .zip(&result.controls)
+            .find(|(_, own)| own.verdict.has_lapsed());
+        let why = match lapsed {
+            Some((number, control)) => format!("control {number} {}", control.verdict.predicate()),
+            None => "a doubt is new".to_owned(),
+        };
+        text.push_str(&format!("- claim {position}: {why}\n"));
     }
 }
 

@@ -1,0 +1,4 @@
+//! Follows renamed and moved code.
+
+pub(crate) mod relocation;
+pub(crate) mod words;
