@@ -1,14 +1,17 @@
 //! Drafts of manifests: the claims that today's code, or a commit that fixes a bug, suggests.
 
 pub(crate) mod added_tests;
-mod calls;
+mod bugs;
 mod candidates;
 mod findings;
-mod fix;
+pub(crate) mod fix;
+pub(crate) mod history;
 mod lock_order;
 mod names;
 mod nestings;
+mod pieces;
 mod prose;
+mod suspects;
 
 use std::collections::BTreeSet;
 
@@ -20,6 +23,7 @@ use crate::outcome::Status;
 use crate::subject::counted;
 use crate::{Assumed, FixOutline, Method, Undo};
 use candidates::Candidate;
+use history::Commit;
 use names::Names;
 
 /// The proposed content of a manifest.
@@ -133,7 +137,7 @@ impl Draft {
             if let Some(same) = candidates.iter_mut().find(|own| own.is_like(&candidate)) {
                 findings::add_place(same, workspace, finding);
             } else if candidates.len() < limit {
-                findings::add_control(&mut candidate, workspace, finding, head);
+                findings::add_control(&mut candidate, (&names, workspace), finding, head);
                 candidates.push(candidate);
             } else {
                 n_over += 1;
@@ -211,16 +215,23 @@ impl DraftClaim {
         }
     }
 
-    /// Names `fix` as the claim's source, and undoes it in `files` as the control.
-    fn credit(&mut self, fix: &FixCommit<'_>, files: Vec<String>) {
-        let subject = fix.subject.lines().next().unwrap_or_default();
+    /// Gives the claim the title and symptom of the commit that it guards.
+    fn credit(&mut self, commit: &Commit) {
+        let subject = commit.message.lines().next().unwrap_or_default();
         let subject = subject.trim().trim_end_matches('.');
         if !subject.is_empty() {
             self.title = format!("{subject}: {}", self.title);
         }
-        self.symptom = prose::symptom(fix.subject).or(self.symptom.take());
-        self.origin = Some(fix.id.to_owned());
-        let id = fix.parent.to_owned();
-        self.control = Some(DraftControl::Commit { id, files });
+        self.symptom = prose::symptom(&commit.message).or(self.symptom.take());
+        self.origin = Some(commit.id.clone());
+    }
+}
+
+impl DraftControl {
+    fn parent(id: &str) -> DraftControl {
+        DraftControl::Commit {
+            id: id.to_owned(),
+            files: Vec::new(),
+        }
     }
 }

@@ -1,23 +1,15 @@
-//! The change that `--from-fix` names: its two commits, its message and its Rust files.
+//! The change that `--from-fix` names: its commits and its files.
 //!
-//! | argument | parent | message in the report |
-//! | --- | --- | --- |
-//! | a commit | its parent | its own |
-//! | `BASE..HEAD` | the merge base | that of the newest commit that changes Rust code and names a hang, race or the like; else of the newest that changes Rust code |
-//! | a merge | its first parent | as for a range |
+//! The *parent* of `BASE..HEAD` is the merge base, and that of a merge is its first parent.
 
 use std::path::{Path, PathBuf};
 
 use interlock_claims::FixCommit;
+use interlock_claims::internal::Commit;
 
 use super::tree_files::{Extent, files_at, is_rust, is_setting};
 use crate::exit_code::UsageError;
 use crate::git::{command, commit_of, git, output, repository_root};
-
-/// The beginnings of words by which a commit's message is taken to describe a concurrency bug.
-const BUG_WORDS: [&str; 10] = [
-    "deadlock", "freez", "hang", "hung", "livelock", "race", "stall", "starv", "stuck", "wake",
-];
 
 const DEEPEN: &str = "the clone is shallow: run `git fetch --unshallow`, or check out with \
                       `fetch-depth: 0`";
@@ -30,8 +22,10 @@ pub(super) struct Change {
     pub(super) id: String,
     /// The commit that has the bug.
     pub(super) parent: String,
-    /// The subject, a blank line and the body of the commit that describes the fix.
-    message: String,
+    /// The commits that change Rust code, without merges.
+    pub(super) commits: Vec<Commit>,
+    /// The changed manifests and lock files, below the root of the checkout.
+    pub(super) cargo_files: Vec<String>,
     /// The Rust files that are added, changed or removed.
     pub(super) files: Vec<ChangedFile>,
 }
@@ -65,20 +59,32 @@ impl Change {
             name: name.to_owned(),
             lines: changed_lines(repository, (&parent, &id), name),
         };
+        let is_for_cargo =
+            |name: &&str| matches!(name.rsplit('/').next(), Some("Cargo.toml" | "Cargo.lock"));
         Ok(Change {
             repository: repository.to_owned(),
             files: names.map(file).collect(),
-            message: message(repository, &format!("{parent}..{id}")),
+            cargo_files: listed
+                .split('\0')
+                .filter(is_for_cargo)
+                .map(str::to_owned)
+                .collect(),
+            commits: commits(repository, &format!("{parent}..{id}")),
             id,
             parent,
         })
     }
 
+    /// Returns the change as one commit. If several change Rust code, no message speaks for all.
     pub(super) fn commit(&self) -> FixCommit<'_> {
+        let (id, subject) = match &self.commits[..] {
+            [only] => (&only.id, only.message.as_str()),
+            _ => (&self.id, ""),
+        };
         FixCommit {
-            id: &self.id,
+            id,
             parent: &self.parent,
-            subject: &self.message,
+            subject,
         }
     }
 
@@ -87,9 +93,9 @@ impl Change {
         format!("{:.12}..{:.12}", self.parent, self.id)
     }
 
-    /// Returns the text of a file before the change, which is empty for a new file.
-    pub(super) fn old_text(&self, file: &ChangedFile) -> String {
-        let object = format!("{}:{}", self.parent, file.name);
+    /// Returns the text of a file in a commit, which is empty if the commit lacks it.
+    pub(super) fn text_at(&self, commit: &str, name: &str) -> String {
+        let object = format!("{commit}:{name}");
         git(&self.repository, &["cat-file", "blob", &object]).unwrap_or_default()
     }
 
@@ -159,44 +165,35 @@ fn ends(repository: &Path, revision: &str) -> Result<(String, String), UsageErro
     Ok((parent, id))
 }
 
-/// Returns the message of the newest commit in `range` that changes Rust code and names a
-/// concurrency bug, because the last commit of a pull request often only answers its review. Without
-/// one, it is the newest that changes Rust code, or else the newest.
-fn message(repository: &Path, range: &str) -> String {
-    let listed = |filter: &[&str]| {
-        let query = [
-            "rev-list",
-            "--encoding=UTF-8",
-            "--format=%s%n%n%b%x00",
-            range,
-        ];
-        let listed = git(repository, &[&query, filter].concat()).unwrap_or_default();
-        // The first line of each entry is the commit's id.
-        let entries = listed
-            .split('\0')
-            .filter_map(|own| own.trim_start().split_once('\n'));
-        Vec::from_iter(entries.map(|(_, message)| message.trim_end().to_owned()))
+/// Returns the commits of `range` that change Rust code.
+fn commits(repository: &Path, range: &str) -> Vec<Commit> {
+    let query = [
+        "rev-list",
+        "--encoding=UTF-8",
+        "--format=%s%n%n%b%x00",
+        "--no-merges",
+        "--full-history",
+        range,
+        "--",
+        "*.rs",
+    ];
+    let commit = |entry: &str| {
+        let (id, message) = entry
+            .trim_start()
+            .strip_prefix("commit ")?
+            .split_once('\n')?;
+        Some(Commit {
+            id: id.to_owned(),
+            message: message.trim_end().to_owned(),
+        })
     };
-
-    let messages = listed(&["--no-merges", "--full-history", "--", "*.rs"]);
-    let by_subject = messages
-        .iter()
-        .find(|own| own.lines().next().is_some_and(names_bug));
-    let best = by_subject
-        .or(messages.iter().find(|own| names_bug(own)))
-        .or(messages.first());
-    let newest = || listed(&["--max-count=1", "--"]).pop();
-    best.cloned().or_else(newest).unwrap_or_default()
+    let listed = git(repository, &query).unwrap_or_default();
+    listed.split('\0').filter_map(commit).collect()
 }
 
-/// Returns `true` if a commit's message speaks of a concurrency bug.
-pub(super) fn names_bug(text: &str) -> bool {
-    let text = text.to_lowercase();
-    let mut words = text.split(|own: char| !own.is_alphabetic());
-    // As part of a word, this would also be `Cargo.lock`.
-    let is_lock = |word: &str| matches!(word.trim_end_matches(['.', ',']), "lock" | "locks");
-    words.any(|word| BUG_WORDS.iter().any(|own| word.starts_with(own)))
-        || text.split_whitespace().any(is_lock)
+/// Returns `false` for a blank line or a comment.
+pub(super) fn is_code(line: &str) -> bool {
+    !line.trim().is_empty() && !line.trim_start().starts_with("//")
 }
 
 /// Returns the changed lines of a file. If git lacks a version of it, the first line stands for all.
@@ -237,7 +234,6 @@ fn lines_of_hunk(hunk: &str) -> Option<Vec<u32>> {
             .skip(1)
             .filter_map(move |own| own.strip_prefix(sign))
     };
-    let is_code = |line: &str| !line.trim().is_empty() && !line.trim_start().starts_with("//");
 
     let new = (start..).zip(side('+')).filter(|(_, line)| is_code(line));
     let mut lines = Vec::from_iter(new.map(|(number, _)| number));

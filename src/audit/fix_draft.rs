@@ -4,16 +4,18 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use anyhow::Context;
-use interlock_claims::internal::offer_tests;
-use interlock_claims::{Build, Draft, shell_word};
+use interlock_claims::internal::DraftedFix;
+use interlock_claims::{Build, shell_word};
 use interlock_source::internal::{LineState, RealPath, discover};
 use interlock_source::{LoadError, LoadOptions, Project, Workspace};
 
+use super::blame::blamed_lines;
 use super::change::{Change, ChangedFile};
 use super::decide::{analysed, load};
 use super::given_build::select_packages;
 use super::needed_build::{Candidate, Lines, needed_build};
-use super::new_tests::{Edited, named_tests, new_tests};
+use super::new_tests::{Edited, FixTests, named_tests, new_tests};
+use super::other_changes::{self, FixedFile};
 use super::tree_copy::{Origin, Snapshot, TreeCopy};
 use super::tree_files::{Extent, normalised, relative};
 use crate::args::PackageArgs;
@@ -39,15 +41,17 @@ pub(super) struct FixDraft {
     pub(super) root: PathBuf,
     /// The build that reads the changed code.
     pub(super) build: Build,
-    pub(super) draft: Draft,
+    pub(super) drafted: DraftedFix,
     /// The analysis of the fix.
     pub(super) after: Workspace,
     /// The copy of the fix, unless it is checked out.
     pub(super) snapshot: Option<Snapshot>,
     /// The copies for controls, which have the analysis of the parent.
     pub(super) copies: TreeCopy,
-    /// The number of added tests that can run.
-    n_tests: usize,
+    /// The tests that are worth a build.
+    pub(super) tests: FixTests,
+    /// The largest number of tests that are tried.
+    pub(super) limit: usize,
 }
 
 /// The tree of a fix, with its changed files sorted by package.
@@ -179,6 +183,11 @@ impl Tree {
         Some((package.name.clone(), manifest))
     }
 
+    fn text(&self, file: &ChangedFile) -> String {
+        let bytes = std::fs::read(self.top.join(&file.name)).unwrap_or_default();
+        String::from_utf8_lossy(&bytes).into_owned()
+    }
+
     /// Describes the packages outside the workspace that the change touches.
     fn outside(&self, change: &Change) -> Vec<String> {
         let mut folders = BTreeMap::new();
@@ -223,7 +232,7 @@ impl FixDraft {
         select_packages(&mut given, request.selection, &fixed_root)?;
         let needed = needed_build(&given, &wanted, |_| true, |own| load(own, &fixed_root));
         let needed = needed.with_context(|| format!("in commit {id}"))?;
-        let mut remarks = [tree.outside(&change), unread(&change, &needed)].concat();
+        let remarks = [tree.outside(&change), unread(&change, &needed)].concat();
         let (build, after) = (needed.build, analysed(needed.sources)?);
         crate::run::note_gaps(&after);
         if build != given {
@@ -234,7 +243,7 @@ impl FixDraft {
             Some(snapshot) => TreeCopy::of_snapshot(snapshot, &build),
             None => TreeCopy::of_workspace(&after, &build),
         };
-        let mut draft = Draft::default();
+        let mut drafted = DraftedFix::default();
         if !change.files.is_empty() && after.coverage().n_bodies > 0 {
             let object = format!("{}:./Cargo.toml", change.parent);
             if crate::git::git(&root, &["rev-parse", "--verify", &object]).is_none() {
@@ -245,9 +254,47 @@ impl FixDraft {
             }
             let before = copies.analysed_at(&change.parent, &[]);
             let before = before.with_context(|| format!("in commit {}", change.parent))?;
-            draft = Draft::of_fix((&before, &after), &change.commit(), request.limit);
+            let blame = |version, file: &str| {
+                let name = relative(&tree.top, &normalised(&fixed_root.join(file)));
+                blamed_lines(&change, version, &name)
+            };
+            drafted = DraftedFix::of((&before, &after), &change.commit(), request.limit, &blame);
         }
 
+        let unguarded = &mut drafted.draft.fix.get_or_insert_default().unguarded;
+        for (changed, states) in change.files.iter().zip(&needed.states) {
+            let file = FixedFile {
+                changed,
+                states,
+                name: relative(&fixed_root, &tree.top.join(&changed.name)),
+                old_text: change.text_at(&change.parent, &changed.name),
+                text: tree.text(changed),
+            };
+            unguarded.extend(other_changes::in_file(&after, &file, &drafted.objects));
+        }
+        unguarded.extend(other_changes::in_dependencies(&change));
+        drafted.draft.remarks.extend(remarks);
+
+        let mut fix = FixDraft {
+            change,
+            root,
+            build,
+            drafted,
+            after,
+            snapshot: None,
+            copies,
+            tests: FixTests::default(),
+            limit: request.limit,
+        };
+        fix.find_tests(&tree, request.tests)?;
+        fix.snapshot = tree.snapshot;
+        Ok(fix)
+    }
+
+    /// Finds the added tests and those of `names`. If the changed code has nothing concurrent, an
+    /// added test counts only if it has.
+    fn find_tests(&mut self, tree: &Tree, names: &[String]) -> anyhow::Result<()> {
+        let (change, build) = (&self.change, &self.build);
         let is_selected =
             |name: &String| build.packages.is_empty() || build.packages.contains(name);
         let edited = |file: &ChangedFile| {
@@ -256,60 +303,50 @@ impl FixDraft {
                     .package_of(file)
                     .filter(|(name, _)| is_selected(name))?,
                 path: tree.top.join(&file.name),
-                old_text: change.old_text(file),
+                name: file.name.clone(),
+                old_text: change.text_at(&change.parent, &file.name),
+                text: tree.text(file),
             })
         };
         let changed = Vec::from_iter(change.files.iter().filter_map(edited));
-        let (mut tests, left_out) = new_tests(&fixed_root, &build, &changed)?;
-        for name in request.tests {
-            let files = Vec::from_iter(files_naming(&change, name).iter().filter_map(edited));
-            let named = named_tests(&fixed_root, &build, &files, name)?;
-            tests.retain(|own| !named.contains(own));
-            tests.splice(..0, named);
+        let (mut tests, mut remarks) = new_tests(&self.after, build, &changed)?;
+        if !self.is_concurrent() {
+            let lists = [&mut tests.written, &mut tests.generating].into_iter();
+            let n_plain = lists
+                .flat_map(|list| list.extract_if(.., |test| !test.is_concurrent))
+                .count();
+            let why = "because neither they nor the changed code run threads or tasks";
+            remarks.extend((n_plain > 0).then(|| {
+                format!("left out: {n_plain} of the added tests, {why}; `--test NAME` tries one")
+            }));
         }
-        let n_tests = tests.len();
-        let mut draft = offer_tests(draft, tests, &change.commit(), request.limit);
-        remarks.extend(left_out);
-        draft.remarks.extend(remarks);
-        Ok(FixDraft {
-            change,
-            root,
-            build,
-            draft,
-            after,
-            snapshot: tree.snapshot,
-            copies,
-            n_tests,
-        })
+        for name in names {
+            let files = Vec::from_iter(files_naming(change, name).iter().filter_map(edited));
+            let named = named_tests(&self.after, build, &files, name)?;
+            tests
+                .written
+                .retain(|own| named.iter().all(|other| other.check != own.check));
+            tests.written.extend(named);
+        }
+        self.tests = tests;
+        self.drafted.draft.remarks.extend(remarks);
+        Ok(())
     }
 
-    /// Turns the offered tests into claims if there is no other claim. Beside one, they stay offers,
-    /// so that a test of something else cannot fail a good manifest.
-    pub(super) fn claim_untried_tests(&mut self) {
-        let draft = &mut self.draft;
-        if draft.tests.is_empty() {
-            return;
-        }
-        let state = match draft.claims.is_empty() {
-            true => {
-                draft.claims = std::mem::take(&mut draft.tests);
-                "claimed"
-            }
-            false => "commented out",
-        };
-        print_stderr(&format!(
-            "note: the added tests are {state} untried; `cargo interlock audit --from-fix {}` runs them \
-             and keeps those that notice the bug",
-            self.change.range()
-        ));
+    fn is_concurrent(&self) -> bool {
+        self.drafted.is_concurrent || self.has_piece() || !self.drafted.draft.claims.is_empty()
+    }
+
+    pub(super) fn remark(&mut self, remark: String) {
+        self.drafted.draft.remarks.push(remark);
     }
 
     /// Prints the remarks. If there is no claim, says why and returns the command's outcome.
     pub(super) fn tell(&self) -> Option<Outcome> {
-        for remark in &self.draft.remarks {
+        for remark in &self.drafted.draft.remarks {
             print_stderr(&format!("note: {remark}"));
         }
-        if !self.draft.claims.is_empty() {
+        if !self.drafted.draft.claims.is_empty() {
             return None;
         }
         if self.after.coverage().n_bodies == 0 {
@@ -331,18 +368,39 @@ impl FixDraft {
                  next: name the commit that has the fix, or the whole pull request as BASE..HEAD"
             );
         }
-        let tests = match self.n_tests {
-            0 => "it adds none that can run",
-            _ => "none passes at the fix and fails at the parent",
+        let tests = match self.tests.written.len() {
+            0 => "it adds none that is about concurrency and can run",
+            _ => "none was shown to reproduce a concurrency bug",
         };
+        let unguarded = self
+            .drafted
+            .draft
+            .fix
+            .iter()
+            .flat_map(|outline| &outline.unguarded);
+        let events = match unguarded
+            .map(|own| format!("in `{}`, {}", own.within, own.why))
+            .next()
+        {
+            Some(first) if self.has_piece() => first,
+            _ => "they are unchanged".to_owned(),
+        };
+        let subject = self
+            .drafted
+            .functions
+            .first()
+            .map_or("the changed code".to_owned(), |own| {
+                format!("`{}`", own.symbol)
+            });
         format!(
             "no static check distinguishes the fix from its parent, and no test does, so there is no manifest\n\
              tried, for {range} with {build}:\n  \
              - findings that the change removes, and locks whose order it changes\n  \
-             - calls that it adds, or moves out from under a lock\n  \
+             - joins, signals, guards and atomic accesses: {events}\n  \
              - tests that it adds: {tests}\n\
              next, one of:\n  \
-             - commit a test that fails or hangs without the fix, and run `cargo interlock audit --from-fix {parent:.12}..HEAD`\n  \
+             - commit a test that fails or hangs without the fix: one that runs {subject} beside the thread or task \
+             that it meets, and waits for both; then run `cargo interlock audit --from-fix {parent:.12}..HEAD`\n  \
              - name an existing test with `--test NAME`; `cargo interlock model run --overlay` at the parent may find one\n  \
              - if the fix takes several commits, name them all as BASE..HEAD\n  \
              - at the parent, `cargo interlock why FILE:LINE` says why no lint sees the bug\n  \

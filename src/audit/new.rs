@@ -88,7 +88,7 @@ fn of_fix(args: &AuditNewArgs, revision: &str, build: Build) -> anyhow::Result<O
         return Ok(outcome);
     }
 
-    let manifest = write(args, &fix.draft, (&fix.root, &fix.build))?;
+    let manifest = write(args, &fix.drafted.draft, (&fix.root, &fix.build))?;
     if args.quiet {
         return Ok(Outcome::Clean);
     }

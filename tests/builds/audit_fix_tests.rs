@@ -18,7 +18,7 @@ impl Gate {
 ";
 
 #[test]
-fn a_test_beside_the_fix_is_kept_at_the_parent_where_it_hangs() {
+fn a_test_that_hangs_without_the_fix_joins_the_claim_of_its_bug() {
     let scratch = Scratch::new("fix-hangs");
     scratch.package(GATE).commit();
     let fix = GATE
@@ -50,11 +50,11 @@ mod tests {
     scratch.commit();
 
     one_command(&scratch, "HEAD", &["--out", "out", "--hang-after", "1s"])
-        .assert_exit(0, "VERIFIED     wakes-passes")
+        .assert_exit(0, ", HIGH")
         .assert_exit(0, "`tests::other`, because it has no result at the parent")
         .assert_exit(0, "`tests::slow`, because it is marked `#[ignore]`");
     let manifest = scratch.read("out/audit.toml");
-    assert!(manifest.contains("keep_tests = true"), "{manifest}");
+    assert!(manifest.contains("test = \"tests::wakes\""), "{manifest}");
     assert_eq!(manifest.matches("[[claim]]").count(), 1, "{manifest}");
 
     scratch.write(
@@ -62,7 +62,7 @@ mod tests {
         format!("{}{tests}", fix.replace("_waiter.unpark();", "")),
     );
     let run = scratch.run(&["audit", "out", "--hang-after", "1s"]);
-    run.assert_exit(3, "REFUTED      wakes-passes");
+    run.assert_exit(3, "REFUTED      open-unpark");
 }
 
 #[test]
@@ -80,8 +80,7 @@ fn a_test_in_a_new_module_runs_with_its_feature_in_a_copy_of_the_fix() {
         "src/sum.rs",
         format!("pub fn sum() -> u8 {{ 2 }}\n{declared}"),
     );
-    let test =
-        "#[test]\nfn adds() { assert_eq!(super::sum().to_string(), include_str!(\"../two\")) }";
+    let test = "#[test]\nfn adds() { assert_eq!(std::thread::spawn(super::sum).join().unwrap().to_string(), include_str!(\"../two\")) }";
     let fix = scratch
         .write("src/sum/checks.rs", test)
         .write("src/two", "2")
@@ -90,16 +89,52 @@ fn a_test_in_a_new_module_runs_with_its_feature_in_a_copy_of_the_fix() {
 
     one_command(&scratch, &fix, &["--out", "out"]).assert_exit(0, "VERIFIED     adds-passes");
     let manifest = scratch.read("out/audit.toml");
+    assert!(
+        scratch
+            .read("out/report.md")
+            .contains("The root cause: a run shows")
+    );
     let keys = "test = \"sum::checks::adds\"\npackage = \"sample\"\ntarget = \"lib\"\nfeatures = [\"extra\"]";
     assert!(manifest.contains(keys), "{manifest}");
 
     scratch.write(
         "out/audit.toml",
-        manifest.replace("keep_tests", "files = ['src']\nkeep_tests"),
+        format!(
+            "{manifest}\n[[claim.control]]\ncommit = 'HEAD'\nfiles = ['src']\nkeep_tests = true"
+        ),
     );
     scratch
         .run(&["audit", "out"])
         .assert_exit(2, "remove `files`");
+}
+
+#[test]
+fn a_test_from_a_macro_guards_only_the_function_without_which_it_fails() {
+    let scratch = Scratch::new("fix-macro");
+    let tests = "macro_rules! case { ($name:ident) => {
+    #[test] fn $name() { assert_eq!(std::thread::spawn(|| needed(0)).join().unwrap(), 2) }
+} }
+case!(old);
+";
+    let source = |n: u8| {
+        format!(
+            "pub fn needed(n: u8) -> u8 {{ n + {n} }}\npub fn other(n: u8) -> u8 {{ n * {n} }}\n#[cfg(test)]\nmod tests {{\nuse super::*;\n{tests}"
+        )
+    };
+    scratch.package(&(source(1) + "}")).commit();
+    scratch.package(&(source(2) + "case!(new);\n}")).commit();
+
+    one_command(&scratch, "HEAD", &["--out", "out"]).assert_exit(0, "VERIFIED     new-passes");
+    let manifest = scratch.read("out/audit.toml");
+    assert!(!manifest.contains("tests::old"), "{manifest}");
+    assert!(
+        manifest.contains("pieces = [\"sample::needed\"]"),
+        "{manifest}"
+    );
+    assert!(
+        manifest.contains("{ within = \"sample::other\""),
+        "{manifest}"
+    );
 }
 
 #[test]
@@ -127,7 +162,7 @@ fn a_test_that_fails_only_sometimes_is_not_drafted_but_serves_as_a_control() {
     scratch.run(&["audit"]).assert_exit(0, "VERIFIED ");
 
     std::fs::remove_dir(&mark).unwrap();
-    let run = one_command(&scratch, "HEAD", &[]);
+    let run = one_command(&scratch, "HEAD", &["--test", "works"]);
     assert!(
         run.err.contains("overlay") || run.out.contains("overlay"),
         "{}",
@@ -154,7 +189,7 @@ fn incidental() {}";
     scratch.write("tests/race.rs", tests).commit();
 
     one_command(&scratch, "HEAD", &["--out", "out"])
-        .assert_exit(0, "VERIFIED     counts-passes")
+        .assert_exit(0, ", HIGH")
         .assert_exit(0, "`incidental`, because it passes at the parent too");
     assert!(scratch.read("out/audit.toml").contains("overlay = true"));
     assert!(
@@ -167,19 +202,13 @@ fn incidental() {}";
             .read("out/report.md")
             .contains("model run --overlay")
     );
-    assert!(
-        scratch
-            .read("out/report.md")
-            .contains("The root cause: a run shows")
-    );
 
     // A later fix of the same bug adds no test.
     scratch.package(counter).commit();
     scratch
         .package(&counter.replace("store(n.load(SeqCst) + 1", "fetch_add(1"))
         .commit();
-    one_command(&scratch, "HEAD", &["--test", "counts"])
-        .assert_exit(0, "VERIFIED     counts-passes");
+    one_command(&scratch, "HEAD", &["--test", "counts"]).assert_exit(0, ", HIGH");
     one_command(&scratch, "HEAD", &["--test", "bump"]).assert_exit(2, "the fix has no test `bump`");
 }
 
@@ -199,10 +228,15 @@ fn both() {
 }";
     scratch.write("tests/orders.rs", test).commit();
 
-    one_command(&scratch, "HEAD", &["--out", "out"]).assert_exit(0, "VERIFIED     both-passes");
+    one_command(&scratch, "HEAD", &["--out", "out"]).assert_exit(0, ", HIGH");
     assert!(scratch.read("out/audit.toml").contains("recorded = true"));
 
-    let audit = ["audit", "out", "--claim", "both-passes"];
+    let check = "[[claim.check]]\nkind = 'test'\ntest = 'both'\ntarget = 'orders'\nrecorded = true";
+    scratch.write(
+        "out/audit.toml",
+        format!("[target]\npath = '..'\n[[claim]]\nid = 'a'\ntitle = 'a'\n{check}"),
+    );
+    let audit = ["audit", "out"];
     let allowed = "// interlock: allow(lock-order-inversion): hidden\npub fn";
     scratch.package(&buggy.replace("pub fn", allowed));
     scratch.run(&audit).assert_exit(3, "lock-order-inversion");

@@ -59,7 +59,7 @@ fn a_change_that_only_hides_the_guard_is_no_fix() {
 }
 
 #[test]
-fn a_call_that_left_the_lock_is_claimed_if_the_message_names_a_bug() {
+fn a_call_that_left_the_lock_is_claimed_whatever_the_message_says() {
     for (name, call) in [
         ("hook", "(self.hook)()"),
         ("sleep", "std::thread::sleep(PAUSE)"),
@@ -68,18 +68,17 @@ fn a_call_that_left_the_lock_is_claimed_if_the_message_names_a_bug() {
         let before = DEPOT
             .replace("Mutex<u32> }", "Mutex<u32>, hook: Box<dyn Fn()> }")
             .replace("+= self.count();", &format!("+= 1; {call};"));
-        let audited = |message: &str| {
-            scratch.package(&before).commit();
-            commit_as(
-                scratch.package(&before.replace("+= 1;", "+= 1; drop(shelf);")),
-                message,
-            );
-            one_command(&scratch, "HEAD", &["--out", "out"])
-        };
-        audited("Tidy up, and update Cargo.lock")
-            .assert_exit(4, "nor the commit's message names a hang");
-        audited("Release the lock early")
-            .assert_exit(0, &format!("VERIFIED     restock-{name}-outside-shelf"));
+        scratch.package(&before).commit();
+        commit_as(
+            scratch.package(&before.replace("+= 1;", "+= 1; drop(shelf);")),
+            "Tidy up",
+        );
+        one_command(&scratch, "HEAD", &["--out", "out"]).assert_exit(0, "VERIFIED     restock-");
+        assert!(
+            scratch
+                .read("out/audit.toml")
+                .contains("under = \"Depot::shelf\"")
+        );
         scratch
             .package(&before)
             .run(&["audit", "out"])

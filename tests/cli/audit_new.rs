@@ -102,16 +102,19 @@ fn a_manifest_is_never_overwritten() {
 }
 
 #[test]
-fn an_uncommitted_bug_gets_advice_instead_of_a_control() {
+fn an_uncommitted_bug_is_kept_in_the_manifest_as_its_control() {
     let scratch = Scratch::new("new-dirty");
-    let run = scratch.package(DEPOT).run(&["audit", "new"]);
-    run.assert_exit(0, "# The target has no git commit");
-    assert!(parsed(&run).claims[0].controls.is_empty());
-
+    let without_git = scratch.package(DEPOT).run(&["audit", "new"]);
     scratch.package(&fixed_depot()).commit();
     let run = scratch.package(DEPOT).run(&["audit", "new"]);
-    run.assert_exit(0, "# src/lib.rs has uncommitted changes");
-    assert!(parsed(&run).claims[0].controls.is_empty());
+    assert_eq!(run.out, without_git.out);
+
+    scratch
+        .package(&fixed_depot())
+        .write("audit.toml", &run.out);
+    scratch
+        .run(&["audit"])
+        .assert_exit(0, "VERIFIED     restock-locks-shelf-once");
 }
 
 #[test]
@@ -189,7 +192,7 @@ fn a_fix_that_cannot_be_proven_is_guarded() {
 }
 
 #[test]
-fn added_and_moved_calls_are_claimed() {
+fn only_the_call_whose_guard_has_changed_is_claimed() {
     let after = STREAM
         .replace(
             "self.remove(); self.s",
@@ -199,22 +202,11 @@ fn added_and_moved_calls_are_claimed() {
         .replace("start(); self.flush", "start(); drop(state); self.flush");
     let (scratch, ..) = history("new-calls", STREAM, &after);
     let run = from_head(&scratch);
-    let expected = [
-        "close-calls-flush",
-        "remap-stop-before-start",
-        "save-flush-outside-state",
-    ];
-    assert_eq!(ids(&run), expected);
+    assert_eq!(ids(&run), ["save-flush"]);
+    run.assert_exit(0, "{ within = \"Stream::remap\"")
+        .assert_exit(0, "{ within = \"Stream::close\"");
     scratch.write("audit.toml", &run.out);
     scratch.run(&["audit"]).assert_exit(0, "VERIFIED");
-}
-
-#[test]
-fn an_order_that_the_fix_breaks_becomes_call_present() {
-    let conditional = "self.remove(); if _hard { self.stop(); } self.s";
-    let after = STREAM.replace("self.remove(); self.s", conditional);
-    let (scratch, ..) = history("new-conditional", STREAM, &after);
-    assert_eq!(ids(&from_head(&scratch)), ["remap-calls-stop"]);
 }
 
 #[test]
@@ -224,7 +216,7 @@ fn a_call_that_the_parent_made_indirectly_distinguishes_nothing() {
     let (scratch, ..) = history("new-indirect", &before, &after);
     let run = from_head(&scratch);
     run.assert_exit(4, "no static check distinguishes")
-        .assert_exit(4, "left out: 1 candidate");
+        .assert_exit(4, "one that runs `Stream::close` beside");
     assert_eq!(run.out, "");
 }
 
@@ -241,13 +233,17 @@ fn an_added_test_is_offered_as_a_comment() {
     let run = from_head(&scratch);
     assert!(!parsed(&run).executes());
     let (active, offered) = run.out.split_at(run.out.find("# # A test").unwrap());
+    let (offered, old_code) = offered.split_at(offered.find("\n\n").unwrap());
     let offered = offered.lines().map(|line| line.get(2..).unwrap_or(""));
-    let text = format!("{active}{}", offered.collect::<Vec<_>>().join("\n"));
+    let text = format!(
+        "{active}{}{old_code}",
+        offered.collect::<Vec<_>>().join("\n")
+    );
     let claims = Manifest::parse("audit.toml", &text).unwrap().claims;
     assert_eq!(claims.len(), 2, "{text}");
     run.assert_exit(0, "# test = \"restocks\"")
         .assert_exit(0, "# target = \"no-hang\"")
-        .assert_exit(0, "# keep_tests = true");
+        .assert_exit(0, "# undo = \"the whole fix\"");
 }
 
 #[test]
@@ -257,7 +253,7 @@ fn an_added_test_is_claimed_untried_if_nothing_else_is() {
     scratch.package("pub fn f() -> u8 { 1 }");
     scratch.write("tests/one.rs", old).commit();
     scratch.package("pub fn f() -> u8 { 2 }");
-    let new = format!("{old}#[test]\nfn added() {{}}\n");
+    let new = format!("{old}#[test]\nfn added() {{ std::thread::spawn(sample::f); }}\n");
     scratch.write("tests/one.rs", "").write("tests/two.rs", new);
     scratch.commit();
 

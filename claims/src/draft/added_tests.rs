@@ -4,8 +4,9 @@
 use interlock_model_runner::TestTarget;
 use interlock_source::{FileOwner, Function, Workspace};
 
-use super::calls::earlier;
-use super::{Draft, DraftClaim, FixCommit};
+use super::fix::counterpart;
+use super::history::Commit;
+use super::{Draft, DraftClaim, DraftControl, FixCommit};
 use crate::callee::bare_name;
 use crate::{Method, TestCheck};
 
@@ -14,7 +15,7 @@ impl Draft {
     /// tests. `changed` lists the Rust files that the commit changed, relative to the workspace.
     #[must_use]
     pub fn with_tests(
-        self,
+        mut self,
         (before, after): (&Workspace, &Workspace),
         fix: &FixCommit<'_>,
         changed: &[String],
@@ -23,7 +24,7 @@ impl Draft {
         let added = after.functions().iter().filter(|own| {
             own.is_test
                 && changed.contains(&after.file(own.span.file).path)
-                && earlier(before, own).is_none()
+                && counterpart(before, own).is_none()
                 && has_test_attribute(after, own)
         });
         let check = |test: &Function| {
@@ -37,29 +38,34 @@ impl Draft {
                 },
             })
         };
-        offer_tests(self, added.filter_map(check).collect(), fix, limit)
+        let claim = |test| DraftClaim {
+            control: Some(DraftControl::parent(fix.parent)),
+            ..test_claim(Method::Test(test), Some(&Commit::of(fix)))
+        };
+        let mut claims = added.filter_map(check).map(claim);
+        self.tests = claims.by_ref().take(limit).collect();
+        self.left_out(claims.count(), "test", "over the limit (`--limit`)");
+        self.with_unique_ids()
     }
 }
 
-/// Offers a claim for each of the first `limit` of `tests`, which `fix` added. Its control is the
-/// whole parent commit; a manifest states it with `keep_tests`.
+/// Returns the claim that a test passes, with the words of `commit` and without a control.
 #[must_use]
-pub fn offer_tests(
-    mut draft: Draft,
-    tests: Vec<TestCheck>,
-    fix: &FixCommit<'_>,
-    limit: usize,
-) -> Draft {
-    let n_over = tests.len().saturating_sub(limit);
-    let claim = |test: TestCheck| {
-        let name = bare_name(&test.name).to_owned();
-        let mut claim = DraftClaim::new(&[&name, "passes"], Method::Test(test));
-        claim.credit(fix, Vec::new());
-        claim
-    };
-    draft.tests = tests.into_iter().take(limit).map(claim).collect();
-    draft.left_out(n_over, "test", "over the limit (`--limit`)");
-    draft.with_unique_ids()
+pub fn test_claim(check: Method, commit: Option<&Commit>) -> DraftClaim {
+    let name = check
+        .test()
+        .map_or("", |test| bare_name(&test.name))
+        .to_owned();
+    let mut claim = DraftClaim::new(&[&name, "passes"], check);
+    if let Some(commit) = commit {
+        claim.credit(commit);
+    }
+    claim
+}
+
+/// Numbers the claims that have the id of an earlier one.
+pub fn make_ids_unique(draft: &mut Draft) {
+    *draft = std::mem::take(draft).with_unique_ids();
 }
 
 /// Returns `true` if a function has `#[test]`, or an attribute such as `#[tokio::test]`.

@@ -80,12 +80,7 @@ impl Trial {
             let persists = |own: Evidence| Rejection::Persists(own.located());
             return Err(failure(now).map_or(Rejection::Silent, persists));
         };
-        // The only doubts of `call-present` are the bugs that its function takes part in.
-        let fatal = match draft.check.word() {
-            "call-present" => Bearing::Open,
-            _ => Bearing::Found,
-        };
-        if let Some(found) = doubts.iter().find(|own| own.bearing >= fatal) {
+        if let Some(found) = doubts.iter().find(|own| own.bearing >= Bearing::Found) {
             return Err(Rejection::Persists(found.evidence.located()));
         }
         let workspaces = (before.workspace, after.workspace);
@@ -155,9 +150,12 @@ pub(super) fn has_fitting_title(
     neighbours.doubts.is_empty()
 }
 
-/// Returns a claim that has only the draft's title and check.
+/// Returns a claim that has only the draft's title and checks.
 fn bare_claim(draft: &DraftClaim) -> Claim {
-    let kind = draft.check.kind();
+    let check = |method: &Method| Check {
+        line: 0,
+        kind: method.kind(),
+    };
     Claim {
         id: draft.id.clone(),
         title: draft.title.clone(),
@@ -166,12 +164,12 @@ fn bare_claim(draft: &DraftClaim) -> Claim {
         origin: None,
         notes: None,
         scope: Vec::new(),
-        checks: vec![Check { line: 0, kind }],
+        checks: draft.checks().map(check).collect(),
         controls: Vec::new(),
         assumes: Vec::new(),
         fix: None,
         limits: None,
-        methods: vec![draft.check.clone()],
+        methods: draft.checks().cloned().collect(),
         bugs: Vec::new(),
         overridden: None,
     }

@@ -11,7 +11,7 @@ use super::{DraftClaim, DraftControl, Head};
 use crate::analysis::{Analysis, LintGroup};
 use crate::callee::bare_name;
 use crate::checks::lint_absent::{EXHAUSTIVE, REENTRIES};
-use crate::{Assumed, CheckKind, Method};
+use crate::{Assumed, CheckKind, Method, Undo};
 
 /// Returns the claims that rule a finding out, or `None` if no symbol names one of its functions.
 /// The last one is a `lint-absent` check.
@@ -95,33 +95,38 @@ pub(super) fn add_place(candidate: &mut Candidate, workspace: &Workspace, findin
     }
 }
 
-/// Makes `head` the control if it has the finding's code, and otherwise says how to get one.
+/// Makes `head` the control if it has the finding's code, because the fix may come to lie anywhere.
+/// Otherwise the control keeps the present code of the finding's functions.
 pub(super) fn add_control(
     candidate: &mut Candidate,
-    workspace: &Workspace,
+    (names, workspace): (&Names<'_, '_>, &Workspace),
     finding: &Finding,
     head: Option<&Head<'_>>,
 ) {
     let mut files = places(finding).map(|place| workspace.file(place.span.file));
-    let control = match head {
-        None => Err("The target has no git commit".to_owned()),
-        Some(head) => match files.find(|file| !(head.has_file)(file)) {
-            Some(file) => Err(format!("{} has uncommitted changes", file.path)),
-            None => Ok(DraftControl::Commit {
-                id: head.id.to_owned(),
-                files: Vec::new(),
-            }),
-        },
-    };
+    let head = head.filter(|head| files.all(head.has_file));
+    let control = head.map(|head| DraftControl::parent(head.id));
+
+    let paths = BTreeSet::from_iter(places(finding).map(|place| &place.item));
+    let undos = paths.into_iter().filter_map(|path| {
+        let symbol = names.function(path)?.pattern;
+        Some(Undo::of_function(
+            workspace,
+            workspace.find_functions(&symbol).first()?,
+            &symbol,
+        ))
+    });
+    let undo = undos.reduce(|mut all, next| {
+        all.id = format!("{}, {}", all.id, next.id);
+        all.edits.extend(next.edits);
+        all
+    });
+    let undo = undo.filter(|_| control.is_none());
     for claim in &mut candidate.0 {
-        match &control {
-            Ok(control) => claim.control = Some(control.clone()),
-            Err(why) => claim.advice.push(format!(
-                "{why}, so this claim has no control and cannot become VERIFIED.\n\
-                 Commit the bug before you fix it, and add a `[[claim.control]]` with that `commit`.\n\
-                 Or fix it, and add one with an `edit` or a `patch` that undoes the fix."
-            )),
-        }
+        claim.control.clone_from(&control);
+        claim
+            .undos
+            .extend(undo.clone().map(|undo| (undo, Vec::new())));
     }
 }
 
@@ -130,8 +135,14 @@ pub(super) fn add_control(
 pub(super) fn gone<'a>(
     (before, after): (&'a Analysis<'_>, &Analysis<'_>),
     group: LintGroup,
+    is_wanted: impl Fn(&Finding) -> bool,
 ) -> Vec<&'a Finding> {
     let mut gone: Vec<&Finding> = before.findings_of(group).map(|(own, _)| own).collect();
+    gone.retain(|own| is_wanted(own));
+    // The lints need not run a second time.
+    if gone.is_empty() {
+        return gone;
+    }
     let key = |own: &Finding| (own.lint.id, culprit(own).item.clone(), own.locks.clone());
     let remaining: BTreeSet<_> = after.findings_of(group).map(|(own, _)| key(own)).collect();
     gone.retain(|own| !remaining.contains(&key(own)));

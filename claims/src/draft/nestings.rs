@@ -7,9 +7,9 @@ use interlock_lints::Finding;
 use interlock_lockgraph::LockGraph;
 use interlock_source::{Function, LockClass, Wait, Workspace};
 
-use super::calls::earlier;
 use super::candidates::Candidate;
-use super::fix::{Change, Suspect};
+use super::fix::{Change, counterpart};
+use super::suspects::Suspect;
 use super::{DraftClaim, findings};
 use crate::Method;
 use crate::analysis::LintGroup;
@@ -28,8 +28,9 @@ struct Nesting<'w> {
 
 /// Proposes `acquired-before` for each removed nesting that was part of a reported cycle.
 pub(super) fn uncycled(change: &Change<'_, '_>) -> Vec<Suspect> {
-    let mut cycles = findings::gone((change.before, change.after), LintGroup::Guards);
-    cycles.retain(|own| own.lint.id == INVERSION);
+    let cycles = findings::gone((change.before, change.after), LintGroup::Guards, |own| {
+        own.lint.id == INVERSION
+    });
     let suspect = |own: Nesting<'_>| {
         let locks = [own.held.to_string(), own.wanted.to_string()];
         let has_both = |cycle: &&&Finding| locks.iter().all(|lock| cycle.locks.contains(lock));
@@ -78,6 +79,7 @@ fn in_order(change: &Change<'_, '_>, nesting: &Nesting<'_>) -> Option<Suspect> {
         candidate: Candidate(vec![DraftClaim::new(&parts, check)]),
         function: path.to_string(),
         is_cycle: true,
+        at: None,
         locks: vec![held, wanted],
     })
 }
@@ -90,6 +92,7 @@ pub(super) fn reentered(change: &Change<'_, '_>) -> Vec<Suspect> {
         Some(Suspect {
             function: path.to_string(),
             is_cycle: false,
+            at: None,
             locks: vec![class],
             candidate: Candidate(vec![claim]),
         })
@@ -103,7 +106,7 @@ pub(super) fn reentered(change: &Change<'_, '_>) -> Vec<Suspect> {
 /// each edge that has left the lock-order graph.
 fn removed<'w>(change: &Change<'_, 'w>) -> Vec<Nesting<'w>> {
     let (before, after) = (change.before.workspace, change.after.workspace);
-    let changed = change.functions.iter();
+    let changed = change.edited();
     let mut all: Vec<Nesting<'w>> = changed.flat_map(|(old, _)| nestings(before, old)).collect();
 
     let graph = change.before.graph();
@@ -119,7 +122,7 @@ fn removed<'w>(change: &Change<'_, 'w>) -> Vec<Nesting<'w>> {
         }
     }
     all.retain(|own| {
-        let now = earlier(after, own.function);
+        let now = counterpart(after, own.function);
         now.is_some_and(|now| nesting(after, now, (&own.held, &own.wanted)).is_none())
     });
     all

@@ -3,32 +3,32 @@
 
 use interlock_source::Function;
 
-use super::candidates::{Trial, has_fitting_title};
+use super::DraftClaim;
+use super::candidates::Trial;
 use super::fix::Change;
-use super::{DraftClaim, FixCommit};
-use crate::callee::Callee;
+use crate::callee::{Callee, bare_name};
 use crate::checks::lint_absent::REENTRIES;
+use crate::events::ON;
+use crate::events::difference::{ChangeKind, ChangedPlace, EventChange};
+use crate::manifest::quoted_event;
 use crate::nearest::last_two_segments;
 use crate::points::points;
+use crate::subject::counted;
 use crate::{CheckKind, Evidence, Method};
 
 /// The number of words of a commit's message that the symptom takes, besides the subject.
 const N_WORDS_MAX: usize = 50;
+/// The number of changed events that the text of a claim names.
+const N_PINS_MAX: usize = 3;
 const ACROSS_AWAIT: &str = "guard-across-await";
 
 /// Completes a claim that has told a fix from its parent.
-pub(super) fn told(change: &Change<'_, '_>, trial: Trial, fix: &FixCommit<'_>) -> DraftClaim {
-    let (mut claim, found) = (trial.claim, &trial.counterexample);
+pub(super) fn told(change: &Change<'_, '_>, trial: &Trial) -> DraftClaim {
+    let (mut claim, found) = (trial.claim.clone(), &trial.counterexample);
     claim.title = plain_title(claim.check.unguarded()).unwrap_or(claim.title);
-    let plain = claim.title.clone();
-    claim.credit(fix, Vec::new());
-    // A subject may name code that the check is not about.
-    if !has_fitting_title(change.after, &claim, trial.followed) {
-        claim.title = plain;
-    }
     claim.root_cause.get_or_insert_with(|| root_cause(found));
     let why = why_it_works(change, claim.check.unguarded(), found);
-    claim.fix = match trial.remaining {
+    claim.fix = match &trial.remaining {
         Some(Evidence { primary, .. }) => Some(format!(
             "This is not shown. The old path is gone, but {}:{} can still lead to the lock under the guard: read that code.",
             primary.file, primary.range.start.line
@@ -39,6 +39,55 @@ pub(super) fn told(change: &Change<'_, '_>, trial: Trial, fix: &FixCommit<'_>) -
     // The manifest's reader has a report of the finding in `root_cause`, and needs no advice on it.
     (claim.notes, claim.assumption) = (None, None);
     claim
+}
+
+/// Describes the pinned changes, each of which comes after the symbol of its function.
+pub(super) fn add_pins(claim: &mut DraftClaim, pins: &[(String, &EventChange)]) {
+    let Some((symbol, first)) = pins.first() else {
+        return;
+    };
+    claim.root_cause.get_or_insert_with(|| {
+        let cause = format!("`{symbol}` {}", old_state(first));
+        // The steps of a root cause are lines of the old code.
+        match &first.at {
+            ChangedPlace::Old(at) => format!(
+                "{cause}\n{}:{}: the fix removes this",
+                at.file, at.range.start.line
+            ),
+            ChangedPlace::New(_) => cause,
+        }
+    });
+
+    let mut sentences = Vec::new();
+    for (symbol, pin) in pins {
+        let sentence = format!("`{symbol}` {}.", pin.predicate());
+        sentences.extend((!sentences.contains(&sentence)).then_some(sentence));
+    }
+    if let Some(n_more @ 1..) = sentences.len().checked_sub(N_PINS_MAX) {
+        sentences.truncate(N_PINS_MAX);
+        sentences.push(format!(
+            "The checks keep {} in place.",
+            counted(n_more, "more change")
+        ));
+    }
+    sentences.extend(claim.fix.take());
+    claim.fix = Some(sentences.join(" "));
+}
+
+/// Returns the claim with the id and title of one change of the function `symbol`.
+pub(super) fn named_after(claim: &DraftClaim, symbol: &str, pin: &EventChange) -> DraftClaim {
+    let (operation, object) = pin.event.split_once(ON).unwrap_or((&pin.event, ""));
+    let negation = if pin.kind == ChangeKind::Removed {
+        "no"
+    } else {
+        ""
+    };
+    let parts = [symbol, negation, operation, object].map(bare_name);
+    DraftClaim {
+        id: DraftClaim::new(&parts, claim.check.clone()).id,
+        title: format!("`{symbol}` {}", pin.predicate()),
+        ..claim.clone()
+    }
 }
 
 /// Returns the subject of a commit's message and the start of its body, without trailers such as
@@ -83,6 +132,18 @@ fn plain_title(check: &Method) -> Option<String> {
     }
 }
 
+/// Describes the code before a change, as the rest of a sentence about its function.
+fn old_state(pin: &EventChange) -> String {
+    let event = quoted_event(&pin.event);
+    match &pin.kind {
+        ChangeKind::Added => format!("lacked {event} where the fix has it"),
+        ChangeKind::Removed => format!("had {event}"),
+        ChangeKind::Gained(qualifier) => format!("had {event}, but not {qualifier}"),
+        ChangeKind::Lost(qualifier) => format!("had {event} {qualifier}"),
+        ChangeKind::MovedBefore(other) => format!("had {event} only after {}", quoted_event(other)),
+    }
+}
+
 fn root_cause(found: &Evidence) -> String {
     let steps = found.steps.iter().map(|step| {
         let (file, line) = (&step.place.file, step.place.range.start.line);
@@ -106,9 +167,6 @@ fn why_it_works(change: &Change<'_, '_>, check: &Method, found: &Evidence) -> Op
             let how = under(second, format!("where `{first}` is acquired"));
             format!("{how}, so it cannot block a thread that holds `{first}` and needs `{second}`.")
         }
-        Method::Function(CheckKind::CallAbsentUnderLock { call, lock, .. }) => format!(
-            "`{function}` no longer holds `{lock}` while `{call}` runs, so that call cannot keep others from the lock."
-        ),
         _ => match lint_and_lock(check)? {
             (ACROSS_AWAIT, lock) => format!(
                 "`{function}` no longer holds a blocking guard of {lock} across an await, so a suspended task cannot block the threads that need the lock."

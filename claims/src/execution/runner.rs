@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use interlock_model_runner::internal::CargoFlags;
 use interlock_model_runner::{
-    BuildOptions, Instrumentation, ModelWorkspace, RunOptions, Shard, Suite,
+    BuildOptions, Instrumentation, ModelWorkspace, RunOptions, Shard, Suite, TestTarget,
 };
 
 use super::model_runs::Models;
@@ -118,6 +118,13 @@ impl Runner {
             site.is_drafting = true;
         }
         self
+    }
+
+    /// Builds a target, and returns the names of the tests that its binaries list.
+    #[doc(hidden)]
+    pub fn listed_tests(&mut self, target: &TestTarget) -> Result<BTreeSet<String>, String> {
+        let site = self.site.as_ref().map_err(String::clone)?;
+        self.tests.listed(site, target)
     }
 
     fn of(site: Result<Site, String>) -> Runner {

@@ -119,6 +119,18 @@ impl Tests {
         self.runs.extend(done);
     }
 
+    /// Builds a target, and returns the names of its tests.
+    pub(super) fn listed(
+        &mut self,
+        site: &Site,
+        target: &TestTarget,
+    ) -> Result<BTreeSet<String>, String> {
+        let built = self.built.entry((target.clone(), BuildKind::Plain));
+        let built = built.or_insert_with(|| build(site, target, BuildKind::Plain));
+        let tests = built.as_ref().map_err(String::clone)?.binaries.tests();
+        Ok(tests.map(|(name, _)| name.to_owned()).collect())
+    }
+
     pub(super) fn package(&self, request: &Request) -> Option<&str> {
         Some(self.find(request).ok()?.1)
     }

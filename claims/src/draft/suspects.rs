@@ -1,0 +1,259 @@
+//! Finds the bugs that the analysis sees before a change, and not after it.
+//!
+//! A bug gets a note instead of a claim if the change only moves it, renames its function, adds a
+//! deadlock to that function, or keeps the offending call and hands the guard to code that is not
+//! followed. A change that rewrites the bug into a form that is only a doubt is GUARDED, like a fix
+//! that cannot be proven: read the report's first lines.
+
+use std::collections::BTreeSet;
+
+use interlock_lints::{Certainty, Finding, Level};
+use interlock_source::Span;
+
+use super::bugs::{Bug, Kind};
+use super::candidates::{Candidate, Rejection, Trial};
+use super::fix::Change;
+use super::{Draft, findings, nestings};
+use crate::analysis::LintGroup;
+use crate::checks::lint_absent::REENTRIES;
+use crate::{Evidence, Method};
+
+/// The number of suspects whose checks are tried.
+const N_SUSPECTS_MAX: usize = 200;
+
+/// A bug that a change may have removed, with the claims that would rule it out.
+pub(super) struct Suspect {
+    /// The path of the function whose change removed the bug.
+    pub(super) function: String,
+    /// `true` for a cycle of locks, which is one bug however many functions take part.
+    pub(super) is_cycle: bool,
+    /// The lock classes involved.
+    pub(super) locks: Vec<String>,
+    /// The location of the finding, if a lint has reported the bug.
+    pub(super) at: Option<Span>,
+    pub(super) candidate: Candidate,
+}
+
+/// The result of the search.
+#[derive(Default)]
+pub(super) struct Found<'c> {
+    pub(super) bugs: Vec<Bug<'c>>,
+    /// The paths of the functions that have a deadlock after the change.
+    pub(super) unfixed: BTreeSet<String>,
+}
+
+/// The weight of a suspect.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Weight {
+    /// A lint has warned of it.
+    Warning,
+    /// It may be a side effect of another fix.
+    Hint,
+}
+
+type Source = fn(&Change<'_, '_>) -> Vec<Suspect>;
+
+/// The sources of suspects, most telling first.
+const SOURCES: [(Kind, Weight, Source); 7] = [
+    (Kind::Lock, Weight::Warning, |change| {
+        change.removed_findings(LintGroup::Guards, |own| !is_cycle(own))
+    }),
+    (Kind::Lock, Weight::Warning, nestings::uncycled),
+    (Kind::Lock, Weight::Warning, |change| {
+        change.removed_findings(LintGroup::Guards, is_cycle)
+    }),
+    (Kind::Finding, Weight::Warning, |change| {
+        change.removed_findings(LintGroup::Default, |own| change.mends(own))
+    }),
+    (Kind::Lock, Weight::Hint, nestings::reentered),
+    (Kind::Lock, Weight::Hint, nestings::reordered),
+    (Kind::Finding, Weight::Hint, |change| {
+        change.removed_findings(LintGroup::Quiet, |own| {
+            change.touches(own) && change.mends(own)
+        })
+    }),
+];
+
+/// Returns at most `limit` bugs, and adds a remark to `draft` for each suspect that is left out.
+pub(super) fn search<'c>(change: &Change<'_, '_>, limit: usize, draft: &mut Draft) -> Found<'c> {
+    let (mut found, mut remarks) = (Found::default(), BTreeSet::new());
+    let mut hanging = BTreeSet::new();
+    for finding in change.added_deadlocks() {
+        let at = Evidence::of_finding(change.after.workspace, finding).located();
+        remarks.insert(format!(
+            "a function to which the change adds a deadlock, at {at}"
+        ));
+        let mut items = findings::places(finding).map(|place| place.item.clone());
+        match is_cycle(finding) {
+            true => found.unfixed.extend(items),
+            false => hanging.extend(items.next()),
+        }
+    }
+
+    // Each claimed suspect comes with the index of its bug.
+    let (mut claimed, mut checks) = (Vec::<(Suspect, usize)>::new(), BTreeSet::new());
+    let (mut n_tried, mut n_rejected, mut n_untried) = (0, 0, 0);
+    for (kind, weight, source) in SOURCES {
+        let is_explained = !claimed.is_empty() || !found.unfixed.is_empty();
+        for suspect in source(change) {
+            let path = &suspect.function;
+            // No check can name a function both before and after its renaming.
+            if change.after.workspace.find_functions(path).is_empty() {
+                remarks.insert(format!(
+                    "a bug in `{path}`, which the change renames or removes"
+                ));
+                continue;
+            }
+            let same = claimed
+                .iter()
+                .find(|(own, _)| own.is_like(&suspect))
+                .map(|(_, idx)| *idx);
+            let is_new_place = change.has_changed(path)
+                && !found.unfixed.contains(path)
+                && claimed.iter().all(|(own, _)| own.function != *path);
+            let is_side_effect = same.is_some() || weight == Weight::Hint && is_explained;
+            if is_side_effect && !is_new_place
+                || hanging.contains(path)
+                || !checks.insert(suspect.candidate.0[0].check.to_string())
+            {
+                continue;
+            }
+            if n_tried == N_SUSPECTS_MAX || same.is_none() && found.bugs.len() == limit {
+                n_untried += 1;
+                continue;
+            }
+
+            n_tried += 1;
+            match change.best_trial(&suspect.candidate) {
+                Ok(trial)
+                    if found
+                        .bugs
+                        .iter()
+                        .any(|bug| bug.has_check(&trial.claim.check)) => {}
+                Ok(trial) => {
+                    let idx = same.unwrap_or(found.bugs.len());
+                    found.bugs.extend(
+                        same.is_none()
+                            .then(|| Bug::of_suspect(change, kind, &suspect, &trial)),
+                    );
+                    found.bugs[idx].add_check(path, trial);
+                    claimed.push((suspect, idx));
+                }
+                Err(Rejection::Persists(at)) if !suspect.locks.is_empty() => {
+                    remarks.insert(format!("a bug that the change does not remove, at {at}"));
+                    found
+                        .unfixed
+                        .extend((kind == Kind::Lock).then_some(suspect.function));
+                }
+                Err(Rejection::Hidden(at)) => {
+                    remarks.insert(format!("a bug that the change may only hide, at {at}"));
+                    found.unfixed.insert(suspect.function);
+                }
+                Err(_) => n_rejected += 1,
+            }
+        }
+    }
+
+    draft
+        .remarks
+        .extend(remarks.iter().map(|what| format!("left out: {what}")));
+    draft.left_out(n_untried, "candidate", "over the limit (`--limit`)");
+    let why = "whose check does not tell the commit from its parent";
+    draft.left_out(n_rejected, "candidate", why);
+    found.unfixed.extend(hanging);
+    found
+}
+
+impl Suspect {
+    /// Returns `true` if both are the same bug.
+    fn is_like(&self, other: &Suspect) -> bool {
+        let n_shared = self.locks.iter().filter(|own| other.locks.contains(own));
+        let (n_shared, n_fewest) = (n_shared.count(), self.locks.len().min(other.locks.len()));
+        let is_one_place = self
+            .at
+            .zip(other.at)
+            .is_some_and(|(one, other)| overlap(one, other));
+        (self.function == other.function && (n_shared > 0 || is_one_place))
+            || (self.is_cycle && other.is_cycle && n_shared >= n_fewest.min(2))
+    }
+}
+
+fn is_cycle(finding: &Finding) -> bool {
+    finding.lint.id == nestings::INVERSION
+}
+
+fn overlap(one: Span, other: Span) -> bool {
+    one.file == other.file && one.range.start < other.range.end && other.range.start < one.range.end
+}
+
+impl Change<'_, '_> {
+    /// Returns the cycles and certain reentries that the changed functions have only after the change.
+    fn added_deadlocks(&self) -> Vec<&Finding> {
+        let is_new = |cycle: &Finding| {
+            self.before
+                .findings(nestings::INVERSION)
+                .all(|(old, _)| old.locks != cycle.locks)
+        };
+        findings::gone((self.after, self.before), LintGroup::Guards, |own| {
+            let is_reentry =
+                REENTRIES.contains(&own.lint.id) && own.certainty == Certainty::Derived;
+            is_reentry || is_cycle(own) && self.touches(own) && is_new(own)
+        })
+    }
+
+    fn touches(&self, finding: &Finding) -> bool {
+        findings::places(finding).any(|place| self.has_changed(&place.item))
+    }
+
+    /// Returns `false` if a finding's code does what it did, so that the lint has only lost sight of
+    /// it. The lints that deny, and those about locks, go by more than the shape of the code.
+    fn mends(&self, finding: &Finding) -> bool {
+        let is_edited = |place: &interlock_lints::Place| {
+            self.differences.iter().any(|own| {
+                let is_piece = !own.changes.is_empty()
+                    && own.before.is_some_and(|old| *old.path == *place.item);
+                is_piece || own.touched.iter().any(|span| overlap(*span, place.span))
+            })
+        };
+        finding.lint.level == Level::Deny
+            || !finding.locks.is_empty()
+            || findings::places(finding).any(is_edited)
+    }
+
+    fn removed_findings(&self, group: LintGroup, keep: impl Fn(&Finding) -> bool) -> Vec<Suspect> {
+        let suspect = |finding: &Finding| {
+            let mut items = findings::places(finding).map(|place| &place.item);
+            let holder = &findings::places(finding).next()?.item;
+            let mended = items.find(|own| self.has_changed(own)).unwrap_or(holder);
+            Some(Suspect {
+                function: mended.clone(),
+                is_cycle: is_cycle(finding),
+                locks: finding.locks.clone(),
+                at: Some(finding.primary.span),
+                candidate: findings::candidate(&self.names, self.before.workspace, finding)?,
+            })
+        };
+        let gone = findings::gone((self.before, self.after), group, keep);
+        gone.into_iter().filter_map(suspect).collect()
+    }
+
+    /// Returns the first of a candidate's claims that is proven after the change, or else the first
+    /// that has only doubts there. Either fails before the change.
+    fn best_trial(&self, candidate: &Candidate) -> Result<Trial, Rejection> {
+        let mut best = Err(Rejection::Silent);
+        for claim in &candidate.0 {
+            // A lint's check has the same doubts, except that it lets a map be read twice.
+            let is_narrower = matches!(&claim.check, Method::LintAbsentFor { lint, .. } if lint.starts_with("dashmap"));
+            if claim.check.word() == "lint-absent" && !is_narrower && best.is_ok() {
+                break;
+            }
+            match (Trial::of((self.before, self.after), claim), &best) {
+                (Err(hidden @ Rejection::Hidden(_)), _) => return Err(hidden),
+                (Ok(trial), _) if trial.is_proof => return Ok(trial),
+                (trial @ Ok(_), Err(_)) | (trial, Err(Rejection::Silent)) => best = trial,
+                _ => {}
+            }
+        }
+        best
+    }
+}
