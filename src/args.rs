@@ -17,7 +17,9 @@ use clap::{Args, Parser, Subcommand, ValueEnum};
 use interlock_source::internal::variable_cfg;
 use interlock_source::{Condition, LoadOptions};
 
-pub(crate) use self::audit::{AuditArgs, AuditCommand, AuditDiffArgs, AuditNewArgs, DecideArgs};
+pub(crate) use self::audit::{
+    AuditArgs, AuditCommand, AuditDiffArgs, AuditNewArgs, AuditRenameArgs, DecideArgs,
+};
 pub(crate) use self::cargo::{BuildArgs, CargoArgs, PackageArgs, TargetArgs};
 pub(crate) use self::fix::{FixArgs, WhyArgs};
 pub(crate) use self::graph::GraphArgs;

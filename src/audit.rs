@@ -1,17 +1,24 @@
 //! `cargo interlock audit`.
 
+mod blame;
 mod change;
 mod decide;
 mod diff;
 mod fix_draft;
+mod fix_tests;
 mod from_fix;
 mod given_build;
 mod kept_tests;
 mod manifests;
+mod moved_target;
 mod needed_build;
 mod new;
 mod new_tests;
+mod offered_tests;
+mod other_changes;
 mod provenance;
+mod rename;
+mod test_threads;
 pub(crate) mod tree_copy;
 mod tree_files;
 mod vendored;
@@ -34,6 +41,7 @@ pub(crate) fn run(args: &AuditArgs) -> anyhow::Result<Outcome> {
     match &args.command {
         Some(AuditCommand::Diff(args)) => return diff::run(args),
         Some(AuditCommand::New(args)) => return new::run(args),
+        Some(AuditCommand::Rename(args)) => return rename::run(args),
         None => {}
     }
     let outputs = Outputs::of(args)?;

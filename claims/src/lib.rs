@@ -25,7 +25,7 @@
 //! those of a fix.
 //!
 //! In `src/audit`, `change` resolves a fix, `needed_build` picks its features, and `fix_draft`
-//! analyses it and its parent once each. `from_fix` tries the added tests and decides. `listing`
+//! analyses it and its parent once each. `fix_tests` tries the added tests. `listing`
 //! (in `claims`) selects the lines that explain a fix, and `audit_markdown/brief` (in `reports`)
 //! fits each claim into 400 words.
 
@@ -89,12 +89,15 @@ pub use verdict::{Confidence, Grounds, Verdict, recorded_verdict};
 #[doc(hidden)]
 pub mod internal {
     pub use crate::audit::run_with_listings;
-    pub use crate::draft::added_tests::offer_tests;
+    pub use crate::draft::added_tests::{make_ids_unique, test_claim};
+    pub use crate::draft::fix::{ChangedFunction, DraftedFix};
+    pub use crate::draft::history::{BlamedLines, Commit, Version};
     pub use crate::events::Role;
     pub use crate::execution::{Recorder, Recording};
     pub use crate::fix_coverage::{FixCoverage, Piece};
     pub use crate::listing::{ListedLine, Listing};
     pub use crate::manifest::{Terms, parse_with_terms};
+    pub use crate::rename::{Rename, SourceNames};
     pub use crate::review::{
         Review, ReviewItem, ReviewTopic, ReviewVerdict, ReviewedVersion, Siblings,
     };

@@ -9,22 +9,53 @@ use crate::analysis::Analysis;
 use crate::checks::lint_absent::locks_of;
 use crate::nearest::last_two_segments;
 use crate::points::{held_of, points};
-use crate::{Change, CheckKind, Claim, subject};
+use crate::rename::relocation::names_mut;
+use crate::{Change, CheckKind, CheckResult, Claim, Method, Status, subject};
 
 /// Returns suggestions for the functions and locks that a claim's checks name but the target no
 /// longer has.
 pub(crate) fn for_names(analysis: &Analysis<'_>, claim: &Claim) -> BTreeSet<String> {
     let kinds = || claim.checks.iter().map(|check| &check.kind);
-    let functions = kinds().filter_map(|kind| for_function(analysis, claim, kind));
+    let functions = claim
+        .methods
+        .iter()
+        .filter_map(|method| for_function(analysis, claim, method));
     functions
         .chain(kinds().filter_map(|kind| for_lock(analysis, kind)))
         .collect()
 }
 
+/// Advises the command that follows a rename, if a check names something that is gone.
+pub(crate) fn for_rename(
+    analysis: &Analysis<'_>,
+    claim: &Claim,
+    checks: &[CheckResult],
+) -> Option<String> {
+    let is_lost = |(method, check): (&Method, &CheckResult)| {
+        method.is_pin() && matches!(check.outcome.status, Status::Vacuous(_))
+            || names_mut(&mut method.clone()).is_some_and(|(symbol, locks)| {
+                analysis
+                    .workspace
+                    .find_functions(&symbol.pattern)
+                    .is_empty()
+                    || locks
+                        .iter()
+                        .any(|lock| subject::locks(analysis, lock).is_empty())
+            })
+    };
+    let advice = "if the code was renamed, `cargo interlock audit rename` updates the manifest";
+    claim
+        .methods
+        .iter()
+        .zip(checks)
+        .any(is_lost)
+        .then(|| advice.to_owned())
+}
+
 /// Suggests the new name of a function that was renamed or moved. The new function either contains
 /// the code that the claim's edits look for, or is the only method of the type that holds the lock.
-fn for_function(analysis: &Analysis<'_>, claim: &Claim, kind: &CheckKind) -> Option<String> {
-    let (workspace, old) = (analysis.workspace, &kind.symbol()?.pattern);
+fn for_function(analysis: &Analysis<'_>, claim: &Claim, method: &Method) -> Option<String> {
+    let (workspace, old, kind) = (analysis.workspace, &method.symbol()?.pattern, method.kind());
     let lock = kind
         .lock()
         .and_then(|name| subject::lock(analysis, name).ok());

@@ -67,6 +67,8 @@ pub(crate) enum AuditCommand {
     Diff(AuditDiffArgs),
     /// Draft a manifest from today's findings and lock order, or from a commit that fixes a bug
     New(AuditNewArgs),
+    /// Update manifests after a function, type, field or lock was renamed, and show the edit
+    Rename(AuditRenameArgs),
 }
 
 /// The options that affect how claims are decided.
@@ -142,4 +144,23 @@ pub(crate) struct AuditNewArgs {
     /// Do not print progress, and do not decide the claims in today's tree
     #[arg(long, short)]
     pub(crate) quiet: bool,
+}
+
+#[derive(Args, Debug)]
+pub(crate) struct AuditRenameArgs {
+    /// The name in the manifest, such as `Till::coins`; by default the renames are detected
+    #[arg(requires = "new")]
+    pub(crate) old: Option<String>,
+    /// The name in today's source, such as `cash` or `Till::cash`
+    pub(crate) new: Option<String>,
+    /// The audit manifest, its directory, or a directory of audits; by default `audit.toml`, or else
+    /// every audit in `audits/`
+    #[arg(long, value_name = "MANIFEST")]
+    pub(crate) audit: Option<PathBuf>,
+    /// A local checkout of the target, if the manifest names a repository
+    #[arg(long, value_name = "DIR")]
+    pub(crate) target: Option<PathBuf>,
+    /// Show the edit without making it
+    #[arg(long)]
+    pub(crate) dry_run: bool,
 }

@@ -46,10 +46,12 @@ const FLAGS: [(&str, &str); 9] = [
 ];
 
 /// The flags that mean something else in one command, and are among its own there.
-const OWN_FLAGS: [(&str, &str); 3] = [
+const OWN_FLAGS: [(&str, &str); 5] = [
     ("audit", "target"),
     ("diff", "target"),
     ("graph", "propose"),
+    ("rename", "target"),
+    ("rename", "dry-run"),
 ];
 
 /// Returns the parser of the command line.

@@ -8,6 +8,7 @@ use interlock_claims::{Manifest, Method, Record, TargetSource};
 use interlock_source::internal::RealPath;
 
 use super::given_build::{extend_build, select_packages};
+use super::moved_target::follow_target;
 use crate::args::DecideArgs;
 use crate::config::suggestion;
 use crate::exit_code::UsageError;
@@ -115,7 +116,12 @@ fn select_claims(audits: &mut Vec<Loaded>, ids: &[String]) -> Result<(), UsageEr
 }
 
 impl Loaded {
-    fn read(file: &Path, argument: &Path, args: &DecideArgs) -> anyhow::Result<Loaded> {
+    /// Reads a manifest without the options of a command line, apart from the checkout `target`.
+    pub(super) fn plain(
+        file: &Path,
+        argument: &Path,
+        target: Option<&Path>,
+    ) -> anyhow::Result<Loaded> {
         let (mut manifest, terms) =
             parse_with_terms(&file.display().to_string(), &read_text(file)?)
                 .map_err(|error| UsageError(error.to_string()))?;
@@ -124,6 +130,22 @@ impl Loaded {
                 .map_err(|error| UsageError(format!("{}: {error:#}", file.display())))
         })?;
 
+        let mut loaded = Loaded {
+            name: name_of(file),
+            file: file.to_owned(),
+            argument: argument.to_owned(),
+            manifest,
+            terms,
+        };
+        if loaded.terms.is_lenient {
+            follow_target(&mut loaded, target);
+        }
+        Ok(loaded)
+    }
+
+    fn read(file: &Path, argument: &Path, args: &DecideArgs) -> anyhow::Result<Loaded> {
+        let mut loaded = Loaded::plain(file, argument, args.target.as_deref())?;
+        let manifest = &mut loaded.manifest;
         for build in &mut manifest.builds {
             extend_build(build, &args.cargo, &args.cfgs);
         }
@@ -135,13 +157,7 @@ impl Loaded {
                 test.target.no_default_features |= args.cargo.no_default_features;
             }
         }
-        let mut loaded = Loaded {
-            name: name_of(file),
-            file: file.to_owned(),
-            argument: argument.to_owned(),
-            manifest,
-            terms,
-        };
+
         if let Ok(root) = loaded.root(args) {
             for build in &mut loaded.manifest.builds {
                 select_packages(build, &args.selection, &root)?;
@@ -152,9 +168,14 @@ impl Loaded {
 
     /// Returns the target's directory or `Cargo.toml`.
     pub(super) fn root(&self, args: &DecideArgs) -> Result<PathBuf, UsageError> {
+        self.root_or(args.target.as_deref())
+    }
+
+    /// Returns the checkout `given`, or else the target that the manifest names.
+    pub(super) fn root_or(&self, given: Option<&Path>) -> Result<PathBuf, UsageError> {
         let folder = self.file.parent().unwrap_or(Path::new("."));
-        match (&args.target, &self.manifest.target.source) {
-            (Some(given), _) => Ok(given.clone()),
+        match (given, &self.manifest.target.source) {
+            (Some(given), _) => Ok(given.to_owned()),
             (None, TargetSource::Path(path)) => Ok(folder.join(path)),
             (None, TargetSource::Commit { repository, commit }) => Err(UsageError(format!(
                 "the target is {repository} at {commit}: check that commit out and name the folder with --target DIR"

@@ -194,3 +194,30 @@ fn a_test_gets_the_environment_of_cargo() {
         .write(".cargo/config.toml", "[env]\nSITE = 'a'");
     scratch.run(&["audit"]).assert_exit(0, "VERIFIED");
 }
+
+#[test]
+fn an_undo_builds_without_the_tests_that_need_the_fix() {
+    let undo = "[[claim.control]]
+undo = 'all'
+[[undo]]
+id = 'all'
+file = 'src/moved_since.rs'
+diff = '''
+         self.retire();
+-        self.stop();
+@@
+-pub fn added() {}
+'''";
+    let scratch = subject("undo", &[TEST, undo]);
+    scratch.package(&format!(
+        "#![deny(warnings)]{SOURCE}/// New.\npub fn added() {{}}\n"
+    ));
+    scratch.write(
+        "tests/remap.rs",
+        format!("{TESTS}#[test]\nfn other() {{ sample::added() }}\n"),
+    );
+    scratch
+        .run(&["audit"])
+        .assert_exit(0, "VERIFIED ")
+        .assert_exit(0, "nobody watches");
+}

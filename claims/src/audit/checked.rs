@@ -2,6 +2,7 @@
 //! need.
 
 use std::cell::RefCell;
+use std::collections::BTreeSet;
 
 use interlock_source::{Name, Workspace};
 
@@ -274,12 +275,21 @@ impl<'m> Checked<'m> {
             Verdict::Verified if !lapses.is_empty() || !excused.is_empty() => Verdict::lowered(),
             Verdict::Verified if !guarded.is_empty() => Verdict::guarded(),
             Verdict::Inconclusive(why) => {
-                let advice = suggestions::for_names(&builds[0], claim);
+                let rename = suggestions::for_rename(&builds[0], claim, &checks);
+                // Editing the check alone would leave the old name in the kept code.
+                let (advice, rename) = match claim.bugs.iter().any(|bug| bug.by.undo().is_some()) {
+                    true => (BTreeSet::new(), rename),
+                    false => {
+                        remarks.extend(rename);
+                        (suggestions::for_names(&builds[0], claim), None)
+                    }
+                };
                 Verdict::Inconclusive(
                     [why]
                         .into_iter()
                         .chain(doubts)
                         .chain(advice)
+                        .chain(rename)
                         .collect::<Vec<_>>()
                         .join("; "),
                 )

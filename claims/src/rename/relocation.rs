@@ -128,7 +128,7 @@ fn meant_lock(analysis: &Analysis<'_>, name: &str, within: &Symbol) -> Option<St
 }
 
 /// Returns the function and the locks that a check names.
-fn names_mut(method: &mut Method) -> Option<(&mut Symbol, Vec<&mut String>)> {
+pub(crate) fn names_mut(method: &mut Method) -> Option<(&mut Symbol, Vec<&mut String>)> {
     match method {
         Method::Guarded { check, .. } => names_mut(check),
         Method::AcquiredBefore {
