@@ -14,18 +14,24 @@ const N_WORDS_MAX: usize = 280;
 /// The most siblings of one kind that are named.
 const N_SIBLINGS_MAX: usize = 6;
 
-/// The number of items of each topic that come before the other items of any topic.
+/// The number of entries of each topic that come before the other entries of any topic.
 const N_LEADING: usize = 2;
 
-/// The most items of one topic about one function.
-const N_PER_FUNCTION_MAX: usize = 4;
+/// The most further lines that an entry names.
+const N_LINES_MAX: usize = 6;
+
+/// One bullet: an item in full, and more of its topic and function by their lines.
+struct Entry<'a> {
+    item: &'a ReviewItem,
+    further: Vec<&'a ReviewItem>,
+}
 
 /// Renders a review. Its first line has the verdict, and is the only one if there is no item.
 #[must_use]
 pub fn review_markdown(review: &Review) -> String {
-    let mut shown = BTreeSet::new();
-    for idx in by_priority(&review.items).into_iter().take(N_WORDS_MAX) {
-        shown.insert(idx);
+    let (entries, mut shown) = (entries(review), BTreeMap::new());
+    for idx in by_priority(&entries).into_iter().take(N_WORDS_MAX) {
+        shown.insert(idx, &entries[idx]);
         if document(review, &shown).split_whitespace().count() > N_WORDS_MAX {
             shown.remove(&idx);
         }
@@ -33,51 +39,60 @@ pub fn review_markdown(review: &Review) -> String {
     document(review, &shown)
 }
 
-/// Returns the indices of the items in the order in which they get room: the leading ones of each
+/// Groups the items by function. Findings, risks with siblings and lock orders stay apart.
+fn entries(review: &Review) -> Vec<Entry<'_>> {
+    let (mut entries, mut firsts) = (Vec::<Entry<'_>>::new(), BTreeMap::new());
+    for item in &review.items {
+        let key = (item.topic, &item.place.file, &item.place.item, item.is_old);
+        let joins = item.topic == ReviewTopic::Change
+            || item.topic == ReviewTopic::Risk && item.siblings.is_none();
+        let first = *firsts.entry(key).or_insert(entries.len());
+        match entries.get_mut(first).filter(|_| joins) {
+            Some(entry) => entry
+                .further
+                .extend((entry.further.len() < N_LINES_MAX).then_some(item)),
+            None => entries.push(Entry {
+                item,
+                further: Vec::new(),
+            }),
+        }
+    }
+    entries
+}
+
+/// Returns the indices of the entries in the order in which they get room: the leading ones of each
 /// topic, then one for each further function, then the rest.
-fn by_priority(items: &[ReviewItem]) -> Vec<usize> {
-    let mut order = Vec::new();
-    let (mut by_topic, mut by_function) = (BTreeMap::new(), BTreeMap::new());
-    let mut named = BTreeSet::new();
-    for (idx, item) in items.iter().enumerate() {
-        let function = (&item.place.file, &item.place.item);
-        let n_earlier = next(by_function.entry((item.topic, function)).or_default());
-        let is_first = named.insert(function);
-        let round = match n_earlier {
-            0 if next(by_topic.entry(item.topic).or_default()) < N_LEADING
-                && item.topic < ReviewTopic::Change =>
-            {
-                0
-            }
-            0 if is_first || item.topic <= ReviewTopic::Risk => 1,
-            _ => 2 + n_earlier,
-        };
-        order.extend((n_earlier < N_PER_FUNCTION_MAX).then_some((round, idx)));
+fn by_priority(entries: &[Entry<'_>]) -> Vec<usize> {
+    let (mut order, mut named) = (Vec::new(), BTreeSet::new());
+    for (idx, Entry { item, .. }) in entries.iter().enumerate() {
+        let rank = idx - entries.partition_point(|other| other.item.topic < item.topic);
+        let is_leading = rank < N_LEADING && item.topic != ReviewTopic::Note;
+        // One new call can bring many lock orders, in callers that did not change.
+        let is_first = item.topic != ReviewTopic::LockOrder
+            && named.insert((&item.place.file, &item.place.item, item.is_old));
+        order.push((!is_leading, !is_leading && !is_first, idx));
     }
     order.sort_unstable();
-    order.into_iter().map(|(_, idx)| idx).collect()
+    order.into_iter().map(|(.., idx)| idx).collect()
 }
 
-/// Increments a counter, and returns its earlier value.
-fn next(counter: &mut usize) -> usize {
-    std::mem::replace(counter, *counter + 1)
-}
-
-fn document(review: &Review, shown: &BTreeSet<usize>) -> String {
-    let mut text = head(review);
-    let items = Vec::from_iter(shown.iter().map(|idx| &review.items[*idx]));
-    for section in items.chunk_by(|one, other| one.topic == other.topic) {
-        text += &format!("\n{}:\n\n", words(section[0].topic).0);
-        text.extend(section.iter().map(|item| line(item)));
+fn document(review: &Review, shown: &BTreeMap<usize, &Entry<'_>>) -> String {
+    let (mut text, mut left_out) = (head(review), tally(review));
+    let entries = Vec::from_iter(shown.values());
+    for section in entries.chunk_by(|one, other| one.item.topic == other.item.topic) {
+        let topic = section[0].item.topic;
+        text += &format!("\n{}:\n\n", words(topic).0);
+        for entry in section {
+            text += &line(entry);
+            left_out
+                .entry(topic)
+                .and_modify(|n_items| *n_items -= 1 + entry.further.len());
+        }
     }
 
-    let left_out = review
-        .items
-        .iter()
-        .enumerate()
-        .filter(|(idx, _)| !shown.contains(idx));
-    if shown.len() < review.items.len() {
-        text += &format!("\nLeft out: {}.\n", counts(left_out.map(|(_, item)| item)));
+    left_out.retain(|_, n_items| *n_items > 0);
+    if !left_out.is_empty() {
+        text += &format!("\nLeft out: {}.\n", counts(&left_out));
     }
     text
 }
@@ -96,7 +111,7 @@ fn head(review: &Review) -> String {
             "no change of findings, lock orders, joins, signals or guards was found".to_owned()
         }
         _ if review.items.is_empty() => "the workspace has no function to read".to_owned(),
-        _ => counts(review.items.iter()),
+        _ => counts(&tally(review)),
     };
     let cut = if review.is_cut {
         " The search for siblings was cut short."
@@ -119,20 +134,31 @@ fn words(topic: ReviewTopic) -> (&'static str, &'static str) {
     }
 }
 
-fn counts<'a>(items: impl Iterator<Item = &'a ReviewItem>) -> String {
-    let topics = Vec::from_iter(items.map(|item| item.topic));
-    let groups = topics.chunk_by(PartialEq::eq);
-    Vec::from_iter(groups.map(|same| counted(same.len(), words(same[0]).1))).join(", ")
+fn tally(review: &Review) -> BTreeMap<ReviewTopic, usize> {
+    let groups = review.items.chunk_by(|one, other| one.topic == other.topic);
+    groups.map(|same| (same[0].topic, same.len())).collect()
 }
 
-fn line(item: &ReviewItem) -> String {
-    let age = if item.is_old { " (old)" } else { "" };
-    let siblings = item.siblings.as_ref().map(siblings).unwrap_or_default();
-    format!(
-        "- {}{age}: {}.{siblings}\n",
-        location(&item.place),
-        prose(&item.text)
+fn counts(tally: &BTreeMap<ReviewTopic, usize>) -> String {
+    Vec::from_iter(
+        tally
+            .iter()
+            .map(|(topic, n_items)| counted(*n_items, words(*topic).1)),
     )
+    .join(", ")
+}
+
+fn line(Entry { item, further }: &Entry<'_>) -> String {
+    let age = if item.is_old { " (old)" } else { "" };
+    let mut text = format!("- {}{age}: {}.", location(&item.place), prose(&item.text));
+    text.extend(item.siblings.as_ref().map(siblings));
+
+    let lines = BTreeSet::from_iter(further.iter().map(|own| own.place.range.start.line));
+    match &Vec::from_iter(lines.iter().map(u32::to_string))[..] {
+        [] => text + "\n",
+        [line] => format!("{text} Also line {line}.\n"),
+        lines => format!("{text} Also lines {}.\n", lines.join(", ")),
+    }
 }
 
 fn siblings(siblings: &Siblings) -> String {

@@ -83,11 +83,8 @@ impl KnownFindings {
                     holders[0].report_later_ones(&before, &mut report);
                 }
                 let baseline = Baseline::of(&before, &report.findings);
-                let reviewed = with_features.map(|with_features| Earlier {
-                    workspace: before,
-                    with_features,
-                    findings: report.findings,
-                });
+                let reviewed =
+                    with_features.map(|wide| Earlier::new(before, wide, report.findings));
                 (baseline, reviewed)
             })?;
         Ok(KnownFindings {

@@ -15,8 +15,8 @@ use crate::second_pass::{self, join_places};
 
 /// The workspace before a change.
 pub(super) struct Earlier {
-    pub(super) workspace: Workspace,
-    pub(super) with_features: Option<Workspace>,
+    workspace: Workspace,
+    with_features: Option<Workspace>,
     /// The findings, one for each location.
     pub(super) findings: Vec<Finding>,
 }
@@ -33,6 +33,26 @@ pub(super) fn with_features(
 }
 
 impl Earlier {
+    /// Reads the text of every file, which must happen before the temporary copy is removed.
+    pub(super) fn new(
+        workspace: Workspace,
+        with_features: Option<Workspace>,
+        findings: Vec<Finding>,
+    ) -> Earlier {
+        for file in with_features
+            .iter()
+            .chain([&workspace])
+            .flat_map(Workspace::files)
+        {
+            let _cached = file.text();
+        }
+        Earlier {
+            workspace,
+            with_features,
+            findings,
+        }
+    }
+
     /// Reviews the change to `workspace`. `self` has only the findings that are gone, and `report`
     /// only the new ones.
     pub(super) fn review(

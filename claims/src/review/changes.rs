@@ -11,26 +11,29 @@ use similar::{Algorithm, DiffTag, capture_diff_slices};
 use super::outline::{Action, Outline, Outlines, is_action, own_node};
 use super::siblings::{self, N_NEIGHBOURS, Step};
 use super::{ReviewItem, ReviewTopic, Siblings, plans};
-use crate::QualifierKey;
 use crate::events::difference::{ChangeKind, ChangedPlace, EventChange, FunctionChange};
 use crate::events::{Event, Role};
 use crate::manifest::quoted_event;
 use crate::nearest::last_two_segments;
+use crate::{Place, QualifierKey};
 
 /// The reason to read a change, the weakest first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Risk {
-    /// A removed function, or another argument, test or loop around a lock or atomic.
+    /// A removed function, or a removed use of a lock or atomic.
     Slight,
-    /// A new or removed use of a lock or atomic, or a longer guard.
+    /// A new or changed use of a lock or atomic.
     State,
+    /// The same under a guard.
+    Guarded,
     /// A new or changed signal, spawn or wait.
     Signal,
-    /// A signal that has moved, has a new condition, or whose result is now ignored.
+    /// Another order or kind of channel, a signal with a new condition, or an ignored result.
     Weakened,
     /// A new step that siblings lack.
     Uneven,
-    WaitUnderGuard,
+    /// A new wait under a guard or in a `drop`.
+    Blocking,
     LostGuard,
     LostSignal,
     /// A place without the step that its siblings have.
@@ -49,7 +52,7 @@ pub(super) fn items<'t>(
     let mut items = Vec::new();
     for function in functions {
         let changes = function.changes.iter().filter(|own| own.is_synchronisation);
-        items.extend(changes.map(|change| of_event((before, after), function, change)));
+        items.extend(changes.flat_map(|change| of_event((before, after), function, change)));
     }
     // These come second, so that the changes of synchronisation get the budget first.
     for function in functions {
@@ -68,19 +71,13 @@ pub(super) fn items<'t>(
     items
 }
 
-fn item(
-    function: &Function,
-    at: &ChangedPlace,
-    predicate: &str,
-    risk: Risk,
-    siblings: Option<Siblings>,
-) -> ReviewItem {
+fn item(at: &ChangedPlace, predicate: &str, risk: Risk, siblings: Option<Siblings>) -> ReviewItem {
     let topic = if risk >= Risk::Weakened {
         ReviewTopic::Risk
     } else {
         ReviewTopic::Change
     };
-    let text = format!("`{}` {predicate}", last_two_segments(&function.path));
+    let text = format!("`{}` {predicate}", last_two_segments(&at.place().item));
     ReviewItem {
         risk,
         siblings,
@@ -88,76 +85,94 @@ fn item(
     }
 }
 
+/// Returns the item in the function's own code, and another if the event is in a new helper.
 fn of_event<'t>(
     (before, after): (&Outlines<'t>, &Outlines<'t>),
     function: &FunctionChange<'_>,
     change: &EventChange,
-) -> ReviewItem {
-    let (newest, mut predicate) = (function.function(), change.predicate());
+) -> Vec<ReviewItem> {
+    let (newest, place) = (function.function(), change.at.place());
+    let dropped_type = newest
+        .path
+        .strip_suffix("drop")
+        .filter(|ty| ty.ends_with("::"));
     // The callers of a removed function show what they have lost, but nothing calls a `drop`.
-    if function.after.is_none() && !newest.path.ends_with("::drop") {
+    if function.after.is_none() && !dropped_type.is_some_and(|ty| after.has_function_in(ty)) {
+        let at = ChangedPlace::Old(Place::of_function(before.workspace(), newest));
         let predicate = format!("is gone, with its {}", quoted_event(&change.event));
-        return item(newest, &change.at, &predicate, Risk::Slight, None);
+        return vec![item(&at, &predicate, Risk::Slight, None)];
     }
 
+    let (mut risk, mut predicate) = (risk_of(function, change), change.predicate());
     let outline = match change.at {
         ChangedPlace::Old(_) => function.before.and_then(|old| before.get(old)),
         ChangedPlace::New(_) => after.get(newest),
     };
-    let place = change.at.place();
-    let is_changed =
-        |event: &Event<'_, 't>| event.node().span().range == place.range && event.place() == *place;
-    let (mut risk, mut siblings) = (risk_of(change), None);
-    if let Some(outline) = &outline
-        && let Some(event) = outline.trace.events().find(is_changed)
-    {
-        let guard = event
-            .qualifiers()
-            .find(|own| own.key == QualifierKey::Under);
-        match (&change.kind, guard) {
-            (ChangeKind::Added, Some(guard)) => {
-                predicate += &format!(" {guard}");
-                risk = if waits(event) {
-                    Risk::WaitUnderGuard
-                } else {
-                    risk
-                };
-            }
-            (ChangeKind::Gained(own), _) if own.key == QualifierKey::Under && waits(event) => {
-                risk = Risk::WaitUnderGuard
-            }
-            _ => {}
-        }
-        if function.before.is_some() {
-            siblings = siblings_of(after, newest, outline, event, &change.kind);
-        }
+    let is_changed = |event: &Event<'_, 't>| {
+        event.node().span().range == place.range && event.name() == change.event
+    };
+    let found = outline
+        .as_ref()
+        .and_then(|own| Some((own, own.trace.events().find(is_changed)?)));
+    let Some((outline, event)) = found else {
+        return vec![item(&change.at, &predicate, risk, None)];
+    };
+
+    let is_added = change.kind == ChangeKind::Added;
+    let guard = event
+        .qualifiers()
+        .find(|own| own.key == QualifierKey::Under && is_added);
+    predicate.extend(guard.map(|guard| format!(" {guard}")));
+    let is_guarded = guard.is_some()
+        || matches!(&change.kind, ChangeKind::Gained(own) if own.key == QualifierKey::Under);
+    if (is_guarded || is_added && dropped_type.is_some()) && waits(event) {
+        risk = Risk::Blocking;
+    } else if is_guarded {
+        risk = risk.max(Risk::Guarded);
     }
-    item(
-        newest,
-        &change.at,
-        &predicate,
-        raised(risk, &change.kind, siblings.as_ref()),
-        siblings,
-    )
+    let siblings = function
+        .before
+        .and_then(|_| siblings_of(after, newest, outline, event, &change.kind));
+    let risk = raised(risk, &change.kind, siblings.as_ref());
+
+    let Some(call) = event.callers().last() else {
+        return vec![item(&change.at, &predicate, risk, siblings)];
+    };
+    let through = format!("{predicate} via {}", quoted_event(call.name()));
+    match change.at {
+        ChangedPlace::Old(_) => vec![item(
+            &ChangedPlace::Old(call.place()),
+            &through,
+            risk,
+            siblings,
+        )],
+        ChangedPlace::New(_) => vec![
+            item(&ChangedPlace::New(call.place()), &through, risk, siblings),
+            item(&change.at, &predicate, risk.min(Risk::Signal), None),
+        ],
+    }
 }
 
-fn risk_of(change: &EventChange) -> Risk {
-    use QualifierKey::{Inside, OnlyWhen, Result, Under, When};
+fn risk_of(function: &FunctionChange<'_>, change: &EventChange) -> Risk {
+    use QualifierKey::{OnlyWhen, Result, Under, When};
 
-    let is_signal = change.role > Role::Poll;
+    let is_spawn = change.role == Role::Spawn;
+    let is_signal = change.role > Role::Poll && !is_spawn;
+    let replaces =
+        |other: &EventChange| other.kind == ChangeKind::Added && other.role == change.role;
     match &change.kind {
+        ChangeKind::Removed if is_signal && function.changes.iter().any(replaces) => Risk::Weakened,
         ChangeKind::Removed if is_signal => Risk::LostSignal,
         ChangeKind::Lost(own) if own.key == Under && change.role >= Role::Call => Risk::LostGuard,
-        ChangeKind::Lost(own) if own.key == Result && change.role != Role::Spawn => Risk::Weakened,
-        ChangeKind::Gained(own) if own.key == Result && change.role == Role::Spawn => {
+        ChangeKind::Lost(own) if own.key == Result && !is_spawn => Risk::Weakened,
+        ChangeKind::Gained(own) if own.key == Result && is_spawn => Risk::Weakened,
+        ChangeKind::Gained(own) if is_signal && matches!(own.key, When | OnlyWhen) => {
             Risk::Weakened
         }
-        ChangeKind::Gained(own) if is_signal && matches!(own.key, When | OnlyWhen | Inside) => {
-            Risk::Weakened
-        }
+        ChangeKind::Added | ChangeKind::Gained(_) if change.role == Role::Create => Risk::Weakened,
         ChangeKind::MovedBefore(_) => Risk::Weakened,
         _ if change.role.is_signal() => Risk::Signal,
-        ChangeKind::Gained(own) | ChangeKind::Lost(own) if own.key != Under => Risk::Slight,
+        ChangeKind::Removed => Risk::Slight,
         _ => Risk::State,
     }
 }
@@ -193,7 +208,8 @@ fn siblings_of<'t>(
     kind: &ChangeKind,
 ) -> Option<Siblings> {
     let action = Action::of(event);
-    let is_step = event.strength() > Role::Poll || event.role() == Role::Atomic;
+    let is_step = event.strength() > Role::Poll
+        || event.role() == Role::Atomic && event.node().name() == "store";
     let anchors = |n_each| {
         let mut near = outline.around(own_node(event), n_each);
         near.retain(|own| own.name != action.name);
@@ -247,7 +263,6 @@ fn of_actions<'t>(
             let risk = raised(Risk::LostSignal, &ChangeKind::Removed, siblings.as_ref());
             let at = ChangedPlace::Old(before.place(action.node));
             items.push(item(
-                function,
                 &at,
                 &format!("no longer lists {entry}"),
                 risk,
@@ -264,13 +279,7 @@ fn of_actions<'t>(
                 Step::Named(&action.name),
             );
             let risk = raised(Risk::Signal, &ChangeKind::Added, siblings.as_ref());
-            items.push(item(
-                function,
-                &at,
-                &format!("now lists {entry}"),
-                risk,
-                siblings,
-            ));
+            items.push(item(&at, &format!("now lists {entry}"), risk, siblings));
         }
         // A name that the old version lacks has no custom yet, or is only a rename.
         if !before.users(action).is_empty()
@@ -281,13 +290,7 @@ fn of_actions<'t>(
                 quoted_event(&action.name),
                 quoted_event(&step)
             );
-            items.push(item(
-                function,
-                &at,
-                &predicate,
-                Risk::Outlier,
-                Some(siblings),
-            ));
+            items.push(item(&at, &predicate, Risk::Outlier, Some(siblings)));
         }
     }
     items

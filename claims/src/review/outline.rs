@@ -74,6 +74,11 @@ impl<'t> Outlines<'t> {
         self.by_path.get(&path).copied()
     }
 
+    /// Returns `true` if the path of some function starts with `prefix`.
+    pub(super) fn has_function_in(&self, prefix: &str) -> bool {
+        self.by_path.keys().any(|path| path.starts_with(prefix))
+    }
+
     /// Returns the function that contains a node.
     pub(super) fn owner(&self, node: Node<'_>) -> Option<&'t Function> {
         self.functions.get(&node.body().id.function).copied()

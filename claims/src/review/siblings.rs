@@ -37,7 +37,7 @@ pub(super) enum Step<'a> {
 /// A place of an anchor.
 type Site<'t> = (Rc<Outline<'t>>, Node<'t>);
 
-/// Returns the siblings of a place in `function` that has lost a step, if most of them have it.
+/// Returns the siblings of a place in `function` that has lost a step, if two thirds have it.
 pub(super) fn of_removed(
     code: &Outlines<'_>,
     function: &Function,
@@ -45,13 +45,13 @@ pub(super) fn of_removed(
     step: Step<'_>,
 ) -> Option<Siblings> {
     let candidates = anchors.iter().filter_map(|anchor| {
-        let mut siblings = compare(code, anchor, step);
+        let mut siblings = compare(code, sites(code, anchor), anchor, step);
         let own = siblings
             .lacking
             .iter()
             .position(|place| place.item == *function.path)?;
         siblings.lacking.remove(own);
-        (siblings.having.len() > siblings.lacking.len()).then_some(siblings)
+        (siblings.having.len() >= (2 * siblings.lacking.len()).max(1)).then_some(siblings)
     });
     candidates.min_by_key(|own| Reverse(own.having.len() - own.lacking.len()))
 }
@@ -63,9 +63,8 @@ pub(super) fn of_added(
     step: Step<'_>,
 ) -> Option<Siblings> {
     let candidates = anchors.iter().filter_map(|anchor| {
-        let (mut siblings, own) = (compare(code, anchor, step), code.place(anchor.node));
-        let is_pattern = siblings.lacking.len() <= siblings.having.len() * N_LACKING_EACH_MAX;
-        siblings.having.retain(|place| *place != own);
+        let siblings = compare(code, other_sites(code, anchor), anchor, step);
+        let is_pattern = siblings.lacking.len() <= (siblings.having.len() + 1) * N_LACKING_EACH_MAX;
         (is_pattern && siblings.having.len() + siblings.lacking.len() > 0).then_some(siblings)
     });
     candidates.min_by_key(|own| Reverse(own.having.len()))
@@ -77,7 +76,7 @@ pub(super) fn missing_step<'t>(
     outline: &Outline<'t>,
     anchor: &Action<'t>,
 ) -> Option<(String, Siblings)> {
-    let sites = sites(code, anchor);
+    let sites = other_sites(code, anchor);
     let near = sites
         .iter()
         .flat_map(|(other, node)| other.around(*node, N_NEIGHBOURS));
@@ -88,13 +87,10 @@ pub(super) fn missing_step<'t>(
             Some(role) => role > Role::Poll,
             None => plans::effect(code, own).is_some(),
         });
-    let missing =
-        steps.filter(|own| !is_accompanied(code, outline, anchor.node, Step::Named(&own.name)));
+    let missing = steps
+        .filter(|own| step_around(code, outline, anchor.node, Step::Named(&own.name)).is_none());
     let candidates = missing.filter_map(|step| {
-        let mut siblings = compare(code, anchor, Step::Named(&step.name));
-        siblings
-            .lacking
-            .retain(|place| *place != code.place(anchor.node));
+        let siblings = compare(code, sites.clone(), anchor, Step::Named(&step.name));
         let functions = BTreeSet::from_iter(siblings.having.iter().map(|place| &place.item));
         (functions.len() >= 2 * siblings.lacking.len().max(1))
             .then(|| (step.name.clone(), siblings))
@@ -112,15 +108,22 @@ pub(super) fn namesakes(code: &Outlines<'_>, step: &Action<'_>) -> Option<Siblin
     })
 }
 
-/// Sorts all places of an anchor by whether they have a step.
-fn compare(code: &Outlines<'_>, anchor: &Action<'_>, step: Step<'_>) -> Siblings {
+/// Sorts places of an anchor by whether they have a step. Those that do are located at the step.
+fn compare<'t>(
+    code: &Outlines<'t>,
+    sites: Vec<Site<'t>>,
+    anchor: &Action<'_>,
+    step: Step<'_>,
+) -> Siblings {
     let (mut having, mut lacking) = (Vec::new(), Vec::new());
-    for (outline, node) in sites(code, anchor) {
-        match is_accompanied(code, &outline, node, step) {
-            true => having.push(code.place(node)),
-            false => lacking.push(code.place(node)),
+    for (outline, node) in sites {
+        match step_around(code, &outline, node, step) {
+            Some(found) => having.push(code.place(found)),
+            None => lacking.push(code.place(node)),
         }
     }
+    having.sort();
+    having.dedup();
     Siblings {
         anchor: Some(quoted_event(&anchor.name)),
         having,
@@ -145,46 +148,47 @@ fn sites<'t>(code: &Outlines<'t>, anchor: &Action<'_>) -> Vec<Site<'t>> {
     sites
 }
 
-/// Returns `true` if a place has a step, or every call of its function has.
-fn is_accompanied<'t>(
+fn other_sites<'t>(code: &Outlines<'t>, anchor: &Action<'_>) -> Vec<Site<'t>> {
+    let mut sites = sites(code, anchor);
+    sites.retain(|(_, node)| node.span() != anchor.node.span());
+    sites
+}
+
+/// Returns the step of a place, or the place itself if every call of its function has the step.
+fn step_around<'t>(
     code: &Outlines<'t>,
     outline: &Outline<'t>,
     node: Node<'t>,
     step: Step<'_>,
-) -> bool {
+) -> Option<Node<'t>> {
     let has_it_at_calls = |caller: &&Function| {
         code.get(caller).is_some_and(|outer| {
             let own = outer.trace.events().take_while(|event| event.depth() == 0);
             let calls =
                 Vec::from_iter(own.filter(|event| event.callee() == Some(node.body().item)));
-            !calls.is_empty() && calls.iter().all(|call| has_step(&outer, call.node(), step))
+            !calls.is_empty()
+                && calls
+                    .iter()
+                    .all(|call| own_step(&outer, call.node(), step).is_some())
         })
     };
-    let callers = || {
-        code.owner(node)
-            .map(|own| code.callers(own))
-            .filter(|all| !all.is_empty())
-    };
-    has_step(outline, node, step) || callers().is_some_and(|all| all.iter().all(has_it_at_calls))
+    own_step(outline, node, step).or_else(|| {
+        let callers = code.callers(code.owner(node)?);
+        (!callers.is_empty() && callers.iter().all(has_it_at_calls)).then_some(node)
+    })
 }
 
-fn has_step<'t>(outline: &Outline<'t>, node: Node<'t>, step: Step<'_>) -> bool {
+fn own_step<'t>(outline: &Outline<'t>, node: Node<'t>, step: Step<'_>) -> Option<Node<'t>> {
     match step {
         Step::Guard(guard) => outline
             .trace
             .events()
-            .any(|event| event.node() == node && event.has(guard)),
+            .any(|event| event.node() == node && event.has(guard))
+            .then_some(node),
         Step::Named(name) => {
-            // Far enough down, most calls lead to most steps.
-            let events = outline
-                .trace
-                .named(name)
-                .into_iter()
-                .filter(|event| event.depth() <= 1);
-            let mut places = events
-                .map(own_node)
-                .chain(outline.named(name).map(|own| own.node));
-            places.any(|other| other.precedes(node) || node.precedes(other))
+            let events = outline.trace.named(name).into_iter().map(own_node);
+            let mut places = events.chain(outline.named(name).map(|own| own.node));
+            places.find(|other| other.precedes(node) || node.precedes(*other))
         }
     }
 }
