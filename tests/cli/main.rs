@@ -30,6 +30,7 @@ mod page;
 #[cfg(unix)]
 mod recipes;
 mod records;
+mod review;
 mod robustness;
 #[cfg(unix)]
 mod sandbox;

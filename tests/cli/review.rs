@@ -1,0 +1,206 @@
+//! Tests `check --since --format review`.
+
+use crate::harness::{Run, Scratch, root};
+
+const STREAM: &str = "use std::{sync::Mutex, thread::JoinHandle};
+pub struct Stream { node: Option<u8>, monitor: Option<JoinHandle<()>> }
+impl Stream {
+    fn remove_node(&mut self) { self.node = None; }
+    fn wait(&mut self) { self.monitor.take().unwrap().join().unwrap(); }
+    pub fn reset(&mut self) { self.remove_node(); self.wait(); }
+    pub fn delete(&mut self) { self.remove_node(); self.wait(); }
+";
+const WAITS: &str = "pub fn remap(&mut self) { self.remove_node(); self.wait(); }";
+const HURRIES: &str = "pub fn remap(&mut self) { self.remove_node(); }";
+const LOCKS: &str = "use std::sync::Mutex; pub struct S { a: Mutex<u8>, b: Mutex<u8> }\n";
+const REVIEW: [&str; 5] = ["check", "--since", "HEAD", "--format", "review"];
+
+fn stream(methods: &str) -> String {
+    format!("{STREAM}{methods}\n}}\n")
+}
+
+fn review(name: &str, before: &str, after: &str) -> Run {
+    let scratch = Scratch::new(&format!("review-{name}"));
+    scratch.package(before).commit();
+    scratch.package(after).run(&REVIEW)
+}
+
+#[test]
+fn a_removed_wait_is_named_with_its_siblings_as_in_the_manual() {
+    let page = std::fs::read_to_string(root().join("docs/review.md")).unwrap();
+    let example = page
+        .split("```")
+        .find_map(|block| block.strip_prefix("markdown\n"));
+    let run = review("removed", &stream(WAITS), &stream(HURRIES));
+    assert_eq!(run.assert_exit(0, "").out, example.unwrap());
+}
+
+#[test]
+fn an_added_wait_names_the_sibling_that_lacks_it() {
+    let with_other =
+        |remap: &str| stream(&format!("{remap}\n{}", HURRIES.replace("remap", "shrink")));
+    review("added", &with_other(HURRIES), &with_other(WAITS))
+        .assert_exit(0, "**READ CLOSELY**")
+        .assert_exit(
+            0,
+            "have it (`src/lib.rs:6`, `src/lib.rs:7`); 1 lacks it (`src/lib.rs:9`)",
+        );
+}
+
+#[test]
+fn a_new_place_needs_the_usual_step_unless_its_caller_has_it() {
+    review("new", &stream(""), &stream(HURRIES)).assert_exit(
+        0,
+        "`src/lib.rs:8`: `Stream::remap` now has `Stream::remove_node` without `Stream::wait`",
+    );
+    let with_caller = format!("{HURRIES} pub fn outer(&mut self) {{ self.remap(); self.wait(); }}");
+    review("caller", &stream(""), &stream(&with_caller)).assert_exit(0, "**CHANGED**");
+}
+
+#[test]
+fn a_variant_in_a_plan_is_the_step_that_its_arm_takes() {
+    let source = |last: &str| {
+        stream(
+            "pub fn take(&mut self, step: Step) { match step { Step::Remove => self.remove_node(), Step::Wait => self.wait() } }",
+        ) + "pub enum Step { Remove, Wait }\n"
+            + "pub fn shrink() -> Vec<Step> { vec![Step::Remove, Step::Wait] }\n"
+            + &format!("pub fn grow(plan: &mut Vec<Step>) {{ plan.push(Step::Remove); {last} }}")
+    };
+    review("plan", &source("plan.push(Step::Wait);"), &source(""))
+        .assert_exit(0, "no longer lists `Step::Wait` (`Stream::wait`). 1 other place with `Step::Remove` has it (`src/lib.rs:11`)");
+}
+
+#[test]
+fn a_rename_a_test_and_other_line_endings_get_one_line() {
+    let before = stream(HURRIES);
+    let after = before
+        .replace("remove_node", "unlink")
+        .replace("wait", "settle")
+        .replace('\n', "\r\n");
+    let test = "#[test] fn t() { std::thread::spawn(|| ()).join().unwrap(); }";
+    let run = review("ordinary", &before, &format!("\u{feff}{after}{test}"));
+    assert_eq!(run.assert_exit(0, "**UNCHANGED**").out.lines().count(), 1);
+}
+
+#[test]
+fn guards_and_lock_orders_are_compared() {
+    let source = |body: &str| {
+        format!(
+            "{LOCKS}fn save() {{}}\npub fn one(s: &S) {{ let _a = s.a.lock(); save(); }}\npub fn two(s: &S) {{ {body} }}"
+        )
+    };
+    let guarded = source("let _a = s.a.lock(); save();");
+    review("guard", &guarded, &source("save();")).assert_exit(
+        0,
+        "no longer has `save` under `S::a`. 1 other place with `save` has it (`src/lib.rs:3`)",
+    );
+    review(
+        "order",
+        &guarded,
+        &source("let _a = s.a.lock(); save(); let _b = s.b.lock();"),
+    )
+    .assert_exit(0, "`src/lib.rs:4`: `sample::two` locks `S::b` under `S::a`");
+    review(
+        "wait",
+        &guarded,
+        &source("let _a = s.a.lock(); save(); std::thread::park();"),
+    )
+    .assert_exit(
+        0,
+        "Risks:\n\n- `src/lib.rs:4`: `sample::two` now has `park` under `S::a`",
+    );
+}
+
+#[test]
+fn a_warning_is_removed_by_a_fix_and_not_by_a_comment() {
+    let buggy =
+        format!("{LOCKS}pub fn f(s: &S) {{\nlet _a = s.a.lock();\nlet _b = s.a.lock();\n}}");
+    let fixed = buggy.replace("let _b = s.a.lock();", "");
+    review("brought", &fixed, &buggy).assert_exit(1, "**NEW WARNINGS**");
+    review("fixed", &buggy, &fixed)
+        .assert_exit(0, "**FEWER WARNINGS**")
+        .assert_exit(0, "`src/lib.rs:4` (old): deny `reentrant-lock`");
+    let allowed = buggy.replace(
+        "let _a",
+        "// interlock: allow(reentrant-lock): never called\nlet _a",
+    );
+    review("allowed", &buggy, &allowed).assert_exit(0, "**CHANGED**: 1 note.");
+}
+
+#[test]
+fn a_large_change_keeps_its_risk_and_counts_the_rest() {
+    let more = String::from_iter(
+        (0..60)
+            .map(|idx| format!("pub fn f{idx}(to: &std::sync::Condvar) {{ to.notify_one(); }}\n")),
+    );
+    let run = review("large", &stream(WAITS), &(more + &stream(HURRIES)));
+    let n_left_out = 60 - run.out.matches("notify_one").count();
+    run.assert_exit(0, "`Stream::remap` no longer has")
+        .assert_exit(
+            0,
+            &format!("Left out: {n_left_out} synchronisation changes."),
+        );
+    assert!((250..=280).contains(&run.out.split_whitespace().count()));
+}
+
+#[test]
+fn broken_code_is_not_called_unchanged() {
+    review("broken", &stream(""), &(stream("") + "fn f() { let = ; }"))
+        .assert_exit(0, "**INCOMPLETE**");
+}
+
+#[test]
+fn code_behind_a_feature_is_reviewed_if_it_is_in_scope() {
+    let scratch = Scratch::new("review-feature");
+    scratch.package("#[cfg(feature = \"x\")] pub mod stream;\npub fn f() {}");
+    scratch.write(
+        "Cargo.toml",
+        scratch.read("Cargo.toml") + "[features]\nx = []\n",
+    );
+    scratch.write("src/stream.rs", stream(WAITS)).commit();
+    scratch.write("src/stream.rs", stream(HURRIES));
+    scratch
+        .run(&REVIEW)
+        .assert_exit(0, "`src/stream.rs:8` (old)");
+    scratch
+        .run(&[&REVIEW[..], &["src/lib.rs"]].concat())
+        .assert_exit(0, "**UNCHANGED**");
+}
+
+#[test]
+fn the_format_and_a_change_point_to_each_other() {
+    let scratch = Scratch::new("review-hint");
+    scratch.package(&stream("")).commit();
+    scratch.run(&REVIEW[..3]).assert_exit(0, "--format review");
+    scratch
+        .run(&["check", "--format", "review"])
+        .assert_exit(2, "--since");
+}
+
+#[test]
+fn a_wait_for_the_engines_monitor_is_named_with_its_siblings() {
+    const WAIT: &str = "stream.member().slot.stop().await;";
+
+    // The files that define the wait and use it are enough, and the whole engine takes seconds.
+    let scratch = Scratch::new("review-engine");
+    let users = ["consumer/mod.rs", "engine/mod.rs", "stream/mod.rs"];
+    for file in users
+        .iter()
+        .chain(&["lib.rs", "slot.rs", "member.rs", "engine/removal.rs"])
+    {
+        let text = std::fs::read(root().join("engine/src").join(file)).unwrap();
+        scratch.write(&format!("src/{file}"), text);
+    }
+    scratch.package(&scratch.read("src/lib.rs")).commit();
+    let text = scratch.read("src/engine/removal.rs");
+    let line = 1 + text.lines().position(|own| own.contains(WAIT)).unwrap();
+
+    let run = scratch
+        .write("src/engine/removal.rs", text.replace(WAIT, ""))
+        .run(&REVIEW);
+    let place = format!("removal.rs:{line}` (old): `Engine::recreate` no longer has `Slot::stop`");
+    run.assert_exit(0, &place);
+    for file in users {
+        assert!(run.out.contains(&format!("`src/{file}:")), "{}", run.out);
+    }
+}
