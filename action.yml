@@ -1,15 +1,15 @@
 name: cargo interlock
-description: Finds concurrency bugs in a Rust workspace and annotates their lines, and audits fixes
+description: Finds concurrency bugs in a Rust workspace and annotates their lines, reviews pull requests, and audits fixes
 
 inputs:
   since:
-    description: Report only what has come since this git revision; a pull request's `base.sha` stands for its true base
+    description: Report only what has come since this git revision, and review it in the job's summary; a pull request's `base.sha` stands for its true base
   sarif:
     description: Also write SARIF to this file, relative to the working directory
   args:
     description: More arguments of `check`, split at white space; quotes and wildcards are plain text
   audit-since:
-    description: Audit the fixes made since this git revision, which is read like `since`, and add the report to the job's summary
+    description: Review the change since this git revision, which is read like `since`, and draft an audit of it
   audits:
     description: Also decide this committed audit, or directory of audits, and add it to the summary
   audit-args:
@@ -17,6 +17,11 @@ inputs:
   working-directory:
     description: The folder of the workspace
     default: .
+
+outputs:
+  reports:
+    description: The directory with those of review.md, fix.md (the drafted audit) and audits.md (the committed ones) that were made
+    value: ${{ steps.summary.outputs.reports }}
 
 runs:
   using: composite
@@ -101,41 +106,20 @@ runs:
       run: |
         read -r -a args <<< "${INPUT_ARGS//$'\n'/ }"
         cargo-interlock check --message-format github \
-          ${INPUT_SINCE:+"--since=$INPUT_SINCE"} ${INPUT_SARIF:+"--message-format=sarif=$INPUT_SARIF"} "${args[@]}"
+          ${INPUT_SINCE:+"--since=$INPUT_SINCE" "--message-format=review=${RUNNER_TEMP:?}/interlock-review.md"} \
+          ${INPUT_SARIF:+"--message-format=sarif=$INPUT_SARIF"} "${args[@]}"
 
     # An audit may run tests, so it keeps the job's toolchain. It runs after a failed check too.
-    - name: Audit
-      if: ${{ !cancelled() && steps.tool.outcome == 'success' && (inputs.audit-since != '' || inputs.audits != '') }}
+    - name: Audit and summarise
+      id: summary
+      if: ${{ !cancelled() && steps.tool.outcome == 'success' && (inputs.since != '' || inputs.audit-since != '' || inputs.audits != '') }}
       shell: bash
       working-directory: ${{ inputs.working-directory }}
       env:
+        INPUT_SINCE: ${{ steps.base.outputs.since }}
+        INPUT_ARGS: ${{ inputs.args }}
         INPUT_AUDIT_SINCE: ${{ steps.base.outputs.audit-since }}
         INPUT_AUDITS: ${{ inputs.audits }}
         INPUT_AUDIT_ARGS: ${{ inputs.audit-args }}
       run: |
-        read -r -a args <<< "${INPUT_AUDIT_ARGS//$'\n'/ }"
-        report="$RUNNER_TEMP/interlock-audit.md" failure=0
-
-        audit() {
-          rm -f "$report"
-          status=0
-          cargo-interlock audit "--message-format=github-summary=$report" "${args[@]}" "$@" || status=$?
-          if [ -f "$report" ]; then cat "$report" >> "$GITHUB_STEP_SUMMARY"; fi
-        }
-
-        if [ -n "$INPUT_AUDIT_SINCE" ] && [ -n "$(git diff --name-only --diff-filter=A "$INPUT_AUDIT_SINCE...HEAD" -- Cargo.toml)" ]; then
-          printf 'This change adds the workspace, so there is no earlier code to audit it against.\n\n' >> "$GITHUB_STEP_SUMMARY"
-        elif [ -n "$INPUT_AUDIT_SINCE" ]; then
-          audit "--from-fix=$INPUT_AUDIT_SINCE..HEAD"
-          # Most changes fix no concurrency bug. An undecided claim has the same status, but a report.
-          if [ "$status" = 4 ] && [ ! -f "$report" ]; then
-            printf 'No fix of a concurrency bug was recognised in this change, so none was audited.\n\n' >> "$GITHUB_STEP_SUMMARY"
-          else
-            failure=$status
-          fi
-        fi
-        if [ -n "$INPUT_AUDITS" ]; then
-          audit -- "$INPUT_AUDITS"
-          if [ "$status" != 0 ]; then failure=$status; fi
-        fi
-        exit "$failure"
+        source "$GITHUB_ACTION_PATH/.github/scripts/summary"

@@ -3,6 +3,7 @@
 
 mod pull_request;
 mod release;
+mod summary;
 
 use std::path::Path;
 use std::process::Command;
@@ -88,6 +89,7 @@ fn bash(scratch: &Scratch, script: &str) -> Run {
         ])
         .env("TOOL", tool)
         .env("GITHUB_ACTION_PATH", root())
+        .env("RUNNER_TEMP", scratch.0.join("target"))
         .env("NO_COLOR", "1")
         .current_dir(&scratch.0)
         .output()
@@ -148,7 +150,7 @@ fn the_action_passes_its_inputs_on_as_text() {
 /// Runs the action's audit, and returns the run and the job's summary.
 fn audit_step(scratch: &Scratch, inputs: &[(&str, &str)]) -> (Run, String) {
     scratch.write("target/summary.md", "earlier\n");
-    let variables = "RUNNER_TEMP=target GITHUB_STEP_SUMMARY=target/summary.md\n";
+    let variables = "GITHUB_OUTPUT=target/output GITHUB_STEP_SUMMARY=target/summary.md\n";
     let run = bash(scratch, &(variables.to_owned() + &step("Audit", inputs)));
     (run, scratch.read("target/summary.md"))
 }
@@ -171,7 +173,7 @@ fn the_action_audits_a_fix_and_passes_any_other_change() {
     let buggy = scratch.package(&double_lock()).commit();
     let fixed = scratch.package(CLEAN).commit();
     scratch.package(&format!("{CLEAN}fn more() {{}}")).commit();
-    for (since, text) in [(buggy, "**VERIFIED**"), (fixed, "No fix of a")] {
+    for (since, text) in [(buggy, "**VERIFIED**"), (fixed, "**UNCHANGED**")] {
         let (run, summary) = audit_step(&scratch, &[("audit-since", &since)]);
         run.assert_exit(0, "");
         assert!(summary.contains(text), "{summary}");
