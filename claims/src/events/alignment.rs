@@ -219,6 +219,20 @@ impl<'a, 't> Alignment<'a, 't> {
             })
     }
 
+    /// Returns `true` if an event depends on as many successes and failures as before, whichever
+    /// calls these now come from.
+    fn needs_same_successes(&self, event: Event<'a, 't>) -> bool {
+        let outcomes = |event: Event<'a, 't>| {
+            event
+                .circumstances()
+                .iter()
+                .filter_map(|own| own.condition.as_ref()?.succeeds)
+        };
+        self.pairs
+            .iter()
+            .any(|(old, new)| *new == event && outcomes(*old).eq(outcomes(*new)))
+    }
+
     /// Returns `true` if an edit changes how threads or tasks meet, whatever else the change does.
     pub(super) fn changes_synchronisation(&self, edit: Edit<'a, 't>) -> bool {
         let event = edit.event();
@@ -245,6 +259,11 @@ impl<'a, 't> Alignment<'a, 't> {
             },
             Edit::Gained(_, changed) | Edit::Lost(_, changed) => {
                 match (changed.qualifier.key, &changed.condition) {
+                    (_, Some(condition))
+                        if condition.succeeds.is_some() && self.needs_same_successes(event) =>
+                    {
+                        false
+                    }
                     (_, Some(condition)) => {
                         let trace = if matches!(edit, Edit::Gained(..)) {
                             self.after

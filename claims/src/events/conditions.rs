@@ -14,6 +14,8 @@ pub(super) struct Condition<'t> {
     opposite: String,
     /// `false` for one of several alternatives.
     pub(super) is_necessary: bool,
+    /// `true` for a test for `Ok`, and `false` for one for `Err`.
+    pub(super) succeeds: Option<bool>,
     /// The tested expression.
     pub(super) node: Node<'t>,
     /// The earlier exit that the other outcome leads to.
@@ -34,6 +36,7 @@ impl<'t> Condition<'t> {
             text,
             opposite,
             is_necessary: true,
+            succeeds: None,
             node,
             exit: None,
         }
@@ -234,11 +237,14 @@ fn is_variant<'t>(naming: Naming<'_, 't>, value: Node<'t>, variant: &str) -> Con
         _ => &format!("not {variant}"),
     };
     let name = naming.expression(value);
-    Condition::new(
-        value,
-        format!("{name} is {variant}"),
-        format!("{name} is {other}"),
-    )
+    Condition {
+        succeeds: matches!(variant, "Ok" | "Err").then_some(variant == "Ok"),
+        ..Condition::new(
+            value,
+            format!("{name} is {variant}"),
+            format!("{name} is {other}"),
+        )
+    }
 }
 
 fn alternatives(mut conditions: Vec<Condition<'_>>) -> Vec<Condition<'_>> {
@@ -255,6 +261,7 @@ fn negated(mut conditions: Vec<Condition<'_>>) -> Vec<Condition<'_>> {
     for condition in &mut conditions {
         std::mem::swap(&mut condition.text, &mut condition.opposite);
         condition.is_necessary = is_necessary;
+        condition.succeeds = condition.succeeds.map(|succeeds| !succeeds);
     }
     conditions
 }

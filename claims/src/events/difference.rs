@@ -211,12 +211,6 @@ impl EventChange {
         self.pins.is_some()
     }
 
-    /// Returns `true` if the change is only about where locks are taken and held.
-    pub(crate) fn is_about_guards(&self) -> bool {
-        matches!(&self.kind, ChangeKind::Gained(qualifier) | ChangeKind::Lost(qualifier) if qualifier.key == QualifierKey::Under)
-            || (Role::Read..=Role::Acquire).contains(&self.role)
-    }
-
     /// Describes the change as the rest of a sentence about its function.
     pub(crate) fn predicate(&self) -> String {
         let event = match &self.effect {

@@ -194,6 +194,10 @@ impl<'a, 't> Event<'a, 't> {
                     .map(|name| Circumstance::new(QualifierKey::Inside.of(name), outer.span())),
             );
             if construct == Some(TASK) {
+                // The spawner only creates a future that it passes directly.
+                if self.node().body().id == outer.body().id {
+                    found.retain(|own| own.qualifier.key != QualifierKey::Under);
+                }
                 break;
             }
             if inner.starts().is_some() {

@@ -189,6 +189,23 @@ fn a_guard_covers_more_or_less() {
 }
 
 #[test]
+fn a_spawned_future_runs_without_the_spawners_guard() {
+    let (lock, rest) = (
+        "let all = self.sacks.lock().unwrap();",
+        "@ async fn rest(&self) { self.idle.notified().await }",
+    );
+    check_fix(
+        [
+            &format!("{lock} self.rest().await; {rest}"),
+            &format!("{{ {lock} }} self.rest().await; {rest}"),
+        ],
+        "no longer has Mill::rest (notified on Mill::idle) under Mill::sacks",
+        &[&format!("{lock} tokio::spawn(self.rest()); {rest}")],
+        &[],
+    );
+}
+
+#[test]
 fn a_condition_is_the_same_in_any_form() {
     let wait = "self.idle.notified().await;";
     check_fix(
