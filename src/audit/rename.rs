@@ -103,7 +103,8 @@ impl Edited {
         self.text = text;
     }
 
-    /// Makes the renames that the history shows, and then those that the manifest's old code shows.
+    /// Makes the renames that the history shows. The manifest's old code, which tells less, stands in
+    /// for the fix's commit if that is not at hand.
     fn apply_detected(
         &mut self,
         loaded: &Loaded,
@@ -118,10 +119,11 @@ impl Edited {
             .find_map(|claim| claim.origin.clone());
         let revisions = [
             last_commit(&loaded.file).or(Some("HEAD".to_owned())),
-            origin,
+            origin.clone(),
             None,
         ];
         for revision in revisions {
+            let is_last = revision == origin;
             // The history is optional: a clone may be shallow, and an origin may be no commit.
             let Ok(earlier) = revision
                 .map(|revision| copies.analysed_at(&revision, &[]))
@@ -132,6 +134,9 @@ impl Edited {
             let earlier = earlier.as_deref().map(SourceNames::of);
             for rename in today.renames((&self.manifest()?, &self.text), earlier.as_ref()) {
                 self.apply(today, rename);
+            }
+            if is_last {
+                break;
             }
         }
         Ok(())

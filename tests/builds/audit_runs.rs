@@ -201,14 +201,16 @@ fn an_undo_builds_without_the_tests_that_need_the_fix() {
 undo = 'all'
 [[undo]]
 id = 'all'
+from_commit = 'old'
 file = 'src/moved_since.rs'
 diff = '''
          self.retire();
 -        self.stop();
++        std::thread::park();
 @@
 -pub fn added() {}
 '''";
-    let scratch = subject("undo", &[TEST, undo]);
+    let scratch = subject("undo", &["symptom = 'It freezes'", TEST, undo]);
     scratch.package(&format!(
         "#![deny(warnings)]{SOURCE}/// New.\npub fn added() {{}}\n"
     ));
@@ -217,7 +219,7 @@ diff = '''
         format!("{TESTS}#[test]\nfn other() {{ sample::added() }}\n"),
     );
     scratch
-        .run(&["audit"])
+        .run(&["audit", "--hang-after=1s"])
         .assert_exit(0, "VERIFIED ")
-        .assert_exit(0, "nobody watches");
+        .assert_exit(0, "Without the fix, the test hung: it ");
 }

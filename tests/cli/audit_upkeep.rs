@@ -1,5 +1,8 @@
 //! Tests of a saved audit while its target changes: kept controls, `strict` and `audit rename`.
 
+use interlock_claims::Undo;
+use interlock_source::{LoadOptions, Workspace};
+
 use super::audit_subject::{PACKAGE, one_command};
 use super::harness::Scratch;
 use super::validation::{closed, documents, validate};
@@ -112,7 +115,7 @@ fn new_doubts_and_lapsed_controls_fail_only_a_strict_audit() {
     for (old, new, remark) in [
         (
             "held.push(coin);",
-            "held.push(coin);\n#[cfg(feature = \"x\")] self.log();",
+            "held.push(coin); std::sync::mpsc::channel::<u8>().1.recv();",
             "that the manifest does not record",
         ),
         (
@@ -153,7 +156,12 @@ fn the_bug_in_another_form_and_a_lost_subject_stay_red() {
             "pub fn count",
             "fn twice(&self) { let _a = self.coins.lock(); self.count(); }\npub fn count",
         );
+    let kind = "'call-absent-under-lock', call = 'Till::count'";
     scratch
+        .write(
+            "audit.toml",
+            MANIFEST.replace("'lock-not-acquired-while'", kind),
+        )
         .package(&moved)
         .run(&["audit"])
         .assert_exit(4, "INCONCLUSIVE once");
@@ -308,4 +316,54 @@ fn a_damaged_undo_is_an_error_of_the_manifest() {
             .run(&["audit"])
             .assert_exit(2, why);
     }
+}
+
+#[test]
+fn one_similar_line_is_no_rename() {
+    let scratch = till("upkeep-unlike");
+    scratch.commit();
+    for later in [
+        "pub struct Door;\nimpl Door {\n}\n",
+        "pub struct Till;\npub fn open(till: &Till) {\n}\n",
+    ] {
+        scratch
+            .package(later)
+            .run(&["audit", "rename"])
+            .assert_exit(0, "no rename was found");
+    }
+}
+
+#[test]
+fn undoing_a_whole_fix_restores_modules_and_dependencies_but_no_test() {
+    let (old, new) = (Scratch::new("upkeep-old"), Scratch::new("upkeep-new"));
+    old.package("mod spin;\npub fn wait() { spin::wait() }\n#[cfg(test)]\nmod cases;\n")
+        .write("src/spin.rs", "pub fn wait() {}\n")
+        .write("src/cases.rs", "fn old() {}\n")
+        .write(
+            "Cargo.toml",
+            format!("{PACKAGE}[dependencies]\nlog = '0.4'\n"),
+        );
+    new.package("pub fn wait() {}\n#[cfg(test)]\nmod cases;\n#[test]\nfn ends() {}\n")
+        .write("src/cases.rs", "fn new() {}\n");
+    let [old, new] = [&old, &new].map(|scratch| {
+        Workspace::load(&LoadOptions {
+            manifest_path: Some(scratch.0.join("Cargo.toml")),
+            ..LoadOptions::default()
+        })
+        .unwrap()
+    });
+
+    let edits = Undo::of_fix((&old, &new), "parent").unwrap().edits;
+    let text = String::from_iter(edits.iter().map(|edit| edit.code.text()));
+    let changed = Vec::from_iter(text.lines().filter(|line| !line.starts_with(' ')));
+    assert_eq!(
+        changed,
+        [
+            "+mod spin {",
+            "+}",
+            "+pub fn wait() { spin::wait() }",
+            "+[dependencies]",
+            "+log = \"0.4\""
+        ]
+    );
 }

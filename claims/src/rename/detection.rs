@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::relocation::{Relocation, meant_functions, relocate, resembles};
+use super::relocation::{Relocation, has_code_of, meant_functions, relocate};
 use super::rewriting::{Content, is_operation, strings};
 use super::words::{Comparison, paths, words};
 use super::{Rename, SourceNames, is_capitalised};
@@ -59,6 +59,8 @@ impl SourceNames<'_> {
         };
 
         let mut renames = detection.moves(manifest);
+        // A method of a renamed type has not moved.
+        renames.retain(|moved| self.has(&moved.old) || detection.renames_of(&moved.old).is_empty());
         for path in named {
             let was_there = earlier.is_none_or(|earlier| earlier.has(path));
             if was_there && !self.has(path) && renames.iter().all(|known| known.old != path) {
@@ -164,7 +166,10 @@ impl Detection<'_> {
         if self.today.has(&old) || is_foreign {
             return renames;
         }
-        let is_possible = |new: &str| self.is_new(&format!("{prefix}{new}"));
+        let is_possible = |new: &str| {
+            let new = format!("{prefix}{new}");
+            self.is_new(&new) && !self.has_other_code(path, &new)
+        };
         let new = self.comparison.successor(name, is_possible).or_else(|| {
             only(
                 self.lookalikes(path, &format!("{prefix}*"))
@@ -191,6 +196,26 @@ impl Detection<'_> {
         })
     }
 
+    /// Returns `true` if `old` was a function, and shares less than half of all names with `new`.
+    fn has_other_code(&self, old: &str, new: &str) -> bool {
+        let code = |version: &SourceNames<'_>, symbol| {
+            let functions = version.workspace.find_functions(symbol).into_iter();
+            String::from_iter(
+                functions.map(|function| version.workspace.digest_text(function.span)),
+            )
+        };
+        let texts = [
+            self.earlier
+                .map(|earlier| code(earlier, old))
+                .unwrap_or_default(),
+            code(self.today, new),
+        ];
+        let [old, new] = texts
+            .each_ref()
+            .map(|text| BTreeSet::from_iter(words(text)));
+        !old.is_empty() && 2 * old.intersection(&new).count() < old.union(&new).count()
+    }
+
     fn is_new(&self, path: &str) -> bool {
         self.today.has(path)
             && !self
@@ -209,7 +234,7 @@ impl Detection<'_> {
                 .edits
                 .iter()
                 .filter(|edit| edit.function.as_deref() == Some(symbol));
-            edits.any(|edit| resembles(workspace.text(function.span), edit))
+            edits.any(|edit| has_code_of(workspace.text(function.span), edit))
         });
         functions.into_iter().map(|function| function.path.as_str())
     }

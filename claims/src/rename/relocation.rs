@@ -82,8 +82,17 @@ pub(crate) fn meant_functions<'w>(
     if found.is_empty() {
         // The function may as well be deleted, so its bare name is no evidence.
         let name = namesake_pattern(symbol);
-        found = workspace.find_functions(name);
-        found.retain(|function| !function.is_test && is_recognised(function));
+        found = workspace.find_functions(bare_name(symbol));
+        found.retain(|function| {
+            let mut own_edits = edits
+                .iter()
+                .filter(|edit| edit.function.as_deref() == Some(symbol));
+            !function.is_test
+                && match namesake_pattern(&function.path) == name {
+                    true => name.contains("::") && is_in_file(function) || is_recognised(function),
+                    false => own_edits.any(|edit| has_code_of(workspace.text(function.span), edit)),
+                }
+        });
     }
     // The file comes before the code: a copy of the mended function must not stand in for it.
     let signs: [&dyn Fn(&Function) -> bool; 3] =
@@ -97,7 +106,7 @@ pub(crate) fn meant_functions<'w>(
 }
 
 /// Returns `true` if `text` has at least half of the lines that an edit knows, apart from braces.
-pub(super) fn resembles(text: &str, edit: &UndoEdit) -> bool {
+fn resembles(text: &str, edit: &UndoEdit) -> bool {
     let mut lines = edit.code.known_lines();
     lines.retain(|line| words(line).next().is_some());
     let n_present = lines
@@ -105,6 +114,16 @@ pub(super) fn resembles(text: &str, edit: &UndoEdit) -> bool {
         .filter(|line| text.contains(line.trim()))
         .count();
     n_present > 0 && 2 * n_present >= lines.len()
+}
+
+/// Like [`resembles`], for a function of another name or type. A signature alone does not count.
+pub(super) fn has_code_of(text: &str, edit: &UndoEdit) -> bool {
+    let is_in_body = |line: &&str| {
+        words(line).count() > 1
+            && words(line).all(|word| word != "fn")
+            && text.contains(line.trim())
+    };
+    resembles(text, edit) && edit.code.known_lines().iter().any(is_in_body)
 }
 
 /// Returns the lock of this name that the function `within` uses, if the name alone does not tell.

@@ -38,18 +38,21 @@ impl Comparison {
     }
 
     /// Returns the name that stands most often where `lost` stood, in lines that are otherwise the
-    /// same. Lines in which a second name has changed only break a tie.
+    /// same. Lines in which a second name has changed only break a tie. The name must explain at
+    /// least half of the changed lines that had `lost`, because short lines are alike by chance.
     pub(crate) fn successor(
         &self,
         lost: &str,
         is_possible: impl Fn(&str) -> bool,
     ) -> Option<String> {
         let mut votes: BTreeMap<&str, [usize; N_CHANGED_NAMES_MAX]> = BTreeMap::new();
-        for old in self
-            .old
-            .iter()
-            .filter(|line| line.iter().any(|token| token == lost))
-        {
+        let lines = Vec::from_iter(
+            self.old
+                .iter()
+                .filter(|line| line.iter().any(|token| token == lost)),
+        );
+        for old in &lines {
+            let mut voted = BTreeMap::new();
             for new in self.new.iter().filter(|line| line.len() == old.len()) {
                 let changed = || old.iter().zip(new).filter(|(old, new)| old != new);
                 if !changed().all(|(old, new)| is_name(old) && is_name(new)) {
@@ -64,11 +67,17 @@ impl Comparison {
                 if let Some((_, name)) = changed.iter().find(|(old, _)| *old == lost)
                     && changed.len() <= N_CHANGED_NAMES_MAX.min(n_kept)
                 {
-                    votes.entry(name).or_default()[changed.len() - 1] += 1;
+                    let n_changed = voted.entry(*name).or_insert(changed.len());
+                    *n_changed = changed.len().min(*n_changed);
                 }
             }
+            for (name, n_changed) in voted {
+                votes.entry(name).or_default()[n_changed - 1] += 1;
+            }
         }
-        votes.retain(|name, _| is_possible(name));
+        votes.retain(|name, n_votes| {
+            2 * n_votes.iter().sum::<usize>() >= lines.len() && is_possible(name)
+        });
         let most = *votes.values().max()?;
         votes.retain(|_, n_votes| *n_votes == most);
         votes
