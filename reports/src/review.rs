@@ -29,23 +29,30 @@ struct Entry<'a> {
 /// Renders a review. Its first line has the verdict, and is the only one if there is no item.
 #[must_use]
 pub fn review_markdown(review: &Review) -> String {
-    let (entries, mut shown) = (entries(review), BTreeMap::new());
+    let fits = |text: &str| text.split_whitespace().count() <= N_WORDS_MAX;
+    let each_risk = entries(review, &[ReviewTopic::Change]);
+    let whole = document(review, &each_risk.iter().enumerate().collect());
+    if fits(&whole) {
+        return whole;
+    }
+
+    let entries = entries(review, &[ReviewTopic::Risk, ReviewTopic::Change]);
+    let mut shown = BTreeMap::new();
     for idx in by_priority(&entries).into_iter().take(N_WORDS_MAX) {
         shown.insert(idx, &entries[idx]);
-        if document(review, &shown).split_whitespace().count() > N_WORDS_MAX {
+        if !fits(&document(review, &shown)) {
             shown.remove(&idx);
         }
     }
     document(review, &shown)
 }
 
-/// Groups the items by function. Findings, risks with siblings and lock orders stay apart.
-fn entries(review: &Review) -> Vec<Entry<'_>> {
+/// Makes one entry of a function's items in each `grouped` topic. Items with siblings stay apart.
+fn entries<'a>(review: &'a Review, grouped: &[ReviewTopic]) -> Vec<Entry<'a>> {
     let (mut entries, mut firsts) = (Vec::<Entry<'_>>::new(), BTreeMap::new());
     for item in &review.items {
         let key = (item.topic, &item.place.file, &item.place.item, item.is_old);
-        let joins = item.topic == ReviewTopic::Change
-            || item.topic == ReviewTopic::Risk && item.siblings.is_none();
+        let joins = grouped.contains(&item.topic) && item.siblings.is_none();
         let first = *firsts.entry(key).or_insert(entries.len());
         match entries.get_mut(first).filter(|_| joins) {
             Some(entry) => entry

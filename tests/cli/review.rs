@@ -144,6 +144,18 @@ fn a_large_change_keeps_its_risk_and_counts_the_rest() {
 }
 
 #[test]
+fn a_short_review_spells_out_each_risk_of_a_function() {
+    let source = |body: &str| format!("pub fn f(task: std::thread::JoinHandle<()>) {{ {body} }}");
+    review(
+        "each",
+        &source("task.thread().unpark();\ntask.join().unwrap();"),
+        &source(""),
+    )
+    .assert_exit(0, "no longer has `join`")
+    .assert_exit(0, "no longer has `unpark`");
+}
+
+#[test]
 fn broken_code_is_not_called_unchanged() {
     review("broken", &stream(""), &(stream("") + "fn f() { let = ; }"))
         .assert_exit(0, "**INCOMPLETE**");
@@ -203,4 +215,10 @@ fn a_wait_for_the_engines_monitor_is_named_with_its_siblings() {
     for file in users {
         assert!(run.out.contains(&format!("`src/{file}:")), "{}", run.out);
     }
+}
+
+#[test]
+fn a_gap_in_an_unchanged_file_is_not_part_of_the_change() {
+    let source = "pub fn f() {}\nfn g() { let = ; }";
+    review("old-gap", source, source).assert_exit(0, "**UNCHANGED**");
 }
