@@ -228,7 +228,7 @@ fn both() {
 }";
     scratch.write("tests/orders.rs", test).commit();
 
-    one_command(&scratch, "HEAD", &["--out", "out"]).assert_exit(0, ", HIGH");
+    one_command(&scratch, "HEAD", &["--out", "out"]).assert_exit(0, "2 controls, 2 runs");
     assert!(scratch.read("out/audit.toml").contains("recorded = true"));
 
     let check = "[[claim.check]]\nkind = 'test'\ntest = 'both'\ntarget = 'orders'\nrecorded = true";

@@ -99,12 +99,19 @@ fn a_changed_order_or_signal_is_claimed() {
 fn a_kept_handle_and_its_join_are_one_claim() {
     let fan = |keep: &str, end: &str| {
         format!(
-            "pub struct Fan {{ motor: Option<std::thread::JoinHandle<()>> }}
+            "use std::sync::{{Arc, atomic::{{AtomicBool, Ordering::SeqCst}}}};
+            pub struct Fan {{ motor: Option<std::thread::JoinHandle<()>>, off: Arc<AtomicBool> }}
             impl Fan {{
-                pub fn on(&mut self) {{ {} }}
-                pub fn off(&mut self) {{ if let Some(motor) = self.motor.take() {{ {end} }} }}
+                pub fn on(&mut self) {{ let off = self.off.clone(); {} }}
+                pub fn off(&mut self) {{
+                    self.off.store(true, SeqCst);
+                    if let Some(motor) = self.motor.take() {{ {end} }}
+                }}
             }}",
-            keep.replace('_', "std::thread::spawn(|| loop { println!() })")
+            keep.replace(
+                '_',
+                "std::thread::spawn(move || while !off.load(SeqCst) { println!() })"
+            )
         )
     };
     let keep = "self.motor = Some(_);";
@@ -127,6 +134,24 @@ fn two_bugs_in_one_function_are_two_claims() {
     assert_eq!(ids(&claims), ["stoke-locks-heat-once", "stoke-send-out"]);
     later(&scratch, &kiln(&["self.report();", send, RAISE]))
         .assert_exit(3, "REFUTED      stoke-send-out");
+}
+
+#[test]
+fn a_claim_about_a_lock_does_not_explain_a_new_order_of_other_events() {
+    let (count, send) = (
+        "self.fired.fetch_add(1, SeqCst);",
+        "let _ = self.out.send(n);",
+    );
+    let scratch = history(
+        "beside",
+        &kiln(&[send, count, TWICE]),
+        &kiln(&[count, send, RAISE]),
+    );
+    let (claims, _) = drafted(&scratch, "HEAD", &[]);
+    assert_eq!(
+        ids(&claims),
+        ["stoke-locks-heat-once", "stoke-fetch-add-fired"]
+    );
 }
 
 #[test]
@@ -202,8 +227,8 @@ fn changed_code_that_no_check_keeps_in_place_is_listed() {
         ),
         ("use one::Gate;", "use other::Gate;", "imports `Gate`"),
         (
-            "#[cfg(any())] fn off() { 1; }",
-            "#[cfg(any())] fn off() { 2; }",
+            "#[cfg(not(any(unix, windows)))] fn off() { 1; }",
+            "#[cfg(not(any(unix, windows)))] fn off() { 2; }",
             "does not read",
         ),
     ];

@@ -35,6 +35,8 @@ pub(super) struct Bug<'c> {
     locks: Vec<String>,
     /// The paths of the functions in which the bug lay.
     functions: BTreeSet<String>,
+    /// The text of the old lines that led to the bug.
+    lines: BTreeSet<String>,
     pub(super) checks: Vec<Trial>,
     /// The pinned changes, the most telling first, each after the symbol of its function.
     pub(super) pins: Vec<(String, &'c EventChange)>,
@@ -51,6 +53,7 @@ impl<'c> Bug<'c> {
             commit,
             locks: Vec::new(),
             functions: BTreeSet::new(),
+            lines: BTreeSet::new(),
             checks: Vec::new(),
             pins: Vec::new(),
             undos: Vec::new(),
@@ -91,6 +94,8 @@ impl<'c> Bug<'c> {
         self.functions.insert(path.to_owned());
         self.functions
             .extend(places(&trial.counterexample).map(|place| place.item.clone()));
+        self.lines
+            .extend(places(&trial.counterexample).map(|place| place.line_text.clone()));
         self.checks.push(trial);
     }
 
@@ -133,18 +138,21 @@ impl<'c> Bug<'c> {
         let replaces = |old: &EventChange| {
             old.kind == ChangeKind::Removed && telling_event(old) == telling_event(edit)
         };
+        // Code that leaves a guard comes to run in another order, and on other conditions.
+        let has_left_guard = function.changes.iter().any(|other| {
+            matches!(&other.kind, ChangeKind::Lost(lost) if lost.key == QualifierKey::Under)
+        });
         match &edit.kind {
             _ if !edit.is_synchronisation => true,
-            ChangeKind::Added => {
-                edit.role < Role::Atomic
-                    || is_own(telling_event(edit))
-                    || function.changes.iter().any(replaces)
-            }
             ChangeKind::Gained(gained) if gained.key == QualifierKey::Under => {
                 is_own(&gained.value)
             }
-            ChangeKind::Gained(gained) => gained.key != QualifierKey::With,
-            ChangeKind::Removed | ChangeKind::Lost(_) | ChangeKind::MovedBefore(_) => true,
+            ChangeKind::Gained(gained) if gained.key == QualifierKey::With => false,
+            _ if edit.role < Role::Atomic || is_own(telling_event(edit)) => true,
+            ChangeKind::Added => function.changes.iter().any(replaces),
+            ChangeKind::Removed if self.lines.contains(&edit.at.place().line_text) => true,
+            ChangeKind::MovedBefore(other) if is_own(other) => true,
+            _ => has_left_guard,
         }
     }
 
@@ -182,9 +190,11 @@ impl<'c> Bug<'c> {
         pins.sort_by_key(|(_, pin)| rank(pin));
         prose::add_pins(&mut claim, &pins);
         if let Some((symbol, pin)) = pins.first().filter(|_| self.locks.is_empty()) {
-            let named = prose::named_after(&claim, symbol, pin);
-            claim.id.clone_from(&named.id);
-            claim = if fits(&named) { named } else { claim };
+            prose::name_after(&mut claim, symbol, pin);
+            // An event may name a callee that no rule looks into.
+            if !fits(&claim) {
+                claim.title = format!("`{symbol}` keeps its new synchronisation");
+            }
         }
         let plain = claim.title.clone();
         claim.credit(&self.commit);

@@ -32,7 +32,7 @@ pub enum Version {
 pub type BlamedLines = BTreeMap<u32, Rc<Commit>>;
 
 /// A function that blames a file, whose path is relative to the workspace.
-pub type Blame<'a> = &'a (dyn Fn(Version, &str) -> BlamedLines + Sync);
+pub(super) type Blame<'a> = &'a (dyn Fn(Version, &str) -> BlamedLines + Sync);
 
 /// The commits between two versions of a workspace.
 pub(super) struct History<'a> {

@@ -74,8 +74,8 @@ pub(super) fn add_pins(claim: &mut DraftClaim, pins: &[(String, &EventChange)]) 
     claim.fix = Some(sentences.join(" "));
 }
 
-/// Returns the claim with the id and title of one change of the function `symbol`.
-pub(super) fn named_after(claim: &DraftClaim, symbol: &str, pin: &EventChange) -> DraftClaim {
+/// Gives a claim the id and title of one change of the function `symbol`.
+pub(super) fn name_after(claim: &mut DraftClaim, symbol: &str, pin: &EventChange) {
     let (operation, object) = pin.event.split_once(ON).unwrap_or((&pin.event, ""));
     let negation = if pin.kind == ChangeKind::Removed {
         "no"
@@ -83,11 +83,8 @@ pub(super) fn named_after(claim: &DraftClaim, symbol: &str, pin: &EventChange) -
         ""
     };
     let parts = [symbol, negation, operation, object].map(bare_name);
-    DraftClaim {
-        id: DraftClaim::new(&parts, claim.check.clone()).id,
-        title: format!("`{symbol}` {}", pin.predicate()),
-        ..claim.clone()
-    }
+    claim.id = DraftClaim::new(&parts, claim.check.clone()).id;
+    claim.title = format!("`{symbol}` {}", pin.predicate());
 }
 
 /// Returns the subject of a commit's message and the start of its body, without trailers such as

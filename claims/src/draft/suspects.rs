@@ -110,7 +110,8 @@ pub(super) fn search<'c>(change: &Change<'_, '_>, limit: usize, draft: &mut Draf
                 .map(|(_, idx)| *idx);
             let is_new_place = change.has_changed(path)
                 && !found.unfixed.contains(path)
-                && claimed.iter().all(|(own, _)| own.function != *path);
+                && (kind == Kind::Lock && same.is_none()
+                    || claimed.iter().all(|(own, _)| own.function != *path));
             let is_side_effect = same.is_some() || weight == Weight::Hint && is_explained;
             if is_side_effect && !is_new_place
                 || hanging.contains(path)
