@@ -10,7 +10,7 @@ use interlock_source::{Function, Workspace};
 use crate::context::CheckContext;
 use crate::doubts::Doubt;
 use crate::events::paths::{Order, breach};
-use crate::events::{Event, ON, Trace};
+use crate::events::{Event, Trace};
 use crate::manifest::quoted_event;
 use crate::nearest::last_two_segments;
 use crate::outcome::{Evidence, Outcome, Search, Status};

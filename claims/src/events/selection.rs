@@ -3,6 +3,8 @@
 //! Every rule may fail one day for a harmless reason. So an edit that follows from another gets
 //! none, and a rewritten function gets only those that are most likely to last.
 
+use std::cmp::Reverse;
+
 use interlock_source::internal::derivation;
 
 use super::alignment::{Alignment, Edit, is_shared_state, statement_of};
@@ -13,6 +15,9 @@ use crate::{Bound, EventRule, QualifierKey};
 
 /// The number of edits with one cause for which a rule is sought.
 const N_EDITS_MAX: usize = 8;
+
+/// The number of groups for which rules are sought. The others are listed as not guarded.
+const N_GROUPS_MAX: usize = 32;
 
 /// The number of different changes of synchronisation above which a function counts as rewritten.
 const N_CHANGES_MAX: usize = 6;
@@ -47,10 +52,13 @@ impl<'a, 't> Alignment<'a, 't> {
             return choices;
         }
 
-        for (choice, group) in choices.iter_mut().zip(groups) {
-            if choice.is_synchronisation || accompanies(choice.edit) {
-                choice.pins = self.pins_of_group(choice.edit, group);
-            }
+        let mut wanted = Vec::from_iter(choices.iter_mut().zip(groups));
+        wanted.retain(|(choice, _)| choice.is_synchronisation || accompanies(choice.edit));
+        wanted.sort_by_cached_key(|(choice, _)| {
+            Reverse((choice.is_synchronisation, choice.edit.event().strength()))
+        });
+        for (choice, group) in wanted.into_iter().take(N_GROUPS_MAX) {
+            choice.pins = self.pins_of_group(choice.edit, group);
         }
         let pinned = Vec::from_iter(
             choices
